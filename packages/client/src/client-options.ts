@@ -1,8 +1,17 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { checkUnknownOptions, invalidConfig } from '@flotilla/errors/internal';
+import type { FlotillaError, Rule } from '@flotilla/errors';
+import {
+  checkUnknownOptions,
+  DURATION,
+  FLAG,
+  invalidConfig,
+  oneOf,
+  POSITIVE,
+  type Rules,
+  shown,
+  SIGNAL,
+} from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { Transport } from '@flotilla/transport';
-import { DURATION, FLAG, oneOf, POSITIVE, type Rule, type Rules, shown, SIGNAL } from './data/arguments.js';
 
 /** Limits of a client. A call that would exceed one is not sent, and rejects with a definite `Overloaded`. */
 export interface ClientLimits {

@@ -1,15 +1,15 @@
 import type { FlotillaError } from '@flotilla/errors';
+import { badArgument } from '@flotilla/errors/internal';
 import { canonicalAddress } from '@flotilla/routing/internal';
-import { type Command, putOperation, rangeOperation } from '@flotilla/kv/protocol';
+import { putOperation, rangeOperation } from '@flotilla/kv/protocol';
 import { groupOfKeyspace, vshardOfCommand } from '@flotilla/kv/internal/protocol';
-import type { Runtime } from '@flotilla/runtime';
 import { basicRuntime } from '@flotilla/runtime/system';
 import type { AdminClient } from './admin/admin-api.js';
 import { FlotillaAdmin } from './admin/flotilla-admin.js';
 import type { KeyValueClient } from './client-api.js';
 import { clientClosed, clientOverloaded } from './client-errors.js';
-import { type ClientOptions, type ClientSettings, clientSettings } from './client-options.js';
-import { ClusterView } from './cluster-view/cluster-view.js';
+import { type ClientOptions, clientSettings } from './client-options.js';
+import { type ClientContext, ClusterView } from './cluster-view/cluster-view.js';
 import { Coordination } from './coordination.js';
 import { reachCluster } from './cluster-view/reach-cluster.js';
 import { NodeLinks } from './connection/node-links.js';
@@ -17,7 +17,7 @@ import { readGet, readPut, readTxn } from './data/answers.js';
 import { Caller, groupWide, keyDestination } from './data/call.js';
 import { txnOperationOf } from './data/commands.js';
 import { compact } from './data/compaction.js';
-import { badArgument, type BytesLike, bytesOf } from './data/arguments.js';
+import { type BytesLike, bytesOf } from './data/arguments.js';
 import {
   type ClusterLayout,
   exportGroup,
@@ -53,7 +53,9 @@ import type {
 } from './data/requests.js';
 import type { DeleteResult, PutResult, RangeResult, TxnResult, WriteResult } from './data/results.js';
 import { TxnBuilder } from './data/txn-builder.js';
+import { ClientLeases, keptLease } from './lease/client-leases.js';
 import type { Lease, LeaseOptions, Leases } from './lease/lease-api.js';
+import { HeldLeadership, HeldLock } from './lock/held-lock.js';
 import type {
   Contender,
   ContendersOptions,
@@ -64,17 +66,16 @@ import type {
   LockOptions,
   TryLockOptions,
 } from './lock/lock-api.js';
-import type { RegisterOptions, Registration } from './presence/kept-registration.js';
-import type { LiveView } from './presence/live-pairs.js';
+import { LockQueue, lockRequestOf } from './lock/lock-queue.js';
+import { observeLeader, readContenders } from './lock/queue-readers.js';
+import { KeptRegistration, type RegisterOptions, type Registration } from './presence/kept-registration.js';
+import { LivePairs, type LiveView } from './presence/live-pairs.js';
 import { RequestEngine } from './request/request-engine.js';
 import { KeyWatch } from './watch/key-watch.js';
 import type { ConnectedWatch, WatchOptions } from './watch/watch-api.js';
 
-interface ClientParts {
-  readonly runtime: Runtime;
-  readonly settings: ClientSettings;
+interface ClientParts extends ClientContext {
   readonly links: NodeLinks;
-  readonly view: ClusterView;
   readonly engine: RequestEngine;
   readonly endpoints: readonly string[];
 }
@@ -89,6 +90,8 @@ export class FlotillaClient implements KeyValueClient {
   readonly #caller: Caller;
   readonly #ranges: RangeReader;
   readonly #coordination: Coordination;
+  readonly #locks: LockQueue;
+  readonly #leases: Leases;
   readonly #watches = new Set<KeyWatch>();
   #exportWaitsFor: FlotillaError | undefined;
   #closing: Promise<void> | undefined;
@@ -96,28 +99,17 @@ export class FlotillaClient implements KeyValueClient {
 
   private constructor(parts: ClientParts) {
     const { engine, runtime, settings, view, links, endpoints } = parts;
-    const { requestTimeoutMs, attemptTimeoutMs } = settings;
     this.#parts = parts;
-    this.#admin = new FlotillaAdmin({
-      links,
-      runtime,
-      endpoints,
-      addresses: () => view.addresses(),
-      requestTimeoutMs,
-      attemptTimeoutMs,
-    });
-    this.#caller = new Caller(engine, runtime, requestTimeoutMs);
+    this.#admin = new FlotillaAdmin({ ...settings, links, runtime, endpoints, addresses: () => view.addresses() });
+    this.#caller = new Caller(engine, runtime, settings.requestTimeoutMs);
     this.#ranges = new RangeReader(view, this.#caller);
-    this.#coordination = new Coordination(this, {
-      caller: this.#caller,
-      view,
-      runtime,
-      requestTimeoutMs,
-      waitingFor: (group) => engine.waitingFor(group),
-    });
+    this.#coordination = new Coordination(this, parts, this.#caller, engine);
+    this.#locks = new LockQueue(this.#coordination);
+    this.#leases = new ClientLeases(this.#coordination.calls);
     links.onClusterReplaced = () => {
       view.refresh();
-      this.#coordination.clusterReplaced();
+      // It may have lost any lease, and given any lock to another client.
+      this.#coordination.kept.loseAll('the cluster was restored or recovered');
     };
   }
 
@@ -139,18 +131,18 @@ export class FlotillaClient implements KeyValueClient {
       endpoints,
       changed: (link) => (link.isOpen ? engine.linkOpened(link) : view.linkLost()),
     });
-    const { attemptTimeoutMs, connectTimeoutMs } = settings;
+    const { attemptTimeoutMs } = settings;
     const view = new ClusterView({ links, endpoints, runtime, attemptTimeoutMs, learned: () => engine.mapLearned() });
     const engine = new RequestEngine({ view, runtime, settings });
-    const { signal } = options;
+    const parts = { runtime, settings, links, view, engine, endpoints };
     try {
-      await reachCluster({ view, links, endpoints, runtime, timeoutMs: connectTimeoutMs, signal });
+      await reachCluster(parts, options.signal);
     } catch (error) {
       await links.close(clientClosed('connecting', 'definite'));
       throw error;
     }
     view.keepFresh();
-    return new FlotillaClient({ runtime, settings, links, view, engine, endpoints });
+    return new FlotillaClient(parts);
   }
 
   get admin(): AdminClient {
@@ -175,7 +167,7 @@ export class FlotillaClient implements KeyValueClient {
     const callError = this.#parts.engine.waitingFor() ?? this.#admin.waitingFor ?? this.#exportWaitsFor;
     if (callError !== undefined) return callError;
     for (const { waitingFor } of this.#watches) if (waitingFor !== undefined) return waitingFor;
-    return this.#coordination.waitingFor;
+    return this.#coordination.deletions.waitingFor();
   }
 
   put(key: BytesLike, value: BytesLike, options?: PutOptions): Promise<PutResult> {
@@ -185,7 +177,7 @@ export class FlotillaClient implements KeyValueClient {
       const keyspace = options?.keyspace ?? 0;
       const operation = putOperation(keyBytes, bytesOf(value, 'value'), options);
       const to = keyDestination(keyspace, keyBytes);
-      return this.#caller.write('put', { keyspace, operation }, to, options, readPut);
+      return this.#caller.send('write', 'put', { keyspace, operation }, to, options, readPut);
     });
   }
 
@@ -195,22 +187,13 @@ export class FlotillaClient implements KeyValueClient {
       const keyBytes = bytesOf(key, 'key');
       const keyspace = options?.keyspace ?? 0;
       const range = { key: keyBytes, end: undefined };
-      const operation =
-        options === undefined
-          ? rangeOperation(range)
-          : rangeOperation(range, {
-              revision: options.revision ?? 0,
-              keysOnly: options.keysOnly ?? false,
-            });
+      const operation = rangeOperation(range, {
+        revision: options?.revision ?? 0,
+        keysOnly: options?.keysOnly ?? false,
+      });
       const to = keyDestination(keyspace, keyBytes);
-      return this.#caller.read(
-        'get',
-        { keyspace, operation },
-        to,
-        options?.consistency ?? 'linearizable',
-        options,
-        readGet,
-      );
+      const consistency = options?.consistency ?? 'linearizable';
+      return this.#caller.send(consistency, 'get', { keyspace, operation }, to, options, readGet);
     });
   }
 
@@ -238,12 +221,12 @@ export class FlotillaClient implements KeyValueClient {
     return rejecting(() => {
       checkCall(options, TXN_RULES);
       const keyspace = options?.keyspace ?? 0;
-      const command: Command = { keyspace, operation: txnOperationOf(spec, keyspace) };
+      const command = { keyspace, operation: txnOperationOf(spec, keyspace) };
       const pinned = groupOfKeyspace(keyspace);
       const vshard = vshardOfCommand(command);
       if (pinned === undefined && vshard === undefined) throw badArgument('txn', 'have an operation', spec);
       const to = pinned === undefined ? { vshard: vshard as number, group: 0 } : groupWide(pinned);
-      return this.#caller.write<TxnResult>('txn', command, to, options, readTxn).catch(explainLargeTxn);
+      return this.#caller.send('write', 'txn', command, to, options, readTxn).catch(explainLargeTxn);
     });
   }
 
@@ -276,29 +259,15 @@ export class FlotillaClient implements KeyValueClient {
   }
 
   get #exportParts(): GroupExportParts {
-    const { view, runtime, settings } = this.#parts;
-    const waitsFor = (reason: FlotillaError | undefined): void => {
-      this.#exportWaitsFor = reason;
-    };
-    return { view, runtime, ...settings, waitsFor };
+    return { ...this.#parts, waitsFor: (reason) => (this.#exportWaitsFor = reason) };
   }
 
   watch(selector: KeySelector, options?: WatchOptions): ConnectedWatch {
-    const { view, runtime, settings } = this.#parts;
-    const { watchesMax, watchEventsMax, watchBytesMax } = settings.limits;
+    const { watchesMax } = this.#parts.settings.limits;
     if (this.#closed) throw clientClosed('a watch', 'definite');
     if (this.#watches.size >= watchesMax) throw clientOverloaded('watches of this client', watchesMax);
-    const watch = new KeyWatch(
-      {
-        view,
-        runtime,
-        eventsMax: watchEventsMax,
-        bytesMax: watchBytesMax,
-        ended: (ended) => this.#watches.delete(ended),
-      },
-      selector,
-      options ?? {},
-    );
+    const ended = (watch: KeyWatch): boolean => this.#watches.delete(watch);
+    const watch = new KeyWatch({ ...this.#parts, ended }, selector, options ?? {});
     this.#watches.add(watch);
     return watch;
   }
@@ -309,48 +278,49 @@ export class FlotillaClient implements KeyValueClient {
    *
    * Rejects with Timeout after `timeoutMs`, with Aborted, or as `put` does.
    */
-  lock(name: BytesLike, options?: LockOptions): Promise<Lock> {
-    return this.#coordination.lock(name, options);
+  async lock(name: BytesLike, options: LockOptions = {}): Promise<Lock> {
+    return new HeldLock(await this.#locks.wait('lock', name, options));
   }
 
   /** Takes a lock if it is free now; else resolves to undefined. */
-  tryLock(name: BytesLike, options?: TryLockOptions): Promise<Lock | undefined> {
-    return this.#coordination.tryLock(name, options);
+  async tryLock(name: BytesLike, options: TryLockOptions = {}): Promise<Lock | undefined> {
+    const entry = await this.#locks.tryOnce(name, options);
+    return entry === undefined ? undefined : new HeldLock(entry);
   }
 
   /** Campaigns, and resolves when this client is the leader. Rejects as `lock` does. */
-  elect(name: BytesLike, options?: ElectOptions): Promise<Leadership> {
-    return this.#coordination.elect(name, options);
+  async elect(name: BytesLike, options: ElectOptions = {}): Promise<Leadership> {
+    return new HeldLeadership(await this.#locks.wait('elect', name, options), this);
   }
 
   /** Yields the leader of an election, and each successor; undefined while there is none. */
-  observe(name: BytesLike, options?: KeyCallOptions): AsyncIterable<Leader | undefined> {
-    return this.#coordination.observe(name, options);
+  observe(name: BytesLike, options: KeyCallOptions = {}): AsyncIterable<Leader | undefined> {
+    return observeLeader(this.#coordination, lockRequestOf('elect', name, options).keys, options);
   }
 
   /** Reads who holds a lock or leads an election, and who waits, in order of arrival. */
-  contenders(name: BytesLike, options?: ContendersOptions): Promise<readonly Contender[]> {
-    return this.#coordination.contenders(name, options);
+  contenders(name: BytesLike, options: ContendersOptions = {}): Promise<readonly Contender[]> {
+    return readContenders(this, name, options);
   }
 
   /** Writes a key that exists as long as this client is alive and connected, such as the address of a service. */
-  register(key: BytesLike, value: BytesLike, options?: RegisterOptions): Promise<Registration> {
-    return this.#coordination.register(key, value, options);
+  register(key: BytesLike, value: BytesLike, options: RegisterOptions = {}): Promise<Registration> {
+    return KeptRegistration.start(this.#coordination, key, value, options);
   }
 
   /** Follows a range of keys, such as registered services. Yields all its pairs, and again after each change. */
-  follow(selector: KeySelector, options?: KeyCallOptions): LiveView {
-    return this.#coordination.follow(selector, options);
+  follow(selector: KeySelector, options: KeyCallOptions = {}): LiveView {
+    return new LivePairs(this.#coordination, selector, options);
   }
 
   /** Grants a lease and keeps it alive. Keys that are put with `{ lease: lease.id }` are deleted when it ends. */
-  lease(options?: LeaseOptions): Promise<Lease> {
-    return this.#coordination.lease(options);
+  lease(options: LeaseOptions = {}): Promise<Lease> {
+    return keptLease(this.#coordination, options);
   }
 
   /** Leases by their id. */
   get leases(): Leases {
-    return this.#coordination;
+    return this.#leases;
   }
 
   close(): Promise<void> {

@@ -46,19 +46,19 @@ describe('a lock holder’s abort signal', () => {
     await cluster.settle(client.register('worker/1', 'a', LONG));
     const workers = loopOver(standby.follow({ prefix: 'worker/' }), (pairs) => [...pairs.keys()].join());
     const leaders = loopOver(standby.observe('job'), (leader) => leader?.value);
-    let office = await cluster.settle(client.elect('job', LONG));
+    let leadership = await cluster.settle(client.elect('job', LONG));
     // Without skipped revisions, only the client can tell that a watch has lost its history.
     for (const [round, skipped] of [1e9, 0, 1e9].entries()) {
       const next = standby.elect('job', { ...LONG, value: `standby ${round}` });
-      const reason = reasonOf(office.signal);
+      const reason = reasonOf(leadership.signal);
       const watch = loopOver(client.watch('config'), () => undefined);
       await cluster.virtual.advance(500);
       for (const node of cluster.all) node.crash('none');
       await cluster.settle(cluster.recover(cluster.node('n1'), skipped));
       expect(await cluster.settle(reason, 10_000)).toContain('the cluster was restored or recovered');
-      const { token } = office;
-      office = await cluster.settle(next, 10_000);
-      expect(office.token).toBeGreaterThan(token);
+      const { token } = leadership;
+      leadership = await cluster.settle(next, 10_000);
+      expect(leadership.token).toBeGreaterThan(token);
       await cluster.settle(client.put('worker/2', String(round)));
       await cluster.virtual.advance(5_000);
       expect(watch.end.error).toMatchObject({ code: 'Compacted' });
@@ -70,9 +70,9 @@ describe('a lock holder’s abort signal', () => {
 test('a leader whose key is gone cannot write it again', async () => {
   const cluster = await start(4);
   const client = await cluster.connect();
-  const office = await cluster.settle(client.elect('job', { ...LONG, keyspace: 1 }));
+  const leadership = await cluster.settle(client.elect('job', { ...LONG, keyspace: 1 }));
   await cluster.settle(client.put('session', '', { keyspace: 1 }));
-  const calls = [client.delete({ prefix: '{' }, { keyspace: 1 }), office.proclaim('still here')];
+  const calls = [client.delete({ prefix: '{' }, { keyspace: 1 }), leadership.proclaim('still here')];
   expect((await cluster.settle(Promise.allSettled(calls)))[1]).toMatchObject({ reason: { code: 'LeaseExpired' } });
 });
 

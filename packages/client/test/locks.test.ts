@@ -145,7 +145,7 @@ describe('locks', () => {
       client.lock('job', { shared, value }).catch(() => undefined);
       await cluster.virtual.advance(100);
     }
-    const office = await cluster.settle(client.elect('job', { value: 'e' }));
+    const leadership = await cluster.settle(client.elect('job', { value: 'e' }));
     expect(await cluster.settle(client.contenders('job'))).toMatchObject([
       { value: 'a', shared: true, holds: true, token: first.token, lease: first.lease },
       { value: 'b', shared: true, holds: true },
@@ -153,7 +153,7 @@ describe('locks', () => {
       { value: 'd', shared: true, holds: false },
     ]);
     expect(await cluster.settle(client.contenders('job', { election: true }))).toEqual([
-      { value: 'e', shared: false, holds: true, token: office.token, lease: office.lease },
+      { value: 'e', shared: false, holds: true, token: leadership.token, lease: leadership.lease },
     ]);
   });
 
@@ -188,12 +188,12 @@ test('an election has one leader at a time, and other clients can observe it', a
     for await (const leader of third.observe('scheduler')) seen.push(leader?.value);
   })().catch(() => undefined);
   await cluster.until(() => seen.length === 1);
-  const office = await cluster.settle(first.elect('scheduler', { value: 'one' }));
+  const leadership = await cluster.settle(first.elect('scheduler', { value: 'one' }));
   const next = second.elect('scheduler', { value: 'two' });
   await cluster.virtual.advance(500);
-  await cluster.settle(office.proclaim('one, again'));
+  await cluster.settle(leadership.proclaim('one, again'));
   await cluster.virtual.advance(500);
-  await cluster.settle(office.resign());
+  await cluster.settle(leadership.resign());
   await cluster.settle((await cluster.settle(next)).resign());
   await cluster.until(() => seen.at(-1) === undefined && seen.length > 3);
   expect(seen.filter((value, at) => at === 0 || value !== seen[at - 1])).toEqual([

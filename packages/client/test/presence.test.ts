@@ -53,7 +53,7 @@ describe('a registered key', () => {
 test('slow consumers of follow and observe get the latest state', async () => {
   const cluster = await start(4);
   const client = await cluster.connect();
-  const office = await cluster.settle(client.elect('job'));
+  const leadership = await cluster.settle(client.elect('job'));
   const workers = client.follow({ prefix: 'worker/' })[Symbol.asyncIterator]();
   const leaders = client.observe('job')[Symbol.asyncIterator]();
   const first = await cluster.settle(workers.next());
@@ -62,14 +62,14 @@ test('slow consumers of follow and observe get the latest state', async () => {
     const calls = [
       client.put(`worker/${number}`, ''),
       client.delete(`worker/${number - 1}`),
-      office.proclaim(`v${number}`),
+      leadership.proclaim(`v${number}`),
     ];
     await cluster.settle(Promise.all(calls));
   }
   await cluster.virtual.advance(100);
   expect(first.value.size).toBe(0);
   expect([...(await cluster.settle(workers.next())).value.keys()]).toEqual(['worker/20']);
-  expect((await cluster.settle(leaders.next())).value).toEqual({ value: 'v20', token: office.token });
+  expect((await cluster.settle(leaders.next())).value).toEqual({ value: 'v20', token: leadership.token });
 });
 
 test('names, keys and values may be any bytes', async () => {

@@ -1,5 +1,5 @@
 import { FlotillaError, isFlotillaError, type Outcome } from '@flotilla/errors';
-import { incompatibleVersion, toFlotillaError } from '@flotilla/errors/internal';
+import { check, checkOptions, incompatibleVersion, record, TEXT, toFlotillaError } from '@flotilla/errors/internal';
 import type { AdminRequest, MemberReport } from '@flotilla/kv/protocol';
 import {
   type AnyOperation,
@@ -16,7 +16,7 @@ import { callAborted, callTimedOut, invalidAnswer, reasonOf, withOutcome } from 
 import { backoffMs, RETRY_BACKOFF, skipLateRetry } from '../connection/backoff.js';
 import type { NodeLink } from '../connection/node-link.js';
 import type { NodeLinks } from '../connection/node-links.js';
-import { CALL_RULES, check, checkOptions, record, TEXT } from '../data/arguments.js';
+import { CALL_RULES } from '../data/arguments.js';
 import { callRules, checkCall, DRY_RUN } from '../data/option-rules.js';
 import type { CallOptions } from '../data/requests.js';
 import { failureKind } from '../request/retry-rules.js';

@@ -1,5 +1,5 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { invalidArgument, timedOut, toFlotillaError } from '@flotilla/errors/internal';
+import { invalidArgument, LIST, record, timedOut, toFlotillaError, WHOLE } from '@flotilla/errors/internal';
 import type {
   MigrationReport,
   RebalanceReport,
@@ -14,7 +14,6 @@ import type { PeerReport } from '@flotilla/wire';
 import { clientClosed } from '../client-errors.js';
 import { type ClientOptions, clientSettings } from '../client-options.js';
 import { NodeLinks } from '../connection/node-links.js';
-import { LIST, record, WHOLE } from '../data/arguments.js';
 import { callRules, checkCall, DRY_RUN } from '../data/option-rules.js';
 import type { CallOptions } from '../data/requests.js';
 import type { AdminClient, GroupSummary, MembersAdmin, NodeAnswer, NodeReport, RepairOptions } from './admin-api.js';

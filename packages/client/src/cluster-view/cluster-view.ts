@@ -5,6 +5,7 @@ import { decodeReply } from '@flotilla/kv/internal/protocol';
 import { type ClusterTopology, groupOfVshard, type NodeInfo, type RoutingTable } from '@flotilla/routing';
 import { childrenOf } from '@flotilla/routing/internal';
 import { type Runtime, type Timer, withDeadline } from '@flotilla/runtime';
+import type { ClientSettings } from '../client-options.js';
 import { adoptCluster } from '../connection/client-handshake.js';
 import type { NodeLink } from '../connection/node-link.js';
 import type { NodeLinks } from '../connection/node-links.js';
@@ -30,6 +31,13 @@ export interface GroupLeaderHint {
   readonly node: number;
   /** The address from a redirect. Undefined: use the topology. */
   readonly address: string | undefined;
+}
+
+/** The parts of a client that most of its classes need. */
+export interface ClientContext {
+  readonly view: ClusterView;
+  readonly runtime: Runtime;
+  readonly settings: ClientSettings;
 }
 
 export interface ClusterViewOptions {
@@ -161,7 +169,7 @@ export class ClusterView {
     for (let step = 0; step < nodes.length && found?.rank !== 0; step++) {
       const at = (start + step) % nodes.length;
       const node = nodes[at] as number;
-      const link = this.#options.links.ofNode(node, this.node(node));
+      const link = this.linkOf(node);
       if (link === undefined) continue;
       const avoidedMs = (this.#avoidedUntil.get(node) ?? now) - now;
       const rank = avoidedMs > 0 ? 1 + avoidedMs : Number(!link.isOpen);
@@ -257,11 +265,7 @@ export class ClusterView {
     const candidates = this.#candidates();
     for (let at = 0; at < candidates.length; at += FETCHES_AT_ONCE) {
       const asked = candidates.slice(at, at + FETCHES_AT_ONCE).map(async (link) => this.learn(await this.fetch(link)));
-      const answered = await Promise.any(asked).then(
-        () => true,
-        () => false,
-      );
-      if (answered) return;
+      if (await anySucceeds(asked)) return;
     }
   }
 
@@ -292,4 +296,12 @@ export class ClusterView {
     if (map.clusterId !== undefined && map.routing.version > 0) return map;
     throw notReady('no cluster yet', { message: `${link.address} belongs to no cluster yet` });
   }
+}
+
+/** Resolves to true as soon as one of the promises is fulfilled, and to false if none is. */
+export function anySucceeds(promises: readonly Promise<unknown>[]): Promise<boolean> {
+  return Promise.any(promises).then(
+    () => true,
+    () => false,
+  );
 }

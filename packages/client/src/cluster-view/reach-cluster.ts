@@ -1,10 +1,10 @@
 import { type FlotillaError, type ErrorCode, isFlotillaError } from '@flotilla/errors';
 import { toFlotillaError, unreachable } from '@flotilla/errors/internal';
-import { delay, type Runtime, withDeadline } from '@flotilla/runtime';
+import { delay, withDeadline } from '@flotilla/runtime';
 import { callAborted, reasonOf } from '../client-errors.js';
 import { type Backoff, backoffMs } from '../connection/backoff.js';
 import type { NodeLinks } from '../connection/node-links.js';
-import type { ClusterView } from './cluster-view.js';
+import { anySucceeds, type ClientContext } from './cluster-view.js';
 
 const ROUND_BACKOFF: Backoff = { firstMs: 50, maxMs: 1_000 };
 /** After the first answer, how long to wait for other endpoints that may belong to another cluster, in ms. */
@@ -19,13 +19,9 @@ const PERMANENT: ReadonlySet<ErrorCode> = new Set([
   'InvalidArgument',
 ]);
 
-export interface ReachOptions {
-  readonly view: ClusterView;
+export interface ReachOptions extends ClientContext {
   readonly links: NodeLinks;
   readonly endpoints: readonly string[];
-  readonly runtime: Runtime;
-  readonly timeoutMs: number;
-  readonly signal: AbortSignal | undefined;
 }
 
 /**
@@ -33,13 +29,11 @@ export interface ReachOptions {
  * endpoint's error after the timeout. Rejects at once if all endpoints refuse permanently, if they belong to different
  * clusters (WrongCluster), or on abort.
  */
-export async function reachCluster(options: ReachOptions): Promise<void> {
-  const { runtime, timeoutMs, signal } = options;
+export async function reachCluster(options: ReachOptions, signal: AbortSignal | undefined): Promise<void> {
   const rounds = new Rounds(options);
+  const deadline = { ms: options.settings.connectTimeoutMs, signal, expired: () => rounds.failure() };
   try {
-    await withDeadline(runtime, { ms: timeoutMs, signal, expired: () => rounds.failure() }, (inner) =>
-      rounds.run(inner),
-    );
+    await withDeadline(options.runtime, deadline, (inner) => rounds.run(inner));
   } catch (error) {
     if (signal?.aborted === true && !isFlotillaError(error)) throw callAborted('connecting', error, 'definite');
     throw error;
@@ -58,13 +52,10 @@ class Rounds {
     const { endpoints, runtime } = this.#options;
     for (let round = 1; ; round++) {
       const asked = endpoints.map((endpoint) => this.#ask(endpoint, signal));
-      const found = await Promise.any(asked).then(
-        () => true,
-        () => false,
-      );
-      if (found) return this.#rejectMixedClusters(asked);
+      if (await anySucceeds(asked)) return this.#rejectMixedClusters(asked);
       if (signal.aborted) throw toFlotillaError(signal.reason);
-      if ([...this.#errors.values()].every((error) => PERMANENT.has(error.code))) throw this.#first();
+      const errors = [...this.#errors.values()];
+      if (errors.every((error) => PERMANENT.has(error.code))) throw errors[0] ?? this.failure();
       await delay(runtime, backoffMs(runtime, ROUND_BACKOFF, round), signal);
     }
   }
@@ -94,13 +85,8 @@ class Rounds {
     }
   }
 
-  #first(): FlotillaError {
-    const [error] = this.#errors.values();
-    return error ?? this.failure();
-  }
-
   failure(): FlotillaError {
-    const { endpoints, timeoutMs } = this.#options;
+    const { endpoints, settings } = this.#options;
     const reasons = endpoints.map((endpoint) => {
       const error = this.#errors.get(endpoint);
       const reason = error === undefined ? 'no answer' : reasonOf(error);
@@ -110,7 +96,7 @@ class Rounds {
     const advice = isWaiting
       ? 'a cluster is founded once a majority of its seeds runs'
       : 'check that servers run there';
-    const message = `no cluster found within ${timeoutMs} ms: ${reasons.join('; ')}; ${advice}`;
+    const message = `no cluster found within ${settings.connectTimeoutMs} ms: ${reasons.join('; ')}; ${advice}`;
     return unreachable(endpoints.join(' '), message, { cause: [...this.#errors.values()].at(-1) });
   }
 }

@@ -17,6 +17,11 @@ export function backoffMs(runtime: Runtime, backoff: Backoff, failures: number):
   return waitMs(backoff, failures) * (0.5 + runtime.random());
 }
 
+/** The timeout of the nth attempt (≥ 1), in ms. It doubles four times at most. */
+export function attemptLimitMs(firstMs: number, attempt: number): number {
+  return firstMs * 2 ** Math.min(attempt - 1, 4);
+}
+
 const STEADY_FROM = 3;
 const STEADY_TRIES = 12;
 

@@ -1,6 +1,6 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { toFlotillaError } from '@flotilla/errors/internal';
-import type { Runtime } from '@flotilla/runtime';
+import { onAbort, type Runtime } from '@flotilla/runtime';
 import type { Connection, Handshake, Transport } from '@flotilla/transport';
 import { dialFailed, withOutcome } from '../client-errors.js';
 import { backoffMs, DIAL_BACKOFF } from './backoff.js';
@@ -8,11 +8,16 @@ import { backoffMs, DIAL_BACKOFF } from './backoff.js';
 /** Other links are preferred to one whose dial takes longer than this, in ms. */
 const SLOW_DIAL_MS = 1_000;
 
-export interface LinkDialOptions {
+/** An address, and how to dial it. */
+export interface DialTarget {
+  /** Canonical. */
   readonly address: string;
   readonly transport: Transport;
   readonly handshake: Handshake;
   readonly runtime: Runtime;
+}
+
+export interface LinkDialOptions extends DialTarget {
   /** Aborts a dial in progress. */
   readonly signal: AbortSignal;
   /** Called in the turn in which the connection must be attached. */
@@ -20,11 +25,8 @@ export interface LinkDialOptions {
   failed(error: FlotillaError): void;
 }
 
-interface Opening {
+interface Opening extends PromiseWithResolvers<Connection> {
   readonly since: number;
-  readonly promise: Promise<Connection>;
-  resolve(connection: Connection): void;
-  reject(error: FlotillaError): void;
 }
 
 /** Dials one address, one dial at a time, and waits longer after each failure. */
@@ -99,12 +101,11 @@ export class LinkDial {
     if (opening === undefined) throw dialFailed(this.#options.address, this.failure);
     if (signal.aborted) throw toFlotillaError(signal.reason);
     const { promise, reject } = Promise.withResolvers<never>();
-    const onAbort = (): void => reject(toFlotillaError(signal.reason));
-    signal.addEventListener('abort', onAbort, { once: true });
+    const forget = onAbort(signal, () => reject(toFlotillaError(signal.reason)));
     try {
       return await Promise.race([opening.promise, promise]);
     } finally {
-      signal.removeEventListener('abort', onAbort);
+      forget();
     }
   }
 }

@@ -2,11 +2,10 @@ import type { FlotillaError } from '@flotilla/errors';
 import { connectionClosed, invalidArgument, toFlotillaError } from '@flotilla/errors/internal';
 import { ClientFrameWriter, readServerFrame, type ServerMessage, type WatchMessage } from '@flotilla/kv/protocol';
 import { CLIENT_FRAME_BYTES_TARGET, encodePing } from '@flotilla/kv/internal/protocol';
-import type { Runtime } from '@flotilla/runtime';
-import type { CloseReason, Connection, Handshake, Transport } from '@flotilla/transport';
+import type { CloseReason, Connection } from '@flotilla/transport';
 import { decodeHello } from '@flotilla/wire';
 import { noAnswer } from '../client-errors.js';
-import { LinkDial } from './link-dial.js';
+import { type DialTarget, LinkDial } from './link-dial.js';
 import { LinkMonitor } from './link-monitor.js';
 
 /** A request on a link. */
@@ -36,12 +35,7 @@ export interface LinkWatch {
   lost(error: FlotillaError): void;
 }
 
-export interface NodeLinkOptions {
-  /** Canonical. */
-  readonly address: string;
-  readonly transport: Transport;
-  readonly handshake: Handshake;
-  readonly runtime: Runtime;
+export interface NodeLinkOptions extends DialTarget {
   readonly inFlightMax: number;
   /** The link opened, closed, fell silent or was heard again. */
   changed(link: NodeLink): void;
@@ -81,17 +75,13 @@ export class NodeLink {
   constructor(options: NodeLinkOptions) {
     this.#options = options;
     this.address = options.address;
-    const { address, transport, handshake, runtime } = options;
     this.#dial = new LinkDial({
-      address,
-      transport,
-      handshake,
-      runtime,
+      ...options,
       signal: this.#closing.signal,
       opened: (connection) => this.#opened(connection),
       failed: (error) => this.#failAll(error),
     });
-    this.#monitor = new LinkMonitor(runtime, {
+    this.#monitor = new LinkMonitor(options.runtime, {
       waiting: () =>
         this.#inFlight.size + this.#laneRequests.size > 0 ? 'answers' : this.#watches.size > 0 ? 'events' : undefined,
       // A failed ping counts as silence, which the monitor's timer handles.
@@ -322,13 +312,9 @@ export class NodeLink {
     this.#emit(connection);
   }
 
-  /** Sends the frame. Returns false if the connection is congested or broken. */
-  #emit(connection: Connection): boolean {
-    const frame = this.#writer.take();
-    return frame === undefined || this.#sendFrame(connection, frame);
-  }
-
-  #sendFrame(connection: Connection, frame: Uint8Array): boolean {
+  /** Sends a frame, by default the current one. Returns false if the connection is congested or broken. */
+  #emit(connection: Connection, frame: Uint8Array | undefined = this.#writer.take()): boolean {
+    if (frame === undefined) return true;
     try {
       if (connection.sendFrame(frame)) return true;
     } catch (error) {
@@ -345,7 +331,7 @@ export class NodeLink {
     const frame = this.#stalled;
     if (connection === undefined || frame === undefined) return;
     this.#stalled = undefined;
-    if (this.#sendFrame(connection, frame)) this.#flush();
+    if (this.#emit(connection, frame)) this.#flush();
   }
 
   #frames(connection: Connection, frames: readonly Uint8Array[]): void {

@@ -1,60 +1,36 @@
-import type { CommandAnswer, DeleteRangeAnswer, OperationAnswer, RangeAnswer } from '@flotilla/kv/protocol';
+import type { OperationAnswer, PutAnswer, RangeAnswer, TxnAnswer } from '@flotilla/kv/protocol';
+import type { AnswerKind, AnswerOf } from '../request/pending-request.js';
 import { detachedPair, KeyValuePair, pairOf } from './key-value-pair.js';
-import type { PutResult, TxnOpResult, TxnResult, WriteResult } from './results.js';
+import type { PutResult, TxnOpResult, TxnResult } from './results.js';
 
-/** A group's answer to a range read. */
-export interface GroupRange {
+/** An answer, and where it came from. */
+export interface GroupAnswer<K extends AnswerKind> {
+  readonly answer: AnswerOf<K>;
+  readonly revision: number;
   readonly group: number;
-  /** The node that answered. */
   readonly node: number;
-  readonly revision: number;
-  readonly answer: RangeAnswer;
 }
 
-/** A group's answer to a delete. */
-export interface GroupDelete {
-  readonly group: number;
-  readonly revision: number;
-  readonly answer: DeleteRangeAnswer;
+export function groupAnswer<K extends AnswerKind>(
+  answer: AnswerOf<K>,
+  revision: number,
+  group: number,
+  node: number,
+): GroupAnswer<K> {
+  return { answer, revision, group, node };
 }
 
-/** The error for an answer that does not match its command. */
-export function wrongAnswerKind(answer: { readonly kind: string }, wanted: string): Error {
-  return new Error(`an answer of kind ${answer.kind} to a ${wanted}`);
-}
-
-export function readPut({ revision, answer }: CommandAnswer, group: number): PutResult {
-  if (answer.kind !== 'put') throw wrongAnswerKind(answer, 'put');
-  return { group, revision, prevKv: answer.prevKv === undefined ? undefined : detachedPair(answer.prevKv) };
+export function readPut({ prevKv }: PutAnswer, revision: number, group: number): PutResult {
+  return { group, revision, prevKv: prevKv === undefined ? undefined : detachedPair(prevKv) };
 }
 
 /** The result of a get: its pair, with bytes of its own. */
-export function readGet({ answer }: CommandAnswer): KeyValuePair | undefined {
-  if (answer.kind !== 'range') throw wrongAnswerKind(answer, 'range');
-  const [kv] = answer.kvs;
+export function readGet({ kvs: [kv] }: RangeAnswer): KeyValuePair | undefined {
   return kv === undefined ? undefined : detachedPair(kv);
 }
 
-/** One group's part of a range. */
-export function readRange({ revision, answer }: CommandAnswer, group: number, node: number): GroupRange {
-  if (answer.kind !== 'range') throw wrongAnswerKind(answer, 'range');
-  return { group, node, revision, answer };
-}
-
-/** One group's part of a delete. */
-export function readDelete({ revision, answer }: CommandAnswer, group: number): GroupDelete {
-  if (answer.kind !== 'deleteRange') throw wrongAnswerKind(answer, 'delete');
-  return { group, revision, answer };
-}
-
-export function readTxn({ revision, answer }: CommandAnswer, group: number): TxnResult {
-  if (answer.kind !== 'txn') throw wrongAnswerKind(answer, 'txn');
-  return { group, revision, succeeded: answer.succeeded, results: answer.answers.map(memberResult) };
-}
-
-export function readCompact({ revision, answer }: CommandAnswer, group: number): WriteResult {
-  if (answer.kind !== 'compact') throw wrongAnswerKind(answer, 'compact');
-  return { group, revision };
+export function readTxn({ succeeded, answers }: TxnAnswer, revision: number, group: number): TxnResult {
+  return { group, revision, succeeded, results: answers.map(memberResult) };
 }
 
 function memberResult(answer: OperationAnswer): TxnOpResult {
@@ -66,15 +42,11 @@ function memberResult(answer: OperationAnswer): TxnOpResult {
       return { kind: 'range', kvs: answer.kvs.map((kv) => new KeyValuePair(kv)), count, more };
     }
     case 'deleteRange':
-      return {
-        kind: 'delete',
-        deleted: answer.deleted,
-        prevKvs: answer.prevKvs.map((kv) => new KeyValuePair(kv)),
-      };
+      return { kind: 'delete', deleted: answer.deleted, prevKvs: answer.prevKvs.map((kv) => new KeyValuePair(kv)) };
     case 'txn':
       return { kind: 'txn', succeeded: answer.succeeded, results: answer.answers.map(memberResult) };
     case 'leaseGrant':
       // Transactions of the public interface grant no leases.
-      throw wrongAnswerKind(answer, 'txn');
+      throw new Error('unexpected answer of kind leaseGrant in a transaction');
   }
 }

@@ -3,25 +3,6 @@ import type { Rule } from '@flotilla/errors';
 import { badArgument, DURATION, isBytes, type Rules, SIGNAL } from '@flotilla/errors/internal';
 import { checkKeyspace } from '@flotilla/kv/internal/protocol';
 
-export type { Rule } from '@flotilla/errors';
-export {
-  badArgument,
-  check,
-  checkOptions,
-  DURATION,
-  FLAG,
-  isBytes,
-  LIST,
-  oneOf,
-  POSITIVE,
-  record,
-  type Rules,
-  shown,
-  SIGNAL,
-  TEXT,
-  WHOLE,
-} from '@flotilla/errors/internal';
-
 /** A key or a value: bytes, or text that is taken as UTF-8. */
 export type BytesLike = string | Uint8Array;
 

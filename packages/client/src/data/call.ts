@@ -3,7 +3,7 @@ import { type Command, type Consistency, encodeCommand } from '@flotilla/kv/prot
 import { checkCommand, GROUP_WIDE_VSHARD, groupOfKeyspace } from '@flotilla/kv/internal/protocol';
 import { vshardOfKey } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
-import type { AnswerReader } from '../request/pending-request.js';
+import type { AnswerKind, AnswerReader } from '../request/pending-request.js';
 import type { RequestEngine } from '../request/request-engine.js';
 import type { CallOptions } from './requests.js';
 
@@ -49,51 +49,34 @@ export class Caller {
     return new Caller(this.#engine, this.#runtime, timeoutMs, this.#runtime.now() + timeoutMs);
   }
 
-  /** Runs a write. @throws {FlotillaError} if `checkCommand` refuses it */
-  write<T>(
+  /**
+   * Runs a write, or a read of some consistency. The answer must be of the command's kind.
+   *
+   * @param operation Names the call in messages
+   * @throws {FlotillaError} if `checkCommand` refuses the command
+   */
+  send<K extends AnswerKind, T>(
+    mode: 'write' | Consistency,
     operation: string,
-    command: Command,
-    to: Destination,
-    options: CallOptions | undefined,
-    read: AnswerReader,
-  ): Promise<T> {
-    return this.#submit('write', operation, command, to, 'linearizable', options, read);
-  }
-
-  /** Runs a read. @throws {FlotillaError} if `checkCommand` refuses it */
-  read<T>(
-    operation: string,
-    command: Command,
-    to: Destination,
-    consistency: Consistency,
-    options: CallOptions | undefined,
-    read: AnswerReader,
-  ): Promise<T> {
-    return this.#submit('read', operation, command, to, consistency, options, read);
-  }
-
-  #submit<T>(
-    kind: 'read' | 'write',
-    operation: string,
-    command: Command,
+    command: Command & { readonly operation: { readonly kind: K } },
     { vshard, group, near = 0, splits }: Destination,
-    consistency: Consistency,
     options: CallOptions | undefined,
-    read: AnswerReader,
+    read: AnswerReader<K, T>,
   ): Promise<T> {
     const bytes = encodeCommand(splits === undefined ? command : { ...command, splits });
     checkCommand(command, bytes.length);
     const timeoutMs = options?.timeoutMs ?? this.#timeoutMs;
     return new Promise<T>((resolve, reject: (error: FlotillaError) => void) => {
       this.#engine.submit({
-        kind,
+        kind: mode === 'write' ? 'write' : 'read',
         operation,
         command: bytes,
         vshard,
         group,
-        consistency,
+        consistency: mode === 'write' ? 'linearizable' : mode,
         near,
         splits,
+        expects: command.operation.kind,
         read,
         deadline: this.#deadline ?? this.#runtime.now() + timeoutMs,
         timeoutMs,

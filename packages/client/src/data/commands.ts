@@ -1,5 +1,13 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { checkUnknownOptions, limitExceeded } from '@flotilla/errors/internal';
+import {
+  badArgument,
+  check,
+  checkUnknownOptions,
+  limitExceeded,
+  oneOf,
+  record,
+  WHOLE,
+} from '@flotilla/errors/internal';
 import {
   type Compare,
   type CompareRelation,
@@ -13,7 +21,7 @@ import {
 } from '@flotilla/kv/protocol';
 import { deleteRangeOperation } from '@flotilla/kv/internal/protocol';
 import { rangeOf } from './key-selector.js';
-import { badArgument, type BytesLike, bytesOf, check, oneOf, record, WHOLE } from './arguments.js';
+import { type BytesLike, bytesOf } from './arguments.js';
 import {
   checkCall,
   COMPARE_FIELDS,
@@ -37,22 +45,11 @@ const TARGET = oneOf('version', 'create', 'mod', 'value');
 /** Converts range options to the operation that each group runs. */
 export function rangeOperationOf(
   range: KeyRange,
-  options: { readonly [Name in keyof RangeOptions]?: RangeOptions[Name] | undefined },
+  options: RangeOptions,
   overrides: Partial<RangeOperation> = {},
 ): RangeOperation {
-  return rangeOperation(range, {
-    revision: options.revision ?? 0,
-    limit: options.limit ?? 0,
-    sortTarget: options.sortTarget ?? 'key',
-    sortOrder: options.sortOrder ?? 'none',
-    keysOnly: options.keysOnly ?? false,
-    countOnly: options.countOnly ?? false,
-    minModRevision: options.minModRevision ?? 0,
-    maxModRevision: options.maxModRevision ?? 0,
-    minCreateRevision: options.minCreateRevision ?? 0,
-    maxCreateRevision: options.maxCreateRevision ?? 0,
-    ...overrides,
-  });
+  // `count` is not an option of the caller.
+  return { ...rangeOperation(range, options), count: 'total', ...overrides };
 }
 
 /**

@@ -1,9 +1,6 @@
-import { toFlotillaError } from '@flotilla/errors/internal';
-import type { Command } from '@flotilla/kv/protocol';
+import { badArgument, check, checkOptions, POSITIVE, record, toFlotillaError } from '@flotilla/errors/internal';
 import { cursorScope, decodeCursor, groupOfKeyspace } from '@flotilla/kv/internal/protocol';
 import { withOutcome } from '../client-errors.js';
-import { readCompact } from './answers.js';
-import { badArgument, check, checkOptions, POSITIVE, record } from './arguments.js';
 import { type Caller, groupWide } from './call.js';
 import { rangeOf } from './key-selector.js';
 import { checkCall, COMPACT_RULES, COMPACT_TARGET_RULES } from './option-rules.js';
@@ -18,8 +15,8 @@ export async function compact(
 ): Promise<readonly WriteResult[]> {
   checkCall(options, COMPACT_RULES);
   const parts = compactions(target).map(({ group, revision }) => {
-    const command: Command = { keyspace: 0, operation: { kind: 'compact', revision } };
-    return caller.write<WriteResult>('compact', command, groupWide(group), options, readCompact);
+    const command = { keyspace: 0, operation: { kind: 'compact', revision } } as const;
+    return caller.send('write', 'compact', command, groupWide(group), options, (_, at) => ({ group, revision: at }));
   });
   return all(parts);
 }

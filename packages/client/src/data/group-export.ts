@@ -9,10 +9,10 @@ import {
   STORED_KEY_BYTES_MAX,
 } from '@flotilla/kv/internal/protocol';
 import { METADATA_GROUP } from '@flotilla/routing';
-import { delay, type Runtime, withDeadline } from '@flotilla/runtime';
+import { delay, withDeadline } from '@flotilla/runtime';
 import { callTimedOut } from '../client-errors.js';
-import type { ClusterView } from '../cluster-view/cluster-view.js';
-import { backoffMs, RETRY_BACKOFF } from '../connection/backoff.js';
+import type { ClientContext } from '../cluster-view/cluster-view.js';
+import { attemptLimitMs, backoffMs, RETRY_BACKOFF } from '../connection/backoff.js';
 import type { NodeLink } from '../connection/node-link.js';
 import type { CallOptions } from './requests.js';
 import { splitOff } from './spread.js';
@@ -61,17 +61,11 @@ export interface GroupPage {
   readonly pairs: Uint8Array;
 }
 
-export interface GroupExportParts {
-  readonly view: ClusterView;
-  readonly runtime: Runtime;
-  readonly requestTimeoutMs: number;
-  readonly attemptTimeoutMs: number;
+export interface GroupExportParts extends ClientContext {
   /** Called with the reason for a delay, and with undefined when a page arrives. */
   readonly waitsFor: (reason: FlotillaError | undefined) => void;
 }
 
-/** How often the timeout of an attempt can double. */
-const ATTEMPT_DOUBLINGS_MAX = 4;
 const FROM_START = new Uint8Array(0);
 
 /**
@@ -166,9 +160,9 @@ class Replicas {
 
   /** A page, from whichever replica has it. */
   page(revision: number, from: Uint8Array): Promise<ExportPage | 'compacted'> {
-    const { runtime, requestTimeoutMs, waitsFor } = this.#parts;
+    const { runtime, settings, waitsFor } = this.#parts;
     const request = { group: this.#group, revision, from, stale: this.#isStale, splits: this.#splits };
-    const { signal, timeoutMs: ms = requestTimeoutMs } = this.#options;
+    const { signal, timeoutMs: ms = settings.requestTimeoutMs } = this.#options;
     let last: FlotillaError | undefined;
     const where = this.#node === undefined ? '' : ` from node ${this.#node}`;
     const expired = (): FlotillaError => callTimedOut(`reading group ${this.#group}${where}`, ms, 'definite', last);
@@ -208,8 +202,8 @@ class Replicas {
   }
 
   async #ask(link: NodeLink, request: ExportRequest, round: number, signal: AbortSignal): Promise<ExportPage> {
-    const { runtime, attemptTimeoutMs } = this.#parts;
-    const ms = attemptTimeoutMs * 2 ** Math.min(round - 1, ATTEMPT_DOUBLINGS_MAX);
+    const { runtime, settings } = this.#parts;
+    const ms = attemptLimitMs(settings.attemptTimeoutMs, round);
     const expired = (): FlotillaError => callTimedOut(`a page from ${link.address}`, ms, 'definite');
     const body = encodeExportRequest(request);
     const reply = await withDeadline(runtime, { ms, signal, expired }, (inner) => link.request(body, inner));

@@ -1,6 +1,6 @@
 import { compare } from '@flotilla/bytes';
 import type { KeyValue, SortOrder, SortTarget } from '@flotilla/kv/protocol';
-import type { GroupRange } from './answers.js';
+import type { GroupAnswer } from './answers.js';
 
 /** Compares two pairs. Negative if `a` comes first. */
 export type PairOrder = (a: KeyValue, b: KeyValue) => number;
@@ -25,7 +25,7 @@ const BY_TARGET: { readonly [T in Exclude<SortTarget, 'key'>]: PairOrder } = {
  * the next pair is then unknown.
  */
 export function mergeRanges(
-  parts: readonly GroupRange[],
+  parts: readonly GroupAnswer<'range'>[],
   order: PairOrder,
   limit: number,
 ): { readonly kvs: readonly KeyValue[]; readonly more: boolean } {

@@ -1,7 +1,7 @@
-import { checkUnknownOptions } from '@flotilla/errors/internal';
+import { badArgument, checkUnknownOptions, isBytes, record } from '@flotilla/errors/internal';
 import { ALL_KEYS, type KeyRange } from '@flotilla/kv/protocol';
 import { prefixRange, RANGE_END_OPEN } from '@flotilla/kv/internal/protocol';
-import { badArgument, type BytesLike, bytesOf, isBytes, record } from './arguments.js';
+import { type BytesLike, bytesOf } from './arguments.js';
 import { KeyValuePair } from './key-value-pair.js';
 import { SELECTORS } from './option-rules.js';
 

@@ -1,17 +1,16 @@
-import { checkUnknownOptions, type KnownOptions } from '@flotilla/errors/internal';
 import {
-  CALL_RULES,
   checkOptions,
+  checkUnknownOptions,
   FLAG,
-  KEY_CALL_RULES,
-  KEYSPACE,
+  type KnownOptions,
   LIST,
   oneOf,
   POSITIVE,
   type Rules,
   TEXT,
   WHOLE,
-} from './arguments.js';
+} from '@flotilla/errors/internal';
+import { CALL_RULES, KEY_CALL_RULES, KEYSPACE } from './arguments.js';
 
 /** The options of one call: their rules, and the unknown ones that it refuses. */
 export interface CallRules extends KnownOptions {

@@ -1,11 +1,11 @@
 import { compare } from '@flotilla/bytes';
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { toFlotillaError } from '@flotilla/errors/internal';
-import { type KeyRange, rangeOperation } from '@flotilla/kv/protocol';
+import { type KeyRange, type RangeAnswer, rangeOperation } from '@flotilla/kv/protocol';
 import { deleteRangeOperation, vshardOfRange } from '@flotilla/kv/internal/protocol';
 import { reasonOf } from '../client-errors.js';
 import type { ClusterView } from '../cluster-view/cluster-view.js';
-import { type GroupDelete, type GroupRange, readDelete, readRange } from './answers.js';
+import { groupAnswer, type GroupAnswer } from './answers.js';
 import type { Caller, Destination } from './call.js';
 import { KeyValuePair } from './key-value-pair.js';
 import type { DeleteOptions } from './requests.js';
@@ -97,13 +97,12 @@ export class RangeDelete {
   }
 
   /** With `prevKv`, the page has the values too. So it ends before the answer of the step would be too large. */
-  async #nextKeys(range: KeyRange, to: Destination): Promise<GroupRange['answer']> {
+  async #nextKeys(range: KeyRange, to: Destination): Promise<RangeAnswer> {
     const keysOnly = this.#options.prevKv !== true;
     const operation = rangeOperation(range, { limit: STEP_KEYS, keysOnly, count: 'returned' });
     const command = { keyspace: this.#keyspace, operation };
     const at = this.#destinationOf(range, to);
-    return (await this.#caller.read<GroupRange>('delete', command, at, 'linearizable', this.#options, readRange))
-      .answer;
+    return this.#caller.send('linearizable', 'delete', command, at, this.#options, (answer) => answer);
   }
 
   /** Resolves to false if the range holds too much for one command. */
@@ -111,7 +110,7 @@ export class RangeDelete {
     const command = { keyspace: this.#keyspace, operation: deleteRangeOperation(range, this.#options) };
     const at = this.#destinationOf(range, to);
     try {
-      this.#count(await this.#caller.write<GroupDelete>('delete', command, at, this.#options, readDelete));
+      this.#count(await this.#caller.send('write', 'delete', command, at, this.#options, groupAnswer));
       return true;
     } catch (error) {
       if (exceedsRangeLimit(error)) return false;
@@ -119,7 +118,7 @@ export class RangeDelete {
     }
   }
 
-  #count({ group, revision, answer }: GroupDelete): void {
+  #count({ group, revision, answer }: GroupAnswer<'deleteRange'>): void {
     this.#deleted += answer.deleted;
     for (const kv of answer.prevKvs) this.#prevKvs.push(new KeyValuePair(kv));
     this.#writes.set(group, { group, revision });

@@ -1,16 +1,9 @@
-import {
-  type Command,
-  type Consistency,
-  KEY_BYTES_MAX,
-  type KeyRange,
-  type KeyValue,
-  type RangeOperation,
-} from '@flotilla/kv/protocol';
+import { badArgument } from '@flotilla/errors/internal';
+import { KEY_BYTES_MAX, type KeyRange, type KeyValue, rangeOperation } from '@flotilla/kv/protocol';
 import { checkRange, cursorScope, decodeCursor, encodeCursor, prefixEnd } from '@flotilla/kv/internal/protocol';
 import { invalidAnswer } from '../client-errors.js';
 import type { ClusterView } from '../cluster-view/cluster-view.js';
-import { type GroupRange, readRange } from './answers.js';
-import { badArgument } from './arguments.js';
+import { groupAnswer, type GroupAnswer } from './answers.js';
 import type { Caller, Destination } from './call.js';
 import { rangeOperationOf } from './commands.js';
 import { mergeRanges, pairOrder } from './group-merge.js';
@@ -19,7 +12,7 @@ import { type KeySelector, rangeOf } from './key-selector.js';
 import { checkCall, RANGE_RULES, SCAN_RULES } from './option-rules.js';
 import type { RangeOptions, ScanOptions } from './requests.js';
 import type { RangeResult } from './results.js';
-import { acrossSplits, positionOf, type Spread, spreadOf } from './spread.js';
+import { acrossSplits, positionOf, spreadOf } from './spread.js';
 
 const PAGE_LIMIT_DEFAULT = 1_000;
 const BUFFERED_PAIRS_DEFAULT = 4_096;
@@ -55,16 +48,20 @@ export class RangeReader {
       throw badArgument('cursor', 'be left out for a count, and for pages not sorted by key', options.cursor);
     }
     const start = pageStart(whole, keyspace, options.cursor, descending);
-    const parts = await this.#parts(spread, keyspace, start, options, {
-      limit: options.countOnly === true ? 0 : limit,
-      count: 'total',
+    const consistency = options.consistency ?? 'linearizable';
+    const parts = await acrossSplits(this.#view, spread.destinations, async (to) => {
+      const revision = positionOf(this.#view, start.revisions, to.group) ?? options.revision ?? 0;
+      const operation = rangeOperationOf(start.range, options, {
+        limit: options.countOnly === true ? 0 : limit,
+        revision,
+      });
+      const part = await this.#caller.send(consistency, 'range', { keyspace, operation }, to, options, groupAnswer);
+      return revision === 0 ? part : { ...part, revision };
     });
+    parts.sort((a, b) => a.group - b.group);
     if (parts.length > 1) refuseRevisions(options);
-    const { kvs, more } = mergeRanges(
-      parts,
-      pairOrder(options.sortTarget ?? 'key', options.sortOrder ?? 'none'),
-      limit,
-    );
+    const order = pairOrder(options.sortTarget ?? 'key', options.sortOrder ?? 'none');
+    const { kvs, more } = mergeRanges(parts, order, limit);
     const revisions = parts.map(({ group, revision }) => ({ group, revision }));
     return {
       kvs: kvs.map((kv) => new KeyValuePair(kv)),
@@ -75,33 +72,6 @@ export class RangeReader {
         : undefined,
       revisions,
     };
-  }
-
-  async #parts(
-    spread: Spread,
-    keyspace: number,
-    start: PageStart,
-    options: RangeOptions,
-    overrides: Partial<RangeOperation>,
-  ): Promise<GroupRange[]> {
-    const consistency = options.consistency ?? 'linearizable';
-    const parts = await acrossSplits(this.#view, spread.destinations, async (to) => {
-      const revision = positionOf(this.#view, start.revisions, to.group) ?? options.revision ?? 0;
-      const operation = rangeOperationOf(start.range, options, { ...overrides, revision });
-      const part = await this.#read('range', { keyspace, operation }, to, consistency, options);
-      return revision === 0 ? part : { ...part, revision };
-    });
-    return parts.sort((a, b) => a.group - b.group);
-  }
-
-  #read(
-    operation: string,
-    command: Command,
-    to: Destination,
-    consistency: Consistency,
-    options: RangeOptions | ScanOptions,
-  ): Promise<GroupRange> {
-    return this.#caller.read(operation, command, to, consistency, options, readRange);
   }
 
   /**
@@ -123,19 +93,12 @@ export class RangeReader {
     const descending = options.sortOrder === 'descend';
     const buffered = options.bufferedPairsMax ?? BUFFERED_PAIRS_DEFAULT;
     const limit = Math.max(1, Math.floor(buffered / destinations.length));
+    const consistency = options.consistency ?? 'linearizable';
+    const sortOrder = options.sortOrder ?? 'none';
+    const keysOnly = options.keysOnly ?? false;
     const fetch = async (to: Destination, range: KeyRange, revision: number): Promise<ScanPage> => {
-      const operation = rangeOperationOf(
-        range,
-        { sortOrder: options.sortOrder, keysOnly: options.keysOnly, revision, limit },
-        { count: 'returned' },
-      );
-      const part = await this.#read(
-        'scan',
-        { keyspace, operation },
-        to,
-        options.consistency ?? 'linearizable',
-        options,
-      );
+      const operation = rangeOperation(range, { sortOrder, keysOnly, revision, limit, count: 'returned' });
+      const part = await this.#caller.send(consistency, 'scan', { keyspace, operation }, to, options, groupAnswer);
       return new ScanPage(to, part, revision);
     };
     const pages = new Set(
@@ -143,7 +106,7 @@ export class RangeReader {
         fetch(to, start.range, positionOf(this.#view, start.revisions, to.group) ?? 0),
       ),
     );
-    const order = pairOrder('key', options.sortOrder ?? 'none');
+    const order = pairOrder('key', sortOrder);
     for (;;) {
       let best: ScanPage | undefined;
       // The loop also visits the pages that it adds.
@@ -170,11 +133,11 @@ class ScanPage {
   /** The destination of the next page. The same node is asked first: it has the revision, while others may be behind. */
   readonly to: Destination;
   readonly revision: number;
-  readonly #part: GroupRange;
+  readonly #part: GroupAnswer<'range'>;
   #at = 0;
 
   /** @param revision The revision that was asked for; 0: the newest */
-  constructor(to: Destination, part: GroupRange, revision: number) {
+  constructor(to: Destination, part: GroupAnswer<'range'>, revision: number) {
     this.to = { ...to, near: part.node };
     this.revision = revision === 0 ? part.revision : revision;
     this.#part = part;
@@ -222,18 +185,19 @@ function pageStart(whole: KeyRange, keyspace: number, cursor: string | undefined
   };
 }
 
+const REVISION_OPTIONS = [
+  'revision',
+  'minModRevision',
+  'maxModRevision',
+  'minCreateRevision',
+  'maxCreateRevision',
+] as const;
 const SPREAD_REVISION =
   'be left out for a range over several groups, each with its own revisions; use a cursor, a hash tag or a pinned keyspace';
 
 /** Each group has its own revision counter, so one revision cannot apply to several groups. */
 function refuseRevisions(options: RangeOptions): void {
-  for (const name of [
-    'revision',
-    'minModRevision',
-    'maxModRevision',
-    'minCreateRevision',
-    'maxCreateRevision',
-  ] as const) {
+  for (const name of REVISION_OPTIONS) {
     if ((options[name] ?? 0) !== 0) throw badArgument(name, SPREAD_REVISION, options[name]);
   }
 }

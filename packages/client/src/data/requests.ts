@@ -26,14 +26,18 @@ export interface PutOptions extends KeyCallOptions {
   readonly lease?: number;
 }
 
-/** Options for `get`. */
-export interface GetOptions extends KeyCallOptions {
-  /** The consistency of the read (default `linearizable`). */
+/** Options for every read. */
+interface ReadOptions extends KeyCallOptions {
+  /** The consistency of the read (default `linearizable`). Later pages use the same revisions as the first. */
   readonly consistency?: Consistency;
+  /** Leaves values out. */
+  readonly keysOnly?: boolean;
+}
+
+/** Options for `get`. */
+export interface GetOptions extends ReadOptions {
   /** As of this revision of the key's group; default: now. */
   readonly revision?: number;
-  /** Leaves the value out. */
-  readonly keysOnly?: boolean;
 }
 
 /** Options for `delete`. */
@@ -43,17 +47,13 @@ export interface DeleteOptions extends KeyCallOptions {
 }
 
 /** Options for `range`. */
-export interface RangeOptions extends KeyCallOptions {
-  /** The consistency of the read (default `linearizable`). */
-  readonly consistency?: Consistency;
+export interface RangeOptions extends ReadOptions {
   /** Maximum number of pairs in the page (default 1,000). */
   readonly limit?: number;
   /** The field to sort by (default `key`). Only pages by key can be continued by a cursor. */
   readonly sortTarget?: SortTarget;
   /** Direction (default ascending). */
   readonly sortOrder?: SortOrder;
-  /** Leaves values out. */
-  readonly keysOnly?: boolean;
   /** Returns only the count. */
   readonly countOnly?: boolean;
   /** Reads at this revision. The range must be within one hash tag or a pinned keyspace. */
@@ -68,11 +68,7 @@ export interface RangeOptions extends KeyCallOptions {
 }
 
 /** Options for `scan`. */
-export interface ScanOptions extends KeyCallOptions {
-  /** Consistency of the first page (default `linearizable`). Later pages use the same revisions. */
-  readonly consistency?: Consistency;
-  /** Leaves values out. */
-  readonly keysOnly?: boolean;
+export interface ScanOptions extends ReadOptions {
   /** `descend`: from the last key to the first. */
   readonly sortOrder?: SortOrder;
   /** Continues an earlier scan. */

@@ -1,5 +1,6 @@
 import { FlotillaError } from '@flotilla/errors';
 import type { Runtime, Timer } from '@flotilla/runtime';
+import type { ClientContext } from '../cluster-view/cluster-view.js';
 import { DONE } from '../request/long-calls.js';
 import type { Lease } from './lease-api.js';
 
@@ -31,10 +32,7 @@ export function elapsedSince(runtime: Runtime, { now, wall }: Moment): number {
 }
 
 /** The keeper of a held lease. */
-export interface HeldLeaseOwner {
-  readonly runtime: Runtime;
-  /** The longest that `release` waits for the cluster, in ms. */
-  readonly requestTimeoutMs: number;
+export interface HeldLeaseOwner extends Pick<ClientContext, 'runtime' | 'settings'> {
   /** Ends the lease on the servers, however long that takes. Never rejects. */
   end(lease: HeldLease): Promise<void>;
 }
@@ -159,13 +157,13 @@ export class HeldLease implements Lease {
   /** Waits for the cluster only while the lease is trusted. The owner goes on trying after that. */
   release(): Promise<void> {
     if (this.#released !== undefined) return this.#released;
-    const { runtime, requestTimeoutMs } = this.#owner;
+    const { runtime, settings } = this.#owner;
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#released = promise;
     this.#timer?.cancel();
     this.#end.abort(DONE);
     if (this.#isLost) resolve();
-    else this.#timer = runtime.setTimer(Math.min(this.remainingMs, requestTimeoutMs), resolve);
+    else this.#timer = runtime.setTimer(Math.min(this.remainingMs, settings.requestTimeoutMs), resolve);
     void this.#owner.end(this).then(() => {
       this.#timer?.cancel();
       resolve();

@@ -2,10 +2,13 @@ import { isFlotillaError } from '@flotilla/errors';
 import type { LeaseGrantOperation, TxnOperation } from '@flotilla/kv/protocol';
 import { LEASES_AT_ONCE_MAX } from '@flotilla/kv/internal/protocol';
 import type { Runtime, Timer } from '@flotilla/runtime';
+import type { ClientSettings } from '../client-options.js';
+import type { ClientContext } from '../cluster-view/cluster-view.js';
+import type { GroupAnswer } from '../data/answers.js';
 import type { CallOptions } from '../data/requests.js';
 import { DONE, type LongCalls, pause } from '../request/long-calls.js';
 import { elapsedSince, HeldLease, type HeldLeaseOwner, KEY_GONE, type Moment, momentOf } from './held-lease.js';
-import type { LeaseCalls, LeasedTxn } from './lease-calls.js';
+import type { LeaseCalls } from './lease-calls.js';
 
 /** A share of the time to live. Keep-alives that are due within it are batched, and a failed one is retried after it. */
 const BATCH_SHARE = 1 / 12;
@@ -32,15 +35,13 @@ export interface LeaseRequest {
 }
 
 /** A lease, and the transaction that granted it. */
-export interface Grant extends LeasedTxn {
+export interface Grant extends GroupAnswer<'txn'> {
   readonly lease: HeldLease;
 }
 
-export interface KeptLeasesOptions {
+export interface KeptLeasesOptions extends ClientContext {
   readonly calls: LeaseCalls;
   readonly long: LongCalls;
-  readonly runtime: Runtime;
-  readonly requestTimeoutMs: number;
   /** Called when a leader has answered a keep-alive. */
   readonly renewed: () => void;
   /** Whether some node answers, and none reports a lost quorum. */
@@ -50,9 +51,7 @@ export interface KeptLeasesOptions {
 /** The leases of a client, from grant to revocation. All keep-alives that are due go in one message to each group. */
 export class KeptLeases implements HeldLeaseOwner {
   readonly runtime: Runtime;
-  readonly requestTimeoutMs: number;
-  readonly #calls: LeaseCalls;
-  readonly #long: LongCalls;
+  readonly settings: ClientSettings;
   readonly #options: KeptLeasesOptions;
   readonly #held = new Set<HeldLease>();
   /** Aborts when `close` has nothing left to wait for, or stops waiting. */
@@ -66,10 +65,8 @@ export class KeptLeases implements HeldLeaseOwner {
 
   constructor(options: KeptLeasesOptions) {
     this.#options = options;
-    this.#calls = options.calls;
-    this.#long = options.long;
     this.runtime = options.runtime;
-    this.requestTimeoutMs = options.requestTimeoutMs;
+    this.settings = options.settings;
   }
 
   /**
@@ -84,21 +81,21 @@ export class KeptLeases implements HeldLeaseOwner {
     txnOf: (grant: LeaseGrantOperation) => Omit<TxnOperation, 'kind'>,
   ): Promise<Grant | undefined> {
     for (;;) {
-      const id = this.#calls.newId(keyspace, key);
+      const id = this.#options.calls.newId(keyspace, key);
       const operation = { kind: 'txn', ...txnOf({ kind: 'leaseGrant', lease: id, ttlMs }) } as const;
       let sent = momentOf(this.runtime);
       let isGranted = false;
       this.#pending++;
       try {
-        const done = await this.#calls.txn(operation, keyspace, id, call);
+        const done = await this.#options.calls.txn(operation, keyspace, id, call);
         const [granted] = done.answer.answers;
         if (granted?.kind !== 'leaseGrant') return undefined;
         isGranted = true;
         if (this.isLate(sent)) {
           sent = momentOf(this.runtime);
-          if ((await this.#calls.keepAlive(keyspace, [id], call)).ttlMs[0] === 0) continue;
+          if ((await this.#options.calls.keepAlive(keyspace, [id], call)).answer.ttlMs[0] === 0) continue;
         }
-        this.#long.closing.throwIfAborted();
+        this.#options.long.closing.throwIfAborted();
         const lease = new HeldLease(this, keyspace, id, granted.ttlMs, sent);
         if (lease.isLost) continue;
         lease.revision = done.revision;
@@ -125,9 +122,9 @@ export class KeptLeases implements HeldLeaseOwner {
     lease.isKeyGone = true;
     const call = { timeoutMs: CAUSE_MS, signal: lease.ended };
     // The lease is lost either way. Without an answer, only the cause is less exact.
-    const answer = await this.#calls.keepAlive(lease.keyspace, [lease.id], call).catch(() => undefined);
-    if (answer === undefined) lease.lose(KEY_GONE);
-    else lease.lose(answer.ttlMs[0] === 0 ? this.#whyEnded(lease, answer.revision) : 'its key was deleted');
+    const reply = await this.#options.calls.keepAlive(lease.keyspace, [lease.id], call).catch(() => undefined);
+    if (reply === undefined) lease.lose(KEY_GONE);
+    else lease.lose(reply.answer.ttlMs[0] === 0 ? this.#whyEnded(lease, reply.revision) : 'its key was deleted');
   }
 
   #whyEnded(lease: HeldLease, revision: number): string {
@@ -155,7 +152,7 @@ export class KeptLeases implements HeldLeaseOwner {
     let next = Infinity;
     for (const lease of this.#held) {
       if (lease.isRenewing || lease.ended.aborted) continue;
-      const group = this.#calls.groupOf(lease.keyspace, lease.id);
+      const group = this.#options.calls.groupOf(lease.keyspace, lease.id);
       if (lease.renewAt > sent.now + lease.ttlMs * BATCH_SHARE) {
         next = Math.min(next, lease.renewAt);
       } else if (group === undefined) {
@@ -187,18 +184,18 @@ export class KeptLeases implements HeldLeaseOwner {
       timeoutMs = Math.min(timeoutMs, lease.ttlMs / 3);
     }
     // After a failure, the next attempt looks up the lease's group again.
-    const answer = await this.#calls.keepAlive(keyspace, ids, { timeoutMs }).catch(() => undefined);
-    if (answer !== undefined) this.#options.renewed();
+    const reply = await this.#options.calls.keepAlive(keyspace, ids, { timeoutMs }).catch(() => undefined);
+    if (reply !== undefined) this.#options.renewed();
     const now = this.runtime.now();
     for (const [at, lease] of leases.entries()) {
       lease.isRenewing = false;
-      if (answer === undefined) {
+      if (reply === undefined) {
         lease.renewAt = now + lease.ttlMs * BATCH_SHARE;
-      } else if ((answer.ttlMs[at] ?? 0) > 0) {
+      } else if ((reply.answer.ttlMs[at] ?? 0) > 0) {
         lease.confirm(sent);
-        lease.revision = answer.revision;
+        lease.revision = reply.revision;
       } else {
-        lease.lose(this.#whyEnded(lease, answer.revision));
+        lease.lose(this.#whyEnded(lease, reply.revision));
       }
       if (!lease.ended.aborted) this.#scheduleRenewal(lease.renewAt);
     }
@@ -211,17 +208,18 @@ export class KeptLeases implements HeldLeaseOwner {
 
   /** Ends a lease that may exist. Retries through an outage, since its keys would block others after it. */
   async #revoke(keyspace: number, id: number): Promise<void> {
+    const { calls, long } = this.#options;
     const { signal } = this.#closed;
     this.#pending++;
     // If the cluster refuses, the lease has ended, or will after its time to live.
-    await this.#long.retry(keyspace, signal, () => this.#calls.revoke(keyspace, id, { signal })).catch(() => undefined);
+    await long.retry(keyspace, signal, () => calls.revoke(keyspace, id, { signal })).catch(() => undefined);
     this.#revoked++;
     this.#settled();
   }
 
   #settled(): void {
     this.#pending--;
-    if (this.#pending === 0 && this.#long.closing.aborted) this.#closed.abort(DONE);
+    if (this.#pending === 0 && this.#options.long.closing.aborted) this.#closed.abort(DONE);
   }
 
   /** Ends all leases, also those being granted, so that others need not wait for the time to live. */

@@ -1,46 +1,13 @@
 import { vshardOfKey } from '@flotilla/routing';
-import type {
-  CommandAnswer,
-  Consistency,
-  KeyValue,
-  LeaseGrantOperation,
-  Operation,
-  RangeOperation,
-  TxnAnswer,
-} from '@flotilla/kv/protocol';
+import type { Consistency, LeaseGrantOperation, RangeOperation, TxnOperation } from '@flotilla/kv/protocol';
 import { groupOfKeyspace, leaseOfVshard, vshardOfLease } from '@flotilla/kv/internal/protocol';
 import type { Runtime } from '@flotilla/runtime';
-import type { ClusterView } from '../cluster-view/cluster-view.js';
+import type { ClientContext, ClusterView } from '../cluster-view/cluster-view.js';
 import { type Caller, type Destination, groupWide } from '../data/call.js';
 import type { CallOptions } from '../data/requests.js';
-import { wrongAnswerKind } from '../data/answers.js';
+import { groupAnswer, type GroupAnswer } from '../data/answers.js';
 import { acrossSplits, wholeGroup } from '../data/spread.js';
 import type { LeaseInfo } from './lease-api.js';
-
-export interface LeaseCallsOptions {
-  readonly caller: Caller;
-  readonly view: ClusterView;
-  readonly runtime: Runtime;
-}
-
-/** The result of a transaction, and its revision. */
-export interface LeasedTxn {
-  readonly revision: number;
-  readonly answer: TxnAnswer;
-}
-
-/** Keys, and the revision at which they were read. */
-export interface LeasedRange {
-  readonly revision: number;
-  readonly kvs: readonly KeyValue[];
-}
-
-/** The answer to a keep-alive. */
-export interface KeptAlive {
-  readonly revision: number;
-  /** The time to live of each lease; 0: it has ended. */
-  readonly ttlMs: readonly number[];
-}
 
 /** Single requests about leases. */
 export class LeaseCalls {
@@ -48,7 +15,7 @@ export class LeaseCalls {
   readonly #view: ClusterView;
   readonly #runtime: Runtime;
 
-  constructor({ caller, view, runtime }: LeaseCallsOptions) {
+  constructor({ view, runtime }: ClientContext, caller: Caller) {
     this.#caller = caller;
     this.#view = view;
     this.#runtime = runtime;
@@ -63,24 +30,13 @@ export class LeaseCalls {
   grant(keyspace: number, lease: number, ttlMs: number, options?: CallOptions): Promise<number> {
     const operation: LeaseGrantOperation = { kind: 'leaseGrant', lease, ttlMs };
     const to = destinationOf(keyspace, lease);
-    return this.#caller.write('granting a lease', { keyspace, operation }, to, options, ({ answer }) => {
-      if (answer.kind !== 'leaseGrant') throw wrongAnswerKind(answer, 'grant');
-      return answer.ttlMs;
-    });
+    return this.#caller.send('write', 'granting a lease', { keyspace, operation }, to, options, ({ ttlMs }) => ttlMs);
   }
 
   /** Runs a transaction on keys of the lease's vShard. */
-  txn(
-    operation: Extract<Operation, { readonly kind: 'txn' }>,
-    keyspace: number,
-    lease: number,
-    options?: CallOptions,
-  ): Promise<LeasedTxn> {
+  txn(operation: TxnOperation, keyspace: number, lease: number, options?: CallOptions): Promise<GroupAnswer<'txn'>> {
     const to = destinationOf(keyspace, lease);
-    return this.#caller.write('a transaction', { keyspace, operation }, to, options, ({ revision, answer }) => {
-      if (answer.kind !== 'txn') throw wrongAnswerKind(answer, 'txn');
-      return { revision, answer };
-    });
+    return this.#caller.send('write', 'a transaction', { keyspace, operation }, to, options, groupAnswer);
   }
 
   /**
@@ -92,14 +48,11 @@ export class LeaseCalls {
     { keyspace, id }: { readonly keyspace: number; readonly id: number },
     since: number,
     options: CallOptions,
-  ): Promise<LeasedRange> {
+  ): Promise<GroupAnswer<'range'>> {
     const near = this.#view.leaderLink(this.groupOf(keyspace, id) ?? 0)?.nodeId ?? 0;
     const to = { ...destinationOf(keyspace, id), near };
-    const read = (consistency: Consistency): Promise<LeasedRange> =>
-      this.#caller.read('range', { keyspace, operation }, to, consistency, options, ({ revision, answer }) => {
-        if (answer.kind !== 'range') throw wrongAnswerKind(answer, 'range');
-        return { revision, kvs: answer.kvs };
-      });
+    const read = (consistency: Consistency): Promise<GroupAnswer<'range'>> =>
+      this.#caller.send(consistency, 'range', { keyspace, operation }, to, options, groupAnswer);
     if (since === Infinity) return read('linearizable');
     const local = await read('stale');
     return local.revision >= since ? local : read('linearizable');
@@ -108,7 +61,8 @@ export class LeaseCalls {
   /** Ends a lease. Rejects with LeaseExpired if it has ended. */
   revoke(keyspace: number, lease: number, options?: CallOptions): Promise<void> {
     const command = { keyspace, operation: { kind: 'leaseRevoke', lease } } as const;
-    return this.#caller.write('revoking a lease', command, destinationOf(keyspace, lease), options, () => undefined);
+    const to = destinationOf(keyspace, lease);
+    return this.#caller.send('write', 'revoking a lease', command, to, options, () => undefined);
   }
 
   /** The group that holds a lease; undefined if that is not known now. */
@@ -117,17 +71,17 @@ export class LeaseCalls {
   }
 
   /** Keeps leases of one group alive. */
-  keepAlive(keyspace: number, leases: readonly number[], options?: CallOptions): Promise<KeptAlive> {
+  keepAlive(
+    keyspace: number,
+    leases: readonly number[],
+    options?: CallOptions,
+  ): Promise<GroupAnswer<'leaseKeepAlive'>> {
     const command = { keyspace, operation: { kind: 'leaseKeepAlive', leases } } as const;
-    const read = ({ revision, answer }: CommandAnswer): KeptAlive => {
-      if (answer.kind !== 'leaseKeepAlive') throw wrongAnswerKind(answer, 'keep-alive');
-      return { revision, ttlMs: answer.ttlMs };
-    };
     // One lease follows its vShard through a split. A batch fails with WrongOwner, and the caller regroups it.
     const [first = 0] = leases;
     const group = keyspace === 0 && leases.length > 1 ? this.groupOf(keyspace, first) : undefined;
     const to = group === undefined ? destinationOf(keyspace, first) : wholeGroup(this.#view, group);
-    return this.#caller.read('keeping leases alive', command, to, 'linearizable', options, read);
+    return this.#caller.send('linearizable', 'keeping leases alive', command, to, options, groupAnswer);
   }
 
   /** Reads one lease with its keys, or all of a keyspace (`lease` 0). */
@@ -137,16 +91,13 @@ export class LeaseCalls {
     const places = isSpread
       ? view.dataGroups().map((group) => wholeGroup(view, group))
       : [destinationOf(keyspace, lease)];
-    return (await acrossSplits(view, places, (to) => this.#list(keyspace, to, lease, options))).flat();
-  }
-
-  #list(keyspace: number, to: Destination, lease: number, options?: CallOptions): Promise<readonly LeaseInfo[]> {
     const command = { keyspace, operation: { kind: 'leaseList', lease } } as const;
-    return this.#caller.read('listing leases', command, to, 'linearizable', options, ({ answer }) => {
-      if (answer.kind !== 'leaseList') throw wrongAnswerKind(answer, 'list of leases');
-      const { keys } = answer;
-      return answer.leases.map(({ lease: id, ...state }) => ({ id, ...state, ...(lease === 0 ? {} : { keys }) }));
-    });
+    const answers = await acrossSplits(view, places, (to) =>
+      this.#caller.send('linearizable', 'listing leases', command, to, options, (answer) => answer),
+    );
+    return answers.flatMap(({ leases, keys }) =>
+      leases.map(({ lease: id, ...state }) => ({ id, ...state, ...(lease === 0 ? {} : { keys }) })),
+    );
   }
 }
 

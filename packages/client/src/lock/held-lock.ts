@@ -9,8 +9,8 @@ export class HeldLock implements Lock {
   readonly name: string;
   readonly #entry: QueueEntry;
 
-  constructor(name: string, entry: QueueEntry) {
-    this.name = name;
+  constructor(entry: QueueEntry) {
+    this.name = entry.name;
     this.#entry = entry;
   }
 
@@ -42,25 +42,24 @@ export class HeldLock implements Lock {
 /** The leadership that this client won in an election. */
 export class HeldLeadership extends HeldLock implements Leadership {
   readonly #client: KeyValueClient;
-  readonly #key: Uint8Array;
-  readonly #keyspace: number;
+  readonly #entry: QueueEntry;
 
-  constructor(name: string, entry: QueueEntry, client: KeyValueClient, keyspace: number) {
-    super(name, entry);
+  constructor(entry: QueueEntry, client: KeyValueClient) {
+    super(entry);
+    this.#entry = entry;
     this.#client = client;
-    this.#key = entry.key;
-    this.#keyspace = keyspace;
   }
 
   async proclaim(value: BytesLike): Promise<void> {
+    const { key, lease } = this.#entry;
     this.signal.throwIfAborted();
     // A plain put would create a deleted key again, at the end of the queue.
     const { succeeded } = await this.#client.txn(
       {
-        compares: [{ key: this.#key, target: 'create', relation: '=', operand: this.token }],
-        success: [{ kind: 'put', key: this.#key, value, options: { lease: this.lease } }],
+        compares: [{ key, target: 'create', relation: '=', operand: this.token }],
+        success: [{ kind: 'put', key, value, options: { lease: this.lease } }],
       },
-      { keyspace: this.#keyspace },
+      { keyspace: lease.keyspace },
     );
     if (!succeeded) throw leaseLost(this.lease, KEY_GONE);
   }

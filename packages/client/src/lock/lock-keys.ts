@@ -1,7 +1,8 @@
 import { utf8Encode } from '@flotilla/bytes';
+import { badArgument } from '@flotilla/errors/internal';
 import { KEY_BYTES_MAX, type KeyRange, type RangeOperation, rangeOperation } from '@flotilla/kv/protocol';
 import { limitExceeded, prefixRange } from '@flotilla/kv/internal/protocol';
-import { badArgument, type BytesLike, bytesOf } from '../data/arguments.js';
+import { type BytesLike, bytesOf } from '../data/arguments.js';
 import { losslessText } from '../data/key-value-pair.js';
 
 /** Locks and elections have separate names. */

@@ -1,12 +1,12 @@
-import type { FlotillaError } from '@flotilla/errors';
 import { type Compare, type KeyValue, putOperation, rangeOperation } from '@flotilla/kv/protocol';
+import type { Coordination } from '../coordination.js';
+import { type BytesLike, bytesOf } from '../data/arguments.js';
 import type { CallOptions } from '../data/requests.js';
+import { checkLeaseOptions, TTL_MS_DEFAULT } from '../lease/client-leases.js';
 import { type HeldLease, KEY_GONE, momentOf } from '../lease/held-lease.js';
-import type { KeptLeases } from '../lease/kept-leases.js';
-import type { LeaseCalls } from '../lease/lease-calls.js';
-import { DONE, linkedAbort, type LongCalls, pause } from '../request/long-calls.js';
-import type { KeyDeletions } from '../watch/key-deletions.js';
-import type { LockKeys } from './lock-keys.js';
+import { DONE, linkedAbort, pause } from '../request/long-calls.js';
+import type { LockOptions } from './lock-api.js';
+import { LockKeys, type QueueKind } from './lock-keys.js';
 import { WaiterLimit } from './waiter-limit.js';
 
 /** Waiters of one client in one queue. Each entry and each hand-over reads the whole queue on the servers. */
@@ -16,16 +16,7 @@ const ENTERING_MAX = 16;
 /** Delay before a key is watched again after all nodes refused the client, in ms. */
 const REFUSED_MS = 1_000;
 
-export interface LockQueueOptions {
-  readonly calls: LeaseCalls;
-  readonly kept: KeptLeases;
-  readonly long: LongCalls;
-  readonly deletions: KeyDeletions;
-  /** Why the group of a key does not answer; undefined if it does. */
-  readonly outage: (keyspace: number, key?: Uint8Array) => FlotillaError | undefined;
-}
-
-export interface LockRequest {
+interface LockRequest {
   readonly keys: LockKeys;
   readonly keyspace: number;
   readonly shared: boolean;
@@ -35,6 +26,7 @@ export interface LockRequest {
 
 /** A holder's or waiter's entry in a queue. */
 export interface QueueEntry {
+  readonly name: string;
   readonly lease: HeldLease;
   readonly key: Uint8Array;
   /** Create revision of the key: the order of the queue, and the fencing token. */
@@ -51,19 +43,20 @@ type Predecessor = Pick<QueueEntry, 'before' | 'revision'>;
  * waiter. Entering the queue with a new lease is one write, and leaving it by ending the lease is another.
  */
 export class LockQueue {
-  readonly #options: LockQueueOptions;
+  readonly #parts: Coordination;
   readonly #queued = new WaiterLimit(QUEUED_MAX);
   readonly #entering = new WaiterLimit(ENTERING_MAX);
 
-  constructor(options: LockQueueOptions) {
-    this.#options = options;
+  constructor(parts: Coordination) {
+    this.#parts = parts;
   }
 
   /** Takes the lock if it is free now. */
-  tryOnce(request: LockRequest, options: CallOptions): Promise<QueueEntry | undefined> {
+  tryOnce(name: BytesLike, options: LockOptions): Promise<QueueEntry | undefined> {
+    const request = lockRequestOf('lock', name, options);
     const { keys, shared } = request;
     const free = { ...keys.before(shared), target: 'version', relation: 'equal', operand: 0 } as const;
-    return this.#options.long.withinTimeout('trying the lock', options, async (call) => {
+    return this.#parts.long.withinTimeout('trying the lock', options, async (call) => {
       for (;;) {
         const entry = await this.#enter(request, [free], call);
         if (entry?.lease.isLost !== true) return entry;
@@ -72,8 +65,9 @@ export class LockQueue {
   }
 
   /** Waits until the lock is held, and queues again whenever the entry is lost. Leaves the queue if it rejects. */
-  wait(request: LockRequest, options: CallOptions): Promise<QueueEntry> {
-    const { long, outage } = this.#options;
+  wait(kind: QueueKind, name: BytesLike, options: LockOptions): Promise<QueueEntry> {
+    const request = lockRequestOf(kind, name, options);
+    const { long, outage } = this.#parts;
     const { keys, keyspace } = request;
     const queue = `${keyspace} ${keys.kind} ${keys.name}`;
     const take = async (signal: AbortSignal): Promise<QueueEntry> => {
@@ -97,7 +91,7 @@ export class LockQueue {
   /** One write: a lease, and a key in the queue that is attached to it. Undefined if a condition fails. */
   async #enter(request: LockRequest, compares: readonly Compare[], call: CallOptions): Promise<QueueEntry | undefined> {
     const { keys, keyspace, shared, ttlMs, value } = request;
-    const { kept } = this.#options;
+    const { kept } = this.#parts;
     const sent = momentOf(kept.runtime);
     const granted = await kept.grant({ keyspace, key: keys.prefix, ttlMs }, call, (grant) => ({
       compares,
@@ -108,7 +102,7 @@ export class LockQueue {
     const { lease, revision, answer } = granted;
     const [, last] = answer.answers;
     const before = last?.kind === 'range' ? last.kvs[0] : undefined;
-    const entry = { lease, key: keys.own(shared, lease.id), revision, before };
+    const entry = { name: keys.name, lease, key: keys.own(shared, lease.id), revision, before };
     void this.#watchOwnKey(keys, entry);
     if (before !== undefined || !kept.isLate(sent)) return entry;
     try {
@@ -122,7 +116,7 @@ export class LockQueue {
 
   /** Ends the lease when its key is deleted: from then on, others get the lock. */
   async #watchOwnKey({ kindPrefix }: LockKeys, { lease, key, revision }: QueueEntry): Promise<void> {
-    const { deletions, kept } = this.#options;
+    const { deletions, kept } = this.#parts;
     while (!lease.ended.aborted) {
       try {
         await deletions.wait({ lease, key, prefix: kindPrefix }, revision, lease.ended);
@@ -135,7 +129,7 @@ export class LockQueue {
 
   /** Waits until this entry is first, or its lease is lost. */
   async #waitForTurn(request: LockRequest, entry: QueueEntry, given: AbortSignal): Promise<void> {
-    const { deletions, kept, long } = this.#options;
+    const { deletions, kept, long } = this.#parts;
     const { lease } = entry;
     const end = linkedAbort(given, lease.ended);
     const { signal } = end;
@@ -168,15 +162,22 @@ export class LockQueue {
     since: number,
     call: CallOptions,
   ): Promise<Predecessor> {
-    const { calls } = this.#options;
+    const { calls } = this.#parts;
     const { lease, key } = entry;
-    const { kvs, revision } = await calls.range(keys.last(shared, 2, entry.revision), lease, since, call);
+    const { answer, revision } = await calls.range(keys.last(shared, 2, entry.revision), lease, since, call);
     // A reader's key is outside the range of the writers that it waits for.
     const [own] = shared
-      ? (await calls.range(rangeOperation({ key, end: undefined }), lease, revision, call)).kvs
-      : kvs;
-    if (own?.createRevision === entry.revision) return { before: kvs[shared ? 0 : 1], revision };
+      ? (await calls.range(rangeOperation({ key, end: undefined }), lease, revision, call)).answer.kvs
+      : answer.kvs;
+    if (own?.createRevision === entry.revision) return { before: answer.kvs[shared ? 0 : 1], revision };
     lease.lose(KEY_GONE);
     return { before: undefined, revision };
   }
+}
+
+/** @throws {FlotillaError} InvalidArgument, LimitExceeded */
+export function lockRequestOf(kind: QueueKind, name: BytesLike, options: LockOptions): LockRequest {
+  checkLeaseOptions(kind, options, 'shared', 'value');
+  const { keyspace = 0, shared = false, ttlMs = TTL_MS_DEFAULT, value = '' } = options;
+  return { keys: new LockKeys(kind, name), keyspace, shared, ttlMs, value: bytesOf(value, 'value').slice() };
 }

@@ -1,21 +1,24 @@
 import { equals } from '@flotilla/bytes';
 import { isFlotillaError } from '@flotilla/errors';
+import { checkOptionNames, checkOptions, FLAG, type Rules } from '@flotilla/errors/internal';
 import type { KeyValueClient } from '../client-api.js';
 import { clientClosed } from '../client-errors.js';
+import type { Coordination } from '../coordination.js';
+import { type BytesLike, KEY_CALL_RULES } from '../data/arguments.js';
 import { type KeyValuePair, losslessText } from '../data/key-value-pair.js';
 import type { KeyCallOptions } from '../data/requests.js';
-import type { ObserverParts } from '../presence/live-pairs.js';
-import type { Contender, Leader } from './lock-api.js';
-import type { LockKeys } from './lock-keys.js';
+import type { Contender, ContendersOptions, Leader } from './lock-api.js';
+import { LockKeys } from './lock-keys.js';
 
 const OPERATION = 'observing the election';
+const CONTENDERS_RULES: Rules = { ...KEY_CALL_RULES, election: FLAG };
 
 /**
  * Yields the leader of an election, then each successor, and undefined whenever there is none. It reads the leader
  * after a change, so a slow reader misses leaders and gets the newest. Ends without an error when the client closes.
  */
 export async function* observeLeader(
-  { client, long, outage }: ObserverParts,
+  { client, long, outage }: Coordination,
   keys: LockKeys,
   options: KeyCallOptions,
 ): AsyncGenerator<Leader | undefined, void, undefined> {
@@ -59,11 +62,15 @@ function isSame(left: KeyValuePair | undefined, right: KeyValuePair | undefined)
 /** Reads a queue as of one revision, in order of arrival. */
 export async function readContenders(
   client: KeyValueClient,
-  keys: LockKeys,
-  options: KeyCallOptions,
+  name: BytesLike,
+  options: ContendersOptions,
 ): Promise<Contender[]> {
+  checkOptionNames(options, Object.keys(CONTENDERS_RULES));
+  checkOptions(options, CONTENDERS_RULES);
+  const { election, ...call } = options;
+  const keys = new LockKeys(election === true ? 'elect' : 'lock', name);
   const pairs: KeyValuePair[] = [];
-  for await (const pair of client.scan({ prefix: keys.prefix }, options)) pairs.push(pair);
+  for await (const pair of client.scan({ prefix: keys.prefix }, call)) pairs.push(pair);
   pairs.sort((a, b) => a.createRevision - b.createRevision);
   let onlyReaders = true;
   return pairs.map((pair, at) => {

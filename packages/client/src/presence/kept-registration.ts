@@ -1,12 +1,12 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { type Compare, putOperation } from '@flotilla/kv/protocol';
 import { checkCommand } from '@flotilla/kv/internal/protocol';
+import type { Coordination } from '../coordination.js';
 import { type BytesLike, bytesOf } from '../data/arguments.js';
 import type { CallOptions, KeyCallOptions } from '../data/requests.js';
+import { checkLeaseOptions, TTL_MS_DEFAULT } from '../lease/client-leases.js';
 import type { Grant, KeptLeases, LeaseRequest } from '../lease/kept-leases.js';
-import type { LeaseCalls } from '../lease/lease-calls.js';
-import { DONE, linkedAbort, type LongCalls, pause } from '../request/long-calls.js';
-import type { KeyDeletions } from '../watch/key-deletions.js';
+import { DONE, linkedAbort, pause } from '../request/long-calls.js';
 
 /** Options for `register`. */
 export interface RegisterOptions extends KeyCallOptions {
@@ -30,19 +30,12 @@ const RETRY_MS = 1_000;
 /** Registered keys have no common prefix. */
 const ANY_PREFIX = new Uint8Array(0);
 
-export interface RegistrationParts {
-  readonly calls: LeaseCalls;
-  readonly kept: KeptLeases;
-  readonly long: LongCalls;
-  readonly deletions: KeyDeletions;
-}
-
 /**
  * A key on a lease of its own, which is written again when it was deleted or the lease was lost. Only `register` and
  * `update` overwrite the value of another client, so two registrants of one key do not take it from each other in turn.
  */
 export class KeptRegistration implements Registration {
-  readonly #parts: RegistrationParts;
+  readonly #parts: Coordination;
   readonly #request: LeaseRequest;
   readonly #end: AbortController;
   #value: Uint8Array;
@@ -50,7 +43,7 @@ export class KeptRegistration implements Registration {
   /** The revision of the last write of the key by this registration. */
   #writtenAt: number;
 
-  private constructor(parts: RegistrationParts, request: LeaseRequest, value: Uint8Array, grant: Grant) {
+  private constructor(parts: Coordination, request: LeaseRequest, value: Uint8Array, grant: Grant) {
     this.#parts = parts;
     this.#request = request;
     this.#end = linkedAbort(parts.long.closing);
@@ -61,12 +54,16 @@ export class KeptRegistration implements Registration {
   }
 
   /** Writes the key for the first time. Rejects as `put` does. */
-  static start(
-    parts: RegistrationParts,
-    request: LeaseRequest,
-    value: Uint8Array,
-    options: CallOptions,
-  ): Promise<KeptRegistration> {
+  static async start(
+    parts: Coordination,
+    key: BytesLike,
+    given: BytesLike,
+    options: RegisterOptions,
+  ): Promise<Registration> {
+    checkLeaseOptions('register', options);
+    const { keyspace = 0, ttlMs = TTL_MS_DEFAULT } = options;
+    const request = { keyspace, key: bytesOf(key, 'key').slice(), ttlMs };
+    const value = bytesOf(given, 'value').slice();
     return parts.long.withinTimeout('registering', options, async (call) => {
       return new KeptRegistration(parts, request, value, await write(parts.kept, request, value, [], call));
     });
@@ -101,13 +98,8 @@ export class KeptRegistration implements Registration {
     const { key } = this.#request;
     const value = this.#value;
     // An absent key compares as 0.
-    const isOwnOrAbsent = {
-      key,
-      end: undefined,
-      target: 'mod',
-      relation: 'less',
-      operand: this.#writtenAt + 1,
-    } as const;
+    const operand = this.#writtenAt + 1;
+    const isOwnOrAbsent = { key, end: undefined, target: 'mod', relation: 'less', operand } as const;
     const grant = await write(this.#parts.kept, this.#request, value, [isOwnOrAbsent], { signal });
     // The old lease ends only now, so a key that has survived an outage is never absent.
     void this.#grant.lease.release();
@@ -121,12 +113,8 @@ export class KeptRegistration implements Registration {
     const { keyspace, key } = this.#request;
     const { lease } = this.#grant;
     const bytes = bytesOf(value, 'value').slice();
-    const operation = {
-      kind: 'txn',
-      compares: [],
-      success: [putOperation(key, bytes, { lease: lease.id })],
-      failure: [],
-    } as const;
+    const success = [putOperation(key, bytes, { lease: lease.id })];
+    const operation = { kind: 'txn', compares: [], success, failure: [] } as const;
     // A value that is too large must not replace the one that is written again.
     checkCommand({ keyspace, operation }, bytes.length);
     this.#value = bytes;

@@ -1,11 +1,12 @@
-import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { isFlotillaError } from '@flotilla/errors';
 import { onAbort } from '@flotilla/runtime';
 import { callAborted, clientClosed } from '../client-errors.js';
-import type { KeyValueClient } from '../client-api.js';
-import type { KeySelector } from '../data/key-selector.js';
+import type { Coordination } from '../coordination.js';
+import { type KeySelector, rangeOf } from '../data/key-selector.js';
 import { detachedPair, type KeyValuePair, losslessText } from '../data/key-value-pair.js';
+import { checkCall, FOLLOW_RULES } from '../data/option-rules.js';
 import type { KeyCallOptions } from '../data/requests.js';
-import { DONE, linkedAbort, type LongCalls } from '../request/long-calls.js';
+import { DONE, linkedAbort } from '../request/long-calls.js';
 
 /** A live copy of a range. Iterating yields its pairs by key: first the current ones, then again after each change. */
 export interface LiveView extends AsyncIterable<ReadonlyMap<string, KeyValuePair>>, AsyncDisposable {
@@ -15,14 +16,6 @@ export interface LiveView extends AsyncIterable<ReadonlyMap<string, KeyValuePair
 }
 
 const OPERATION = 'following the keys';
-
-/** The parts of a client that `follow` and `observe` use. */
-export interface ObserverParts {
-  readonly client: KeyValueClient;
-  readonly long: LongCalls;
-  /** Why the group of a key, or any group, does not answer; undefined if it does. */
-  readonly outage: (keyspace: number, key?: Uint8Array) => FlotillaError | undefined;
-}
 
 /**
  * The pairs that a reader has, and the changes since. The pairs only change when the reader asks, and only the last
@@ -61,12 +54,15 @@ class PendingChanges {
 /** Pairs of a range in memory, kept up to date by a watch. */
 export class LivePairs implements LiveView {
   pairs: ReadonlyMap<string, KeyValuePair> = new Map();
-  readonly #parts: ObserverParts;
+  readonly #parts: Coordination;
   readonly #selector: KeySelector;
   readonly #options: KeyCallOptions;
   readonly #closed = new AbortController();
 
-  constructor(parts: ObserverParts, selector: KeySelector, options: KeyCallOptions) {
+  /** @throws {FlotillaError} InvalidArgument */
+  constructor(parts: Coordination, selector: KeySelector, options: KeyCallOptions) {
+    checkCall(options, FOLLOW_RULES);
+    rangeOf(selector);
     this.#parts = parts;
     this.#selector = selector;
     this.#options = options;

@@ -2,7 +2,7 @@ import { type ErrorCode, type FlotillaError, isFlotillaError } from '@flotilla/e
 import { groupOfKeyspace } from '@flotilla/kv/internal/protocol';
 import { delay, onAbort, type Runtime } from '@flotilla/runtime';
 import { callAborted, callTimedOut, clientClosed } from '../client-errors.js';
-import type { ClusterView } from '../cluster-view/cluster-view.js';
+import type { ClientContext } from '../cluster-view/cluster-view.js';
 import { type Backoff, backoffMs } from '../connection/backoff.js';
 import type { CallOptions } from '../data/requests.js';
 import { failureKind } from './retry-rules.js';
@@ -37,19 +37,13 @@ export function pause(runtime: Runtime, ms: number, signal: AbortSignal): Promis
   return delay(runtime, ms, signal).catch(() => undefined);
 }
 
-export interface LongCallsOptions {
-  readonly view: ClusterView;
-  readonly runtime: Runtime;
-  readonly requestTimeoutMs: number;
-}
-
 /** Runs calls that consist of several requests. They end with Shutdown as soon as the client begins to close. */
 export class LongCalls {
-  readonly #options: LongCallsOptions;
+  readonly #context: ClientContext;
   readonly #closing = new AbortController();
 
-  constructor(options: LongCallsOptions) {
-    this.#options = options;
+  constructor(context: ClientContext) {
+    this.#context = context;
   }
 
   get closing(): AbortSignal {
@@ -62,8 +56,8 @@ export class LongCalls {
 
   /** Runs a call that fails as a single request does. Each request gets the time that is left. */
   async withinTimeout<T>(operation: string, options: CallOptions, work: (call: CallOptions) => Promise<T>): Promise<T> {
-    const { runtime, requestTimeoutMs } = this.#options;
-    const deadline = runtime.now() + (options.timeoutMs ?? requestTimeoutMs);
+    const { runtime, settings } = this.#context;
+    const deadline = runtime.now() + (options.timeoutMs ?? settings.requestTimeoutMs);
     const end = linkedAbort(this.closing, options.signal);
     try {
       return await work({
@@ -93,7 +87,7 @@ export class LongCalls {
   ): Promise<T> {
     const end = linkedAbort(this.closing, signal);
     const expire = (): void => end.abort(callTimedOut(operation, timeoutMs, 'definite', cause()));
-    const timer = timeoutMs === Infinity ? undefined : this.#options.runtime.setTimer(timeoutMs, expire);
+    const timer = timeoutMs === Infinity ? undefined : this.#context.runtime.setTimer(timeoutMs, expire);
     try {
       end.signal.throwIfAborted();
       return await work(end.signal);
@@ -109,7 +103,7 @@ export class LongCalls {
 
   /** Repeats an attempt through outages, until it succeeds, the signal aborts, or waiting cannot help. */
   async retry<T>(keyspace: number, signal: AbortSignal, attempt: () => Promise<T>): Promise<T> {
-    const { runtime } = this.#options;
+    const { runtime } = this.#context;
     for (let failures = 1; ; failures++) {
       try {
         return await attempt();
@@ -122,7 +116,7 @@ export class LongCalls {
 
   #isTransient(error: FlotillaError, keyspace: number): boolean {
     const pinned = groupOfKeyspace(keyspace);
-    if (pinned !== undefined && this.#options.view.routing?.groups.has(pinned) !== true) return false;
+    if (pinned !== undefined && this.#context.view.routing?.groups.has(pinned) !== true) return false;
     // A new attempt has a new session, and reads at a new revision.
     if (['SessionExpired', 'Compacted', 'FutureRevision'].includes(error.code)) return true;
     return failureKind(error) !== 'refused' && !PERMANENT.has(error.code);

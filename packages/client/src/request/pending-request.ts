@@ -8,14 +8,21 @@ import type { ClientSession } from '../session/client-session.js';
 /** A request writes through a group's log, registers a session, or reads. */
 export type RequestKind = 'write' | 'register' | 'read';
 
+export type AnswerKind = CommandAnswer['answer']['kind'];
+export type AnswerOf<K extends AnswerKind> = CommandAnswer['answer'] & { readonly kind: K };
+
 /** Converts an answer to the caller's result. `node` is the one that answered. */
-export type AnswerReader = (answer: CommandAnswer, group: number, node: number) => unknown;
+export type AnswerReader<K extends AnswerKind, T> = (
+  answer: AnswerOf<K>,
+  revision: number,
+  group: number,
+  node: number,
+) => T;
 
 /** Receives the outcome of a request on a link. */
 export interface RequestOwner {
-  write(request: PendingRequest, writer: ClientFrameWriter, id: number): void;
   answered(request: PendingRequest, body: Uint8Array): void;
-  lost(request: PendingRequest, error: FlotillaError, sent: boolean): void;
+  failed(request: PendingRequest, error: FlotillaError, sent: boolean): void;
   unanswered(request: PendingRequest): void;
 }
 
@@ -34,7 +41,9 @@ export interface RequestSpec {
   readonly near: number;
   /** See `Destination.splits`. */
   readonly splits: number | undefined;
-  readonly read: AnswerReader;
+  /** The kind of answer that `read` takes; undefined for a registration. */
+  readonly expects: AnswerKind | undefined;
+  readonly read: (answer: never, revision: number, group: number, node: number) => unknown;
   /** By the runtime's clock, in ms. */
   readonly deadline: number;
   readonly timeoutMs: number;
@@ -86,8 +95,13 @@ export class PendingRequest implements LinkRequest {
     return this.link !== undefined && this.linkId !== 0;
   }
 
+  /** Appends the request, with its session's current acknowledgement. */
   write(writer: ClientFrameWriter, id: number): void {
-    this.#owner.write(this, writer, id);
+    // An address may lead to another node than the one that was meant.
+    const nodeId = this.link?.nodeId ?? 0;
+    if (nodeId !== 0) this.targetNode = nodeId;
+    if (this.spec.kind === 'read') writer.read(id, this.group, this.consistency, this.spec.command);
+    else writer.propose(id, this.group, envelopeOf(this));
   }
 
   answered(body: Uint8Array): void {
@@ -95,7 +109,7 @@ export class PendingRequest implements LinkRequest {
   }
 
   lost(error: FlotillaError, sent: boolean): void {
-    this.#owner.lost(this, error, sent);
+    this.#owner.failed(this, error, sent);
   }
 
   unanswered(): void {
@@ -103,21 +117,10 @@ export class PendingRequest implements LinkRequest {
   }
 }
 
-/**
- * Appends a request, with its session's current acknowledgement.
- *
- * @param ttlMs The time to live, if the request registers a session
- */
-export function writeRequest(request: PendingRequest, writer: ClientFrameWriter, id: number, ttlMs: number): void {
-  const { spec, group } = request;
-  if (spec.kind === 'read') writer.read(id, group, request.consistency, spec.command);
-  else writer.propose(id, group, envelopeOf(request, ttlMs));
-}
-
-function envelopeOf({ spec, session, sequence }: PendingRequest, ttlMs: number): Uint8Array {
+function envelopeOf({ spec, session, sequence }: PendingRequest): Uint8Array {
   const { command } = spec;
   if (session === undefined) return encodeSessionEnvelope({ kind: 'bare', command });
-  const { clientId, vshard, acknowledged } = session;
+  const { clientId, vshard, acknowledged, ttlMs } = session;
   return encodeSessionEnvelope(
     spec.kind === 'register'
       ? { kind: 'register', clientId, vshard, ttlMs }

@@ -1,6 +1,6 @@
-import { decodeError, type FlotillaError, isFlotillaError, type Outcome } from '@flotilla/errors';
-import { type ClientFrameWriter, decodeAnswer } from '@flotilla/kv/protocol';
-import { answerOf, errorOfAnswer } from '@flotilla/kv/internal/protocol';
+import { type FlotillaError, isFlotillaError, type Outcome } from '@flotilla/errors';
+import { decodeAnswer } from '@flotilla/kv/protocol';
+import { answerOf, errorOfAnswer, refusalOf } from '@flotilla/kv/internal/protocol';
 import { onAbort, type Runtime } from '@flotilla/runtime';
 import { DeadlineSweep } from '@flotilla/runtime/internal';
 import {
@@ -15,19 +15,15 @@ import {
   withOutcome,
 } from '../client-errors.js';
 import type { ClientSettings } from '../client-options.js';
-import type { ClusterView } from '../cluster-view/cluster-view.js';
-import { backoffMs, leaderlessRounds, RETRY_BACKOFF, skipLateRetry } from '../connection/backoff.js';
+import type { ClientContext, ClusterView } from '../cluster-view/cluster-view.js';
+import { attemptLimitMs, backoffMs, leaderlessRounds, RETRY_BACKOFF, skipLateRetry } from '../connection/backoff.js';
 import type { NodeLink } from '../connection/node-link.js';
 import { ClientSessions, type Session } from '../session/client-sessions.js';
-import { PendingRequest, type RequestOwner, type RequestSpec, writeRequest } from './pending-request.js';
+import { PendingRequest, type RequestOwner, type RequestSpec } from './pending-request.js';
 import { failureKind, mayRepeat } from './retry-rules.js';
 
 /** Consecutive redirects that are followed at once. Later ones back off, since nodes may redirect in a circle. */
 const PROMPT_REDIRECTS = 3;
-/** How often the timeout of an attempt can double. */
-const ATTEMPT_DOUBLINGS_MAX = 4;
-/** First byte of an answer whose error occurred before the command ran. */
-const ANSWER_ERROR = 1;
 
 /** Dial timeout before the next node is tried, in ms. */
 const DIAL_ATTEMPT_MS = 1_000;
@@ -37,12 +33,6 @@ const DIAL_ATTEMPT_MS = 1_000;
  * until it notices, and any other replica can serve it.
  */
 const FOLLOWER_SHARE = 0.25;
-
-export interface RequestEngineOptions {
-  readonly view: ClusterView;
-  readonly runtime: Runtime;
-  readonly settings: ClientSettings;
-}
 
 /**
  * Routes and retries requests until the outcome is known, the deadline passes, or a retry is unsafe. An error is
@@ -60,17 +50,17 @@ export class RequestEngine implements RequestOwner {
   readonly #deadlines: DeadlineSweep;
   #closed = false;
 
-  constructor(options: RequestEngineOptions) {
-    this.#view = options.view;
-    this.#runtime = options.runtime;
-    this.#settings = options.settings;
-    this.#sessions = new ClientSessions(options.runtime, options.settings.sessionTtlMs, {
+  constructor({ view, runtime, settings }: ClientContext) {
+    this.#view = view;
+    this.#runtime = runtime;
+    this.#settings = settings;
+    this.#sessions = new ClientSessions(runtime, settings.sessionTtlMs, {
       owner: this,
       admit: (request) => this.#admit(request),
       attempt: (request) => this.#attempt(request),
       fail: (request, error) => this.#reject(request, withOutcome(error, this.#outcome(request))),
     });
-    this.#deadlines = new DeadlineSweep(options.runtime, (now) => this.#sweep(now));
+    this.#deadlines = new DeadlineSweep(runtime, (now) => this.#sweep(now));
   }
 
   /** Requests without an outcome. */
@@ -148,8 +138,8 @@ export class RequestEngine implements RequestOwner {
       this.#reject(request, clientClosed(request.spec.operation, this.#outcome(request)));
     }
     this.#deadlines.stop();
-    for (const end of this.#sessions.endAll()) {
-      const link = this.#view.leaderLink(end.group);
+    for (const [group, end] of this.#sessions.endAll()) {
+      const link = this.#view.leaderLink(group);
       if (link?.isOpen === true) link.send(end);
     }
   }
@@ -162,18 +152,17 @@ export class RequestEngine implements RequestOwner {
     const { spec } = request;
     // A vShard only moves to groups with higher ids.
     const group = spec.group === 0 ? Math.max(this.#view.groupOf(spec.vshard) ?? 0, request.hint) : spec.group;
-    if (group === 0) return this.#failed(request, notMapped(spec.vshard), false);
+    if (group === 0) return this.failed(request, notMapped(spec.vshard), false);
     request.group = group;
     if (spec.kind === 'write' && this.#settings.sessions === 'on' && !this.#sessions.enter(request)) return;
     const link = this.#route(request);
-    if (link === undefined) return this.#failed(request, noReplica(group), false);
+    if (link === undefined) return this.failed(request, noReplica(group), false);
     request.attempts++;
     request.link = link;
-    const doublings = Math.min(request.attempts - 1, ATTEMPT_DOUBLINGS_MAX);
     const attemptTimeoutMs =
       this.#settings.attemptTimeoutMs * (request.consistency === 'follower' ? FOLLOWER_SHARE : 1);
     const limitMs = link.isOpen ? attemptTimeoutMs : Math.min(attemptTimeoutMs, DIAL_ATTEMPT_MS);
-    request.attemptDeadline = this.#runtime.now() + limitMs * 2 ** doublings;
+    request.attemptDeadline = this.#runtime.now() + attemptLimitMs(limitMs, request.attempts);
     this.#deadlines.by(request.attemptDeadline);
     link.send(request);
   }
@@ -196,36 +185,29 @@ export class RequestEngine implements RequestOwner {
     return replica;
   }
 
-  /** Appends the message; called by the link as it sends. */
-  write(request: PendingRequest, writer: ClientFrameWriter, id: number): void {
-    // An address may lead to another node than the one that was meant.
-    const nodeId = request.link?.nodeId ?? 0;
-    if (nodeId !== 0) request.targetNode = nodeId;
-    writeRequest(request, writer, id, this.#settings.sessionTtlMs);
-  }
-
   // Outcomes
 
   answered(request: PendingRequest, body: Uint8Array): void {
     const from = request.link?.address ?? '';
     try {
-      if (body[0] === ANSWER_ERROR) return this.#failed(request, decodeError(body.subarray(1)), true);
+      const failure = refusalOf(body);
+      if (failure !== undefined) return this.failed(request, failure, true);
       const inner = answerOf(body);
       if (request.spec.kind === 'register') return this.#settle(request, undefined);
       const refusal = errorOfAnswer(inner);
-      if (refusal?.code === 'WrongOwner') return this.#failed(request, refusal, true);
+      if (refusal?.code === 'WrongOwner') return this.failed(request, refusal, true);
       if (refusal !== undefined) return this.#reject(request, refusal);
-      this.#settle(request, request.spec.read(decodeAnswer(inner), request.group, request.targetNode));
+      const { answer, revision } = decodeAnswer(inner);
+      const { expects, read } = request.spec;
+      if (answer.kind !== expects) throw new Error(`expected an answer of kind ${expects}, got ${answer.kind}`);
+      this.#settle(request, read(answer as never, revision, request.group, request.targetNode));
     } catch (error) {
       this.#reject(request, invalidAnswer(from, error, request.spec.kind === 'write' ? 'unknown' : 'definite'));
     }
   }
 
-  lost(request: PendingRequest, error: FlotillaError, sent: boolean): void {
-    this.#failed(request, error, sent);
-  }
-
-  #failed(request: PendingRequest, error: FlotillaError, sent: boolean): void {
+  /** An attempt failed. The request is retried if that is safe. */
+  failed(request: PendingRequest, error: FlotillaError, sent: boolean): void {
     request.link = undefined;
     request.attemptDeadline = Infinity;
     // A lost quorum explains more than the errors that the other replicas then report.
@@ -261,11 +243,6 @@ export class RequestEngine implements RequestOwner {
     this.#attempt(request);
   }
 
-  /** The node stopped answering. A request that is safe to retry goes to another one. */
-  unanswered(request: PendingRequest): void {
-    this.#attemptTimedOut(request);
-  }
-
   /** Updates the view from a failure. Returns true if the failure names the node to try next. */
   #learnFrom(request: PendingRequest, error: FlotillaError): boolean {
     const { group, targetNode } = request;
@@ -289,11 +266,8 @@ export class RequestEngine implements RequestOwner {
     if (!busy) this.#leaderless.add(request);
     const rounds = busy ? request.failures : leaderlessRounds(request.failures);
     const { deadline, timeoutMs } = request.spec;
-    const wait = skipLateRetry(
-      backoffMs(this.#runtime, RETRY_BACKOFF, rounds),
-      deadline - this.#runtime.now(),
-      timeoutMs,
-    );
+    const pauseMs = backoffMs(this.#runtime, RETRY_BACKOFF, rounds);
+    const wait = skipLateRetry(pauseMs, deadline - this.#runtime.now(), timeoutMs);
     request.retryTimer = this.#runtime.setTimer(wait, () => this.#attempt(request));
   }
 
@@ -354,7 +328,7 @@ export class RequestEngine implements RequestOwner {
         this.#reject(request, callTimedOut(operation, timeoutMs, this.#outcome(request), this.#reasonOf(request)));
         continue;
       }
-      if (request.attemptDeadline <= now) this.#attemptTimedOut(request);
+      if (request.attemptDeadline <= now) this.unanswered(request);
       if (!request.settled) next = Math.min(next, deadline, request.attemptDeadline);
     }
     return next;
@@ -365,8 +339,8 @@ export class RequestEngine implements RequestOwner {
     return lastError ?? this.#sessions.peek(spec.vshard, group)?.registration?.lastError;
   }
 
-  /** Tries another node, unless the request is a write that is unsafe to retry. */
-  #attemptTimedOut(request: PendingRequest): void {
+  /** An attempt timed out, or its node stopped answering. Tries another node, unless the request is a write that is unsafe to retry. */
+  unanswered(request: PendingRequest): void {
     const { link, group } = request;
     if (link === undefined) return;
     request.attemptDeadline = Infinity;
@@ -376,7 +350,7 @@ export class RequestEngine implements RequestOwner {
       return;
     }
     const sent = link.cancel(request);
-    this.#failed(request, noAnswer(link.address), sent);
+    this.failed(request, noAnswer(link.address), sent);
   }
 }
 

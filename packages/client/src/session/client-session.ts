@@ -6,6 +6,7 @@ export class ClientSession<Request> {
   /** 16 bytes; no other session of this client has them. */
   readonly clientId: Uint8Array;
   readonly vshard: number;
+  readonly ttlMs: number;
   /** `opening`: its registration is in flight, and no command was sent. `ended`: it must not be reused. */
   state: 'opening' | 'open' | 'ended' = 'opening';
   /** Requests that wait for the registration. */
@@ -21,9 +22,10 @@ export class ClientSession<Request> {
   readonly #settledAhead = new Set<number>();
   #lastSequence = 0;
 
-  constructor(clientId: Uint8Array, vshard: number) {
+  constructor(clientId: Uint8Array, vshard: number, ttlMs: number) {
     this.clientId = clientId;
     this.vshard = vshard;
+    this.ttlMs = ttlMs;
   }
 
   /** The last sequence number that was assigned. */

@@ -1,5 +1,4 @@
 import type { FlotillaError } from '@flotilla/errors';
-import type { ClientFrameWriter } from '@flotilla/kv/protocol';
 import { GROUP_WIDE_VSHARD } from '@flotilla/kv/internal/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import { encodeSessionEnvelope } from '@flotilla/wire';
@@ -63,6 +62,7 @@ export class ClientSessions {
       consistency: 'linearizable',
       near: 0,
       splits: undefined,
+      expects: undefined,
       read: () => undefined,
       deadline: Infinity,
       timeoutMs: Infinity,
@@ -77,18 +77,12 @@ export class ClientSessions {
 
   #registered(session: Session): void {
     session.state = 'open';
-    session.registration = undefined;
-    const waiting = [...session.waiting];
-    session.waiting.clear();
-    for (const request of waiting) this.#engine.attempt(request);
+    for (const request of takeWaiting(session)) this.#engine.attempt(request);
   }
 
   #registrationFailed(session: Session, error: FlotillaError): void {
-    session.registration = undefined;
-    const waiting = [...session.waiting];
-    session.waiting.clear();
     this.end(session, session.group);
-    for (const request of waiting) this.#engine.fail(request, error);
+    for (const request of takeWaiting(session)) this.#engine.fail(request, error);
   }
 
   /** Settles a write. If it was the last one to wait for a registration, that is cancelled. */
@@ -110,15 +104,14 @@ export class ClientSessions {
     const key = keyOf(vshard, group);
     const known = this.#sessions.get(key);
     const now = this.#runtime.now();
-    if (known !== undefined && (known.state === 'opening' || known.isBusy || now - known.usedAt < this.#ttlMs)) {
-      known.usedAt = now;
-      known.group = group;
-      return known;
-    }
-    const session = new ClientSession<PendingRequest>(this.#runtime.randomBytes(CLIENT_ID_BYTES), vshard);
+    const isLive =
+      known !== undefined && (known.state === 'opening' || known.isBusy || now - known.usedAt < this.#ttlMs);
+    const session: Session = isLive
+      ? known
+      : new ClientSession(this.#runtime.randomBytes(CLIENT_ID_BYTES), vshard, this.#ttlMs);
     session.usedAt = now;
     session.group = group;
-    this.#sessions.set(key, session);
+    if (!isLive) this.#sessions.set(key, session);
     return session;
   }
 
@@ -135,47 +128,31 @@ export class ClientSessions {
   }
 
   /** Forgets all sessions. Returns one request for each group, which ends the idle sessions there. */
-  endAll(): SessionEnd[] {
+  endAll(): (readonly [group: number, request: LinkRequest])[] {
     const idle = [...this.#sessions.values()].filter(({ state, isBusy }) => state === 'open' && !isBusy);
     this.#sessions.clear();
-    const groups = new Set(idle.map(({ group }) => group));
-    return [...groups].map(
-      (group) =>
-        new SessionEnd(
-          group,
-          idle.filter((session) => session.group === group),
-        ),
+    return Array.from(
+      Map.groupBy(idle, ({ group }) => group),
+      ([group, ended]) => [group, endRequest(group, ended)],
     );
   }
 }
 
+/** The registration has ended. Returns the writes that waited for it. */
+function takeWaiting(session: Session): PendingRequest[] {
+  const waiting = [...session.waiting];
+  session.registration = undefined;
+  session.waiting.clear();
+  return waiting;
+}
+
 /** Ends sessions of a group. Its outcome is ignored, because sessions also expire by themselves. */
-export class SessionEnd implements LinkRequest {
-  linkId: number = 0;
-  readonly group: number;
-  readonly #envelope: Uint8Array;
-
-  constructor(group: number, ended: readonly Session[]) {
-    const sessions = ended.map(({ clientId, vshard, lastSequence }) => ({ clientId, vshard, sequence: lastSequence }));
-    this.group = group;
-    this.#envelope = encodeSessionEnvelope({ kind: 'expire', sessions });
-  }
-
-  write(writer: ClientFrameWriter, id: number): void {
-    writer.propose(id, this.group, this.#envelope);
-  }
-
-  answered(): void {
-    this.linkId = 0;
-  }
-
-  lost(): void {
-    this.linkId = 0;
-  }
-
-  unanswered(): void {
-    this.linkId = 0;
-  }
+function endRequest(group: number, ended: readonly Session[]): LinkRequest {
+  const sessions = ended.map(({ clientId, vshard, lastSequence }) => ({ clientId, vshard, sequence: lastSequence }));
+  const write: LinkRequest['write'] = (writer, id) =>
+    writer.propose(id, group, encodeSessionEnvelope({ kind: 'expire', sessions }));
+  const ignore = (): void => undefined;
+  return { linkId: 0, write, answered: ignore, lost: ignore, unanswered: ignore };
 }
 
 /** Sessions of group-wide commands are told apart by their group. */

@@ -1,7 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
-import type { KeyRange, WatchEvent, WatchMessage } from '@flotilla/kv/protocol';
-import type { Runtime, Timer } from '@flotilla/runtime';
-import type { ClusterView } from '../cluster-view/cluster-view.js';
+import type { WatchEvent, WatchMessage } from '@flotilla/kv/protocol';
+import type { Timer } from '@flotilla/runtime';
+import type { ClientContext } from '../cluster-view/cluster-view.js';
 import { backoffMs, WATCH_BACKOFF } from '../connection/backoff.js';
 import type { LinkWatch, NodeLink, WatchReply } from '../connection/node-link.js';
 import type { Destination } from '../data/call.js';
@@ -9,13 +9,7 @@ import { splitOff, wholeGroup } from '../data/spread.js';
 import { failureKind } from '../request/retry-rules.js';
 
 /** The parameters of a watch, which are the same in every group. */
-export interface WatchSpec {
-  readonly keyspace: number;
-  readonly range: KeyRange;
-  readonly prevKv: boolean;
-  readonly noPut: boolean;
-  readonly noDelete: boolean;
-}
+type WatchSpec = Pick<WatchMessage, 'keyspace' | 'range' | 'prevKv' | 'noPut' | 'noDelete'>;
 
 /** If a node does not start a watch within this time, another is tried, in ms. */
 const START_MS = 3_000;
@@ -23,23 +17,21 @@ const START_MS = 3_000;
 /** Receives the events of one group's watch. */
 export interface GroupWatchOwner {
   /** The watch has started for the first time. */
-  began(watch: GroupWatch): void;
+  began?(watch: GroupWatch): void;
   /** Whole revisions, up to and including `through`. */
   events(watch: GroupWatch, through: number, events: readonly WatchEvent[]): void;
   /** Nothing happened up to and including `through`. */
-  progress(watch: GroupWatch, through: number): void;
+  progress?(watch: GroupWatch, through: number): void;
   /** A part of the group was split off. It must be watched from `startRevision` on. */
   forked(watch: GroupWatch, child: Destination, startRevision: number): void;
   /** The watch has failed permanently. */
   failed(error: FlotillaError): void;
   /** `isConnected` may have changed. */
-  connectionChanged(): void;
+  connectionChanged?(): void;
 }
 
-export interface GroupWatchOptions {
+export interface GroupWatchOptions extends ClientContext {
   readonly owner: GroupWatchOwner;
-  readonly view: ClusterView;
-  readonly runtime: Runtime;
   readonly spec: WatchSpec;
   readonly to: Destination;
   /** 0: from now on. */
@@ -184,7 +176,7 @@ export class GroupWatch implements LinkWatch {
   #setConnected(isConnected: boolean): void {
     if (this.isConnected === isConnected) return;
     this.isConnected = isConnected;
-    this.#options.owner.connectionChanged();
+    this.#options.owner.connectionChanged?.();
   }
 
   begin(id: number): WatchMessage {
@@ -218,7 +210,7 @@ export class GroupWatch implements LinkWatch {
     if (this.#nextRevision === 0) this.#nextRevision = nextRevision;
     if (this.#begun) return;
     this.#begun = true;
-    owner.began(this);
+    owner.began?.(this);
   }
 
   #events(through: number, partial: boolean, events: readonly WatchEvent[]): void {
@@ -233,7 +225,7 @@ export class GroupWatch implements LinkWatch {
 
   #progress(through: number): void {
     if (through >= this.#nextRevision) this.#nextRevision = through + 1;
-    this.#options.owner.progress(this, this.through);
+    this.#options.owner.progress?.(this, this.through);
   }
 
   #ended(error: FlotillaError): void {

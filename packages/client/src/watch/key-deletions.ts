@@ -1,8 +1,8 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { type KeyRange, rangeOperation } from '@flotilla/kv/protocol';
 import { prefixRange } from '@flotilla/kv/internal/protocol';
-import { onAbort, type Runtime } from '@flotilla/runtime';
-import type { ClusterView } from '../cluster-view/cluster-view.js';
+import { onAbort } from '@flotilla/runtime';
+import type { ClientContext } from '../cluster-view/cluster-view.js';
 import type { Destination } from '../data/call.js';
 import { losslessText } from '../data/key-value-pair.js';
 import { spreadOf, wholeGroup } from '../data/spread.js';
@@ -22,9 +22,7 @@ export interface WatchedKey {
   readonly prefix: Uint8Array;
 }
 
-export interface KeyDeletionsOptions {
-  readonly view: ClusterView;
-  readonly runtime: Runtime;
+export interface KeyDeletionsOptions extends ClientContext {
   readonly calls: LeaseCalls;
   readonly long: LongCalls;
 }
@@ -110,10 +108,10 @@ export class KeyDeletions {
   ): Promise<{ readonly revision: number; readonly isDeleted: boolean }> {
     const { calls, long } = this.#options;
     const operation = rangeOperation({ key, end: undefined }, { keysOnly: true });
-    const { kvs, revision } = await long.retry(lease.keyspace, signal, () =>
+    const { answer, revision } = await long.retry(lease.keyspace, signal, () =>
       calls.range(operation, lease, Infinity, { signal }),
     );
-    return { revision, isDeleted: (kvs[0]?.createRevision ?? Infinity) > since };
+    return { revision, isDeleted: (answer.kvs[0]?.createRevision ?? Infinity) > since };
   }
 
   #feedOf({ lease: { keyspace, id }, key, prefix }: WatchedKey, keyText: string, since: number): Feed {
@@ -130,11 +128,8 @@ export class KeyDeletions {
   }
 
   #open(name: string, keyspace: number, range: KeyRange, to: Destination, startRevision: number): Feed {
-    const { view, runtime } = this.#options;
-    const nothing = (): void => undefined;
     const watch = new GroupWatch({
-      view,
-      runtime,
+      ...this.#options,
       to,
       startRevision,
       spec: { keyspace, range, prevKv: false, noPut: true, noDelete: false },
@@ -148,9 +143,6 @@ export class KeyDeletions {
         },
         forked: () => this.#end(feed),
         failed: (error) => this.#end(feed, error.code === 'Compacted' ? undefined : error),
-        began: nothing,
-        progress: nothing,
-        connectionChanged: nothing,
       },
     });
     const feed: Feed = { name, isPrefix: range.end !== undefined, watch, listeners: new Map() };

@@ -1,10 +1,9 @@
 import type { FlotillaError } from '@flotilla/errors';
+import { badArgument } from '@flotilla/errors/internal';
 import type { WatchEvent } from '@flotilla/kv/protocol';
 import { checkRange, cursorScope, decodeCursor, encodeCursor } from '@flotilla/kv/internal/protocol';
-import type { Runtime } from '@flotilla/runtime';
 import { callAborted, clientClosed } from '../client-errors.js';
-import type { ClusterView } from '../cluster-view/cluster-view.js';
-import { badArgument } from '../data/arguments.js';
+import type { ClientContext, ClusterView } from '../cluster-view/cluster-view.js';
 import type { Destination } from '../data/call.js';
 import { type KeySelector, rangeOf } from '../data/key-selector.js';
 import { KeyValuePair, pairOf } from '../data/key-value-pair.js';
@@ -13,12 +12,7 @@ import { positionOf, spreadOf } from '../data/spread.js';
 import { GroupWatch, type GroupWatchOwner } from './group-watch.js';
 import type { ConnectedWatch, WatchBatch, WatchedEvent, WatchOptions } from './watch-api.js';
 
-export interface KeyWatchOptions {
-  readonly view: ClusterView;
-  readonly runtime: Runtime;
-  /** Events, and bytes of their pairs, to hold for the reader. */
-  readonly eventsMax: number;
-  readonly bytesMax: number;
+export interface KeyWatchOptions extends ClientContext {
   /** Called when the watch ends, for any reason. */
   ended(watch: KeyWatch): void;
 }
@@ -31,11 +25,6 @@ interface Queued {
 }
 
 type Step = IteratorResult<WatchBatch, undefined>;
-
-interface Reader {
-  resolve(turn: Step): void;
-  reject(error: FlotillaError): void;
-}
 
 const EVENT_OVERHEAD_BYTES = 64;
 
@@ -50,9 +39,8 @@ export class KeyWatch implements ConnectedWatch {
   /** The last revision of each group that the reader was given. */
   readonly #positions = new Map<GroupWatch, number>();
   readonly #queued = new Map<GroupWatch, number>();
-  readonly #readers: Reader[] = [];
-  /** Settles `started`; undefined once it is resolved. */
-  #begin: { resolve(): void; reject(error: FlotillaError): void } | undefined;
+  readonly #readers: Pick<PromiseWithResolvers<Step>, 'resolve' | 'reject'>[] = [];
+  readonly #start = Promise.withResolvers<void>();
   readonly #onAbort = (): void => this.#finish(callAborted('the watch', this.#watchOptions.signal?.reason, 'definite'));
   #queue: Queued[] = [];
   #events = 0;
@@ -63,7 +51,7 @@ export class KeyWatch implements ConnectedWatch {
 
   /** Begins at once. @throws {FlotillaError} InvalidArgument, CursorInvalid, Aborted */
   constructor(options: KeyWatchOptions, selector: KeySelector, given: WatchOptions) {
-    const { view, runtime } = options;
+    const { view } = options;
     checkCall(given, WATCH_RULES);
     const keyspace = given.keyspace ?? 0;
     const range = rangeOf(selector);
@@ -96,20 +84,18 @@ export class KeyWatch implements ConnectedWatch {
       forked: (parent, to, next) => {
         // A cursor may know of a split before this client does.
         const known = this.#positions.has(parent) || starts === undefined ? next : startOf(view, starts, to);
-        this.#forked(parent, new GroupWatch({ owner, view, runtime, spec, to, startRevision: known }));
+        this.#forked(parent, new GroupWatch({ ...options, owner, spec, to, startRevision: known }));
       },
       failed: (error) => this.#finish(error),
       connectionChanged: () => this.#connectionChanged(),
     };
     this.#groups = destinations.map((to) => {
       const start = starts === undefined ? startRevision : startOf(view, starts, to);
-      return new GroupWatch({ owner, view, runtime, spec, to, startRevision: start });
+      return new GroupWatch({ ...options, owner, spec, to, startRevision: start });
     });
-    const { promise, resolve, reject } = Promise.withResolvers<void>();
-    this.started = promise;
+    this.started = this.#start.promise;
     // A caller that ignores `started` gets the error from the iterator.
-    promise.catch(() => undefined);
-    this.#begin = { resolve, reject };
+    this.started.catch(() => undefined);
     given.signal?.addEventListener('abort', this.#onAbort, { once: true });
     for (const group of this.#groups) group.run();
   }
@@ -174,9 +160,7 @@ export class KeyWatch implements ConnectedWatch {
 
   #began(watch: GroupWatch): void {
     if (!this.#positions.has(watch)) this.#positions.set(watch, watch.through);
-    if (this.#positions.size < this.#groups.length) return;
-    this.#begin?.resolve();
-    this.#begin = undefined;
+    if (this.#positions.size >= this.#groups.length) this.#start.resolve();
   }
 
   #connectionChanged(): void {
@@ -190,11 +174,8 @@ export class KeyWatch implements ConnectedWatch {
 
   #received(watch: GroupWatch, through: number, events: readonly WatchEvent[]): void {
     const batch = { group: watch.group, revision: through, events: events.map(watchedEvent) };
-    this.#push(
-      watch,
-      batch,
-      events.reduce((sum, event) => sum + bytesOfEvent(event), 0),
-    );
+    const bytes = events.reduce((sum, event) => sum + bytesOfEvent(event), 0);
+    this.#push(watch, batch, bytes);
   }
 
   #progressed(watch: GroupWatch, through: number): void {
@@ -217,7 +198,7 @@ export class KeyWatch implements ConnectedWatch {
     this.#queued.set(source, (this.#queued.get(source) ?? 0) + 1);
     this.#events += Math.max(1, batch.events.length);
     this.#bytes += bytes;
-    const { eventsMax, bytesMax } = this.#options;
+    const { watchEventsMax: eventsMax, watchBytesMax: bytesMax } = this.#options.settings.limits;
     if (this.#paused || (this.#events < eventsMax && this.#bytes < bytesMax)) return;
     this.#paused = true;
     for (const group of this.#groups) group.pause();
@@ -239,7 +220,7 @@ export class KeyWatch implements ConnectedWatch {
     }
     this.#events -= Math.max(1, batch.events.length);
     this.#bytes -= bytes;
-    const { eventsMax, bytesMax } = this.#options;
+    const { watchEventsMax: eventsMax, watchBytesMax: bytesMax } = this.#options.settings.limits;
     if (this.#paused && this.#end === undefined && this.#events <= eventsMax / 2 && this.#bytes <= bytesMax / 2) {
       this.#paused = false;
       for (const group of this.#groups) group.run();
@@ -259,7 +240,7 @@ export class KeyWatch implements ConnectedWatch {
     for (const group of this.#groups) group.end();
     this.#connectionChanged();
     this.#watchOptions.signal?.removeEventListener('abort', this.#onAbort);
-    this.#begin?.reject(notStarted ?? callAborted('the watch', undefined, 'definite'));
+    this.#start.reject(notStarted ?? callAborted('the watch', undefined, 'definite'));
     for (const reader of this.#readers.splice(0)) this.#ended(this.#end).then(reader.resolve, reader.reject);
     this.#options.ended(this);
   }

@@ -151,13 +151,13 @@ describe('golden bytes of version 1', () => {
     ['snapshotAnswer', encodeSnapshotStreamAnswer(VALUES.snapshotAnswer), decodeSnapshotStreamAnswer],
   ];
 
-  test.each(cases)('%s is still written so', (name, bytes) => expect(toHex(bytes)).toBe(GOLDEN_V1[name]));
+  test.each(cases)('%s is encoded as in version 1', (name, bytes) => expect(toHex(bytes)).toBe(GOLDEN_V1[name]));
 
-  test.each(cases)('%s is still read', (name, _, decode) => {
+  test.each(cases)('%s is decoded as in version 1', (name, _, decode) => {
     expect(decode(fromHex(GOLDEN_V1[name]))).toEqual((VALUES as Record<string, unknown>)[name]);
   });
 
-  test('a Raft batch with every kind of message is still written and read so', () => {
+  test('a Raft batch with every kind of message is encoded and decoded as in version 1', () => {
     expect(toHex(encodeBatch())).toBe(GOLDEN_V1.raftBatch);
     const batch = decodeRaftBatch(fromHex(GOLDEN_V1.raftBatch));
     expect(batch.clusterEpoch).toBe(11);
@@ -166,7 +166,7 @@ describe('golden bytes of version 1', () => {
     expect(batch.messages).toEqual(BATCH.map(([, , message]) => message));
   });
 
-  test('every golden value is held against something', () => {
+  test('every golden value is checked by a test', () => {
     expect(Object.keys(GOLDEN_V1).toSorted()).toEqual([...cases.map(([name]) => name), 'raftBatch'].toSorted());
   });
 });

@@ -1,3 +1,4 @@
+import { concat } from '@flotilla/bytes';
 import { protocolViolation } from '../decoding.js';
 
 /** Kinds of frame on the ordered lane, stored in the first byte. The numbers must not change or be reused. */
@@ -35,10 +36,7 @@ export function frameKind(frame: Uint8Array): FrameKind {
 
 /** Encodes a frame of kind `Opaque`: the kind byte, then the body. */
 export function encodeOpaqueFrame(body: Uint8Array): Uint8Array {
-  const frame = new Uint8Array(1 + body.length);
-  frame[0] = FrameKind.Opaque;
-  frame.set(body, 1);
-  return frame;
+  return concat([Uint8Array.of(FrameKind.Opaque), body]);
 }
 
 /** Returns the body of a frame of kind `Opaque` as a view. @throws {FlotillaError} MalformedFrame */

@@ -1,3 +1,4 @@
+import { concat } from '@flotilla/bytes';
 import {
   blob,
   type Codec,
@@ -169,15 +170,12 @@ function rangeText(range: VersionRange): string {
 }
 
 /** `FLTR`, the prefix of a refusal. */
-const REFUSAL_MAGIC: readonly number[] = [0x46, 0x4c, 0x54, 0x52];
+const REFUSAL_MAGIC = Uint8Array.of(0x46, 0x4c, 0x54, 0x52);
 
 /** Encodes the reason for refusing a hello: four bytes `FLTR`, then the encoded error. At most 4 KiB; never throws. */
 export function encodeRefusal(error: unknown): Uint8Array {
   const encoded = encodeError(error, HELLO_BYTES_MAX - REFUSAL_MAGIC.length);
-  const bytes = new Uint8Array(REFUSAL_MAGIC.length + encoded.length);
-  bytes.set(REFUSAL_MAGIC);
-  bytes.set(encoded, REFUSAL_MAGIC.length);
-  return bytes;
+  return concat([REFUSAL_MAGIC, encoded]);
 }
 
 /** Decodes the error of a refusal; `Internal` if that fails. Never throws. */

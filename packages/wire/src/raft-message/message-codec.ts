@@ -1,8 +1,8 @@
 import type { ByteReader, ByteWriter } from '@flotilla/bytes';
-import { varintLength } from '@flotilla/bytes/internal';
+import { encode, varintLength } from '@flotilla/bytes/internal';
 import { invariant } from '@flotilla/errors';
 import type { Entry, EntryType, Message } from '@flotilla/raft-core';
-import { readSnapshot, snapshotLength, writeSnapshot } from './conf-state-codec.js';
+import { SNAPSHOT } from './conf-state-codec.js';
 import { ENTRY_TYPE_MAX, NO_BYTES, NO_ENTRIES, NO_RESPONSES, PROP, SNAP, isSentBetweenNodes } from './message-kinds.js';
 
 // Presence bits, in the order in which the fields follow. An absent field is 0, false or empty.
@@ -58,7 +58,7 @@ export function messageLength(message: Message, sender: number): number {
   if (message.entries.length !== 0) {
     length += message.type === PROP ? proposalsLength(message.entries) : entriesLength(message);
   }
-  if (message.snapshot !== undefined) length += snapshotLength(message.snapshot);
+  if (message.snapshot !== undefined) length += encode(SNAPSHOT, message.snapshot).length;
   return length;
 }
 
@@ -81,7 +81,7 @@ export function writeMessage(writer: ByteWriter, message: Message, sender: numbe
     if (message.type === PROP) writeProposals(writer, message.entries);
     else writeEntries(writer, message);
   }
-  if (message.snapshot !== undefined) writeSnapshot(writer, message.snapshot);
+  if (message.snapshot !== undefined) SNAPSHOT.write(writer, message.snapshot);
 }
 
 /** Reads what `writeMessage` wrote; the bytes of entries are views. @throws MalformedBytes */
@@ -99,7 +99,7 @@ export function readMessage(reader: ByteReader, sender: number, receiver: number
   const context = (bits & HAS_CONTEXT) !== 0 ? reader.varint() : 0;
   let entries = NO_ENTRIES;
   if ((bits & HAS_ENTRIES) !== 0) entries = type === PROP ? readProposals(reader) : readEntries(reader, term, index);
-  const snapshot = (bits & HAS_SNAPSHOT) !== 0 ? readSnapshot(reader) : undefined;
+  const snapshot = (bits & HAS_SNAPSHOT) !== 0 ? SNAPSHOT.read(reader) : undefined;
   if ((snapshot !== undefined) !== (type === SNAP)) reader.fail(`the snapshot field does not fit message type ${type}`);
   const reject = (bits & IS_REJECT) !== 0;
   return {

@@ -10,7 +10,7 @@ export const HEARTBEAT: typeof MessageType.Heartbeat = 8;
 /** MsgHeartbeatResp. */
 export const HEARTBEAT_RESP: typeof MessageType.HeartbeatResp = 9;
 
-const TRAVELLING_KINDS: readonly MessageType[] = [
+const SENT_KINDS: readonly MessageType[] = [
   PROP,
   3 satisfies typeof MessageType.App,
   4 satisfies typeof MessageType.AppResp,
@@ -28,11 +28,11 @@ const TRAVELLING_KINDS: readonly MessageType[] = [
 ];
 
 /** One bit for each message type that is sent between nodes; all others are local. */
-const TRAVELLING_BITS: number = TRAVELLING_KINDS.reduce<number>((bits, kind) => bits | (1 << kind), 0);
+const SENT_BITS: number = SENT_KINDS.reduce<number>((bits, kind) => bits | (1 << kind), 0);
 
 /** Whether messages of this type are sent between nodes. */
 export function isSentBetweenNodes(type: number): type is MessageType {
-  return type >= 0 && type < 32 && (TRAVELLING_BITS & (1 << type)) !== 0;
+  return type >= 0 && type < 32 && (SENT_BITS & (1 << type)) !== 0;
 }
 
 /** The highest entry type. */

@@ -1,5 +1,5 @@
 import { type ByteReader, ByteWriter } from '@flotilla/bytes';
-import { prefixedLength } from '@flotilla/bytes/internal';
+import { type Codec, encode, list, struct, union, varint } from '@flotilla/bytes/internal';
 import { invariant } from '@flotilla/errors';
 import { decodeAll, protocolViolation } from '../decoding.js';
 import { CLIENT_ID_BYTES } from '../format-constants.js';
@@ -61,6 +61,14 @@ export interface ExpiredSession {
   readonly sequence: number;
 }
 
+const CLIENT_ID: Codec<Uint8Array> = { write: writeClientId, read: (reader) => reader.raw(CLIENT_ID_BYTES) };
+
+/** The forms that open and end sessions. Commands are on the hot path, and written by hand. */
+const SESSION_CHANGE = union('session envelope form', {
+  register: [REGISTER_V1, { clientId: CLIENT_ID, vshard: varint, ttlMs: varint }],
+  expire: [EXPIRE_V1, { sessions: list(struct({ clientId: CLIENT_ID, vshard: varint, sequence: varint })) }],
+});
+
 /** Encodes an envelope: the byte of the form, then its fields. A bare command is the byte 0 and the command. */
 export function encodeSessionEnvelope(envelope: SessionEnvelope): Uint8Array {
   switch (envelope.kind) {
@@ -80,25 +88,8 @@ export function encodeSessionEnvelope(envelope: SessionEnvelope): Uint8Array {
       writer.raw(envelope.command);
       return writer.take();
     }
-    case 'register': {
-      const writer = new ByteWriter(1 + CLIENT_ID_BYTES + 16);
-      writer.u8(REGISTER_V1);
-      writeClientId(writer, envelope.clientId);
-      writer.varint(envelope.vshard);
-      writer.varint(envelope.ttlMs);
-      return writer.take();
-    }
-    case 'expire': {
-      const writer = new ByteWriter(prefixedLength(envelope.sessions.length * (CLIENT_ID_BYTES + 8)) + 1);
-      writer.u8(EXPIRE_V1);
-      writer.varint(envelope.sessions.length);
-      for (const session of envelope.sessions) {
-        writeClientId(writer, session.clientId);
-        writer.varint(session.vshard);
-        writer.varint(session.sequence);
-      }
-      return writer.take();
-    }
+    default:
+      return encode(SESSION_CHANGE, envelope);
   }
 }
 
@@ -115,27 +106,9 @@ export function decodeSessionEnvelope(bytes: Uint8Array): SessionEnvelope {
 
 function readEnvelope(reader: ByteReader): SessionEnvelope {
   const form = reader.u8();
-  switch (form) {
-    case COMMAND_V1:
-      return readCommand(reader);
-    case REGISTER_V1:
-      return {
-        kind: 'register',
-        clientId: reader.raw(CLIENT_ID_BYTES),
-        vshard: reader.varint(),
-        ttlMs: reader.varint(),
-      };
-    case EXPIRE_V1: {
-      const sessions: ExpiredSession[] = [];
-      const count = reader.count(CLIENT_ID_BYTES + 2);
-      for (let i = 0; i < count; i++) {
-        sessions.push({ clientId: reader.raw(CLIENT_ID_BYTES), vshard: reader.varint(), sequence: reader.varint() });
-      }
-      return { kind: 'expire', sessions };
-    }
-    default:
-      throw protocolViolation(`unknown session envelope form ${form}`);
-  }
+  if (form === COMMAND_V1) return readCommand(reader);
+  if (form === REGISTER_V1 || form === EXPIRE_V1) return SESSION_CHANGE.readFields(reader, form);
+  throw protocolViolation(`unknown session envelope form ${form}`);
 }
 
 function readCommand(reader: ByteReader): SessionCommand {

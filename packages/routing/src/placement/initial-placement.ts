@@ -37,7 +37,7 @@ export function initialPlacement(options: InitialPlacementOptions): InitialPlace
   const nodes = options.nodes.toSorted((a, b) => a - b);
   const { dataGroups, replicationFactor } = options;
   if (nodes.length === 0) throw invalidPlacement('nodes', 'there are none');
-  if (new Set(nodes).size !== nodes.length) throw invalidPlacement('nodes', 'one stands there twice');
+  if (new Set(nodes).size !== nodes.length) throw invalidPlacement('nodes', 'a node is listed twice');
   if (!Number.isSafeInteger(dataGroups) || dataGroups < 1)
     throw invalidPlacement('dataGroups', `must be an integer ≥ 1, got ${dataGroups}`);
   if (!Number.isSafeInteger(replicationFactor) || replicationFactor < 1) {

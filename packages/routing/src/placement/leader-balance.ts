@@ -1,3 +1,5 @@
+import { least } from './placement-rule.js';
+
 /** A group with its leader and its possible leaders. */
 export interface LedGroup {
   readonly group: number;
@@ -146,13 +148,8 @@ function chainTo(target: number, reachedBy: ReadonlyMap<number, LeaderTransfer |
 
 /** The eligible node with the least load, and then the lowest id; undefined if there is none. */
 function emptiest(nodes: readonly number[], load: ReadonlyMap<number, number>): number | undefined {
-  let best: number | undefined;
-  let least = Infinity;
-  for (const node of nodes.toSorted((a, b) => a - b)) {
-    const own = load.get(node);
-    if (own === undefined || own >= least) continue;
-    best = node;
-    least = own;
-  }
-  return best;
+  return least(
+    nodes.filter((node) => load.has(node)),
+    (node) => [load.get(node) ?? 0, node],
+  );
 }

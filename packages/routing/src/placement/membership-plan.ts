@@ -40,21 +40,8 @@ export interface MembershipPlanInput {
  * reachable. All are definite and thrown before the first step.
  */
 export function planReplacement(input: MembershipPlanInput & { readonly add: number }): MembershipStep[] {
-  const { topology, table, remove, add } = input;
-  checkReplacement(topology, remove, add);
-  const replicas = replicaCounts(table);
-  return dataGroupsFirst(table).flatMap((placement): MembershipStep[] => {
-    const role = roleOf(placement, remove);
-    if (role === undefined) return [];
-    if (role === 'learner') {
-      const present = roleOf(placement, add) !== undefined;
-      return [{ group: placement.group, role, remove, add: present ? undefined : add }];
-    }
-    const inPlace = placement.voters.includes(add) ? stepIn(input, placement, replicas) : add;
-    const step = { group: placement.group, role, remove, add: inPlace };
-    checkStep(input, placement, step);
-    return [step];
-  });
+  checkReplacement(input.topology, input.remove, input.add);
+  return planSteps(input, input.add);
 }
 
 /**
@@ -66,14 +53,21 @@ export function planReplacement(input: MembershipPlanInput & { readonly add: num
  * replica; QuorumLost if too few voters are reachable. All are definite and thrown before the first step.
  */
 export function planRemoval(input: MembershipPlanInput): MembershipStep[] {
-  const { topology, table, remove } = input;
-  presentNode(topology, remove);
+  presentNode(input.topology, input.remove);
+  return planSteps(input, undefined);
+}
+
+function planSteps(input: MembershipPlanInput, add: number | undefined): MembershipStep[] {
+  const { table, remove } = input;
   const replicas = replicaCounts(table);
   return dataGroupsFirst(table).flatMap((placement): MembershipStep[] => {
+    const { group, voters } = placement;
     const role = roleOf(placement, remove);
     if (role === undefined) return [];
-    if (role === 'learner') return [{ group: placement.group, role, remove, add: undefined }];
-    const step = { group: placement.group, role, remove, add: stepIn(input, placement, replicas) };
+    const addRole = add === undefined ? undefined : roleOf(placement, add);
+    if (role === 'learner') return [{ group, role, remove, add: addRole === undefined ? add : undefined }];
+    const needsOther = add === undefined || voters.includes(add);
+    const step = { group, role, remove, add: needsOther ? stepIn(input, placement, replicas) : add };
     checkStep(input, placement, step);
     return [step];
   });
@@ -150,16 +144,6 @@ function stepIn(
   replicas: Map<number, number>,
 ): number | undefined {
   if (placement.voters.length > votersMax(placement.group, input.replicationFactor)) return undefined;
-  const add = substitute(input, placement, replicas);
-  if (add !== undefined) replicas.set(add, (replicas.get(add) ?? 0) + 1);
-  return add;
-}
-
-function substitute(
-  input: MembershipPlanInput,
-  placement: GroupPlacement,
-  replicas: ReadonlyMap<number, number>,
-): number | undefined {
   const candidates = [...input.topology.nodes.values()].filter(
     (node) =>
       node.voter &&
@@ -169,7 +153,9 @@ function substitute(
       !placement.voters.includes(node.id),
   );
   candidates.sort((a, b) => (replicas.get(a.id) ?? 0) - (replicas.get(b.id) ?? 0) || a.id - b.id);
-  return candidates[0]?.id;
+  const add = candidates[0]?.id;
+  if (add !== undefined) replicas.set(add, (replicas.get(add) ?? 0) + 1);
+  return add;
 }
 
 /** The number of data group replicas on each node. */

@@ -232,7 +232,7 @@ describe('a small node', () => {
     expect(() => planReplicaCount({ ...input, replicationFactor: 4 }, true)).toThrow(NO_ROOM);
   });
 
-  test('a small node takes the part of a repair that fits, and the rest is reported', () => {
+  test('a small node takes only the repaired replicas that fit, and the others are reported', () => {
     const repaired = settled({ ...cluster, dead: [3] });
     expect(usedOn(repaired, 4)).toBe(3_000);
     expect(placementObstacles(inputOf(repaired))).toEqual([

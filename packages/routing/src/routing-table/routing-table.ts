@@ -34,13 +34,7 @@ export interface RoutingTable {
 }
 
 /** The report of a group's leader after it has applied a configuration. */
-export interface GroupMembership {
-  readonly group: number;
-  readonly incarnation: number;
-  readonly confIndex: number;
-  readonly voters: readonly number[];
-  readonly learners: readonly number[];
-}
+export interface GroupMembership extends GroupPlacement {}
 
 /** The initial table: no groups, no vShard mapped, version 0. */
 export const EMPTY_ROUTING_TABLE: RoutingTable = {
@@ -197,7 +191,7 @@ function withGroup(table: RoutingTable, placement: GroupPlacement): RoutingTable
 function groupMap(groups: readonly GroupPlacement[]): Map<number, GroupPlacement> {
   const map = new Map<number, GroupPlacement>();
   for (const placement of groups.toSorted((a, b) => a.group - b.group)) {
-    if (map.has(placement.group)) throw invalidTableChange('groups', `group ${placement.group} stands there twice`);
+    if (map.has(placement.group)) throw invalidTableChange('groups', `group ${placement.group} is listed twice`);
     map.set(placement.group, placement);
   }
   return map;

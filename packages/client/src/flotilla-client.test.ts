@@ -65,7 +65,7 @@ describe('a client', () => {
     expect(cluster.world.now()).toBe(start);
   });
 
-  test('closes the transports that are its own, and leaves others open', async () => {
+  test('closes its transports only with closeTransports', async () => {
     const cluster = await FakeCluster.start();
     const [own, shared] = [...cluster.clientParts().transports, ...cluster.clientParts().transports] as [
       Transport,

@@ -2,26 +2,29 @@ import { describe, expect, test } from 'vitest';
 import { clientProcess, loopOver, outcomeOf, start } from './lock-cluster.js';
 
 describe('during an outage', () => {
-  test.each(['on', 'off'] as const)('standbys and loops wait, whenever they began (sessions %s)', async (sessions) => {
-    const cluster = await start(1);
-    const [holder, client] = [await cluster.connect(), await cluster.connect({ sessions })];
-    await cluster.settle(holder.elect('job'));
-    const early = outcomeOf(client.elect('job', { value: 'early' }));
-    await cluster.virtual.advance(100);
-    const inFlight = outcomeOf(client.lock('other'));
-    for (const name of ['n1', 'n2']) cluster.node(name).crash('none');
-    await cluster.virtual.advance(5_000);
-    const late = outcomeOf(client.lock('third'));
-    const leaders = loopOver(client.observe('job'), (leader) => leader?.value);
-    const workers = loopOver(client.follow({ prefix: 'worker/' }), (pairs) => pairs.size);
-    await cluster.virtual.advance(90_000);
-    expect([early, inFlight, late, leaders.end, workers.end].filter(({ state }) => state !== 'pending')).toEqual([]);
-    for (const name of ['n1', 'n2']) await cluster.node(name).start();
-    // Sooner than the time to live: the former holder and the standby end their old leases.
-    await cluster.virtual.advance(8_000);
-    expect([early, inFlight, late].map(({ value }) => value?.signal.aborted)).toEqual([false, false, false]);
-    expect([leaders.seen.at(-1), workers.seen]).toEqual(['early', [0]]);
-  });
+  test.each(['on', 'off'] as const)(
+    'waiters and observers keep waiting, whenever they started (sessions %s)',
+    async (sessions) => {
+      const cluster = await start(1);
+      const [holder, client] = [await cluster.connect(), await cluster.connect({ sessions })];
+      await cluster.settle(holder.elect('job'));
+      const early = outcomeOf(client.elect('job', { value: 'early' }));
+      await cluster.virtual.advance(100);
+      const inFlight = outcomeOf(client.lock('other'));
+      for (const name of ['n1', 'n2']) cluster.node(name).crash('none');
+      await cluster.virtual.advance(5_000);
+      const late = outcomeOf(client.lock('third'));
+      const leaders = loopOver(client.observe('job'), (leader) => leader?.value);
+      const workers = loopOver(client.follow({ prefix: 'worker/' }), (pairs) => pairs.size);
+      await cluster.virtual.advance(90_000);
+      expect([early, inFlight, late, leaders.end, workers.end].filter(({ state }) => state !== 'pending')).toEqual([]);
+      for (const name of ['n1', 'n2']) await cluster.node(name).start();
+      // Sooner than the time to live: the former holder and the standby end their old leases.
+      await cluster.virtual.advance(8_000);
+      expect([early, inFlight, late].map(({ value }) => value?.signal.aborted)).toEqual([false, false, false]);
+      expect([leaders.seen.at(-1), workers.seen]).toEqual(['early', [0]]);
+    },
+  );
 
   test('a timeout or an abort signal ends a wait on time, and the timeout error names the outage', async () => {
     const cluster = await start(2);

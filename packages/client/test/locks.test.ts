@@ -119,7 +119,7 @@ describe('locks', () => {
     await cluster.settle(revoked);
   });
 
-  test('a waiter does not poll for a lock that is older than the history', async () => {
+  test('a waiter does not poll when the holder’s key is older than the compacted revision', async () => {
     const cluster = await start(12);
     const client = await cluster.connect();
     const keyspace = 1;

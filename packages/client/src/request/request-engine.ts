@@ -102,7 +102,7 @@ export class RequestEngine implements RequestOwner {
     for (const request of waiting) {
       const leader = this.#view.leaderOf(request.group);
       if (leader === undefined) continue;
-      // That the node which is not ready still leads is no news, so the backoff applies.
+      // The leader is still the node that was not ready, so the backoff applies.
       if (leader.node === request.targetNode && request.lastError?.code === 'NotReady') continue;
       request.retryTimer?.cancel();
       this.#attempt(request);

@@ -15,7 +15,7 @@ class OldNode {
   }
 }
 
-test('a node without the optional members keeps its own, and refuses newer admin operations', async () => {
+test('a node that lacks the optional methods still serves, and refuses newer admin operations', async () => {
   const node = withDefaults(new OldNode() as unknown as EndpointNode);
   await node.transfer(1, 7);
   expect([node.nodeId, node.isDiskStuck, node.mayUse(3)]).toEqual([7, false, true]);

@@ -9,9 +9,10 @@ const RESOLVED = Promise.resolve();
  * `isCongested` signals backpressure. A client that does not read is disconnected.
  */
 export class SendBuffer {
+  /** The writer for messages. Call `written` after each. */
+  readonly writer: ServerFrameWriter = new ServerFrameWriter();
   readonly #connection: Connection;
   readonly #unsentBytesMax: number;
-  readonly #writer = new ServerFrameWriter();
   readonly #flush = (): void => this.flush();
   #unsent: Uint8Array[] = [];
   #unsentBytes = 0;
@@ -27,14 +28,9 @@ export class SendBuffer {
     return this.#unsent.length > 0;
   }
 
-  /** The writer for messages. Call `written` after each. */
-  get writer(): ServerFrameWriter {
-    return this.#writer;
-  }
-
   /** Schedules the written message for the end of this turn, or sends it at once if the frame is full. */
   written(): void {
-    if (this.#writer.length >= CLIENT_FRAME_BYTES_TARGET) {
+    if (this.writer.length >= CLIENT_FRAME_BYTES_TARGET) {
       this.flush();
     } else if (!this.#scheduled) {
       this.#scheduled = true;
@@ -45,7 +41,7 @@ export class SendBuffer {
   /** Sends the current frame. */
   flush(): void {
     this.#scheduled = false;
-    const frame = this.#writer.take();
+    const frame = this.writer.take();
     if (frame === undefined) return;
     if (this.#unsent.length > 0 || !this.#send(frame)) this.#enqueue(frame);
   }

@@ -52,7 +52,7 @@ function play(machine: KvStateMachine, played: readonly (readonly [string, Uint8
   }
 }
 
-test('a copied child equals a restored one, whatever happens during the copy and after it', () =>
+test('a child copied from memory equals one restored from a snapshot, under any concurrent writes', () =>
   fc.assert(
     fc.asyncProperty(steps, steps, async (before, after) => {
       const parent = new KvStateMachine();
@@ -107,7 +107,7 @@ test('the copy catches up with a parent that writes more between two steps than 
   }
 });
 
-test('only one child gets the copy, and only a complete one', async () => {
+test('the copy is handed over once, and only when it is complete', async () => {
   const parent = large();
   parent.prepareFork(HALF);
   const fork = parent.fork(HALF);
@@ -117,7 +117,7 @@ test('only one child gets the copy, and only a complete one', async () => {
   expect(fork.handOver?.(new KvStateMachine())).toBe(false);
 });
 
-test('a copy that outgrows the quota is given up, and the fork is read from the parent', async () => {
+test('a copy that outgrows the quota is abandoned, and the fork is read from the parent', async () => {
   const parent = large({
     refusal: () => undefined,
     restoring: () => undefined,
@@ -129,7 +129,7 @@ test('a copy that outgrows the quota is given up, and the fork is read from the 
   expect(fork.handOver?.(new KvStateMachine())).toBe(false);
 });
 
-test('the parent frees the keys that left after the release, also if it is asked to prepare again', () => {
+test('after the fork is released, the parent frees the split-off keys, even if prepareFork is called again', () => {
   const [parent, twin] = [large(), large()];
   parent.prepareFork(HALF);
   for (const machine of [parent, twin]) machine.fork(HALF).release();

@@ -54,7 +54,7 @@ function play(machine: KvStateMachine, steps: readonly (readonly [string, Uint8A
   }
 }
 
-test('parent and child together have every revision, whenever the fork is read and the parent is purged', () =>
+test('parent and child together hold every revision, for any timing of the fork’s read and the parent’s purge', () =>
   fc.assert(
     fc.asyncProperty(writes, writes, async (before, after) => {
       const parent = new KvStateMachine();
@@ -79,7 +79,7 @@ test('parent and child together have every revision, whenever the fork is read a
     { seed: 1, numRuns: 150 },
   ));
 
-test('a parent refuses the keys that left, and ranges of a client that knows other splits', () => {
+test('a parent refuses keys that were split off, and ranges from a client with a different split count', () => {
   const parent = new KvStateMachine();
   play(
     parent,

@@ -76,7 +76,7 @@ export class Watcher {
 
 /**
  * All watchers of one group on one node. Each receives the events of its range exactly once, in order, grouped by
- * revision. A lagging watcher blocks nobody and buffers nothing: it resumes from the history, or ends if that was
+ * revision. A lagging watcher does not block others and buffers nothing: it resumes from the history, or ends if that was
  * compacted.
  */
 export class WatchHub {

@@ -53,6 +53,7 @@ describe('the command line', () => {
     await flotilla('kv', 'put', '--base64', '/wA=', 'AAEC');
     const [line = ''] = (await flotilla('kv', 'scan')).stdout.split('\n').filter((each) => each.startsWith('base64:'));
     expect(line).toBe('base64:/wA=\t"\\u0000\\u0001\\u0002"');
+    expect((await flotilla('kv', 'scan', '--base64', '--end', '/wE=')).stdout).toContain(line);
     expect(await flotilla('kv', 'del', '--base64', line.split('\t')[0] ?? '')).toMatchObject({ stdout: 'deleted 1\n' });
   });
 

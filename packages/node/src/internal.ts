@@ -17,5 +17,6 @@ export { parsePath, PATH_HOST, type PathHost } from './files/parse-path.js';
 export { readPemFile, readTextFile } from './files/read-text.js';
 export { createLogger, LOG_LEVELS, type Logger } from './log/logger.js';
 export { printable, printableJson } from './log/printable.js';
-export { requireCertificates, webSocketTransportOf } from './transports/web-socket.js';
+export { bindError } from './server/preconditions.js';
+export { requireCertificates, type TlsFiles, webSocketTransportOf } from './transports/web-socket.js';
 export { VERSION } from './version.js';

@@ -5,6 +5,8 @@ import { timedOut, unreachable } from '@flotilla/errors/internal';
 import { readStoredPairs, writeStoredPair } from '@flotilla/kv/internal/protocol';
 import { METADATA_GROUP, vshardOfKey } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
+import { silentEndpoints } from '../health/known-nodes.js';
+import { groupsText } from '../output/numbers.js';
 
 /** Options for `newestReplicas`. */
 export interface NewestReplicasOptions {
@@ -130,9 +132,9 @@ function stillLoading(endpoint: string, ms: number): FlotillaError<'Timeout'> {
 }
 
 function groupsLost(groups: readonly number[], answers: readonly NodeAnswer[]): FlotillaError<'Unreachable'> {
-  const silent = answers.filter(({ reachable }) => !reachable).map(({ endpoint }) => endpoint);
+  const silent = silentEndpoints(answers);
   const message =
-    `no reachable server has the keys of group${groups.length === 1 ? '' : 's'} ${groups.join(', ')}, so there is ` +
+    `no reachable server has the keys of ${groupsText(groups)}, so there is ` +
     `no backup. No answer came from ${silent.join(', ') || 'unknown servers'}. Start one that has them, or see flotilla recover`;
   return unreachable(silent.join(' '), message, { outcome: 'definite' });
 }

@@ -4,6 +4,7 @@ import { notReady } from '@flotilla/errors/internal';
 import { type BackupHead, type BackupMark, BackupWriter } from '@flotilla/kv/internal/backup';
 import { readStoredPairs } from '@flotilla/kv/internal/protocol';
 import { VERSION } from '@flotilla/node/internal';
+import { silentEndpoints } from '../health/known-nodes.js';
 import type { BackupOutput } from './backup-output.js';
 import { type BackupSummary, type GroupSummary, summaryOf } from './backup-summary.js';
 import { newestReplicas, type NewestReplicasOptions, pagesOf } from './newest-replicas.js';
@@ -49,7 +50,7 @@ export async function writeBackup(options: WriteBackupOptions): Promise<WrittenB
       // A split moves keys to a group that the head does not list, so the backup starts again.
       if (isStale || client.layout.groups.length === layout.groups.length) {
         await options.output.write(writer.end());
-        return { summary, unreachable: isStale ? unreachableIn(answers) : [] };
+        return { summary, unreachable: isStale ? silentEndpoints(answers).sort() : [] };
       }
       source = await sourceOf(options);
     } catch (error) {
@@ -57,7 +58,7 @@ export async function writeBackup(options: WriteBackupOptions): Promise<WrittenB
       if (!isSplit && !(isStale && isFlotillaError(error, 'Timeout'))) throw error;
       source = await sourceOf(options);
       // A stale backup also starts again without a server that has stopped meanwhile.
-      if (!isSplit && unreachableIn(source.answers).length <= unreachableIn(answers).length) throw error;
+      if (!isSplit && silentEndpoints(source.answers).length <= silentEndpoints(answers).length) throw error;
     }
   }
 }
@@ -110,13 +111,6 @@ async function rewind({ output }: WriteBackupOptions, writer: BackupWriter, mark
   if (output.cut === undefined) return;
   writer.rewind(mark);
   await output.cut(mark.length);
-}
-
-function unreachableIn(answers: readonly NodeAnswer[]): string[] {
-  return answers
-    .filter(({ reachable }) => !reachable)
-    .map(({ endpoint }) => endpoint)
-    .sort();
 }
 
 function replicationFactorOf(answers: readonly NodeAnswer[]): number {

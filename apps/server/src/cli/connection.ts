@@ -6,6 +6,7 @@ import {
   printable,
   readPemFile,
   requireCertificates,
+  type TlsFiles,
   webSocketTransportOf,
 } from '@flotilla/node/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
@@ -92,11 +93,7 @@ export function interruption(): AbortSignal {
   return controller.signal;
 }
 
-async function readTls({
-  tlsCa,
-  tlsCert,
-  tlsKey,
-}: ConnectionOptions): Promise<{ ca: string; cert: string; key: string } | undefined> {
+async function readTls({ tlsCa, tlsCert, tlsKey }: ConnectionOptions): Promise<TlsFiles | undefined> {
   if (tlsCa === undefined && tlsCert === undefined && tlsKey === undefined) return undefined;
   if (tlsCa === undefined || tlsCert === undefined || tlsKey === undefined) {
     throw invalidArgument('tls', '--tls-ca, --tls-cert and --tls-key must be given together');

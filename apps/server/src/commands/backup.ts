@@ -63,13 +63,9 @@ async function copy(
   { consistency, timeoutMs }: BackupOptions,
 ): Promise<WrittenBackup> {
   const total = process.stderr.isTTY ? await keysIn(client) : 0;
-  const bar = progressBar('keys');
-  try {
-    const written = (keys: number): void => bar.at(keys, Math.max(keys, total));
-    return await writeBackup({ client, output, runtime: systemRuntime, timeoutMs, signal, consistency, written });
-  } finally {
-    bar.end();
-  }
+  using bar = progressBar('keys');
+  const written = (keys: number): void => bar.at(keys, Math.max(keys, total));
+  return await writeBackup({ client, output, runtime: systemRuntime, timeoutMs, signal, consistency, written });
 }
 
 /** About how many keys there are, for the progress bar. */

@@ -68,17 +68,13 @@ async function writeKeys(
   { clients, keys }: BenchOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  const bar = progressBar('keys');
-  try {
-    for (let done = 0; done < keys && !signal.aborted; done += clients) {
-      bar.at(done, keys);
-      const puts = Array.from({ length: Math.min(clients, keys - done) }, (_, at) => put(done + at));
-      // After a failure, no put may be in flight when the keys are deleted.
-      await Promise.allSettled(puts);
-      await Promise.all(puts);
-    }
-  } finally {
-    bar.end();
+  using bar = progressBar('keys');
+  for (let done = 0; done < keys && !signal.aborted; done += clients) {
+    bar.at(done, keys);
+    const puts = Array.from({ length: Math.min(clients, keys - done) }, (_, at) => put(done + at));
+    // After a failure, no put may be in flight when the keys are deleted.
+    await Promise.allSettled(puts);
+    await Promise.all(puts);
   }
 }
 
@@ -88,20 +84,15 @@ async function measure(
   { clients, seconds }: BenchOptions,
   signal: AbortSignal,
 ): Promise<BenchResult> {
-  const bar = progressBar(`${operation}, seconds`);
+  using bar = progressBar(`${operation}, seconds`);
   let passed = 0;
   bar.at(passed, seconds);
   const timer = setInterval(() => bar.at(Math.min(++passed, seconds), seconds), 1_000);
   try {
-    return await measureRequests({
-      runtime,
-      clients,
-      request,
-      shouldContinue: (ms) => ms < 1_000 * seconds && !signal.aborted,
-    });
+    const shouldContinue = (ms: number): boolean => ms < 1_000 * seconds && !signal.aborted;
+    return await measureRequests({ runtime, clients, request, shouldContinue });
   } finally {
     clearInterval(timer);
-    bar.end();
   }
 }
 

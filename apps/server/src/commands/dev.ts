@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
@@ -17,7 +18,7 @@ import { clusterHealth, failures } from '../health/cluster-health.js';
 import { groupList } from '../health/problem.js';
 import { errorLine, line } from '../output/print.js';
 import { progressBar } from '../output/progress.js';
-import { table } from '../output/table.js';
+import { type Cell, groupCell, printTable } from '../output/table.js';
 import type { ServerStatus } from '../serve/host-status.js';
 
 const PROGRAM = fileURLToPath(new URL('../bin/flotilla.js', import.meta.url));
@@ -53,6 +54,7 @@ export function devCommand(): Command {
 async function dev(options: DevOptions): Promise<ExitCode> {
   const folder = resolve(options.folder ?? defaultFolder(process.cwd()));
   const interrupted = new AbortController();
+  const stopped = once(interrupted.signal, 'abort');
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     process.on(signal, () => interrupted.abort(new Error(`interrupted by ${signal}`)));
   }
@@ -70,17 +72,17 @@ async function dev(options: DevOptions): Promise<ExitCode> {
   try {
     const waiting = AbortSignal.any([interrupted.signal, deadline]);
     const ready = async (): Promise<readonly ServerStatus[]> => {
-      const bar = progressBar('groups ready');
-      return await servers.ready(waiting, (done, total) => bar.at(done, total)).finally(() => bar.end());
+      using bar = progressBar('groups ready');
+      return await servers.ready(waiting, bar.at);
     };
     let states = await ready();
-    const endpoints = servers.processes.map(({ node }) => node.listen);
+    const nodes = servers.processes.map(({ node }) => node);
+    const endpoints = nodes.map(({ listen }) => listen);
     if (await replaceLost(endpoints, line)) states = await ready();
     printReady(states, servers);
     for (const text of failures(clusterHealth(states.map(answerOf)))) line(text);
     // A command that cannot tell which cluster it would find is given the address.
     const found = await endpointsOf(undefined, process.env, process.cwd()).catch(() => []);
-    const nodes = servers.processes.map(({ node }) => node);
     for (const step of firstSteps(typed(), nodes, found).split('\n')) line(step);
   } catch (error) {
     await servers.stop();
@@ -95,7 +97,7 @@ async function dev(options: DevOptions): Promise<ExitCode> {
     return ExitCode.unavailable;
   }
   const allGone = watch(servers, interrupted.signal);
-  const end = await Promise.race([allGone, aborted(interrupted.signal)]);
+  const end = await Promise.race([allGone, stopped]);
   if (end === 'all gone') {
     errorLine('flotilla dev: all servers are gone; their data is kept, start again with the same command');
     return ExitCode.unavailable;
@@ -161,55 +163,27 @@ async function whileRestarted(
   }
 }
 
-function aborted(signal: AbortSignal): Promise<'interrupted'> {
-  return new Promise((resolve) => {
-    if (signal.aborted) resolve('interrupted');
-    signal.addEventListener('abort', () => resolve('interrupted'), { once: true });
-  });
-}
-
 function typed(): string {
   return typedCommand({ program: PROGRAM, cwd: process.cwd(), isDeno: denoHere() !== undefined });
 }
 
 function printReady(states: readonly ServerStatus[], servers: LocalServers): void {
-  const nameOf = new Map(states.map((state) => [state.id, state.name]));
-  line('');
-  process.stdout.write(
-    table(
-      ['SERVER', 'ID', 'PID', 'PEERS AND CLIENTS', 'HTTP'],
-      servers.processes.map((server) => {
-        const state = states.find((one) => one.http === server.node.http);
-        return [server.node.name, state?.id ?? '-', server.pid, server.node.listen, server.node.http];
-      }),
-    ),
-  );
-  line('');
-  const groups = new Map<number, { leader: string; term: number; voters: string; vshards: number }>();
-  for (const state of states) {
-    for (const group of state.groups) {
-      if (group.role !== 'leader') continue;
-      const voters = group.voters.map((id) => nameOf.get(id) ?? String(id)).join(' ');
-      groups.set(group.group, {
-        leader: nameOf.get(state.id) ?? '-',
-        term: group.term,
-        voters,
-        vshards: group.vshardCount,
-      });
+  const serverRows = servers.processes.map(({ node, pid }) => {
+    const state = states.find(({ http }) => http === node.http);
+    return [node.name, state?.id ?? '-', pid, node.listen, node.http];
+  });
+  const nameOf = new Map(states.map(({ id, name }) => [id, name]));
+  const groupRows = new Map<number, Cell[]>();
+  for (const { name, groups } of states) {
+    for (const { group, term, vshardCount, voters } of groups.filter(({ role }) => role === 'leader')) {
+      const names = voters.map((id) => nameOf.get(id) ?? String(id)).join(' ');
+      groupRows.set(group, [groupCell(group), name, term, vshardCount, names]);
     }
   }
-  const rows = [...groups].sort(([one], [other]) => one - other);
-  process.stdout.write(
-    table(
-      ['GROUP', 'LEADER', 'TERM', 'VSHARDS', 'VOTERS'],
-      rows.map(([group, { leader, term, vshards, voters }]) => [
-        group === 0 ? '0 (metadata)' : String(group),
-        leader,
-        term,
-        vshards,
-        voters,
-      ]),
-    ),
-  );
+  const ascending = [...groupRows].sort(([a], [b]) => a - b).map(([, row]) => row);
+  line('');
+  printTable(['SERVER', 'ID', 'PID', 'PEERS AND CLIENTS', 'HTTP'], serverRows);
+  line('');
+  printTable(['GROUP', 'LEADER', 'TERM', 'VSHARDS', 'VOTERS'], ascending);
   line('');
 }

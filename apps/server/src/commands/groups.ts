@@ -6,7 +6,7 @@ import { withClient } from '../cli/connection.js';
 import { clusterHealth, failures } from '../health/cluster-health.js';
 import { idAndName, nodeNames, reportsOf } from '../health/known-nodes.js';
 import { errorLine, json } from '../output/print.js';
-import { table } from '../output/table.js';
+import { type Cell, NO_LEADER, printTable } from '../output/table.js';
 import { groupJson } from './status.js';
 
 export function groupsCommand(): Command {
@@ -16,30 +16,22 @@ export function groupsCommand(): Command {
     if (first?.reachable === false && reportsOf(answers).length === 0) throw first.error;
     const groups = groupsOf(answers);
     if (options.json === true) return json(groups.map(groupJson));
-    process.stdout.write(groupTable(groups, nodeNames(answers)));
+    const names = nodeNames(answers);
+    const rows = groups.map((group) => groupRow(group, names));
+    printTable(['GROUP', 'LEADER', 'TERM', 'COMMIT', 'VSHARDS', 'VOTERS', 'LEARNERS', 'TRAILS BY'], rows);
     // Standard output is only the table.
     for (const text of failures(clusterHealth(answers))) errorLine(text);
   });
 }
 
-function groupTable(groups: readonly GroupSummary[], names: ReadonlyMap<number, string>): string {
-  return table(
-    ['GROUP', 'LEADER', 'TERM', 'COMMIT', 'VSHARDS', 'VOTERS', 'LEARNERS', 'TRAILS BY'],
-    groups.map((group) => {
-      const commit = Math.max(0, ...group.replicas.map((replica) => replica.commitIndex));
-      const trails = group.voters.map((voter) => {
-        const replica = group.replicas.find((one) => one.node === voter);
-        return `${voter}:${replica === undefined ? '?' : Math.max(0, commit - replica.appliedIndex)}`;
-      });
-      return [
-        group.group,
-        group.leader === undefined ? { text: 'none', tone: 'bad' } : { text: idAndName(group.leader, names) },
-        ...(group.replicas.length === 0 ? ['?', '?'] : [group.term, commit]),
-        group.vshardCount,
-        group.voters.join(' '),
-        group.learners.join(' '),
-        trails.join(' '),
-      ];
-    }),
-  );
+function groupRow(summary: GroupSummary, names: ReadonlyMap<number, string>): Cell[] {
+  const { group, leader, term, vshardCount, voters, learners, replicas } = summary;
+  const commit = Math.max(0, ...replicas.map(({ commitIndex }) => commitIndex));
+  const trails = voters.map((voter) => {
+    const replica = replicas.find(({ node }) => node === voter);
+    return `${voter}:${replica === undefined ? '?' : Math.max(0, commit - replica.appliedIndex)}`;
+  });
+  const leaderCell = leader === undefined ? NO_LEADER : { text: idAndName(leader, names) };
+  const progress = replicas.length === 0 ? ['?', '?'] : [term, commit];
+  return [group, leaderCell, ...progress, vshardCount, voters.join(' '), learners.join(' '), trails.join(' ')];
 }

@@ -26,6 +26,22 @@ export function readCommand(name: string, description: string): Command {
   );
 }
 
+/** Options of commands on a key or a range. */
+export interface KvRangeOptions extends KvOptions {
+  readonly prefix?: string;
+  readonly from?: string;
+  readonly prevKv?: boolean;
+}
+
+/** A command whose arguments select keys. `verb` says what it does with them. */
+export function rangeCommand(name: string, description: string, verb: string): Command {
+  return keyCommand(name, description)
+    .argument('[key]')
+    .argument('[end]', `${verb} [key, end)`)
+    .option('--prefix <prefix>', 'all keys with this prefix')
+    .option('--from <key>', 'all keys starting at this one');
+}
+
 /** How keys and values are written on the command line. */
 export interface BytesOptions {
   readonly base64?: boolean;

@@ -5,25 +5,16 @@ import { interruption, withClient } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';
 import { pairJson, prevJson, textOf } from '../output/bytes-text.js';
 import { json, line, stdoutDrained } from '../output/print.js';
-import { keyCommand, type KvOptions, selectorOf } from './kv-options.js';
+import { type KvRangeOptions, rangeCommand, selectorOf } from './kv-options.js';
 
-interface WatchOptions extends KvOptions {
-  readonly prefix?: string;
-  readonly from?: string;
+interface WatchOptions extends KvRangeOptions, WatchBounds {
   readonly startRevision?: number;
   readonly cursor?: string;
-  readonly prevKv?: boolean;
-  readonly count?: number;
-  readonly limit?: number;
 }
 
 /** `flotilla kv watch`: changes as they happen, until interrupted. */
 export function kvWatchCommand(): Command {
-  return keyCommand('watch', 'follow changes of a key or a range until interrupted')
-    .argument('[key]')
-    .argument('[end]', 'watches [key, end)')
-    .option('--prefix <prefix>', 'all keys with this prefix')
-    .option('--from <key>', 'all keys starting at this one')
+  return rangeCommand('watch', 'follow changes of a key or a range until interrupted', 'watches')
     .option(
       '--start-revision <revision>',
       'show what happened since this revision first; for keys of one group',
@@ -42,15 +33,14 @@ export function kvWatchCommand(): Command {
       await withClient(options, async (client) => {
         const { startRevision, cursor } = options;
         const past = startRevision !== undefined && cursor === undefined;
-        const watch = client.watch(selector, {
+        await using watch = client.watch(selector, {
           keyspace: options.keyspace,
           prevKv: options.prevKv ?? false,
           signal: interruption(),
           progress: past,
-          ...(startRevision === undefined ? {} : { startRevision }),
+          startRevision: startRevision ?? 0,
           ...(cursor === undefined ? {} : { cursor }),
         });
-        await using _watch = watch;
         let next: string | undefined;
         try {
           next = await followWatch(watch, past, options, {

@@ -12,7 +12,9 @@ import {
   bytesArgument,
   keyCommand,
   type KvOptions,
+  type KvRangeOptions,
   type KvReadOptions,
+  rangeCommand,
   readCommand,
   selectorOf,
 } from './kv-options.js';
@@ -85,11 +87,9 @@ function kvGetCommand(): Command {
     .option('--revision <revision>', 'as of this revision of its group', wholeNumber(1))
     .option('--raw', 'the bytes of the value, also on a terminal, and no newline after them')
     .action(async (key: string, options: GetOptions) => {
-      const { keyspace, consistency, revision, raw = false } = options;
+      const { keyspace, consistency, revision = 0, raw = false } = options;
       const name = bytesArgument(key, options);
-      const pair = await withClient(options, (client) =>
-        client.get(name, { keyspace, consistency, ...(revision === undefined ? {} : { revision }) }),
-      );
+      const pair = await withClient(options, (client) => client.get(name, { keyspace, consistency, revision }));
       if (pair === undefined) {
         throw new NotFound(`the key "${typeof name === 'string' ? name : textOf(name)}" does not exist`);
       }
@@ -101,20 +101,10 @@ function kvGetCommand(): Command {
     });
 }
 
-interface DeleteOptions extends KvOptions {
-  readonly prefix?: string;
-  readonly from?: string;
-  readonly prevKv?: boolean;
-}
-
 function kvDeleteCommand(): Command {
-  return keyCommand('del', 'delete a key or a range; says how many keys existed')
-    .argument('[key]')
-    .argument('[end]', 'deletes [key, end)')
-    .option('--prefix <prefix>', 'all keys with this prefix')
-    .option('--from <key>', 'all keys starting at this one')
+  return rangeCommand('del', 'delete a key or a range; says how many keys existed', 'deletes')
     .option('--prev-kv', 'print the previous values')
-    .action(async (key: string | undefined, end: string | undefined, options: DeleteOptions) => {
+    .action(async (key: string | undefined, end: string | undefined, options: KvRangeOptions) => {
       const selector = selectorOf({ ...options, key, end });
       const { deleted, prevKvs } = await withClient(options, async (client) => {
         const { keyspace, prevKv = false } = options;
@@ -149,7 +139,8 @@ function kvScanCommand(): Command {
       await withClient(options, async (client) => {
         const { keyspace, consistency } = options;
         // --end alone scans from the lowest possible key. Without any selector, all keys are scanned.
-        const { from = options.end === undefined ? undefined : '\0' } = options;
+        const lowest = options.base64 === true ? 'AA==' : '\0';
+        const { from = options.end === undefined ? undefined : lowest } = options;
         const selector = selectorOf({ ...options, from, prefix: from === undefined ? (prefix ?? '') : prefix });
         if (options.countOnly === true) {
           const { count } = await client.range(selector, { keyspace, consistency, countOnly: true });

@@ -10,7 +10,7 @@ import { NotFound } from '../errors/exit-code.js';
 import { idAndName, nodeNames } from '../health/known-nodes.js';
 import { jsonField, textOf } from '../output/bytes-text.js';
 import { json } from '../output/print.js';
-import { type Cell, table } from '../output/table.js';
+import { type Cell, NO_LEADER, printTable } from '../output/table.js';
 import { bytesArgument, keyCommand, type KvOptions } from './kv-options.js';
 
 interface Place {
@@ -42,7 +42,7 @@ export function locateCommand(): Command {
         return { key, vshard: pinned === undefined ? vshard : undefined, summary };
       });
       if (options.json === true) for (const place of places) json(placeJson(place, keyspace));
-      else process.stdout.write(placeTable(places, nodeNames(answers)));
+      else printPlaces(places, nodeNames(answers));
     });
 }
 
@@ -57,15 +57,15 @@ function placeJson({ key, vshard, summary }: Place, keyspace: number): Readonly<
   return { ...jsonField('key', key), keyspace, vshard: vshard ?? null, group, leader, voters, liveVoters, learners };
 }
 
-function placeTable(places: readonly Place[], names: ReadonlyMap<number, string>): string {
+function printPlaces(places: readonly Place[], names: ReadonlyMap<number, string>): void {
   const named = (node: number): string => idAndName(node, names);
-  return table(
+  printTable(
     ['KEY', 'VSHARD', 'GROUP', 'LEADER', 'VOTERS', 'LEARNERS'],
     places.map(({ key, vshard, summary: { group, leader, voters, liveVoters, learners } }): Cell[] => [
       { text: textOf(key) },
       vshard ?? '-',
       group,
-      leader === undefined ? { text: 'none', tone: 'bad' } : { text: named(leader) },
+      leader === undefined ? NO_LEADER : { text: named(leader) },
       { text: voters.map((voter) => `${named(voter)}${liveVoters.includes(voter) ? '' : ' (down)'}`).join(', ') },
       { text: learners.map(named).join(', ') },
     ]),

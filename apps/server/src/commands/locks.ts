@@ -4,7 +4,7 @@ import { keyspaceCommand, type KeyspaceOptions } from '../cli/command-options.js
 import { withClient } from '../cli/connection.js';
 import { jsonField, textOf } from '../output/bytes-text.js';
 import { json, line } from '../output/print.js';
-import { type Cell, table } from '../output/table.js';
+import { type Cell, printTable } from '../output/table.js';
 
 /** How many locks are read at a time. */
 const AT_ONCE = 32;
@@ -46,7 +46,7 @@ export function locksCommand(): Command {
       else if (entries.length === 0) line(isElection ? 'nobody leads' : `nobody holds ${name ?? 'a lock'}`);
       else {
         const rows = entries.map((entry) => rowOf(entry, isElection));
-        process.stdout.write(table(['NAME', 'STATE', 'TOKEN', 'LEASE', 'TIME TO LIVE', 'WHO'], rows));
+        printTable(['NAME', 'STATE', 'TOKEN', 'LEASE', 'TIME TO LIVE', 'WHO'], rows);
       }
     });
 }

@@ -11,7 +11,7 @@ import { withLiveness } from '../health/known-nodes.js';
 import { numberRanges } from '../output/numbers.js';
 import { json, printResult } from '../output/print.js';
 import { withProgress } from '../output/progress.js';
-import { type Cell, table } from '../output/table.js';
+import { type Cell, printTable } from '../output/table.js';
 
 /** `flotilla members`: the cluster's nodes, and changes of them. */
 export function membersCommand(): Command {
@@ -35,7 +35,7 @@ function listCommand(): Command {
       const members = options.all === true ? known : known.filter(({ state }) => state !== 'decommissioned');
       if (options.json === true) return json(members);
       const head = ['ID', 'NAME', 'STATE', 'ADDRESS', 'VOTER OF', 'LEARNER OF', 'LEADER OF'];
-      process.stdout.write(table(head, members.map(memberRow)));
+      printTable(head, members.map(memberRow));
     });
 }
 

@@ -4,7 +4,7 @@ import { clusterCommand, type ConnectionOptions, givenTimeout } from '../cli/com
 import { withClient } from '../cli/connection.js';
 import { untilEven } from '../moves/until-even.js';
 import { json, line, printResult } from '../output/print.js';
-import { type Cell, table } from '../output/table.js';
+import { type Cell, printTable } from '../output/table.js';
 
 /** `flotilla rebalance`: moves replicas, or shows planned or recent moves. */
 export function rebalanceCommand(): Command {
@@ -41,7 +41,7 @@ function logCommand(): Command {
       const reports = await withClient(options, ({ admin }) => admin.rebalanceLog({ timeoutMs }));
       if (options.json === true) json(reports);
       else if (reports.length === 0) line('nothing yet: the rebalancer looks every 30 seconds by default');
-      else process.stdout.write(table(['TIME', 'WHAT', 'TIMES'], reports.flatMap(logRows)));
+      else printTable(['TIME', 'WHAT', 'TIMES'], reports.flatMap(logRows));
     },
   );
 }

@@ -11,7 +11,7 @@ import { interruption } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';
 import { byteSize } from '../output/numbers.js';
 import { json, line, warn } from '../output/print.js';
-import { table } from '../output/table.js';
+import { printTable } from '../output/table.js';
 import { CLOCK_BEHIND } from '../recovery/recovery-text.js';
 
 interface RestoreOptions {
@@ -112,6 +112,6 @@ function report(restored: Restored, dataFolder: string, options: RestoreOptions)
   const rows = servers.map((server) => {
     return [server.nodeId, server.address ?? '', server.groups.length, byteSize(server.memoryBytes), server.dataFolder];
   });
-  process.stdout.write(table(['NODE', 'ADDRESS', 'GROUPS', 'MEMORY', 'FOLDER'], rows));
+  printTable(['NODE', 'ADDRESS', 'GROUPS', 'MEMORY', 'FOLDER'], rows);
   line(`Move each folder to its server, and start them all at these addresses. They are cluster ${clusterId}.`);
 }

@@ -42,9 +42,6 @@ async function serve(options: Record<string, string | boolean | undefined>): Pro
   const environment = visibleEnvironment(process.env, names, denoHere());
   const named = environment['FLOTILLA_CONFIG'];
   const file = (options['config'] as string | undefined) ?? (named && parsePath(named, 'FLOTILLA_CONFIG'));
-  flags.delete('config');
-  flags.delete('printConfig');
-  flags.delete('checkConfig');
   const loaded = await loadSettings({
     settings: SERVE_SETTINGS,
     flags,

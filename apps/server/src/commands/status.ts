@@ -5,7 +5,7 @@ import { clusterCommand, type ConnectionOptions } from '../cli/command-options.j
 import { statusesOf } from '../cli/connection.js';
 import { ExitCode } from '../errors/exit-code.js';
 import { type ClusterHealth, clusterHealth, problemText } from '../health/cluster-health.js';
-import { latestReport, nodeNames, reportsOf, votersWithoutAddress, withoutRemoved } from '../health/known-nodes.js';
+import { currentNodes, latestReport, nodeNames, reportsOf } from '../health/known-nodes.js';
 import { releaseOf } from '../health/node-problems.js';
 import { json, line } from '../output/print.js';
 import { type Cell, table } from '../output/table.js';
@@ -18,7 +18,7 @@ export function statusCommand(): Command {
   ).action(async (options: ConnectionOptions) => {
     const answers = await statusesOf(options);
     const groups = groupsOf(answers);
-    const nodes = [...withoutRemoved(answers), ...votersWithoutAddress(answers)];
+    const nodes = currentNodes(answers);
     const names = nodeNames(answers);
     const health = clusterHealth(answers);
     const leaderless = groups.filter((group) => group.leader === undefined).map((group) => group.group);
@@ -75,17 +75,8 @@ function nodeTable(
   const rows = nodes.map((node): Cell[] => {
     if (!node.reachable) {
       const state: Cell = { text: 'unreachable', tone: 'bad' };
-      return [
-        node.id || '?',
-        { text: names.get(node.id) ?? '-' },
-        node.endpoint || '-',
-        '-',
-        state,
-        '-',
-        '-',
-        '-',
-        '-',
-      ];
+      const name = { text: names.get(node.id) ?? '-' };
+      return [node.id || '?', name, node.endpoint || '-', '-', state, '-', '-', '-', '-'];
     }
     const { report, endpoint } = node;
     const led = groups.filter((group) => group.leader === report.id).length;

@@ -7,7 +7,7 @@ import { wholeNumber } from '../cli/flag-values.js';
 import { NotFound } from '../errors/exit-code.js';
 import { byteSize } from '../output/numbers.js';
 import { errorLine, json } from '../output/print.js';
-import { type Cell, table } from '../output/table.js';
+import { type Cell, NO_LEADER, printTable } from '../output/table.js';
 import { type VshardFigure, vshardFigures } from '../top/vshard-figures.js';
 
 const SORT_FIELDS = { requests: 'requestsPerSecond', bytes: 'bytes', keys: 'keys' } as const;
@@ -39,12 +39,12 @@ export function vshardsCommand(): Command {
         .sort((a, b) => (b[field] ?? 0) - (a[field] ?? 0) || (b.bytes ?? 0) - (a.bytes ?? 0))
         .slice(0, limit);
       if (options.json === true) return json({ vshards, missing });
-      process.stdout.write(table(['VSHARD', 'GROUP', 'LEADER', 'REQUESTS/S', 'KEYS', 'SIZE'], vshards.map(row)));
+      printTable(['VSHARD', 'GROUP', 'LEADER', 'REQUESTS/S', 'KEYS', 'SIZE'], vshards.map(row));
       for (const { server, reason } of missing) errorLine(`warning: the figures lack ${server}: ${reason}`);
     });
 }
 
 function row({ vshard, group, leader, requestsPerSecond, keys, bytes }: VshardFigure): Cell[] {
   const size = bytes === null ? '?' : byteSize(bytes);
-  return [vshard, group, leader ?? { text: 'none', tone: 'bad' }, requestsPerSecond, keys ?? '?', { text: size }];
+  return [vshard, group, leader ?? NO_LEADER, requestsPerSecond, keys ?? '?', { text: size }];
 }

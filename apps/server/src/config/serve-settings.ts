@@ -32,7 +32,6 @@ export const SERVE_SETTINGS: readonly Setting[] = [
   {
     name: 'dataMount',
     kind: 'path',
-    default: undefined,
     description: 'mount point of the disk that holds the data folder: the server waits until it is mounted',
   },
   {
@@ -51,13 +50,12 @@ export const SERVE_SETTINGS: readonly Setting[] = [
   {
     name: 'quotaBytes',
     kind: 'number',
-    default: undefined,
     description:
       'memory that the data of this node may take; above it only deletes are taken (default: by the memory of the process; 0: no quota)',
   },
-  { name: 'tlsCa', kind: 'path', default: undefined, description: 'file of the CA that signs all nodes (PEM)' },
-  { name: 'tlsCert', kind: 'path', default: undefined, description: 'file of this node’s certificate (PEM)' },
-  { name: 'tlsKey', kind: 'path', default: undefined, description: 'file of this node’s private key (PEM)' },
+  { name: 'tlsCa', kind: 'path', description: 'file of the CA that signs all nodes (PEM)' },
+  { name: 'tlsCert', kind: 'path', description: 'file of this node’s certificate (PEM)' },
+  { name: 'tlsKey', kind: 'path', description: 'file of this node’s private key (PEM)' },
   {
     name: 'tlsReloadMs',
     kind: 'number',

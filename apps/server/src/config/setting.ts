@@ -10,7 +10,7 @@ export interface Setting {
   readonly name: string;
   readonly kind: SettingKind;
   /** Undefined: none, which the description explains. */
-  readonly default: string | number | boolean | readonly string[] | undefined;
+  readonly default?: SettingValue | undefined;
   readonly description: string;
 }
 

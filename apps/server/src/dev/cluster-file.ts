@@ -1,7 +1,7 @@
 import { homedir } from 'node:os';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
 import { MalformedText } from '@flotilla/bytes/text-file';
-import { FlotillaError } from '@flotilla/errors';
+import { invalidConfig } from '@flotilla/errors/internal';
 import { isNotCapable, readTextFile } from '@flotilla/node/internal';
 
 /** One server of a local cluster. */
@@ -26,7 +26,7 @@ export interface ClusterFile {
   /** The cluster was ready once and a server still has data. Empty servers then join instead of bootstrapping. */
   readonly founded?: boolean;
   /** Process id of the `flotilla dev` that runs the servers, or ran them last. */
-  readonly supervisor?: number;
+  readonly supervisor?: number | undefined;
 }
 
 /** Name of the file in the folder of a local cluster. */
@@ -40,24 +40,14 @@ export function defaultFolder(cwd: string): string {
 /** Reads the file of the cluster in `folder`; undefined when there is none. @throws InvalidConfig when it is damaged */
 export async function readClusterFile(folder: string): Promise<ClusterFile | undefined> {
   const path = join(folder, CLUSTER_FILE);
-  const damaged = (cause?: unknown): FlotillaError =>
-    new FlotillaError('InvalidConfig', {
-      message: `${path} is damaged; it only holds addresses: remove it, and the next start creates it again`,
-      details: { key: CLUSTER_FILE, reason: 'damaged' },
-      cause,
-    });
-  let text: string;
-  try {
-    text = await readTextFile(path);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw error instanceof MalformedText ? damaged(error) : error;
-  }
+  const message = `${path} is damaged; it only holds addresses: remove it, and the next start creates it again`;
+  const damaged = (cause?: unknown): Error => invalidConfig(CLUSTER_FILE, 'damaged', { message, cause });
   let parsed: ClusterFile;
   try {
-    parsed = JSON.parse(text) as ClusterFile;
-  } catch (cause) {
-    throw damaged(cause);
+    parsed = JSON.parse(await readTextFile(path)) as ClusterFile;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    throw error instanceof MalformedText || error instanceof SyntaxError ? damaged(error) : error;
   }
   const isNode = (node: LocalNode): boolean =>
     [node.name, node.listen, node.http, node.folder, node.config].every((field) => typeof field === 'string');

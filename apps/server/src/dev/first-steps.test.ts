@@ -12,11 +12,14 @@ test('a ready cluster offers two commands and its console', () => {
   expect(text).toContain('http://127.0.0.1:7302/console');
 });
 
-test.each([[[]], [['ws://127.0.0.1:7101']]])('the commands name the cluster if they would find %j', (found) => {
-  expect(firstSteps('npx flotilla', nodes, found)).toContain(
-    'kv get greeting --endpoints ws://127.0.0.1:7301,ws://127.0.0.1:7102\n',
-  );
-});
+test.each([[[]], [['ws://127.0.0.1:7101']]])(
+  'the suggested commands include --endpoints if the default endpoints are %j',
+  (found) => {
+    expect(firstSteps('npx flotilla', nodes, found)).toContain(
+      'kv get greeting --endpoints ws://127.0.0.1:7301,ws://127.0.0.1:7102\n',
+    );
+  },
+);
 
 const program = '/srv/app/node_modules/flotilla/dist/bin/flotilla.js';
 

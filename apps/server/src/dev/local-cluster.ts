@@ -1,8 +1,9 @@
 import { access, rename, writeFile } from 'node:fs/promises';
-import { createServer } from 'node:net';
 import { dirname, join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { FlotillaError } from '@flotilla/errors';
+import { addressInUse } from '@flotilla/errors/internal';
+import { bindError } from '@flotilla/node/internal';
 import { makeFolders } from '@flotilla/storage-node/internal';
 import type { ServerStatus } from '../serve/host-status.js';
 import { CLUSTER_FILE, type ClusterFile, lastClusterFile, type LocalNode, readClusterFile } from './cluster-file.js';
@@ -157,6 +158,14 @@ async function plan(options: LocalClusterOptions): Promise<{ file: ClusterFile; 
   const running = new Map<string, number>();
   const nodes: LocalNode[] = [];
   const taken = new Set<number>();
+  const choosePort = async (before: string | undefined, usual: number, name: string, what: string): Promise<number> => {
+    const wanted = before === undefined ? usual : portOf(before);
+    const isFree = !taken.has(wanted) && (await isPortFree(wanted));
+    const port = isFree ? wanted : await nextFreePort(Math.max(options.basePort, options.httpBasePort) + 100, taken);
+    if (port !== wanted) options.say(`port ${wanted} is taken: ${name} uses ${port} for ${what}`);
+    taken.add(port);
+    return port;
+  };
   const { groups, replicationFactor } = stored ?? options;
   if (stored !== undefined) reportDifferences(stored, options);
   const count = stored?.nodes.length ?? options.nodes;
@@ -174,15 +183,8 @@ async function plan(options: LocalClusterOptions): Promise<{ file: ClusterFile; 
     }
     const folder = resolve(options.folder, name);
     await makeFolders(folder);
-    const listen = await choosePort(
-      before?.listen,
-      options.basePort + place,
-      taken,
-      name,
-      'peers and clients',
-      options,
-    );
-    const http = await choosePort(before?.http, options.httpBasePort + place, taken, name, 'HTTP', options);
+    const listen = await choosePort(before?.listen, options.basePort + place, name, 'peers and clients');
+    const http = await choosePort(before?.http, options.httpBasePort + place, name, 'HTTP');
     nodes.push({
       name,
       listen: `ws://127.0.0.1:${listen}`,
@@ -192,8 +194,7 @@ async function plan(options: LocalClusterOptions): Promise<{ file: ClusterFile; 
     });
   }
   const founded = stored?.founded === true && (await hasData(nodes));
-  const supervisor = stored?.supervisor === undefined ? {} : { supervisor: stored.supervisor };
-  return { file: { version: 1, groups, replicationFactor, nodes, founded, ...supervisor }, running };
+  return { file: { version: 1, groups, replicationFactor, nodes, founded, supervisor: stored?.supervisor }, running };
 }
 
 /** Servers are taken over only from a `flotilla dev` that has exited. Two would stop each other's servers. */
@@ -226,24 +227,6 @@ function reportDifferences(
   );
 }
 
-async function choosePort(
-  before: string | undefined,
-  usual: number,
-  taken: Set<number>,
-  name: string,
-  what: string,
-  { say, basePort, httpBasePort }: LocalClusterOptions,
-): Promise<number> {
-  const wanted = before === undefined ? usual : portOf(before);
-  const port =
-    !taken.has(wanted) && (await isPortFree(wanted))
-      ? wanted
-      : await nextFreePort(Math.max(basePort, httpBasePort) + 100, taken);
-  if (port !== wanted) say(`port ${wanted} is taken: ${name} uses ${port} for ${what}`);
-  taken.add(port);
-  return port;
-}
-
 function portOf(url: string): number {
   return Number(new URL(url).port);
 }
@@ -265,11 +248,7 @@ async function writeConfiguration(node: LocalNode, seeds: readonly string[], fil
 
 /** Checks whether a loopback port is free by listening on it for a moment. */
 async function isPortFree(port: number): Promise<boolean> {
-  return await new Promise((resolve) => {
-    const server = createServer();
-    server.once('error', () => resolve(false));
-    server.listen({ port, host: '127.0.0.1', exclusive: true }, () => server.close(() => resolve(true)));
-  });
+  return (await bindError('127.0.0.1', port)) === undefined;
 }
 
 /**
@@ -281,10 +260,8 @@ async function nextFreePort(wanted: number, taken: ReadonlySet<number>): Promise
   for (let port = wanted; port < Math.min(wanted + 1000, 65_536); port++) {
     if (!taken.has(port) && (await isPortFree(port))) return port;
   }
-  throw new FlotillaError('AddressInUse', {
-    message: `no free port on 127.0.0.1 at or above ${wanted}; give another one with --base-port`,
-    details: { address: `127.0.0.1:${wanted}` },
-  });
+  const message = `no free port on 127.0.0.1 at or above ${wanted}; give another one with --base-port`;
+  throw addressInUse(`127.0.0.1:${wanted}`, message);
 }
 
 /** Writes the file, and remembers the folder as the cluster that was started last. */

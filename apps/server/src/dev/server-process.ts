@@ -14,8 +14,6 @@ export interface ProcessEnd {
 export interface ServerProcess {
   readonly node: LocalNode;
   readonly pid: number;
-  /** The process was already running. Its end is detected by polling, and its exit code is unknown. */
-  readonly adopted: boolean;
   /** Settles once, when the process is gone. */
   readonly ended: Promise<ProcessEnd>;
   isRunning(): boolean;
@@ -40,7 +38,6 @@ export function startServer(node: LocalNode, program: string): ServerProcess {
   return {
     node,
     pid: child.pid ?? -1,
-    adopted: false,
     ended: endOf(child),
     isRunning: () => child.exitCode === null && child.signalCode === null && child.pid !== undefined,
     kill: (signal) => {
@@ -57,7 +54,7 @@ function endOf(child: ChildProcess): Promise<ProcessEnd> {
   });
 }
 
-/** Takes over a server that an earlier start left running. */
+/** Takes over a server that an earlier start left running. Its end is detected by polling, without an exit code. */
 export function adoptServer(node: LocalNode, pid: number): ServerProcess {
   const isRunning = (): boolean => isAlive(pid);
   const ended = new Promise<ProcessEnd>((resolve) => {
@@ -70,7 +67,6 @@ export function adoptServer(node: LocalNode, pid: number): ServerProcess {
   return {
     node,
     pid,
-    adopted: true,
     ended,
     isRunning,
     kill: (signal) => {

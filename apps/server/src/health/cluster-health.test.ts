@@ -182,7 +182,7 @@ describe('labels', () => {
     ['zone=eu-west-1a', 'zone=eu-west-1b', 'zone=eu-west-2a'],
     ['zone=us-east rack=12', 'zone=us-west rack=21', 'zone=eu-west rack=1'],
     ['', '', ''],
-  ])('%j %j %j cause no warning', (...labels) => {
+  ])('the labels %j %j %j cause no warning', (...labels) => {
     expect(labelled(...labels)).toEqual([]);
   });
 
@@ -196,7 +196,7 @@ describe('labels', () => {
     ['zone=london', 'zone=londn', 'zone=londn on n3 differs from zone=london'],
     ['zone=b', 'zoen=c', 'the label zoen on n3 differs from zone'],
     ['zone=b', '', 'the label zone is missing on n3'],
-  ])('%j beside %j is reported', (second, third, message) => {
+  ])('the label %j next to %j causes a warning', (second, third, message) => {
     expect(labelled('zone=a', second, third)).toContainEqual(expect.stringContaining(message));
   });
 });

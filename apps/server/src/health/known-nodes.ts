@@ -29,7 +29,7 @@ export function withoutRemoved(answers: readonly NodeAnswer[]): readonly NodeAns
       .filter(({ state }) => state === 'decommissioned')
       .map(({ id }) => id),
   );
-  return answers.filter((answer) => !removed.has(answer.reachable ? answer.report.id : answer.id));
+  return answers.filter((answer) => !removed.has(idOf(answer)));
 }
 
 /**
@@ -40,7 +40,7 @@ export function votersWithoutAddress(
   answers: readonly NodeAnswer[],
 ): readonly Extract<NodeAnswer, { readonly reachable: false }>[] {
   const voters = new Set(groupsOf(answers).flatMap((group) => group.voters));
-  const answered = new Set(answers.map((answer) => (answer.reachable ? answer.report.id : answer.id)));
+  const answered = new Set(answers.map(idOf));
   const lost = new Map(
     peersOf(answers)
       .filter(
@@ -58,6 +58,21 @@ export function votersWithoutAddress(
         `if that is lost, run "flotilla members replace ${id} NEW" with the id of the new node`,
     ),
   }));
+}
+
+/** The nodes that belong to the cluster, whether or not they answer. */
+export function currentNodes(answers: readonly NodeAnswer[]): readonly NodeAnswer[] {
+  return [...withoutRemoved(answers), ...votersWithoutAddress(answers)];
+}
+
+/** The id of the node behind an answer; 0 if it is unknown. */
+export function idOf(answer: NodeAnswer): number {
+  return answer.reachable ? answer.report.id : answer.id;
+}
+
+/** The addresses at which no server answered. */
+export function silentEndpoints(answers: readonly NodeAnswer[]): string[] {
+  return answers.filter(({ reachable }) => !reachable).map(({ endpoint }) => endpoint);
 }
 
 /** Adds whether a member answers or is heard by its peers, and drops leaderships that a node only remembers. */

@@ -2,7 +2,7 @@ import type { GroupSummary, NodeAnswer, NodeReport, PeerReport } from '@flotilla
 import type { CertificateStatus } from '@flotilla/node/internal';
 import type { MemoryStatus } from '@flotilla/node/internal/server';
 import { METADATA_GROUP } from '@flotilla/routing';
-import { latestReport, reportsOf, votersWithoutAddress, withoutRemoved } from './known-nodes.js';
+import { currentNodes, latestReport, reportsOf } from './known-nodes.js';
 import { groupList, type Problem, problem, type ProblemKind } from './problem.js';
 
 const DAY_SECONDS = 86_400;
@@ -16,9 +16,9 @@ export function nodeProblems(
   groups: readonly GroupSummary[],
   nameOf: NameOf,
 ): readonly Problem[] {
-  const current = withoutRemoved(answers);
+  const current = currentNodes(answers);
   const reports = reportsOf(current);
-  const silent = [...current, ...votersWithoutAddress(answers)].filter((answer) => !answer.reachable);
+  const silent = current.filter((answer) => !answer.reachable);
   const voters = new Set(groups.flatMap((group) => group.voters));
   // Pages come and go, and an id may be reserved for a server that was never started.
   const members = (latestReport(reports)?.peers ?? []).filter(

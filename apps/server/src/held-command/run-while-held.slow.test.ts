@@ -10,7 +10,7 @@ import { sendSignal } from './shell.js';
 const OPTIONS = { ttlMs: 1_000, waitsForBackground: true, interrupted: new AbortController().signal, notify: () => {} };
 
 describe.skipIf(process.platform !== 'linux')('the processes of a command', () => {
-  test.each(['proc', 'ps'] as const)('are found through %s, and no others', async (source) => {
+  test.each(['proc', 'ps'] as const)('are found through %s, and unrelated processes are not', async (source) => {
     const [ours, other] = [new CommandProcesses(source), new CommandProcesses(source)];
     const stranger = other.start(['sleep', '60'], {});
     onTestFinished(() => other.signalChild('SIGKILL'));

@@ -1,8 +1,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { MetricFamily, ReadinessCheck } from '@flotilla/cluster';
-import { FlotillaError } from '@flotilla/errors';
-import { invalidConfig } from '@flotilla/errors/internal';
+import { addressInUse, invalidConfig } from '@flotilla/errors/internal';
 import { printable, printableJson } from '@flotilla/node/internal';
 import { hasLastDescriptor } from '@flotilla/transport-ws/internal';
 import { isAllowedHost, parseHttpAddress } from './http-address.js';
@@ -94,18 +93,10 @@ function hostsOf({ headers, url = '' }: IncomingMessage): readonly string[] {
 function listen(server: Server, port: number, host: string, address: string): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once('error', (cause: NodeJS.ErrnoException) => {
-      reject(
-        cause.code === 'EADDRINUSE'
-          ? new FlotillaError('AddressInUse', {
-              message: `${address} is taken by another process; give another one with --http`,
-              details: { address },
-              cause,
-            })
-          : invalidConfig('http', cause.message, {
-              message: `http: cannot listen on ${address}: ${cause.message}`,
-              cause,
-            }),
-      );
+      const taken = `${address} is taken by another process; give another one with --http`;
+      const message = `http: cannot listen on ${address}: ${cause.message}`;
+      if (cause.code === 'EADDRINUSE') reject(addressInUse(address, taken, { cause }));
+      else reject(invalidConfig('http', cause.message, { message, cause }));
     });
     server.listen(port, host, () => resolve());
   });
@@ -178,7 +169,7 @@ const POLICY =
 async function sendConsole(response: ServerResponse, isHead: boolean): Promise<void> {
   const { CONSOLE_PAGE } = await import('../console/console-page.js');
   if (CONSOLE_PAGE === undefined) {
-    response.writeHead(404, { 'content-type': 'text/plain; charset=utf-8' });
+    response.writeHead(404, { 'content-type': PLAIN });
     response.end('this server runs from sources, and has no console: build it with npm run build\n');
     return;
   }

@@ -11,6 +11,11 @@ export function byteSize(bytes: number): string {
   return `${unit === 0 ? value : value.toFixed(1)} ${UNITS[unit]}`;
 }
 
+/** `group 1`, or `groups 1, 2, 3`. */
+export function groupsText(groups: readonly number[]): string {
+  return `group${groups.length === 1 ? '' : 's'} ${groups.join(', ')}`;
+}
+
 /** Ascending whole numbers in few words: `0-8`, `1 3-5`. */
 export function numberRanges(numbers: readonly number[]): string {
   const ranges: [number, number][] = [];

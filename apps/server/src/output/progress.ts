@@ -4,15 +4,14 @@ import { Presets, SingleBar } from 'cli-progress';
 const POLL_MS = 250;
 
 /** The progress of a long operation. */
-export interface Progress {
+export interface Progress extends Disposable {
   /** `done` of `total`; the total may change. */
   at(done: number, total: number): void;
-  end(): void;
 }
 
-/** A progress bar on standard error, shown only on a terminal. */
+/** A progress bar on standard error, shown only on a terminal. Disposing removes it. */
 export function progressBar(title: string): Progress {
-  if (!process.stderr.isTTY) return { at: () => undefined, end: () => undefined };
+  if (!process.stderr.isTTY) return { at: () => undefined, [Symbol.dispose]: () => undefined };
   const bar = new SingleBar(
     // The terminal's modes stay as they are: Ctrl-C may end the process at any moment.
     {
@@ -32,7 +31,7 @@ export function progressBar(title: string): Progress {
       bar.setTotal(total);
       bar.update(done);
     },
-    end: () => {
+    [Symbol.dispose]: () => {
       if (started) bar.stop();
     },
   };
@@ -41,7 +40,7 @@ export function progressBar(title: string): Progress {
 /** Shows a bar while the work lasts. `stepsLeft` is polled; its highest result is the total. */
 export async function withProgress<T>(title: string, work: Promise<T>, stepsLeft: () => Promise<number>): Promise<T> {
   if (!process.stderr.isTTY) return await work;
-  const bar = progressBar(title);
+  using bar = progressBar(title);
   let total = 0;
   let isOver = false;
   const poll = async (): Promise<void> => {
@@ -58,6 +57,5 @@ export async function withProgress<T>(title: string, work: Promise<T>, stepsLeft
   } finally {
     isOver = true;
     clearTimeout(timer);
-    bar.end();
   }
 }

@@ -46,6 +46,6 @@ test.each([
   [[0, 1, 2, 3], '0-3'],
   [[1, 2, 5, 7, 8, 9], '1 2 5 7-9'],
   [[], ''],
-])('%j are written %s', (numbers, text) => {
+])('the numbers %j are formatted as %s', (numbers, text) => {
   expect(numberRanges(numbers)).toBe(text);
 });

@@ -37,6 +37,17 @@ export function table(head: readonly string[], rows: readonly (readonly Cell[])[
     .join('\n')}\n`;
 }
 
+export function printTable(head: readonly string[], rows: readonly (readonly Cell[])[]): void {
+  process.stdout.write(table(head, rows));
+}
+
+/** The cell of a group without a leader. */
+export const NO_LEADER: Cell = { text: 'none', tone: 'bad' };
+
+export function groupCell(group: number): Cell {
+  return group === 0 ? '0 (metadata)' : String(group);
+}
+
 /** The width of each column: what its cells need, less where all together are wider than the terminal. */
 function fitted(rows: readonly (readonly Cell[])[], terminal: number): readonly number[] {
   const columns = (rows[0] ?? []).map((_, column) => rows.map((row) => wordsOf(row[column] ?? '')));

@@ -1,7 +1,8 @@
 import type { ClusterRecoveryReport, ReplicaRecovery } from '@flotilla/cluster/internal';
 import { printable } from '@flotilla/node/internal';
-import { METADATA_GROUP, VSHARD_COUNT } from '@flotilla/routing';
-import { table } from '../output/table.js';
+import { VSHARD_COUNT } from '@flotilla/routing';
+import { groupsText } from '../output/numbers.js';
+import { groupCell, table } from '../output/table.js';
 
 const ROLES: Readonly<Record<ReplicaRecovery['role'], string>> = {
   voter: 'voter',
@@ -29,7 +30,7 @@ export function recoveryText(report: ClusterRecoveryReport, folder: string): str
     table(
       ['GROUP', 'VSHARDS', 'HERE', 'LAST ENTRY', 'TERM', 'UNCERTAIN'],
       groups.map(({ group, vshards, role, lastIndex, lastTerm, uncertainEntries }) => [
-        group === METADATA_GROUP ? '0 (metadata)' : String(group),
+        groupCell(group),
         vshards.length,
         ROLES[role],
         lastIndex,
@@ -44,10 +45,8 @@ export function recoveryText(report: ClusterRecoveryReport, folder: string): str
 
 function losses(groups: readonly ReplicaRecovery[]): string[] {
   const lines: string[] = [];
-  const named = (some: readonly ReplicaRecovery[]): string => {
-    if (some.length === groups.length) return 'all groups';
-    return `group${some.length === 1 ? '' : 's'} ${some.map(({ group }) => group).join(', ')}`;
-  };
+  const named = (some: readonly ReplicaRecovery[]): string =>
+    some.length === groups.length ? 'all groups' : groupsText(some.map(({ group }) => group));
   const lost = groups.filter(({ role }) => role === 'none');
   const behind = groups.filter(({ role, mayMissEntries }) => role !== 'none' && mayMissEntries);
   const uncertain = groups.filter(({ uncertainEntries }) => uncertainEntries > 0);

@@ -1,5 +1,6 @@
 import type { MemberReport, RepairReport } from '@flotilla/client';
 import { VSHARD_COUNT } from '@flotilla/routing';
+import { groupsText } from '../output/numbers.js';
 import { table } from '../output/table.js';
 
 const SOURCES: Readonly<Record<string, string>> = { parent: 'parent group', none: 'NOTHING' };
@@ -32,8 +33,7 @@ export function repairText({ lostNodes, groups }: RepairReport, members: readonl
 }
 
 function losses(groups: RepairReport['groups']): string[] {
-  const named = (some: RepairReport['groups']): string =>
-    `group${some.length === 1 ? '' : 's'} ${some.map(({ group }) => group).join(', ')}`;
+  const named = (some: RepairReport['groups']): string => groupsText(some.map(({ group }) => group));
   const empty = groups.filter(({ source }) => source === 'none');
   const behind = groups.filter(({ source }) => source !== 'none');
   const uncertain = groups.filter(({ uncertainEntries }) => uncertainEntries > 0);

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { createLogger } from '@flotilla/node/internal';
 import type { ServerConfig } from '@flotilla/node/internal/server';
 import { systemRuntime } from '@flotilla/runtime/system';
@@ -31,6 +32,7 @@ export async function runServer(config: ServerConfig, serviceVariables: readonly
   });
   if (serviceVariables.length > 0) logger.debug('environment.ignored', { variables: serviceVariables.join(' ') });
   const signal = stopSignal(() => process.exit(ExitCode.interrupted));
+  const stopped = once(signal, 'abort').then(() => undefined);
   let server: Server | undefined;
   // Without a listener this signal ends a process: a terminal that closes sends it, and so do people who want files to
   // be read again.
@@ -42,7 +44,7 @@ export async function runServer(config: ServerConfig, serviceVariables: readonly
       metrics: () => log.metrics(),
       flush: () => log.flush(LAST_LINES_MS),
     });
-    const failure = await Promise.race([server.failed, aborted(signal)]);
+    const failure = await Promise.race([server.failed, stopped]);
     await server.stop();
     if (failure === 'rejoin') await run(await archiveDataFolder(current, logger));
     else if (failure !== undefined) throw failure;
@@ -56,13 +58,6 @@ export async function runServer(config: ServerConfig, serviceVariables: readonly
   // Unread output would keep the process alive.
   if (!(await log.flush(LAST_LINES_MS))) process.exit(code);
   return code;
-}
-
-function aborted(signal: AbortSignal): Promise<undefined> {
-  return new Promise((resolve) => {
-    if (signal.aborted) resolve(undefined);
-    signal.addEventListener('abort', () => resolve(undefined), { once: true });
-  });
 }
 
 /**

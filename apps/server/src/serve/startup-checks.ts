@@ -1,7 +1,7 @@
 import type { ClusterNode } from '@flotilla/cluster';
 import { invalidConfig } from '@flotilla/errors/internal';
-import type { Logger } from '@flotilla/node/internal';
-import { bindError, type ServerConfig } from '@flotilla/node/internal/server';
+import { bindError, type Logger } from '@flotilla/node/internal';
+import type { ServerConfig } from '@flotilla/node/internal/server';
 import { METADATA_GROUP } from '@flotilla/routing';
 import { parentOf, parseAddress } from '@flotilla/routing/internal';
 

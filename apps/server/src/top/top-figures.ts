@@ -2,7 +2,7 @@ import type { FlotillaClient, GroupSummary, MoveReport, NodeAnswer, NodeReport, 
 import { groupsOf } from '@flotilla/client/internal';
 import { SHORT_WAIT_MS } from '../cli/connection.js';
 import { type ClusterHealth, clusterHealth } from '../health/cluster-health.js';
-import { nodeNames, reportsOf, votersWithoutAddress, withoutRemoved } from '../health/known-nodes.js';
+import { currentNodes, idOf, nodeNames, reportsOf } from '../health/known-nodes.js';
 import { movesOf, newestReport } from '../moves/moves.js';
 
 /** The reports of all nodes at one moment. Their counters only grow, so rates need two samples. */
@@ -73,8 +73,8 @@ export function topFigures(before: TopSample, now: TopSample): TopFigures {
   const summaries = groupsOf(answers);
   const loads = replicaLoads(before, now);
   const names = nodeNames(answers);
-  const nodes = [...withoutRemoved(answers), ...votersWithoutAddress(answers)].map((answer): TopNode => {
-    const id = answer.reachable ? answer.report.id : answer.id;
+  const nodes = currentNodes(answers).map((answer): TopNode => {
+    const id = idOf(answer);
     const held = loads.filter(({ node }) => node === id);
     return {
       id,

@@ -1,7 +1,7 @@
 import { failures } from '../health/cluster-health.js';
 import { byteSize } from '../output/numbers.js';
 import { toned } from '../output/print.js';
-import { type Cell, table } from '../output/table.js';
+import { type Cell, NO_LEADER, table } from '../output/table.js';
 import type { Load, TopFigures, TopGroup, TopNode } from './top-figures.js';
 
 const LOAD_TITLES = ['WRITES/S', 'READS/S', 'KEYS', 'SIZE'];
@@ -60,7 +60,7 @@ function nodeRow(node: TopNode): Cell[] {
 
 function groupRow(row: TopGroup): Cell[] {
   const { group, leader, voters, vshardCount, lag } = row;
-  return [group, leader ?? { text: 'none', tone: 'bad' }, voters.join(' '), vshardCount, lag, ...loadCells(row)];
+  return [group, leader ?? NO_LEADER, voters.join(' '), vshardCount, lag, ...loadCells(row)];
 }
 
 function loadCells({ writesPerSecond, readsPerSecond, keys, bytes }: Load): Cell[] {

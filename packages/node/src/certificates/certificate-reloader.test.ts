@@ -2,6 +2,7 @@ import { FlotillaError } from '@flotilla/errors';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { createLogger } from '../log/logger.js';
+import type { TlsFiles } from '../transports/web-socket.js';
 import { CertificateReloader, type NodeRecord } from './certificate-reloader.js';
 import {
   type Authority,
@@ -11,7 +12,7 @@ import {
   openAuthority,
   renewCertificate,
 } from './issue.js';
-import { type IdentityTexts, validateIdentity } from './server-identity.js';
+import { validateIdentity } from './server-identity.js';
 
 const DAY_MS = 86_400_000;
 const POLL_MS = 60_000;
@@ -29,16 +30,16 @@ class World {
   readonly virtual = new VirtualWorld({ seed: 1 });
   readonly runtime = this.virtual.createRuntime();
   readonly log: string[] = [];
-  readonly applied: IdentityTexts[] = [];
-  files: IdentityTexts | Error;
+  readonly applied: TlsFiles[] = [];
+  files: TlsFiles | Error;
   record: NodeRecord = { nodeId: 3, spkiPins: [] };
   unusable: string | undefined;
   readonly reloader: CertificateReloader;
 
   readonly authority: Authority;
-  readonly first: IdentityTexts;
+  readonly first: TlsFiles;
 
-  constructor(authority: Authority, first: IdentityTexts, pollMs = POLL_MS) {
+  constructor(authority: Authority, first: TlsFiles, pollMs = POLL_MS) {
     this.authority = authority;
     this.first = first;
     this.files = first;
@@ -69,12 +70,12 @@ class World {
     return new World(authority, { ca: made.cert, ...(await createLeaf(authority, request(days), now)) }, pollMs);
   }
 
-  async renewed(): Promise<IdentityTexts> {
+  async renewed(): Promise<TlsFiles> {
     const cert = await renewCertificate(this.authority, this.first.cert, { days: 50 }, this.runtime.wallClock());
     return { ...this.first, cert };
   }
 
-  async otherKey(): Promise<IdentityTexts> {
+  async otherKey(): Promise<TlsFiles> {
     return { ...this.first, ...(await createLeaf(this.authority, request(50), this.runtime.wallClock())) };
   }
 

@@ -2,8 +2,9 @@ import type { MetricFamily } from '@flotilla/cluster';
 import { invalidConfig, toFlotillaError } from '@flotilla/errors/internal';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import type { Logger } from '../log/logger.js';
+import type { TlsFiles } from '../transports/web-socket.js';
 import type { CertificateFacts } from './certificate-facts.js';
-import { type IdentityContext, type IdentityTexts, type ServerIdentity, validateIdentity } from './server-identity.js';
+import { type IdentityContext, type ServerIdentity, validateIdentity } from './server-identity.js';
 
 /** This node's entry in the topology. */
 export interface NodeRecord {
@@ -18,11 +19,11 @@ export interface CertificateReloaderOptions {
   readonly logger: Logger;
   readonly identity: ServerIdentity;
   /** Reads the files again. Rejects with InvalidConfig. */
-  readonly read: () => Promise<IdentityTexts>;
+  readonly read: () => Promise<TlsFiles>;
   /** Called on each check of the files, and by `recordChanged`. */
   readonly record: () => NodeRecord;
   /** Passes new certificates to all transports. @throws if a transport cannot use them */
-  readonly apply: (tls: IdentityTexts) => void;
+  readonly apply: (tls: TlsFiles) => void;
   /** How often the files are checked, in ms. 0: only on request. */
   readonly pollMs: number;
   /** The listen and advertise addresses. */
@@ -148,7 +149,7 @@ export class CertificateReloader implements Disposable {
   }
 
   async #check(): Promise<void> {
-    let texts: IdentityTexts | undefined;
+    let texts: TlsFiles | undefined;
     try {
       texts = await this.#options.read();
       if (this.#stopped) return;
@@ -169,7 +170,7 @@ export class CertificateReloader implements Disposable {
   }
 
   /** @throws {FlotillaError} if the certificates are invalid; the previous ones stay in use */
-  #install(texts: IdentityTexts): void {
+  #install(texts: TlsFiles): void {
     const { runtime, record, apply, logger } = this.#options;
     const { nodeId, spkiPins } = record();
     const context: IdentityContext = {
@@ -226,7 +227,7 @@ function firstToExpire(authorities: readonly CertificateFacts[]): CertificateFac
   return authorities.reduce((first, each) => (each.notAfter < first.notAfter ? each : first));
 }
 
-function isSame(a: IdentityTexts, b: IdentityTexts): boolean {
+function isSame(a: TlsFiles, b: TlsFiles): boolean {
   return a.ca === b.ca && a.cert === b.cert && a.key === b.key;
 }
 

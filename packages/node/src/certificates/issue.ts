@@ -1,6 +1,7 @@
 // Only `flotilla cert` loads this file. The X.509 library needs this polyfill before it loads.
 import 'reflect-metadata';
 import { X509Certificate } from 'node:crypto';
+import type { FlotillaError } from '@flotilla/errors';
 import { invalidArgument } from '@flotilla/errors/internal';
 import {
   CLIENT_CERTIFICATE_NAME,
@@ -125,7 +126,7 @@ export async function renewCertificate(
   const publicKey = await importedKey(former.publicKey.rawData);
   if (facts.role === 'authority') {
     if (facts.spkiPin !== authority.facts.spkiPin)
-      throw invalidArgument('certificate', 'an authority can be renewed with its own key only');
+      throw invalidCertificate('an authority can be renewed with its own key only');
     return selfSigned(publicKey, authority.key, former.subjectName, validity(nowMs, changes.days));
   }
   requireValid(authority, nowMs);
@@ -147,10 +148,9 @@ function renewedNames(
   const extension = former.getExtension(x509.SubjectAlternativeNameExtension);
   const names = (extension?.names.items ?? []).map((each) => each.toJSON());
   if (hosts === undefined && nodeId === undefined) return names;
-  if (facts.role !== 'node') throw invalidArgument('certificate', 'only node certificates can have hosts or a node id');
+  if (facts.role !== 'node') throw invalidCertificate('only node certificates can have hosts or a node id');
   if (nodeId !== undefined && facts.nodeIds.length > 0 && !facts.nodeIds.includes(nodeId)) {
-    throw invalidArgument(
-      'certificate',
+    throw invalidCertificate(
       `the certificate is bound to node ${facts.nodeIds.join(', ')}; make a new one for node ${nodeId}`,
     );
   }
@@ -166,21 +166,19 @@ function renewedNames(
 export async function openAuthority(cert: string, keyText: string): Promise<Authority> {
   const [certificate] = readCertificates(cert, 'the file of the authority');
   const facts = certificateFacts(certificate);
-  if (!certificate.ca)
-    throw invalidArgument('certificate', `the certificate "${facts.commonName}" is not a certificate authority`);
+  if (!certificate.ca) throw invalidCertificate(`the certificate "${facts.commonName}" is not a certificate authority`);
   let key: Key;
   try {
     const der = x509.PemConverter.decodeFirst(keyText);
     key = (await subtle.importKey('pkcs8', der, ALGORITHM, true, ['sign'])) as Key;
   } catch {
     // The cause is left out: it must not carry any of the key.
-    throw invalidArgument(
-      'certificate',
+    throw invalidCertificate(
       'the key of the authority must be an ECDSA P-256 key in PEM (-----BEGIN PRIVATE KEY-----)',
     );
   }
   if (!(await belongTogether(key, await importedKey(new x509.X509Certificate(cert).publicKey.rawData)))) {
-    throw invalidArgument('certificate', `the key does not belong to the authority "${facts.commonName}"`);
+    throw invalidCertificate(`the key does not belong to the authority "${facts.commonName}"`);
   }
   return { cert, facts, key };
 }
@@ -189,7 +187,7 @@ export async function openAuthority(cert: string, keyText: string): Promise<Auth
 function requireValid({ facts }: Authority, nowMs: number): void {
   if (facts.notAfter.getTime() > nowMs) return;
   const expired = `the authority "${facts.commonName}" expired at ${facts.notAfter.toISOString()}`;
-  throw invalidArgument('certificate', `${expired}. Renew it first: flotilla cert renew DIR/ca.pem --ca DIR`);
+  throw invalidCertificate(`${expired}. Renew it first: flotilla cert renew DIR/ca.pem --ca DIR`);
 }
 
 interface Validity {
@@ -200,8 +198,7 @@ interface Validity {
 function leafValidity(authority: Authority, request: LeafRequest, nowMs: number): Validity {
   const isForBrowsers = request.role === 'node' && request.audience === 'browsers';
   if (isForBrowsers && (request.days ?? 0) > BROWSER_DAYS_MAX) {
-    throw invalidArgument(
-      'certificate',
+    throw invalidCertificate(
       `browsers accept a certificate by its hash only if it is valid for at most ${BROWSER_DAYS_MAX} days`,
     );
   }
@@ -217,8 +214,7 @@ function validity(nowMs: number, days: number): Validity {
 
 function within({ facts }: Authority, given: Validity): Validity {
   if (given.notAfter <= facts.notAfter) return given;
-  throw invalidArgument(
-    'certificate',
+  throw invalidCertificate(
     `the certificate would outlive its authority, which is valid until ${facts.notAfter.toISOString()}. Give fewer --days, or renew the authority first`,
   );
 }
@@ -231,7 +227,7 @@ async function importedKey(spki: ArrayBuffer): Promise<Key> {
   try {
     return (await subtle.importKey('spki', spki, ALGORITHM, true, ['verify'])) as Key;
   } catch (cause) {
-    throw invalidArgument('certificate', 'only certificates with ECDSA P-256 keys are made and renewed', { cause });
+    throw invalidCertificate('only certificates with ECDSA P-256 keys are made and renewed', cause);
   }
 }
 
@@ -311,20 +307,20 @@ function newSerial(): string {
 function checkedName(name: string): string {
   const text = name.trim();
   if ([...text].length > NAME_CHARACTERS_MAX || !/^[\p{L}\p{N}][\p{L}\p{M}\p{N} ._@:()'/-]*$/u.test(text)) {
-    throw invalidArgument(
-      'certificate',
+    throw invalidCertificate(
       `a name has 1 to ${NAME_CHARACTERS_MAX} letters, digits, spaces and . _ @ : ( ) ' / -, and begins with a letter or digit`,
     );
   }
   // Names are read as one set: a common name must not claim what the alternative names do not.
   if (isReservedName(text))
-    throw invalidArgument(
-      'certificate',
-      `"${text}" is not a valid name: names under "flotilla" are reserved for cluster roles`,
-    );
+    throw invalidCertificate(`"${text}" is not a valid name: names under "flotilla" are reserved for cluster roles`);
   return text;
 }
 
 function dns(value: string): CertificateHost {
   return { type: 'dns', value };
+}
+
+function invalidCertificate(reason: string, cause?: unknown): FlotillaError<'InvalidArgument'> {
+  return invalidArgument('certificate', reason, { cause });
 }

@@ -4,12 +4,13 @@ import type { ProofVerifier, TlsIdentity } from '@flotilla/transport';
 import { certificateIdentity } from '@flotilla/transport-ws';
 import { parseAddress } from '@flotilla/transport/internal/multiplex';
 import { decodeProof, provenBytes } from '@flotilla/transport/internal/proof';
+import type { TlsFiles } from '../transports/web-socket.js';
 import { certificateFacts, readCertificates } from './certificate-facts.js';
-import { type IdentityTexts, namesHost } from './server-identity.js';
+import { isValidAt, namesHost } from './server-identity.js';
 
 export interface ProofVerifierOptions {
   /** The trusted authorities, and the certificate with this server's names. */
-  readonly tls: Pick<IdentityTexts, 'ca' | 'cert'>;
+  readonly tls: Pick<TlsFiles, 'ca' | 'cert'>;
   /** Canonical URLs of this server in addition to the names in its certificate, such as that of a proxy. */
   readonly addresses: () => readonly string[];
   /** ms since 1970. */
@@ -41,7 +42,7 @@ export class CertificateProofVerifier implements ProofVerifier {
   }
 
   /** Replaces the trusted authorities. @throws {FlotillaError} InvalidArgument for invalid PEM; nothing changes then */
-  reloadTls(tls: Pick<IdentityTexts, 'ca' | 'cert'>): void {
+  reloadTls(tls: Pick<TlsFiles, 'ca' | 'cert'>): void {
     this.#trusted = trusted(tls);
   }
 
@@ -89,11 +90,7 @@ export class CertificateProofVerifier implements ProofVerifier {
   }
 }
 
-function isValidAt({ validFrom, validTo }: X509Certificate, nowMs: number): boolean {
-  return nowMs >= Date.parse(validFrom) && nowMs <= Date.parse(validTo);
-}
-
-function trusted(tls: Pick<IdentityTexts, 'ca' | 'cert'>): Trusted {
+function trusted(tls: Pick<TlsFiles, 'ca' | 'cert'>): Trusted {
   const [own] = readCertificates(tls.cert, 'tlsCert');
   return { authorities: readCertificates(tls.ca, 'tlsCa'), own: certificateFacts(own) };
 }

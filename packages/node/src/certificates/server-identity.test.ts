@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { isFlotillaError } from '@flotilla/errors';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { makeCertificate } from '../../../../packages/transport-ws/test/certificates.js';
+import type { TlsFiles } from '../transports/web-socket.js';
 import { certificateHost } from './certificate-hosts.js';
 import {
   type Authority,
@@ -14,7 +15,7 @@ import {
   openAuthority,
   renewCertificate,
 } from './issue.js';
-import { hostsNotNamed, type IdentityTexts, readIdentityTexts, validateIdentity } from './server-identity.js';
+import { hostsNotNamed, readIdentityTexts, validateIdentity } from './server-identity.js';
 
 const DAY_MS = 86_400_000;
 const now = Date.now();
@@ -42,9 +43,9 @@ beforeAll(async () => {
   foreignAuthority = other.cert;
 });
 
-const texts = (changes: Partial<IdentityTexts> = {}): IdentityTexts => ({ ca: made.cert, ...leaf, ...changes });
+const texts = (changes: Partial<TlsFiles> = {}): TlsFiles => ({ ca: made.cert, ...leaf, ...changes });
 
-function verdict(tls: IdentityTexts, nodeId?: number, nowMs = now): string {
+function verdict(tls: TlsFiles, nodeId?: number, nowMs = now): string {
   try {
     validateIdentity(tls, { nowMs, nodeId });
     return 'good';

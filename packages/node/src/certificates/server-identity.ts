@@ -4,25 +4,12 @@ import { isFlotillaError } from '@flotilla/errors';
 import { invalidConfig } from '@flotilla/errors/internal';
 import { NODE_CERTIFICATE_NAME } from '@flotilla/transport/internal';
 import { readPemFile } from '../files/read-text.js';
+import type { TlsFiles } from '../transports/web-socket.js';
 import { type CertificateFacts, certificateFacts, readCertificates } from './certificate-facts.js';
-
-/** Files in PEM, as the settings tlsCa, tlsCert and tlsKey name them. */
-export interface IdentityFiles {
-  readonly ca: string;
-  readonly cert: string;
-  readonly key: string;
-}
-
-/** The contents of {@link IdentityFiles}. */
-export interface IdentityTexts {
-  readonly ca: string;
-  readonly cert: string;
-  readonly key: string;
-}
 
 /** A server's TLS identity and trusted authorities. */
 export interface ServerIdentity {
-  readonly tls: IdentityTexts;
+  readonly tls: TlsFiles;
   readonly certificate: CertificateFacts;
   readonly authorities: readonly CertificateFacts[];
 }
@@ -40,7 +27,7 @@ export interface IdentityContext {
 type IdentitySetting = 'tlsCa' | 'tlsCert' | 'tlsKey';
 
 /** Reads the files. @throws {FlotillaError} InvalidConfig naming the setting and the file */
-export async function readIdentityTexts(files: IdentityFiles): Promise<IdentityTexts> {
+export async function readIdentityTexts(files: TlsFiles): Promise<TlsFiles> {
   const read = async (key: IdentitySetting, path: string): Promise<string> =>
     await readPemFile(path).catch((cause: unknown) => {
       throw invalidConfig(key, `the file ${path} cannot be read: ${(cause as Error).message}`, { cause });
@@ -58,7 +45,7 @@ export async function readIdentityTexts(files: IdentityFiles): Promise<IdentityT
  *
  * @throws {FlotillaError} InvalidConfig naming the setting
  */
-export function validateIdentity(tls: IdentityTexts, context: IdentityContext): ServerIdentity {
+export function validateIdentity(tls: TlsFiles, context: IdentityContext): ServerIdentity {
   const trusted = certificatesOf('tlsCa', tls.ca);
   const authorities = trusted.map(certificateFacts);
   for (const facts of authorities) {
@@ -168,15 +155,17 @@ function issuerOf(
     const issued = certificate;
     const signed = (by: X509Certificate): boolean => issued.checkIssued(by) && issued.verify(by.publicKey);
     const authorities = trusted.filter(signed);
-    const isValidNow = ({ validFrom, validTo }: X509Certificate): boolean =>
-      nowMs >= Date.parse(validFrom) && nowMs <= Date.parse(validTo);
-    const authority = authorities.find(isValidNow) ?? authorities[0];
+    const authority = authorities.find((each) => isValidAt(each, nowMs)) ?? authorities[0];
     if (authority !== undefined) return authority;
     const next = chain.find((each) => each.ca && signed(each));
     if (next === undefined) return undefined;
     certificate = next;
   }
   return undefined;
+}
+
+export function isValidAt({ validFrom, validTo }: X509Certificate, nowMs: number): boolean {
+  return nowMs >= Date.parse(validFrom) && nowMs <= Date.parse(validTo);
 }
 
 function certificatesOf(key: IdentitySetting, pem: string): [X509Certificate, ...X509Certificate[]] {

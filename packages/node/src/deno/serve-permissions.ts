@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { isQuicAddress } from '../transports/web-socket.js';
+import { isQuicAddress, type TlsFiles } from '../transports/web-socket.js';
 import { type Deno, type DenoPermission, notPermitted } from './deno.js';
 
 /** The addresses and paths that a server uses. */
@@ -11,7 +11,7 @@ export interface Resources {
   readonly dataFolder: string;
   readonly dataMount?: string | undefined;
   /** Paths of the certificate files. */
-  readonly tls?: { readonly ca: string; readonly cert: string; readonly key: string } | undefined;
+  readonly tls?: TlsFiles | undefined;
 }
 
 /**
@@ -78,12 +78,10 @@ function netOf(address: string): DenoPermission {
 }
 
 function flagsOf(permissions: readonly DenoPermission[]): string[] {
-  const byName = new Map<string, Set<string>>();
-  for (const permission of permissions) {
-    const values = byName.get(permission.name) ?? new Set();
-    byName.set(permission.name, values.add(valueOf(permission)));
-  }
-  return [...byName].map(([name, values]) => `--allow-${name}=${[...values].join(',')}`);
+  return Array.from(
+    Map.groupBy(permissions, ({ name }) => name),
+    ([name, some]) => `--allow-${name}=${[...new Set(some.map(valueOf))].join(',')}`,
+  );
 }
 
 function valueOf(permission: DenoPermission): string {

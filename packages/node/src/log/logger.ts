@@ -67,7 +67,7 @@ function plainValue(value: unknown): unknown {
   if (value instanceof Error) {
     return { name: value.name, message: value.message, ...('code' in value ? { code: value.code } : {}) };
   }
-  if (value instanceof Uint8Array) return Array.from(value, (byte) => byte.toString(16).padStart(2, '0')).join('');
+  if (value instanceof Uint8Array) return Buffer.from(value).toString('hex');
   if (typeof value === 'bigint') return value.toString();
   if (value instanceof Map) return Object.fromEntries(value);
   return value;

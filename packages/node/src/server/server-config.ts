@@ -4,11 +4,10 @@ import { invalidConfig } from '@flotilla/errors/internal';
 import { canonicalAddress } from '@flotilla/routing/internal';
 import { isLoopbackAddress } from '@flotilla/transport';
 import { parseAddress } from '@flotilla/transport/internal/multiplex';
-import type { IdentityFiles } from '../certificates/server-identity.js';
 import { denoHere } from '../deno/deno.js';
 import { requireServePermissions } from '../deno/serve-permissions.js';
 import type { LogLevel } from '../log/logger.js';
-import { requireCertificates } from '../transports/web-socket.js';
+import { requireCertificates, type TlsFiles } from '../transports/web-socket.js';
 
 /** The settings of a server, divided into those of the node and those of the process. */
 export interface ServerConfig {
@@ -28,7 +27,7 @@ export interface ServerConfig {
   /** Settings that were given explicitly, from any source. */
   readonly given: ReadonlySet<string>;
   /** Files in PEM; all three or none. */
-  readonly tls: IdentityFiles | undefined;
+  readonly tls: TlsFiles | undefined;
   /** How often these files are checked for renewal, in ms. 0: only on request. */
   readonly tlsReloadMs: number;
   /**

@@ -5,23 +5,16 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import { CertificateReloader, type NodeRecord } from '../certificates/certificate-reloader.js';
 import {
   hostsNotNamed,
-  type IdentityFiles,
-  type IdentityTexts,
   readIdentityTexts,
   type ServerIdentity,
   validateIdentity,
 } from '../certificates/server-identity.js';
 import type { Logger } from '../log/logger.js';
+import type { CertifiedTransport, TlsFiles } from '../transports/web-socket.js';
 import type { ServerConfig } from './server-config.js';
 
 /** The longest validity for `serverCertificateHashes` (W3C WebTransport, custom certificate requirements). */
 const BROWSER_LIFETIME_MS = 14 * 86_400_000;
-
-/** A transport whose certificates can be exchanged. */
-export interface ReloadableTls {
-  /** @throws {FlotillaError} InvalidConfig for invalid certificates; the previous ones stay in use */
-  reloadTls(tls: IdentityTexts): void;
-}
 
 /** Reads and validates the server's certificates, if it has any. @throws {FlotillaError} InvalidConfig */
 export async function readServerIdentity({ tls, node }: ServerConfig): Promise<ServerIdentity | undefined> {
@@ -68,13 +61,9 @@ export function pinOption(
 
 /** Starts reloading renewed certificates into all transports of a running node. */
 export function startCertificateReloader(
-  {
-    files,
-    pollMs,
-    identity,
-  }: { readonly files: IdentityFiles; readonly pollMs: number; readonly identity: ServerIdentity },
+  { files, pollMs, identity }: { readonly files: TlsFiles; readonly pollMs: number; readonly identity: ServerIdentity },
   node: ClusterNode,
-  transports: readonly ReloadableTls[],
+  transports: readonly Pick<CertifiedTransport, 'reloadTls'>[],
   logger: Logger,
 ): CertificateReloader {
   const record = (): NodeRecord => ({

@@ -15,9 +15,16 @@ export function requireCertificates(key: string, addresses: readonly string[], t
   throw invalidConfig(key, `${needing} needs certificates: set tlsCa, tlsCert and tlsKey ("flotilla cert" makes them)`);
 }
 
+/** The authority, the certificate and the key, in PEM: their paths or their contents. */
+export interface TlsFiles {
+  readonly ca: string;
+  readonly cert: string;
+  readonly key: string;
+}
+
 export interface TransportSettings {
   /** PEM contents. Without them, only plain connections on loopback are possible. */
-  readonly tls: { readonly ca: string; readonly cert: string; readonly key: string } | undefined;
+  readonly tls: TlsFiles | undefined;
   readonly allowPlain: boolean;
   readonly allowedOrigins?: readonly string[];
   /** Verifies peers that do not use mutual TLS: on `wt:`, and on the listeners for pages. */
@@ -29,9 +36,10 @@ export interface TransportSettings {
 }
 
 /** A transport whose certificates can be exchanged. */
-export type CertifiedTransport = Transport & {
-  reloadTls(tls: { readonly ca: string; readonly cert: string; readonly key: string }): void;
-};
+export interface CertifiedTransport extends Transport {
+  /** @throws {FlotillaError} InvalidConfig for invalid certificates; the previous ones stay in use */
+  reloadTls(tls: TlsFiles): void;
+}
 
 /** Creates the WebSocket transport. */
 export function webSocketTransportOf(settings: TransportSettings): CertifiedTransport {

@@ -10,7 +10,7 @@ export {
   type RunGraphsOptions,
   runLinkCuts,
 } from './graphs/run-graphs.js';
-export type { QueueBounds } from './invariants/bounded-queues.js';
+export type { QueueBounds } from './invariants/health-rules.js';
 export type { Invariant } from './invariants/invariant.js';
 export { INVARIANTS } from './invariants/invariants.js';
 export type { NodeEnd, Observation, ObservationKind, Observer, ReplicaId } from './observation/observation.js';

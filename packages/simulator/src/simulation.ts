@@ -1,7 +1,7 @@
 import { Prng, VirtualWorld } from '@flotilla/runtime/virtual';
 import type { Fault } from './faults/fault.js';
 import { earlierRelease } from './faults/process/restarts.js';
-import type { QueueBounds } from './invariants/bounded-queues.js';
+import type { QueueBounds } from './invariants/health-rules.js';
 import { type Invariant, InvariantViolation } from './invariants/invariant.js';
 import { drawCore, whyNoQuorum } from './liveness/core.js';
 import { breakOutside, healAll } from './liveness/outside.js';

@@ -1,5 +1,5 @@
 import type { Prng } from '@flotilla/runtime/virtual';
-import { halvesOf } from '../invariants/election-safety.js';
+import { halvesOf } from '../invariants/raft-values.js';
 import type { ObservedCluster } from '../observation/observed-cluster.js';
 
 /** A part of a cluster that can serve without the rest. */

@@ -76,7 +76,7 @@ export interface Observer {
 export type ObservationKind = Observation['kind'];
 
 /** The observation of one kind. */
-export type ObservationOf<K extends ObservationKind> = Extract<Observation, { readonly kind: K }>;
+export type ObservationOf<K extends ObservationKind> = Observation & { readonly kind: K };
 
 /** How a process ended. `power`: unsynced data may be lost. `wiped`: the disk is now empty. */
 export type NodeEnd = 'stopped' | 'killed' | 'power' | 'wiped';

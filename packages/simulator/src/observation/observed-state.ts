@@ -62,6 +62,15 @@ export class ObservedGroup {
   }
 }
 
+/** The replica that leads in the highest term. */
+export function newestLeader(group: ObservedGroup): ObservedReplica | undefined {
+  let newest: ObservedReplica | undefined;
+  for (const replica of group.replicas.values()) {
+    if (replica.isLeader && replica.term > (newest?.term ?? -1)) newest = replica;
+  }
+  return newest;
+}
+
 /**
  * The observed in-memory state of one replica. Reopening a replica creates a new instance. Only `ObservedCluster`
  * writes its fields.

@@ -1,0 +1,31 @@
+import { MessageType } from '@flotilla/raft-core';
+import { describe, expect, test } from 'vitest';
+import { oneVoteATerm } from '../../src/invariants/election-rules.js';
+import { SyntheticCluster } from '../../test/synthetic-cluster.js';
+
+const cluster = (): SyntheticCluster => new SyntheticCluster(oneVoteATerm()).opened();
+const votes = (c: SyntheticCluster, node: number, to: number, term: number, reject = false): SyntheticCluster =>
+  c.leaves(node, { type: MessageType.VoteResp, to, term, reject });
+
+describe('one vote per term, as sent on the wire', () => {
+  test('accepts a repeated vote, rejections, pre-votes, and a new vote in a new term', () => {
+    const c = votes(votes(cluster(), 2, 1, 2), 2, 1, 2);
+    c.leaves(2, { type: MessageType.PreVoteResp, to: 3, term: 2 });
+    expect(() => votes(votes(votes(c, 2, 3, 2, true), 2, 3, 3), 3, 1, 3)).not.toThrow();
+  });
+
+  test('detects votes for two candidates in one term', () => {
+    const c = votes(cluster(), 2, 1, 2);
+    expect(() => votes(c, 2, 3, 2)).toThrow(/^one-vote-a-term: .* votes in term 2 for 3, and has voted for 1/);
+  });
+
+  test('detects a vote that is forgotten at a restart', () => {
+    const c = votes(cluster(), 2, 1, 2).restarts(2);
+    expect(() => votes(c, 2, 3, 2)).toThrow(/^one-vote-a-term: /);
+  });
+
+  test('counts a vote request as the candidate’s own vote', () => {
+    const c = cluster().leaves(1, { type: MessageType.Vote, to: 2, term: 2 });
+    expect(() => votes(c, 1, 3, 2)).toThrow(/^one-vote-a-term: .* for 3, and has voted for 1/);
+  });
+});

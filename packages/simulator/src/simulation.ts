@@ -1,6 +1,6 @@
 import { Prng, VirtualWorld } from '@flotilla/runtime/virtual';
 import type { Fault } from './faults/fault.js';
-import { earlierRelease } from './faults/process/restarts.js';
+import { EARLIER_RELEASE } from './faults/process-faults.js';
 import type { QueueBounds } from './invariants/health-rules.js';
 import { type Invariant, InvariantViolation } from './invariants/invariant.js';
 import { drawCore, whyNoQuorum } from './liveness/core.js';
@@ -171,7 +171,7 @@ export class Simulation {
    * and is upgraded at its first restart after the first downgrade.
    */
   #delayUpgrade(): void {
-    const goesBack = this.#plan.actions.find(({ kind }) => kind === earlierRelease.kind);
+    const goesBack = this.#plan.actions.find(({ kind }) => kind === EARLIER_RELEASE);
     if (goesBack === undefined) return;
     const name = new Prng(`${this.#plan.seed}/releases`).pick(this.#cluster.names);
     this.#cluster.heldBack.add(name);

@@ -1,7 +1,7 @@
 import type { Prng } from '@flotilla/runtime/virtual';
 import { randomSurvival } from '@flotilla/storage/memory';
 import { type Delay, uniformDelay } from '@flotilla/transport/memory';
-import { hangingSync } from '../faults/disk/slow-calls.js';
+import { faultOf } from '../faults/faults.js';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 import type { SimulatedNode } from '../world/simulated-node.js';
 import type { Core } from './core.js';
@@ -73,10 +73,10 @@ function breakMachine(
       }
       return;
     case 'hung-disk':
-      return void hangingSync.inject(cluster, {
+      return void faultOf('hanging-sync').inject(cluster, {
         number: outsideNumber(cluster, node.name),
         atMs: 0,
-        kind: hangingSync.kind,
+        kind: 'hanging-sync',
         target: { kind: 'node', node: node.name },
         durationMs: 0,
         amount: 0,

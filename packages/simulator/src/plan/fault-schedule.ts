@@ -45,7 +45,7 @@ export class FaultSchedule {
   #heal(action: FaultAction): Promise<void> {
     if (!this.#active.delete(action)) return Promise.resolve();
     const { story } = this.#cluster;
-    if (story.isKept && this.#faults.get(action.kind)?.heal !== undefined) {
+    if (story.isKept && action.durationMs > 0 && this.#faults.get(action.kind)?.heal !== undefined) {
       story.note(`fault ${action.number}: ${action.kind} ends`, { ...placeOf(action.target), isFault: true });
     }
     return this.#do(action, 'heal');

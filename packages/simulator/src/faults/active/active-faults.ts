@@ -74,7 +74,7 @@ export class ActiveFaults {
   readonly drifts: Drifts;
   readonly #cluster: SimulatedCluster;
   readonly #counted = new Set<string>();
-  readonly #undo = new Map<number, () => void>();
+  readonly #undo = new Map<number, (() => void)[]>();
 
   constructor(cluster: SimulatedCluster) {
     this.#cluster = cluster;
@@ -91,17 +91,16 @@ export class ActiveFaults {
     this.#cluster.injected(action.kind);
   }
 
-  /** Registers the function that undoes an action. An earlier one for the same action runs first. */
-  undoLater(action: Pick<FaultAction, 'number'>, undo: () => void): void {
-    this.undo(action);
-    this.#undo.set(action.number, undo);
+  /** Registers a function that undoes a part of an action. */
+  undoLater({ number }: Pick<FaultAction, 'number'>, undo: () => void): void {
+    this.#undo.set(number, [...(this.#undo.get(number) ?? []), undo]);
   }
 
-  /** Undoes an action. Idempotent. */
-  undo(action: Pick<FaultAction, 'number'>): void {
-    const undo = this.#undo.get(action.number);
-    this.#undo.delete(action.number);
-    undo?.();
+  /** Undoes the parts of an action, in order. Idempotent. */
+  undo({ number }: Pick<FaultAction, 'number'>): void {
+    const parts = this.#undo.get(number) ?? [];
+    this.#undo.delete(number);
+    for (const undo of parts) undo();
   }
 }
 
@@ -112,9 +111,4 @@ export function activeFaults(cluster: SimulatedCluster): ActiveFaults {
   let active = ACTIVE.get(cluster);
   if (active === undefined) ACTIVE.set(cluster, (active = new ActiveFaults(cluster)));
   return active;
-}
-
-/** The `heal` method of a fault that calls `undoLater`. */
-export function undoFault(cluster: SimulatedCluster, action: FaultAction): void {
-  activeFaults(cluster).undo(action);
 }

@@ -12,7 +12,7 @@ export interface DamagedBytes {
 }
 
 interface Damage {
-  /** The first life of the process that could detect the damage. */
+  /** The number of the first process that could detect the damage. */
   readonly life: number;
   /** Damage in files that recovery does not read completely. */
   readonly unread: readonly DamagedBytes[];

@@ -76,17 +76,13 @@ export class LinkFaults {
       if (left.length > 0) this.#isolations.set(machine, left);
       else this.#rejoin(machine);
     }
-    for (const [key, held] of this.#faults) {
-      const left = held.filter((fault) => fault.action.number !== action.number);
-      const [first] = held;
-      if (left.length === held.length || first === undefined) continue;
-      if (left.length > 0) this.#faults.set(key, left);
-      else this.#faults.delete(key);
-      this.#apply(first.from, first.to, left);
+    for (const held of this.#faults.values()) {
+      const own = held.find((fault) => fault.action.number === action.number);
+      if (own !== undefined) this.healLink(action, own.from, own.to);
     }
   }
 
-  /** Unclogs one link, and leaves the rest of the action active. */
+  /** Heals one link, and leaves the rest of the action active. */
   healLink(action: Pick<FaultAction, 'number'>, from: string, to: string): void {
     const key = keyOf(from, to);
     const held = this.#faults.get(key);

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import type { FaultAction, FaultTarget } from '../fault.js';
-import { FaultyCluster } from '../../../test/faulty-cluster.js';
+import type { FaultAction, FaultTarget } from './fault.js';
+import { FaultyCluster } from '../../test/faulty-cluster.js';
 
 let faulty: FaultyCluster;
 

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { FaultyCluster } from '../../../test/faulty-cluster.js';
+import { FaultyCluster } from '../../test/faulty-cluster.js';
 
 let faulty: FaultyCluster;
 

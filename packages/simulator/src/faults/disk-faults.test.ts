@@ -1,8 +1,8 @@
 import type { FilesCall } from '@flotilla/storage/memory';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { FaultAction } from '../fault.js';
-import { activeFaults } from '../active/active-faults.js';
-import { FaultyCluster } from '../../../test/faulty-cluster.js';
+import type { FaultAction } from './fault.js';
+import { activeFaults } from './active/active-faults.js';
+import { FaultyCluster } from '../../test/faulty-cluster.js';
 
 let faulty: FaultyCluster;
 

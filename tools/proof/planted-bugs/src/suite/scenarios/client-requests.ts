@@ -1,114 +1,82 @@
 import { failingEntry, putEntry } from './kv-operations.js';
-import { ONE_GROUP, type Scenario } from './scenario.js';
-import { leaderOf, until } from './steps.js';
+import { GROUP, type Scenarios } from './scenario.js';
 
-const CLIENTS = 6;
-
-/**
- * Writes arrive and are applied, but their answers are lost and the connections break. Clients with a session retry,
- * and must get the first result. Those without one must report an unknown outcome.
- */
-export const lostAnswers: Scenario = {
-  name: 'lost-answers',
-  source: 'Thesis, section 6.3; RedisRaft #13',
-  seed: 1,
-  plan: {
-    nodes: 3,
+export const CLIENT_SCENARIOS: Scenarios = {
+  // Thesis, section 6.3; RedisRaft #13. Writes arrive and are applied, but their answers are lost and the connections
+  // break. Clients with a session retry, and must get the first result. The others must report an unknown outcome.
+  'lost-answers': {
     faultsMs: 10_000,
-    config: ONE_GROUP,
-    workload: { clients: CLIENTS, pauseMs: 100, keys: 2, valueBytes: 16 },
-  },
-  async play({ names, network }, wait) {
-    const links = names.flatMap((name) =>
-      Array.from({ length: CLIENTS }, (_, at) => [name, `client${at + 1}`] as const),
-    );
-    for (let round = 0; round < 8; round++) {
-      await wait(900);
-      for (const [name, client] of links) network.cut(name, client);
-      await wait(150);
-      for (const [name, client] of links) network.heal(name, client);
-    }
-    return undefined;
-  },
-};
-
-/**
- * Thesis, section 6.3: a request of a client is delayed. The client retries, the retry is applied, the client sends
- * further requests, and then the first request arrives.
- */
-export const lateAttempt: Scenario = {
-  name: 'late-attempt',
-  source: 'Thesis, section 6.3; RedisRaft #13',
-  seed: 1,
-  plan: {
-    nodes: 3,
-    faultsMs: 60_000,
-    config: ONE_GROUP,
-    workload: { clients: 6, pauseMs: 50, keys: 2, valueBytes: 16 },
-  },
-  async play(cluster, wait) {
-    const clients = Array.from({ length: 6 }, (_, at) => `client${at + 1}`);
-    for (let round = 0; round < 6; round++) {
-      const leader = await leaderOf(cluster, wait, 1);
-      const other = [...cluster.nodes.values()].find(({ name }) => name !== leader?.name);
-      if (leader?.nodeId === undefined || other?.nodeId === undefined) return undefined;
-      for (const client of clients) cluster.network.clog(client, leader.name);
-      await wait(300);
-      cluster.background('transfer', leader.node.transfer(1, other.nodeId));
-      await until(wait, 2_000, () => cluster.leader(1)?.name === other.name);
-      await wait(4_000);
-      if (cluster.leader(1)?.name === other.name) {
-        cluster.background('transferring back', other.node.transfer(1, leader.nodeId));
-        await until(wait, 2_000, () => cluster.leader(1)?.name === leader.name);
+    workload: { clients: 6 },
+    async play(run) {
+      const links = run.machines.flatMap(({ name }) => run.clients.map((client) => [name, client] as const));
+      for (let round = 0; round < 8; round++) {
+        await run.wait(900);
+        for (const link of links) run.network.cut(...link);
+        await run.wait(150);
+        for (const link of links) run.network.heal(...link);
       }
-      for (const client of clients) cluster.network.release(client, leader.name);
-      await wait(1_500);
-    }
-    return undefined;
+    },
   },
-};
 
-const SILENT_CLIENTS = 4;
+  // Thesis, section 6.3; RedisRaft #13. A request of a client is delayed. The client retries, the retry is applied, the
+  // client sends further requests, and then the first request arrives.
+  'late-attempt': {
+    faultsMs: 60_000,
+    workload: { clients: 6, pauseMs: 50 },
+    async play(run) {
+      for (let round = 0; round < 6; round++) {
+        const { leader, follower } = await run.roles();
+        for (const client of run.clients) run.network.clog(client, leader.name);
+        await run.wait(300);
+        run.transfer(leader, follower);
+        await run.until(2_000, () => run.cluster.leader(GROUP) === follower);
+        await run.wait(4_000);
+        if (run.cluster.leader(GROUP) === follower) {
+          run.transfer(follower, leader);
+          await run.until(2_000, () => run.cluster.leader(GROUP) === leader);
+        }
+        for (const client of run.clients) run.network.release(client, leader.name);
+        await run.wait(1_500);
+      }
+    },
+  },
 
-/** Clients are cut off for longer than their sessions live. All replicas must end these sessions at the same entry. */
-export const silentClients: Scenario = {
-  name: 'silent-clients',
-  source: 'Thesis, section 6.3',
-  seed: 1,
-  plan: {
-    nodes: 3,
+  // RedisRaft: a leader replicates proposals, but the acknowledgements are lost. Its successor commits them, so their
+  // outcome must be reported as unknown.
+  'deposed-with-proposals': {
+    faultsMs: 15_000,
+    workload: { clients: 6 },
+    async play(run) {
+      for (let round = 0; round < 4; round++) {
+        const { leader } = await run.roles(1_500);
+        await run.deafen(leader, 2_000);
+      }
+    },
+  },
+
+  // Thesis, section 6.3: clients are cut off for longer than their sessions live. All replicas must end these sessions
+  // at the same entry.
+  'silent-clients': {
     faultsMs: 85_000,
-    config: ONE_GROUP,
-    workload: { clients: SILENT_CLIENTS, pauseMs: 300, keys: 2, valueBytes: 16 },
+    workload: { clients: 4, pauseMs: 300 },
+    async play(run) {
+      await run.wait(3_000);
+      for (const client of run.clients) run.network.isolate(client);
+      await run.wait(80_000);
+      run.network.restore();
+    },
   },
-  async play({ network }, wait) {
-    await wait(3_000);
-    for (let number = 1; number <= SILENT_CLIENTS; number++) network.isolate(`client${number}`);
-    await wait(80_000);
-    network.restore();
-    return undefined;
-  },
-};
 
-/** Transactions that write and then fail. They must not change any key or the revision of the group. */
-export const failingTransaction: Scenario = {
-  name: 'failing-transaction',
-  source: 'etcd: a transaction is applied completely or not at all',
-  seed: 1,
-  plan: {
-    nodes: 3,
+  // etcd: transactions write and then fail. They must not change any key or the revision of the group.
+  'failing-transaction': {
     faultsMs: 10_000,
-    config: ONE_GROUP,
-    workload: { clients: 2, pauseMs: 50, keys: 4, valueBytes: 16 },
-  },
-  async play(cluster, wait) {
-    await wait(1_000);
-    const leader = await leaderOf(cluster, wait, 1);
-    if (leader?.running === undefined) return 'group 1 has no leader';
-    for (let round = 0; round < 3; round++) {
-      await leader.running.proposeToGroup(1, putEntry('written', `round ${round}`));
-      await leader.running.proposeToGroup(1, failingEntry('never written', `round ${round}`));
-    }
-    return undefined;
+    workload: { pauseMs: 50, keys: 4 },
+    async play(run) {
+      const { leader } = await run.roles(1_000);
+      for (let round = 0; round < 3; round++) {
+        await leader.node.proposeToGroup(GROUP, putEntry('written', `round ${round}`));
+        await leader.node.proposeToGroup(GROUP, failingEntry('never written', `round ${round}`));
+      }
+    },
   },
 };

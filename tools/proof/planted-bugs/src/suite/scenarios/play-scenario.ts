@@ -1,16 +1,32 @@
 import { drawPlan, type Fault, INVARIANTS, Simulation, type SimulationPlan, type Violation } from '@flotilla/simulator';
 import { kvSubject } from '@flotilla/simulator/internal';
-import { SCENARIOS } from './all-scenarios.js';
-import type { Scenario } from './scenario.js';
+import { CLIENT_SCENARIOS } from './client-requests.js';
+import { ELECTION_SCENARIOS } from './elections.js';
+import { MEMBERSHIP_SCENARIOS } from './membership.js';
+import { READ_SCENARIOS } from './reads.js';
+import { REPLICATION_SCENARIOS } from './replication.js';
+import { type Scenario, type Scenarios, UnmetExpectation } from './scenario.js';
+import { ScenarioRun } from './scenario-run.js';
+import { SNAPSHOT_SCENARIOS } from './snapshots.js';
+import { SPLIT_SCENARIOS } from './splits.js';
 
-/** A violation of what the scenario itself expects, in addition to the invariants of all runs. */
-const EXPECTATION = 'expectation';
+export const SCENARIOS: Scenarios = {
+  ...CLIENT_SCENARIOS,
+  ...ELECTION_SCENARIOS,
+  ...MEMBERSHIP_SCENARIOS,
+  ...READ_SCENARIOS,
+  ...REPLICATION_SCENARIOS,
+  ...SNAPSHOT_SCENARIOS,
+  ...SPLIT_SCENARIOS,
+};
 
-/** Message latency in virtual ms. It is constant, so that the steps of a scenario always take the same time. */
-const LATENCY_MS = 5;
+const CONFIG = { numGroups: 1, tickMs: 50, heartbeatMs: 50, electionTimeoutMs: 500, preVote: true, checkQuorum: true };
+const WORKLOAD = { clients: 2, pauseMs: 100, keys: 2, valueBytes: 16 };
+/** The only action of a plan, which plays the steps. */
+const ACTION = { number: 0, atMs: 0, target: { kind: 'cluster' }, durationMs: 0, amount: 0, choice: 0 } as const;
 
 /**
- * Runs a scenario. Resolves with the first violation.
+ * Runs a scenario. Resolves with the first violation of an invariant, or else with the scenario's unmet expectation.
  *
  * @throws RangeError if there is no such scenario
  */
@@ -18,50 +34,45 @@ export async function playScenario(
   name: string,
   onUnhandled: (listener: (error: unknown) => void) => () => void,
 ): Promise<Violation | undefined> {
-  const scenario = SCENARIOS.find((other) => other.name === name);
+  const scenario = SCENARIOS[name];
   if (scenario === undefined) throw new RangeError(`unknown scenario '${name}'`);
-  let disappointment: string | undefined;
-  const fault = scripted(scenario, (text) => {
-    disappointment ??= text;
-  });
-  const drawn = drawPlan(scenario.seed, [], { mode: 'safety', faults: [], ...scenario.plan });
-  const latency = { kind: 'constant', ms: LATENCY_MS } as const;
-  const action = { number: 0, atMs: 0, kind: name, ...fault.draw() };
-  const plan: SimulationPlan = {
-    ...drawn,
-    starts: [],
-    driftPpmMax: 0,
-    latency,
-    diskLatency: { kind: 'none' },
-    drawn: 1,
-    actions: [action],
-  };
-  const run = new Simulation(plan, { subject: kvSubject, faults: [fault], invariants: INVARIANTS });
-  const unlisten = onUnhandled((error) => run.fail(error));
-  try {
-    const { violation, virtualMs } = await run.run();
-    if (violation !== undefined || disappointment === undefined) return violation;
-    return { invariant: EXPECTATION, message: disappointment, atMs: virtualMs };
-  } finally {
-    unlisten();
-  }
-}
-
-/** Wraps the steps of a scenario in a fault that lasts for the whole fault phase. */
-function scripted(
-  scenario: Scenario,
-  disappointed: (text: string | undefined) => void,
-): Fault & { draw(): ReturnType<Fault['draw']> } {
-  return {
-    kind: scenario.name,
+  const plan = planOf(name, scenario);
+  let unmet: string | undefined;
+  const steps: Fault = {
+    kind: name,
     family: 'process',
     everyMs: 1,
-    draw: () => ({ target: { kind: 'cluster' }, durationMs: 0, amount: 0, choice: 0 }),
+    draw: () => ACTION,
     inject: async (cluster) => {
-      cluster.injected(scenario.name);
-      disappointed(
-        await scenario.play(cluster, (ms) => new Promise((resolve) => cluster.director.setTimer(ms, resolve))),
-      );
+      const run = new ScenarioRun(cluster, plan.workload.clients);
+      try {
+        await scenario.play(run);
+      } catch (error) {
+        if (!(error instanceof UnmetExpectation)) throw error;
+        unmet = error.message;
+      } finally {
+        run.releaseDisks();
+      }
     },
+  };
+  const simulation = new Simulation(plan, { subject: kvSubject, faults: [steps], invariants: INVARIANTS });
+  const unlisten = onUnhandled((error) => simulation.fail(error));
+  const { violation, virtualMs } = await simulation.run();
+  unlisten();
+  if (violation !== undefined || unmet === undefined) return violation;
+  return { invariant: 'expectation', message: unmet, atMs: virtualMs };
+}
+
+function planOf(name: string, { seed = 1, nodes = 3, faultsMs, config, workload }: Scenario): SimulationPlan {
+  const overrides = { nodes, faultsMs, config: { ...CONFIG, ...config }, workload: { ...WORKLOAD, ...workload } };
+  return {
+    ...drawPlan(seed, [], { mode: 'safety', ...overrides }),
+    // Nothing varies, so that the steps of a scenario always take the same time.
+    starts: [],
+    driftPpmMax: 0,
+    latency: { kind: 'constant', ms: 5 },
+    diskLatency: { kind: 'none' },
+    drawn: 1,
+    actions: [{ ...ACTION, kind: name }],
   };
 }

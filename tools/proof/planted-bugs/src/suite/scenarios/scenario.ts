@@ -1,31 +1,40 @@
-import type { PlanOverrides, SimulatedCluster } from '@flotilla/simulator';
+import type { PlannedConfig, WorkloadPlan } from '@flotilla/simulator';
+import type { ScenarioRun } from './scenario-run.js';
 
 /**
  * A schedule that is known to reveal a bug, run on a whole cluster. Its steps replace the random faults; clients,
  * invariants and the final checks are the same as in any other run.
  */
 export interface Scenario {
-  /** In kebab-case. */
-  readonly name: string;
-  /** The origin of the schedule. */
-  readonly source: string;
-  /** The configuration of the cluster, without faults. */
-  readonly plan: PlanOverrides;
-  /** Seed of everything that the steps do not determine. */
-  readonly seed: number;
-  /**
-   * Runs the steps in virtual time. Afterwards, the run heals everything that was cut or stopped. Resolves with a
-   * description if an expectation of the scenario itself does not hold.
-   */
-  play(cluster: SimulatedCluster, wait: (ms: number) => Promise<void>): Promise<string | undefined>;
+  /** Seed of everything that the steps do not determine (default 1). */
+  readonly seed?: number;
+  /** Default 3. */
+  readonly nodes?: number;
+  /** How long the clients run, in virtual ms. */
+  readonly faultsMs: number;
+  /** Changes to the default: one data group, with an election timeout of half a second. */
+  readonly config?: PlannedConfig;
+  /** Changes to the default: two clients on two keys, with pauses of 100 ms. */
+  readonly workload?: Partial<WorkloadPlan>;
+  /** Runs the steps in virtual time. Afterwards, the run heals everything that was cut or stopped. */
+  play(run: ScenarioRun): Promise<void>;
 }
 
-/** One group with an election timeout of half a second, for scenarios that need nothing special. */
-export const ONE_GROUP = {
-  numGroups: 1,
-  tickMs: 50,
-  heartbeatMs: 50,
-  electionTimeoutMs: 500,
-  preVote: true,
-  checkQuorum: true,
-} as const;
+/** Scenarios by their names, which are in kebab-case. */
+export type Scenarios = Readonly<Record<string, Scenario>>;
+
+/** The data group that scenarios are about. */
+export const GROUP = 1;
+
+/** A configuration under which no log is compacted during a scenario. */
+export const NO_COMPACTION: PlannedConfig = { compaction: { entries: 100_000 } };
+
+/** Thrown when an expectation of the scenario itself does not hold. It ends the steps, but not the run. */
+export class UnmetExpectation extends Error {
+  override readonly name = 'UnmetExpectation';
+}
+
+/** @throws {UnmetExpectation} with this text, unless the condition holds */
+export function expect(holds: boolean, otherwise: string): asserts holds {
+  if (!holds) throw new UnmetExpectation(otherwise);
+}

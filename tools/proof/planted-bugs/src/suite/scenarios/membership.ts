@@ -1,0 +1,122 @@
+import type { SimulatedNode } from '@flotilla/simulator';
+import { expect, type Scenario, type Scenarios } from './scenario.js';
+import { hasLearner, hasUnapplied, idOf, isLogWrite, statusOf } from './scenario-run.js';
+
+const FOUR_MACHINES: Pick<Scenario, 'nodes' | 'config'> = { nodes: 4, config: { replicationFactor: 3 } };
+
+export const MEMBERSHIP_SCENARIOS: Scenarios = {
+  // etcd/raft #456, #469: a follower knows that a membership change is committed, but cannot apply it because its disk
+  // hangs. It must not campaign with the old configuration.
+  'change-on-a-hung-disk': {
+    ...FOUR_MACHINES,
+    faultsMs: 40_000,
+    workload: { clients: 1, pauseMs: 300 },
+    async play(run) {
+      const { leader, leaving, staying: hung, spare } = await run.replacement(2_000);
+      run.hangDisk(hung, isLogWrite);
+      run.replace(leaving, spare);
+      const isAdded = (): boolean =>
+        hasLearner(leader, spare) || statusOf(leader)?.members.includes(idOf(spare)) === true;
+      if (!(await run.until(4_000, () => isAdded() && hasUnapplied(hung)))) return;
+      run.cutOff(hung);
+      const campaigned = await run.until(3_000, () => statusOf(hung)?.role.includes('candidate') === true);
+      run.rejoin(hung);
+      expect(!campaigned, `${hung.name} campaigned although it had not applied a committed membership change`);
+    },
+  },
+
+  // etcd #12136: one voter is replaced by another. All followers have entered the joint configuration, but the leader
+  // has not, as its disk hangs. It therefore cannot propose to leave it, and is then lost. Its successor must do that.
+  'joint-leader-lost': {
+    ...FOUR_MACHINES,
+    faultsMs: 60_000,
+    workload: { clients: 1, pauseMs: 200 },
+    async play(run) {
+      const { leader, leaving, staying, spare } = await run.replacement(2_000);
+      run.replace(leaving, spare);
+      await run.expectWithin(10_000, () => hasLearner(leader, spare), 'the leader did not add a learner');
+      run.hangDisk(leader, isLogWrite);
+      const areJoint = (): boolean => [leaving, staying, spare].every(isJoint);
+      await run.expectWithin(3_000, areJoint, 'the followers did not enter the joint configuration');
+      leader.powerCut('none');
+      run.releaseDisks();
+      await run.wait(5_000);
+      await leader.start();
+    },
+  },
+
+  // Raft paper, section 6: one voter is replaced by another. During the joint configuration, the leader and the leaving
+  // voter are lost. The remaining two are a majority of the new configuration only and must not elect a leader.
+  'joint-without-the-old-half': {
+    ...FOUR_MACHINES,
+    faultsMs: 90_000,
+    workload: { clients: 1, pauseMs: 200 },
+    async play(run) {
+      for (let round = 0; round < 3; round++) {
+        const { leader, leaving, staying, spare } = await run.replacement(2_000);
+        run.replace(leaving, spare);
+        if (await run.until(10_000, () => isJoint(staying) && isJoint(spare))) {
+          run.cutOff(leader, leaving);
+          await run.wait(4_000);
+        }
+        run.rejoin(...run.machines);
+        await run.wait(12_000);
+      }
+    },
+  },
+
+  // While a node joins, it is added to a group as a learner. When it learns of this, its catalog hangs until it has been
+  // promoted to voter, and then the node loses power. Everything that it had acknowledged must still be there: the
+  // catalog is saved before the first record of a group.
+  'crash-while-a-replica-opens': {
+    faultsMs: 60_000,
+    config: { replicationFactor: 3 },
+    workload: { clients: 1, pauseMs: 300 },
+    async play(run) {
+      const { leader, follower } = await run.roles(2_000);
+      const joining = run.cluster.addMachine();
+      await joining.start();
+      // The node has received its answer, but the others do not know yet that it is ready.
+      await run.expectWithin(10_000, () => joining.running?.clusterId !== undefined, 'the node did not join');
+      run.cutOff(joining);
+      run.replace(follower, joining);
+      await run.expectWithin(5_000, () => hasLearner(leader, joining), 'the joining node was not added to the group');
+      run.rejoin(joining);
+      // Its earlier groups are in the catalog by now.
+      await run.until(5_000, () => (statusOf(joining, 0)?.appliedIndex ?? 0) > 0);
+      await run.wait(1);
+      run.hangDisk(joining, ({ path }) => path.includes('catalog'));
+      await run.wait(8_000);
+      joining.powerCut('none');
+      run.releaseDisks();
+      await run.wait(1_000);
+      await joining.start();
+      await run.wait(5_000);
+    },
+  },
+
+  // RedisRaft #17; dragonboat #256. A follower starts with an empty disk and asks for its old id, as a configuration
+  // file with a fixed `nodeId` makes it do. The cluster must refuse it. Machines of random runs have no fixed ids.
+  'wiped-member-returns': {
+    faultsMs: 20_000,
+    workload: { clients: 1, pauseMs: 200, keys: 1 },
+    async play(run) {
+      const { leader } = await run.roles(2_000);
+      const [follower] = run.except(leader, await run.leader(run.machines, 0));
+      expect(follower !== undefined, 'no machine follows in both groups');
+      const nodeId = idOf(follower);
+      follower.kill();
+      const wiped = run.cluster.startWithoutDisk(follower.name, { nodeId, existingCluster: true });
+      const isVoter = (): boolean => statusOf(wiped)?.confState.voters.includes(nodeId) === true;
+      await run.until(10_000, () => wiped.failure !== undefined || isVoter());
+      const votes = isVoter();
+      run.cluster.returnDisk(follower.name);
+      await follower.start();
+      expect(!votes, `${follower.name} votes as node ${nodeId} again, although it lost its disk`);
+    },
+  },
+};
+
+function isJoint(machine: SimulatedNode): boolean {
+  return (statusOf(machine)?.confState.votersOutgoing.length ?? 0) > 0;
+}

@@ -1,0 +1,178 @@
+import type { SimulatedCluster, SimulatedNode } from '@flotilla/simulator';
+import { expect, GROUP } from './scenario.js';
+
+type GroupStatus = ReturnType<SimulatedNode['node']['groupStatus']>;
+type DiskCall = Parameters<NonNullable<SimulatedNode['disk']['onCall']>>[0];
+
+/** The machines of a group of three voters, in a cluster of four. */
+interface Replacement {
+  readonly leader: SimulatedNode;
+  /** The follower that is to be replaced, and the other one. */
+  readonly leaving: SimulatedNode;
+  readonly staying: SimulatedNode;
+  /** The machine without a replica. */
+  readonly spare: SimulatedNode;
+}
+
+/** A cluster, and the steps that scenarios are made of. All times are virtual ms. */
+export class ScenarioRun {
+  readonly cluster: SimulatedCluster;
+  readonly network: SimulatedCluster['network'];
+  /** The host names of the workload's clients. */
+  readonly clients: readonly string[];
+  readonly #hungDisks: (() => void)[] = [];
+
+  constructor(cluster: SimulatedCluster, clients: number) {
+    this.cluster = cluster;
+    this.network = cluster.network;
+    this.clients = Array.from({ length: clients }, (_, at) => `client${at + 1}`);
+  }
+
+  get machines(): SimulatedNode[] {
+    return [...this.cluster.nodes.values()];
+  }
+
+  except(...machines: readonly (SimulatedNode | undefined)[]): SimulatedNode[] {
+    return this.machines.filter((machine) => !machines.includes(machine));
+  }
+
+  wait(ms: number): Promise<void> {
+    return new Promise((resolve) => this.cluster.director.setTimer(ms, resolve));
+  }
+
+  /** Waits until a condition holds, checking it every ms. Resolves with whether it held in time. */
+  async until(withinMs: number, holds: () => boolean): Promise<boolean> {
+    for (let waited = 0; waited < withinMs; waited++) {
+      if (holds()) return true;
+      await this.wait(1);
+    }
+    return holds();
+  }
+
+  /** Like `until`, but the condition is an expectation of the scenario. */
+  async expectWithin(withinMs: number, holds: () => boolean, otherwise: string): Promise<void> {
+    expect(await this.until(withinMs, holds), otherwise);
+  }
+
+  /** Waits until one of these machines leads a group. */
+  async leader(among: readonly SimulatedNode[] = this.machines, group: number = GROUP): Promise<SimulatedNode> {
+    const find = (): SimulatedNode | undefined => among.find((machine) => machine === this.cluster.leader(group));
+    await this.until(30_000, () => find() !== undefined);
+    const leader = find();
+    expect(leader !== undefined, `group ${group} has no leader`);
+    return leader;
+  }
+
+  /** Waits for `afterMs` and then for a leader. Resolves with that leader and two other machines. */
+  async roles(afterMs = 0): Promise<Record<'leader' | 'follower' | 'third', SimulatedNode>> {
+    if (afterMs > 0) await this.wait(afterMs);
+    const leader = await this.leader();
+    const [follower, third] = this.except(leader);
+    expect(follower !== undefined && third !== undefined, 'there are fewer than three machines');
+    return { leader, follower, third };
+  }
+
+  /** Like `roles`, for a group of three voters in a cluster of four. */
+  async replacement(afterMs = 0): Promise<Replacement> {
+    const { leader } = await this.roles(afterMs);
+    const members = statusOf(leader)?.members ?? [];
+    const [leaving, staying] = this.except(leader).filter((machine) => members.includes(idOf(machine)));
+    const [spare] = this.except(leader, leaving, staying);
+    const isComplete = leaving !== undefined && staying !== undefined && spare !== undefined;
+    expect(isComplete && members.length === 3, `group ${GROUP} does not have three voters and a spare machine`);
+    return { leader, leaving, staying, spare };
+  }
+
+  /** Starts to replace one member by another. */
+  replace(old: SimulatedNode, fresh: SimulatedNode): void {
+    this.cluster.background('replacement', this.cluster.admin.members.replace(idOf(old), idOf(fresh)));
+  }
+
+  /** Starts to transfer the leadership of the group. */
+  transfer(leader: SimulatedNode, to: SimulatedNode): void {
+    this.cluster.background('transfer', leader.node.transfer(GROUP, idOf(to)));
+  }
+
+  /** Starts a linearizable read on a machine. */
+  read({ node }: SimulatedNode): void {
+    this.cluster.background('read', node.readIndex(GROUP));
+  }
+
+  /** Cuts both directions between each of these machines and all others. Clients can still reach them. */
+  cutOff(...machines: readonly SimulatedNode[]): void {
+    for (const one of machines) for (const { name } of this.except(one)) this.network.disconnect(one.name, name);
+  }
+
+  /** Heals the links that `cutOff` cut. */
+  rejoin(...machines: readonly SimulatedNode[]): void {
+    for (const one of machines) for (const { name } of this.except(one)) this.network.reconnect(one.name, name);
+  }
+
+  /** Cuts a machine off for a while. */
+  async cutOffFor(ms: number, machine: SimulatedNode): Promise<void> {
+    this.cutOff(machine);
+    await this.wait(ms);
+    this.rejoin(machine);
+  }
+
+  /** Drops all messages of its peers to a leader, until it steps down or the time is over. */
+  async deafen(leader: SimulatedNode, withinMs: number): Promise<void> {
+    for (const { name } of this.except(leader)) this.network.cut(name, leader.name);
+    await this.until(withinMs, () => !leads(leader));
+    for (const { name } of this.except(leader)) this.network.heal(name, leader.name);
+  }
+
+  /** Makes the matching calls of a disk hang until `releaseDisks`. Returns a function that tells whether one has hung. */
+  hangDisk({ disk }: SimulatedNode, matches: (call: DiskCall) => boolean): () => boolean {
+    const { promise: until, resolve } = Promise.withResolvers<void>();
+    let hasHung = false;
+    disk.onCall = (call) => {
+      if (!matches(call)) return undefined;
+      hasHung = true;
+      return { kind: 'wait', until };
+    };
+    this.#hungDisks.push(resolve);
+    return () => hasHung;
+  }
+
+  /** Ends all faults of disks, and completes the calls that hang. */
+  releaseDisks(): void {
+    for (const { disk } of this.machines) disk.onCall = undefined;
+    for (const release of this.#hungDisks.splice(0)) release();
+  }
+}
+
+export function isLogWrite({ operation, path }: DiskCall): boolean {
+  return operation === 'writeAt' && path.includes('segment-');
+}
+
+/** The node id of a machine, or 0 if it has none. */
+export function idOf({ nodeId }: SimulatedNode): number {
+  return nodeId ?? 0;
+}
+
+/** The status of a group on a machine; `undefined` if the machine is down or has no replica. */
+export function statusOf({ running }: SimulatedNode, group: number = GROUP): GroupStatus | undefined {
+  return running?.groupStatuses().find((status) => status.group === group);
+}
+
+/** A number from the status of the group on a machine; 0 if it has no status. */
+export function progressOf(
+  machine: SimulatedNode,
+  field: 'term' | 'firstIndex' | 'lastIndex' | 'commitIndex' | 'appliedIndex',
+): number {
+  return statusOf(machine)?.[field] ?? 0;
+}
+
+export function leads(machine: SimulatedNode): boolean {
+  return statusOf(machine)?.role === 'leader';
+}
+
+export function hasLearner(leader: SimulatedNode, learner: SimulatedNode): boolean {
+  return statusOf(leader)?.learners.includes(idOf(learner)) === true;
+}
+
+/** Whether a machine knows of committed entries that it has not applied. */
+export function hasUnapplied(machine: SimulatedNode): boolean {
+  return progressOf(machine, 'commitIndex') > progressOf(machine, 'appliedIndex');
+}

@@ -1,0 +1,72 @@
+import { utf8Encode } from '@flotilla/bytes';
+import { vshardOfKey } from '@flotilla/routing';
+import type { SimulatedNode } from '@flotilla/simulator';
+import { GROUP, type Scenario, type Scenarios } from './scenario.js';
+import { idOf, type ScenarioRun } from './scenario-run.js';
+
+const TWO_GROUPS: Omit<Scenario, 'play'> = {
+  faultsMs: 15_000,
+  config: { numGroups: 2, splitRequestsPerSecond: 0 },
+  workload: { clients: 1, pauseMs: 300, keys: 5 },
+};
+
+/** These scenarios test the promises of docs/splits.md and docs/growing.md. */
+export const SPLIT_SCENARIOS: Scenarios = {
+  // Busy vShards are split out one by one. In every second round the answers of the parent's leader are delayed, so that
+  // clients retry at the child what the parent has applied.
+  'splits-under-load': {
+    faultsMs: 16_000,
+    config: { splitRequestsPerSecond: 0 },
+    workload: { clients: 10, pauseMs: 20, keys: 5 },
+    async play(run) {
+      const { cluster, network } = run;
+      await run.wait(1_500);
+      for (const [round, key] of ['key 0', 'key 1', 'key 2', 'key 3', 'key 4', '{lock/job}'].entries()) {
+        const leader = await run.leader();
+        const delayed = round % 2 === 1 ? run.clients : [];
+        for (const client of delayed) network.clog(leader.name, client);
+        // The parent applies the next request of each client before it forks.
+        if (delayed.length > 0) await run.wait(100);
+        cluster.background('split', leader.node.split(GROUP, { vshards: [vshardOfKey(utf8Encode(key))] }));
+        await run.wait(100);
+        // With another leader, the retries are answered.
+        const child = cluster.groups.at(-1) ?? 0;
+        cluster.background('transfer', leader.node.transfer(child, (idOf(leader) % 3) + 1));
+        await run.wait(delayed.length === 0 ? 400 : 2_500);
+        for (const client of delayed) network.release(leader.name, client);
+        await run.wait(500);
+      }
+    },
+  },
+
+  // The parent takes a snapshot after its fork, and the power fails before any disk has the child.
+  'power-cut-in-a-split': {
+    ...TWO_GROUPS,
+    async play(run) {
+      await run.wait(3_000);
+      await stallSplit(run, run.machines);
+      for (const { node } of run.machines) await node.snapshotNow(GROUP);
+      for (const machine of run.machines) machine.powerCut('none');
+      run.releaseDisks();
+      await run.cluster.start();
+    },
+  },
+
+  // A node joins, so that replicas should move, while a child cannot elect its first leader.
+  'join-during-an-election': {
+    ...TWO_GROUPS,
+    async play(run) {
+      await run.wait(3_000);
+      await stallSplit(run, run.except(run.cluster.leader(0)));
+      await run.cluster.addMachine().start();
+      await run.wait(5_000);
+    },
+  },
+};
+
+/** Splits the group, while these machines cannot write the snapshot of the child. */
+async function stallSplit(run: ScenarioRun, machines: readonly SimulatedNode[]): Promise<void> {
+  for (const machine of machines) run.hangDisk(machine, ({ path }) => path.includes('snapshots/3-'));
+  run.cluster.background('split', run.cluster.admin.split(GROUP));
+  await run.wait(1_000);
+}

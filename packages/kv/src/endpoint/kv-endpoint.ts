@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
 import { shutdown } from '@flotilla/errors/internal';
 import type { MetricFamily } from '@flotilla/cluster';
 import type { Runtime } from '@flotilla/runtime';

@@ -152,7 +152,7 @@ describe('lease reads', () => {
     const world = await RaftWorld.of(3, [1], { rules: RULES, quiescence: true });
     await world.elect(1, 1);
     await world.virtual.advance(30_000);
-    world.node(2).groups.hostDead(1);
+    world.node(2).groups.hostChanged(1, 'dead');
     expect(world.node(2).groups.status(1)).toMatchObject({ leader: 1, quiescent: false });
   });
 });

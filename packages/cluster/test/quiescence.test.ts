@@ -123,10 +123,10 @@ describe('idle groups', () => {
   test('a learner that wrongly suspected its quiescent leader finds it again', async () => {
     const world = await withLearner();
     const { groups } = world.node(4);
-    groups.hostDead(1);
+    groups.hostChanged(1, 'dead');
     await world.virtual.advance(2_000);
     expect(groups.status(1).leader).toBeUndefined();
-    groups.hostAlive(1);
+    groups.hostChanged(1, 'alive');
     await world.until(() => groups.status(1).leader === 1, 5_000);
   });
 
@@ -136,7 +136,7 @@ describe('idle groups', () => {
     await world.settle(world.node(1).groups.proposeToGroup(1, utf8Encode('while it was away')));
     await world.until(() => world.node(2).groups.status(1).quiescent && !world.node(1).groups.status(1).quiescent);
     world.network.heal();
-    world.node(1).groups.hostAlive(4);
+    world.node(1).groups.hostChanged(4, 'alive');
     await world.until(() => world.node(4).machine(1).texts.includes('while it was away'), 5_000);
     await world.until(() => allQuiescent(world));
   });
@@ -252,7 +252,7 @@ describe('when the leader’s host is reported dead', () => {
     const world = await idle([1]);
     const { term } = world.node(1).groups.status(1);
     for (let at = 0; at < 20; at++) {
-      world.node(2).groups.hostDead(1);
+      world.node(2).groups.hostChanged(1, 'dead');
       world.node(1).groups.set.get(1)!.unquiesce();
       await world.virtual.advance(5_000);
     }

@@ -1,6 +1,11 @@
 import { FlotillaError } from '@flotilla/errors';
 import { aborted, internalError, invalidArgument, notReady, shutdown } from '@flotilla/errors/internal';
 
+/** A thrown value as an Error. */
+export function asError(cause: unknown): Error {
+  return cause instanceof Error ? cause : new Error(String(cause));
+}
+
 /** An invalid argument. The message begins with its name. */
 export function argumentError(argument: string, reason: string): FlotillaError<'InvalidArgument'> {
   return invalidArgument(argument, reason, { message: `${argument}: ${reason}` });
@@ -94,7 +99,7 @@ export function loopStartedTwice(state: string): FlotillaError<'InvalidArgument'
 
 /** A turn threw. That is a bug in the loop itself, since groups catch their own errors. */
 export function turnThrew(cause: unknown): FlotillaError<'Internal'> {
-  const reason = cause instanceof Error ? cause.message : String(cause);
+  const reason = asError(cause).message;
   return internalError(reason, {
     message: `a turn of the loop threw: ${reason}; this node has left its groups`,
     cause,

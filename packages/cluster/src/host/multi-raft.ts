@@ -7,7 +7,6 @@ import { argumentError } from './errors.js';
 import type { ConfChanged, WaitOptions } from './group-set/hosted-groups.js';
 import type { Proposed } from './group/completion-sink.js';
 import type { GroupStatus, PeerProgress } from './group/group-status.js';
-import { LogGuard } from './log/log-guard.js';
 import { checkProposal, checkWait, TIMED } from './options/argument-checks.js';
 import type { ProposeOptions } from './standalone/leader-waits.js';
 import { confChangeOf, type MemberChange } from './standalone/member-change.js';
@@ -84,7 +83,8 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
       transports,
       // With an empty catalog, a log that holds groups is another node's. Otherwise an unlisted group was being
       // removed.
-      log: new LogGuard(await storage.log(0), replicas.withLog, specs.length === 0 ? [] : undefined),
+      claimed: specs.length === 0 ? [] : undefined,
+      log: await storage.log(0),
       snapshots: storage.snapshots,
       stateMachine,
       specs,

@@ -5,7 +5,6 @@ import type { Transport } from '@flotilla/transport';
 import { argumentError } from './errors.js';
 import type { WaitOptions } from './group-set/hosted-groups.js';
 import type { GroupStatus } from './group/group-status.js';
-import { LogGuard } from './log/log-guard.js';
 import { checkProposal, checkStateMachine, checkWait, TIMED } from './options/argument-checks.js';
 import type { ProposeOptions } from './standalone/leader-waits.js';
 import { clusterIdOf } from './standalone/members.js';
@@ -88,7 +87,8 @@ export class RaftNode extends StandaloneNode {
       clusterId: clusterId ?? clusterIdOf(founders),
       members,
       transports: transports ?? [transport as Transport],
-      log: new LogGuard((await storage?.log(0)) ?? (log as LogEngine), catalog?.replicas.withLog ?? [], [GROUP]),
+      log: (await storage?.log(0)) ?? (log as LogEngine),
+      claimed: [GROUP],
       snapshots: storage?.snapshots ?? (snapshots as SnapshotStore),
       stateMachine: () => stateMachine,
       specs: [{ group: GROUP, incarnation: 0, founders }],

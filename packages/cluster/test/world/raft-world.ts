@@ -80,7 +80,7 @@ export class RaftWorldNode extends InProcessNode<RaftLoop, FakeDisk> {
       observers: options.observer === undefined ? [] : [options.observer(this.id)],
       ...(options.quiescence === true ? { hosts: { isAlive: (node: number) => network.isLinked(this.id, node) } } : {}),
     });
-    network.onBroken(this.id, (node) => this.groups.hostDead(node));
+    network.onBroken(this.id, (node) => this.groups.hostChanged(node, 'dead'));
     this.data = new RaftLoop({
       groups: this.groups,
       log: this.log,

@@ -146,7 +146,10 @@ export class ClusterBootstrap {
         node: { ...this.#describe(config.nodeId ?? 0), spkiPins: [] },
         learnerOf: config.learnerGroups,
       };
-      const answer = await requests.ask(link, address, kind, question, { timeoutMs: JOIN_ANSWER_TIMEOUT_MS, signal });
+      const answer = await requests.ask(link.request, address, kind, question, {
+        timeoutMs: JOIN_ANSWER_TIMEOUT_MS,
+        signal,
+      });
       this.#checkAnswer(answer, address);
       return answer;
     } finally {

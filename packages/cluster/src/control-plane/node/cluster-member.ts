@@ -8,7 +8,6 @@ import { nodeStops } from '../../host/errors.js';
 import { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import type { GroupObserver } from '../../host/group/group-observer.js';
 import type { ReachableVoters } from '../../host/group/group-status.js';
-import { LogGuard } from '../../host/log/log-guard.js';
 import { belowLevel, removedFromCluster } from '../../host/peers/hello-validation.js';
 import { HostLiveness, livenessTiming } from '../../host/peers/host-liveness.js';
 import type { PeerLinks } from '../../host/peers/peer-links.js';
@@ -144,17 +143,9 @@ export class ClusterMember {
         routingVersion: view.state.routing.version,
       }),
       isSilent: () => this.data.isSilent,
-      suspected: (node) => {
-        this.data.groups.hostSuspected(node);
-        this.control.loop.wake({ kind: 'peer-suspected', node });
-      },
-      dead: (node) => {
-        this.data.groups.hostDead(node);
-        this.control.peerDead(node);
-      },
-      alive: (node) => {
-        this.data.groups.hostAlive(node);
-        this.control.loop.wake({ kind: 'peer-alive', node });
+      changed: (node, state) => {
+        this.data.groups.hostChanged(node, state);
+        this.control.peerChanged(node, state);
       },
       beat: (node, heartbeat) => {
         epoch.observe(heartbeat.clusterEpoch);
@@ -190,7 +181,7 @@ export class ClusterMember {
     const { view, links, config, epoch, held } = this.#options;
     const { groups } = this.data;
     view.watch((state) => epoch.observe(state.epoch));
-    await this.data.start(held);
+    await this.data.start(held, { established: held.filter((each) => each.established).map(({ group }) => group) });
     this.replicas.start();
     if (foundingEntry(view.state) !== undefined) groups.campaignAll();
     links.setPeers(this.peers.all());
@@ -274,18 +265,10 @@ export class ClusterMember {
     if (failure.code === 'StorageFailed') this.#options.failed(failure);
   }
 
-  // Connections to other members
-
   /** The first usable connection to the node was made. */
   peerConnected(node: number, hostEpoch: number): void {
     this.liveness.connected(node, hostEpoch);
     this.control.peerConnected(node);
-  }
-
-  /** The last usable connection to the node broke. */
-  peerBroken(node: number, why: 'reset' | 'dropped'): void {
-    if (why === 'dropped') this.liveness.forget(node);
-    else this.liveness.broken(node);
   }
 
   // Status
@@ -324,11 +307,10 @@ export class ClusterMember {
 }
 
 function newRaftLoop(options: ClusterMemberOptions, peers: Peers): RaftLoop {
-  const { runtime, config, links, epoch, view, log, snapshots, held, onEvent } = options;
-  const established = held.filter((group) => group.established).map(({ group }) => group);
+  const { runtime, config, links, epoch, view, log, snapshots, onEvent } = options;
   return new RaftLoop({
     groups: newHostedGroups(options, peers),
-    log: new LogGuard(log, established),
+    log,
     snapshots,
     peers: links.network(),
     runtime,

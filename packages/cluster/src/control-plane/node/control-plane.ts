@@ -2,7 +2,7 @@ import { Role } from '@flotilla/raft-core';
 import { METADATA_GROUP } from '@flotilla/routing';
 import type { AppliedConfChange, GroupObserver } from '../../host/group/group-observer.js';
 import type { LeaderChange } from '../../host/group/group-status.js';
-import type { HeartbeatPayload } from '../../host/peers/host-liveness.js';
+import type { HeartbeatPayload, HostState } from '../../host/peers/host-liveness.js';
 import type { FirstSnapshots } from '../../host/snapshot/first-snapshots.js';
 import { foundingEntry } from '../bootstrap/founding.js';
 import { MetadataGroup } from '../control/metadata-group.js';
@@ -179,10 +179,10 @@ export class ControlPlane implements GroupObserver {
     this.loop.wake({ kind: 'peer-connected', node });
   }
 
-  peerDead(node: number): void {
+  peerChanged(node: number, state: HostState): void {
     // A node that is only silent will not announce its groups again when it is heard. Those elected in its place will.
-    if (!this.#options.peers.isReachable(node)) this.leaders.hints.forgetNode(node);
-    this.loop.wake({ kind: 'peer-dead', node });
+    if (state === 'dead' && !this.#options.peers.isReachable(node)) this.leaders.hints.forgetNode(node);
+    this.loop.wake({ kind: `peer-${state}`, node });
   }
 }
 

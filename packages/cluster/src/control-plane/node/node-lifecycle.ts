@@ -4,14 +4,15 @@ import { notReady, toFlotillaError } from '@flotilla/errors/internal';
 import type { NodeMemory } from '@flotilla/routing';
 import type { LogEngine } from '@flotilla/storage';
 import type { Connection } from '@flotilla/transport';
-import { decodeHello, FrameKind, frameKind } from '@flotilla/wire';
+import { decodeHello } from '@flotilla/wire';
 import { INCARNATION_BYTES } from '@flotilla/wire/internal';
 import type { HeldGroup } from '../../host/catalog/host-catalog.js';
 import { nodeStops } from '../../host/errors.js';
 import { Observers } from '../../host/group-set/observers.js';
 import { removedFromCluster, validateLevel } from '../../host/peers/hello-validation.js';
+import { livenessCallbacks } from '../../host/peers/host-liveness.js';
 import { PeerLinks } from '../../host/peers/peer-links.js';
-import { PeerRequests, type RequestCarrier } from '../../host/peers/peer-requests.js';
+import { PeerRequests, type SendRequest } from '../../host/peers/peer-requests.js';
 import { ClusterBootstrap, memberCount, type Membership } from '../bootstrap/cluster-bootstrap.js';
 import { FORWARD_JOIN, JOIN } from '../bootstrap/join-request.js';
 import type { NodeCatalog, NodeRecord } from '../bootstrap/node-catalog.js';
@@ -85,7 +86,7 @@ export class NodeLifecycle extends Lifecycle {
     this.#requests = new PeerRequests({
       runtime,
       epoch: this.epoch,
-      carrier: (node) => ({ request: (body, signal) => this.links.request(node, body, signal) }),
+      send: (node, body, signal) => this.links.request(node, body, signal),
       onEvent: this.#emit,
     });
     for (const kind of [JOIN, FORWARD_JOIN]) this.#requests.handle(kind, () => Promise.reject(this.#notMember()));
@@ -271,38 +272,21 @@ export class NodeLifecycle extends Lifecycle {
         clusterLevel: this.view.state.level,
       }),
       serve: (from, body, signal) => this.#requests.serve(from, body, signal),
-      control: (node, frame) => this.#onControlFrame(node, frame),
+      ...livenessCallbacks(() => this.member?.liveness),
       fetchTopology: (request) => this.#pullMetadata(request),
       client: (connection) => this.#onClient(connection),
       epochSeen: (epoch) => this.epoch.observe(epoch),
       connected: (node, hostEpoch) => this.member?.peerConnected(node, hostEpoch),
       reconnected: (node) => this.member?.control.peerConnected(node),
-      broken: (node, why) => this.member?.peerBroken(node, why),
-      unreachable: (node) => this.member?.liveness.unreachable(node),
-      heard: (node) => this.member?.liveness.heard(node),
       evicted: (error) => void this.#stopAfter(error),
       onEvent: this.#emit,
     });
   }
 
-  #onControlFrame(node: number, frame: Uint8Array): void {
-    try {
-      if (frameKind(frame) === FrameKind.HostHeartbeat) this.member?.liveness.frame(node, frame);
-    } catch (error) {
-      this.links.breakLink(node, toFlotillaError(error));
-    }
-  }
-
   /** Fetches the metadata from an unknown peer, which must have joined after this node's last update. */
-  async #pullMetadata(request: RequestCarrier['request']): Promise<void> {
+  async #pullMetadata(request: SendRequest): Promise<void> {
     const wait = { timeoutMs: PULL_TIMEOUT_MS, signal: this.#abort.signal };
-    const state = await this.#requests.ask(
-      { request },
-      'a node that is not known here',
-      METADATA_PULL,
-      undefined,
-      wait,
-    );
+    const state = await this.#requests.ask(request, 'a node that is not known here', METADATA_PULL, undefined, wait);
     if (state.clusterId === this.clusterId) this.view.offer(state);
   }
 

@@ -14,18 +14,18 @@ function votersOf(conf: ConfState): readonly number[] {
   return [...new Set([...conf.voters, ...conf.votersOutgoing])].sort((a, b) => a - b);
 }
 
-function roleName(role: Role, isLearner: boolean): RoleName {
-  switch (role) {
-    case Role.Leader:
-      return 'leader';
-    case Role.Candidate:
-      return 'candidate';
-    case Role.PreCandidate:
-      return 'pre-candidate';
-    case Role.Follower:
-      return isLearner ? 'learner' : 'follower';
-  }
-}
+const ROLE_NAMES: Readonly<Record<Role, RoleName>> = {
+  [Role.Leader]: 'leader',
+  [Role.Candidate]: 'candidate',
+  [Role.PreCandidate]: 'pre-candidate',
+  [Role.Follower]: 'follower',
+};
+
+const STATE_NAMES: Readonly<Record<ProgressState, PeerProgress['state']>> = {
+  [ProgressState.Probe]: 'probe',
+  [ProgressState.Replicate]: 'replicate',
+  [ProgressState.Snapshot]: 'snapshot',
+};
 
 /** Status of one group; `expected` is shown as its configuration until it has one. */
 export function groupStatusOf(group: Group, expected: ConfState | undefined, vshardCount: number): GroupStatus {
@@ -33,9 +33,10 @@ export function groupStatusOf(group: Group, expected: ConfState | undefined, vsh
   const own = group.confState;
   const conf = own.voters.length === 0 && expected !== undefined ? expected : own;
   const running = group.state === 'running';
+  const role = raw.role === Role.Follower && conf.learners.includes(group.nodeId) ? 'learner' : ROLE_NAMES[raw.role];
   return {
     group: group.id,
-    role: running ? roleName(raw.role, conf.learners.includes(group.nodeId)) : 'follower',
+    role: running ? role : 'follower',
     leader: running && raw.leader !== 0 ? raw.leader : undefined,
     term: raw.term,
     commitIndex: raw.commit,
@@ -72,21 +73,10 @@ export function progressOf(group: Group): ReadonlyMap<number, PeerProgress> {
     progress.set(peer.id, {
       match: peer.match,
       next: peer.next,
-      state: stateName(peer.state),
+      state: STATE_NAMES[peer.state],
       learner: peer.learner,
       recentlyActive: peer.recentActive,
     });
   }
   return progress;
-}
-
-function stateName(state: ProgressState): PeerProgress['state'] {
-  switch (state) {
-    case ProgressState.Probe:
-      return 'probe';
-    case ProgressState.Replicate:
-      return 'replicate';
-    case ProgressState.Snapshot:
-      return 'snapshot';
-  }
 }

@@ -1,11 +1,8 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { Role } from '@flotilla/raft-core';
 import type { GroupOptions } from '../group/group-core.js';
 import type { GroupLog, LogBytes } from '../group/group-log.js';
-import type { AppliedConfChange, GroupObserver, GroupTraceSink } from '../group/group-observer.js';
-import type { LeaderChange } from '../group/group-status.js';
+import type { GroupObserver, GroupTraceSink } from '../group/group-observer.js';
 import { Group, type GroupOwner } from '../group/group.js';
-import type { HostState } from '../group/quiescence.js';
 import type { StateMachine } from '../state-machine.js';
 import { Observers } from './observers.js';
 
@@ -48,6 +45,8 @@ export type GroupDefaults = Pick<
 export class GroupSet {
   readonly observers: Observers;
   readonly defaults: GroupDefaults;
+  /** Set by the loop that drives the groups. */
+  driver: GroupDriver | undefined;
   readonly #host: GroupOwner;
   readonly #trace: GroupTraceSink | undefined;
   readonly #groups = new Map<number, Group>();
@@ -57,7 +56,6 @@ export class GroupSet {
   readonly #logBytes: LogBytes = { total: 0 };
   #dirty: Group[] = [];
   #dirtyHead = 0;
-  #driver: GroupDriver | undefined;
 
   constructor(
     defaults: GroupDefaults,
@@ -68,8 +66,8 @@ export class GroupSet {
     this.defaults = defaults;
     this.#trace = trace;
     const own: GroupObserver = {
-      leaderChanged: (change) => this.#leaderChanged(change),
-      confChangeApplied: (change) => this.#confChangeApplied(change),
+      leaderChanged: ({ group }) => this.#trackLearners(group),
+      confChangeApplied: ({ group }) => this.#trackLearners(group),
       groupStopped: (id) => this.#stopped(id),
     };
     this.observers = new Observers([own, ...observers]);
@@ -77,9 +75,9 @@ export class GroupSet {
       wake: (group) => this.#wake(group),
       quiescenceChanged: (group) => this.#quiescenceChanged(group),
       addressOf,
-      proposalRefusal: () => this.#driver?.proposalRefusal(),
+      proposalRefusal: () => this.driver?.proposalRefusal(),
       nodeLogBytes: () => this.#logBytes.total,
-      persistCommit: (group) => this.#driver?.persistCommit(group),
+      persistCommit: (group) => this.driver?.persistCommit(group),
       observer: this.observers,
     };
   }
@@ -93,11 +91,6 @@ export class GroupSet {
     return this.#logBytes.total;
   }
 
-  /** Ids of the groups held, ascending. */
-  ids(): number[] {
-    return [...this.#groups.keys()].sort((a, b) => a - b);
-  }
-
   get(id: number): Group | undefined {
     return this.#groups.get(id);
   }
@@ -105,15 +98,6 @@ export class GroupSet {
   /** All replicas, in the order in which they were opened. */
   all(): Iterable<Group> {
     return this.#groups.values();
-  }
-
-  /** Connects the groups to their loop. */
-  attach(driver: GroupDriver): void {
-    this.#driver = driver;
-  }
-
-  get driver(): GroupDriver | undefined {
-    return this.#driver;
   }
 
   /** Whether a former replica of the group is being dropped from the disk. */
@@ -163,7 +147,7 @@ export class GroupSet {
     if (group === undefined) return;
     this.#removing.add(id);
     try {
-      await this.#driver?.drop(group);
+      await this.driver?.drop(group);
     } finally {
       this.#removing.delete(id);
     }
@@ -187,11 +171,6 @@ export class GroupSet {
     return group;
   }
 
-  /** Whether any group has work. */
-  get hasDirty(): boolean {
-    return this.dirtyCount > 0;
-  }
-
   /** The number of groups that are not quiescent. */
   get tickingCount(): number {
     return this.#ticking.size;
@@ -200,11 +179,6 @@ export class GroupSet {
   /** Ticks every group that is not quiescent. */
   tick(): void {
     for (const group of this.#ticking) group.tick();
-  }
-
-  /** Tells all groups of a change in the liveness of another node. */
-  hostChanged(node: number, state: HostState): void {
-    for (const group of this.#groups.values()) group.hostChanged(node, state);
   }
 
   /** Led groups with a learner. */
@@ -225,7 +199,7 @@ export class GroupSet {
     if (group.dirty) return;
     group.dirty = true;
     this.#dirty.push(group);
-    if (this.dirtyCount === 1) this.#driver?.wake();
+    if (this.dirtyCount === 1) this.driver?.wake();
   }
 
   #quiescenceChanged(group: Group): void {
@@ -233,18 +207,10 @@ export class GroupSet {
     else this.#ticking.add(group);
   }
 
-  #leaderChanged(change: LeaderChange): void {
-    const group = this.#groups.get(change.group);
-    if (group !== undefined) this.#trackLearners(group, change.role === Role.Leader);
-  }
-
-  #confChangeApplied(change: AppliedConfChange): void {
-    const group = this.#groups.get(change.group);
-    if (group !== undefined) this.#trackLearners(group, group.isLeader);
-  }
-
-  #trackLearners(group: Group, leads: boolean): void {
-    if (leads && group.confState.learners.length > 0) this.#withLearners.add(group);
+  #trackLearners(id: number): void {
+    const group = this.#groups.get(id);
+    if (group === undefined) return;
+    if (group.isLeader && group.confState.learners.length > 0) this.#withLearners.add(group);
     else this.#withLearners.delete(group);
   }
 

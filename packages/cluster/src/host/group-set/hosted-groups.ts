@@ -1,5 +1,6 @@
 import { invalidArgument, notReady } from '@flotilla/errors/internal';
 import type { ConfChange, ConfChangeV2, ConfState } from '@flotilla/raft-core';
+import { EMPTY_CONFIGURATION } from '@flotilla/raft-core/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { SnapshotMark } from '@flotilla/storage';
 import { untilAborted } from '../async/waits.js';
@@ -22,6 +23,7 @@ import type { Group } from '../group/group.js';
 import type { LivenessSource } from '../group/quiescence.js';
 import { suspendAwareClock } from '../group/read-lease.js';
 import { KeptVotes } from '../log/recovery.js';
+import type { HostState } from '../peers/host-liveness.js';
 import type { StateMachine } from '../state-machine.js';
 import { groupLoadOf, groupStatusOf, progressOf } from './group-reports.js';
 import { GroupSet, type GroupSpec } from './group-set.js';
@@ -57,8 +59,8 @@ export interface HostedGroupsOptions {
   /** Without it, the cores create no trace events. */
   readonly trace?: GroupTraceSink | undefined;
   /**
-   * Liveness of other nodes. With it idle groups quiesce, and the owner must call `hostSuspected`, `hostDead` and
-   * `hostAlive` without delay. Without it, or with lease reads, every group keeps sending its own heartbeats.
+   * Liveness of other nodes. With it idle groups quiesce, and the owner must call `hostChanged` without delay.
+   * Without it, or with lease reads, every group keeps sending its own heartbeats.
    */
   readonly hosts?: LivenessSource | undefined;
 }
@@ -125,7 +127,7 @@ export class HostedGroups {
 
   /** Ids of the groups held, ascending. */
   groupIds(): number[] {
-    return this.set.ids();
+    return [...this.set.all()].map(({ id }) => id).sort((a, b) => a - b);
   }
 
   /** Whether this node holds a replica of the group. */
@@ -169,13 +171,7 @@ export class HostedGroups {
     const added = this.#add({ group, incarnation: options.incarnation ?? 0, founders: undefined });
     if (!added) return;
     const ascending = (ids: readonly number[]): number[] => [...new Set(ids)].sort((a, b) => a - b);
-    this.#expected.set(group, {
-      voters: ascending(voters),
-      learners: ascending(learners),
-      votersOutgoing: [],
-      learnersNext: [],
-      autoLeave: false,
-    });
+    this.#expected.set(group, { ...EMPTY_CONFIGURATION, voters: ascending(voters), learners: ascending(learners) });
   }
 
   #add(spec: GroupSpec): boolean {
@@ -268,7 +264,9 @@ export class HostedGroups {
    * (definite: never applied), or with ProposalOutcomeUnknown, Aborted or Shutdown (unknown).
    */
   proposeToGroup(group: number, command: Uint8Array, options: WaitOptions = {}): Promise<Proposed> {
-    return this.#proposals.wait(options.signal, (slot) => this.submit(group, command, this.#proposals, slot));
+    return this.#proposals.wait('a proposal', options.signal, (slot) =>
+      this.submit(group, command, this.#proposals, slot),
+    );
   }
 
   /**
@@ -283,7 +281,7 @@ export class HostedGroups {
 
   /** Resolves with the read index once this node has applied it. A read of its state machine is then linearizable. */
   readIndex(group: number, options: WaitOptions = {}): Promise<number> {
-    return this.#reads.wait(options.signal, (slot) => this.submitRead(group, this.#reads, slot));
+    return this.#reads.wait('a read', options.signal, (slot) => this.submitRead(group, this.#reads, slot));
   }
 
   /**
@@ -323,22 +321,9 @@ export class HostedGroups {
     );
   }
 
-  /** The connection to a host broke. Wakes the quiescent groups that depend on it. */
-  hostSuspected(node: number): void {
-    this.set.hostChanged(node, 'suspected');
-  }
-
-  /**
-   * A host is considered dead. The groups that it led skip the fixed part of their election timeout. Has no effect
-   * without `hosts`.
-   */
-  hostDead(node: number): void {
-    this.set.hostChanged(node, 'dead');
-  }
-
-  /** A host has returned. Idle leaders of its groups wake up, since it may be behind. */
-  hostAlive(node: number): void {
-    this.set.hostChanged(node, 'alive');
+  /** Tells all groups of a change in the liveness of another node: see `Quiescence.hostChanged`. */
+  hostChanged(node: number, state: HostState): void {
+    for (const group of this.set.all()) group.hostChanged(node, state);
   }
 
   /**

@@ -11,19 +11,22 @@ class PromiseSlots<T> {
   readonly #reject: ((error: unknown) => void)[] = [];
   readonly #free: number[] = [];
 
-  open(resolve: (value: T) => void, reject: (error: unknown) => void): number {
-    const slot = this.#free.pop() ?? this.#resolve.length;
-    this.#resolve[slot] = resolve;
-    this.#reject[slot] = reject;
-    return slot;
+  /** Opens a slot, passes it to `submit`, and returns the promise of its outcome. `what` names the request in errors. */
+  wait(what: string, signal: AbortSignal | undefined, submit: (slot: number) => void): Promise<T> {
+    return untilAborted(what, signal, (resolve, reject) => {
+      const slot = this.#free.pop() ?? this.#resolve.length;
+      this.#resolve[slot] = resolve;
+      this.#reject[slot] = reject;
+      submit(slot);
+    });
   }
 
-  complete(slot: number, value: T): void {
+  protected complete(slot: number, value: T): void {
     this.#resolve[slot]?.(value);
     this.#release(slot);
   }
 
-  fail(slot: number, error: unknown): void {
+  failed(slot: number, error: FlotillaError): void {
     this.#reject[slot]?.(error);
     this.#release(slot);
   }
@@ -40,37 +43,15 @@ function ignore(): void {
 }
 
 /** Turns the outcomes of proposals into promises. */
-export class ProposalPromises implements ProposalSink {
-  readonly #slots = new PromiseSlots<Proposed>();
-
-  /** Opens a slot, passes it to `submit`, and returns the promise of its outcome. */
-  wait(signal: AbortSignal | undefined, submit: (slot: number) => void): Promise<Proposed> {
-    return untilAborted('a proposal', signal, (resolve, reject) => submit(this.#slots.open(resolve, reject)));
-  }
-
+export class ProposalPromises extends PromiseSlots<Proposed> implements ProposalSink {
   applied(slot: number, group: number, index: number, term: number, result: Uint8Array): void {
-    this.#slots.complete(slot, { group, index, term, result });
-  }
-
-  failed(slot: number, error: FlotillaError): void {
-    this.#slots.fail(slot, error);
+    this.complete(slot, { group, index, term, result });
   }
 }
 
-/** Turns the outcomes of reads into promises. */
-export class ReadPromises implements ReadSink {
-  readonly #slots = new PromiseSlots<number>();
-
-  /** Opens a slot, passes it to `submit`, and returns the promise of the read index. */
-  wait(signal: AbortSignal | undefined, submit: (slot: number) => void): Promise<number> {
-    return untilAborted('a read', signal, (resolve, reject) => submit(this.#slots.open(resolve, reject)));
-  }
-
+/** Turns the outcomes of reads into promises of their read index. */
+export class ReadPromises extends PromiseSlots<number> implements ReadSink {
   ready(slot: number, _group: number, index: number): void {
-    this.#slots.complete(slot, index);
-  }
-
-  failed(slot: number, error: FlotillaError): void {
-    this.#slots.fail(slot, error);
+    this.complete(slot, index);
   }
 }

@@ -49,19 +49,13 @@ export class AppliedWatermark {
   /** Resolves all waiters with `gone`, because the group was dropped from this node. */
   gone(): void {
     this.#ended = 'gone';
-    for (const watcher of this.#takeAll()) watcher.resolve('gone');
+    for (const watcher of this.#watchers.splice(0)) watcher.resolve('gone');
   }
 
   /** Fails all waiters, because the node stops. */
   shutdown(error: () => FlotillaError): void {
     this.#ended = error;
-    for (const watcher of this.#takeAll()) watcher.reject(error());
-  }
-
-  #takeAll(): Watcher[] {
-    const watchers = this.#watchers;
-    this.#watchers = [];
-    return watchers;
+    for (const watcher of this.#watchers.splice(0)) watcher.reject(error());
   }
 
   /** Resolves when the mark is at or above `index`, or the group is gone; rejects with Aborted or Shutdown. */

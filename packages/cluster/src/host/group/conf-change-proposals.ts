@@ -43,8 +43,6 @@ export class ConfChangeProposals {
   }
 
   failAll(error: (index: number) => FlotillaError): void {
-    const waiting = this.#waiting;
-    this.#waiting = [];
-    for (const { sink, index } of waiting) sink.failed(error(index));
+    for (const { sink, index } of this.#waiting.splice(0)) sink.failed(error(index));
   }
 }

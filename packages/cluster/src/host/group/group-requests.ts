@@ -61,7 +61,7 @@ export class GroupRequests {
   readonly #group: RequestingGroup;
   readonly #now: () => number;
   readonly #random: () => number;
-  #queuedConfChanges: { readonly change: ConfChange | ConfChangeV2; readonly sink: ConfChangeSink }[] = [];
+  readonly #queuedConfChanges: { readonly change: ConfChange | ConfChangeV2; readonly sink: ConfChangeSink }[] = [];
   #readContext = 0;
 
   constructor(group: RequestingGroup, lease: ReadLease, { now, random }: Record<'now' | 'random', () => number>) {
@@ -282,10 +282,8 @@ export class GroupRequests {
   }
 
   #proposeConfChanges(): void {
-    const queued = this.#queuedConfChanges;
-    this.#queuedConfChanges = [];
     const { raw } = this.#group;
-    for (const { change, sink } of queued) {
+    for (const { change, sink } of this.#queuedConfChanges.splice(0)) {
       const result = raw.proposeConfChange(change);
       if (!result.ok) sink.failed(this.#refused(result));
       else if (result.replaced === undefined) this.confChanges.add(result.index, result.term, sink);
@@ -340,9 +338,7 @@ export class GroupRequests {
   /** Fails all requests: with `definite` if they never reached the log, and with `unknown` otherwise. */
   failAll(definite: () => FlotillaError, unknown: (index: number) => FlotillaError): void {
     this.#queue.failAll(definite);
-    const queued = this.#queuedConfChanges;
-    this.#queuedConfChanges = [];
-    for (const { sink } of queued) sink.failed(definite());
+    for (const { sink } of this.#queuedConfChanges.splice(0)) sink.failed(definite());
     this.table.failAll(unknown);
     this.confChanges.failAll(unknown);
     this.reads.failAll(definite);

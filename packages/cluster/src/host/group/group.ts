@@ -10,7 +10,8 @@ import {
   type StepResult,
 } from '@flotilla/raft-core';
 import type { SnapshotMark } from '@flotilla/storage';
-import { groupNotFound, groupStopped, outcomeUnknown, shutdownBeforeAppend } from '../errors.js';
+import { asError, groupNotFound, groupStopped, outcomeUnknown, shutdownBeforeAppend } from '../errors.js';
+import type { HostState } from '../peers/host-liveness.js';
 import type { StateMachine } from '../state-machine.js';
 import { AppliedWatermark } from './applied-watermark.js';
 import { CommittedDelivery } from './committed-delivery.js';
@@ -21,7 +22,7 @@ import type { GroupObserver } from './group-observer.js';
 import type { GroupLimits, GroupTiming } from './group-options.js';
 import { GroupRequests, type RequestsHost } from './group-requests.js';
 import { LostLog } from './lost-log.js';
-import { type HostState, isQuiesceMessage, Quiescence } from './quiescence.js';
+import { isQuiesceMessage, Quiescence } from './quiescence.js';
 import { ReadLease } from './read-lease.js';
 
 /** `stopped`: the group failed. `removed`: it was dropped from this node. `shutdown`: the whole loop has stopped. */
@@ -352,7 +353,7 @@ export class Group {
   /** Stops this group permanently. Other groups keep running. @param doing What failed, for messages */
   fail(cause: unknown, doing?: string): void {
     if (this.#state !== 'running') return;
-    const failure = cause instanceof Error ? cause : new Error(String(cause));
+    const failure = asError(cause);
     this.quiescence.wakeFollowers();
     this.wake();
     this.#state = 'stopped';

@@ -34,8 +34,7 @@ export class LeadershipTransfers {
 
   /** Completes all transfers, because another node leads. */
   completeAll(leader: number): void {
-    const waiting = this.#take();
-    for (const { sink } of waiting) sink.done(leader);
+    for (const { sink } of this.#waiting.splice(0)) sink.done(leader);
   }
 
   /** Fails the transfers that began at or before `tick`. The core aborts a transfer after an election timeout. */
@@ -47,13 +46,7 @@ export class LeadershipTransfers {
   }
 
   failAll(error: () => FlotillaError): void {
-    for (const { sink } of this.#take()) sink.failed(error());
-  }
-
-  #take(): Transfer[] {
-    const waiting = this.#waiting;
-    this.#waiting = [];
-    return waiting;
+    for (const { sink } of this.#waiting.splice(0)) sink.failed(error());
   }
 
   #timedOut(to: number, ms: number): FlotillaError {

@@ -1,4 +1,5 @@
 import { createMessage, type Message, MessageType, type RawNode, Role } from '@flotilla/raft-core';
+import type { HostState } from '../peers/host-liveness.js';
 import type { AppliedWatermark } from './applied-watermark.js';
 import type { GroupRules, GroupTiming } from './group-options.js';
 import type { GroupRequests } from './group-requests.js';
@@ -7,9 +8,6 @@ import type { GroupRequests } from './group-requests.js';
 export interface LivenessSource {
   isAlive(node: number): boolean;
 }
-
-/** `suspected`: the connection to the node broke, and it may be back in a moment. */
-export type HostState = 'alive' | 'suspected' | 'dead';
 
 /** The part of a group that quiescence uses. */
 interface QuiescingGroup {

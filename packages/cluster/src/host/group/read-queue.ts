@@ -132,12 +132,7 @@ export class ReadQueue {
   }
 
   #failNew(error: () => FlotillaError): void {
-    if (this.#sinks.length === 0) return;
-    const sinks = this.#sinks;
-    const slots = this.#slots;
-    this.#sinks = [];
-    this.#slots = [];
-    this.#fail(sinks, slots, error());
+    if (this.#sinks.length > 0) this.#fail(this.#sinks.splice(0), this.#slots.splice(0), error());
   }
 
   #failBatches(batches: readonly ReadBatch[], error: () => FlotillaError): void {

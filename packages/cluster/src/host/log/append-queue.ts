@@ -276,9 +276,9 @@ function asGroupWrite(group: number, write: PendingWrite): GroupWrite {
   return {
     group,
     ...(write.removed ? { removed: true } : {}),
-    ...(write.snapshotMark === undefined ? {} : { snapshotMark: write.snapshotMark }),
+    snapshotMark: write.snapshotMark,
     ...(write.resetLog ? { resetLog: true } : {}),
-    ...(write.hardState === undefined ? {} : { hardState: write.hardState }),
+    hardState: write.hardState,
     ...(write.entries.length === 0 ? {} : { entries: write.entries }),
     ...(write.compactTo === 0 ? {} : { compactTo: write.compactTo }),
   };

@@ -1,6 +1,7 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import type { LogEngine } from '@flotilla/storage';
+import { asError } from '../errors.js';
 import type { AppendBatch, AppendQueue } from './append-queue.js';
 
 /** Options for a `LogWriter`. */
@@ -13,8 +14,10 @@ export interface LogWriterParts {
   readonly metrics: { logAppends: number; readonly logWrites: { add(seconds: number): void } };
   /** A batch is durable. */
   batchDurable(batch: AppendBatch): void;
-  /** The disk has no room for a batch. The batch is retried until there is room; later ones wait. */
-  full(error: FlotillaError): void;
+  /** The node has become silent. */
+  silenced(why: 'storage_stalled' | 'storage_full'): void;
+  /** The disk is full (`error`), or has room again (undefined). */
+  room(error: FlotillaError | undefined): void;
   /** The log failed: nothing more will be written. */
   failed(error: FlotillaError): void;
 }
@@ -27,6 +30,10 @@ const ROOM_RETRY_MS = 500;
  *
  * If the disk is full, the log writes nothing of a batch (see `LogEngine`). The same batch is retried until it is
  * durable, and later writes queue behind it. To the groups it is a slow write.
+ *
+ * A node whose disk hangs or is full goes silent. Otherwise it would keep leading by heartbeats without acknowledging
+ * anything. Its peers elect another leader, and it steps down because it lacks a quorum. The next successful write ends
+ * the silence.
  */
 export class LogWriter {
   readonly #parts: LogWriterParts;
@@ -36,6 +43,8 @@ export class LogWriter {
   /** The batch that the disk has no room for. */
   #awaitingRoom: AppendBatch | undefined;
   #retry: Timer | undefined;
+  #noRoom: FlotillaError | undefined;
+  #silent = false;
 
   constructor(parts: LogWriterParts) {
     this.#parts = parts;
@@ -46,15 +55,22 @@ export class LogWriter {
     return this.#writing;
   }
 
-  /** Whether the write in flight takes so long that the disk counts as hung. */
-  get isStalled(): boolean {
-    const { runtime, stallMs } = this.#parts;
-    return this.isFull || (this.#writing !== undefined && runtime.now() - this.#since > stallMs);
+  get isSilent(): boolean {
+    return this.#silent;
   }
 
-  /** Whether a batch waits for room. */
-  get isFull(): boolean {
-    return this.#awaitingRoom !== undefined;
+  /** The error for requests that need disk space; undefined while there is room. */
+  get noRoom(): FlotillaError | undefined {
+    return this.#noRoom;
+  }
+
+  /** Checks whether the disk hangs. Called at each tick. */
+  checkStall(): void {
+    const { runtime, stallMs } = this.#parts;
+    const stalls =
+      this.#awaitingRoom !== undefined || (this.#writing !== undefined && runtime.now() - this.#since > stallMs);
+    if (stalls && !this.#silent) this.#parts.silenced('storage_stalled');
+    this.#silent = stalls;
   }
 
   /** Starts to write the queued appends, unless a write is in flight. */
@@ -96,12 +112,22 @@ export class LogWriter {
       this.#retry = undefined;
       this.#write(batch);
     });
-    this.#parts.full(error);
+    if (this.#noRoom !== undefined) return;
+    this.#noRoom = error;
+    this.#silent = true;
+    this.#parts.silenced('storage_full');
+    this.#parts.room(error);
   }
 
   #batchDurable(batch: AppendBatch): void {
     this.#parts.appends.batchDurable();
-    if (!this.#ended) this.#parts.batchDurable(batch);
+    if (!this.#ended) {
+      const wasFull = this.#noRoom !== undefined;
+      this.#silent = false;
+      this.#noRoom = undefined;
+      if (wasFull) this.#parts.room(undefined);
+      this.#parts.batchDurable(batch);
+    }
     for (const waiter of batch.waiters) waiter.durable();
   }
 
@@ -136,7 +162,7 @@ export class LogWriter {
 function storageFailed(cause: unknown): FlotillaError {
   if (isFlotillaError(cause, 'StorageFailed')) return cause;
   return new FlotillaError('StorageFailed', {
-    message: `the log could not be written: ${cause instanceof Error ? cause.message : String(cause)}; this node has left its groups, and must be restarted once the disk is repaired`,
+    message: `the log could not be written: ${asError(cause).message}; this node has left its groups, and must be restarted once the disk is repaired`,
     details: { operation: 'append' },
     cause,
   });

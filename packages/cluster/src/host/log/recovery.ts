@@ -1,4 +1,5 @@
 import { FlotillaError } from '@flotilla/errors';
+import { invalidConfig } from '@flotilla/errors/internal';
 import type { HardState } from '@flotilla/raft-core';
 import type { GroupWrite, RecoveredGroup, SnapshotMark, StoredSnapshot } from '@flotilla/storage';
 import { EMPTY_LOG, type GroupLogStart } from '../group/group-log.js';
@@ -115,4 +116,36 @@ export class KeptVotes {
     const hardState = this.#votes.get(group);
     return hardState && { group, hardState, snapshotMark: undefined, entries: [] };
   }
+}
+
+/** What a node expects its log to hold. */
+export interface ExpectedLog {
+  /** The groups that have had a record in this log, according to the catalog. */
+  readonly established: readonly number[];
+  /** If given, a log with any other group belongs to another kind of node. Otherwise such groups are dropped. */
+  readonly claimed?: readonly number[] | undefined;
+}
+
+/**
+ * Detects a lost or swapped log. A replica whose records are gone may have voted, and must not start as a new one.
+ *
+ * @throws InvalidConfig, StorageCorrupt
+ */
+export function checkLog(found: ReadonlyMap<number, RecoveredGroup>, { established, claimed }: ExpectedLog): void {
+  const foreign = [...found.keys()].filter((group) => claimed?.includes(group) === false);
+  if (foreign.length > 0) {
+    const reason = `the log holds groups ${foreign.slice(0, 8).join(', ')}, which this node does not know`;
+    throw invalidConfig('storage', reason, {
+      message: `storage: ${reason}. The folder belongs to another kind of node; nothing was changed`,
+    });
+  }
+  const lost = established.filter((group) => !found.has(group));
+  if (lost.length === 0) return;
+  const reason = `the log of groups ${lost.join(', ')} is gone, and the catalog says that there was one`;
+  throw new FlotillaError('StorageCorrupt', {
+    message:
+      `${reason}: without it this node could vote twice. Restore the data folder as a whole, or start with an empty one as a new node ` +
+      'and replace this one by it (members replace)',
+    details: { path: 'log', offset: 0, reason },
+  });
 }

@@ -118,7 +118,7 @@ describe('the certificate of a peer', () => {
     ...remote,
     tls: { spkiSha256: new Uint8Array(32), names },
   });
-  const judged = (validate: () => void): string => {
+  const outcomeOf = (validate: () => void): string => {
     try {
       validate();
       return 'accepted';
@@ -143,20 +143,20 @@ describe('the certificate of a peer', () => {
     ['a client with a certificate of a client', ['client.flotilla'], { role: 'client' }, /^accepted$/],
     ['a client with a certificate of a node', ['node-3.node.flotilla'], { role: 'client' }, /^accepted$/],
   ])('%s', (_, names, changes, expected) => {
-    expect(judged(() => validateCertificate({ ...hello, ...changes }, showing(...names)))).toMatch(expected);
+    expect(outcomeOf(() => validateCertificate({ ...hello, ...changes }, showing(...names)))).toMatch(expected);
   });
 
   test('is not checked without TLS', () => {
-    expect(judged(() => validateCertificate(hello, remote))).toBe('accepted');
-    expect(judged(() => validateRequestedId(5, remote))).toBe('accepted');
+    expect(outcomeOf(() => validateCertificate(hello, remote))).toBe('accepted');
+    expect(outcomeOf(() => validateRequestedId(5, remote))).toBe('accepted');
   });
 
   test('limits a joining node to the id that it names', () => {
     const three = showing('node.flotilla', 'node-3.node.flotilla');
-    expect(judged(() => validateRequestedId(3, three))).toBe('accepted');
-    expect(judged(() => validateRequestedId(4, three))).toMatch(/^Unauthorized: .* node 4, .* node 3\b/);
-    expect(judged(() => validateRequestedId(0, three))).toMatch(/^Unauthorized: .* any id, .* node 3\b/);
-    expect(judged(() => validateRequestedId(0, showing('node.flotilla')))).toBe('accepted');
+    expect(outcomeOf(() => validateRequestedId(3, three))).toBe('accepted');
+    expect(outcomeOf(() => validateRequestedId(4, three))).toMatch(/^Unauthorized: .* node 4, .* node 3\b/);
+    expect(outcomeOf(() => validateRequestedId(0, three))).toMatch(/^Unauthorized: .* any id, .* node 3\b/);
+    expect(outcomeOf(() => validateRequestedId(0, showing('node.flotilla')))).toBe('accepted');
   });
 });
 

@@ -12,17 +12,17 @@ const TIMING: LivenessTiming = {
 };
 
 /** The liveness tracking of node 1. The test plays node 2. */
-class Watched {
+class Tracker {
   readonly virtual = new VirtualWorld({ seed: 1 });
   readonly runtime = this.virtual.createRuntime();
-  readonly told: string[] = [];
+  readonly changes: string[] = [];
   readonly broken: string[] = [];
   sent = 0;
   /** Whether node 2 sends heartbeats, and whether it receives them. */
   beats = true;
   hears = true;
   epoch = 7;
-  mute = false;
+  isSilent = false;
   #heard = 0;
   #sequence = 0;
   readonly liveness: HostLiveness;
@@ -48,12 +48,9 @@ class Watched {
         },
         breakLink: (_node, error) => this.broken.push(error.message),
       },
-      isSilent: () => this.mute,
+      isSilent: () => this.isSilent,
       facts: () => ({ hostEpoch: 3, clusterEpoch: 0, topologyVersion: 0, routingVersion: 0 }),
-      suspected: (node) => this.told.push(`${this.virtual.now()} suspected ${node}`),
-      dead: (node) => this.told.push(`${this.virtual.now()} dead ${node}`),
-      alive: (node) => this.told.push(`${this.virtual.now()} alive ${node}`),
-      beat: () => undefined,
+      changed: (node, state) => this.changes.push(`${this.virtual.now()} ${state} ${node}`),
     });
     this.liveness.start();
     const beat = (): void => {
@@ -74,13 +71,13 @@ class Watched {
 
   /** The events since the last call. */
   take(): string[] {
-    return this.told.splice(0);
+    return this.changes.splice(0);
   }
 }
 
 describe('liveness of hosts', () => {
   test('a node is alive from its hello on, while both hear each other', async () => {
-    const world = new Watched();
+    const world = new Tracker();
     expect(world.liveness.isAlive(2)).toBe(false);
     world.liveness.connected(2, 7);
     await world.virtual.advance(60_000);
@@ -89,7 +86,7 @@ describe('liveness of hosts', () => {
   });
 
   test('a heartbeat shortly before our own brings ours forward, once', async () => {
-    const world = new Watched();
+    const world = new Tracker();
     world.beats = false;
     world.liveness.connected(2, 7);
     await world.virtual.advance(70);
@@ -103,7 +100,7 @@ describe('liveness of hosts', () => {
   });
 
   test('a silent node is marked dead and later disconnected; a heartbeat makes it alive again', async () => {
-    const world = new Watched();
+    const world = new Tracker();
     world.liveness.connected(2, 7);
     await world.virtual.advance(1_000);
     world.beats = false;
@@ -119,7 +116,7 @@ describe('liveness of hosts', () => {
   });
 
   test('any frame from a node keeps it alive', async () => {
-    const world = new Watched();
+    const world = new Tracker();
     world.liveness.connected(2, 7);
     world.beats = false;
     for (let at = 0; at < 9; at++) {
@@ -130,7 +127,7 @@ describe('liveness of hosts', () => {
   });
 
   test('incoming frames trigger heartbeats when timers are throttled, as in a background page', async () => {
-    const world = new Watched(60_000);
+    const world = new Tracker(60_000);
     world.liveness.connected(2, 7);
     for (let at = 0; at < 600; at++) {
       await world.virtual.advance(100);
@@ -142,7 +139,7 @@ describe('liveness of hosts', () => {
   });
 
   test('a node that sends but does not receive is marked dead', async () => {
-    const world = new Watched();
+    const world = new Tracker();
     world.liveness.connected(2, 7);
     await world.virtual.advance(2_000);
     world.hears = false;
@@ -155,7 +152,7 @@ describe('liveness of hosts', () => {
   });
 
   test('a broken connection makes a node suspected, and a reconnect with the same host epoch clears that', async () => {
-    const world = new Watched();
+    const world = new Tracker();
     world.liveness.connected(2, 7);
     await world.virtual.advance(1_010);
     world.liveness.broken(2);
@@ -167,7 +164,7 @@ describe('liveness of hosts', () => {
   });
 
   test('a refused dial marks a suspected node dead without a timeout', async () => {
-    const world = new Watched();
+    const world = new Tracker();
     world.liveness.connected(2, 7);
     await world.virtual.advance(1_010);
     world.liveness.broken(2);
@@ -178,14 +175,14 @@ describe('liveness of hosts', () => {
   });
 
   test('a failed dial does not affect a connected node', () => {
-    const world = new Watched();
+    const world = new Tracker();
     world.liveness.connected(2, 7);
     world.liveness.unreachable(2);
     expect(world.liveness.isAlive(2)).toBe(true);
   });
 
   test('a suspected node that does not come back is dead after a moment', async () => {
-    const world = new Watched();
+    const world = new Tracker();
     world.liveness.connected(2, 7);
     await world.virtual.advance(1_010);
     world.liveness.broken(2);
@@ -195,7 +192,7 @@ describe('liveness of hosts', () => {
 
   test('a node that returns with another host epoch is reported dead first, even without a broken connection', async () => {
     for (const seen of [true, false]) {
-      const world = new Watched();
+      const world = new Tracker();
       world.liveness.connected(2, 7);
       await world.virtual.advance(1_010);
       if (seen) world.liveness.broken(2);
@@ -211,27 +208,27 @@ describe('liveness of hosts', () => {
   });
 
   test('a node with a hung disk sends no heartbeats, and does not blame its peers for missing echoes', async () => {
-    const world = new Watched();
+    const world = new Tracker();
     world.liveness.connected(2, 7);
     await world.virtual.advance(1_010);
-    world.mute = true;
+    world.isSilent = true;
     const { sent } = world;
     await world.virtual.advance(10_000);
     expect([world.sent, world.take()]).toEqual([sent, ['0 alive 2']]);
-    world.mute = false;
+    world.isSilent = false;
     await world.virtual.advance(1_000);
     expect([world.sent, world.take(), world.broken]).toEqual([sent + 10, [], []]);
   });
 
   test('a removed member is marked dead', () => {
-    const world = new Watched();
+    const world = new Tracker();
     world.liveness.connected(2, 7);
     world.liveness.forget(2);
     expect([world.take(), world.liveness.isAlive(2)]).toEqual([['0 alive 2', '0 dead 2'], false]);
   });
 
   test('a pause of this node does not count as silence of its peers', async () => {
-    const world = new Watched();
+    const world = new Tracker();
     world.liveness.connected(2, 7);
     await world.virtual.advance(1_010);
     world.beats = false;

@@ -1,6 +1,10 @@
 import type { Runtime, Timer } from '@flotilla/runtime';
-import { encodeHostHeartbeat, type HostHeartbeat } from '@flotilla/wire';
+import { encodeHostHeartbeat, FrameKind, frameKind, type HostHeartbeat } from '@flotilla/wire';
 import { decodeHostHeartbeat } from '@flotilla/wire/internal';
+import type { PeerLinksOptions } from './peer-links-options.js';
+
+/** `suspected`: the connection to the node broke, and it may be back in a moment. */
+export type HostState = 'alive' | 'suspected' | 'dead';
 
 /** The links, as liveness uses them. */
 export interface HeartbeatCarrier {
@@ -52,19 +56,14 @@ export interface HostLivenessOptions {
   readonly facts: () => HeartbeatPayload;
   /** Whether this node must not send heartbeats, because its disk hangs or is full. */
   readonly isSilent: () => boolean;
-  /** The node's connection broke for an unknown reason, and it may be back in a moment. `dead` or `alive` follows. */
-  readonly suspected: (node: number) => void;
-  /** The process is considered dead. For a restarted one, this is called right before `alive`. */
-  readonly dead: (node: number) => void;
-  readonly alive: (node: number) => void;
+  /** `dead` or `alive` follows `suspected`. A restarted node is reported as `dead` right before `alive`. */
+  readonly changed: (node: number, state: HostState) => void;
   /** A heartbeat arrived. Its versions show whether the sender is behind. */
-  readonly beat: (node: number, heartbeat: HostHeartbeat) => void;
+  readonly beat?: (node: number, heartbeat: HostHeartbeat) => void;
 }
 
-type PeerState = 'alive' | 'suspected' | 'dead';
-
 interface Host {
-  state: PeerState;
+  state: HostState;
   hostEpoch: number;
   heardAtMs: number;
   /** When it last showed that it hears this node. */
@@ -111,7 +110,7 @@ export class HostLiveness {
 
   /** The link to a node has just become usable. */
   connected(node: number, hostEpoch: number): void {
-    const { runtime, alive } = this.#options;
+    const { runtime, changed } = this.#options;
     const before = this.#hosts.get(node);
     if (before?.state === 'alive' && before.hostEpoch === hostEpoch) return;
     if (before !== undefined && before.hostEpoch !== hostEpoch) this.#markDead(node, before);
@@ -126,7 +125,7 @@ export class HostLiveness {
       received: 0,
       echoed: 0,
     });
-    alive(node);
+    changed(node, 'alive');
   }
 
   /** The link broke. */
@@ -138,15 +137,12 @@ export class HostLiveness {
     }
     host.state = 'suspected';
     host.brokenAtMs = this.#options.runtime.now();
-    this.#options.suspected(node);
+    this.#options.changed(node, 'suspected');
   }
 
   /** A dial found no process. After a broken connection, this proves the node dead without a timeout. */
   unreachable(node: number): void {
-    const host = this.#hosts.get(node);
-    if (host?.state !== 'suspected') return;
-    this.#hosts.delete(node);
-    this.#markDead(node, host);
+    if (this.#hosts.get(node)?.state === 'suspected') this.forget(node);
   }
 
   /** Stops tracking a node. */
@@ -160,7 +156,7 @@ export class HostLiveness {
   #markDead(node: number, host: Host): void {
     if (host.state === 'dead') return;
     host.state = 'dead';
-    this.#options.dead(node);
+    this.#options.changed(node, 'dead');
   }
 
   /** Frames of any kind arrived, so their sender is alive. */
@@ -195,9 +191,9 @@ export class HostLiveness {
     }
     if (host.state === 'dead' && nowMs - host.echoedAtMs < this.#options.timing.deafAfterMs) {
       host.state = 'alive';
-      this.#options.alive(node);
+      this.#options.changed(node, 'alive');
     }
-    this.#options.beat(node, heartbeat);
+    this.#options.beat?.(node, heartbeat);
     // This aligns the nodes' heartbeats, so an idle one wakes once per round, not once per peer.
     if (nowMs > this.#dueAtMs - this.#options.timing.heartbeatMs / 2) this.#heartbeatNow();
   }
@@ -248,4 +244,19 @@ export class HostLiveness {
       host.echoedAtMs = Math.min(nowMs, host.echoedAtMs + pausedMs);
     }
   }
+}
+
+/** The callbacks through which the links inform a `HostLiveness`, once it exists. */
+export function livenessCallbacks(
+  liveness: () => HostLiveness | undefined,
+): Required<Pick<PeerLinksOptions, 'control' | 'connected' | 'broken' | 'unreachable' | 'heard'>> {
+  return {
+    control: (node, frame) => {
+      if (frameKind(frame) === FrameKind.HostHeartbeat) liveness()?.frame(node, frame);
+    },
+    connected: (node, hostEpoch) => liveness()?.connected(node, hostEpoch),
+    broken: (node, why) => (why === 'dropped' ? liveness()?.forget(node) : liveness()?.broken(node)),
+    unreachable: (node) => liveness()?.unreachable(node),
+    heard: (node) => liveness()?.heard(node),
+  };
 }

@@ -1,6 +1,5 @@
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { toFlotillaError } from '@flotilla/errors/internal';
-import type { Runtime } from '@flotilla/runtime';
 import type { Backoff } from '@flotilla/runtime/internal';
 import type { Connection } from '@flotilla/transport';
 import { decodeHello, type Hello } from '@flotilla/wire';
@@ -8,15 +7,14 @@ import { excludedByRecovery, type LocalIdentity } from './hello-validation.js';
 import { unexpected } from './link-errors.js';
 import type { PeerHellos } from './peer-hellos.js';
 import type { PeerLink } from './peer-link.js';
-import type { LinkTiming } from './peer-links-options.js';
+import type { LinkTiming, PeerLinksOptions } from './peer-links-options.js';
+import type { SendRequest } from './peer-requests.js';
 import type { PeerTransports } from './peer-transports.js';
 import { Redial } from './redial.js';
 
 /** Options for `LinkDialling`. */
-export interface LinkDiallingOptions {
-  readonly runtime: Runtime;
+export interface LinkDiallingOptions extends Omit<PeerLinksOptions, 'transports'> {
   readonly timing: LinkTiming;
-  readonly identity: () => LocalIdentity;
   readonly transports: PeerTransports;
   readonly hellos: PeerHellos;
   /** The current links, by node. */
@@ -25,10 +23,13 @@ export interface LinkDiallingOptions {
   readonly signal: AbortSignal;
   /** The expected member answered a dial. */
   readonly admit: (connection: Connection, hello: Hello) => void;
-  /** None of the node's addresses accepts connections. */
-  readonly unreachable?: ((node: number) => void) | undefined;
-  /** This node is no longer in the cluster: a member refused it, or the cluster was recovered without it. */
-  readonly evicted?: ((error: FlotillaError) => void) | undefined;
+}
+
+/** A connection for join requests only. */
+export interface JoinLink {
+  readonly hello: Hello;
+  readonly request: SendRequest;
+  close(): void;
 }
 
 /**
@@ -100,7 +101,7 @@ export class LinkDialling {
       if (address === undefined || link.connection !== undefined || links.get(link.node) !== link) return;
       const failure = await this.#dialMember(address, link);
       if (failure === undefined) {
-        link.preferAddress(index);
+        link.firstAddressIndex = index;
         return;
       }
       // A node that is not ready gives the same answer at all its addresses, so retry later.
@@ -108,6 +109,30 @@ export class LinkDialling {
       if (!isFlotillaError(failure, 'Unreachable')) allUnreachable = false;
     }
     if (allUnreachable && link.connection === undefined) unreachable?.(link.node);
+  }
+
+  /**
+   * Dials a possibly unknown node to probe it or to join. If it is this node itself, the hello has the same incarnation.
+   *
+   * @throws Unreachable, Timeout, Aborted, or the node's refusal
+   */
+  async dialForJoin(address: string, signal: AbortSignal): Promise<JoinLink> {
+    const handshake = this.#options.hellos.probing((hello, remote) => {
+      if (hello.role !== 'peer') throw unexpected(remote.address, 'is not a node of a cluster');
+    });
+    const connection = await this.#options.transports.dial(address, signal, handshake);
+    connection.attach({
+      frames: () => connection.destroy(unexpected(address, 'sends frames to a node that has not joined')),
+      request: () => Promise.reject(unexpected(address, 'asks a node that has not joined')),
+      stream: (stream) => stream.abort(unexpected(address, 'streams to a node that has not joined')),
+      drained: () => undefined,
+      closed: () => undefined,
+    });
+    return {
+      hello: decodeHello(connection.remoteHello),
+      request: (body, requestSignal) => connection.request(body, { signal: requestSignal }),
+      close: () => void connection.close(),
+    };
   }
 
   async #dialSeed(address: string): Promise<void> {

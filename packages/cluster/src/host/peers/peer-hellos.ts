@@ -5,8 +5,6 @@ import { decodeHello, decodeRefusal, encodeHello, encodeRefusal, type Hello, WIR
 import { levelCapabilities } from '@flotilla/wire/internal';
 import {
   isUnknownPeer,
-  type LocalIdentity,
-  type NodeDirectory,
   startedElsewhere,
   validateCertificate,
   validateClient,
@@ -14,22 +12,15 @@ import {
   validateMember,
   validatePin,
 } from './hello-validation.js';
-import type { PeerEvent } from './peer-network.js';
+import type { PeerLinksOptions } from './peer-links-options.js';
 
-export interface PeerHellosOptions {
-  /** Called for each hello. */
-  readonly identity: () => LocalIdentity;
-  readonly directory: NodeDirectory;
-  /** Whether an unknown node may connect, so that its metadata can be pulled. */
-  readonly acceptsUnknownPeers: boolean;
+export interface PeerHellosOptions extends PeerLinksOptions {
   /** The highest host epoch seen of a node, and its address then; undefined if host epochs are not compared. */
   readonly latestStart: (
     node: number,
   ) => { readonly hostEpoch: number; readonly address: string | undefined } | undefined;
   /** The error for all hellos after the links were closed; undefined before. */
   readonly closed: () => FlotillaError | undefined;
-  readonly checkMember?: ((hello: Hello) => void) | undefined;
-  readonly onEvent?: ((event: PeerEvent) => void) | undefined;
 }
 
 /** Creates this node's hellos and validates those of its peers. Refusals are reported as events. */
@@ -112,8 +103,8 @@ export class PeerHellos {
 
   /** Whether an unknown node claims to be a member, so that its metadata should be pulled. */
   isUnknownPeer(hello: Hello): boolean {
-    const { acceptsUnknownPeers, identity, directory } = this.#options;
-    return acceptsUnknownPeers && isUnknownPeer(hello, identity(), directory);
+    const { fetchTopology, identity, directory } = this.#options;
+    return fetchTopology !== undefined && isUnknownPeer(hello, identity(), directory);
   }
 
   #ownHello(): Hello {

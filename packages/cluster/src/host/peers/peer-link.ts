@@ -2,7 +2,6 @@ import type { Runtime } from '@flotilla/runtime';
 import type { Backoff } from '@flotilla/runtime/internal';
 import type { Connection } from '@flotilla/transport';
 import type { Hello } from '@flotilla/wire';
-import { understoodLevel } from '@flotilla/wire/internal';
 import { Redial } from './redial.js';
 
 /** A node to be linked to. */
@@ -44,6 +43,11 @@ const LEARNED_MAX = 4;
 export class PeerLink {
   readonly node: number;
   isVoter: boolean;
+  connection: Connection | undefined;
+  /** The node's hello at its last connection; undefined if it never connected. */
+  hello: Hello | undefined;
+  /** The index in `dialAddresses` of the address that worked last. It is dialled first. */
+  firstAddressIndex = 0;
   /** Why the last connection ended, or could not be made. */
   error: string | undefined;
   readonly #supports: (address: string) => boolean;
@@ -51,12 +55,6 @@ export class PeerLink {
   #addresses: readonly string[];
   /** Further addresses at which the node was found. It has moved, and the topology is stale. */
   readonly #learned = new Set<string>();
-  /** The index of the address that is dialled first. */
-  #firstAddressIndex = 0;
-  #connection: Connection | undefined;
-  #hostEpoch = 0;
-  #understoodLevel = 1;
-  #advertised: string | undefined;
 
   constructor({ id, addresses, voter = true }: LinkedNode, options: PeerLinkOptions) {
     this.node = id;
@@ -66,32 +64,18 @@ export class PeerLink {
     this.#redial = new Redial(options.runtime, options.delays, () => options.dial(this));
   }
 
-  get connection(): Connection | undefined {
-    return this.#connection;
-  }
-
   /** The node's host epoch at its last connection; 0 if it never connected. */
   get hostEpoch(): number {
-    return this.#hostEpoch;
-  }
-
-  /** The address that the node advertised at its last connection. */
-  get advertised(): string | undefined {
-    return this.#advertised;
-  }
-
-  /** The cluster level that the node named when it was last connected. */
-  get understoodLevel(): number {
-    return this.#understoodLevel;
+    return this.hello?.hostEpoch ?? 0;
   }
 
   /** Whether the node should be connected and is not. */
   get isMissing(): boolean {
-    return this.#connection === undefined && (this.isVoter || this.#addresses.length > 0);
+    return this.connection === undefined && (this.isVoter || this.#addresses.length > 0);
   }
 
   get report(): LinkReport {
-    const connection = this.#connection;
+    const connection = this.connection;
     return {
       node: this.node,
       connected: connection !== undefined,
@@ -107,16 +91,6 @@ export class PeerLink {
     return [...this.#addresses, ...this.#learned].filter((address) => this.#supports(address));
   }
 
-  /** The index in `dialAddresses` of the address that worked last. It is dialled first. */
-  get firstAddressIndex(): number {
-    return this.#firstAddressIndex;
-  }
-
-  /** Records that the address at this index of `dialAddresses` worked. */
-  preferAddress(index: number): void {
-    this.#firstAddressIndex = index;
-  }
-
   /** Whether the address is the node's, from the topology or learned. */
   hasAddress(address: string): boolean {
     return this.#addresses.includes(address) || this.#learned.has(address);
@@ -124,9 +98,9 @@ export class PeerLink {
 
   /** Sets the addresses from the topology. */
   setAddresses(addresses: readonly string[]): void {
-    if (sameList(this.#addresses, addresses)) return;
+    if (this.#addresses.join(' ') === addresses.join(' ')) return;
     this.#addresses = addresses;
-    this.#firstAddressIndex = 0;
+    this.firstAddressIndex = 0;
     if (this.dialAddresses.length === 0) this.#redial.stop();
     else this.#dialIfDisconnected();
   }
@@ -152,7 +126,7 @@ export class PeerLink {
 
   /** Dials at once after the addresses changed, unless the node is connected. */
   #dialIfDisconnected(): void {
-    if (this.#connection !== undefined) return;
+    if (this.connection !== undefined) return;
     this.#redial.start(0);
     this.#redial.dialNow();
   }
@@ -161,21 +135,15 @@ export class PeerLink {
 
   /** Makes this the node's connection. */
   connected(connection: Connection, hello: Hello): void {
-    this.#connection = connection;
-    this.#hostEpoch = hello.hostEpoch;
-    this.#understoodLevel = understoodLevel(hello);
-    this.#advertised = hello.addresses[0];
+    this.connection = connection;
+    this.hello = hello;
     this.error = undefined;
     this.#redial.stop();
   }
 
   /** The connection is gone. */
   lost(reason: string): void {
-    this.#connection = undefined;
+    this.connection = undefined;
     this.error = reason;
   }
-}
-
-function sameList(a: readonly string[], b: readonly string[]): boolean {
-  return a.length === b.length && a.every((value, index) => value === b[index]);
 }

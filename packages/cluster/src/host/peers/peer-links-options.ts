@@ -4,7 +4,7 @@ import type { Connection, Transport } from '@flotilla/transport';
 import type { Hello } from '@flotilla/wire';
 import type { LocalIdentity, NodeDirectory } from './hello-validation.js';
 import type { PeerEvent } from './peer-network.js';
-import type { RequestCarrier, RequestSender } from './peer-requests.js';
+import type { RequestSender, SendRequest } from './peer-requests.js';
 
 /** Options for `PeerLinks`. */
 export interface PeerLinksOptions {
@@ -15,17 +15,17 @@ export interface PeerLinksOptions {
   readonly identity: () => LocalIdentity;
   /** Answers a request of another node; a rejection travels as an error. */
   readonly serve: (from: RequestSender, body: Uint8Array, signal: AbortSignal) => Promise<Uint8Array>;
-  /** A frame that is not a Raft batch: heartbeats and pushes. */
+  /** A frame that is not a Raft batch: heartbeats and pushes. A throw breaks the link. */
   readonly control: (node: number, frame: Uint8Array) => void;
   /**
    * Fetches the topology from an unknown node that claims to be a member. The node is then validated again. Without
    * this callback, such nodes are refused.
    */
-  readonly fetchTopology?: ((request: RequestCarrier['request']) => Promise<void>) | undefined;
+  readonly fetchTopology?: ((request: SendRequest) => Promise<void>) | undefined;
   /** A client connection, not yet attached. */
   readonly client: (connection: Connection) => void;
   /** Another node's hello carries this cluster epoch. */
-  readonly epochSeen: (epoch: number) => void;
+  readonly epochSeen?: (epoch: number) => void;
   /** A link to the node has become usable. Called before the loop is notified. */
   readonly connected?: (node: number, hostEpoch: number) => void;
   /** The connection was replaced by another one to the same process, without a gap. */

@@ -1,18 +1,17 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { toFlotillaError } from '@flotilla/errors/internal';
 import type { Connection, Listener, OutgoingStream } from '@flotilla/transport';
-import type { Hello } from '@flotilla/wire';
+import { FrameKind, type Hello } from '@flotilla/wire';
+import { understoodLevel } from '@flotilla/wire/internal';
 import { nodeStops } from '../errors.js';
 import { AcceptedConnections } from './accepted-connections.js';
-import { InboundTraffic } from './inbound-traffic.js';
-import { type JoinLink, openJoinLink } from './join-link.js';
-import { LinkDialling } from './link-dialling.js';
-import { notConnected } from './link-errors.js';
+import { type JoinLink, LinkDialling } from './link-dialling.js';
+import { notConnected, notReadyForSnapshots } from './link-errors.js';
 import { MemberConnection, type MemberConnectionHost } from './member-connection.js';
 import { PeerHellos } from './peer-hellos.js';
 import { type LinkedNode, type LinkReport, PeerLink } from './peer-link.js';
 import { type BreakKind, DEFAULT_LINK_TIMING, type PeerLinksOptions } from './peer-links-options.js';
-import type { PeerNetwork } from './peer-network.js';
+import type { PeerEvents, PeerNetwork } from './peer-network.js';
 import { PeerTransports } from './peer-transports.js';
 
 /**
@@ -28,48 +27,38 @@ export class PeerLinks {
   readonly #hellos: PeerHellos;
   readonly #dialling: LinkDialling;
   readonly #accepted: AcceptedConnections;
-  readonly #inbound: InboundTraffic;
+  /** The Raft loop, once it is attached. */
+  #loop: PeerEvents | undefined;
   #closed: FlotillaError | undefined;
   #closing: Promise<void> | undefined;
 
   constructor(options: PeerLinksOptions) {
-    const { runtime, identity, directory, fetchTopology, onEvent } = options;
     const timing = { ...DEFAULT_LINK_TIMING, ...options.timing };
     this.#options = options;
-    this.#transports = new PeerTransports(runtime, options.transports, timing.dialTimeoutMs);
+    this.#transports = new PeerTransports(options.runtime, options.transports, timing.dialTimeoutMs);
     this.#hellos = new PeerHellos({
-      identity,
-      directory,
-      acceptsUnknownPeers: fetchTopology !== undefined,
+      ...options,
       latestStart: (node) => {
         const link = options.evicted === undefined ? undefined : this.#links.get(node);
-        return link && { hostEpoch: link.hostEpoch, address: link.advertised };
+        return link && { hostEpoch: link.hostEpoch, address: link.hello?.addresses[0] };
       },
       closed: () => this.#closed,
-      checkMember: options.checkMember,
-      onEvent,
     });
     this.#dialling = new LinkDialling({
-      runtime,
+      ...options,
       timing,
-      identity,
       transports: this.#transports,
       hellos: this.#hellos,
       links: this.#links,
       signal: this.#abort.signal,
       admit: (connection, hello) => this.#adopt(this.#attach(connection, hello)),
-      unreachable: options.unreachable,
-      evicted: options.evicted,
     });
     this.#accepted = new AcceptedConnections({
+      ...options,
       hellos: this.#hellos,
-      serve: options.serve,
-      client: options.client,
-      fetchTopology,
       attach: (connection, hello) => this.#attach(connection, hello),
       adopt: (member) => this.#adopt(member),
     });
-    this.#inbound = new InboundTraffic(options.control);
   }
 
   /**
@@ -92,7 +81,7 @@ export class PeerLinks {
   /** The network as the Raft loop uses it. */
   network(): PeerNetwork {
     return {
-      attach: (events) => this.#inbound.attach(events),
+      attach: (events) => void (this.#loop = events),
       send: (node, frame) => this.#links.get(node)?.connection?.sendFrame(frame) ?? false,
       openSnapshotStream: (node, header, signal) => this.#openStream(node, header, signal),
       breakAll: (error) => this.#breakAll(error),
@@ -141,7 +130,7 @@ export class PeerLinks {
   /** The cluster level that a connected node understands; undefined without a connection. */
   understoodLevelOf(node: number): number | undefined {
     const link = this.#links.get(node);
-    return link?.connection === undefined ? undefined : link.understoodLevel;
+    return link?.connection && link.hello && understoodLevel(link.hello);
   }
 
   /** Queues a frame that is not a Raft batch. Returns false if it could not. */
@@ -165,12 +154,9 @@ export class PeerLinks {
     return [...this.#links.values()].toSorted((a, b) => a.node - b.node).map((link) => link.report);
   }
 
-  /**
-   * Dials an address whose node need not be known; see `openJoinLink`.
-   * @throws Unreachable, Timeout, Aborted, or the node's refusal
-   */
+  /** See `LinkDialling.dialForJoin`. */
   dialForJoin(address: string, signal: AbortSignal): Promise<JoinLink> {
-    return openJoinLink(address, signal, { transports: this.#transports, hellos: this.#hellos });
+    return this.#dialling.dialForJoin(address, signal);
   }
 
   /** Stops dialling and accepting, and closes all connections gracefully. Idempotent. */
@@ -210,6 +196,25 @@ export class PeerLinks {
     return connection.openStream(header, { signal });
   }
 
+  /** Passes the Raft batches of one turn to the loop, in order, and all other frames to `control`. */
+  #received(node: number, frames: readonly Uint8Array[]): void {
+    this.#options.heard?.(node);
+    let batches: Uint8Array[] | undefined;
+    for (const [position, frame] of frames.entries()) {
+      if (frame[0] === FrameKind.RaftBatch) {
+        batches?.push(frame);
+        continue;
+      }
+      batches ??= frames.slice(0, position);
+      try {
+        this.#options.control(node, frame);
+      } catch (error) {
+        this.breakLink(node, toFlotillaError(error));
+      }
+    }
+    if ((batches ?? frames).length > 0) this.#loop?.frames(node, batches ?? frames);
+  }
+
   // Adding and dropping links
 
   #add(node: LinkedNode): PeerLink {
@@ -236,10 +241,10 @@ export class PeerLinks {
 
   /** Breaks the connections of nodes that would now be refused. */
   #revalidate(): void {
-    for (const { node, understoodLevel, connection } of this.#links.values()) {
-      if (connection === undefined) continue;
+    for (const { node, hello, connection } of this.#links.values()) {
+      if (connection === undefined || hello === undefined) continue;
       try {
-        this.#hellos.revalidate(node, understoodLevel, connection.remote);
+        this.#hellos.revalidate(node, understoodLevel(hello), connection.remote);
       } catch (error) {
         connection.destroy(toFlotillaError(error));
       }
@@ -249,12 +254,12 @@ export class PeerLinks {
   // Choosing a node's connection
 
   readonly #memberHost: MemberConnectionHost = {
-    frames: (node, frames) => {
-      this.#options.heard?.(node);
-      this.#inbound.frames(node, frames);
-    },
+    frames: (node, frames) => this.#received(node, frames),
     serve: (from, body, signal) => this.#options.serve(from, body, signal),
-    snapshotStream: (node, stream) => this.#inbound.snapshotStream(node, stream),
+    snapshotStream: (node, stream) => {
+      if (this.#loop === undefined) stream.abort(notReadyForSnapshots());
+      else this.#loop.snapshotStream(node, stream);
+    },
     closed: ({ node, connection }, reason) => {
       const link = this.#links.get(node);
       if (link?.connection === connection) this.#disconnected(link, reason, 'reset');
@@ -276,7 +281,7 @@ export class PeerLinks {
       void connection.close();
       return;
     }
-    this.#options.epochSeen(hello.clusterEpoch);
+    this.#options.epochSeen?.(hello.clusterEpoch);
     for (const address of hello.addresses) link.learnAddress(address);
     const before = link.connection;
     if (before !== undefined && !this.#replaces(member, link, before)) {
@@ -296,7 +301,7 @@ export class PeerLinks {
     }
     this.#options.onEvent?.({ name: 'peer.connected', peer: node, address: connection.remote.address });
     this.#options.connected?.(node, hello.hostEpoch);
-    this.#inbound.connected(node);
+    this.#loop?.connected(node);
   }
 
   /**
@@ -318,6 +323,6 @@ export class PeerLinks {
   #emitBroken(node: number, reason: string, why: BreakKind): void {
     this.#options.onEvent?.({ name: 'peer.broken', peer: node, reason });
     this.#options.broken?.(node, why);
-    this.#inbound.broken(node);
+    this.#loop?.broken(node);
   }
 }

@@ -49,12 +49,12 @@ function pair() {
   const server = new PeerRequests({
     runtime,
     epoch: epochOf(1),
-    carrier: () => ({ request: () => Promise.reject(new Error('no')) }),
+    send: () => Promise.reject(new Error('no')),
   });
   const client = new PeerRequests({
     runtime,
     epoch: epochOf(0),
-    carrier: () => ({ request: async (body, signal) => mangle(await server.serve(from(asNode), body, signal)) }),
+    send: async (_node, body, signal) => mangle(await server.serve(from(asNode), body, signal)),
     onEvent: (event) => events.push(event),
   });
   return {

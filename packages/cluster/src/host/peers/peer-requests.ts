@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter, MalformedBytes } from '@flotilla/bytes';
+import { ByteReader, ByteWriter, concat, MalformedBytes } from '@flotilla/bytes';
 import type { Codec } from '@flotilla/bytes/internal';
 import { decodeError, encodeError, FlotillaError } from '@flotilla/errors';
 import {
@@ -63,9 +63,14 @@ export interface RequestKind<Q, A> {
 /** Answers one kind of request. A rejection travels as a typed error. */
 export type RequestHandler<Q, A> = (question: Q, from: RequestSender, signal: AbortSignal) => Promise<A>;
 
-/** Sends encoded requests. */
-export interface RequestCarrier {
-  request(body: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
+/** Sends an encoded request to one peer, and resolves to its response. */
+export type SendRequest = (body: Uint8Array, signal: AbortSignal) => Promise<Uint8Array>;
+
+interface PeerRequestsOptions {
+  readonly runtime: Runtime;
+  readonly epoch: EpochMark;
+  readonly send: (node: number, body: Uint8Array, signal: AbortSignal) => Promise<Uint8Array>;
+  readonly onEvent?: (event: PeerEvent) => void;
 }
 
 /** Options for `call` and `ask`. */
@@ -86,25 +91,14 @@ const ANSWER_BYTES_MIN = 2;
  * has a version, a status, and the answer or a typed error. Unknown kinds and malformed bodies get a typed error too.
  */
 export class PeerRequests {
-  readonly #runtime: Runtime;
-  readonly #epoch: EpochMark;
-  readonly #carrier: (node: number) => RequestCarrier;
-  readonly #onEvent: ((event: PeerEvent) => void) | undefined;
+  readonly #options: PeerRequestsOptions;
   readonly #handlers = new Map<
     number,
     (reader: ByteReader, epoch: number, from: RequestSender, signal: AbortSignal) => Promise<Uint8Array>
   >();
 
-  constructor(options: {
-    readonly runtime: Runtime;
-    readonly epoch: EpochMark;
-    readonly carrier: (node: number) => RequestCarrier;
-    readonly onEvent?: ((event: PeerEvent) => void) | undefined;
-  }) {
-    this.#runtime = options.runtime;
-    this.#epoch = options.epoch;
-    this.#carrier = options.carrier;
-    this.#onEvent = options.onEvent;
+  constructor(options: PeerRequestsOptions) {
+    this.#options = options;
   }
 
   /** Answers requests of a kind from now on. */
@@ -128,18 +122,19 @@ export class PeerRequests {
    * UnexpectedResponse.
    */
   async call<Q, A>(node: number, kind: RequestKind<Q, A>, question: Q, options: CallOptions): Promise<A> {
+    const send: SendRequest = (body, signal) => this.#options.send(node, body, signal);
     try {
-      return await this.ask(this.#carrier(node), `node ${node}`, kind, question, options);
+      return await this.ask(send, `node ${node}`, kind, question, options);
     } catch (error) {
       const text = toFlotillaError(error).message;
-      this.#onEvent?.({ name: 'rpc.failed', group: options.group ?? 0, peer: node, error: text });
+      this.#options.onEvent?.({ name: 'rpc.failed', group: options.group ?? 0, peer: node, error: text });
       throw error;
     }
   }
 
-  /** Sends a request over any carrier. `name` identifies the peer in errors. */
+  /** Sends a request over any connection. `name` identifies the peer in errors. */
   async ask<Q, A>(
-    carrier: RequestCarrier,
+    send: SendRequest,
     name: string,
     kind: RequestKind<Q, A>,
     question: Q,
@@ -148,13 +143,13 @@ export class PeerRequests {
     const writer = new ByteWriter(64);
     writer.u8(VERSION);
     writer.u8(kind.id);
-    writer.varint(this.#epoch.current());
+    writer.varint(this.#options.epoch.current());
     kind.question.write(writer, question);
     const ms = options.timeoutMs;
     const expired = (): Error =>
       timedOut(kind.name, ms, { message: `${name} did not answer '${kind.name}' within ${ms} ms` });
-    const bytes = await withDeadline(this.#runtime, { ms, signal: options.signal, expired }, (signal) =>
-      carrier.request(writer.take(), signal),
+    const bytes = await withDeadline(this.#options.runtime, { ms, signal: options.signal, expired }, (signal) =>
+      send(writer.take(), signal),
     );
     return readAnswer(bytes, name, kind);
   }
@@ -172,23 +167,19 @@ export class PeerRequests {
       return await handler(reader, epoch, from, signal);
     } catch (error) {
       const encoded = encodeError(error instanceof MalformedBytes ? malformedFrame(error.message) : error);
-      const answer = new Uint8Array(ANSWER_BYTES_MIN + encoded.length);
-      answer[0] = VERSION;
-      answer[1] = FAILED;
-      answer.set(encoded, ANSWER_BYTES_MIN);
-      return answer;
+      return concat([Uint8Array.of(VERSION, FAILED), encoded]);
     }
   }
 
   #fence(epoch: number): void {
-    const current = this.#epoch.current();
+    const current = this.#options.epoch.current();
     if (epoch < current) {
       throw new FlotillaError('StaleEpoch', {
         message: `the command carries cluster epoch ${epoch}, this node has seen ${current}: its sender no longer leads group 0`,
         details: { current, received: epoch },
       });
     }
-    this.#epoch.observe(epoch);
+    this.#options.epoch.observe(epoch);
   }
 }
 
@@ -221,6 +212,5 @@ function incompatible(version: number): FlotillaError {
 }
 
 function notMember(address: string, kind: string): FlotillaError {
-  const reason = `${address} is not a member of the cluster and must not ask '${kind}'`;
-  return unauthorized(reason);
+  return unauthorized(`${address} is not a member of the cluster and must not ask '${kind}'`);
 }

@@ -4,7 +4,6 @@ import type { Runtime } from '@flotilla/runtime';
 import { decodeRaftBatch, type RaftBatch } from '@flotilla/wire';
 import type { GroupSet } from '../group-set/group-set.js';
 import type { EpochMark } from '../peers/peer-network.js';
-import { Inbox } from './inbox.js';
 import type { LoopMetrics } from './loop-metrics.js';
 
 /** Options for a `FrameIntake`. */
@@ -24,31 +23,49 @@ export interface FrameIntakeParts {
  */
 export class FrameIntake {
   readonly #parts: FrameIntakeParts;
-  readonly #inbox: Inbox;
+  /** The frames that wait for a turn, from `#head` on, and their senders. */
+  #frames: Uint8Array[] = [];
+  #nodes: number[] = [];
+  #head = 0;
+  #bytes = 0;
 
   constructor(parts: FrameIntakeParts) {
     this.#parts = parts;
-    this.#inbox = new Inbox(parts.bytesMax);
   }
 
   /** Whether no frame waits. */
   get isEmpty(): boolean {
-    return this.#inbox.isEmpty;
+    return this.#head === this.#frames.length;
   }
 
-  /** Queues the frames of a node in order. Frames beyond the limit are dropped. */
+  /** Queues the frames of a node in order. Frames beyond the limit are dropped, which Raft treats as message loss. */
   push(node: number, frames: readonly Uint8Array[]): void {
-    for (const frame of frames) if (!this.#inbox.push(node, frame)) this.#parts.metrics.errors.inbox_full++;
+    for (const frame of frames) {
+      if (this.#bytes > 0 && this.#bytes + frame.length > this.#parts.bytesMax) {
+        this.#parts.metrics.errors.inbox_full++;
+        continue;
+      }
+      this.#frames.push(frame);
+      this.#nodes.push(node);
+      this.#bytes += frame.length;
+    }
   }
 
   clear(): void {
-    this.#inbox.clear();
+    this.#frames = [];
+    this.#nodes = [];
+    this.#head = 0;
+    this.#bytes = 0;
   }
 
   /** Steps the queued frames until the deadline, but at least one. */
   stepUntil(deadline: number): void {
-    for (let next = this.#inbox.shift(); next !== undefined; next = this.#inbox.shift()) {
-      this.#stepFrame(next.node, next.frame);
+    while (!this.isEmpty) {
+      const frame = this.#frames[this.#head] as Uint8Array;
+      const node = this.#nodes[this.#head++] as number;
+      this.#bytes -= frame.length;
+      if (this.isEmpty) this.clear();
+      this.#stepFrame(node, frame);
       if (this.#parts.runtime.now() >= deadline) return;
     }
   }

@@ -1,6 +1,7 @@
 import type { GroupWrite, LogEngine, RecoveredGroup } from '@flotilla/storage';
 import { abortable } from '../async/waits.js';
 import type { GroupSpec } from '../group-set/group-set.js';
+import { checkLog, type ExpectedLog } from '../log/recovery.js';
 import { openReplica, type RestoredReplica, restoreReplica } from '../snapshot/restored-replica.js';
 import type { Snapshots } from '../snapshot/snapshots.js';
 
@@ -11,11 +12,17 @@ import type { Snapshots } from '../snapshot/snapshots.js';
  * @throws StorageFailed, StorageCorrupt or IncompatibleVersion if the whole log or store cannot be read; Shutdown as
  * soon as the loop stops, after which nothing is written or opened
  */
-export async function openGroups(specs: readonly GroupSpec[], log: LogEngine, snapshots: Snapshots): Promise<void> {
+export async function openGroups(
+  specs: readonly GroupSpec[],
+  expected: ExpectedLog,
+  log: LogEngine,
+  snapshots: Snapshots,
+): Promise<void> {
   const { files, context } = snapshots;
   const { groups, signal } = context;
   const found = new Map<number, RecoveredGroup>();
   for (const group of await abortable(signal, () => log.recover())) found.set(group.group, group);
+  checkLog(found, expected);
   await abortable(signal, () => files.load());
   const replicas: RestoredReplica[] = [];
   for (const spec of specs.toSorted((a, b) => a.group - b.group)) {

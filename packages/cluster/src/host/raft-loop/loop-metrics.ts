@@ -19,63 +19,30 @@ export const LOOP_ERROR_KINDS = [
 export type LoopErrorKind = (typeof LOOP_ERROR_KINDS)[number];
 
 /** Counters of the loop: plain numbers that only grow, except for the gauges. */
-export interface LoopMetrics {
+export class LoopMetrics {
   /** Turns taken. */
-  iterations: number;
+  iterations = 0;
   /** Gauge. */
-  lastIterationDurationSeconds: number;
+  lastIterationDurationSeconds = 0;
   /** Gauge: 1 while the loop runs, else 0. */
-  up: 0 | 1;
-  readonly errors: Record<LoopErrorKind, number>;
+  up: 0 | 1 = 0;
+  readonly errors = Object.fromEntries(LOOP_ERROR_KINDS.map((kind) => [kind, 0])) as Record<LoopErrorKind, number>;
   /** Entries that became committed and durable here, all groups. */
-  committedEntries: number;
+  committedEntries = 0;
   /** Entries delivered to state machines, empty ones and membership changes included. */
-  appliedEntries: number;
-  framesReceived: number;
-  framesSent: number;
-  bytesReceived: number;
-  bytesSent: number;
-  messagesReceived: number;
-  messagesSent: number;
+  appliedEntries = 0;
+  framesReceived = 0;
+  framesSent = 0;
+  bytesReceived = 0;
+  bytesSent = 0;
+  messagesReceived = 0;
+  messagesSent = 0;
   /** Frames that were dropped because no connection accepted them. */
-  framesRefused: number;
+  framesRefused = 0;
   /** Batches given to the log. */
-  logAppends: number;
+  logAppends = 0;
   /** How long the log took to make batches durable. */
-  readonly logWrites: DurationHistogram;
+  readonly logWrites: DurationHistogram = new DurationHistogram();
   /** Turns that ended with work left because their budget was used up. */
-  budgetExhausted: number;
-}
-
-export function newLoopMetrics(): LoopMetrics {
-  return {
-    iterations: 0,
-    lastIterationDurationSeconds: 0,
-    up: 0,
-    errors: {
-      malformed_frame: 0,
-      inbox_full: 0,
-      unknown_group: 0,
-      stale_incarnation: 0,
-      refused_message: 0,
-      group_stopped: 0,
-      snapshot: 0,
-      storage: 0,
-      storage_stalled: 0,
-      storage_full: 0,
-      internal: 0,
-    },
-    committedEntries: 0,
-    appliedEntries: 0,
-    framesReceived: 0,
-    framesSent: 0,
-    bytesReceived: 0,
-    bytesSent: 0,
-    messagesReceived: 0,
-    messagesSent: 0,
-    framesRefused: 0,
-    logAppends: 0,
-    logWrites: new DurationHistogram(),
-    budgetExhausted: 0,
-  };
+  budgetExhausted = 0;
 }

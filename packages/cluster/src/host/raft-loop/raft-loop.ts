@@ -7,8 +7,8 @@ import type { HostedGroups } from '../group-set/hosted-groups.js';
 import { DEFAULT_TICK_MS } from '../group/group-options.js';
 import type { Group } from '../group/group.js';
 import { type AppendBatch, AppendQueue } from '../log/append-queue.js';
-import { DiskHealth } from '../log/disk-health.js';
 import { LogWriter } from '../log/log-writer.js';
+import type { ExpectedLog } from '../log/recovery.js';
 import { type EpochMark, NO_EPOCH, type PeerNetwork } from '../peers/peer-network.js';
 import { FirstSnapshots } from '../snapshot/first-snapshots.js';
 import { snapshotOptionsOf } from '../snapshot/snapshot-options.js';
@@ -19,7 +19,7 @@ import { DelayedSend } from './delayed-send.js';
 import { FrameIntake } from './frame-intake.js';
 import { openGroups } from './group-opening.js';
 import { LearnerPromoter } from './learner-promotion.js';
-import { type LoopErrorKind, type LoopMetrics, newLoopMetrics } from './loop-metrics.js';
+import { type LoopErrorKind, LoopMetrics } from './loop-metrics.js';
 import { LoopTicks } from './loop-ticks.js';
 import { Outbox } from './outbox.js';
 import type { RaftLoopOptions } from './raft-loop-options.js';
@@ -38,6 +38,7 @@ type LoopState = 'new' | 'starting' | 'running' | 'failed' | 'stopped';
  */
 export class RaftLoop implements AsyncDisposable {
   readonly groups: HostedGroups;
+  readonly metrics: LoopMetrics = new LoopMetrics();
   /** Starts further groups from snapshots. */
   readonly firstSnapshots: FirstSnapshots;
   readonly #log: LogEngine;
@@ -48,12 +49,10 @@ export class RaftLoop implements AsyncDisposable {
   readonly #ticks: LoopTicks;
   readonly #turnBudgetMs: number;
   readonly #onFailed: ((error: FlotillaError) => void) | undefined;
-  readonly #metrics: LoopMetrics = newLoopMetrics();
   readonly #intake: FrameIntake;
   readonly #outbox: Outbox;
   readonly #appends = new AppendQueue();
   readonly #writer: LogWriter;
-  readonly #disk: DiskHealth;
   readonly #applies = new ApplyRound();
   readonly #learners: LearnerPromoter;
   readonly #collecting: CollectRound;
@@ -79,7 +78,7 @@ export class RaftLoop implements AsyncDisposable {
       groups: groups.set,
       runtime,
       epoch: this.#epoch,
-      metrics: this.#metrics,
+      metrics: this.metrics,
       bytesMax: options.inboxBytesMax ?? 256 * 1024 * 1024,
     });
     this.#writer = new LogWriter({
@@ -87,13 +86,9 @@ export class RaftLoop implements AsyncDisposable {
       appends: this.#appends,
       runtime,
       stallMs: options.diskStallMs ?? 5_000,
-      metrics: this.#metrics,
+      metrics: this.metrics,
       batchDurable: (batch) => this.#batchDurable(batch),
-      full: (error) => this.#disk.full(error),
       failed: (error) => this.#fail(error),
-    });
-    this.#disk = new DiskHealth({
-      isStalled: () => this.#writer.isStalled,
       silenced: (why) => this.#count(why),
       room: (error) => {
         // Quiescent groups must lose their leadership too, or they would refuse all proposals.
@@ -101,9 +96,15 @@ export class RaftLoop implements AsyncDisposable {
         options.onRoom?.(error);
       },
     });
-    this.#outbox = new Outbox(groups.set, peers, this.#metrics, new DelayedSend(runtime, () => this.#wake()));
+    this.#outbox = new Outbox(groups.set, peers, this.metrics, new DelayedSend(runtime, () => this.#wake()));
     this.#learners = new LearnerPromoter(groups.set, options.promotion);
-    const driver = this.#driver();
+    const driver: GroupDriver = {
+      refusal: () => this.#refusal(),
+      wake: () => this.#wake(),
+      proposalRefusal: () => this.#writer.noRoom,
+      persistCommit: (group) => this.#appends.addCommit(group),
+      drop: (group) => this.#drop(group),
+    };
     this.#snapshots = new Snapshots({
       runtime,
       groups,
@@ -119,7 +120,7 @@ export class RaftLoop implements AsyncDisposable {
     this.#collecting = new CollectRound({
       groups: groups.set,
       runtime,
-      metrics: this.#metrics,
+      metrics: this.metrics,
       outbox: this.#outbox,
       appends: this.#appends,
       applies: this.#applies,
@@ -127,23 +128,8 @@ export class RaftLoop implements AsyncDisposable {
       snapshots: this.#snapshots,
     });
     this.firstSnapshots = new FirstSnapshots(this.#snapshots);
-    this.groups.set.attach(driver);
+    groups.set.driver = driver;
     groups.observe({ groupStopped: () => this.#count('group_stopped') });
-  }
-
-  #driver(): GroupDriver {
-    return {
-      refusal: () => this.#refusal(),
-      wake: () => this.#wake(),
-      proposalRefusal: () => this.#disk.noRoom,
-      persistCommit: (group) => this.#appends.addCommit(group),
-      drop: (group) => this.#drop(group),
-    };
-  }
-
-  /** Counters of this loop. */
-  get metrics(): Readonly<LoopMetrics> {
-    return this.#metrics;
   }
 
   /** Statistics of the log. */
@@ -158,12 +144,12 @@ export class RaftLoop implements AsyncDisposable {
 
   /** Set while the disk is full. Proposals are refused with it. */
   get noRoom(): FlotillaError | undefined {
-    return this.#disk.noRoom;
+    return this.#writer.noRoom;
   }
 
   /** Whether the node is silent because its disk hangs or is full. Host heartbeats must stop too. */
   get isSilent(): boolean {
-    return this.#disk.isSilent;
+    return this.#writer.isSilent;
   }
 
   /**
@@ -173,17 +159,17 @@ export class RaftLoop implements AsyncDisposable {
    * Rejects with StorageCorrupt, StorageFailed or IncompatibleVersion if nothing can be read, and with Shutdown at
    * `stop`. A single damaged group is opened as stopped.
    */
-  async start(groups: readonly GroupSpec[]): Promise<void> {
+  async start(groups: readonly GroupSpec[], expected: ExpectedLog = { established: [] }): Promise<void> {
     this.#abort.signal.throwIfAborted();
     if (this.#state !== 'new') throw loopStartedTwice(this.#state);
     this.#state = 'starting';
     try {
-      const opening = openGroups(groups, this.#log, this.#snapshots);
+      const opening = openGroups(groups, expected, this.#log, this.#snapshots);
       this.#opening = opening.catch(() => undefined);
       await opening;
       this.#abort.signal.throwIfAborted();
       this.#state = 'running';
-      this.#metrics.up = 1;
+      this.metrics.up = 1;
       this.#attachPeers();
       this.#wake();
     } catch (error) {
@@ -247,7 +233,7 @@ export class RaftLoop implements AsyncDisposable {
   }
 
   #count(kind: LoopErrorKind): void {
-    this.#metrics.errors[kind]++;
+    this.metrics.errors[kind]++;
   }
 
   // Scheduling
@@ -276,10 +262,10 @@ export class RaftLoop implements AsyncDisposable {
     } finally {
       this.#inTurn = false;
     }
-    this.#metrics.iterations++;
-    this.#metrics.lastIterationDurationSeconds = (this.#runtime.now() - startedAt) / 1000;
+    this.metrics.iterations++;
+    this.metrics.lastIterationDurationSeconds = (this.#runtime.now() - startedAt) / 1000;
     if (this.#hasWork()) {
-      if (this.#runtime.now() - startedAt >= this.#turnBudgetMs) this.#metrics.budgetExhausted++;
+      if (this.#runtime.now() - startedAt >= this.#turnBudgetMs) this.metrics.budgetExhausted++;
       this.#wake();
     } else {
       this.#armTick();
@@ -288,7 +274,7 @@ export class RaftLoop implements AsyncDisposable {
 
   #hasWork(): boolean {
     return (
-      this.groups.set.hasDirty ||
+      this.groups.set.dirtyCount > 0 ||
       !this.#intake.isEmpty ||
       !this.#applies.isEmpty ||
       this.#collecting.hasReleases ||
@@ -304,7 +290,7 @@ export class RaftLoop implements AsyncDisposable {
     this.#intake.stepUntil(startedAt + budget);
     this.#takeTick();
     this.#collecting.run(startedAt + budget);
-    if (this.#disk.isSilent) this.#outbox.clear();
+    if (this.#writer.isSilent) this.#outbox.clear();
     else this.#outbox.flush(this.#epoch.current());
     this.#writer.start();
     // Applying has its own budget, so that a flood of messages cannot starve it.
@@ -313,7 +299,7 @@ export class RaftLoop implements AsyncDisposable {
     const isOver = (): boolean => this.#runtime.now() - applyingSince >= budget;
     const applying = (group: Group): void => taker.shrunk.measure(group);
     this.#applies.run(isOver, applying, (group, entries) => {
-      this.#metrics.appliedEntries += entries;
+      this.metrics.appliedEntries += entries;
       files.yieldToRequests();
       taker.takeIfDue(group);
     });
@@ -324,7 +310,7 @@ export class RaftLoop implements AsyncDisposable {
 
   #takeTick(): void {
     if (!this.#ticks.take(!this.#intake.isEmpty || this.#collecting.hasBacklog)) return;
-    this.#disk.check();
+    this.#writer.checkStall();
     this.groups.set.tick();
     this.#learners.ticked();
   }
@@ -332,7 +318,6 @@ export class RaftLoop implements AsyncDisposable {
   // The disk
 
   #batchDurable(batch: AppendBatch): void {
-    this.#disk.batchDurable();
     this.#collecting.addReleases(batch.releases);
     if (this.#collecting.hasReleases) this.#wake();
   }
@@ -380,7 +365,7 @@ export class RaftLoop implements AsyncDisposable {
 
   #halt(error: FlotillaError | undefined): void {
     this.#abort.abort(error ?? nodeStops());
-    this.#metrics.up = 0;
+    this.metrics.up = 0;
     this.#writer.end(error ?? nodeStops());
     this.#ticks.cancel();
     this.#intake.clear();

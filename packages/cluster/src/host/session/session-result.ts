@@ -1,3 +1,4 @@
+import { concat } from '@flotilla/bytes';
 import { decodeError, encodeError, type FlotillaError } from '@flotilla/errors';
 import { unexpectedResponse } from '@flotilla/errors/internal';
 
@@ -17,11 +18,7 @@ export const EMPTY_RESULT: Uint8Array = new Uint8Array([OK]);
 
 /** The bytes of a refusal: a leading 1, then the error in its wire form. */
 export function failedResult(error: FlotillaError): Uint8Array {
-  const encoded = encodeError(error);
-  const bytes = new Uint8Array(1 + encoded.length);
-  bytes[0] = FAILED;
-  bytes.set(encoded, 1);
-  return bytes;
+  return concat([Uint8Array.of(FAILED), encodeError(error)]);
 }
 
 /**

@@ -6,7 +6,7 @@ import type { IncomingStream } from '@flotilla/transport';
 import { encodeSnapshotStreamAnswer, type SnapshotStreamAnswer, type SnapshotStreamHeader } from '@flotilla/wire';
 import { decodeSnapshotStreamHeader } from '@flotilla/wire/internal';
 import { Exclusive, Semaphore } from '../async/task-queues.js';
-import { overloaded } from '../errors.js';
+import { asError, overloaded } from '../errors.js';
 import type { Group } from '../group/group.js';
 import type { SnapshotContext, SnapshotFiles } from './snapshot-files.js';
 import type { SnapshotReceiver } from './snapshot-receiver.js';
@@ -46,7 +46,7 @@ export class SnapshotInstaller {
   receive(node: number, stream: IncomingStream): void {
     this.#answer(node, stream).then(
       (answer) => stream.answer(encodeSnapshotStreamAnswer(answer)),
-      (error: unknown) => stream.abort(error instanceof Error ? error : new Error(String(error))),
+      (error: unknown) => stream.abort(asError(error)),
     );
   }
 

@@ -7,6 +7,7 @@ import type { StoredSnapshot } from '@flotilla/storage';
 import { encodeSnapshotStreamHeader, type SnapshotStreamAnswer, type SnapshotStreamHeader } from '@flotilla/wire';
 import { decodeSnapshotStreamAnswer } from '@flotilla/wire/internal';
 import { Semaphore } from '../async/task-queues.js';
+import { asError } from '../errors.js';
 import type { Group } from '../group/group.js';
 import { chunkHeader } from './chunk-framing.js';
 import type { SnapshotContext, SnapshotFiles } from './snapshot-files.js';
@@ -114,7 +115,7 @@ export class SnapshotSender {
       return { error: refusalIn(answer, request.message.to), peerTerm: answer.term };
     } catch (error) {
       this.#failures.set(key, failures + 1);
-      return { error: error instanceof Error ? error : new Error(String(error)), peerTerm: 0 };
+      return { error: asError(error), peerTerm: 0 };
     }
   }
 
@@ -173,7 +174,7 @@ export class SnapshotSender {
       }
       return decodeSnapshotStreamAnswer(await step(stream.finish()));
     } catch (error) {
-      stream.abort(error instanceof Error ? error : new Error(String(error)));
+      stream.abort(asError(error));
       throw error;
     }
   }

@@ -5,12 +5,12 @@ import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { LogEngine, NodeStorage, SnapshotStore } from '@flotilla/storage';
 import type { Transport } from '@flotilla/transport';
-import { FrameKind, frameKind, type Hello, WIRE_VERSIONS } from '@flotilla/wire';
+import { type Hello, WIRE_VERSIONS } from '@flotilla/wire';
 import { closeAll } from '../async/waits.js';
 import { argumentError } from '../errors.js';
 import type { GroupSpec } from '../group-set/group-set.js';
 import { HostedGroups } from '../group-set/hosted-groups.js';
-import { HostLiveness, livenessTiming } from '../peers/host-liveness.js';
+import { HostLiveness, livenessCallbacks, livenessTiming } from '../peers/host-liveness.js';
 import { PeerLinks } from '../peers/peer-links.js';
 import { NO_EPOCH } from '../peers/peer-network.js';
 import { PeerRequests } from '../peers/peer-requests.js';
@@ -42,6 +42,8 @@ export interface NodeSetup {
   readonly members: ReadonlyMap<number, string>;
   readonly transports: readonly Transport[];
   readonly log: LogEngine;
+  /** See `ExpectedLog`. */
+  readonly claimed: readonly number[] | undefined;
   readonly snapshots: SnapshotStore;
   readonly stateMachine: (group: number) => StateMachine;
   /** The groups to open at start. */
@@ -102,7 +104,7 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
       this.#running = running;
       this.#liveness?.start();
       await running.links.listen(setup.members.get(this.id) ?? '');
-      await running.loop.start(setup.specs);
+      await running.loop.start(setup.specs, { established: setup.replicas?.withLog ?? [], claimed: setup.claimed });
       this.linkMembers(running);
     } catch (error) {
       // After a stop, the error only says that the storage is closed.
@@ -165,7 +167,7 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
     const requests: PeerRequests = new PeerRequests({
       runtime,
       epoch: NO_EPOCH,
-      carrier: (node) => ({ request: (body, signal) => links.request(node, body, signal) }),
+      send: (node, body, signal) => links.request(node, body, signal),
     });
     const links = this.#newLinks(setup, hostEpoch, requests);
     const groups = new HostedGroups({
@@ -217,14 +219,9 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
         if (event.name === 'peer.refused') this.#reportRefusal(event.peer, members.has(event.peer), event.error);
       },
       serve: (from, body, signal) => requests.serve(from, body, signal),
-      control: (node, frame) => this.#receiveControl(node, frame),
-      connected: (node, epoch) => this.#liveness?.connected(node, epoch),
-      broken: (node, why) => (why === 'dropped' ? this.#liveness?.forget(node) : this.#liveness?.broken(node)),
-      unreachable: (node) => this.#liveness?.unreachable(node),
-      heard: (node) => this.#liveness?.heard(node),
+      ...livenessCallbacks(() => this.#liveness),
       client: (connection) =>
         connection.destroy(unexpectedResponse('raft node', 'this node serves Raft groups only, not clients')),
-      epochSeen: () => undefined,
     });
   }
 
@@ -238,19 +235,8 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
       timing: livenessTiming(timing.heartbeatTicks * tickMs, timing.electionTicks * tickMs),
       facts: () => ({ hostEpoch, clusterEpoch: 0, topologyVersion: 0, routingVersion: 0 }),
       isSilent: () => loop.isSilent || loop.failure !== undefined,
-      suspected: (node) => groups.hostSuspected(node),
-      dead: (node) => groups.hostDead(node),
-      alive: (node) => groups.hostAlive(node),
-      beat: () => undefined,
+      changed: (node, state) => groups.hostChanged(node, state),
     });
-  }
-
-  #receiveControl(node: number, frame: Uint8Array): void {
-    try {
-      if (frameKind(frame) === FrameKind.HostHeartbeat) this.#liveness?.frame(node, frame);
-    } catch (error) {
-      this.#running?.links.breakLink(node, toFlotillaError(error));
-    }
   }
 
   #checkFolders({ nodeId, folders: theirs }: Hello, folders: MemberFolders | undefined): void {

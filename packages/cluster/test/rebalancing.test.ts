@@ -15,10 +15,10 @@ async function threeNodes(config = {}): Promise<{ world: ClusterWorld; seeds: st
   return { world, seeds: nodes.map(({ address }) => address) };
 }
 
-/** Checks only twice a second, because the check costs more than the simulation in between. */
-async function eventually(world: ClusterWorld, condition: () => boolean): Promise<void> {
-  for (let looks = 0; !condition(); looks++) {
-    expect(looks).toBeLessThan(1_200);
+/** Like `world.until`, but checks only twice a second: a check after each event makes these tests six times slower. */
+async function pollUntil(world: ClusterWorld, condition: () => boolean): Promise<void> {
+  for (let checks = 0; !condition(); checks++) {
+    expect(checks).toBeLessThan(1_200);
     await world.virtual.advance(500);
   }
 }
@@ -45,7 +45,7 @@ describe('a growing cluster', () => {
     }
     const fewest = new Map(GROUPS.map((group) => [group, 3]));
     for (const name of ['d', 'e', 'f']) await world.node(name).start({ seeds });
-    await eventually(world, () => {
+    await pollUntil(world, () => {
       for (const group of GROUPS) {
         const { length } = votersOf(world, group);
         if (length > 0) fewest.set(group, Math.min(length, fewest.get(group) ?? 0));
@@ -71,7 +71,7 @@ describe('a growing cluster', () => {
       await world.allReady(world.node(name));
       await world.virtual.advance(2_000);
     }
-    await eventually(world, () => world.settled(3) && loads(world).join() === '4,4,4,4,4,4');
+    await pollUntil(world, () => world.settled(3) && loads(world).join() === '4,4,4,4,4,4');
     const reports = await world.settle(world.node('a').node.rebalanceLog());
     expect(reports.flatMap(({ moves }) => moves).length).toBe(12);
   });
@@ -84,10 +84,10 @@ describe('a growing cluster', () => {
     for (const name of names) await world.node(name).start({ seeds, label: [zoneOf(name)] });
     await world.allReady(...world.running);
     const zones = new Map(world.running.map(({ name, node }) => [node.nodeId, zoneOf(name)]));
-    await eventually(world, () =>
+    await pollUntil(world, () =>
       GROUPS.every((group) => new Set(votersOf(world, group).map((node) => zones.get(node))).size === 3),
     );
-    await eventually(world, () => loads(world).join() === '4,4,4,4,4,4');
+    await pollUntil(world, () => loads(world).join() === '4,4,4,4,4,4');
   });
 });
 
@@ -96,26 +96,23 @@ describe('a dead node', () => {
     const { world, seeds } = await threeNodes();
     const d = world.node('d');
     await d.start({ seeds });
-    await eventually(world, () => loads(world).join() === '6,6,6,6');
+    await pollUntil(world, () => loads(world).join() === '6,6,6,6');
     const dead = world.running.find((node) => node !== world.leader(0)) as ClusterWorldNode;
     const { nodeId } = dead.node;
     dead.crash();
     await world.virtual.advance(0.8 * MINUTE_MS);
     expect(GROUPS.some((group) => votersOf(world, group).includes(nodeId))).toBe(true);
-    await eventually(
-      world,
-      () => world.settled(3) && GROUPS.every((group) => !votersOf(world, group).includes(nodeId)),
-    );
+    await pollUntil(world, () => world.settled(3) && GROUPS.every((group) => !votersOf(world, group).includes(nodeId)));
     expect(loads(world)).toEqual([8, 8, 8]);
     await dead.start();
-    await eventually(world, () => loads(world).join() === '6,6,6,6');
+    await pollUntil(world, () => loads(world).join() === '6,6,6,6');
     expect(dead.node.groupStatuses().filter(({ group }) => group !== 0).length).toBe(6);
   });
 
   test('keeps its replicas if automatic replacement is turned off', async () => {
     const { world, seeds } = await threeNodes({ replaceDeadAfterMs: 0 });
     await world.node('d').start({ seeds });
-    await eventually(world, () => loads(world).join() === '6,6,6,6');
+    await pollUntil(world, () => loads(world).join() === '6,6,6,6');
     const dead = world.running.find((node) => node !== world.leader(0)) as ClusterWorldNode;
     const { nodeId } = dead.node;
     dead.crash();

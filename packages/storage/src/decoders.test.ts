@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { decodeCatalog, encodeCatalog } from './catalog/catalog-format.js';
 import { entriesOf, JOINT_CONFIGURATION, markAt, scriptedBatches } from './conformance/log-workload.js';
 import type { GroupWrite } from './log-engine.js';
-import { MemoryFiles } from './memory.js';
+import { MemoryFiles } from './memory/memory-files.js';
 import { beginBatch, sealBatch } from './segmented-log/batch-frame.js';
 import { FileLogEngine } from './segmented-log/file-log-engine.js';
 import { decodeGroupWrite, encodeGroupWrite } from './segmented-log/group-record.js';

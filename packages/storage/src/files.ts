@@ -101,3 +101,14 @@ export async function* readAhead<T>(
     await Promise.allSettled(reads);
   }
 }
+
+/** Fills `bytes` from `position`, and returns the part that was read: less than all at the end of the file. */
+export async function readInto(handle: FileHandle, position: number, bytes: Uint8Array): Promise<Uint8Array> {
+  let filled = 0;
+  while (filled < bytes.length) {
+    const read = await handle.readAt(position + filled, bytes.subarray(filled));
+    if (read === 0) break;
+    filled += read;
+  }
+  return bytes.subarray(0, filled);
+}

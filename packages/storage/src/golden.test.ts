@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { JOINT_CONFIGURATION, scriptedBatches, workloadOf } from './conformance/log-workload.js';
 import { differenceOf } from './log/tee-log-engine.js';
-import { MemoryFiles } from './memory.js';
+import { MemoryFiles } from './memory/memory-files.js';
 import { openStorage } from './open-storage.js';
 import { GOLDEN_V1 } from './testdata/golden-v1.js';
 

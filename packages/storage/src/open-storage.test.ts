@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { entriesOf, markAt } from './conformance/log-workload.js';
-import { MemoryFiles } from './memory.js';
+import { MemoryFiles } from './memory/memory-files.js';
 import { type NodeStorage, openStorage } from './open-storage.js';
 
 const runtime = { now: () => 0, randomBytes: (length: number) => new Uint8Array(length).fill(7) };

@@ -4,7 +4,7 @@ import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { Catalog } from './catalog.js';
 import { FileCatalog } from './catalog/file-catalog.js';
-import type { Durability, Files, FolderLock } from './files.js';
+import type { Durability, Files } from './files.js';
 import { OpenLogs } from './log/open-logs.js';
 import type { LogEngine } from './log-engine.js';
 import { FileLogEngine } from './segmented-log/file-log-engine.js';
@@ -66,7 +66,18 @@ export async function openStorage(options: OpenStorageOptions): Promise<NodeStor
       onFirstSave: () => identity.save(new Map([[CATALOG_SAVED, utf8Encode('saved')]])),
     });
     const snapshots = await FileSnapshotStore.open({ files, folder: `${folder}/snapshots`, runtime });
-    return new FileStorage({ ...options, folder }, lock, identity, catalog, snapshots);
+    const logs = new OpenLogs((worker) => openLog({ ...options, folder }, `log-${worker}`, identity));
+    const closeAll = async (): Promise<void> => {
+      try {
+        for (const part of [logs, snapshots, catalog, identity]) await part.close();
+      } finally {
+        await lock.release();
+      }
+    };
+    let closing: Promise<void> | undefined;
+    const close = (): Promise<void> => (closing ??= closeAll());
+    const log = (worker: number): Promise<LogEngine> => logs.open(worker);
+    return { durability: files.durability, log, snapshots, catalog, close, [Symbol.asyncDispose]: close };
   } catch (error) {
     await lock.release();
     throw error;
@@ -81,67 +92,14 @@ function checkNames(names: Iterable<string>, path: string): void {
   }
 }
 
-class FileStorage implements NodeStorage {
-  readonly durability: Durability;
-  readonly catalog: Catalog;
-  readonly snapshots: SnapshotStore;
-  readonly #options: OpenStorageOptions & { readonly folder: string };
-  readonly #lock: FolderLock;
-  readonly #identity: FileCatalog;
-  readonly #logs = new OpenLogs((worker) => this.#openLog(worker));
-  #closed: Promise<void> | undefined;
-
-  constructor(
-    options: OpenStorageOptions & { readonly folder: string },
-    lock: FolderLock,
-    identity: FileCatalog,
-    catalog: Catalog,
-    snapshots: SnapshotStore,
-  ) {
-    this.durability = options.files.durability;
-    this.#options = options;
-    this.#lock = lock;
-    this.#identity = identity;
-    this.catalog = catalog;
-    this.snapshots = snapshots;
-  }
-
-  log(worker: number): Promise<LogEngine> {
-    return this.#logs.open(worker);
-  }
-
-  close(): Promise<void> {
-    this.#closed ??= this.#close();
-    return this.#closed;
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
-  }
-
-  async #openLog(worker: number): Promise<LogEngine> {
-    const { files, folder, runtime = systemRuntime, segmentBytes } = this.#options;
-    const name = `log-${worker}`;
-    const id = (await this.#identity.load()).get(name);
-    return FileLogEngine.open({
-      files,
-      folder: `${folder}/${name}`,
-      runtime,
-      segmentBytes,
-      ...(id === undefined
-        ? { onLogId: (logId: string) => this.#identity.save(new Map([[name, utf8Encode(logId)]])) }
-        : { logId: utf8Decode(id) }),
-    });
-  }
-
-  async #close(): Promise<void> {
-    try {
-      await this.#logs.close();
-      await this.snapshots.close();
-      await this.catalog.close();
-      await this.#identity.close();
-    } finally {
-      await this.#lock.release();
-    }
-  }
+/** Opens the log with the id that `identity` has for it, or records the id of a new log there. */
+async function openLog(
+  { files, folder, runtime = systemRuntime, segmentBytes }: OpenStorageOptions & { readonly folder: string },
+  name: string,
+  identity: Catalog,
+): Promise<LogEngine> {
+  const id = (await identity.load()).get(name);
+  const options = { files, folder: `${folder}/${name}`, runtime, segmentBytes };
+  if (id !== undefined) return FileLogEngine.open({ ...options, logId: utf8Decode(id) });
+  return FileLogEngine.open({ ...options, onLogId: (logId) => identity.save(new Map([[name, utf8Encode(logId)]])) });
 }

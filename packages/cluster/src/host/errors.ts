@@ -1,5 +1,12 @@
-import { FlotillaError } from '@flotilla/errors';
-import { aborted, internalError, invalidArgument, notReady, shutdown } from '@flotilla/errors/internal';
+import { type ErrorDetails, FlotillaError } from '@flotilla/errors';
+import {
+  aborted,
+  type ErrorOverrides,
+  internalError,
+  invalidArgument,
+  notReady,
+  shutdown,
+} from '@flotilla/errors/internal';
 
 /** A thrown value as an Error. */
 export function asError(cause: unknown): Error {
@@ -27,14 +34,17 @@ export function notLeader(group: number, leader: number, address: string | undef
     leader === 0
       ? 'no leader is known: try again after an election timeout'
       : `node ${leader} leads${address === undefined ? '' : ` at ${address}`}: ask there`;
-  return new FlotillaError('NotLeader', {
-    message: `this node does not lead group ${group}; ${where}`,
-    details: {
-      group,
-      ...(leader === 0 ? {} : { leader }),
-      ...(leader === 0 || address === undefined ? {} : { address }),
-    },
-  });
+  const details = leader === 0 ? { group } : { group, leader, ...(address === undefined ? {} : { address }) };
+  return wrongLeader(details, `this node does not lead group ${group}; ${where}`);
+}
+
+/** NotLeader with a message of its own. `details.leader` names the node to ask, if it is known. */
+export function wrongLeader(
+  details: ErrorDetails['NotLeader'],
+  message: string,
+  overrides?: ErrorOverrides,
+): FlotillaError<'NotLeader'> {
+  return new FlotillaError('NotLeader', { message, details, ...overrides });
 }
 
 /** The group stopped before the call. @param doing What failed, such as `taking a snapshot` */
@@ -80,11 +90,44 @@ export function outcomeUnknown(
 }
 
 /** The node does not hold the group, or dropped it while the call waited. */
-export function groupNotFound(group: number): FlotillaError<'GroupNotFound'> {
-  return new FlotillaError('GroupNotFound', {
-    message: `this node holds no replica of group ${group}`,
-    details: { group },
-  });
+export function groupNotFound(
+  group: number,
+  message: string = `this node holds no replica of group ${group}`,
+): FlotillaError<'GroupNotFound'> {
+  return new FlotillaError('GroupNotFound', { message, details: { group } });
+}
+
+/** The configuration of the group does not allow the change. */
+export function confChangeInvalid(details: ErrorDetails['ConfChangeInvalid'], message: string): FlotillaError {
+  return new FlotillaError('ConfChangeInvalid', { message, details });
+}
+
+/** Stored data is lost, or its parts do not fit together. */
+export function storageCorrupt(
+  details: ErrorDetails['StorageCorrupt'],
+  message: string,
+  overrides?: ErrorOverrides,
+): FlotillaError<'StorageCorrupt'> {
+  return new FlotillaError('StorageCorrupt', { message, details, ...overrides });
+}
+
+/** Two nodes belong to different clusters. */
+export function wrongCluster(
+  details: ErrorDetails['WrongCluster'],
+  message: string,
+  overrides?: ErrorOverrides,
+): FlotillaError<'WrongCluster'> {
+  return new FlotillaError('WrongCluster', { message, details, ...overrides });
+}
+
+/** The cluster does not accept this disk or process as the node. */
+export function unknownIncarnation(node: number, message: string): FlotillaError<'UnknownIncarnation'> {
+  return new FlotillaError('UnknownIncarnation', { message, details: { node } });
+}
+
+/** Another node has, or had, this id. */
+export function nodeIdCollision(node: number, message: string): FlotillaError<'NodeIdCollision'> {
+  return new FlotillaError('NodeIdCollision', { message, details: { node } });
 }
 
 /** The node stops, and the request never reached a log. */

@@ -1,6 +1,6 @@
 import { describe, test } from 'vitest';
-import { catalogConformance, catalogCrashConformance } from '../conformance.js';
-import { MemoryFiles } from '../memory.js';
+import { catalogConformance, catalogCrashConformance } from '../conformance/catalog-suite.js';
+import { MemoryFiles } from '../memory/memory-files.js';
 import { FileCatalog } from './file-catalog.js';
 
 describe('FileCatalog', () => {

@@ -1,6 +1,6 @@
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import type { Catalog, CatalogRecord } from '../catalog.js';
-import type { Files } from '../files.js';
+import { type Files, readInto } from '../files.js';
 import { corrupt, failed } from '../storage-errors.js';
 import { decodeCatalog, encodeCatalog } from './catalog-format.js';
 
@@ -136,14 +136,7 @@ export class FileCatalog implements Catalog {
 async function readWhole(files: Files, path: string): Promise<Uint8Array> {
   const handle = await files.open(path);
   try {
-    const bytes = new Uint8Array(await handle.size());
-    let length = 0;
-    while (length < bytes.length) {
-      const read = await handle.readAt(length, bytes.subarray(length));
-      if (read === 0) break;
-      length += read;
-    }
-    return bytes.subarray(0, length);
+    return await readInto(handle, 0, new Uint8Array(await handle.size()));
   } finally {
     await handle.close();
   }

@@ -5,7 +5,7 @@ import type { GroupWrite, LogBatch, LogEngine, LogEngineStats, RecoveredGroup } 
 import { LogShape } from './log-shape.js';
 
 /** The state that the checks keep for a group, besides the range of its log. */
-interface Promised {
+interface GroupHistory {
   hardState: HardState | undefined;
   lastTerm: number;
   lastIndex: number;
@@ -26,7 +26,7 @@ export function checkedLogEngine(engine: LogEngine): LogEngine {
 class CheckedLogEngine implements LogEngine {
   readonly #engine: LogEngine;
   readonly #shape = new LogShape();
-  readonly #promised = new Map<number, Promised>();
+  readonly #histories = new Map<number, GroupHistory>();
   #recovered = false;
   #closed = false;
 
@@ -45,7 +45,7 @@ class CheckedLogEngine implements LogEngine {
     this.#shape.reset(groups);
     for (const { group, hardState, snapshotMark, entries } of groups) {
       const last = entries.at(-1);
-      this.#promised.set(group, {
+      this.#histories.set(group, {
         hardState,
         lastTerm: last?.term ?? snapshotMark?.term ?? 0,
         lastIndex: last?.index ?? snapshotMark?.index ?? 0,
@@ -79,24 +79,24 @@ class CheckedLogEngine implements LogEngine {
 
   #check(write: GroupWrite): void {
     const { group, snapshotMark, hardState, entries } = write;
-    let promised = this.#promised.get(group);
-    if (promised === undefined || write.removed === true) {
-      promised = { hardState: undefined, lastTerm: 0, lastIndex: 0 };
-      this.#promised.set(group, promised);
+    let history = this.#histories.get(group);
+    if (history === undefined || write.removed === true) {
+      history = { hardState: undefined, lastTerm: 0, lastIndex: 0 };
+      this.#histories.set(group, history);
     }
-    if (snapshotMark !== undefined && (write.resetLog === true || snapshotMark.index > promised.lastIndex)) {
-      promised.lastTerm = snapshotMark.term;
-      promised.lastIndex = snapshotMark.index;
+    if (snapshotMark !== undefined && (write.resetLog === true || snapshotMark.index > history.lastIndex)) {
+      history.lastTerm = snapshotMark.term;
+      history.lastIndex = snapshotMark.index;
     }
     checkTerms(group, entries ?? []);
     const last = entries?.at(-1);
     if (last !== undefined) {
-      promised.lastTerm = last.term;
-      promised.lastIndex = last.index;
+      history.lastTerm = last.term;
+      history.lastIndex = last.index;
     }
     if (hardState === undefined) return;
-    checkHardState(group, promised, hardState);
-    promised.hardState = hardState;
+    checkHardState(group, history, hardState);
+    history.hardState = hardState;
   }
 }
 
@@ -111,8 +111,8 @@ function checkTerms(group: number, entries: NonNullable<GroupWrite['entries']>):
   }
 }
 
-function checkHardState(group: number, promised: Promised, next: HardState): void {
-  const { hardState: before, lastIndex, lastTerm } = promised;
+function checkHardState(group: number, history: GroupHistory, next: HardState): void {
+  const { hardState: before, lastIndex, lastTerm } = history;
   invariant(
     next.commit <= lastIndex,
     () => `group ${group}: commit ${next.commit} is above the last index ${lastIndex}`,

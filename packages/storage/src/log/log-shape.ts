@@ -106,12 +106,8 @@ export class LogShape {
     const firstNew = entries?.[0];
     if (entries !== undefined && firstNew !== undefined) shape.next = firstNew.index + entries.length;
     if (compactTo !== undefined) shape.first = Math.max(shape.first, compactTo + 1);
-    if (write.removed === true && isFresh(shape)) this.#groups.delete(group);
+    if (write.removed === true && shape.next === 1 && shape.mark === 0) this.#groups.delete(group);
   }
-}
-
-function isFresh(shape: GroupShape): boolean {
-  return shape.next === 1 && shape.mark === 0;
 }
 
 function refusalOfEntries(entries: readonly Entry[], first: number): string | undefined {

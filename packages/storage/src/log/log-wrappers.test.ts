@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { entriesOf, markAt } from '../conformance/log-workload.js';
 import type { LogBatch } from '../log-engine.js';
-import { MemoryLogEngine } from '../memory.js';
 import { checkedLogEngine } from './checked-log-engine.js';
+import { MemoryLogEngine } from './memory-log-engine.js';
 import { teeLogEngine } from './tee-log-engine.js';
 
 describe('checkedLogEngine', () => {

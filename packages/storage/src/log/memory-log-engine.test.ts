@@ -1,6 +1,6 @@
 import { describe, test } from 'vitest';
-import { logEngineConformance } from '../conformance.js';
-import { MemoryLogEngine } from '../memory.js';
+import { logEngineConformance } from '../conformance/log-engine-suite.js';
+import { MemoryLogEngine } from './memory-log-engine.js';
 
 describe('MemoryLogEngine', () => {
   logEngineConformance(

@@ -1,6 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { filesConformance } from '../conformance.js';
-import { type FilesFault, MemoryFiles, type Survival } from '../memory.js';
+import { filesConformance } from '../conformance/files-suite.js';
+import type { FilesFault } from './files-call.js';
+import { MemoryFiles } from './memory-files.js';
+import type { Survival } from './survival.js';
 
 describe('MemoryFiles', () => {
   filesConformance({ describe, test }, { create: async () => ({ files: new MemoryFiles() }) });

@@ -64,7 +64,7 @@ export class MemoryFiles implements Files {
 
   /** Paths of the open files, sorted, one per handle. Any that remain after everything was closed are leaks. */
   get openHandles(): string[] {
-    return [...this.#handles].map(({ path }) => path).sort(byCodeUnit);
+    return [...this.#handles].map(({ path }) => path).sort();
   }
 
   /** Whether this process has crashed. */
@@ -100,7 +100,7 @@ export class MemoryFiles implements Files {
     return this.#call('list', folder, 0, 0, {
       effect: () => {
         const node = this.#find(folder);
-        return node instanceof MemoryFolder ? [...node.names.keys()].sort(byCodeUnit) : [];
+        return node instanceof MemoryFolder ? [...node.names.keys()].sort() : [];
       },
     });
   }
@@ -220,7 +220,7 @@ export class MemoryFiles implements Files {
       }
     };
     visit(this.#root, '');
-    return list.sort(byCodeUnit);
+    return list.sort();
   }
 
   /**
@@ -307,8 +307,4 @@ export class MemoryFiles implements Files {
       throw failed('open', path, 'its folder does not exist');
     return { folder, name };
   }
-}
-
-function byCodeUnit(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0;
 }

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { entriesOf } from '../conformance/log-workload.js';
-import { MemoryFiles } from '../memory.js';
+import { MemoryFiles } from '../memory/memory-files.js';
 import { FileLogEngine } from './file-log-engine.js';
 
 function open(files: MemoryFiles, segmentBytes = 65_536): Promise<FileLogEngine> {

@@ -27,7 +27,7 @@ export const BATCH_HEADER_BYTES = 28;
 /** Position of the header's own checksum. */
 const OWN_CHECKSUM_AT = 24;
 const WORD = 4;
-const WORDS_A_SECTOR = SECTOR_BYTES / WORD - 1;
+const WORDS_PER_SECTOR = SECTOR_BYTES / WORD - 1;
 const ZEROS = new Uint8Array(SECTOR_BYTES);
 
 /** The tag at the start of every sector of the batch with this sequence. */
@@ -49,8 +49,8 @@ export function batchSectors(payloadBytes: number): number {
  */
 function displacedAt(index: number, sectors: number): number {
   if (index < 0) return sectors * SECTOR_BYTES;
-  const fromLast = Math.floor(index / WORDS_A_SECTOR);
-  return (sectors - fromLast) * SECTOR_BYTES - WORD * (1 + (index % WORDS_A_SECTOR));
+  const fromLast = Math.floor(index / WORDS_PER_SECTOR);
+  return (sectors - fromLast) * SECTOR_BYTES - WORD * (1 + (index % WORDS_PER_SECTOR));
 }
 
 /** Starts a batch in an empty writer. Write the payload next. */

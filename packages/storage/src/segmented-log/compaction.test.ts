@@ -1,9 +1,10 @@
 import { ByteWriter } from '@flotilla/bytes';
 import { describe, expect, test } from 'vitest';
 import { entriesOf, markAt } from '../conformance/log-workload.js';
+import { MemoryLogEngine } from '../log/memory-log-engine.js';
 import { differenceOf } from '../log/tee-log-engine.js';
 import type { LogBatch } from '../log-engine.js';
-import { MemoryFiles, MemoryLogEngine } from '../memory.js';
+import { MemoryFiles } from '../memory/memory-files.js';
 import { beginBatch, sealBatch } from './batch-frame.js';
 import { planCompaction } from './compaction.js';
 import { FileLogEngine } from './file-log-engine.js';

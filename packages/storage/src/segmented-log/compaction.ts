@@ -26,12 +26,12 @@ export interface CompactionPlan {
  * everything that is not live can go.
  *
  * @param sealed The segments before the active one, in order.
- * @param pressed The disk is full: any gain is worth it.
+ * @param isDiskFull Then any gain is worth a compaction.
  */
 export function planCompaction(
   sealed: readonly Segment[],
   segmentBytes: number,
-  pressed: boolean,
+  isDiskFull: boolean,
 ): CompactionPlan | undefined {
   let best: CompactionPlan | undefined;
   let bestValue = Number.NEGATIVE_INFINITY;
@@ -44,7 +44,7 @@ export function planCompaction(
     live += last.liveBytes;
     if (count === 1 && last.header.state === 'compacted' && 2 * live > last.baselineLiveBytes) continue;
     const gain = held - Math.max(segmentBytes, live + SECTOR_BYTES);
-    if (gain < (pressed ? 1 : segmentBytes) || (!pressed && live > gain)) continue;
+    if (gain < (isDiskFull ? 1 : segmentBytes) || (!isDiskFull && live > gain)) continue;
     // Rewritten data counts twice, since much of the data in younger segments will soon be dead anyway.
     if (gain - 2 * live > bestValue) {
       bestValue = gain - 2 * live;
@@ -105,12 +105,7 @@ function liveOf(write: GroupWrite, sequence: number, source: Segment, index: Log
   const hardState = write.hardState !== undefined && sequence === group.hardStateSequence ? write.hardState : undefined;
   const entries = write.entries === undefined ? [] : liveEntries(write.entries, group, source);
   if (mark === undefined && hardState === undefined && entries.length === 0) return undefined;
-  return {
-    group: write.group,
-    snapshotMark: mark,
-    hardState,
-    ...(entries.length === 0 ? {} : { entries }),
-  };
+  return { group: write.group, snapshotMark: mark, hardState, entries };
 }
 
 function liveEntries(entries: readonly Entry[], group: GroupIndex, source: Segment): readonly Entry[] {
@@ -122,12 +117,10 @@ function liveEntries(entries: readonly Entry[], group: GroupIndex, source: Segme
 
 /** Collects batches and writes them in large pieces. */
 class CompactionOutput {
+  readonly content = { contentBytes: 0, batches: 0, headersChecksum: 0 };
   readonly #target: Segment;
   readonly #batch = new ByteWriter(4096);
   readonly #piece = new ByteWriter(4096);
-  #contentBytes = 0;
-  #batches = 0;
-  #headersChecksum = 0;
 
   constructor(target: Segment) {
     this.#target = target;
@@ -135,14 +128,6 @@ class CompactionOutput {
 
   get isPieceFull(): boolean {
     return this.#piece.length >= PIECE_BYTES;
-  }
-
-  get content(): CompactedContent {
-    return {
-      contentBytes: this.#contentBytes,
-      batches: this.#batches,
-      headersChecksum: this.#headersChecksum,
-    };
   }
 
   add(write: GroupWrite): void {
@@ -153,18 +138,18 @@ class CompactionOutput {
   endBatch(sequence: number): void {
     if (this.#batch.length === 0) return;
     const sealed = sealBatch(this.#batch, sequence);
-    this.#headersChecksum = headersChecksum(sealed, this.#headersChecksum);
+    this.content.headersChecksum = headersChecksum(sealed, this.content.headersChecksum);
     this.#piece.raw(sealed);
     this.#batch.reset();
-    this.#batches++;
+    this.content.batches++;
   }
 
   /** Writes the collected piece, or only counts it once the target is full. Resolves to true: continue. */
   async flush(): Promise<true> {
     const piece = this.#piece.view();
-    const at = SECTOR_BYTES + this.#contentBytes;
-    this.#contentBytes += piece.length;
-    if (piece.length > 0 && SECTOR_BYTES + this.#contentBytes <= this.#target.capacityBytes) {
+    const at = SECTOR_BYTES + this.content.contentBytes;
+    this.content.contentBytes += piece.length;
+    if (piece.length > 0 && SECTOR_BYTES + this.content.contentBytes <= this.#target.capacityBytes) {
       await this.#target.handle.writeAt(at, piece);
     }
     this.#piece.reset();

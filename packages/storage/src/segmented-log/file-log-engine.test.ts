@@ -1,8 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { logEngineConformance, logEngineCrashConformance } from '../conformance.js';
+import { logEngineCrashConformance } from '../conformance/log-engine-crash-suite.js';
+import { logEngineConformance } from '../conformance/log-engine-suite.js';
 import { checkedLogEngine } from '../log/checked-log-engine.js';
+import { MemoryLogEngine } from '../log/memory-log-engine.js';
 import { teeLogEngine } from '../log/tee-log-engine.js';
-import { MemoryFiles, MemoryLogEngine } from '../memory.js';
+import { MemoryFiles } from '../memory/memory-files.js';
 import { FileLogEngine } from './file-log-engine.js';
 
 const runtime = { randomBytes: (length: number) => new Uint8Array(length).fill(7) };

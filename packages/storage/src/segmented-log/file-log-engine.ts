@@ -50,12 +50,9 @@ export interface FileLogEngineOptions {
  */
 export class FileLogEngine implements LogEngine {
   readonly durability: Durability;
-  readonly #files: Files;
+  readonly #options: FileLogEngineOptions;
   readonly #folder: string;
-  readonly #runtime: Pick<Runtime, 'randomBytes'>;
   readonly #segmentBytes: number;
-  readonly #expectedId: string | undefined;
-  readonly #onLogId: ((logId: string) => Promise<void>) | undefined;
   readonly #lock: FolderLock;
   readonly #shape = new LogShape();
   readonly #queue: PendingWrite[] = [];
@@ -75,12 +72,9 @@ export class FileLogEngine implements LogEngine {
 
   private constructor(options: FileLogEngineOptions, segmentBytes: number, lock: FolderLock) {
     this.durability = options.files.durability;
-    this.#files = options.files;
+    this.#options = options;
     this.#folder = options.folder;
-    this.#runtime = options.runtime ?? systemRuntime;
     this.#segmentBytes = segmentBytes;
-    this.#expectedId = options.logId;
-    this.#onLogId = options.onLogId;
     this.#lock = lock;
   }
 
@@ -117,9 +111,9 @@ export class FileLogEngine implements LogEngine {
 
   async #recover(): Promise<readonly RecoveredGroup[]> {
     try {
-      const found = await findLog(this.#files, this.#folder, this.#expectedId);
+      const found = await findLog(this.#options.files, this.#folder, this.#options.logId);
       const logId = await this.#openFound(found);
-      if (this.#expectedId === undefined) await this.#onLogId?.(logId);
+      if (this.#options.logId === undefined) await this.#options.onLogId?.(logId);
       this.#shape.reset(found.groups);
       if (this.#state === 'closing') return found.groups;
       this.#state = 'open';
@@ -154,13 +148,15 @@ export class FileLogEngine implements LogEngine {
   }
 
   stats(): LogEngineStats {
-    let segments = 0;
-    let diskBytes = 0;
-    for (const segment of this.#segments()) {
-      segments++;
-      diskBytes += segment.capacityBytes;
-    }
-    return { appends: this.#appends, bytesWritten: this.#bytesWritten, syncs: this.#syncs, segments, diskBytes };
+    const all = this.#segments();
+    const diskBytes = all.reduce((bytes, { capacityBytes }) => bytes + capacityBytes, 0);
+    return {
+      appends: this.#appends,
+      bytesWritten: this.#bytesWritten,
+      syncs: this.#syncs,
+      segments: all.length,
+      diskBytes,
+    };
   }
 
   /** Resolves when no append is queued and no background work is running. For tests, and for inspecting the files. */
@@ -201,8 +197,8 @@ export class FileLogEngine implements LogEngine {
   }
 
   async #openFound(found: FoundLog): Promise<string> {
-    const logId = found.logId ?? this.#runtime.randomBytes(LOG_ID_BYTES);
-    const files = new SegmentFiles(this.#files, this.#folder, logId, found.nextName);
+    const logId = found.logId ?? (this.#options.runtime ?? systemRuntime).randomBytes(LOG_ID_BYTES);
+    const files = new SegmentFiles(this.#options.files, this.#folder, logId, found.nextName);
     const log = assembleLog(found, toHex(logId), files, {
       segmentBytes: this.#segmentBytes,
       hasFailed: () => this.#failure !== undefined,
@@ -210,7 +206,7 @@ export class FileLogEngine implements LogEngine {
     });
     this.#log = log;
     this.#lastSequence = found.lastSequence;
-    await restoreLog(this.#files, this.#folder, files, log.supply, found);
+    await restoreLog(this.#options.files, this.#folder, files, log.supply, found);
     if (log.chain.length === 0) {
       await log.supply.prepare(this.#segmentBytes);
       log.chain.push(...log.supply.ready.splice(0, 1));
@@ -324,7 +320,7 @@ export class FileLogEngine implements LogEngine {
   #rejectQueued(log: OpenLog, write: PendingWrite, cause: unknown): void {
     write.rejectAll(full(this.#folder, cause));
     for (const queued of this.#queue.splice(0)) queued.rejectAll(full(this.#folder, cause));
-    this.#shape.resetTo(log.index.outlines());
+    this.#shape.resetTo(log.index.ranges());
     this.#startBackground();
   }
 

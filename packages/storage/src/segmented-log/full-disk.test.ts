@@ -1,9 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { entriesOf, markAt } from '../conformance/log-workload.js';
 import type { LogBatch } from '../log-engine.js';
-import { MemoryFiles, MemoryLogEngine } from '../memory.js';
 import { seededRandom } from '../conformance/suite.js';
+import { MemoryLogEngine } from '../log/memory-log-engine.js';
 import { differenceOf } from '../log/tee-log-engine.js';
+import { MemoryFiles } from '../memory/memory-files.js';
 import { FileLogEngine } from './file-log-engine.js';
 
 const SEGMENT = 16_384;

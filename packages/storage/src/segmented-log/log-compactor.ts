@@ -31,7 +31,7 @@ interface CopiedContent {
  */
 export class LogCompactor {
   readonly #parts: CompactorParts;
-  #generation: number;
+  #generation = 0;
   #runs = 0;
   /**
    * A plan that had no space or no gain: its live bytes and its last source. It is tried again only after it has become
@@ -47,7 +47,6 @@ export class LogCompactor {
 
   constructor(parts: CompactorParts) {
     this.#parts = parts;
-    this.#generation = 0;
     for (const { header } of parts.chain) {
       if (header.state === 'compacted') this.#generation = Math.max(this.#generation, header.generation);
     }
@@ -107,13 +106,13 @@ export class LogCompactor {
    * it turned out not to be worthwhile.
    */
   async #copy(plan: CompactionPlan): Promise<CopiedContent | undefined> {
-    const { supply, segmentBytes } = this.#parts;
+    const { supply, segmentBytes, index, cancelled } = this.#parts;
     const held = plan.sources.reduce((bytes, source) => bytes + source.capacityBytes, 0);
     let capacityBytes = Math.max(segmentBytes, SECTOR_BYTES + wholeSectors(plan.liveBytes));
     for (;;) {
-      const target = await this.#takeTarget(plan, capacityBytes);
+      const target = await this.#unlessFull(plan, supply.takeTarget(capacityBytes));
       if (target === undefined) return undefined;
-      const content = await this.#copyTo(target, plan);
+      const content = await this.#unlessFull(plan, copyLive(plan.sources, target, index, cancelled));
       if (content !== undefined && SECTOR_BYTES + content.contentBytes <= target.capacityBytes)
         return { target, content };
       await supply.keep(target);
@@ -127,21 +126,10 @@ export class LogCompactor {
     }
   }
 
-  /** Undefined if it was cancelled, or if a copy-on-write file system is full. */
-  async #copyTo(target: Segment, plan: CompactionPlan): Promise<CompactedContent | undefined> {
-    const { index, cancelled } = this.#parts;
+  /** Undefined if the disk is full. On a copy-on-write file system, that can also happen in reserved space. */
+  async #unlessFull<T>(plan: CompactionPlan, step: Promise<T>): Promise<T | undefined> {
     try {
-      return await copyLive(plan.sources, target, index, cancelled);
-    } catch (error) {
-      if (!isFlotillaError(error, 'StorageFull')) throw error;
-      this.#refuse(plan);
-      return undefined;
-    }
-  }
-
-  async #takeTarget(plan: CompactionPlan, capacityBytes: number): Promise<Segment | undefined> {
-    try {
-      return await this.#parts.supply.takeTarget(capacityBytes);
+      return await step;
     } catch (error) {
       if (!isFlotillaError(error, 'StorageFull')) throw error;
       this.#refuse(plan);

@@ -13,7 +13,7 @@ interface Extent {
 }
 
 /** Estimated size of a hard state or a snapshot mark. */
-const FACT_BYTES = 64;
+const FIXED_RECORD_BYTES = 64;
 
 /** A record's share of the size of its batch on disk: the estimated cost of keeping it. */
 export function shareOf(recordBytes: number, payloadBytes: number, sectors: number): number {
@@ -81,32 +81,32 @@ export class LogIndex {
     for (const index of this.groups.values()) {
       if (index.hardStateSegment !== undefined && sources.has(index.hardStateSegment)) {
         index.hardStateSegment = target;
-        target.liveBytes += FACT_BYTES;
+        target.liveBytes += FIXED_RECORD_BYTES;
       }
       if (index.markSegment !== undefined && sources.has(index.markSegment)) {
         index.markSegment = target;
-        target.liveBytes += FACT_BYTES;
+        target.liveBytes += FIXED_RECORD_BYTES;
       }
       mergeExtents(index.extents, sources, target);
     }
   }
 
   /** The ranges against which appends are checked. */
-  *outlines(): Iterable<readonly [group: number, first: number, next: number, mark: number]> {
+  *ranges(): Iterable<readonly [group: number, first: number, next: number, mark: number]> {
     for (const [group, index] of this.groups) yield [group, index.first, index.next, index.markIndex];
   }
 }
 
 function setHardState(index: GroupIndex, segment: Segment | undefined, sequence: number): void {
-  if (index.hardStateSegment !== undefined) index.hardStateSegment.liveBytes -= FACT_BYTES;
-  if (segment !== undefined) segment.liveBytes += FACT_BYTES;
+  if (index.hardStateSegment !== undefined) index.hardStateSegment.liveBytes -= FIXED_RECORD_BYTES;
+  if (segment !== undefined) segment.liveBytes += FIXED_RECORD_BYTES;
   index.hardStateSegment = segment;
   index.hardStateSequence = sequence;
 }
 
 function setMark(index: GroupIndex, segment: Segment | undefined, sequence: number, markIndex: number): void {
-  if (index.markSegment !== undefined) index.markSegment.liveBytes -= FACT_BYTES;
-  if (segment !== undefined) segment.liveBytes += FACT_BYTES;
+  if (index.markSegment !== undefined) index.markSegment.liveBytes -= FIXED_RECORD_BYTES;
+  if (segment !== undefined) segment.liveBytes += FIXED_RECORD_BYTES;
   index.markSegment = segment;
   index.markSequence = sequence;
   index.markIndex = markIndex;

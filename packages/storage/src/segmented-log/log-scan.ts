@@ -115,11 +115,11 @@ export async function readBatches(
     if (!isBatchWhole(header, bytes)) {
       throw corrupt(reader.path, position, `checksum mismatch in batch ${header.sequence}`);
     }
-    const continueWorkload = visit(header, payloadOf(header, bytes), position);
+    const goesOn = visit(header, payloadOf(header, bytes), position);
     lastSequence = header.sequence;
     batches++;
     position += length;
-    if (!(typeof continueWorkload === 'boolean' ? continueWorkload : await continueWorkload)) break;
+    if (!(typeof goesOn === 'boolean' ? goesOn : await goesOn)) break;
   }
   return { lastSequence, batches, headersChecksum: checksum };
 }

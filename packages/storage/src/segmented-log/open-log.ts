@@ -69,8 +69,8 @@ export async function restoreLog(
   await rewriteLastBatch(found);
   await zeroTorn(found);
   for (const segment of found.spare) await supply.release(segment);
-  for (const path of found.unborn) await files.remove(path);
-  if (found.unborn.length > 0) await files.syncFolder(folder);
+  for (const path of found.incomplete) await files.remove(path);
+  if (found.incomplete.length > 0) await files.syncFolder(folder);
 }
 
 async function rewriteLastBatch({ lastBatch }: FoundLog): Promise<void> {

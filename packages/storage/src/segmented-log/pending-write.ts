@@ -57,16 +57,16 @@ export class PendingWrite {
    */
   index(index: LogIndex, sequence: number, segment: Segment, payloadBytes: number, sectors: number): boolean {
     let at = 0;
-    let hasKilled = false;
+    let hasSuperseded = false;
     for (const batch of this.#batches) {
       for (let i = 0; i < batch.length; i++) {
         const write = batch[i];
         if (write === undefined) continue;
         index.apply(write, sequence, segment, shareOf(this.#recordBytes[at++] ?? 0, payloadBytes, sectors));
-        if (write.compactTo !== undefined || write.removed === true || write.resetLog === true) hasKilled = true;
+        if (write.compactTo !== undefined || write.removed === true || write.resetLog === true) hasSuperseded = true;
       }
     }
-    return hasKilled;
+    return hasSuperseded;
   }
 
   resolveAll(): void {

@@ -2,7 +2,7 @@ import { crc32c } from '@flotilla/bytes';
 import { describe, expect, test } from 'vitest';
 import { entriesOf, markAt } from '../conformance/log-workload.js';
 import type { RecoveredGroup } from '../log-engine.js';
-import { MemoryFiles } from '../memory.js';
+import { MemoryFiles } from '../memory/memory-files.js';
 import { FileLogEngine } from './file-log-engine.js';
 import { tagOf } from './batch-frame.js';
 import { encodeSegmentHeader } from './segment-header.js';

@@ -25,7 +25,7 @@ export interface FoundLog {
   /** Unused segments: free ones, and those replaced by a finished compaction. */
   readonly spare: readonly Segment[];
   /** Names of files whose creation was interrupted. They never had any content. */
-  readonly unborn: readonly string[];
+  readonly incomplete: readonly string[];
   /** Position in `chain` of the segment for the next batch. */
   readonly activeAt: number;
   readonly lastSequence: number;
@@ -59,13 +59,13 @@ async function findIn(
   expectedId: string | undefined,
   segments: Segment[],
 ): Promise<FoundLog> {
-  const { unborn, nextName, logId } = await openSegments(files, folder, segments);
+  const { incomplete, nextName, logId } = await openSegments(files, folder, segments);
   if (expectedId !== undefined && logId !== expectedId) {
     throw corrupt(folder, 0, `expected the log ${expectedId}, got ${logId === undefined ? 'none' : logId}`);
   }
   const { chain, spare } = orderSegments(segments);
   const content = await readChain(chain, folder);
-  return { ...content, logId: logId === undefined ? undefined : fromHex(logId), nextName, chain, spare, unborn };
+  return { ...content, logId: logId === undefined ? undefined : fromHex(logId), nextName, chain, spare, incomplete };
 }
 
 /** Opens every segment and reads its header. */
@@ -73,8 +73,8 @@ async function openSegments(
   files: Files,
   folder: string,
   segments: Segment[],
-): Promise<{ unborn: string[]; nextName: number; logId: string | undefined }> {
-  const unborn: string[] = [];
+): Promise<{ incomplete: string[]; nextName: number; logId: string | undefined }> {
+  const incomplete: string[] = [];
   let nextName = 1;
   let logId: string | undefined;
   for (const name of await files.list(folder)) {
@@ -82,7 +82,7 @@ async function openSegments(
     if (number === undefined) continue;
     nextName = Math.max(nextName, number + 1);
     const path = `${folder}/${name}`;
-    const segment = await openSegment(files, path, unborn);
+    const segment = await openSegment(files, path, incomplete);
     if (segment === undefined) continue;
     segments.push(segment.segment);
     const { label } = segment;
@@ -91,14 +91,14 @@ async function openSegments(
     }
     logId = label.logId;
   }
-  return { unborn, nextName, logId };
+  return { incomplete, nextName, logId };
 }
 
 /** Opens one segment, or notes that its creation was interrupted. */
 async function openSegment(
   files: Files,
   path: string,
-  unborn: string[],
+  incomplete: string[],
 ): Promise<{ segment: Segment; label: ReturnType<typeof decodeSegmentHeader> } | undefined> {
   const handle = await files.open(path, { dataSync: true });
   try {
@@ -108,7 +108,7 @@ async function openSegment(
     if (isZero(sector)) {
       await checkAllZeros(new SegmentReader(handle, size), size);
       await handle.close();
-      unborn.push(path);
+      incomplete.push(path);
       return undefined;
     }
     const label = decodeSegmentHeader(sector, path);

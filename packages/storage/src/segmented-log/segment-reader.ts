@@ -1,4 +1,4 @@
-import { type FileHandle } from '../files.js';
+import { type FileHandle, readInto } from '../files.js';
 import { corrupt } from '../storage-errors.js';
 
 const WINDOW_BYTES = 1024 * 1024;
@@ -35,11 +35,8 @@ export class SegmentReader {
     if (this.#window.length < wanted) this.#window = new Uint8Array(wanted);
     this.#start = position;
     this.#length = 0;
-    while (this.#length < wanted) {
-      const read = await this.#handle.readAt(position + this.#length, this.#window.subarray(this.#length, wanted));
-      if (read === 0) throw corrupt(this.path, position + this.#length, 'unexpected end of file');
-      this.#length += read;
-    }
+    this.#length = (await readInto(this.#handle, position, this.#window.subarray(0, wanted))).length;
+    if (this.#length < wanted) throw corrupt(this.path, position + this.#length, 'unexpected end of file');
     return this.#window.subarray(0, length);
   }
 }

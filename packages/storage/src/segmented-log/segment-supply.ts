@@ -37,11 +37,6 @@ export class SegmentSupply {
     return this.#isFull;
   }
 
-  /** The preparation in progress, if any. */
-  get preparing(): Promise<void> | undefined {
-    return this.#preparing;
-  }
-
   /** Prepares another segment of at least this size. @throws StorageFull, without any change */
   async prepare(capacityBytes: number): Promise<void> {
     while (this.#preparing !== undefined) await this.#preparing;

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { snapshotStoreConformance, snapshotStoreCrashConformance } from '../conformance.js';
-import { MemoryFiles } from '../memory.js';
+import { snapshotStoreCrashConformance } from '../conformance/snapshot-store-crash-suite.js';
+import { snapshotStoreConformance } from '../conformance/snapshot-store-suite.js';
+import { MemoryFiles } from '../memory/memory-files.js';
 import { FileSnapshotStore } from './file-snapshot-store.js';
 
 const confState = { voters: [1], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };

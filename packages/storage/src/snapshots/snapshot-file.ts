@@ -1,5 +1,5 @@
 import { bulkCrc32c } from '@flotilla/bytes';
-import { type FileHandle, readAhead, SECTOR_BYTES } from '../files.js';
+import { type FileHandle, readAhead, readInto, SECTOR_BYTES } from '../files.js';
 import { corrupt } from '../storage-errors.js';
 import {
   decodeProgress,
@@ -53,7 +53,7 @@ export class SnapshotFile {
       const progress = decodeProgress(
         await readRange(this.handle, this.#headerBytes + slot * SECTOR_BYTES, SECTOR_BYTES),
       );
-      if (typeof progress === 'object') found.push(progress);
+      if (progress !== undefined) found.push(progress);
     }
     return found.sort((a, b) => b.turn - a.turn);
   }
@@ -106,14 +106,4 @@ export class SnapshotFile {
 /** Reads a range; returns fewer bytes at the end of the file. */
 function readRange(handle: FileHandle, position: number, length: number): Promise<Uint8Array> {
   return readInto(handle, position, new Uint8Array(length));
-}
-
-async function readInto(handle: FileHandle, position: number, bytes: Uint8Array): Promise<Uint8Array> {
-  let filled = 0;
-  while (filled < bytes.length) {
-    const read = await handle.readAt(position + filled, bytes.subarray(filled));
-    if (read === 0) break;
-    filled += read;
-  }
-  return bytes.subarray(0, filled);
 }

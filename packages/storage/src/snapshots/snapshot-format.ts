@@ -4,7 +4,7 @@ import { SECTOR_BYTES } from '../files.js';
 import { PREAMBLE_BYTES, readPreamble, writePreamble } from '../format-preamble.js';
 import type { SnapshotMark } from '../log-engine.js';
 import { SNAPSHOT_MARK_FIELDS } from '../segmented-log/group-record.js';
-import { isSealed, isZero, seal, wholeSectors } from '../segmented-log/sectors.js';
+import { isSealed, seal, wholeSectors } from '../segmented-log/sectors.js';
 import { corrupt, readOrCorrupt } from '../storage-errors.js';
 
 /*
@@ -85,14 +85,13 @@ export function encodeProgress(progress: SnapshotProgress): Uint8Array {
   return seal(encode(PROGRESS, progress), SECTOR_BYTES);
 }
 
-/** Decodes a progress sector. `blank`: it was never written. `damaged`: its checksum does not match. */
-export function decodeProgress(sector: Uint8Array): SnapshotProgress | 'blank' | 'damaged' {
-  if (isZero(sector)) return 'blank';
-  if (sector.length < SECTOR_BYTES || !isSealed(sector, SECTOR_BYTES)) return 'damaged';
+/** Decodes a progress sector. Undefined if it was never written, or is damaged. */
+export function decodeProgress(sector: Uint8Array): SnapshotProgress | undefined {
+  if (sector.length < SECTOR_BYTES || !isSealed(sector, SECTOR_BYTES)) return undefined;
   try {
     return PROGRESS.read(new ByteReader(sector));
   } catch (error) {
-    if (error instanceof MalformedBytes) return 'damaged';
+    if (error instanceof MalformedBytes) return undefined;
     throw error;
   }
 }

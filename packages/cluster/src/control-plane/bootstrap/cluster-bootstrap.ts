@@ -175,7 +175,7 @@ export class ClusterBootstrap {
   }
 }
 
-/** Not JoinNoSeeds: the disk may only be mounted late, so a restart can help. */
+/** The code is JoinExhausted and not JoinNoSeeds, because a restart helps if the disk was only mounted late. */
 function noOtherSeed(): FlotillaError<'JoinExhausted'> {
   return new FlotillaError('JoinExhausted', {
     message:

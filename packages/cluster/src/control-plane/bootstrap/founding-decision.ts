@@ -31,7 +31,7 @@ export function decideFounding(findings: SeedFindings, forced: boolean): Foundin
   const wait = (reason: string): FoundingDecision => ({ kind: 'wait', reason, isSmallest });
   const at = (kind: SeedFinding['kind']): string[] => found.flatMap(([seed, each]) => (each.kind === kind ? seed : []));
   if (first === undefined || at('self').length === 0) return { kind: 'join', isNext: true };
-  if (at('member').length > 0) return { kind: 'join', isNext: !isBehindFree(found) };
+  if (at('member').length > 0) return { kind: 'join', isNext: !hasSmallerFreeSeed(found) };
   for (const [by, finding] of found)
     if (finding.kind === 'refusing') return { kind: 'refused', by, error: finding.error };
   const [founding] = at('founding');
@@ -49,7 +49,7 @@ export function decideFounding(findings: SeedFindings, forced: boolean): Foundin
   );
 }
 
-function isBehindFree(found: readonly (readonly [string, SeedFinding])[]): boolean {
+function hasSmallerFreeSeed(found: readonly (readonly [string, SeedFinding])[]): boolean {
   const kinds = found.map(([, { kind }]) => kind);
   return kinds.slice(0, kinds.indexOf('self')).includes('free');
 }

@@ -1,12 +1,12 @@
 import { toHex } from '@flotilla/bytes';
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
 import { notReady, timedOut } from '@flotilla/errors/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
 import { type Runtime, withDeadline } from '@flotilla/runtime';
 import { negotiateVersion, WIRE_VERSIONS } from '@flotilla/wire';
 import { understoodLevel } from '@flotilla/wire/internal';
 import { waitUntil } from '../../host/async/waits.js';
-import { abortedByCaller } from '../../host/errors.js';
+import { abortedByCaller, wrongLeader } from '../../host/errors.js';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import { validateLevel, validateRequestedId } from '../../host/peers/hello-validation.js';
 import type { RequestSender } from '../../host/peers/peer-requests.js';
@@ -61,8 +61,7 @@ export class JoinServer {
    * NodeIdCollision, InvalidArgument, LimitExceeded, Timeout
    */
   async join(request: JoinRequest, from: RequestSender, signal: AbortSignal): Promise<JoinAnswer> {
-    this.#checkReady();
-    if (!this.#options.acting()) throw this.#redirect(from.remote.address);
+    this.#checkLeading(from);
     return this.#admit(validateJoin(request, from, this.#options.view.state), signal);
   }
 
@@ -79,9 +78,13 @@ export class JoinServer {
 
   /** Admits a node whose request another member checked and forwarded. @throws any error of `join` */
   async joinForwarded(join: ForwardedJoin, from: RequestSender, signal: AbortSignal): Promise<JoinAnswer> {
+    this.#checkLeading(from);
+    return this.#admit(join, signal);
+  }
+
+  #checkLeading(from: RequestSender): void {
     this.#checkReady();
     if (!this.#options.acting()) throw this.#redirect(from.remote.address);
-    return this.#admit(join, signal);
   }
 
   #checkReady(): void {
@@ -111,16 +114,9 @@ export class JoinServer {
     const { node, addresses } = leader;
     const address = addresses.find((each) => schemeOf(each) === schemeOf(joiner)) ?? addresses[0];
     const details = { group: METADATA_GROUP, leader: node };
-    if (address === undefined) {
-      return new FlotillaError('NotLeader', {
-        message: `node ${node} leads group 0, and cannot be dialled: have a member forward`,
-        details,
-      });
-    }
-    return new FlotillaError('NotLeader', {
-      message: `ask node ${node} at ${address}, which leads group 0`,
-      details: { ...details, address },
-    });
+    if (address === undefined)
+      return wrongLeader(details, `node ${node} leads group 0, and cannot be dialled: have a member forward`);
+    return wrongLeader({ ...details, address }, `ask node ${node} at ${address}, which leads group 0`);
   }
 
   async #untilPlaced(node: number, signal: AbortSignal): Promise<void> {

@@ -28,7 +28,7 @@ interface Recovery {
 
 /** The stored state that a node reads before it opens any group. */
 export interface NodeRecord extends HostRecord {
-  /** 16 hexadecimal digits, minted when the data folder was formatted; undefined for a fresh folder. */
+  /** 16 hexadecimal digits, drawn at random when the data folder was formatted; undefined for a fresh folder. */
   readonly incarnation: string | undefined;
   /** 0 until the node has one. */
   readonly nodeId: number;

@@ -1,7 +1,7 @@
-import { FlotillaError } from '@flotilla/errors';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { Hello } from '@flotilla/wire';
 import { isLaterIncarnation } from '@flotilla/wire/internal';
+import { wrongCluster } from '../../host/errors.js';
 
 /** Options for `RivalClusters`. */
 export interface RivalClustersOptions {
@@ -77,7 +77,7 @@ export class RivalClusters {
       const rival = before.find(({ seed }) => known.has(seed));
       if (rival !== undefined && isAlone()) {
         const details = { ours: self.clusterId, theirs: rival.clusterId ?? '' };
-        throw new FlotillaError('WrongCluster', { message: advice(before), details });
+        throw wrongCluster(details, advice(before));
       }
       await delay(runtime, SURVEY_INTERVAL_MS, signal);
     }

@@ -28,7 +28,7 @@ export interface LeaderAnnouncement {
   readonly term: number;
 }
 
-/** Groups that the sender leads: soft state, fed by elections. */
+/** Tells a peer which groups the sender leads. The peer keeps this as a hint only. */
 export const LEADER_ANNOUNCEMENT: RequestKind<readonly LeaderAnnouncement[], undefined> = {
   id: RequestId.LeaderAnnouncement,
   name: 'announcement of leaders',
@@ -100,7 +100,7 @@ export const TRANSFER: RequestKind<TransferCommand, undefined> = {
 /** The cluster level that `CATCH_UP` needs. */
 export const CATCH_UP_LEVEL = 2;
 
-/** Names a group. The node answers when it has applied all that the group had committed at the time of the question. */
+/** Asks a node to catch up with a group. It answers once it has applied what was committed when it was asked. */
 export const CATCH_UP: RequestKind<number, undefined> = {
   id: RequestId.CatchUp,
   name: 'catch up with a group',

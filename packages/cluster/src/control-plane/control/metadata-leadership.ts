@@ -4,10 +4,10 @@ import { METADATA_GROUP } from '@flotilla/routing';
 import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import type { ProposalSink } from '../../host/group/completion-sink.js';
 import type { LeaderChange } from '../../host/group/group-status.js';
-import type { Pass } from '../control/reconcile-loop.js';
 import type { ClusterEventListener } from '../events/cluster-event.js';
 import { encodeMetadataEntry, type MetadataEntry } from '../metadata/metadata-entry.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
+import type { Pass } from './reconcile-loop.js';
 
 /** Options for `MetadataLeadership`. */
 export interface MetadataLeadershipOptions {

@@ -8,7 +8,7 @@ test('a lagging replica of group 0 pulls the metadata, even if another peer lags
   const view = new MetadataView();
   const call = vi.fn<() => Promise<unknown>>(async () => view.state);
   const parts = { groups: { hasGroup: () => true }, peers: { call } } as unknown as MetadataPullsOptions;
-  const pulls = new MetadataPulls({ ...parts, runtime: world.createRuntime(), view, replicaPatienceMs: 500 });
+  const pulls = new MetadataPulls({ ...parts, runtime: world.createRuntime(), view, replicaWaitMs: 500 });
   for (let beat = 0; beat <= 5; beat++) {
     expect(call).not.toHaveBeenCalled();
     pulls.onHeartbeat(2, { topologyVersion: 0, routingVersion: 0 });

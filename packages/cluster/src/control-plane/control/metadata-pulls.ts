@@ -10,7 +10,7 @@ interface Versions {
 /** Options for `MetadataPulls`. */
 export interface MetadataPullsOptions extends Pick<ControlContext, 'runtime' | 'view' | 'groups' | 'peers'> {
   /** How long a node with a replica of group 0 waits before it asks (ms): the replica usually catches up by itself. */
-  readonly replicaPatienceMs: number;
+  readonly replicaWaitMs: number;
 }
 
 /**
@@ -29,11 +29,11 @@ export class MetadataPulls {
 
   /** Handles the versions in a peer's heartbeat. */
   onHeartbeat(node: number, heard: Versions): void {
-    const { runtime, groups, replicaPatienceMs } = this.#options;
+    const { runtime, groups, replicaWaitMs } = this.#options;
     if (this.#has(heard)) return;
     // Only catching up ends the wait. A node with the same versions may be just as far behind.
     if (this.#behind === undefined || this.#has(this.#behind)) this.#behind = { ...heard, sinceMs: runtime.now() };
-    const patienceMs = groups.hasGroup(METADATA_GROUP) ? replicaPatienceMs : 0;
+    const patienceMs = groups.hasGroup(METADATA_GROUP) ? replicaWaitMs : 0;
     if (!this.#pulling && runtime.now() - this.#behind.sinceMs >= patienceMs) void this.#pull(node);
   }
 

@@ -1,4 +1,4 @@
-import type { Pass } from '../control/reconcile-loop.js';
+import type { Pass } from './reconcile-loop.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 
 /** The longest time that a change of placement waits for its save, in ms. */

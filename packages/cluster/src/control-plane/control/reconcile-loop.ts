@@ -62,7 +62,7 @@ export class ReconcileLoop {
   #stopping: AbortSignal | undefined;
   #changes: Change[] = [];
   #isWoken = false;
-  /** Counts the passes that followed a wake. */
+  /** Counts the wakes that were handled, so that a task can tell whether one came while it ran. */
   #generation = 0;
   #isScheduled = false;
   #timer: { readonly dueMs: number; readonly handle: Timer } | undefined;

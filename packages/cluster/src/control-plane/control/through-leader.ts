@@ -1,6 +1,7 @@
-import { type ErrorCode, FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { type ErrorCode, type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
+import { wrongLeader } from '../../host/errors.js';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { RequestKind } from '../../host/peers/peer-requests.js';
 import type { Peers } from './peers.js';
@@ -108,8 +109,5 @@ export function leaderUnknown(group: number): FlotillaError {
 export function redirect(finder: LeaderFinder, group: number = METADATA_GROUP): FlotillaError {
   const leader = finder.leaderOf(group);
   if (leader === undefined || leader === finder.nodeId) return leaderUnknown(group);
-  return new FlotillaError('NotLeader', {
-    message: `group ${group} is led by node ${leader}`,
-    details: { group, leader },
-  });
+  return wrongLeader({ group, leader }, `group ${group} is led by node ${leader}`);
 }

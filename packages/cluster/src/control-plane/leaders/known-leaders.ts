@@ -23,15 +23,10 @@ export class KnownLeaders implements LeaderFinder {
 
   leaderOf(group: number): number | undefined {
     const hint = this.hints.get(group);
+    const live = this.#live.get(group);
     // A replica that was removed from its group hears of no later election.
-    const isReplicaBehind = hint !== undefined && hint.term > (this.#live.get(group)?.term ?? 0);
-    return isReplicaBehind ? hint.leader : (this.ofReplica(group) ?? hint?.leader);
-  }
-
-  /** The leader as this node's own replica sees it. */
-  ofReplica(group: number): number | undefined {
-    const live = this.#live.get(group)?.leader ?? 0;
-    return live === 0 ? undefined : live;
+    const isReplicaBehind = hint !== undefined && hint.term > (live?.term ?? 0);
+    return isReplicaBehind || live === undefined || live.leader === 0 ? hint?.leader : live.leader;
   }
 
   learnLeader(group: number, leader: number | undefined): void {

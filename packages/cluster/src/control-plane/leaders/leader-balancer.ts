@@ -25,9 +25,9 @@ const TRANSFERS_MAX = 2;
 /** Election timeouts that balancing pauses after a change in the cluster, so that it does not disturb a failover. */
 const QUIET_ELECTIONS = 2;
 /** Election timeouts that a group is left alone after a failed transfer. */
-const PENALTY_ELECTIONS = 10;
+const BACKOFF_ELECTIONS = 10;
 /** A group whose leader moved by load keeps the new one for this long (ms). */
-const LOAD_REST_MS = 300_000;
+const LOAD_COOLDOWN_MS = 300_000;
 /** Time after a transfer until all nodes know the new leader (ms). */
 const SETTLING_MS = 50;
 
@@ -39,11 +39,11 @@ const SETTLING_MS = 50;
 export class LeaderBalancer {
   readonly #options: LeaderBalancerOptions;
   /** Groups with a transfer in progress, and when it counts as settled. */
-  readonly #underWay = new Map<number, number>();
+  readonly #transferring = new Map<number, number>();
   /** Until when a group is left alone because its transfer failed. */
-  readonly #penalised = new Map<number, number>();
+  readonly #backoffUntilMs = new Map<number, number>();
   /** Until when a group keeps a leader that it got by load. */
-  readonly #resting = new Map<number, number>();
+  readonly #cooldownUntilMs = new Map<number, number>();
   #loads: ReadonlyMap<number, number> | undefined;
   #quietFromMs: number | undefined;
   /** A plan reads every group, so it is made periodically and after a transfer, and not at each wake. */
@@ -63,39 +63,39 @@ export class LeaderBalancer {
     if (this.#quietFromMs === undefined || pass.changes.some((change) => this.#disturbs(change))) {
       this.#quietFromMs = pass.nowMs + QUIET_ELECTIONS * electionTimeoutMs;
     }
-    for (const [group, settledMs] of this.#underWay) {
+    for (const [group, settledMs] of this.#transferring) {
       if (!pass.isDue(settledMs)) continue;
-      this.#underWay.delete(group);
+      this.#transferring.delete(group);
       this.#nextPlanMs = pass.nowMs;
     }
     if (!metadata.acting || !pass.isDue(Math.max(this.#quietFromMs, this.#nextPlanMs))) return;
     this.#nextPlanMs = pass.nowMs + electionTimeoutMs;
     pass.runAt(this.#nextPlanMs);
     const eligible = this.#eligible();
-    this.#start(pass, this.#offDrainingSelf(eligible));
+    this.#start(pass, this.#planOwnHandover(eligible));
     const groups = this.#groups();
     const movable = groups.filter((led) => this.#isMovable(led));
-    const even = planLeaderTransfers(movable, { eligible, transfersMax: TRANSFERS_MAX - this.#underWay.size });
-    this.#start(pass, even.length > 0 ? even : this.#byLoad(groups, eligible));
+    const even = planLeaderTransfers(movable, { eligible, transfersMax: TRANSFERS_MAX - this.#transferring.size });
+    this.#start(pass, even.length > 0 ? even : this.#planByLoad(groups, eligible));
   }
 
   /** The balancer's own transfers do not delay it, and neither does a node that never votes. */
   #disturbs(change: Change): boolean {
-    if (change.kind === 'leader') return !this.#underWay.has(change.group);
+    if (change.kind === 'leader') return !this.#transferring.has(change.group);
     if (!('node' in change) || change.kind === 'peer-connected') return change.kind === 'metadata';
     return this.#options.metadata.state.topology.nodes.get(change.node)?.voter !== false;
   }
 
-  /** A leader that must leave its group does not rest, since a move or drain waits for it. */
+  /** A leader that must leave its group has no cooldown, since a move or drain waits for it. */
   #isMovable({ group, leader, voters }: LedGroup): boolean {
     const now = this.#options.runtime.now();
-    const rests = voters.includes(leader) && (this.#resting.get(group) ?? 0) > now;
-    return !rests && (this.#penalised.get(group) ?? 0) <= now;
+    const isCoolingDown = voters.includes(leader) && (this.#cooldownUntilMs.get(group) ?? 0) > now;
+    return !isCoolingDown && (this.#backoffUntilMs.get(group) ?? 0) <= now;
   }
 
-  #byLoad(groups: readonly LedGroup[], eligible: ReadonlySet<number>): readonly LeaderTransfer[] {
+  #planByLoad(groups: readonly LedGroup[], eligible: ReadonlySet<number>): readonly LeaderTransfer[] {
     const loads = this.#loads;
-    if (loads === undefined || this.#underWay.size > 0) return [];
+    if (loads === undefined || this.#transferring.size > 0) return [];
     this.#loads = undefined;
     const pieces = groups.map(({ group, leader, voters }) => ({
       group,
@@ -104,8 +104,8 @@ export class LeaderBalancer {
       mayGoTo: (node: number) => this.#isMovable({ group, leader, voters }) && voters.includes(node),
     }));
     const transfers = planLoadExchange(pieces, eligible);
-    const restsUntilMs = this.#options.runtime.now() + LOAD_REST_MS;
-    for (const { group } of transfers) this.#resting.set(group, restsUntilMs);
+    const untilMs = this.#options.runtime.now() + LOAD_COOLDOWN_MS;
+    for (const { group } of transfers) this.#cooldownUntilMs.set(group, untilMs);
     return transfers;
   }
 
@@ -125,7 +125,7 @@ export class LeaderBalancer {
   }
 
   /** If this node is draining, it also gives up the leadership of group 0. */
-  #offDrainingSelf(eligible: ReadonlySet<number>): readonly LeaderTransfer[] {
+  #planOwnHandover(eligible: ReadonlySet<number>): readonly LeaderTransfer[] {
     const { nodeId, metadata } = this.#options;
     const { topology, routing } = metadata.state;
     if (topology.nodes.get(nodeId)?.state !== 'draining') return [];
@@ -135,19 +135,20 @@ export class LeaderBalancer {
 
   #start(pass: Pass, transfers: readonly LeaderTransfer[]): void {
     for (const transfer of transfers) {
-      if (!this.#underWay.has(transfer.group)) pass.start(`transfer ${transfer.group}`, () => this.#transfer(transfer));
+      if (!this.#transferring.has(transfer.group))
+        pass.start(`transfer ${transfer.group}`, () => this.#transfer(transfer));
     }
   }
 
   async #transfer({ group, from, to }: LeaderTransfer): Promise<void> {
     const { runtime, commands, electionTimeoutMs } = this.#options;
-    this.#underWay.set(group, Infinity);
+    this.#transferring.set(group, Infinity);
     try {
       await commands.transferLeadership(from, group, to);
     } catch {
-      this.#penalised.set(group, runtime.now() + PENALTY_ELECTIONS * electionTimeoutMs);
+      this.#backoffUntilMs.set(group, runtime.now() + BACKOFF_ELECTIONS * electionTimeoutMs);
     }
-    this.#underWay.set(group, runtime.now() + SETTLING_MS);
+    this.#transferring.set(group, runtime.now() + SETTLING_MS);
   }
 }
 

@@ -136,7 +136,7 @@ function ignorableDeadNodes(
   return [...new Set(intended)].filter((id) => !isReachable(id) && !voting.has(id));
 }
 
-/** The usual advice, to replace the node, would not help if the replacement is already in the group. */
+/** Rewords the refusal if the replacement is already in the group, since "replace the node" would be no help. */
 function refusedReplacement(refusal: TooFewVoters, replacement: number, { metadata }: DecidingLeader): FlotillaError {
   if (refusal.code !== 'UnsafeMembershipChange') return refusal;
   const { node, group } = refusal.details;

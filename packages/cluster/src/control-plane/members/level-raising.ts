@@ -6,7 +6,7 @@ import { levelSupport } from '../metadata/cluster-level.js';
 const CHECK_ELECTIONS = 30;
 /** The epoch of a cluster's first leader. */
 const FIRST_EPOCH = 1;
-/** The level of the first release that could restore a cluster. It is also that of leases. */
+/** The level that a restored cluster needs to serve leases. */
 const RESTORED_LEVEL = 2;
 
 /**

@@ -1,6 +1,7 @@
-import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { invalidArgument, notReady } from '@flotilla/errors/internal';
 import type { GroupPlacement, RoutingTable } from '@flotilla/routing';
+import { wrongCluster } from '../../host/errors.js';
 import { admitEmpty, applyChange, applyDeparture, applyPlacement } from './metadata-changes.js';
 import type { MetadataEntry } from './metadata-entry.js';
 import { APPLIED, type MetadataResult } from './metadata-result.js';
@@ -90,10 +91,10 @@ function founded(state: MetadataState, entry: MetadataEntry & { readonly kind: '
   const { clusterId, replicationFactor, topology, routing } = entry;
   if (state.clusterId === clusterId) return state;
   if (state.clusterId !== undefined) {
-    throw new FlotillaError('WrongCluster', {
-      message: `this group belongs to cluster ${state.clusterId}; it cannot be founded again as ${clusterId}`,
-      details: { ours: state.clusterId, theirs: clusterId },
-    });
+    throw wrongCluster(
+      { ours: state.clusterId, theirs: clusterId },
+      `this group belongs to cluster ${state.clusterId}; it cannot be founded again as ${clusterId}`,
+    );
   }
   return { ...state, clusterId, replicationFactor, topology, routing, targets: targetsOf(routing) };
 }

@@ -14,7 +14,7 @@ export function unsafeChange(
   return new FlotillaError('UnsafeMembershipChange', { message, details });
 }
 
-/** Two cluster levels do not fit together. */
+/** An operation or a node needs another cluster level. */
 export function levelMismatch(ours: number, theirs: number, message: string): FlotillaError<'IncompatibleVersion'> {
   return incompatibleVersion(`cluster level ${ours}`, `cluster level ${theirs}`, message);
 }

@@ -1,4 +1,4 @@
-import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { isFlotillaError } from '@flotilla/errors';
 import { invalidArgument } from '@flotilla/errors/internal';
 import {
   type AdmissionRequest,
@@ -20,6 +20,7 @@ import {
   withNodeState,
   withVshardMoved,
 } from '@flotilla/routing/internal';
+import { nodeIdCollision } from '../../host/errors.js';
 import { ascends, type ClusterChange, type TopologyChange } from './cluster-change.js';
 import type { MetadataEntry } from './metadata-entry.js';
 import { APPLIED, type MetadataResult } from './metadata-result.js';
@@ -120,10 +121,10 @@ function reserve(state: MetadataState, id: number): Changed {
   const { topology } = state;
   const node = id === 0 ? topology.lastNodeId + 1 : id;
   if (topology.nodes.has(node)) {
-    throw new FlotillaError('NodeIdCollision', {
-      message: `node id ${node} is taken, and ids are never reused. Choose another id, or leave it unset`,
-      details: { node },
-    });
+    throw nodeIdCollision(
+      node,
+      `node id ${node} is taken, and ids are never reused. Choose another id, or leave it unset`,
+    );
   }
   const result = { node, value: APPLIED.value };
   if (node <= topology.lastNodeId) return { state, result };

@@ -111,7 +111,7 @@ export class ClusterMember {
       save: (changed) => this.#saving(options.catalog.saveGroups(changed)),
       failed: (error) => this.#catalogFailed(error),
     });
-    this.#pulls = new MetadataPulls({ runtime, view, groups, peers, replicaPatienceMs: config.electionTimeoutMs });
+    this.#pulls = new MetadataPulls({ runtime, view, groups, peers, replicaWaitMs: config.electionTimeoutMs });
     const isReady = (): boolean => this.#ready;
     const context = { ...options, groups, firstSnapshots, replicas, peers, stopping, isReady };
     this.control = new ControlPlane(context);
@@ -136,7 +136,7 @@ export class ClusterMember {
       runtime,
       carrier: links,
       timing: livenessTiming(heartbeatMs, electionTimeoutMs),
-      facts: () => ({
+      payload: () => ({
         hostEpoch,
         clusterEpoch: epoch.current(),
         topologyVersion: view.state.topology.version,
@@ -147,7 +147,7 @@ export class ClusterMember {
         this.data.groups.hostChanged(node, state);
         this.control.peerChanged(node, state);
       },
-      beat: (node, heartbeat) => {
+      onHeartbeat: (node, heartbeat) => {
         epoch.observe(heartbeat.clusterEpoch);
         this.#pulls.onHeartbeat(node, heartbeat);
         if (this.control.isUpToDate(node, heartbeat)) this.replicas.viewConfirmed();

@@ -145,10 +145,10 @@ export class ControlPlane implements GroupObserver {
 
   leaderChanged(change: LeaderChange): void {
     const { group, leader, term, role } = change;
-    const isAnother = this.leaders.changed(change);
+    const isNewLeader = this.leaders.changed(change);
     if (role === Role.Leader) this.loop.wake({ kind: 'elected', group, term });
     if (group === METADATA_GROUP) this.#leadership.leaderChanged(change);
-    if (!isAnother) return;
+    if (!isNewLeader) return;
     this.#options.onEvent({ name: 'leader.changed', group, leader, term });
     this.loop.wake({ kind: 'leader', group });
   }

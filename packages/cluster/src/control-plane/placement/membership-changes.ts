@@ -1,7 +1,6 @@
-import { FlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
 import { ConfChangeType, type ConfState } from '@flotilla/raft-core';
-import { notLeader } from '../../host/errors.js';
+import { confChangeInvalid, groupNotFound, notLeader } from '../../host/errors.js';
 import type { HostedGroups, WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { MembershipAnswer, MembershipCommand } from '../control/member-requests.js';
 import { quorumLost } from '../metadata/cluster-errors.js';
@@ -25,10 +24,7 @@ export async function changeMembership(
   const status = host.status(group);
   if (status.role !== 'leader') throw notLeader(group, status.leader ?? 0, undefined);
   if (status.incarnation !== incarnation) {
-    throw new FlotillaError('GroupNotFound', {
-      message: `group ${group} is here in incarnation ${status.incarnation}, not ${incarnation}`,
-      details: { group },
-    });
+    throw groupNotFound(group, `group ${group} is here in incarnation ${status.incarnation}, not ${incarnation}`);
   }
   const conf = status.confState;
   const present = conf.voters.includes(node) || conf.votersOutgoing.includes(node) || isLearner(conf, node);
@@ -70,7 +66,7 @@ async function handOver(
   const [to] = others.toSorted((a, b) => matchOf(b) - matchOf(a));
   if (to === undefined) {
     const reason = `node ${host.nodeId} is the only voter of group ${group}`;
-    throw new FlotillaError('ConfChangeInvalid', { message: reason, details: { group, reason } });
+    throw confChangeInvalid({ group, reason }, reason);
   }
   await host.transferLeadership(group, to, options);
 }

@@ -1,6 +1,6 @@
 /** Time between the starts of two moves, in ms. */
 const GAP_MS = 300;
-/** The same in a busy cluster, where the catch-up and clean-up of one move should end before the next begins. */
+/** The gap in a busy cluster, where the catch-up and clean-up of one move should end before the next begins. */
 const BUSY_GAP_MS = 1_000;
 /** A cluster is busy above this many requests per second. */
 const BUSY_REQUESTS = 100;

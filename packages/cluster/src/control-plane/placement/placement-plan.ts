@@ -55,7 +55,7 @@ export function groupsToEnter(state: MetadataState, node: number): readonly numb
   return [...state.targets.values()].filter((target) => isMember(target, node)).map((target) => target.group);
 }
 
-/** The groups among these that the node has not entered yet, according to their leaders. */
+/** The groups of `groupsToEnter` that have not added the node yet, according to their leaders. */
 export function groupsMissing(state: MetadataState, node: number): readonly number[] {
   return groupsToEnter(state, node).filter((group) => !isMember(state.routing.groups.get(group), node));
 }

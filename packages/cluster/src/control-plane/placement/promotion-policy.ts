@@ -47,13 +47,13 @@ export class PromotionPolicy implements LearnerPromotion {
     const { view, peers } = this.#options;
     const { state } = view;
     const isUp = (node: number): boolean => peers.isReachable(node) && peers.isAlive(node);
-    const there = caughtUp.filter(isUp);
+    const live = caughtUp.filter(isUp);
     const mayReplace = (voter: number): boolean =>
       state.level < CATCH_UP_LEVEL || !isUp(voter) || this.#learners.isReady(group, learner);
-    const led = { group, leader: peers.nodeId, conf, isActive, caughtUp: there, mayReplace };
+    const led = { group, leader: peers.nodeId, conf, isActive, caughtUp: live, mayReplace };
     const change = promotionOf(state, led, learner);
     // A node whose process just ended counts as active for a moment longer.
-    return change === undefined && there.length < caughtUp.length ? 'later' : change;
+    return change === undefined && live.length < caughtUp.length ? 'later' : change;
   }
 
   proposed(group: number, learner: number, index: number, error: Error | undefined): void {

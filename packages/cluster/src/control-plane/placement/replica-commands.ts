@@ -1,6 +1,7 @@
-import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { isFlotillaError } from '@flotilla/errors';
 import { timedOut } from '@flotilla/errors/internal';
 import { withDeadline } from '@flotilla/runtime';
+import { wrongLeader } from '../../host/errors.js';
 import type { HostedGroups, WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { ControlContext } from '../control/control-context.js';
 import {
@@ -30,11 +31,11 @@ export async function transferTo(
   await groups.transferLeadership(group, to, wait);
   const { leader } = groups.status(group);
   if (leader === undefined || leader === to) return;
-  throw new FlotillaError('NotLeader', {
-    message: `the leadership of group ${group} moved, but to node ${leader} and not to node ${to}`,
-    details: { group, leader },
-    outcome: 'unknown',
-  });
+  throw wrongLeader(
+    { group, leader },
+    `the leadership of group ${group} moved, but to node ${leader} and not to node ${to}`,
+    { outcome: 'unknown' },
+  );
 }
 
 /** Options for `ReplicaCommands`. */

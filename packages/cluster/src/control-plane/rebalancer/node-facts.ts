@@ -17,7 +17,7 @@ export function inputOfLoads(state: MetadataState, loads: readonly NodeLoad[]): 
   return placementInput(state, answered, factsOf(loads));
 }
 
-/** The same input for only a share of a group, from 0 to 1: the part that a split would take off. */
+/** The placement input for only a share of a group, from 0 to 1: the part that a split would take off. */
 export function withShare(input: PlacementInput, group: number, share: number): PlacementInput {
   const shrunk = ({ quotas, replicas }: NodeMemory): NodeMemory => {
     const footprint = [...(replicas.get(group) ?? [])].map(([quota, bytes]) => [quota, share * bytes] as const);

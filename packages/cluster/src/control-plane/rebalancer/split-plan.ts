@@ -53,8 +53,8 @@ export async function planSplit(findings: SplitFindings): Promise<PlannedSplit |
   for (const group of groups) {
     const owned = vshardsOfGroup(state.routing, group);
     const replicas = targetOf(state, group).voters.map((node) => totalsOn(loads, node, group));
-    const isAble = replicas.every((replica) => replica?.canFork === true && replica.isShortOfMemory !== true);
-    if (cooling.has(group) || !isAtRest(state, group) || owned.length < 2 || !isAble) continue;
+    const canSplit = replicas.every((replica) => replica?.canFork === true && replica.isShortOfMemory !== true);
+    if (cooling.has(group) || !isAtRest(state, group) || owned.length < 2 || !canSplit) continue;
     const bytes = Math.min(...replicas.map((replica) => replica?.bytes ?? 0));
     const split = (await splitBySize(findings, group, owned, bytes)) ?? splitByLoad(findings, group, owned);
     if (split !== undefined) return split;
@@ -72,12 +72,13 @@ async function splitBySize(
   if (splitBytes === 0 || bytes <= splitBytes) return undefined;
   const sizes = await sizesOf(group, bytes);
   const vshards = leaving(owned, sizes ?? [], splitBytes);
-  const helps = sizes === undefined ? !wasSplitInVain(findings, group) : sum(vshards, sizes) >= RELIEF_MIN * splitBytes;
+  const helps =
+    sizes === undefined ? !lastSplitMovedNothing(findings, group) : sum(vshards, sizes) >= RELIEF_MIN * splitBytes;
   return helps ? { group, vshards, reason: 'size' } : undefined;
 }
 
-/** Without sizes by vShard, the evidence is the other half of the group's last split: it got next to nothing. */
-function wasSplitInVain({ state: { routing }, loads, splitBytes }: SplitFindings, group: number): boolean {
+/** Whether the other half of the group's last split is nearly empty. Used if sizes by vShard are unknown. */
+function lastSplitMovedNothing({ state: { routing }, loads, splitBytes }: SplitFindings, group: number): boolean {
   const other = childrenOf(routing, group).at(-1) ?? parentOf(routing, group);
   if (other === undefined || (vshardCounts(routing).get(other) ?? 0) < 2) return false;
   return loads.every(({ node }) => (totalsOn(loads, node, other)?.bytes ?? 0) < RELIEF_MIN * splitBytes);

@@ -40,8 +40,8 @@ export function replicaRecoveries(
     const { lastIndex = 0, lastTerm = 0, commitIndex = 0 } = replica ?? {};
     const split = state.splits.find(({ child }) => child === group);
     const isInParent = split !== undefined && (replicas.get(split.parent)?.lastIndex ?? 0) > 0;
-    const isThere = lastIndex > 0 || isInParent || group === METADATA_GROUP;
-    const role = isThere ? roleOf(placement, node) : 'none';
+    const hasData = lastIndex > 0 || isInParent || group === METADATA_GROUP;
+    const role = hasData ? roleOf(placement, node) : 'none';
     return {
       group,
       vshards: vshardsOfGroup(state.routing, group),

@@ -6,7 +6,7 @@ import { REPAIR_LEVEL } from '../metadata/repair-changes.js';
 import { isMajority } from '../placement/placement-plan.js';
 
 /** Election timeouts after which a node votes anyway: data groups must not depend on group 0. */
-const PATIENCE_ELECTIONS = 20;
+const TIMEOUT_ELECTIONS = 20;
 
 /**
  * Keeps nodes that a repair took out of the cluster from electing a leader among themselves when they start again.
@@ -24,7 +24,7 @@ export class RestartFence {
     this.#runtime = runtime;
     this.#view = view;
     this.#peers = peers;
-    this.#untilMs = view.state.level < REPAIR_LEVEL ? 0 : runtime.now() + PATIENCE_ELECTIONS * electionTimeoutMs;
+    this.#untilMs = view.state.level < REPAIR_LEVEL ? 0 : runtime.now() + TIMEOUT_ELECTIONS * electionTimeoutMs;
   }
 
   mayVote(group: number): boolean {

@@ -1,5 +1,5 @@
 /** Runs the tasks of one key in order, and tasks of different keys concurrently. */
-export class Exclusive {
+export class KeyedMutex {
   readonly #tails = new Map<number, Promise<unknown>>();
 
   /** Runs `task` once all earlier ones of its key have ended. */

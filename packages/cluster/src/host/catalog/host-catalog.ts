@@ -15,9 +15,10 @@ import {
   varint,
   versioned,
 } from '@flotilla/bytes/internal';
-import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { unsupportedVersion } from '@flotilla/errors/internal';
 import type { Catalog } from '@flotilla/storage';
+import { storageCorrupt } from '../errors.js';
 
 /** A replica that this node holds, as its catalog lists it. */
 export interface HeldGroup {
@@ -81,11 +82,11 @@ export class CatalogKey<T> {
   }
 
   #corrupt(offset: number, reason: string, cause: unknown): FlotillaError {
-    return new FlotillaError('StorageCorrupt', {
-      message: `the catalog's value '${this.#name}' cannot be read: ${reason}`,
-      details: { path: `catalog/${this.#name}`, offset, reason },
-      cause,
-    });
+    return storageCorrupt(
+      { path: `catalog/${this.#name}`, offset, reason },
+      `the catalog's value '${this.#name}' cannot be read: ${reason}`,
+      { cause },
+    );
   }
 }
 

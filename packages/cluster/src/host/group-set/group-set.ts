@@ -6,7 +6,7 @@ import { Group, type GroupOwner } from '../group/group.js';
 import type { StateMachine } from '../state-machine.js';
 import { Observers } from './observers.js';
 
-/** A group that this node holds, as its catalog lists it. `founders` is used only if the log is empty. */
+/** How to open a replica. `founders` is used only if the log is empty. */
 export interface GroupSpec {
   readonly group: number;
   /** As in the routing table. Frames of another incarnation are refused. */

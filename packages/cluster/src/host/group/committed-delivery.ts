@@ -96,7 +96,7 @@ export class CommittedDelivery {
     this.#installing = undefined;
     this.#confState = mark.confState;
     this.bytesSinceSnapshot = 0;
-    this.#visible(mark.index);
+    this.#advanceApplied(mark.index);
     return true;
   }
 
@@ -149,8 +149,8 @@ export class CommittedDelivery {
         this.#deliverConfChange(delivery);
         return;
       case 'empty':
-        this.#visible(last);
-        for (const entry of entries) this.#skipped(entry.index, entry.term, undefined);
+        this.#advanceApplied(last);
+        for (const entry of entries) this.#appliedNonCommand(entry.index, entry.term, undefined);
     }
   }
 
@@ -158,7 +158,7 @@ export class CommittedDelivery {
     const { machine, requests } = this.#group;
     const results = applyChecked(machine, entries);
     this.bytesSinceSnapshot += bytes;
-    this.#visible(last);
+    this.#advanceApplied(last);
     const { table, confChanges } = requests;
     if (table.size > 0) {
       for (let at = 0; at < entries.length; at++) {
@@ -179,8 +179,8 @@ export class CommittedDelivery {
     this.#confState = raw.applyConfChange(change, last);
     requests.lease.end();
     log.confChanged(last);
-    this.#visible(last);
-    this.#skipped(last, lastTerm, this.#confState);
+    this.#advanceApplied(last);
+    this.#appliedNonCommand(last, lastTerm, this.#confState);
     host.observer.confChangeApplied({
       group,
       index: last,
@@ -192,12 +192,12 @@ export class CommittedDelivery {
     });
   }
 
-  #visible(index: number): void {
+  #advanceApplied(index: number): void {
     this.#group.watermark.advance(index);
     this.#group.requests.reads.appliedTo(index);
   }
 
-  #skipped(index: number, term: number, confState: ConfState | undefined): void {
+  #appliedNonCommand(index: number, term: number, confState: ConfState | undefined): void {
     const { table, confChanges } = this.#group.requests;
     if (table.size > 0) table.skipped(index, term);
     confChanges.applied(index, term, confState);

@@ -8,7 +8,7 @@ import {
   type RawNode,
   Role,
 } from '@flotilla/raft-core';
-import { notLeader, outcomeUnknown, overloaded, proposalDropped } from '../errors.js';
+import { confChangeInvalid, notLeader, outcomeUnknown, overloaded, proposalDropped } from '../errors.js';
 import type { StateMachine } from '../state-machine.js';
 import type { ProposalSink, ReadSink } from './completion-sink.js';
 import { ConfChangeProposals, type ConfChangeSink } from './conf-change-proposals.js';
@@ -255,7 +255,7 @@ export class GroupRequests {
     const { commands, sinks, slots } = this.#queue.take();
     const result = this.#group.raw.propose(commands);
     if (!result.ok) {
-      const error = this.#refused(result);
+      const error = this.#proposalError(result);
       for (let at = 0; at < sinks.length; at++) (sinks[at] as ProposalSink).failed(slots[at] as number, error);
       return;
     }
@@ -265,7 +265,7 @@ export class GroupRequests {
     }
   }
 
-  #refused(result: ProposalRefused): FlotillaError {
+  #proposalError(result: ProposalRefused): FlotillaError {
     switch (result.reason) {
       case 'no-leader':
       case 'not-leader':
@@ -285,22 +285,22 @@ export class GroupRequests {
     const { raw } = this.#group;
     for (const { change, sink } of this.#queuedConfChanges.splice(0)) {
       const result = raw.proposeConfChange(change);
-      if (!result.ok) sink.failed(this.#refused(result));
+      if (!result.ok) sink.failed(this.#proposalError(result));
       else if (result.replaced === undefined) this.confChanges.add(result.index, result.term, sink);
-      else sink.failed(this.#replaced(result.replaced));
+      else sink.failed(this.#confChangeError(result.replaced));
     }
   }
 
-  #replaced(reason: ConfChangeRefusal): FlotillaError {
+  #confChangeError(reason: ConfChangeRefusal): FlotillaError {
     if (reason === 'not-joint' || reason === 'impossible') {
       const why =
         reason === 'not-joint'
           ? 'the group is not in a joint configuration'
           : 'it would leave no voters, or change more than one voter without a joint configuration';
-      return new FlotillaError('ConfChangeInvalid', {
-        message: `the configuration of group ${this.#group.id} does not allow the change: ${why}`,
-        details: { group: this.#group.id, reason },
-      });
+      return confChangeInvalid(
+        { group: this.#group.id, reason },
+        `the configuration of group ${this.#group.id} does not allow the change: ${why}`,
+      );
     }
     return new FlotillaError('ConfChangeInProgress', {
       message: `another membership change of group ${this.#group.id} is in flight: wait until it is applied, then try again`,

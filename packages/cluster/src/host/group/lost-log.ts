@@ -1,5 +1,6 @@
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
 import type { Message, RawNode, StepResult } from '@flotilla/raft-core';
+import { storageCorrupt } from '../errors.js';
 import type { GroupTiming } from './group-options.js';
 
 /**
@@ -31,11 +32,10 @@ export class LostLog {
     this.#beyondLog++;
     if (this.#beyondLog * this.#timing.heartbeatTicks < this.#timing.electionTicks) return undefined;
     const reason = `its log ends at ${this.#raw.lastIndex}, and node ${from}, which leads, has seen it acknowledge ${commit}`;
-    return new FlotillaError('StorageCorrupt', {
-      message:
-        `the log of group ${this.#group} is not the one that this node had: ${reason}. An older copy of the data folder was put back, or the log was ` +
+    return storageCorrupt(
+      { path: `group ${this.#group}`, offset: 0, reason },
+      `the log of group ${this.#group} is not the one that this node had: ${reason}. An older copy of the data folder was put back, or the log was ` +
         'lost: start with an empty folder as a new node and replace this one by it (members replace)',
-      details: { path: `group ${this.#group}`, offset: 0, reason },
-    });
+    );
   }
 }

@@ -71,7 +71,7 @@ export class ReadQueue {
   }
 
   /**
-   * The core confirmed `context` at `index`. That answers all reads that arrived before this request, but no later
+   * The core confirmed the request `context` at `index`. That answers all reads that arrived before this request, but no later
    * ones. Returns when the last of them was asked, by this node's clock; undefined if none was waiting.
    */
   confirmed(context: number, index: number): number | undefined {

@@ -1,7 +1,8 @@
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
 import { invalidConfig } from '@flotilla/errors/internal';
 import type { HardState } from '@flotilla/raft-core';
 import type { GroupWrite, RecoveredGroup, SnapshotMark, StoredSnapshot } from '@flotilla/storage';
+import { storageCorrupt } from '../errors.js';
 import { EMPTY_LOG, type GroupLogStart } from '../group/group-log.js';
 
 /** How a group starts from its stored log and snapshot. */
@@ -85,10 +86,10 @@ function markOf(stored: StoredSnapshot): SnapshotMark {
 }
 
 function corrupt(group: number, reason: string): FlotillaError<'StorageCorrupt'> {
-  return new FlotillaError('StorageCorrupt', {
-    message: `the stored data of group ${group} is inconsistent: ${reason}. This replica must not vote; remove it and add it again, so that its peers rebuild it`,
-    details: { path: `group ${group}`, offset: 0, reason },
-  });
+  return storageCorrupt(
+    { path: `group ${group}`, offset: 0, reason },
+    `the stored data of group ${group} is inconsistent: ${reason}. This replica must not vote; remove it and add it again, so that its peers rebuild it`,
+  );
 }
 
 /**
@@ -142,10 +143,9 @@ export function checkLog(found: ReadonlyMap<number, RecoveredGroup>, { establish
   const lost = established.filter((group) => !found.has(group));
   if (lost.length === 0) return;
   const reason = `the log of groups ${lost.join(', ')} is gone, and the catalog says that there was one`;
-  throw new FlotillaError('StorageCorrupt', {
-    message:
-      `${reason}: without it this node could vote twice. Restore the data folder as a whole, or start with an empty one as a new node ` +
+  throw storageCorrupt(
+    { path: 'log', offset: 0, reason },
+    `${reason}: without it this node could vote twice. Restore the data folder as a whole, or start with an empty one as a new node ` +
       'and replace this one by it (members replace)',
-    details: { path: 'log', offset: 0, reason },
-  });
+  );
 }

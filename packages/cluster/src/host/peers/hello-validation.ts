@@ -1,10 +1,11 @@
 import { toHex } from '@flotilla/bytes';
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
 import { incompatibleVersion, notReady, unauthorized, unexpectedResponse } from '@flotilla/errors/internal';
 import type { NodeInfo } from '@flotilla/routing';
 import { certificateClaims, type RemoteIdentity } from '@flotilla/transport';
 import type { Hello } from '@flotilla/wire';
 import { isLaterIncarnation, understoodLevel } from '@flotilla/wire/internal';
+import { nodeIdCollision, unknownIncarnation, wrongCluster } from '../errors.js';
 
 /** The identity in this node's hello. */
 export interface LocalIdentity {
@@ -58,7 +59,7 @@ export function validateMember(
   const known = directory(nodeId);
   if (known === undefined) throw notReady(`node ${nodeId} at ${remote.address} is not known here yet`);
   if (known.state === 'decommissioned') throw removedFromCluster(nodeId);
-  if (known.incarnation !== incarnation) throw unknownIncarnation(nodeId, known.incarnation, incarnation);
+  if (known.incarnation !== incarnation) throw otherDisk(nodeId, known.incarnation, incarnation);
   if (expected !== undefined && expected !== nodeId) {
     throw unexpectedResponse(remote.address, `${remote.address} answers as node ${nodeId}, not as node ${expected}`);
   }
@@ -157,10 +158,7 @@ export function validateClient(hello: Hello, remote: RemoteIdentity, local: Loca
 
 function sameCluster(theirs: string, ours: string, address: string): void {
   if (theirs === ours) return;
-  throw new FlotillaError('WrongCluster', {
-    message: wrongClusterMessage(theirs, ours, address),
-    details: { ours, theirs },
-  });
+  throw wrongCluster({ ours, theirs }, wrongClusterMessage(theirs, ours, address));
 }
 
 function wrongClusterMessage(theirs: string, ours: string, address: string): string {
@@ -189,7 +187,7 @@ export function excludedByRecovery(
   const present = [details.ours, details.theirs].find((other) => isLaterIncarnation(other, clusterId));
   if (present === undefined) return undefined;
   const message = recoveredWithout('this node', clusterId, present);
-  return new FlotillaError('WrongCluster', { message, details: { ours: clusterId, theirs: present }, cause });
+  return wrongCluster({ ours: clusterId, theirs: present }, message, { cause });
 }
 
 function otherNode(address: string, claimed: number, named: readonly number[]): FlotillaError {
@@ -200,40 +198,35 @@ function otherNode(address: string, claimed: number, named: readonly number[]): 
 }
 
 /** The refusal of a node whose disk differs from the one that the cluster has recorded. */
-function unknownIncarnation(node: number, known: string, shown: string | undefined): FlotillaError {
-  return new FlotillaError('UnknownIncarnation', {
-    message:
-      `node ${node} was known by the disk ${known} and now shows ${shown ?? 'none'}: its disk was wiped or exchanged, and it must not vote ` +
+function otherDisk(node: number, known: string, shown: string | undefined): FlotillaError {
+  return unknownIncarnation(
+    node,
+    `node ${node} was known by the disk ${known} and now shows ${shown ?? 'none'}: its disk was wiped or exchanged, and it must not vote ` +
       `as the node that it was. Start it as a new node, then run: members replace ${node} NEW`,
-    details: { node },
-  });
+  );
 }
 
 /** The refusal of a process whose node was started again meanwhile, from a copy of its data folder. */
 export function startedElsewhere(node: number, where: string | undefined): FlotillaError {
   const suffix = where === undefined ? '' : `, reached at ${where}`;
-  return new FlotillaError('UnknownIncarnation', {
-    message:
-      `node ${node} runs twice: another process was started later with a copy of this data folder${suffix}. Two processes must not vote as one ` +
+  return unknownIncarnation(
+    node,
+    `node ${node} runs twice: another process was started later with a copy of this data folder${suffix}. Two processes must not vote as one ` +
       'node. Stop one of them, remove its data folder, and start the other again',
-    details: { node },
-  });
+  );
 }
 
 /** The refusal of a node that was removed from the cluster. */
 export function removedFromCluster(node: number): FlotillaError {
-  return new FlotillaError('UnknownIncarnation', {
-    message: `node ${node} was taken out of the cluster; its id is not used again. Start it with an empty data folder and --existing-cluster to join again`,
-    details: { node },
-  });
+  return unknownIncarnation(
+    node,
+    `node ${node} was taken out of the cluster; its id is not used again. Start it with an empty data folder and --existing-cluster to join again`,
+  );
 }
 
 function ownId(node: number, address: string, itself: boolean): FlotillaError {
   if (itself) {
     return unexpectedResponse(address, `${address} leads back to this node itself`);
   }
-  return new FlotillaError('NodeIdCollision', {
-    message: `the node at ${address} calls itself node ${node}, which is this node's id`,
-    details: { node },
-  });
+  return nodeIdCollision(node, `the node at ${address} calls itself node ${node}, which is this node's id`);
 }

@@ -49,7 +49,7 @@ class Tracker {
         breakLink: (_node, error) => this.broken.push(error.message),
       },
       isSilent: () => this.isSilent,
-      facts: () => ({ hostEpoch: 3, clusterEpoch: 0, topologyVersion: 0, routingVersion: 0 }),
+      payload: () => ({ hostEpoch: 3, clusterEpoch: 0, topologyVersion: 0, routingVersion: 0 }),
       changed: (node, state) => this.changes.push(`${this.virtual.now()} ${state} ${node}`),
     });
     this.liveness.start();
@@ -61,11 +61,11 @@ class Tracker {
   }
 
   receive(hostEpoch: number): void {
-    const facts = { clusterEpoch: 0, topologyVersion: 0, routingVersion: 0 };
+    const payload = { clusterEpoch: 0, topologyVersion: 0, routingVersion: 0 };
     this.#sequence++;
     this.liveness.frame(
       2,
-      encodeHostHeartbeat({ ...facts, hostEpoch, sequence: this.#sequence, echo: this.hears ? this.#heard : 0 }),
+      encodeHostHeartbeat({ ...payload, hostEpoch, sequence: this.#sequence, echo: this.hears ? this.#heard : 0 }),
     );
   }
 

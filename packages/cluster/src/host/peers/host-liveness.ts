@@ -53,13 +53,13 @@ export interface HostLivenessOptions {
   readonly carrier: HeartbeatCarrier;
   readonly timing: LivenessTiming;
   /** Called for each round of heartbeats. */
-  readonly facts: () => HeartbeatPayload;
+  readonly payload: () => HeartbeatPayload;
   /** Whether this node must not send heartbeats, because its disk hangs or is full. */
   readonly isSilent: () => boolean;
   /** `dead` or `alive` follows `suspected`. A restarted node is reported as `dead` right before `alive`. */
   readonly changed: (node: number, state: HostState) => void;
   /** A heartbeat arrived. Its versions show whether the sender is behind. */
-  readonly beat?: (node: number, heartbeat: HostHeartbeat) => void;
+  readonly onHeartbeat?: (node: number, heartbeat: HostHeartbeat) => void;
 }
 
 interface Host {
@@ -193,7 +193,7 @@ export class HostLiveness {
       host.state = 'alive';
       this.#options.changed(node, 'alive');
     }
-    this.#options.beat?.(node, heartbeat);
+    this.#options.onHeartbeat?.(node, heartbeat);
     // This aligns the nodes' heartbeats, so an idle one wakes once per round, not once per peer.
     if (nowMs > this.#dueAtMs - this.#options.timing.heartbeatMs / 2) this.#heartbeatNow();
   }
@@ -205,12 +205,12 @@ export class HostLiveness {
   }
 
   #heartbeat(): void {
-    const { runtime, timing, facts } = this.#options;
+    const { runtime, timing } = this.#options;
     const nowMs = runtime.now();
     const pausedMs = nowMs - this.#dueAtMs;
     this.#scheduleHeartbeat();
     if (pausedMs > timing.heartbeatMs) this.#discountPause(pausedMs, nowMs);
-    const payload = facts();
+    const payload = this.#options.payload();
     for (const [node, host] of this.#hosts) {
       if (host.state === 'suspected') {
         if (nowMs - host.brokenAtMs >= timing.suspectMs) this.unreachable(node);

@@ -27,7 +27,7 @@ export interface LearnerPromotion {
   proposed?(group: number, learner: number, index: number, error: Error | undefined): void;
 }
 
-interface Watched {
+interface LearnerState {
   /**
    * Commit index at the last tick; undefined until there was one, and after a promotion was refused: it is offered
    * again a tick later.
@@ -48,7 +48,7 @@ interface Watched {
 export class LearnerPromoter {
   readonly #groups: GroupSet;
   readonly #promotion: LearnerPromotion;
-  readonly #watched = new Map<Group, Watched>();
+  readonly #states = new Map<Group, LearnerState>();
   #progressed: Group[] = [];
 
   /** @param promotion Without it, learners stay learners */
@@ -61,12 +61,12 @@ export class LearnerPromoter {
 
   /** Forgets the decisions about a group's learners. */
   forget(group: Group | undefined): void {
-    if (group !== undefined) this.#watched.delete(group);
+    if (group !== undefined) this.#states.delete(group);
   }
 
   /** Offers all learners again. */
   reconsider(): void {
-    for (const watched of this.#watched.values()) watched.declined.clear();
+    for (const state of this.#states.values()) state.declined.clear();
     for (const group of this.#groups.withLearners) group.unquiesce();
   }
 
@@ -74,7 +74,7 @@ export class LearnerPromoter {
   ticked(): void {
     for (const group of this.#groups.withLearners) {
       this.#consider(group);
-      this.#watch(group).commitAtTick = group.raw.commit;
+      this.#stateOf(group).commitAtTick = group.raw.commit;
     }
   }
 
@@ -92,8 +92,8 @@ export class LearnerPromoter {
   }
 
   #consider(group: Group): void {
-    const watched = this.#watch(group);
-    const { commitAtTick } = watched;
+    const state = this.#stateOf(group);
+    const { commitAtTick } = state;
     if (commitAtTick === undefined || !this.#mayChange(group)) return;
     const isActive = (node: number): boolean => group.isRecentlyActive(node);
     const complete = group.confState.learners.filter((learner) => {
@@ -102,10 +102,10 @@ export class LearnerPromoter {
     });
     const caughtUp = complete.filter(isActive);
     // A learner that was declined alone may be promoted together with another.
-    if (caughtUp.some((learner) => !watched.caughtUp.has(learner))) watched.declined.clear();
-    watched.caughtUp = new Set(caughtUp);
+    if (caughtUp.some((learner) => !state.caughtUp.has(learner))) state.declined.clear();
+    state.caughtUp = new Set(caughtUp);
     for (const learner of complete) {
-      if (watched.declined.has(learner)) continue;
+      if (state.declined.has(learner)) continue;
       const change = this.#promotion.promote(group.id, learner, group.confState, isActive, caughtUp);
       if (change === 'later') {
         // Retried at the next message: at a tick, check-quorum may just have marked all peers inactive. A quiescent
@@ -114,7 +114,7 @@ export class LearnerPromoter {
         continue;
       }
       if (change === undefined) {
-        watched.declined.add(learner);
+        state.declined.add(learner);
         continue;
       }
       group.requests.addConfChange(change, {
@@ -122,7 +122,7 @@ export class LearnerPromoter {
         failed: (error: FlotillaError) => {
           // Waits for the next tick. After an immediate refusal, as during a leadership transfer, it would retry in a
           // loop.
-          watched.commitAtTick = undefined;
+          state.commitAtTick = undefined;
           this.#promotion.proposed?.(group.id, learner, 0, error);
         },
       });
@@ -141,12 +141,12 @@ export class LearnerPromoter {
     );
   }
 
-  #watch(group: Group): Watched {
-    let watched = this.#watched.get(group);
-    if (watched === undefined) {
-      watched = { commitAtTick: undefined, declined: new Set(), caughtUp: new Set() };
-      this.#watched.set(group, watched);
+  #stateOf(group: Group): LearnerState {
+    let state = this.#states.get(group);
+    if (state === undefined) {
+      state = { commitAtTick: undefined, declined: new Set(), caughtUp: new Set() };
+      this.#states.set(group, state);
     }
-    return watched;
+    return state;
   }
 }

@@ -115,7 +115,7 @@ export class SessionStateMachine implements StateMachine {
       this.#trimAt(command.index, results);
       const split = decodeSplitCommand(command.data);
       if (split === undefined) {
-        this.#take(command, at, results);
+        this.#enqueue(command, at, results);
       } else {
         // A fork must include all earlier commands and their results.
         this.#flush(results);
@@ -148,7 +148,7 @@ export class SessionStateMachine implements StateMachine {
     };
   }
 
-  #take(command: Command, at: number, results: Uint8Array[]): void {
+  #enqueue(command: Command, at: number, results: Uint8Array[]): void {
     const envelope = decode(command);
     if (envelope.kind === 'malformed') {
       results[at] = failedResult(envelope.error);
@@ -167,7 +167,7 @@ export class SessionStateMachine implements StateMachine {
         this.#run.push({ index: command.index, term: command.term, data: envelope.command });
         return;
       case 'command':
-        this.#takeSessionCommand(command, envelope, at, results);
+        this.#enqueueSessionCommand(command, envelope, at, results);
         return;
       case 'register':
         this.#table.open(envelope.clientId, envelope.vshard, envelope.ttlMs);
@@ -177,7 +177,7 @@ export class SessionStateMachine implements StateMachine {
     }
   }
 
-  #takeSessionCommand(command: Command, envelope: SessionCommand, at: number, results: Uint8Array[]): void {
+  #enqueueSessionCommand(command: Command, envelope: SessionCommand, at: number, results: Uint8Array[]): void {
     const { clientId, vshard, sequence } = envelope;
     const session = this.#table.use(clientId, vshard);
     if (session === undefined) {

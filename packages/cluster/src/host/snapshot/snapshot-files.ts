@@ -2,7 +2,7 @@ import type { FlotillaError } from '@flotilla/errors';
 import { shutdown } from '@flotilla/errors/internal';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import type { SnapshotMark, SnapshotStore, StoredSnapshot } from '@flotilla/storage';
-import { Exclusive } from '../async/task-queues.js';
+import { KeyedMutex } from '../async/task-queues.js';
 import type { GroupDriver } from '../group-set/group-set.js';
 import type { HostedGroups } from '../group-set/hosted-groups.js';
 import type { AppendQueue } from '../log/append-queue.js';
@@ -34,7 +34,7 @@ export type Priority = 'urgent' | 'background';
 /** The stored snapshots of a node: writes them, restores state machines from them, and removes them. */
 export class SnapshotFiles {
   /** Runs the changes to one group's snapshots in order. Sending only reads, and does not need it. */
-  readonly exclusive: Exclusive = new Exclusive();
+  readonly exclusive: KeyedMutex = new KeyedMutex();
   /** The newest complete snapshot of each group. */
   readonly newest: Map<number, StoredSnapshot> = new Map();
   readonly #context: SnapshotContext;
@@ -47,7 +47,7 @@ export class SnapshotFiles {
     const { runtime, signal } = context;
     this.#context = context;
     this.#oldestSending = oldestSending;
-    // The urgent pace is never told about requests, so it never rests.
+    // Only the background pace learns of requests, so urgent work never pauses.
     this.#paces = { urgent: new BackgroundPace(runtime, signal), background: new BackgroundPace(runtime, signal) };
   }
 

@@ -1,12 +1,12 @@
-import { encodeError, FlotillaError } from '@flotilla/errors';
+import { encodeError, type FlotillaError } from '@flotilla/errors';
 import { malformedFrame, toFlotillaError } from '@flotilla/errors/internal';
 import type { Message, Snapshot } from '@flotilla/raft-core';
 import type { StoredSnapshot } from '@flotilla/storage';
 import type { IncomingStream } from '@flotilla/transport';
 import { encodeSnapshotStreamAnswer, type SnapshotStreamAnswer, type SnapshotStreamHeader } from '@flotilla/wire';
 import { decodeSnapshotStreamHeader } from '@flotilla/wire/internal';
-import { Exclusive, Semaphore } from '../async/task-queues.js';
-import { asError, overloaded } from '../errors.js';
+import { KeyedMutex, Semaphore } from '../async/task-queues.js';
+import { asError, groupNotFound, overloaded, wrongLeader } from '../errors.js';
 import type { Group } from '../group/group.js';
 import type { SnapshotContext, SnapshotFiles } from './snapshot-files.js';
 import type { SnapshotReceiver } from './snapshot-receiver.js';
@@ -31,7 +31,7 @@ export class SnapshotInstaller {
    * The next snapshot can arrive during a restore. If the older one finished last, it would replace the newer state
    * while the applied index stays at the newer one.
    */
-  readonly #restores = new Exclusive();
+  readonly #restores = new KeyedMutex();
   /** Received and not yet accepted, by group. */
   readonly #received = new Map<Group, StoredSnapshot>();
 
@@ -136,16 +136,13 @@ function wrongSender(node: number, named: number): FlotillaError<'MalformedFrame
 }
 
 function notHeld({ group, incarnation }: SnapshotStreamHeader): FlotillaError<'GroupNotFound'> {
-  return new FlotillaError('GroupNotFound', {
-    message: `this node holds no replica of group ${group} in incarnation ${incarnation}`,
-    details: { group },
-  });
+  return groupNotFound(group, `this node holds no replica of group ${group} in incarnation ${incarnation}`);
 }
 
 function staleTerm(group: Group, { term }: Message): FlotillaError<'NotLeader'> {
   const { leader } = group.raw;
-  return new FlotillaError('NotLeader', {
-    message: `group ${group.id} is in term ${group.raw.term} here, and the snapshot comes from a leader of term ${term}`,
-    details: { group: group.id, ...(leader === 0 ? {} : { leader }) },
-  });
+  return wrongLeader(
+    { group: group.id, ...(leader === 0 ? {} : { leader }) },
+    `group ${group.id} is in term ${group.raw.term} here, and the snapshot comes from a leader of term ${term}`,
+  );
 }

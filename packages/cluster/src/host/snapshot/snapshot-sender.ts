@@ -1,4 +1,4 @@
-import { decodeError, FlotillaError } from '@flotilla/errors';
+import { decodeError, type FlotillaError } from '@flotilla/errors';
 import { internalError, unexpectedResponse } from '@flotilla/errors/internal';
 import { createMessage, type Message, MessageType } from '@flotilla/raft-core';
 import { delay } from '@flotilla/runtime';
@@ -7,7 +7,7 @@ import type { StoredSnapshot } from '@flotilla/storage';
 import { encodeSnapshotStreamHeader, type SnapshotStreamAnswer, type SnapshotStreamHeader } from '@flotilla/wire';
 import { decodeSnapshotStreamAnswer } from '@flotilla/wire/internal';
 import { Semaphore } from '../async/task-queues.js';
-import { asError } from '../errors.js';
+import { asError, wrongLeader } from '../errors.js';
 import type { Group } from '../group/group.js';
 import { chunkHeader } from './chunk-framing.js';
 import type { SnapshotContext, SnapshotFiles } from './snapshot-files.js';
@@ -217,8 +217,5 @@ function refusalIn(answer: SnapshotStreamAnswer, peer: number): Error {
 }
 
 function lostLeadership(group: number): FlotillaError<'NotLeader'> {
-  return new FlotillaError('NotLeader', {
-    message: `this node no longer leads group ${group}; its snapshot transfer was aborted`,
-    details: { group },
-  });
+  return wrongLeader({ group }, `this node no longer leads group ${group}; its snapshot transfer was aborted`);
 }

@@ -1,6 +1,7 @@
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
 import type { ConfState } from '@flotilla/raft-core';
 import type { SnapshotMark, SnapshotStore, SnapshotWriter } from '@flotilla/storage';
+import { storageCorrupt } from '../errors.js';
 import type { PinnedSnapshot } from '../state-machine.js';
 
 /** A snapshot that is written and durable, and takes effect only when it is published. */
@@ -73,8 +74,8 @@ export async function publishStaged(
 
 function notThere(group: number, size: number, found: number): FlotillaError<'StorageCorrupt'> {
   const reason = `the state of group ${group} should have ${size} bytes, and ${found} are there`;
-  return new FlotillaError('StorageCorrupt', {
-    message: `the data folder was being recovered or restored, and ${reason}. Run the same command again`,
-    details: { path: 'snapshots', offset: found, reason },
-  });
+  return storageCorrupt(
+    { path: 'snapshots', offset: found, reason },
+    `the data folder was being recovered or restored, and ${reason}. Run the same command again`,
+  );
 }

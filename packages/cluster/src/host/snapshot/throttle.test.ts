@@ -1,7 +1,7 @@
 import { delay } from '@flotilla/runtime';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { describe, expect, test } from 'vitest';
-import { Exclusive, Semaphore } from '../async/task-queues.js';
+import { KeyedMutex, Semaphore } from '../async/task-queues.js';
 import { Throttle, transferAborted, withStepTimeout } from './throttle.js';
 
 describe('Throttle', () => {
@@ -64,7 +64,7 @@ describe('withStepTimeout', () => {
 
 describe('task queues', () => {
   test('tasks of one key run in order, and a failed one does not block the next', async () => {
-    const exclusive = new Exclusive();
+    const exclusive = new KeyedMutex();
     const order: string[] = [];
     const task = (name: string, ticks: number) => async () => {
       order.push(`${name} begins`);

@@ -28,19 +28,19 @@ export class Throttle {
   readonly #runtime: Runtime;
   readonly #bytesPerSecond: number;
   /** The time at which the bytes granted so far are within the rate. */
-  #paidAt: number;
+  #nextFreeAt: number;
 
   constructor(runtime: Runtime, bytesPerSecond: number) {
     this.#runtime = runtime;
     this.#bytesPerSecond = bytesPerSecond;
-    this.#paidAt = runtime.now();
+    this.#nextFreeAt = runtime.now();
   }
 
   /** Resolves when `bytes` may be sent. */
   async take(bytes: number, signal: AbortSignal): Promise<void> {
     const now = this.#runtime.now();
-    const from = Math.max(this.#paidAt, now - 100);
-    this.#paidAt = from + (bytes / this.#bytesPerSecond) * 1000;
+    const from = Math.max(this.#nextFreeAt, now - 100);
+    this.#nextFreeAt = from + (bytes / this.#bytesPerSecond) * 1000;
     const waitMs = from - now;
     if (waitMs > 0) await delay(this.#runtime, waitMs, signal);
   }

@@ -1,4 +1,5 @@
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
+import { unknownIncarnation, wrongCluster } from '../errors.js';
 
 /** Random ids of folders, 16 hexadecimal digits each, by member. */
 type FolderIds = ReadonlyMap<number, string>;
@@ -35,10 +36,10 @@ export class MemberFolders {
     const differs = (member: number): boolean =>
       this.#known.has(member) && theirs.has(member) && this.#known.get(member) !== theirs.get(member);
     if (differs(peer) && differs(this.#id)) {
-      throw new FlotillaError('WrongCluster', {
-        message: `the folders of members ${this.#id} and ${peer} belong to different groups. Check their folders and addresses`,
-        details: { ours: this.#known.get(this.#id) ?? '', theirs: theirs.get(peer) ?? '' },
-      });
+      throw wrongCluster(
+        { ours: this.#known.get(this.#id) ?? '', theirs: theirs.get(peer) ?? '' },
+        `the folders of members ${this.#id} and ${peer} belong to different groups. Check their folders and addresses`,
+      );
     }
     if (differs(peer)) throw replaced(peer, this.#id);
     if (differs(this.#id)) throw replaced(this.#id, peer);
@@ -49,10 +50,9 @@ export class MemberFolders {
 }
 
 function replaced(member: number, witness: number): FlotillaError<'UnknownIncarnation'> {
-  return new FlotillaError('UnknownIncarnation', {
-    message:
-      `member ${member} has another folder than member ${witness} knows of it. Without its log and its votes it could ` +
+  return unknownIncarnation(
+    member,
+    `member ${member} has another folder than member ${witness} knows of it. Without its log and its votes it could ` +
       'lose acknowledged commands, so it takes no part. Start it with its former folder',
-    details: { node: member },
-  });
+  );
 }

@@ -233,7 +233,7 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
       runtime: this.#runtime,
       carrier: links,
       timing: livenessTiming(timing.heartbeatTicks * tickMs, timing.electionTicks * tickMs),
-      facts: () => ({ hostEpoch, clusterEpoch: 0, topologyVersion: 0, routingVersion: 0 }),
+      payload: () => ({ hostEpoch, clusterEpoch: 0, topologyVersion: 0, routingVersion: 0 }),
       isSilent: () => loop.isSilent || loop.failure !== undefined,
       changed: (node, state) => groups.hostChanged(node, state),
     });

@@ -6,7 +6,7 @@ export { drawFaults, type DrawFaultsOptions } from './faults/draw-faults.js';
 export { faultOf } from './faults/faults.js';
 export { graphSummary, graphTable } from './graphs/graph-table.js';
 export { type HeartbeatCost, measureHeartbeats } from './heartbeats/heartbeat-cost.js';
-export { ExactlyOnce } from './invariants/exactly-once.js';
+export { ExactlyOnce } from './invariants/session-rules.js';
 export { InvariantSet } from './invariants/invariant-set.js';
 export { InvariantViolation } from './invariants/invariant.js';
 export { unrest } from './liveness/rest.js';

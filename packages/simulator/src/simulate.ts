@@ -97,12 +97,10 @@ function checkOptions({ seeds, nodes, faults, faultsMs }: SimulateOptions): void
   checkNumber('seeds.to', seeds.to, seeds.from);
   if (nodes !== undefined) checkNumber('nodes', nodes, 1);
   if (faultsMs !== undefined) checkNumber('faultsMs', faultsMs, 0);
+  const kinds = FAULTS.map(({ kind }) => kind);
   for (const kind of faults ?? []) {
-    if (FAULTS.some((fault) => fault.kind === kind)) continue;
-    throw invalidArgument(
-      'faults',
-      `there is no fault ${kind}; there are ${FAULTS.map((fault) => fault.kind).join(', ')}`,
-    );
+    if (!kinds.includes(kind))
+      throw invalidArgument('faults', `there is no fault ${kind}; there are ${kinds.join(', ')}`);
   }
 }
 

@@ -1,21 +1,21 @@
-import { Prng, VirtualWorld } from '@flotilla/runtime/virtual';
+import { Prng } from '@flotilla/runtime/virtual';
 import type { Fault } from './faults/fault.js';
 import { EARLIER_RELEASE } from './faults/process-faults.js';
 import type { QueueBounds } from './invariants/health-rules.js';
-import { type Invariant, InvariantViolation } from './invariants/invariant.js';
+import type { Invariant } from './invariants/invariant.js';
 import { drawCore, whyNoQuorum } from './liveness/core.js';
 import { breakOutside, healAll } from './liveness/outside.js';
 import { whyMisplaced } from './liveness/placement.js';
-import { unanswered, unrest } from './liveness/rest.js';
-import { digestStates, proposeMetadata, serves } from './liveness/service.js';
-import { figuresOf } from './observation/observation.js';
+import { whyRequestsPending, unrest } from './liveness/rest.js';
+import { digestStates, proposeMetadata, readEveryReplica } from './liveness/service.js';
+import { pollNode } from './observation/observation.js';
 import { FaultSchedule } from './plan/fault-schedule.js';
-import { delayOf, samplerOf, type SimulationPlan } from './plan/simulation-plan.js';
-import { RunChecker, type Violation } from './run/run-checker.js';
-import { ExcusedTimeout, RunDriver, type Wait } from './run/run-driver.js';
-import { Story, type StoryLine } from './story/story.js';
-import { requireVerdicts, type Subject, type Workload } from './subjects/subject.js';
-import { SimulatedCluster } from './world/simulated-cluster.js';
+import { delayOf, diskLatencyOf, type SimulationPlan } from './plan/simulation-plan.js';
+import type { Violation } from './run/run-checker.js';
+import { ExcusedTimeout, RunDriver, type RunDriverOptions, type Wait } from './run/run-driver.js';
+import type { StoryLine } from './story/story.js';
+import type { Subject } from './subjects/subject.js';
+import type { SimulatedCluster } from './world/simulated-cluster.js';
 
 /** Options for `Simulation`. */
 export interface SimulationOptions {
@@ -72,98 +72,54 @@ const REPLICATION_FACTOR = 3;
 /** One run of a plan: the cluster starts, serves clients under faults, is healed, and must then fully recover. */
 export class Simulation {
   readonly #plan: SimulationPlan;
-  readonly #options: SimulationOptions;
-  readonly #world: VirtualWorld;
-  readonly #story: Story;
-  readonly #checker: RunChecker;
   readonly #driver: RunDriver;
   readonly #cluster: SimulatedCluster;
-  readonly #workload: Workload;
   readonly #faults: FaultSchedule;
-  #upgraded: (() => void) | undefined;
+  #scheduleUpgrade: (() => void) | undefined;
 
-  constructor(plan: SimulationPlan, options: SimulationOptions) {
-    this.#plan = plan;
-    this.#options = options;
-    this.#world = new VirtualWorld({ seed: plan.seed });
-    const now = (): number => this.#world.now();
-    this.#story = new Story({ now, kept: options.story ?? false });
-    this.#checker = new RunChecker({
-      now,
-      story: this.#story,
-      invariants: this.#newInvariants(),
-      listener: (observation) => this.#workload.observe?.(observation),
-    });
-    this.#driver = new RunDriver(this.#world, this.#checker, () => this.#poll());
-    this.#cluster = this.#newCluster();
-    this.#workload = options.subject.workload({
-      cluster: this.#cluster,
-      plan: plan.workload,
-      prng: new Prng(`${plan.seed}/workload`),
-    });
-    this.#faults = new FaultSchedule(this.#cluster, options.faults, plan.actions);
-  }
-
-  #newInvariants(): Invariant[] {
-    const { subject, invariants } = this.#options;
-    const entries = this.#plan.config.compaction?.entries;
+  constructor(plan: SimulationPlan, { subject, faults, invariants, story }: SimulationOptions) {
+    const entries = plan.config.compaction?.entries;
     const bounds = entries === undefined ? undefined : { logEntriesMax: 4 * entries + UNCOMPACTED_MAX };
-    return [...invariants(bounds), ...(subject.invariants?.() ?? [])];
-  }
-
-  #newCluster(): SimulatedCluster {
-    const { seed, nodes, config, layout, segmentBytes, latency, diskLatency, driftPpmMax } = this.#plan;
-    const drawDisk = samplerOf(diskLatency);
-    const clocks = new Prng(`${seed}/clocks`);
-    return new SimulatedCluster({
-      world: this.#world,
-      seed,
-      nodes,
-      config,
-      layout,
-      segmentBytes,
-      latency: delayOf(latency),
-      diskLatencyMs:
-        drawDisk === undefined
-          ? undefined
-          : ({ operation }, prng) => (operation === 'writeAt' || operation === 'sync' ? drawDisk(prng) : 0),
-      clock: (name) => {
-        const own = clocks.fork(name);
-        return {
-          offsetMs: own.integer(0, 1_000_000),
-          driftPpm: driftPpmMax === 0 ? 0 : own.integer(-driftPpmMax, driftPpmMax + 1),
-          wallClockOffsetMs: own.integer(-5_000, 5_000),
-        };
-      },
-      application: this.#options.subject.application,
-      observer: this.#checker,
-      story: this.#story,
-      onCrash: (error, { node }) =>
-        this.#checker.violated({
-          invariant: error.cause instanceof InvariantViolation ? error.cause.invariant : 'crash',
-          message: error.stack ?? error.message,
-          ...(node === undefined ? {} : { node }),
-        }),
+    this.#plan = plan;
+    this.#driver = new RunDriver({
+      seed: plan.seed,
+      cluster: machinesOf(plan),
+      subject,
+      workload: plan.workload,
+      invariants: [...invariants(bounds), ...(subject.invariants?.() ?? [])],
+      story,
+      beforeCheck: () => this.#poll(),
     });
+    this.#cluster = this.#driver.cluster;
+    this.#faults = new FaultSchedule(this.#cluster, faults, plan.actions);
   }
 
   /** Reports an uncaught error or an unhandled rejection in the run. */
   fail(error: unknown): void {
-    this.#checker.caught(error);
+    this.#driver.checker.caught(error);
   }
 
   /** Call once. Never rejects. */
   async run(): Promise<SimulationResult> {
-    try {
+    await this.#driver.run(async () => {
       await this.#start();
       await this.#runFaults();
       if (this.#plan.mode === 'liveness') await this.#checkLiveness();
       await this.#healAndSettle();
       await this.#finish();
-    } catch (error) {
-      this.#checker.caught(error);
-    }
-    return this.#result();
+    });
+    const { checker, world, workload, story } = this.#driver;
+    return {
+      plan: this.#plan,
+      violation: checker.violation,
+      hash: checker.hash.digest(),
+      observations: checker.hash.count,
+      virtualMs: world.now(),
+      operations: workload.operations,
+      undecided: workload.undecided,
+      counts: this.#cluster.counts,
+      story: story.lines,
+    };
   }
 
   /**
@@ -171,12 +127,12 @@ export class Simulation {
    * and is upgraded at its first restart after the first downgrade.
    */
   #delayUpgrade(): void {
-    const goesBack = this.#plan.actions.find(({ kind }) => kind === EARLIER_RELEASE);
-    if (goesBack === undefined) return;
+    const downgrade = this.#plan.actions.find(({ kind }) => kind === EARLIER_RELEASE);
+    if (downgrade === undefined) return;
     const name = new Prng(`${this.#plan.seed}/releases`).pick(this.#cluster.names);
     this.#cluster.heldBack.add(name);
-    this.#upgraded = () => {
-      this.#cluster.director.setTimer(goesBack.atMs + 1, () => this.#cluster.heldBack.delete(name));
+    this.#scheduleUpgrade = () => {
+      this.#cluster.director.setTimer(downgrade.atMs + 1, () => this.#cluster.heldBack.delete(name));
     };
   }
 
@@ -184,27 +140,27 @@ export class Simulation {
     this.#delayUpgrade();
     this.#cluster.background('start', this.#cluster.start(this.#plan.starts));
     await this.#driver.until(() => this.#whyUnsettled(), START);
-    await this.#driver.settle('clients', this.#workload.start(), START);
+    await this.#driver.settle('clients', this.#driver.workload.start(), START);
   }
 
   async #runFaults(): Promise<void> {
-    this.#story.note('faults begin');
+    this.#driver.story.note('faults begin');
     this.#faults.begin();
-    this.#upgraded?.();
+    this.#scheduleUpgrade?.();
     await this.#driver.advance(this.#plan.faultsMs);
     await this.#driver.settle('the end of all faults', this.#faults.end(), OUTCOME);
-    this.#story.note('faults are over');
-    await this.#driver.settle('outcomes of all operations', this.#workload.stop(), OUTCOME);
+    this.#driver.story.note('faults are over');
+    await this.#driver.settle('outcomes of all operations', this.#driver.workload.stop(), OUTCOME);
   }
 
   /** Permanently breaks everything outside a core. The core must settle, serve and stay stable. */
   async #checkLiveness(): Promise<void> {
-    const { observed } = this.#checker;
+    const { observed } = this.#driver.checker;
     const prng = new Prng(`${this.#plan.seed}/core`);
     const core = drawCore(observed, this.#cluster.names, prng);
-    if (core === undefined) return this.#story.note('no part of the cluster can do without the rest');
+    if (core === undefined) return this.#driver.story.note('no part of the cluster can do without the rest');
     this.#heal();
-    this.#story.note(`core: ${core.inside.join(' ')}`);
+    this.#driver.story.note(`core: ${core.inside.join(' ')}`);
     const needsWrites = breakOutside(this.#cluster, core, prng);
     const wait: Wait = { ...CORE, excuse: () => whyNoQuorum(observed, core.inside) };
     try {
@@ -213,7 +169,7 @@ export class Simulation {
       await this.#checkStability(core.inside, wait);
     } catch (error) {
       if (!(error instanceof ExcusedTimeout)) throw error;
-      this.#story.note(`the core could not do without the rest: ${error.message}`);
+      this.#driver.story.note(`the core could not do without the rest: ${error.message}`);
     }
   }
 
@@ -221,23 +177,23 @@ export class Simulation {
   async #write(names: readonly string[], wait: Wait): Promise<void> {
     const machines = names.map((name) => this.#cluster.node(name));
     await this.#driver.settle('a command of group 0', proposeMetadata(this.#cluster, machines), wait);
-    await this.#driver.settle('a write of every group', this.#workload.probe(), wait);
+    await this.#driver.settle('a write of every group', this.#driver.workload.probe(), wait);
   }
 
   /** The cluster must settle, answer reads before any write, accept writes, and settle again. */
   async #serve(names: readonly string[], wait: Wait): Promise<void> {
     const machines = names.map((name) => this.#cluster.node(name));
     await this.#driver.until(() => unrest(this.#cluster, machines), wait);
-    await this.#driver.settle('a read of every replica', serves(this.#cluster, machines), wait);
-    await this.#driver.settle('a write and a read of every group', this.#workload.probe(), wait);
+    await this.#driver.settle('a read of every replica', readEveryReplica(this.#cluster, machines), wait);
+    await this.#driver.settle('a write and a read of every group', this.#driver.workload.probe(), wait);
     // Requests may stay pending while a part of the cluster is still broken.
     const whole = [...this.#cluster.nodes.values()].every(({ name, isUp }) => !isUp || names.includes(name));
     const whyUnstable = (): string | undefined =>
-      unrest(this.#cluster, machines) ?? (whole ? unanswered(machines) : undefined);
+      unrest(this.#cluster, machines) ?? (whole ? whyRequestsPending(machines) : undefined);
     await this.#driver.until(whyUnstable, wait);
     this.#poll();
-    this.#checker.checkSettled(names);
-    await this.#driver.settle('digests of all states', digestStates(machines, this.#checker), wait);
+    this.#driver.checker.checkSettled(names);
+    await this.#driver.settle('digests of all states', digestStates(machines, this.#driver.checker), wait);
   }
 
   /** Checks that the broken machines do not disrupt the core's leaders. */
@@ -280,12 +236,10 @@ export class Simulation {
   }
 
   async #finish(): Promise<void> {
-    await this.#driver.settle('checks of what clients saw', (async () => this.#workload.check())(), OUTCOME);
-    await this.#driver.settle('the end of all clients', this.#workload.close(), OUTCOME);
+    await this.#driver.finishClients(OUTCOME);
     const stops = [...this.#cluster.nodes.values()].map((node) => node.stop());
     await this.#driver.settle('an orderly stop of all nodes', Promise.all(stops), OUTCOME);
     this.#driver.check();
-    requireVerdicts(this.#workload);
   }
 
   #whyUnsettled(): string | undefined {
@@ -299,22 +253,29 @@ export class Simulation {
   #poll(): void {
     for (const { name, life, running } of this.#cluster.nodes.values()) {
       if (running !== undefined)
-        this.#checker.observe({ kind: 'polled', node: name, life, figures: figuresOf(running) });
+        this.#driver.checker.observe({ kind: 'polled', node: name, life, figures: pollNode(running) });
     }
   }
+}
 
-  #result(): SimulationResult {
-    for (const node of this.#cluster.nodes.values()) node.kill();
-    return {
-      plan: this.#plan,
-      violation: this.#checker.violation,
-      hash: this.#checker.hash.digest(),
-      observations: this.#checker.hash.count,
-      virtualMs: this.#world.now(),
-      operations: this.#workload.operations,
-      undecided: this.#workload.undecided,
-      counts: this.#cluster.counts,
-      story: this.#story.lines,
-    };
-  }
+/** The machines of a plan, with their network, disks and clocks. */
+function machinesOf(plan: SimulationPlan): RunDriverOptions['cluster'] {
+  const { seed, nodes, config, layout, segmentBytes, latency, diskLatency, driftPpmMax } = plan;
+  const clocks = new Prng(`${seed}/clocks`);
+  return {
+    nodes,
+    config,
+    layout,
+    segmentBytes,
+    latency: delayOf(latency),
+    diskLatencyMs: diskLatencyOf(diskLatency),
+    clock: (name) => {
+      const own = clocks.fork(name);
+      return {
+        offsetMs: own.integer(0, 1_000_000),
+        driftPpm: driftPpmMax === 0 ? 0 : own.integer(-driftPpmMax, driftPpmMax + 1),
+        wallClockOffsetMs: own.integer(-5_000, 5_000),
+      };
+    },
+  };
 }

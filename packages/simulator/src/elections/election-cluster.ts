@@ -57,7 +57,7 @@ class Server {
       transport: network.transport(this.name, { runtime: this.runtime }),
       log: await storage.log(0),
       snapshots: storage.snapshots,
-      stateMachine: NOTHING,
+      stateMachine: STATELESS,
       runtime: this.runtime,
       tickMs: setup.tickMs,
       timing: {
@@ -119,7 +119,7 @@ export class ElectionCluster {
     const { world, setup } = this;
     await world.advance(world.prng.float() * setup.heartbeatMs);
     const leader = this.#leader();
-    if (leader === undefined) throw new Error('no server leads, though all had agreed on one');
+    if (leader === undefined) throw new Error('there is no leader, although all servers had agreed on one');
     const before = termOf(leader);
     leader.kill();
     const crashedMs = world.now();
@@ -175,7 +175,7 @@ const NO_STATE: PinnedSnapshot = {
   release: () => undefined,
 };
 /** A state machine without a state. */
-const NOTHING: StateMachine = {
+const STATELESS: StateMachine = {
   apply: (commands) => commands.map(() => NO_RESULT),
   snapshot: () => NO_STATE,
   restore: () => Promise.resolve(),

@@ -11,7 +11,7 @@ export class ElectionTimes {
   readonly #sorted: readonly number[];
 
   constructor(setup: ElectionSetup, elections: readonly ElectionTime[]) {
-    if (elections.length === 0) throw new RangeError('times of no elections');
+    if (elections.length === 0) throw new RangeError('at least one election is required');
     this.setup = setup;
     this.#elections = elections;
     this.#sorted = elections.map(({ fromLastHeartbeatMs }) => fromLastHeartbeatMs).toSorted((a, b) => a - b);

@@ -1,12 +1,10 @@
-import { Prng, VirtualWorld } from '@flotilla/runtime/virtual';
 import { INVARIANTS } from '../invariants/invariants.js';
 import { unrest } from '../liveness/rest.js';
-import { RunChecker, type Violation } from '../run/run-checker.js';
+import type { Violation } from '../run/run-checker.js';
 import { RunDriver, type Wait } from '../run/run-driver.js';
-import { Story, type StoryLine } from '../story/story.js';
+import type { StoryLine } from '../story/story.js';
 import { kvSubject } from '../subjects/kv-subject.js';
-import { requireVerdicts, type Workload } from '../subjects/subject.js';
-import { SimulatedCluster } from '../world/simulated-cluster.js';
+import type { SimulatedCluster } from '../world/simulated-cluster.js';
 import { dutyOf, type GraphDuty, type LinkGraph } from './link-graph.js';
 
 /** A graph, and the leader at the time of the cut. Without a leader, all machines were isolated before. */
@@ -58,12 +56,8 @@ export class GraphRun {
   readonly #hasPreVote: boolean;
   readonly #watchedMs: number;
   readonly #duty: GraphDuty;
-  readonly #world: VirtualWorld;
-  readonly #story: Story;
-  readonly #checker: RunChecker;
   readonly #driver: RunDriver;
   readonly #cluster: SimulatedCluster;
-  readonly #workload: Workload;
   #settledMs: number | undefined;
   #changes = 0;
   #served = false;
@@ -75,57 +69,34 @@ export class GraphRun {
     this.#hasPreVote = preVote;
     this.#watchedMs = given.watchedMs ?? WATCHED_MS;
     this.#duty = dutyOf(graph);
-    this.#world = new VirtualWorld({ seed });
-    const now = (): number => this.#world.now();
-    this.#story = new Story({ now, kept: given.story ?? false });
-    this.#checker = new RunChecker({
-      now,
-      story: this.#story,
-      invariants: INVARIANTS(),
-      listener: (observation) => this.#workload.observe?.(observation),
-    });
-    this.#driver = new RunDriver(this.#world, this.#checker, () => undefined);
-    this.#cluster = new SimulatedCluster({
-      world: this.#world,
+    const timing = { tickMs: TICK_MS, heartbeatMs: TICK_MS, electionTimeoutMs: ELECTION_MS };
+    this.#driver = new RunDriver({
       seed,
-      nodes: graph.nodes.length,
-      config: {
-        numGroups: 1,
-        replicationFactor: graph.nodes.length,
-        tickMs: TICK_MS,
-        heartbeatMs: TICK_MS,
-        electionTimeoutMs: ELECTION_MS,
-        preVote,
-        checkQuorum: preVote,
+      cluster: {
+        nodes: graph.nodes.length,
+        config: { numGroups: 1, replicationFactor: graph.nodes.length, ...timing, preVote, checkQuorum: preVote },
+        segmentBytes: 65_536,
+        latency: LATENCY_MS,
+        diskLatencyMs: undefined,
+        clock: () => ({}),
       },
-      segmentBytes: 65_536,
-      latency: LATENCY_MS,
-      diskLatencyMs: undefined,
-      clock: () => ({}),
-      application: kvSubject.application,
-      observer: this.#checker,
-      story: this.#story,
-      onCrash: (error) => this.#checker.violated({ invariant: 'crash', message: error.stack ?? error.message }),
+      subject: kvSubject,
+      workload: { clients: 2, pauseMs: 200, keys: 2, valueBytes: 16 },
+      invariants: INVARIANTS(),
+      story: given.story,
     });
-    this.#workload = kvSubject.workload({
-      cluster: this.#cluster,
-      plan: { clients: 2, pauseMs: 200, keys: 2, valueBytes: 16 },
-      prng: new Prng(`${seed}/workload`),
-    });
+    this.#cluster = this.#driver.cluster;
   }
 
   /** Call once. Never rejects. */
   async run(): Promise<GraphOutcome> {
-    try {
+    await this.#driver.run(async () => {
       await this.#start();
       await this.#settle();
       await this.#watch();
       await this.#heal();
-    } catch (error) {
-      this.#checker.caught(error);
-    }
+    });
     const { graph, leader } = this.#case;
-    for (const node of this.#cluster.nodes.values()) node.kill();
     return {
       graph,
       leader,
@@ -134,8 +105,8 @@ export class GraphRun {
       changes: this.#changes,
       watchedMs: this.#watchedMs,
       served: this.#served,
-      violation: this.#checker.violation,
-      story: this.#story.lines,
+      violation: this.#driver.checker.violation,
+      story: this.#driver.story.lines,
     };
   }
 
@@ -147,11 +118,11 @@ export class GraphRun {
     const cluster = this.#cluster;
     cluster.background('start', cluster.start());
     await this.#driver.until(() => this.#whyUnsettled(), START);
-    await this.#driver.settle('clients', this.#workload.start(), START);
+    await this.#driver.settle('clients', this.#driver.workload.start(), START);
     if (this.#duty === 'serve-if-level') await this.#stopClients();
     if (this.#case.leader === undefined) await this.#removeLeaders();
     else await this.#makeLeader(this.#case.leader);
-    this.#story.note(`cut: ${this.#case.graph.name}`);
+    this.#driver.story.note(`cut: ${this.#case.graph.name}`);
     for (const [from, to] of this.#case.graph.cut) cluster.network.cut(from, to);
   }
 
@@ -183,18 +154,9 @@ export class GraphRun {
 
   /** Waits for ten election timeouts. Then each group must have one leader, or none if the graph has no quorum. */
   async #settle(): Promise<void> {
-    const beganMs = this.#world.now();
-    const endMs = beganMs + SETTLED_ELECTIONS * ELECTION_MS;
-    let before = this.#oneLeaderEach();
-    let sinceMs = beganMs;
-    while (this.#world.now() < endMs) {
-      await this.#driver.advance(TICK_MS);
-      const now = this.#oneLeaderEach();
-      if (now === before) continue;
-      before = now;
-      sinceMs = this.#world.now();
-    }
-    if (before !== undefined) this.#settledMs = sinceMs - beganMs;
+    const beganMs = this.#driver.world.now();
+    const changesMs = await this.#observeLeaders(SETTLED_ELECTIONS * ELECTION_MS, TICK_MS);
+    if (this.#oneLeaderEach() !== undefined) this.#settledMs = (changesMs.at(-1) ?? beganMs) - beganMs;
     this.#checkLeaders();
   }
 
@@ -213,16 +175,7 @@ export class GraphRun {
   /** Observes the leaders for some minutes. If there is a quorum, writes and reads every group before and after. */
   async #watch(): Promise<void> {
     if (this.#duty !== 'refuse') await this.#serve();
-    const endMs = this.#world.now() + this.#watchedMs;
-    let before = this.#oneLeaderEach();
-    while (this.#world.now() < endMs) {
-      await this.#driver.advance(2 * TICK_MS);
-      const now = this.#oneLeaderEach();
-      if (now === before) continue;
-      before = now;
-      this.#changes++;
-      this.#story.note(`leaders: ${this.#leaders().join(', ')}`);
-    }
+    this.#changes = (await this.#observeLeaders(this.#watchedMs, 2 * TICK_MS)).length;
     if (!this.#hasPreVote) return;
     const minutes = this.#watchedMs / MINUTE_MS;
     if (this.#changes >= Math.max(1, minutes))
@@ -232,30 +185,43 @@ export class GraphRun {
     this.#served = this.#duty !== 'refuse';
   }
 
+  /** Advances time in steps, and returns the times at which the leaders changed. */
+  async #observeLeaders(forMs: number, stepMs: number): Promise<number[]> {
+    const { world, story } = this.#driver;
+    const changesMs: number[] = [];
+    const endMs = world.now() + forMs;
+    while (world.now() < endMs) {
+      const before = this.#oneLeaderEach();
+      await this.#driver.advance(stepMs);
+      if (this.#oneLeaderEach() === before) continue;
+      changesMs.push(world.now());
+      story.note(`leaders: ${this.#leaders().join(', ')}`);
+    }
+    return changesMs;
+  }
+
   async #serve(): Promise<void> {
     if (!this.#hasPreVote) return;
     await this.#stopClients();
-    await this.#driver.settle('a write and a read of every group', this.#workload.probe(), SERVED);
+    await this.#driver.settle('a write and a read of every group', this.#driver.workload.probe(), SERVED);
   }
 
   async #stopClients(): Promise<void> {
     if (this.#areClientsStopped) return;
     this.#areClientsStopped = true;
-    await this.#driver.settle('outcomes of all operations', this.#workload.stop(), SETTLE);
+    await this.#driver.settle('outcomes of all operations', this.#driver.workload.stop(), SETTLE);
   }
 
   /** Restores all links. The cluster must settle and serve. */
   async #heal(): Promise<void> {
-    this.#story.note('all links work again');
+    this.#driver.story.note('all links work again');
     this.#cluster.network.restore();
     await this.#stopClients();
     await this.#driver.until(() => this.#whyUnsettled(), SETTLE);
-    await this.#driver.settle('a write and a read of every group', this.#workload.probe(), SETTLE);
-    this.#checker.checkSettled(this.#cluster.names);
-    await this.#driver.settle('checks of what clients saw', (async () => this.#workload.check())(), SETTLE);
-    await this.#driver.settle('the end of all clients', this.#workload.close(), SETTLE);
-    this.#checker.check();
-    requireVerdicts(this.#workload);
+    await this.#driver.settle('a write and a read of every group', this.#driver.workload.probe(), SETTLE);
+    this.#driver.checker.checkSettled(this.#cluster.names);
+    await this.#driver.finishClients(SETTLE);
+    this.#driver.checker.check();
   }
 
   #whyUnsettled(): string | undefined {
@@ -280,7 +246,7 @@ export class GraphRun {
   }
 
   #reportLiveness(message: string): void {
-    this.#checker.violated({ invariant: 'liveness', message });
-    this.#checker.endIfViolated();
+    this.#driver.checker.violated({ invariant: 'liveness', message });
+    this.#driver.checker.endIfViolated();
   }
 }

@@ -81,13 +81,13 @@ export const CLOUDFLARE: LinkGraph = symmetric(
 /** All symmetric five-node graphs with a component of at least three nodes, up to isomorphism: 31 of 34. */
 export function fiveNodeGraphs(): LinkGraph[] {
   const pairs = pairsOf(5);
-  const seen = new Set<number>();
+  const seen = new Set<string>();
   const graphs: LinkGraph[] = [];
   for (let set = 0; set < 1 << pairs.length; set++) {
-    const shape = shapeOf(set, pairs);
+    const linked = pairs.filter((_, at) => (set & (1 << at)) !== 0);
+    const shape = shapeOf(linked);
     if (seen.has(shape)) continue;
     seen.add(shape);
-    const linked = pairs.filter((_, at) => (set & (1 << at)) !== 0);
     const name = linked.length === 0 ? 'no links' : linked.map(([a, b]) => `${a}-${b}`).join(' ');
     const graph = symmetric(name, 5, linked);
     if (dutyOf(graph) !== 'refuse') graphs.push(graph);
@@ -116,21 +116,13 @@ function symmetric(name: string, count: number, linked: readonly Pair[]): LinkGr
   return { name, nodes: machines(count), cut };
 }
 
-/** The smallest encoding among all isomorphic graphs. */
-function shapeOf(set: number, pairs: readonly Pair[]): number {
-  const place = new Map(pairs.map(([a, b], at) => [a * 10 + b, at]));
-  let least = Number.POSITIVE_INFINITY;
-  for (const order of permutations([1, 2, 3, 4, 5])) {
-    let image = 0;
-    for (const [at, [a, b]] of pairs.entries()) {
-      if ((set & (1 << at)) === 0) continue;
-      const x = order[a - 1] ?? 0;
-      const y = order[b - 1] ?? 0;
-      image |= 1 << (place.get(Math.min(x, y) * 10 + Math.max(x, y)) ?? 0);
-    }
-    least = Math.min(least, image);
-  }
-  return least;
+/** A text that is the same for all isomorphic graphs of five nodes: the smallest among all renamings of the nodes. */
+function shapeOf(linked: readonly Pair[]): string {
+  const texts = permutations([1, 2, 3, 4, 5]).map((order) => {
+    const renamed = linked.map(([a, b]) => 2 ** (order[a - 1] ?? 0) + 2 ** (order[b - 1] ?? 0));
+    return renamed.sort((x, y) => x - y).join();
+  });
+  return texts.reduce((least, text) => (text < least ? text : least));
 }
 
 function permutations(items: readonly number[]): number[][] {

@@ -7,8 +7,7 @@ import type { Invariant } from './invariant.js';
 export class InvariantSet implements Observer {
   readonly cluster: ObservedCluster;
   readonly #invariants: readonly Invariant[];
-  readonly #byKind = new Map<ObservationKind, Invariant[]>();
-  readonly #byTrace: Invariant[][] = [];
+  readonly #byKind = new Map<ObservationKind | TraceKind, readonly Invariant[]>();
   /** The invariants that subscribe to all observations. */
   readonly #always: readonly Invariant[];
 
@@ -16,26 +15,16 @@ export class InvariantSet implements Observer {
     this.cluster = cluster;
     this.#invariants = invariants;
     this.#always = invariants.filter(({ hears }) => hears === undefined);
-    for (const invariant of invariants) for (const kind of invariant.hears ?? []) this.#add(kind, invariant);
-  }
-
-  #add(kind: ObservationKind | TraceKind, invariant: Invariant): void {
-    if (typeof kind === 'number') {
-      (this.#byTrace[kind] ??= []).push(invariant);
-      return;
+    for (const kind of new Set(invariants.flatMap(({ hears }) => hears ?? []))) {
+      this.#byKind.set(kind, [...invariants.filter(({ hears }) => hears?.includes(kind)), ...this.#always]);
     }
-    const known = this.#byKind.get(kind);
-    if (known === undefined) this.#byKind.set(kind, [invariant]);
-    else known.push(invariant);
   }
 
   /** Updates the observed cluster, then calls each subscribed invariant. @throws {InvariantViolation} */
   observe(observation: Observation): void {
     this.cluster.observe(observation);
-    const hearing =
-      observation.kind === 'trace' ? this.#byTrace[observation.event.kind] : this.#byKind.get(observation.kind);
-    if (hearing !== undefined) for (const invariant of hearing) invariant.observe?.(observation, this.cluster);
-    for (const invariant of this.#always) invariant.observe?.(observation, this.cluster);
+    const kind = observation.kind === 'trace' ? observation.event.kind : observation.kind;
+    for (const invariant of this.#byKind.get(kind) ?? this.#always) invariant.observe?.(observation, this.cluster);
   }
 
   /** Runs all full checks. @throws {InvariantViolation} */

@@ -19,7 +19,7 @@ export function whyMisplaced(cluster: SimulatedCluster, replicationFactor: numbe
   const machines = new Map<number, string>();
   for (const { name, running } of cluster.nodes.values()) {
     const state = running?.topology().nodes.get(running.nodeId)?.state;
-    if (running === undefined || state !== 'active') return `${name} is ${state ?? 'no member'}`;
+    if (running === undefined || state !== 'active') return `${name} is ${state ?? 'not a member'}`;
     machines.set(running.nodeId, name);
   }
   const isBalanced = [...cluster.nodes.values()].every(({ running }) => running?.mayUse(2) === true);
@@ -30,8 +30,8 @@ export function whyMisplaced(cluster: SimulatedCluster, replicationFactor: numbe
     const { members, learners } = leader.groupStatus(group);
     const wanted = votersAtRest(group, machines.size, replicationFactor);
     const waiting = Math.min(votersMax(group, replicationFactor), machines.size) - wanted;
-    const strange = members.find((id) => !machines.has(id));
-    if (strange !== undefined) return `group ${group} has the voter ${strange}, which is not a node`;
+    const unknownVoter = members.find((id) => !machines.has(id));
+    if (unknownVoter !== undefined) return `group ${group} has the voter ${unknownVoter}, which is not a node`;
     const mayHaveThree = group === METADATA_GROUP && cluster.layout.zones !== undefined && replicationFactor <= 3;
     // A group that shrank from three voters to two keeps both.
     const isRight = [wanted, machines.size === 2 ? 2 : wanted, mayHaveThree ? 3 : wanted].includes(members.length);

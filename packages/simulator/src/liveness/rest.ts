@@ -60,7 +60,7 @@ function whyGroupUnsettled(replicas: readonly Replica[], present: ReadonlySet<nu
  * Describes the pending requests on these machines, if any. At rest there are usually none, but watches and compactions
  * cause some.
  */
-export function unanswered(machines: readonly SimulatedNode[]): string | undefined {
+export function whyRequestsPending(machines: readonly SimulatedNode[]): string | undefined {
   for (const { name, running } of machines) {
     for (const { group, proposals, reads } of running?.groupLoads() ?? []) {
       if (proposals + reads > 0) return `${proposals} proposals and ${reads} reads wait in group ${group} on ${name}`;

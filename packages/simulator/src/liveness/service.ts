@@ -13,10 +13,10 @@ const RETRY_MS = 200;
  * Retries until each machine has served a linearizable read of each of its groups, and group 0 has accepted a command.
  * Dropped replicas are skipped. The reads come first, to expose a leader that has committed nothing in its term.
  */
-export async function serves(cluster: SimulatedCluster, machines: readonly SimulatedNode[]): Promise<void> {
+export async function readEveryReplica(cluster: SimulatedCluster, machines: readonly SimulatedNode[]): Promise<void> {
   for (const { running } of machines) {
     for (const { group } of running?.groupStatuses() ?? []) {
-      await untilDone(cluster, async () => running?.readIndex(group));
+      await retryUntilDone(cluster, async () => running?.readIndex(group));
     }
   }
   await proposeMetadata(cluster, machines);
@@ -24,10 +24,10 @@ export async function serves(cluster: SimulatedCluster, machines: readonly Simul
 
 /** Proposes a command to group 0 on one of these machines, and retries until it is applied. */
 export async function proposeMetadata(cluster: SimulatedCluster, machines: readonly SimulatedNode[]): Promise<void> {
-  await untilDone(cluster, async () => machines[0]?.running?.metadata.propose(new Uint8Array(1)));
+  await retryUntilDone(cluster, async () => machines[0]?.running?.metadata.propose(new Uint8Array(1)));
 }
 
-async function untilDone(cluster: SimulatedCluster, request: () => Promise<unknown>): Promise<void> {
+async function retryUntilDone(cluster: SimulatedCluster, request: () => Promise<unknown>): Promise<void> {
   for (;;) {
     try {
       await request();

@@ -19,7 +19,7 @@ export class ConfigurationHistory {
 
   /** The newest configuration that any replica has applied, if any. */
   get latest(): ConfigurationRecord | undefined {
-    return this.#records[this.#records.length - 1];
+    return this.#records.at(-1);
   }
 
   /** The configuration created at exactly `index`. */
@@ -30,11 +30,7 @@ export class ConfigurationHistory {
 
   /** The configuration in effect once `index` is applied. Undefined if no change up to `index` was observed. */
   inEffectAt(index: number): ConfigurationRecord | undefined {
-    for (let at = this.#records.length - 1; at >= 0; at--) {
-      const record = this.#records[at];
-      if (record !== undefined && record.index <= index) return record;
-    }
-    return undefined;
+    return this.#records.findLast((record) => record.index <= index);
   }
 
   /** Adds a configuration, unless one with that index is known. */

@@ -89,6 +89,6 @@ export interface NodeFigures {
 }
 
 /** Polls a running node, without side effects. */
-export function figuresOf(node: ClusterNode): NodeFigures {
+export function pollNode(node: ClusterNode): NodeFigures {
   return { status: node.status(), loads: node.groupLoads() };
 }

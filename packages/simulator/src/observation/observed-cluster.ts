@@ -336,10 +336,7 @@ export class ObservedCluster {
 
 /** Records entries as the reference for later observations of the same index and term. */
 function register({ group, log }: ObservedReplica, entries: readonly Entry[]): void {
-  for (let at = 0; at < entries.length; at++) {
-    const entry = entries[at] as Entry;
-    group.entries.register(entry, log.termAt(entry.index - 1));
-  }
+  for (const entry of entries) group.entries.register(entry, log.termAt(entry.index - 1));
 }
 
 function noteFounding({ group, log, term }: ObservedReplica, entries: readonly Entry[]): void {

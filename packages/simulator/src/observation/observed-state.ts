@@ -18,11 +18,11 @@ export class ObservedMachine {
   ended: NodeEnd | undefined = undefined;
   /** The id of the node in its cluster, or 0 if none was observed. */
   nodeId = 0;
-  /** Replicas that are open in this life, by group. */
+  /** Replicas that are open in the current process, by group. */
   readonly replicas: Map<number, ObservedReplica> = new Map();
   /** The durable contents of its disk, by group. */
   readonly disk: Map<number, DiskImage> = new Map();
-  /** Batches handed to the log in this life that are not known to be durable, in order. */
+  /** Batches handed to the log by the current process that are not known to be durable, in order. */
   inFlight: LogBatch[] = [];
   /** The durable contents and the in-flight batches just before the last recovery. */
   diskBefore: ReadonlyMap<number, DiskImage> = new Map();
@@ -78,7 +78,7 @@ export function newestLeader(group: ObservedGroup): ObservedReplica | undefined 
 export class ObservedReplica {
   readonly machine: ObservedMachine;
   readonly group: ObservedGroup;
-  /** The life of the process that holds the replica. */
+  /** The number of the process that holds the replica. */
   readonly life: number;
   nodeId: number;
   /** Whether the core has reported its initial state. Most fields are unset until then. */
@@ -86,37 +86,37 @@ export class ObservedReplica {
   /** Why the replica stopped, if it did. */
   stopped: Error | undefined = undefined;
   term = 0;
-  /** `term` before the present observation. */
+  /** `term` before the current observation. */
   previousTerm = 0;
   /** The candidate that it voted for in `term`; 0: none. */
   vote = 0;
-  /** `vote` before the present observation. */
+  /** `vote` before the current observation. */
   previousVote = 0;
   role: Role = Role.Follower;
   /** 0: unknown. */
   leader = 0;
   commit = 0;
-  /** `commit` before the present observation. */
+  /** `commit` before the current observation. */
   previousCommit = 0;
   /** The applied index, as the core knows it. */
   applied = 0;
-  /** `applied` before the present observation. */
+  /** `applied` before the current observation. */
   previousApplied = 0;
   /** The highest index whose effects are visible. */
   watermark = 0;
-  /** `watermark` before the present observation. */
+  /** `watermark` before the current observation. */
   previousWatermark = 0;
   /** The index of the newest snapshot that it took, received or started from, or 0. */
   snapshotIndex = 0;
   configuration: ConfState = EMPTY_CONFIGURATION;
   readonly log: EntryLog = new EntryLog();
-  /** Last index before the present observation. */
+  /** Last index before the current observation. */
   previousLastIndex = 0;
   /** The index of the last command that its state machine applied, or of the snapshot that it restored. */
   machineIndex = 0;
   /** Its log was replaced by a snapshot that its state machine has not restored. */
   isRestoring = false;
-  /** `machineIndex` before the present observation. */
+  /** `machineIndex` before the current observation. */
   previousMachineIndex = 0;
 
   constructor(machine: ObservedMachine, group: ObservedGroup, life: number, nodeId: number) {
@@ -130,7 +130,7 @@ export class ObservedReplica {
     return this.role === Role.Leader && this.stopped === undefined;
   }
 
-  /** For people: `group 1 on n2 (node 2, life 1, leader of term 3)`. */
+  /** Such as `group 1 on n2 (node 2, life 1, leader of term 3)`. */
   toString(): string {
     const { machine, group, nodeId, life, role, term } = this;
     return `group ${group.id} on ${machine.name} (node ${nodeId}, life ${life}, ${ROLE_WORDS[role]} in term ${term})`;

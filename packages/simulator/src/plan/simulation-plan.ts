@@ -1,9 +1,8 @@
 import type { ClusterNodeConfig } from '@flotilla/cluster';
-import type { Prng } from '@flotilla/runtime/virtual';
 import { type Delay, exponentialDelay, uniformDelay } from '@flotilla/transport/memory';
 import type { FaultAction } from '../faults/fault.js';
 import type { MachineLayout } from '../world/machine-layout.js';
-import type { PlannedStart } from '../world/simulated-cluster.js';
+import type { PlannedStart, SimulatedClusterOptions } from '../world/simulated-cluster.js';
 
 /**
  * What a run checks. `safety`: faults affect all machines, and all are healed at the end. `liveness`: at first only a
@@ -49,8 +48,8 @@ export type PlannedConfig = Pick<
 >;
 
 /**
- * All that one run does: plain data, a function of the seed and of what a caller overrides. The same plan is the same
- * run.
+ * Everything that one run does, as plain data. It depends only on the seed and the caller's overrides. The same plan
+ * gives the same run.
  */
 export interface SimulationPlan {
   readonly seed: number;
@@ -93,10 +92,12 @@ export function delayOf(planned: PlannedDelay): Delay {
   }
 }
 
-/** A function that draws the delay, or undefined if there is no delay. */
-export function samplerOf(planned: PlannedDelay): ((prng: Prng) => number) | undefined {
+/** Converts a planned delay to the latency of a disk's writes and syncs. */
+export function diskLatencyOf(planned: PlannedDelay): SimulatedClusterOptions['diskLatencyMs'] {
   if (planned.kind === 'none') return undefined;
   const delay = delayOf(planned);
-  if (typeof delay === 'number') return () => delay;
-  return (prng) => delay(() => prng.float());
+  return ({ operation }, prng) => {
+    if (operation !== 'writeAt' && operation !== 'sync') return 0;
+    return typeof delay === 'number' ? delay : delay(() => prng.float());
+  };
 }

@@ -6,10 +6,9 @@ import {
   type OperationAnswer,
 } from '@flotilla/kv/protocol';
 import { decodeCommand, errorOfAnswer } from '@flotilla/kv/internal/protocol';
-import { METADATA_GROUP } from '@flotilla/routing';
 import { violated } from '../invariants/invariant.js';
-import type { Observation, ObservationOf } from '../observation/observation.js';
-import { envelopeOf, sessionCommandKey, splitOf } from '../observation/session-entry.js';
+import type { Observation } from '../observation/observation.js';
+import { envelopeOf, FirstApplied, sessionCommandKey, splitOf } from '../observation/session-entry.js';
 import { operationOf } from '../workload/operation-mark.js';
 import { isSamePair, ReferenceStore } from './reference-store.js';
 
@@ -27,9 +26,6 @@ export interface AppliedOperation {
   readonly at: number;
 }
 
-/** First byte of a session's result that is not a refusal. */
-const APPLIED = 0;
-
 /**
  * Replays each applied command on a reference store and compares the answers. This yields the true outcome of every
  * operation and the contents of every revision.
@@ -37,8 +33,7 @@ const APPLIED = 0;
 export class AppliedCommands {
   readonly #now: () => number;
   readonly #stores = new Map<number, ReferenceStore>();
-  /** By group: the last checked index. */
-  readonly #checkedIndex = new Map<number, number>();
+  readonly #firstApplied = new FirstApplied();
   readonly #operations = new Map<number, AppliedOperation>();
   /** Commands of sessions that were applied: group, client, vShard, sequence. */
   readonly #sessionCommands = new Set<string>();
@@ -67,32 +62,23 @@ export class AppliedCommands {
 
   /** Replays the commands that replicas apply. @throws {InvariantViolation} */
   observe(observation: Observation): void {
-    if (observation.kind !== 'applied' || observation.replica.group === METADATA_GROUP) return;
-    this.#applied(observation);
-  }
-
-  #applied({ replica: { group }, commands, results }: ObservationOf<'applied'>): void {
-    let checked = this.#checkedIndex.get(group) ?? 0;
-    for (const [at, { index, term, data }] of commands.entries()) {
-      const result = results[at];
-      if (index <= checked || result === undefined) continue;
-      checked = index;
-      this.#checkedIndex.set(group, checked);
+    for (const { group, index, term, data, answer } of this.#firstApplied.of(observation)) {
       const split = splitOf(data);
-      if (split !== undefined && !this.#stores.has(split.child))
+      if (split !== undefined && !this.#stores.has(split.child)) {
         this.#stores.set(split.child, this.store(group).fork(split));
-      const command = this.#executedCommand(group, data, result);
-      const answer = result[0] === APPLIED ? answerOf(result.subarray(1)) : undefined;
-      if (command === undefined || answer === undefined) continue;
-      this.#execute(command, { group, index, term, command: data, ...answer, at: this.#now() });
+      }
+      if (answer === undefined) continue;
+      const command = this.#executedCommand(group, data);
+      if (command === undefined || answer.length === 0 || errorOfAnswer(answer) !== undefined) continue;
+      this.#execute(command, { group, index, term, command: data, ...decodeAnswer(answer), at: this.#now() });
     }
   }
 
-  /** The command that an entry executes. Undefined for session management, duplicates and refusals. */
-  #executedCommand(group: number, data: Uint8Array, result: Uint8Array): Command | undefined {
+  /** The command that an entry executes. Undefined for session management and duplicates. */
+  #executedCommand(group: number, data: Uint8Array): Command | undefined {
     const envelope = envelopeOf(data);
-    if (envelope?.kind === 'bare') return result[0] === APPLIED ? decodeCommand(envelope.command) : undefined;
-    if (envelope?.kind !== 'command' || result[0] !== APPLIED) return undefined;
+    if (envelope?.kind === 'bare') return decodeCommand(envelope.command);
+    if (envelope?.kind !== 'command') return undefined;
     const key = sessionCommandKey(group, envelope);
     if (this.#sessionCommands.has(key)) return undefined;
     this.#sessionCommands.add(key);
@@ -102,7 +88,7 @@ export class AppliedCommands {
   #execute(command: Command, applied: Applied): void {
     const { group, index, answer, revision } = applied;
     const store = this.store(group);
-    const expected = computed(store, command.operation);
+    const expected = expectedAnswer(store, command.operation);
     if (expected === undefined) return;
     if (revision !== store.revision || !isSameAnswer(answer, expected)) {
       const got = `revision ${revision}, ${describe(answer)}`;
@@ -120,14 +106,14 @@ export class AppliedCommands {
         `operation ${operation} was applied as command ${before.index} of group ${before.group}, and again as ${index} of ${group}`,
       );
     }
-    if (isOfOperation(answer)) this.#operations.set(operation, { ...applied, answer });
+    if (isOperationAnswer(answer)) this.#operations.set(operation, { ...applied, answer });
   }
 }
 
 type Answer = CommandAnswer['answer'];
 
 /** The expected answer of a command. Undefined for commands that change no key and have no answer. */
-function computed(store: ReferenceStore, operation: Command['operation']): Answer | undefined {
+function expectedAnswer(store: ReferenceStore, operation: Command['operation']): Answer | undefined {
   switch (operation.kind) {
     case 'compact':
     case 'leaseCheckpoint':
@@ -143,15 +129,11 @@ function computed(store: ReferenceStore, operation: Command['operation']): Answe
   }
 }
 
-function isOfOperation(answer: Answer): answer is OperationAnswer {
+function isOperationAnswer(answer: Answer): answer is OperationAnswer {
   return answer.kind === 'txn' || answer.kind === 'put' || answer.kind === 'range' || answer.kind === 'deleteRange';
 }
 
 type Applied = Omit<AppliedOperation, 'answer'> & CommandAnswer;
-
-function answerOf(bytes: Uint8Array): CommandAnswer | undefined {
-  return bytes.length === 0 || errorOfAnswer(bytes) !== undefined ? undefined : decodeAnswer(bytes);
-}
 
 function isSameAnswer(left: Answer, right: Answer): boolean {
   switch (left.kind) {
@@ -164,7 +146,7 @@ function isSameAnswer(left: Answer, right: Answer): boolean {
     case 'leaseList':
       return right.kind === left.kind;
     case 'put':
-      return right.kind === 'put' && isSameMaybe(left.prevKv, right.prevKv);
+      return right.kind === 'put' && isSameOrBothAbsent(left.prevKv, right.prevKv);
     case 'deleteRange':
       return right.kind === 'deleteRange' && left.deleted === right.deleted && areSame(left.prevKvs, right.prevKvs);
     case 'range':
@@ -179,12 +161,12 @@ function isSameAnswer(left: Answer, right: Answer): boolean {
   }
 }
 
-function isSameMaybe(left: KeyValue | undefined, right: KeyValue | undefined): boolean {
+function isSameOrBothAbsent(left: KeyValue | undefined, right: KeyValue | undefined): boolean {
   return left === undefined || right === undefined ? left === right : isSamePair(left, right);
 }
 
 function areSame(left: readonly KeyValue[], right: readonly KeyValue[]): boolean {
-  return left.length === right.length && left.every((pair, at) => isSameMaybe(pair, right[at]));
+  return left.length === right.length && left.every((pair, at) => isSameOrBothAbsent(pair, right[at]));
 }
 
 function describe(answer: Answer): string {

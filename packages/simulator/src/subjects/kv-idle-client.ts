@@ -99,8 +99,8 @@ export class KvIdleClient {
     this.#turnOff();
     this.#isOver = true;
     this.#turnOnAgain();
-    const met = [...this.#removedAt.keys()].join(' ');
-    const what = `a client that was idle while ${met === '' ? 'no member' : met} was replaced`;
+    const replaced = [...this.#removedAt.keys()].join(' ');
+    const what = `a client that was idle while ${replaced || 'no member'} was replaced`;
     try {
       // Any reachable node supplies the map, even if the leader is unreachable.
       if (this.#isLeaderTurnedOff()) return void (await this.#client.admin.members.list({ timeoutMs: ANSWER_MS }));

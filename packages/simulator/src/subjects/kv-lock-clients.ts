@@ -5,7 +5,7 @@ import { MessageType } from '@flotilla/raft-core';
 import { groupOfVshard } from '@flotilla/routing';
 import { delay } from '@flotilla/runtime';
 import type { Prng, VirtualRuntime } from '@flotilla/runtime/virtual';
-import { violated } from '../invariants/invariant.js';
+import { InvariantViolation, violated } from '../invariants/invariant.js';
 import type { Observation } from '../observation/observation.js';
 import { envelopeOf, splitOf } from '../observation/session-entry.js';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
@@ -80,7 +80,7 @@ export class KvLockClients {
           await lock.release();
         }
       } catch (error) {
-        if (error instanceof Error && error.name === 'InvariantViolation') this.#report(error);
+        if (error instanceof InvariantViolation) this.#report(error);
       }
       await delay(runtime, prng.integer(1, 500), signal).catch(() => undefined);
     }
@@ -180,11 +180,8 @@ export class KvLockClients {
   #checkLossNoticed(holders: readonly Holder[]): void {
     for (const { process, lock } of holders) {
       if (lock.signal.aborted) continue;
-      try {
-        violated('lease-ends-early', `lease ${lock.lease} has ended, and client ${process} still relies on it`);
-      } catch (error) {
-        this.#report(error);
-      }
+      const message = `lease ${lock.lease} has ended, and client ${process} still relies on it`;
+      this.#report(new InvariantViolation('lease-ends-early', message));
     }
   }
 
@@ -195,9 +192,9 @@ export class KvLockClients {
   }
 
   /** Kills the holder of the lock in a settled cluster. Another client must get the lock in time. */
-  async probe(doomed: LockClient, client: FlotillaClient): Promise<void> {
-    const { lease } = await doomed.client.lock(NAME, { ttlMs: this.#ttlMs });
-    doomed.runtime.halt();
+  async probe(victim: LockClient, client: FlotillaClient): Promise<void> {
+    const { lease } = await victim.client.lock(NAME, { ttlMs: this.#ttlMs });
+    victim.runtime.halt();
     const keepsTime = [...this.#cluster.nodes.values()].every(({ running }) => running?.mayUse(3) !== false);
     const [lock] = await Promise.all([
       this.#takeOver(client, this.#ttlMs + ABANDONED_MS, keepsTime),

@@ -3,8 +3,7 @@ import { FlotillaClient } from '@flotilla/client';
 import { keyValue } from '@flotilla/linearizability';
 import { groupOfVshard, vshardOfKey } from '@flotilla/routing';
 import type { Prng, VirtualRuntime } from '@flotilla/runtime/virtual';
-import { ExactlyOnce } from '../invariants/exactly-once.js';
-import { OneOwnerPerVshard } from '../invariants/one-owner-per-vshard.js';
+import { ExactlyOnce, oneOwnerPerVshard } from '../invariants/session-rules.js';
 import type { Observation } from '../observation/observation.js';
 import { ClientHistory } from '../workload/client-history.js';
 import { ClientLoop, type Mix } from '../workload/client-loop.js';
@@ -21,7 +20,7 @@ import type { Subject, Workload, WorkloadContext } from './subject.js';
 /** The key-value store with sessions, and clients that use all of it. */
 export const kvSubject: Subject = {
   application: kvApplication,
-  invariants: () => [new ExactlyOnce(), new OneOwnerPerVshard()],
+  invariants: () => [new ExactlyOnce(), oneOwnerPerVshard()],
   workload: (context) => new KvWorkload(context),
 };
 

@@ -1,5 +1,5 @@
 import type { Prng } from '@flotilla/runtime/virtual';
-import { type Invariant, violated } from '../invariants/invariant.js';
+import type { Invariant } from '../invariants/invariant.js';
 import type { Observation } from '../observation/observation.js';
 import type { WorkloadPlan } from '../plan/simulation-plan.js';
 import type { Application } from '../world/application.js';
@@ -45,19 +45,4 @@ export interface Workload {
   /** Checks the clients' history once the cluster is at rest. @throws {InvariantViolation} */
   check(): void | Promise<void>;
   close(): Promise<void>;
-}
-
-/**
- * Fails a run in which the checker could not decide a history, since that history may hide any bug. Call it last, so
- * that it does not mask another violation.
- *
- * @throws {InvariantViolation} `undecided`
- */
-export function requireVerdicts({ undecided }: Pick<Workload, 'undecided'>): void {
-  if (undecided === 0) return;
-  violated(
-    'undecided',
-    `the checker used up its steps before it could decide ${undecided} of the histories; ` +
-      'use fewer clients, longer pauses or a shorter run',
-  );
 }

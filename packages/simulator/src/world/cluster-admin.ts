@@ -23,61 +23,44 @@ export class ClusterAdmin {
 
   /** Membership changes; see `Members`. */
   readonly members: Pick<Members, 'remove' | 'replace' | 'keep'> = {
-    remove: (node) =>
-      this.#remove(node, `remove of node ${node}`, (members, signal) => members.remove(node, { signal })),
-    keep: (node) => this.#call(`call of node ${node} to stay`, (members, signal) => members.keep(node, { signal })),
-    replace: (old, fresh) =>
-      this.#remove(old, `replacement of node ${old} by ${fresh}`, (members, signal) =>
-        members.replace(old, fresh, { signal }),
-      ),
+    remove: (id) => {
+      this.dismissed.add(id);
+      return this.#call(`remove of node ${id}`, ({ members }, options) => members.remove(id, options));
+    },
+    keep: (id) => this.#call(`keep of node ${id}`, ({ members }, options) => members.keep(id, options)),
+    replace: (old, fresh) => {
+      this.dismissed.add(old);
+      return this.#call(`replacement of node ${old}`, ({ members }, options) => members.replace(old, fresh, options));
+    },
   };
 
   /** Transfers the leadership of a group to one of its voters. Resolves when that voter leads. */
-  async transfer(group: number, to: number): Promise<void> {
-    const node = this.#ready();
-    await this.#withTimeout(`transfer of group ${group}`, (signal) => node.transfer(group, to, { signal }));
+  transfer(group: number, to: number): Promise<void> {
+    return this.#call(`transfer of group ${group}`, (node, options) => node.transfer(group, to, options));
   }
 
   /** Runs a sweep of the rebalancer now. */
-  async rebalance(): Promise<void> {
-    const node = this.#ready();
-    await this.#withTimeout('rebalance', async (signal) => void (await node.rebalance({ signal })));
+  rebalance(): Promise<void> {
+    return this.#call('rebalance', (node, options) => node.rebalance(options));
   }
 
   /** Halves a group; resolves when the split has ended. */
-  async split(group: number): Promise<void> {
-    const node = this.#ready();
-    await this.#withTimeout(`split of group ${group}`, async (signal) => void (await node.split(group, { signal })));
+  split(group: number): Promise<void> {
+    return this.#call(`split of group ${group}`, (node, options) => node.split(group, options));
   }
 
   /** Gives a vShard its own group with a replica on a node. */
-  async migrate(vshard: number, to: number): Promise<void> {
-    const node = this.#ready();
-    await this.#withTimeout('migration', async (signal) => void (await node.migrate(vshard, to, { signal })));
+  migrate(vshard: number, to: number): Promise<void> {
+    return this.#call('migration', (node, options) => node.migrate(vshard, to, options));
   }
 
-  #remove(
-    node: number,
+  async #call(
     operation: string,
-    work: (members: Members, signal: AbortSignal) => Promise<void>,
+    work: (node: ClusterNode, options: { readonly signal: AbortSignal }) => Promise<unknown>,
   ): Promise<void> {
-    this.dismissed.add(node);
-    return this.#call(operation, work);
-  }
-
-  async #call(operation: string, work: (members: Members, signal: AbortSignal) => Promise<void>): Promise<void> {
-    const { members } = this.#ready();
-    await this.#withTimeout(operation, (signal) => work(members, signal));
-  }
-
-  #ready(): ClusterNode {
     const node = this.#cluster.readyNode();
-    if (node !== undefined) return node;
-    throw notReady('no node is ready');
-  }
-
-  #withTimeout(operation: string, work: (signal: AbortSignal) => Promise<void>): Promise<void> {
+    if (node === undefined) throw notReady('no node is ready');
     const expired = (): Error => timedOut(operation, CALL_TIMEOUT_MS, { message: `no answer to: ${operation}` });
-    return withDeadline(this.#cluster.director, { ms: CALL_TIMEOUT_MS, expired }, work);
+    await withDeadline(this.#cluster.director, { ms: CALL_TIMEOUT_MS, expired }, (signal) => work(node, { signal }));
   }
 }

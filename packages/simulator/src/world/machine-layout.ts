@@ -2,7 +2,7 @@ import type { ClusterNode } from '@flotilla/cluster';
 import { METADATA_GROUP, type NodeMemory } from '@flotilla/routing';
 import type { Application } from './application.js';
 
-/** Where the machines stand, and how large they are. Empty: they have no labels, and unlimited memory. */
+/** The zones and sizes of the machines. By default they have no labels and unlimited memory. */
 export interface MachineLayout {
   /** One letter for the zone of each machine, such as `aabc`. Further machines start from the first letter again. */
   readonly zones?: string;
@@ -28,7 +28,7 @@ function indexOf(machine: string): number {
 }
 
 /** The same application, on a node that reports the memory of its machine. */
-export function measured(application: Application, layout: MachineLayout, machine: string): Application {
+export function withMemoryReports(application: Application, layout: MachineLayout, machine: string): Application {
   return {
     open: (life) => {
       const instance = application.open(life);

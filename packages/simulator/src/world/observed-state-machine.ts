@@ -16,7 +16,7 @@ export function observeStateMachine(
 ): StateMachine {
   const apply = machine.apply.bind(machine);
   const restore = machine.restore.bind(machine);
-  /** Index of the last command; undefined while only a snapshot knows it. */
+  /** Index of the last command; undefined right after a restore. */
   let last: number | undefined = 0;
   const digest = (index: number): void => {
     const at = replica();

@@ -52,7 +52,7 @@ export interface OperatedCluster extends AdminTarget {
  * rejoin as new ones.
  */
 export class Operator<Cluster extends OperatedCluster> {
-  readonly #cluster: Cluster;
+  readonly cluster: Cluster;
   /** Machines whose former node may still be in some configuration. */
   readonly #lost = new Set<string>();
   /** Machines that never come back, whose nodes may still be members. */
@@ -62,7 +62,7 @@ export class Operator<Cluster extends OperatedCluster> {
   #attempts = 0;
 
   constructor(cluster: Cluster) {
-    this.#cluster = cluster;
+    this.cluster = cluster;
   }
 
   /** Machines that lost their disk, and whose former node may still be in some configuration. */
@@ -87,8 +87,8 @@ export class Operator<Cluster extends OperatedCluster> {
    * earlier one of this machine, and every group in which the node may vote has at least three voters.
    */
   canLose(name: string): boolean {
-    if (!this.isIdle || this.#cluster.withoutDisk.size + this.#cluster.visitors.size > 0) return false;
-    const { nodes, groups } = this.#cluster;
+    if (!this.isIdle || this.cluster.withoutDisk.size + this.cluster.visitors.size > 0) return false;
+    const { nodes, groups } = this.cluster;
     const id = nodes.get(name)?.nodeId;
     const seen = new Set<number>();
     for (const { running } of nodes.values()) {
@@ -122,10 +122,6 @@ export class Operator<Cluster extends OperatedCluster> {
     cluster.crashed(error, { node: node.name });
   }
 
-  get cluster(): Cluster {
-    return this.#cluster;
-  }
-
   /** Acts after a delay, unless the failed process has ended by then. A later failure is handled separately. */
   #afterFailure(node: SimulatedNode, then: () => void): void {
     const { life } = node;
@@ -148,14 +144,14 @@ export class Operator<Cluster extends OperatedCluster> {
 
   /** The machine gets an empty disk, and its node joins under a new id. */
   rejoin(name: string): void {
-    const node = this.#cluster.node(name);
+    const node = this.cluster.node(name);
     // Two empty seeds can be a majority, which would found a second cluster (docs/operating.md).
-    const isAnotherEmpty = [...this.#cluster.nodes.values()].some(
+    const isAnotherEmpty = [...this.cluster.nodes.values()].some(
       (other) => other !== node && other.nodeId === undefined,
     );
-    if (isAnotherEmpty) this.#cluster.neverFounding.add(name);
+    if (isAnotherEmpty) this.cluster.neverFounding.add(name);
     node.wipe();
-    this.#cluster.story.note('operator: empty disk, joins anew', { node: name });
+    this.cluster.story.note('operator: empty disk, joins as a new node', { node: name });
     this.#start(node);
   }
 
@@ -172,7 +168,7 @@ export class Operator<Cluster extends OperatedCluster> {
   }
 
   #start(node: SimulatedNode): void {
-    this.#cluster.background(`start of ${node.name}`, node.start());
+    this.cluster.background(`start of ${node.name}`, node.start());
   }
 
   #scheduleCheck(): void {
@@ -200,12 +196,8 @@ export class Operator<Cluster extends OperatedCluster> {
     const stray = former.find(({ id }) => id > fresh);
     if (state === 'draining' && stray !== undefined) return this.#retire(name, [stray.id], fresh);
     if (state !== 'active') return;
-    if (former.length > 0)
-      this.#retire(
-        name,
-        former.map(({ id }) => id).sort((a, b) => b - a),
-        fresh,
-      );
+    const newestFirst = former.map(({ id }) => id).sort((a, b) => b - a);
+    if (former.length > 0) this.#retire(name, newestFirst, fresh);
     else if (!this.#hasFormerMember(name, fresh)) this.#recovered(name);
   }
 
@@ -229,11 +221,14 @@ export class Operator<Cluster extends OperatedCluster> {
       return;
     }
     cluster.story.note(`operator: removes node ${left.id}, which never comes back`, { node: name });
+    this.#work(`removal of node ${left.id}`, this.#remove(left.id));
+  }
+
+  /** The operator makes one membership change at a time. */
+  #work(what: string, change: Promise<unknown>): void {
     this.#busy = true;
-    const done = this.#remove(left.id).finally(() => {
-      this.#busy = false;
-    });
-    cluster.background(`removal of node ${left.id}`, done);
+    const done = change.finally(() => (this.#busy = false));
+    this.cluster.background(what, done);
   }
 
   /**
@@ -244,23 +239,19 @@ export class Operator<Cluster extends OperatedCluster> {
     const { cluster } = this;
     const old = former[this.#attempts++ % former.length] ?? 0;
     const isLast = former.length === 1 && old < fresh;
-    cluster.story.note(`operator: ${isLast ? `replaces node ${old} by ${fresh}` : `removes node ${old}`}`, {
-      node: name,
-    });
-    this.#busy = true;
+    const what = isLast ? `replaces node ${old} by ${fresh}` : `removes node ${old}`;
+    cluster.story.note(`operator: ${what}`, { node: name });
     const { members } = cluster.admin;
     // The new node may have taken a free place in the groups. The refusal then advises a removal.
     const removeInstead = (error: unknown): Promise<unknown> =>
       isFlotillaError(error, 'UnsafeMembershipChange') ? this.#remove(old) : Promise.reject(error);
-    const done = (isLast ? members.replace(old, fresh).catch(removeInstead) : this.#remove(old)).finally(() => {
-      this.#busy = false;
-    });
-    cluster.background(`retirement of node ${old}`, done);
+    const change = isLast ? members.replace(old, fresh).catch(removeInstead) : this.#remove(old);
+    this.#work(`retirement of node ${old}`, change);
   }
 
   /** Some removals need the next cluster level. Their refusal advises an upgrade, which the operator then does. */
   async #remove(id: number): Promise<void> {
-    const { admin, nodes, heldBack, startedHeldBack } = this.#cluster;
+    const { admin, nodes, heldBack, startedHeldBack } = this.cluster;
     try {
       await admin.members.remove(id);
     } catch (error) {
@@ -274,8 +265,8 @@ export class Operator<Cluster extends OperatedCluster> {
 
   #recovered(name: string): void {
     this.#lost.delete(name);
-    this.#cluster.story.note('operator: replaced', { node: name });
-    this.#cluster.recovered(name);
+    this.cluster.story.note('operator: replaced', { node: name });
+    this.cluster.recovered(name);
     this.#watchForStray(name);
   }
 
@@ -294,7 +285,7 @@ export class Operator<Cluster extends OperatedCluster> {
 
   /** Whether any replica still has a former node of this machine in its configuration. */
   #hasFormerMember(name: string, fresh: number): boolean {
-    for (const { running } of this.#cluster.nodes.values()) {
+    for (const { running } of this.cluster.nodes.values()) {
       const nodes = running?.topology().nodes;
       for (const { confState } of running?.groupStatuses() ?? []) {
         for (const id of [...confState.voters, ...confState.votersOutgoing, ...confState.learners]) {
@@ -307,7 +298,7 @@ export class Operator<Cluster extends OperatedCluster> {
   }
 
   #later(ms: number, then: () => void): void {
-    this.#cluster.director.setTimer(ms, then);
+    this.cluster.director.setTimer(ms, then);
   }
 }
 

@@ -3,7 +3,7 @@ import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { describe, expect, test } from 'vitest';
 import { whyMisplaced } from '../liveness/placement.js';
 import { unrest } from '../liveness/rest.js';
-import { serves } from '../liveness/service.js';
+import { readEveryReplica } from '../liveness/service.js';
 import type { Observation } from '../observation/observation.js';
 import { Story } from '../story/story.js';
 import { Counter } from '../../test/counter.js';
@@ -127,7 +127,7 @@ describe('a simulated cluster', () => {
 
   test('a settled cluster answers reads on all replicas and a command of group 0', async () => {
     const { cluster } = await started(6);
-    await cluster.world.settle(serves(cluster, [...cluster.nodes.values()]));
+    await cluster.world.settle(readEveryReplica(cluster, [...cluster.nodes.values()]));
   });
 
   test('unrest() names what has not settled', async () => {

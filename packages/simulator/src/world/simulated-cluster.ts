@@ -9,7 +9,7 @@ import type { Observer } from '../observation/observation.js';
 import type { Story } from '../story/story.js';
 import type { Application } from './application.js';
 import { ClusterAdmin } from './cluster-admin.js';
-import { type MachineLayout, measured, rackOf } from './machine-layout.js';
+import { type MachineLayout, rackOf, withMemoryReports } from './machine-layout.js';
 import { Operator } from './operator.js';
 import { SimulatedDisk } from './simulated-disk.js';
 import { SimulatedNode } from './simulated-node.js';
@@ -137,7 +137,7 @@ export class SimulatedCluster extends InProcessCluster<SimulatedNode> {
       disk: new SimulatedDisk({ prng: new Prng(`${seed}/disk/${name}`), segmentBytes, latencyMs: diskLatencyMs }),
       config: () => ({ ...this.#configOf(host), ...config }),
       clock: clock(host),
-      application: this.layout.small === undefined ? application : measured(application, this.layout, host),
+      application: this.layout.small === undefined ? application : withMemoryReports(application, this.layout, host),
       observer,
       onFailed: (failed, error) => this.#failed(failed, error),
     });

@@ -1,7 +1,7 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
-import { ExactlyOnce } from '../../src/invariants/exactly-once.js';
+import { ExactlyOnce } from '../../src/invariants/session-rules.js';
 import { GROUP, SyntheticCluster } from '../../test/synthetic-cluster.js';
 
 const clientId = new Uint8Array(16).fill(7);

@@ -1,6 +1,6 @@
 import { EntryType, MessageType, Role, TraceKind } from '@flotilla/raft-core';
 import { describe, expect, test } from 'vitest';
-import { ExactlyOnce } from '../../src/invariants/exactly-once.js';
+import { ExactlyOnce } from '../../src/invariants/session-rules.js';
 import { INVARIANTS } from '../../src/invariants/invariants.js';
 import { change, conf, entry, GROUP, SyntheticCluster } from '../../test/synthetic-cluster.js';
 

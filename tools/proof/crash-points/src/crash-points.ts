@@ -1,9 +1,9 @@
-import { damageFiles, damageReplica, type DamagedReplica } from './flips/flips.js';
+import { fileDamages } from './flips/damage.js';
+import { allDamages, type DamagedReplica, testDamages } from './flips/flips.js';
 import { nodeReplica, QUIET_MOMENTS, scriptReplica } from './flips/folders.js';
-import { damagedMembers } from './node/damaged-member.js';
+import { damagedMembers, rolledBackMembers } from './node/damaged-member.js';
 import { machineCrashes, powerCuts } from './node/node-crashes.js';
-import { type Scenario, SCENARIOS } from './node/scenarios.js';
-import { rolledBackMembers } from './node/rolled-back-member.js';
+import { type Scenario, scenarioNamed, SCENARIOS } from './node/scenarios.js';
 import type { Layer, Tally } from './report/tally.js';
 import type { Size } from './size.js';
 import { storageCrashes } from './storage/storage-crashes.js';
@@ -13,7 +13,7 @@ export interface RunOptions {
   readonly size: Size;
   readonly layers: readonly Layer[];
   /** Scenarios of the node layer (default: all). */
-  readonly scenarios?: readonly Scenario[];
+  readonly scenarios?: readonly Scenario[] | undefined;
 }
 
 /** Machines whose folders are damaged after a scenario, the most interesting first: one that received a snapshot. */
@@ -36,11 +36,8 @@ export async function crashPoints(
     try {
       await work();
     } catch (error) {
-      tally.broken(
-        layer,
-        `--only ${layer} --seed ${seed}`,
-        new Error(`${name} fails without any damage`, { cause: error }),
-      );
+      const failure = new Error(`${name} fails without any damage`, { cause: error });
+      tally.fail(layer, `--only ${layer} --seed ${seed}`, failure);
     }
   };
   await part('storage', 'the storage script', () => storageCrashes({ seed, ...size.storage }, tally));
@@ -56,10 +53,11 @@ export async function crashPoints(
 
 async function damagedFolders(seed: number, size: Size, tally: Tally): Promise<void> {
   for (const replica of await foldersOf(seed, size.nodeFolders)) {
-    await damageReplica(replica, { seed, ...size.flips }, tally);
+    await testDamages(replica, allDamages(replica, seed, size.flips), seed, tally);
   }
   for (let moment = 1; moment <= size.fileDamageRounds * QUIET_MOMENTS; moment++) {
-    await damageFiles(await scriptReplica(size.fileDamageRounds, moment), { seed, ...size.flips }, tally);
+    const replica = await scriptReplica(size.fileDamageRounds, moment);
+    await testDamages(replica, fileDamages(replica.files, replica.history), seed, tally);
   }
 }
 
@@ -82,11 +80,4 @@ export async function replicaNamed(name: string, seed: number): Promise<DamagedR
   const [scenario = '', machine = '', moment] = name.split('-');
   if (scenario === 'script') return scriptReplica(Number(machine), moment === undefined ? undefined : Number(moment));
   return nodeReplica(scenarioNamed(scenario), machine, seed);
-}
-
-/** @throws {RangeError} if there is no such scenario */
-export function scenarioNamed(name: string): Scenario {
-  const scenario = SCENARIOS.find((one) => one.name === name);
-  if (scenario !== undefined) return scenario;
-  throw new RangeError(`unknown scenario '${name}'; expected one of ${SCENARIOS.map((one) => one.name).join(', ')}`);
 }

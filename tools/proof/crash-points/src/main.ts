@@ -1,5 +1,6 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { crashPoints, scenarioNamed } from './crash-points.js';
+import { crashPoints } from './crash-points.js';
+import { scenarioNamed } from './node/scenarios.js';
 import { replay, type ReplayOptions } from './replay.js';
 import { type Layer, Tally } from './report/tally.js';
 import { SIZES } from './size.js';
@@ -44,8 +45,8 @@ async function main(options: CommandLine): Promise<number> {
       await replay({ ...options, layer: only }, tally);
     } else {
       const size = SIZES[options.quick === true ? 'quick' : options.full === true ? 'full' : 'default'];
-      const scenarios = options.scenario === undefined ? {} : { scenarios: [scenarioNamed(options.scenario)] };
-      await crashPoints({ seed, size, layers: only === undefined ? LAYERS : [only], ...scenarios }, tally);
+      const scenarios = options.scenario === undefined ? undefined : [scenarioNamed(options.scenario)];
+      await crashPoints({ seed, size, layers: only === undefined ? LAYERS : [only], scenarios }, tally);
     }
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;

@@ -1,9 +1,10 @@
-import { scenarioNamed, replicaNamed } from './crash-points.js';
-import { damageByName } from './flips/flips.js';
-import { damagedMemberNamed } from './node/damaged-member.js';
+import { replicaNamed } from './crash-points.js';
+import { damageNamed } from './flips/damage.js';
+import { testDamages } from './flips/flips.js';
+import { damagedMember, rolledBackMember } from './node/damaged-member.js';
 import { machineCrash, powerCut } from './node/node-crashes.js';
 import type { Moment, Step } from './node/crash-point.js';
-import { rolledBackMember } from './node/rolled-back-member.js';
+import { scenarioNamed } from './node/scenarios.js';
 import type { Layer, Tally } from './report/tally.js';
 import { SIZES } from './size.js';
 import { storageCrash } from './storage/storage-crashes.js';
@@ -34,36 +35,26 @@ export async function replay(options: ReplayOptions, tally: Tally): Promise<void
     case 'node':
       return replayNode(options, tally);
     case 'flips':
-      if (options.scenario !== undefined) {
-        const scenario = scenarioNamed(options.scenario);
-        const damage = needed(options.damage, 'damage');
-        const step = /^rollback:(\d+)$/.exec(damage)?.[1];
-        if (step !== undefined) return rolledBackMember(scenario, options.seed, Number(step), tally);
-        return damagedMemberNamed(scenario, options.seed, damage, tally);
-      }
-      return damageByName(
-        await replicaNamed(needed(options.replica, 'replica'), options.seed),
-        needed(options.damage, 'damage'),
-        { seed: options.seed, ...SIZES.default.flips },
-        tally,
-      );
+      return replayDamage(options, tally);
   }
+}
+
+async function replayDamage({ seed, scenario, replica, damage }: ReplayOptions, tally: Tally): Promise<void> {
+  const name = needed(damage, 'damage');
+  if (scenario === undefined) {
+    return testDamages(await replicaNamed(needed(replica, 'replica'), seed), [damageNamed(name)], seed, tally);
+  }
+  const step = /^rollback:(\d+)$/.exec(name)?.[1];
+  if (step !== undefined) return rolledBackMember(scenarioNamed(scenario), seed, Number(step), tally);
+  return damagedMember(scenarioNamed(scenario), seed, damageNamed(name), tally);
 }
 
 function replayStorage({ seed, rounds, call, when, choices, second }: ReplayOptions, tally: Tally): Promise<void> {
   const { storage } = SIZES.default;
   const moment = momentOf(when);
   if (moment === 'after') throw new RangeError('--when must be before or during; use before the next call for after');
-  return storageCrash(
-    { ...storage, seed, rounds: rounds ?? storage.rounds },
-    {
-      call: Number(needed(call, 'call')),
-      when: moment,
-      survival: needed(choices, 'choices'),
-      second,
-    },
-    tally,
-  );
+  const point = { call: Number(needed(call, 'call')), when: moment, survival: needed(choices, 'choices'), second };
+  return storageCrash({ ...storage, seed, rounds: rounds ?? storage.rounds }, point, tally);
 }
 
 function replayNode(options: ReplayOptions, tally: Tally): Promise<void> {

@@ -6,7 +6,7 @@ import type { StorageCrashOptions } from './storage/storage-crashes.js';
 export interface Size {
   readonly storage: Omit<StorageCrashOptions, 'seed'>;
   readonly node: Omit<NodeCrashOptions, 'seed'>;
-  readonly flips: Omit<FlipOptions, 'seed'>;
+  readonly flips: FlipOptions;
   /** Rounds of the script at whose quiet moments whole files are damaged. */
   readonly fileDamageRounds: number;
   /** Number of damaged members: cluster members whose disk is damaged while they are down. */

@@ -111,54 +111,32 @@ export function fileDamages(files: MemoryFiles, history: FileHistory): Damage[] 
   });
 }
 
-/** The name of a damage on the command line. */
+/** The fields that follow the kind and the path in the name of a damage. */
+const FIELDS: Readonly<Record<Damage['kind'], readonly string[]>> = {
+  flip: ['at', 'mask'],
+  set: ['at', 'value'],
+  swap: ['at', 'other', 'from'],
+  misdirect: ['at', 'other', 'from'],
+  exchange: ['other'],
+  truncate: ['at'],
+  extend: ['value'],
+  delete: [],
+  stale: ['version'],
+};
+
+/** The name of a damage on the command line, such as `flip:log-0/segment-000001:512:4`. */
 export function nameOfDamage(damage: Damage): string {
-  switch (damage.kind) {
-    case 'flip':
-      return `flip:${damage.path}:${damage.at}:${damage.mask}`;
-    case 'set':
-      return `set:${damage.path}:${damage.at}:${damage.value}`;
-    case 'swap':
-    case 'misdirect':
-      return `${damage.kind}:${damage.path}:${damage.at}:${damage.other}:${damage.from}`;
-    case 'exchange':
-      return `exchange:${damage.path}:${damage.other}`;
-    case 'truncate':
-      return `truncate:${damage.path}:${damage.at}`;
-    case 'extend':
-      return `extend:${damage.path}:${damage.value}`;
-    case 'delete':
-      return `delete:${damage.path}`;
-    case 'stale':
-      return `stale:${damage.path}:${damage.version}`;
-  }
+  const values: Readonly<Record<string, string | number>> = damage;
+  return [damage.kind, damage.path, ...FIELDS[damage.kind].map((field) => values[field])].join(':');
 }
 
 /** The damage with this name. @throws {RangeError} if the name is invalid */
 export function damageNamed(name: string): Damage {
-  const [kind = '', path = '', first = '', second = '', third = ''] = name.split(':');
-  const at = Number(first);
-  switch (kind) {
-    case 'flip':
-      return { kind, path, at, mask: Number(second) };
-    case 'set':
-      return { kind, path, at, value: Number(second) };
-    case 'swap':
-    case 'misdirect':
-      return { kind, path, at, other: second, from: Number(third) };
-    case 'exchange':
-      return { kind, path, other: first };
-    case 'truncate':
-      return { kind, path, at };
-    case 'extend':
-      return { kind, path, value: at };
-    case 'delete':
-      return { kind, path };
-    case 'stale':
-      return { kind, path, version: at };
-    default:
-      throw new RangeError(`unknown damage '${name}'`);
-  }
+  const [kind, path, ...values] = name.split(':');
+  const fields = Object.entries(FIELDS).find(([known]) => known === kind)?.[1];
+  if (path === undefined || fields?.length !== values.length) throw new RangeError(`unknown damage '${name}'`);
+  const entries = fields.map((field, at) => [field, field === 'other' ? values[at] : Number(values[at])] as const);
+  return { kind, path, ...Object.fromEntries(entries) } as Damage;
 }
 
 function moveSector(files: MemoryFiles, damage: Damage & { readonly kind: 'swap' | 'misdirect' }): boolean {

@@ -1,13 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { Tally } from '../report/tally.js';
-import { damageByName, type DamagedReplica } from './flips.js';
+import { type DamagedReplica, testDamages } from './flips.js';
 import { damageNamed, fileDamages, nameOfDamage, sectorDamages } from './damage.js';
 import { scriptReplica } from './folders.js';
 import { Prng } from '@flotilla/runtime/virtual';
 
-const OPTIONS = { seed: 1, stride: 1, bits: 1, setEvery: 1, sectors: 1 };
-
-/** The segment in use, and where its last batch stands, which takes one sector. */
+/** The segment in use, and the position of its last batch, which takes one sector. */
 function lastBatchOf({ files }: DamagedReplica): { path: string; at: number } {
   let last = { path: '', at: 0, segment: 0 };
   for (const path of files.paths().filter((name) => name.includes('segment'))) {
@@ -23,7 +21,7 @@ function lastBatchOf({ files }: DamagedReplica): { path: string; at: number } {
 
 async function damageAndVerify(replica: DamagedReplica, damage: string): Promise<Tally> {
   const tally = new Tally();
-  await damageByName(replica, damage, OPTIONS, tally);
+  await testDamages(replica, [damageNamed(damage)], 1, tally);
   return tally;
 }
 

@@ -4,10 +4,9 @@ import { openStorage } from '@flotilla/storage';
 import { MemoryFiles } from '@flotilla/storage/memory';
 import { SEGMENT_BYTES } from '../node/crash-cluster.js';
 import { watchSteps } from '../node/crash-point.js';
-import { clusterOf, type Scenario } from '../node/scenarios.js';
+import { type Scenario, withCluster } from '../node/scenarios.js';
 import { openEngines, runScript, scriptOf } from '../storage/storage-script.js';
 import { emptyExpectedState } from '../storage/expected-state.js';
-import type { FileHistory } from './damage.js';
 import type { DamagedReplica } from './flips.js';
 
 /** Number of moments per round of the script at which no operation is in progress. */
@@ -25,7 +24,11 @@ export async function scriptReplica(rounds: number, moment: number = QUIET_MOMEN
   let taken: Pick<DamagedReplica, 'files' | 'history' | 'partials'> | undefined;
   await runScript(await scriptOf(rounds), files, expected, () => {
     if (--left === 0)
-      taken = { files: files.fork('all'), history: copyOf(history), partials: [...expected.partials.values()] };
+      taken = {
+        files: files.fork('all'),
+        history: structuredClone(history),
+        partials: [...expected.partials.values()],
+      };
     note(files);
   });
   if (taken === undefined) throw new RangeError(`the script has no quiet moment ${moment}`);
@@ -33,30 +36,24 @@ export async function scriptReplica(rounds: number, moment: number = QUIET_MOMEN
 }
 
 /** The folder of one machine after a scenario without crashes. */
-export async function nodeReplica(scenario: Scenario, machine: string, seed: number): Promise<DamagedReplica> {
-  const run = clusterOf(scenario, seed);
-  await scenario.prepare(run);
-  const { note, history } = fileHistory();
-  const { disk } = run.cluster.node(machine);
-  watchSteps(run, (step) => {
-    if (step.machine === machine && step.number % 25 === 0) note(disk.files);
-    return undefined;
+export function nodeReplica(scenario: Scenario, machine: string, seed: number): Promise<DamagedReplica> {
+  return withCluster(scenario, seed, async (run) => {
+    const { note, history } = fileHistory();
+    const { disk } = run.cluster.node(machine);
+    watchSteps(run, (step) => {
+      if (step.machine === machine && step.number % 25 === 0) note(disk.files);
+    });
+    await scenario.body(run);
+    const runtime = { now: () => 0, randomBytes: (length: number) => new Uint8Array(length) };
+    return {
+      name: `${scenario.name}-${machine}`,
+      files: disk.files.fork('all'),
+      open: (files) => openStorage({ files, segmentBytes: SEGMENT_BYTES, runtime }),
+      partials: [],
+      history,
+      marksAreStored: true,
+    };
   });
-  await scenario.body(run);
-  run.end();
-  return {
-    name: `${scenario.name}-${machine}`,
-    files: disk.files.fork('all'),
-    open: (files) =>
-      openStorage({
-        files,
-        segmentBytes: SEGMENT_BYTES,
-        runtime: { now: () => 0, randomBytes: (length) => new Uint8Array(length) },
-      }),
-    partials: [],
-    history,
-    marksAreStored: true,
-  };
 }
 
 /** Records the contents of all files whenever `note` is called. */
@@ -74,8 +71,4 @@ function fileHistory(): { note: (files: MemoryFiles) => void; history: Map<strin
     }
   };
   return { note, history };
-}
-
-function copyOf(history: FileHistory): FileHistory {
-  return new Map([...history].map(([path, versions]) => [path, [...versions]]));
 }

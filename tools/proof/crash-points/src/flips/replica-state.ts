@@ -1,18 +1,13 @@
 import { crc32c, equals } from '@flotilla/bytes';
 import { isFlotillaError } from '@flotilla/errors';
-import type { NodeStorage, RecoveredGroup, SnapshotMark, StoredSnapshot } from '@flotilla/storage';
+import type { NodeStorage, RecoveredGroup, StoredSnapshot } from '@flotilla/storage';
 import { differenceOf } from '@flotilla/storage/internal/conformance';
 import type { MemoryFiles } from '@flotilla/storage/memory';
+import type { FlipOutcome } from '../report/tally.js';
+import type { WrittenSnapshot } from '../storage/expected-state.js';
 
 /** Opens the folder of a replica in the same way as its node. */
 export type OpenReplica = (files: MemoryFiles) => Promise<NodeStorage>;
-
-/** A partial snapshot on the disk, with its complete content. */
-export interface KnownPartial {
-  readonly group: number;
-  readonly mark: SnapshotMark;
-  readonly content: Uint8Array;
-}
 
 /** Everything that a node reads when it starts. */
 export interface ReplicaState {
@@ -28,13 +23,10 @@ export interface ExpectedReplica {
   readonly earlierLogs: readonly (readonly RecoveredGroup[])[];
   /** Earlier versions of the catalog. */
   readonly earlierCatalogs: readonly ReadonlyMap<string, Uint8Array>[];
-  readonly partials: readonly KnownPartial[];
+  readonly partials: readonly WrittenSnapshot[];
   /** The marks in the log refer to snapshots in this folder, so that a node notices a missing snapshot. */
   readonly marksAreStored: boolean;
 }
-
-/** The result of a damage; see {@link verifyDamaged}. */
-export type Verdict = 'same' | 'refused' | 'earlier';
 
 /** Reads an undamaged disk without changing it. */
 export async function readReplica(files: MemoryFiles, open: OpenReplica): Promise<ReplicaState> {
@@ -62,7 +54,7 @@ export async function verifyDamaged(
   open: OpenReplica,
   expected: ExpectedReplica,
   damaged: readonly string[],
-): Promise<Verdict> {
+): Promise<FlipOutcome> {
   let storage: NodeStorage | undefined;
   try {
     storage = await open(files);
@@ -87,7 +79,7 @@ export async function verifyDamaged(
   }
 }
 
-function verifyLog(groups: readonly RecoveredGroup[], { original, earlierLogs }: ExpectedReplica): Verdict {
+function verifyLog(groups: readonly RecoveredGroup[], { original, earlierLogs }: ExpectedReplica): FlipOutcome {
   const difference = differenceOf(groups, original.groups);
   if (difference === undefined) return 'same';
   if (earlierLogs.some((earlier) => differenceOf(groups, earlier) === undefined)) return 'earlier';
@@ -97,7 +89,7 @@ function verifyLog(groups: readonly RecoveredGroup[], { original, earlierLogs }:
 function verifyCatalog(
   found: ReadonlyMap<string, Uint8Array>,
   { original, earlierCatalogs }: ExpectedReplica,
-): Verdict {
+): FlipOutcome {
   const name = differenceOfCatalogs(found, original.catalog);
   if (name === undefined) return 'same';
   if (earlierCatalogs.some((earlier) => differenceOfCatalogs(found, earlier) === undefined)) return 'earlier';
@@ -146,7 +138,7 @@ async function readSnapshots(storage: NodeStorage): Promise<void> {
 }
 
 /** Completes a partial snapshot. Whatever is left of it, the result must be correct. */
-async function finishPartial(storage: NodeStorage, { group, mark, content }: KnownPartial): Promise<void> {
+async function finishPartial(storage: NodeStorage, { group, mark, content }: WrittenSnapshot): Promise<void> {
   const writer = await storage.snapshots.create(group, mark, { resume: true });
   await writer.write(content.subarray(writer.offset));
   const snapshot = await writer.commit({ size: content.length, checksum: crc32c(content) });

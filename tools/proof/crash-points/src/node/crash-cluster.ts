@@ -18,7 +18,7 @@ export const SEGMENT_BYTES = 8192;
 /** Time until a crashed machine restarts, in virtual ms. */
 const RESTART_MS = 300;
 /** Time limit for the cluster to settle, including joins and their retries, in virtual ms. */
-const REST_MS = 180_000;
+const SETTLE_MS = 180_000;
 /** Interval between checks of a condition, in virtual ms. */
 const POLL_MS = 100;
 
@@ -37,7 +37,6 @@ const CONFIG: Partial<ClusterNodeConfig> = {
 export interface CrashClusterOptions {
   readonly seed: number;
   readonly nodes: number;
-  readonly config: Partial<ClusterNodeConfig>;
   readonly valueBytes: number;
   /** The disks contain data of an earlier run. The invariants start from that data. */
   readonly isContinued?: boolean;
@@ -66,7 +65,7 @@ export class CrashCluster {
   onEvent: ((machine: string, text: string) => void) | undefined;
   readonly #rules: InvariantSet;
   readonly #tolerated: 'nothing' | 'refusal';
-  readonly #clusterIds = new Set<string>();
+  readonly #nodes: number;
   readonly #problems: string[] = [];
   readonly #story: Story;
   /** Machines that have left the cluster and are no longer checked. */
@@ -75,8 +74,9 @@ export class CrashCluster {
   #client: FlotillaClient | undefined;
 
   constructor(options: CrashClusterOptions) {
-    const { seed, nodes, config, valueBytes, isContinued = false, tolerated = 'nothing' } = options;
+    const { seed, nodes, valueBytes, isContinued = false, tolerated = 'nothing' } = options;
     this.#tolerated = tolerated;
+    this.#nodes = nodes;
     this.world = new VirtualWorld({ seed });
     const invariants = INVARIANTS().filter(({ name }) => !isContinued || !NEEDS_PAST.has(name));
     this.#rules = new InvariantSet(invariants, new ObservedCluster());
@@ -86,7 +86,7 @@ export class CrashCluster {
       world: this.world,
       seed,
       nodes,
-      config: { ...CONFIG, ...config },
+      config: CONFIG,
       segmentBytes: SEGMENT_BYTES,
       latency: 1,
       diskLatencyMs: undefined,
@@ -101,11 +101,6 @@ export class CrashCluster {
   /** Machines that belong to the cluster. */
   get machines(): SimulatedNode[] {
     return [...this.cluster.nodes.values()].filter(({ name }) => !this.#gone.has(name));
-  }
-
-  /** A log of the run for people. */
-  get story(): readonly string[] {
-    return this.#story.lines.map(({ atMs, node, what }) => `${atMs} ${node} ${what}`);
   }
 
   /**
@@ -144,7 +139,7 @@ export class CrashCluster {
 
   #event(machine: string, text: string): void {
     this.onEvent?.(machine, text);
-    if (text === 'lifecycle.changed failed' && this.#leaving.has(machine)) this.left(machine);
+    if (text === 'lifecycle.changed failed' && this.#leaving.has(machine)) this.switchOff(machine);
   }
 
   /** Starts the named machines, or all that are down, without waiting for them. */
@@ -152,6 +147,12 @@ export class CrashCluster {
     for (const name of names.length === 0 ? this.cluster.names : names) {
       this.cluster.background(`starting ${name}`, this.cluster.node(name).start());
     }
+  }
+
+  /** Starts all machines that are down, and runs the world until the cluster has settled. */
+  startAll(voters?: number): Promise<void> {
+    this.start();
+    return this.untilSettled(voters);
   }
 
   /** Stops a machine gracefully. Resolves when it is down or has crashed while stopping. */
@@ -174,18 +175,18 @@ export class CrashCluster {
   }
 
   /** Announces that a machine is being removed. It is switched off as soon as its node learns that it was removed. */
-  leaves(name: string): void {
+  expectRemoval(name: string): void {
     this.#leaving.add(name);
   }
 
   /** The machine has left the cluster; it is switched off. */
-  left(name: string): void {
+  switchOff(name: string): void {
     this.#gone.add(name);
     this.cluster.node(name).kill();
   }
 
   /** Runs the world until the condition holds. @throws {Error} naming `what` */
-  async until(what: string, condition: () => boolean, withinMs: number = REST_MS): Promise<void> {
+  async until(what: string, condition: () => boolean, withinMs: number = SETTLE_MS): Promise<void> {
     const endMs = this.world.now() + withinMs;
     while (!condition()) {
       if (this.world.now() >= endMs) throw new Error(`${what} took longer than ${withinMs} virtual ms`);
@@ -197,13 +198,13 @@ export class CrashCluster {
    * Runs the world until all machines are ready and every group has settled. `voters` is the expected number of voters
    * of each group.
    */
-  async rest(voters?: number): Promise<void> {
+  async untilSettled(voters?: number): Promise<void> {
     let why: string | undefined;
-    const isAtRest = (): boolean => {
+    const isSettled = (): boolean => {
       why = unrest(this.cluster, this.machines) ?? this.#missingVoters(voters);
       return why === undefined;
     };
-    await this.until('rest', isAtRest).catch((error: unknown) => {
+    await this.until('settling', isSettled).catch((error: unknown) => {
       throw new Error(`${error instanceof Error ? error.message : String(error)}: ${why ?? ''}${this.#problemText()}`);
     });
   }
@@ -221,7 +222,7 @@ export class CrashCluster {
 
   /** Runs the world until the promise settles. */
   settle<T>(work: Promise<T>): Promise<T> {
-    return this.world.settle(work, { deadlineMs: REST_MS });
+    return this.world.settle(work, { deadlineMs: SETTLE_MS });
   }
 
   /** Writes the next version of `count` keys, `rounds` times. */
@@ -246,22 +247,22 @@ export class CrashCluster {
 
   /**
    * Checks that the cluster serves requests, acknowledged writes are present, replicas are equal, nothing failed, and
-   * there is one cluster into which `members` machines were admitted.
+   * there is one cluster, which admitted each machine once unless `mayRejoin` is set.
    *
    * @throws {Error}
    */
-  async check(voters: number, members: number | undefined): Promise<void> {
-    await this.rest(voters);
+  async check({ mayRejoin = false }: { readonly mayRejoin?: boolean } = {}): Promise<void> {
+    const voters = Math.min(this.#nodes, 3);
+    await this.untilSettled(voters);
     await this.#checkWrites();
     await this.write(2);
     await this.#checkWrites();
-    await this.rest(voters);
-    for (const { running } of this.machines) this.#clusterIds.add(running?.clusterId ?? 'none');
-    if (this.#clusterIds.size !== 1)
-      throw new Error(`expected one cluster, got ${[...this.#clusterIds].join(' and ')}`);
+    await this.untilSettled(voters);
+    const clusterIds = new Set(this.machines.map(({ running }) => running?.clusterId ?? 'none'));
+    if (clusterIds.size !== 1) throw new Error(`expected one cluster, got ${[...clusterIds].join(' and ')}`);
     const lastNodeId = this.machines[0]?.running?.topology().lastNodeId;
-    if (members !== undefined && lastNodeId !== members)
-      throw new Error(`expected ${members} admitted machines, but node ids go up to ${lastNodeId}`);
+    if (!mayRejoin && lastNodeId !== this.#nodes)
+      throw new Error(`expected ${this.#nodes} admitted machines, but node ids go up to ${lastNodeId}`);
     await this.#checkStates();
     this.#recordViolation(() => this.#rules.check());
     this.#recordViolation(() => this.#rules.settled(this.machines.map(({ name }) => name)));
@@ -275,7 +276,7 @@ export class CrashCluster {
   }
 
   /** Kills all machines, so that nothing of this run continues. */
-  end(): void {
+  [Symbol.dispose](): void {
     for (const node of this.cluster.nodes.values()) node.kill();
   }
 

@@ -31,11 +31,11 @@ const REPEATED = 3;
  * Counts the steps of all machines from now on. `visit` is called before each step and can return a fault for a storage
  * call.
  */
-export function watchSteps(run: CrashCluster, visit: (step: Step, text: string) => FilesFault | undefined): () => void {
+export function watchSteps(run: CrashCluster, visit: (step: Step, text: string) => FilesFault | void): () => void {
   for (const { name: machine, disk } of run.cluster.nodes.values()) {
     let calls = 0;
     disk.onCall = ({ operation, path }: FilesCall) =>
-      visit({ machine, kind: 'call', number: ++calls }, `${operation} ${path}`);
+      visit({ machine, kind: 'call', number: ++calls }, `${operation} ${path}`) ?? undefined;
   }
   const events = new Map<string, number>();
   run.onEvent = (machine, text) => {

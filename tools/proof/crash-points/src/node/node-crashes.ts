@@ -3,8 +3,9 @@ import type { MemoryFiles } from '@flotilla/storage/memory';
 import type { Counters } from '@flotilla/simulator/internal';
 import type { Tally } from '../report/tally.js';
 import { survivalNamed, type SurvivalName } from '../survival/survivals.js';
+import { CrashCluster } from './crash-cluster.js';
 import { armCrash, type CrashPoint, type Moment, type Step, watchSteps } from './crash-point.js';
-import { clusterOf, type Scenario } from './scenarios.js';
+import { type Scenario, withCluster } from './scenarios.js';
 
 /** Added to the seed of a run for the run that continues with its disks. */
 const RECOVERY_SEED = 1_000_003;
@@ -37,21 +38,18 @@ export async function machineCrash(scenario: Scenario, seed: number, point: Cras
   const replay =
     `--only node --scenario ${scenario.name} --seed ${seed} --node ${step.machine} --${step.kind} ${step.number}` +
     ` --when ${when} --choices ${survival}${second === undefined ? '' : ` --second ${second}`}`;
-  await tally.crashState('node', replay, async () => {
-    const run = clusterOf(scenario, seed);
-    await scenario.prepare(run);
+  const test = async (run: CrashCluster): Promise<void> => {
     const { fired } = armCrash(run, point);
     try {
       await scenario.body(run);
       await scenario.finish?.(run);
       if (fired() === undefined) throw new RangeError(`there is no such ${step.kind}`);
-      await run.check(scenario.voters, scenario.members);
+      await run.check();
     } catch (error) {
       throw new Error(`${fired() ?? ''}: ${error instanceof Error ? error.message : String(error)}`, { cause: error });
-    } finally {
-      run.end();
     }
-  });
+  };
+  await tally.crashState('node', replay, () => withCluster(scenario, seed, test));
 }
 
 /** The content of all disks at one step, and the writes acknowledged by then. */
@@ -103,55 +101,45 @@ async function recoverAll(
   await tally.crashState('node', replay, async () => {
     // A different seed: with the same random numbers, the new client would have the id of a session that is already in
     // the log.
-    const run = clusterOf(scenario, seed + RECOVERY_SEED, { isContinued: true });
-    try {
-      for (const [name, disk] of disks) run.cluster.node(name).disk.replaceBy(disk.fork(survivalNamed(survival)));
-      run.writes = writes.copy();
-      run.start();
-      await scenario.finish?.(run);
-      await run.check(scenario.voters, scenario.members);
-    } finally {
-      run.end();
-    }
+    using run = new CrashCluster({ ...scenario, seed: seed + RECOVERY_SEED, isContinued: true });
+    for (const [name, disk] of disks) run.cluster.node(name).disk.replaceBy(disk.fork(survivalNamed(survival)));
+    run.writes = writes.copy();
+    run.start();
+    await scenario.finish?.(run);
+    await run.check();
   });
 }
 
 /** All steps of a scenario without crashes. */
-async function stepsOf(scenario: Scenario, seed: number): Promise<Step[]> {
-  const steps: Step[] = [];
-  const run = clusterOf(scenario, seed);
-  await scenario.prepare(run);
-  const stop = watchSteps(run, (step) => {
-    steps.push(step);
-    return undefined;
+export function stepsOf(scenario: Scenario, seed: number): Promise<Step[]> {
+  return withCluster(scenario, seed, async (run) => {
+    const steps: Step[] = [];
+    const stop = watchSteps(run, (step) => void steps.push(step));
+    await scenario.body(run);
+    stop();
+    await run.check();
+    return steps;
   });
-  await scenario.body(run);
-  stop();
-  await run.check(scenario.voters, scenario.members);
-  run.end();
-  return steps;
 }
 
 /** The disks at the chosen steps of a run without crashes. */
-async function cutsAt(scenario: Scenario, seed: number, chosen: readonly Step[]): Promise<PowerCut[]> {
+function cutsAt(scenario: Scenario, seed: number, chosen: readonly Step[]): Promise<PowerCut[]> {
   const wanted = new Set(chosen.map(keyOf));
-  const cuts: PowerCut[] = [];
-  const run = clusterOf(scenario, seed);
-  await scenario.prepare(run);
-  const note = (step: Step, when: 'before' | 'during'): void => {
-    const disks = new Map([...run.cluster.nodes].map(([name, { disk }]) => [name, disk.files.fork('process')]));
-    cuts.push({ step, when, disks, writes: run.writes.copy() });
-  };
-  const stop = watchSteps(run, (step) => {
-    if (!wanted.has(keyOf(step))) return undefined;
-    note(step, 'before');
-    if (step.kind === 'event') return undefined;
-    return { kind: 'wait', until: Promise.resolve().then(() => note(step, 'during')) };
+  return withCluster(scenario, seed, async (run) => {
+    const cuts: PowerCut[] = [];
+    const note = (step: Step, when: 'before' | 'during'): void => {
+      const disks = new Map([...run.cluster.nodes].map(([name, { disk }]) => [name, disk.files.fork('process')]));
+      cuts.push({ step, when, disks, writes: run.writes.copy() });
+    };
+    watchSteps(run, (step) => {
+      if (!wanted.has(keyOf(step))) return undefined;
+      note(step, 'before');
+      if (step.kind === 'event') return undefined;
+      return { kind: 'wait', until: Promise.resolve().then(() => note(step, 'during')) };
+    });
+    await scenario.body(run);
+    return cuts;
   });
-  await scenario.body(run);
-  stop();
-  run.end();
-  return cuts;
 }
 
 function keyOf({ machine, kind, number }: Step): string {
@@ -167,7 +155,7 @@ function sample<T>(items: readonly T[], count: number, prng: Prng): readonly T[]
 function drawPoint(step: Step, at: number, { secondEvery }: NodeCrashOptions, prng: Prng): CrashPoint {
   const when: Moment = step.kind === 'event' ? 'before' : prng.pick(['before', 'during', 'after'] as const);
   const survival = prng.pick(['none', 'all', 'process', drawOutcomes(prng), drawOutcomes(prng)]);
-  return { step, when, survival, ...(at % secondEvery === 0 ? { second: prng.integer(1, 80) } : {}) };
+  return { step, when, survival, second: at % secondEvery === 0 ? prng.integer(1, 80) : undefined };
 }
 
 /** More outcomes than a crash has choices. Each is either the durable or the newest state. */

@@ -51,7 +51,7 @@ export class Tally {
     try {
       await work();
     } catch (error) {
-      this.#fail(layer, replay, error);
+      this.fail(layer, replay, error);
     }
   }
 
@@ -62,16 +62,11 @@ export class Tally {
       const key = `${kind}: ${await work()}`;
       this.#flips.set(key, (this.#flips.get(key) ?? 0) + 1);
     } catch (error) {
-      this.#fail('flips', replay, error);
+      this.fail('flips', replay, error);
     }
   }
 
-  /** Records that an operation fails even without a crash or damage. */
-  broken(layer: Layer, replay: string, error: unknown): void {
-    this.#fail(layer, replay, error);
-  }
-
-  /** A summary for people. */
+  /** The counts, as lines of text. */
   report(): string[] {
     const lines: string[] = [];
     for (const [where, { tried, of }] of this.#points) {
@@ -89,7 +84,8 @@ export class Tally {
     return `${this.crashStates} crash states, ${this.flips} flips, ${this.unrecovered.length} unrecovered`;
   }
 
-  #fail(layer: Layer, replay: string, error: unknown): void {
+  /** Records a state that was not recovered, or an operation that fails even without a crash or damage. */
+  fail(layer: Layer, replay: string, error: unknown): void {
     const why = textOf(error);
     this.unrecovered.push({ layer, replay, why });
     this.#log(`not recovered: npm run crash-points -- ${replay}\n  ${why}`);

@@ -47,19 +47,3 @@ export function emptyExpectedState(): ExpectedState {
     isMarked: false,
   };
 }
-
-/** A copy of the expected state, as the run changes the original. */
-export function copyOfExpected(expected: ExpectedState): ExpectedState {
-  const newest: ExpectedState['newest'] = new Map();
-  for (const [group, { reached, states }] of expected.newest) {
-    newest.set(group, { reached: { ...reached }, states: [...states] });
-  }
-  const partials = new Map([...expected.partials].map(([group, partial]) => [group, { ...partial }]));
-  return {
-    batches: { ...expected.batches },
-    saves: { ...expected.saves },
-    newest,
-    partials,
-    isMarked: expected.isMarked,
-  };
-}

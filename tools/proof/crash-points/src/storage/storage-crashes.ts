@@ -4,7 +4,7 @@ import { type FilesCall, type FilesFault, MemoryFiles } from '@flotilla/storage/
 import { type Remains, survivalNamed, survivalsOf } from '../survival/survivals.js';
 import type { Tally } from '../report/tally.js';
 import { runScript, scriptOf, type StorageScript } from './storage-script.js';
-import { copyOfExpected, emptyExpectedState, type ExpectedState } from './expected-state.js';
+import { emptyExpectedState, type ExpectedState } from './expected-state.js';
 import { differenceOfFound, recoverAndCheck, verifyStorage } from './verify-storage.js';
 
 export interface StorageCrashOptions {
@@ -76,7 +76,7 @@ async function statesAt(script: StorageScript, isChosen: (call: number) => boole
   const files = new MemoryFiles();
   const note = (call: number, when: 'before' | 'during'): void => {
     if (isChosen(call))
-      states.push({ point: { call, when }, files: files.fork('process'), expected: copyOfExpected(expected) });
+      states.push({ point: { call, when }, files: files.fork('process'), expected: structuredClone(expected) });
   };
   files.onCall = ({ number }: FilesCall): FilesFault => {
     note(number, 'before');

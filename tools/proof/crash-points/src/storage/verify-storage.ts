@@ -3,13 +3,7 @@ import type { NodeStorage, RecoveredGroup, StoredSnapshot } from '@flotilla/stor
 import { prefixOf } from '@flotilla/storage/internal/conformance';
 import type { MemoryFiles } from '@flotilla/storage/memory';
 import { catalogAfter, openEngines, ScriptRun, type StorageScript } from './storage-script.js';
-import {
-  copyOfExpected,
-  MARKED_GROUP,
-  type Reached,
-  type ExpectedState,
-  type WrittenSnapshot,
-} from './expected-state.js';
+import { MARKED_GROUP, type Reached, type ExpectedState, type WrittenSnapshot } from './expected-state.js';
 
 /** The progress of the script according to the content of a disk. */
 interface Found {
@@ -32,7 +26,7 @@ export async function verifyStorage(files: MemoryFiles, script: StorageScript, e
   const second = await recoverAndCheck(cut, script, expected);
   const difference = differenceOfFound(first, second);
   if (difference !== undefined) throw new Error(`a power cut right after the recovery changed ${difference}`);
-  const continued = await goOn(cut, script, expected, second);
+  const continued = await continueScript(cut, script, expected, second);
   const third = await recoverAndCheck(cut.crash('none'), script, continued);
   const lost = differenceOfFound(endOf(continued), third);
   if (lost !== undefined) throw new Error(`a power cut lost a write acknowledged after the recovery: ${lost}`);
@@ -136,7 +130,7 @@ async function isSame(
 }
 
 /** Continues the script with the recovered disk. */
-async function goOn(
+async function continueScript(
   files: MemoryFiles,
   script: StorageScript,
   expected: ExpectedState,
@@ -148,7 +142,7 @@ async function goOn(
     const run = await ScriptRun.begin(script, storage, next);
     await run.mark();
     const early = files.fork('none');
-    await recoverAndCheck(early, script, copyOfExpected(next));
+    await recoverAndCheck(early, script, structuredClone(next));
     await Promise.all([run.append(2), run.save()]);
     for (const group of expected.partials.keys()) await run.resume(group);
     await storage.snapshots.sweepPartials(0);
@@ -162,7 +156,7 @@ async function goOn(
 
 /** The expected state after a recovery has decided which unacknowledged operations took effect. */
 function settledAt(expected: ExpectedState, found: Found): ExpectedState {
-  const settled = copyOfExpected(expected);
+  const settled = structuredClone(expected);
   settled.batches.acknowledged = settled.batches.begun = found.batches;
   settled.saves.acknowledged = settled.saves.begun = found.saves;
   for (const [group, newest] of settled.newest) {

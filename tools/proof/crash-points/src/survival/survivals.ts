@@ -1,5 +1,5 @@
 import type { Prng } from '@flotilla/runtime/virtual';
-import type { CrashChoice, MemoryFiles, MemoryFilesOptions, Survival } from '@flotilla/storage/memory';
+import type { CrashChoice, MemoryFiles, Survival } from '@flotilla/storage/memory';
 
 /**
  * What survives a crash, as on the command line: `none`, `all` or `process` (see {@link Survival}), or the outcomes of
@@ -40,18 +40,18 @@ export interface Survivals {
  *
  * The disk itself is not changed.
  */
-export function survivalsOf(files: MemoryFiles, limit: number, prng: Prng, options?: MemoryFilesOptions): Survivals {
-  const process: Remains = { survival: 'process', files: files.fork('process', options) };
-  const all = everySurvival(files, limit, options);
+export function survivalsOf(files: MemoryFiles, limit: number, prng: Prng): Survivals {
+  const process: Remains = { survival: 'process', files: files.fork('process') };
+  const all = everySurvival(files, limit);
   if (all !== undefined) return { remains: [...all, process], isComplete: true };
   const remains: Remains[] = [process];
   const counts = countsOf(files);
-  for (const outcomes of sampleOf(counts, limit, prng)) remains.push(crashed(files, outcomes, options));
+  for (const outcomes of sampleOf(counts, limit, prng)) remains.push(crashed(files, outcomes));
   return { remains, isComplete: false };
 }
 
 /** All survivals, found by walking the tree of choices; `undefined` if there are more than `limit`. */
-function everySurvival(files: MemoryFiles, limit: number, options?: MemoryFilesOptions): Remains[] | undefined {
+function everySurvival(files: MemoryFiles, limit: number): Remains[] | undefined {
   let product = 1;
   for (const { count } of files.choices()) {
     product *= count;
@@ -61,7 +61,7 @@ function everySurvival(files: MemoryFiles, limit: number, options?: MemoryFilesO
   let outcomes: number[] | undefined = [];
   while (outcomes !== undefined) {
     const { survival, asked } = replay(outcomes);
-    const left = files.fork(survival, options);
+    const left = files.fork(survival);
     list.push({ survival: nameOf(asked.map(({ outcome }) => outcome)), files: left });
     outcomes = next(asked);
   }
@@ -123,8 +123,8 @@ function sampleOf(counts: readonly number[], limit: number, prng: Prng): number[
   return [...seen.values()];
 }
 
-function crashed(files: MemoryFiles, outcomes: readonly number[], options?: MemoryFilesOptions): Remains {
-  return { survival: nameOf(outcomes), files: files.fork(replay(outcomes).survival, options) };
+function crashed(files: MemoryFiles, outcomes: readonly number[]): Remains {
+  return { survival: nameOf(outcomes), files: files.fork(replay(outcomes).survival) };
 }
 
 function nameOf(outcomes: readonly number[]): SurvivalName {

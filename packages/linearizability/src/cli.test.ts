@@ -33,7 +33,7 @@ function run(words: readonly string[], files: Readonly<Record<string, string | E
 }
 
 describe('the command', () => {
-  test('prints a line for each file and says by its exit code whether all are linearizable', () => {
+  test('prints a line for each file, and exits with 0 only if all are linearizable', () => {
     const files = { 'a.jsonl': OK, 'bad.jsonl': BAD };
     expect(run(['--format', 'jsonl', 'a.jsonl', 'bad.jsonl'], files)).toMatchObject({
       code: 1,
@@ -52,13 +52,13 @@ describe('the command', () => {
     expect(printed.map((line) => line.split(' ')[0])).toEqual(['h/2.jsonl', 'h/x/1.jsonl']);
   });
 
-  test('a file that cannot be read is unknown, with the line', () => {
+  test('a malformed file gets the verdict unknown, with the line of the error', () => {
     const { code, printed, complaints } = run(['--format', 'jsonl', 'x.jsonl'], { 'x.jsonl': `${OK}x\n` });
     expect({ code, printed }).toEqual({ code: 2, printed: [expect.stringContaining('unknown')] });
     expect(complaints).toEqual([expect.stringContaining('x.jsonl: line 4:')]);
   });
 
-  test('a file that is not text is unknown, with the cause', () => {
+  test('a binary file gets the verdict unknown, with the cause', () => {
     const { code, complaints } = run(['--format', 'jsonl', 'x'], { x: new Error('line 2: byte 0xFC is not UTF-8') });
     expect({ code, complaints }).toEqual({ code: 2, complaints: ['x: line 2: byte 0xFC is not UTF-8'] });
   });

@@ -67,7 +67,7 @@ function draw(dice: Dice, keys: number, values: number | undefined, number: numb
 }
 
 /**
- * The history with one answer replaced: the first read of `key` after the middle sees what nobody sees after an early
+ * The history with one answer replaced: the first read of `key` after the middle returns the stale output of an early
  * read of the same key.
  */
 function spoiled(history: Store, key: string): Store {
@@ -86,7 +86,7 @@ const model = keyValue({ absent: '' });
 const { uniqueWrites: _, ...searched } = model;
 const verdictOf = (history: Store, steps: number) => checkLinearizability(model, history, { budget: { steps } });
 
-describe('fifty clients', () => {
+describe('histories of fifty clients', () => {
   test('histories with unique written values need no search, whether or not they are linearizable', () => {
     for (const indeterminate of [0, 10]) {
       const history = busyStore({ clients: 50, operations: 4_000, keys: 10, indeterminate }, 1);
@@ -100,28 +100,28 @@ describe('fifty clients', () => {
     }
   });
 
-  test('without that shortcut, expensive keys do not delay the report of a violation', () => {
+  test('without the shortcut for unique writes, expensive keys do not delay the report of a violation', () => {
     const history = spoiled(busyStore({ clients: 50, operations: 4_000, keys: 10 }, 2), '3');
-    // Appends that nobody has read yet stand in any order: the others are far from done by then.
+    // Appends that were not read yet can be in any order, so the other keys are far from decided by then.
     const { verdict, steps } = checkLinearizability(searched, history, { budget: { steps: 4_000_000 } });
     expect({ verdict, isSoon: steps < 4_000_000 }).toEqual({ verdict: 'not-linearizable', isSoon: true });
   });
 
-  test('few values and many indeterminate operations', () => {
+  test('checks a history with few values and many indeterminate operations', () => {
     const shape = { clients: 50, operations: 4_000, keys: 10, values: 5, indeterminate: 20 };
     expect(verdictOf(busyStore(shape, 3), 200_000).verdict).toBe('linearizable');
     const { verdict } = verdictOf(busyStore({ ...shape, indeterminate: 2 }, 4), 200_000);
     expect(verdict).toBe('linearizable');
   });
 
-  test('a history of a hundred thousand operations', () => {
+  test('checks a history of a hundred thousand operations', () => {
     const history = busyStore({ clients: 20, operations: 100_000, keys: 50 }, 5);
     expect(verdictOf(history, 1).verdict).toBe('linearizable');
     expect(verdictOf(spoiled(history, '42'), 1).verdict).toBe('not-linearizable');
   });
 });
 
-test('the shortcut and the search agree on long histories', () => {
+test('the shortcut for unique writes and the search agree on long histories', () => {
   let compared = 0;
   for (let seed = 10; seed < 40; seed++) {
     const shape = { clients: 6, operations: 400, keys: 2, indeterminate: seed % 3 === 0 ? 3 : 0 };

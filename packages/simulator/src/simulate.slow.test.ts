@@ -32,7 +32,7 @@ describe('a simulation', () => {
     expect(run?.operations).toBeGreaterThan(10);
   });
 
-  test('with zones and a small machine ends with a placement that respects both', async () => {
+  test('ends with a placement that respects zones and a machine with little memory', async () => {
     const layout = { zones: 'aaabc', small: { machine: 'n1', replicas: 1 } };
     const config = { numGroups: 5, replicationFactor: 3 };
     const faults = ['disk-missing'];

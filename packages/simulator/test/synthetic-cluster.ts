@@ -214,10 +214,10 @@ export class SyntheticCluster {
     for (const voter of by) {
       this.leaves(node, { type: MessageType.Vote, to: voter, term });
       this.role(voter, Role.Follower, term);
-      const judged = { type: MessageType.Vote, from: node, lastTerm: 0, lastIndex: 0, vote: 0, term };
+      const request = { type: MessageType.Vote, from: node, lastTerm: 0, lastIndex: 0, vote: 0, term };
       const { log } = this.replica(node);
       const candidate = { candidateTerm: log.termAt(log.lastIndex), candidateIndex: log.lastIndex };
-      this.traces(voter, { kind: TraceKind.VoteCast, ...judged, ...candidate });
+      this.traces(voter, { kind: TraceKind.VoteCast, ...request, ...candidate });
       this.writes(voter, { hardState: { term, vote: node, commit: this.replica(voter).commit } });
       this.leaves(voter, { type: MessageType.VoteResp, to: node, term });
     }

@@ -30,7 +30,7 @@ const lost = (value: number, callAt: number) =>
 
 const kindOf = (history: Register) => checkLinearizability(register<number>(), history).verdict;
 
-describe('what linearizable means', () => {
+describe('the definition of linearizability', () => {
   test('a read sees the last completed write, or a concurrent one', () => {
     expect(kindOf([write(1, 0, 1), read(1, 2, 3)])).toBe('linearizable');
     expect(kindOf([write(1, 0, 1), read(null, 2, 3)])).toBe('not-linearizable');
@@ -59,7 +59,7 @@ describe('what linearizable means', () => {
     expect(checkLinearizability(register<number>(), [])).toMatchObject({ verdict: 'linearizable', partitions: [] });
   });
 
-  test('a compare-and-set that failed saw another value', () => {
+  test('a failed compare-and-set must have seen a different value', () => {
     const history: History<CompareAndSetInput<number>, CompareAndSetOutput<number>> = [
       write(1, 0, 1),
       { process: 2, input: { type: 'cas', from: 1, to: 2 }, output: false, callAt: 2, returnAt: 3 },
@@ -69,7 +69,7 @@ describe('what linearizable means', () => {
 });
 
 describe('the explanation of a verdict', () => {
-  test('the longest prefix, and the first operation that cannot follow', () => {
+  test('names the longest linearizable prefix, and the first operation that cannot follow it', () => {
     const history = [write(1, 0, 1), write(2, 2, 3), read(1, 4, 5), read(2, 6, 7)];
     const [partition] = checkLinearizability(register<number>(), history).partitions;
     expect(partition).toMatchObject({ verdict: 'not-linearizable', order: [0, 1], culprit: 2 });
@@ -130,7 +130,7 @@ const refutedAtOnce: History<KeyValueInput<string>, KeyValueOutput<string>> = [
 describe('budgets', () => {
   const hard = [...exploding('a', 20), ...exploding('b', 20)];
 
-  test('a search that runs out of steps, configurations or time gives unknown, with the reason', () => {
+  test('the verdict is unknown, with the reason, if the search runs out of steps, configurations or time', () => {
     const reasons = (options: Parameters<typeof checkLinearizability>[2]) =>
       checkLinearizability(keyValue(), hard, options).partitions.map(({ verdict, reason }) => [verdict, reason]);
     expect(reasons({ budget: { steps: 10_000 } })).toEqual([
@@ -171,10 +171,10 @@ describe('budgets', () => {
   });
 });
 
-describe('in slices', () => {
+describe('checking in time slices', () => {
   const hard = exploding('a', 20);
 
-  test('gives the same verdict, with pauses', async () => {
+  test('pauses between slices, and gives the same verdict', async () => {
     let pauses = 0;
     const options = { budget: { steps: 200_000 }, pause: async () => void pauses++ };
     const verdict = await checkLinearizabilityInSlices(keyValue(), hard, options);

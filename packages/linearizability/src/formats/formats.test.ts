@@ -13,7 +13,7 @@ import { checkLinearizability, type History } from '../index.js';
 const log = (...lines: readonly string[]) => lines.map((line) => `INFO  jepsen.util - ${line}\n`).join('');
 
 describe('etcd-jepsen', () => {
-  test('reads, writes and compare-and-sets, with their times', () => {
+  test('parses reads, writes and compare-and-sets with their times', () => {
     const text = log(
       '0\t:invoke\t:write\t1',
       '1  :invoke  :read   nil',
@@ -61,7 +61,7 @@ describe('etcd-jepsen', () => {
     [log('0 :invoke :write 1', '0 :ok :write 2'), 2, 'did not call'],
     [log('0 :invoke :write 1', '0 :ok :write :timed-out'), 2, 'cannot have timed out'],
     ['', 0, 'the file has no calls'],
-  ])('malformed: %j', (text, line, message) => {
+  ])('rejects the malformed input %j', (text, line, message) => {
     expect(failure(() => parseEtcdJepsen(text))).toEqual({ line, message: expect.stringContaining(message) });
   });
 });
@@ -70,7 +70,7 @@ const kv = (process: number, type: string, f: string, key: string, value: string
   `{:process ${process}, :type :${type}, :f :${f}, :key "${key}", :value ${value}}\n`;
 
 describe('porcupine-kv', () => {
-  test('gets, puts and appends, over lines in any form of EDN', () => {
+  test('parses gets, puts and appends, however their EDN is formatted', () => {
     const text = `${kv(0, 'invoke', 'put', 'k', '"a \\"b\\" \\u0041"')}{:type :ok :key "k" :value nil :f :put :process 0}
 ${kv(1, 'invoke', 'get', 'k', 'nil')}${kv(1, 'ok', 'get', 'k', '"a"')}${kv(1, 'invoke', 'append', 'k', '"z"')}`;
     expect(parsePorcupineKv(text)).toEqual([
@@ -98,7 +98,7 @@ ${kv(1, 'invoke', 'get', 'k', 'nil')}${kv(1, 'ok', 'get', 'k', '"a"')}${kv(1, 'i
     [kv(0, 'invoke', 'put', 'k', '"\\q"'), 1, 'invalid escape'],
     [kv(0, 'invoke', 'get', 'k', 'nil') + kv(0, 'ok', 'get', 'j', '""'), 2, 'did not call'],
     [kv(0, 'invoke', 'get', 'k', 'nil') + kv(0, 'done', 'get', 'k', '""'), 2, ':type must be one of'],
-  ])('malformed: %j', (text, line, message) => {
+  ])('rejects the malformed input %j', (text, line, message) => {
     expect(failure(() => parsePorcupineKv(text))).toEqual({ line, message: expect.stringContaining(message) });
   });
 });
@@ -117,7 +117,7 @@ describe('jsonl', () => {
     expect(parseJsonLines(formatJsonLines(history))).toEqual({ history, lines: [1, 2, 3] });
   });
 
-  test('the caller, or the file, names the model', () => {
+  test('the model is chosen by the caller or by the file', () => {
     const text = '{"process":1,"input":{"type":"read"},"output":null,"call":0,"return":1}\n';
     expect(parseHistory('jsonl', text, 'register').model.name).toBe('register');
     expect(parseHistory('jsonl', `{"model":"register"}\n${text}`).model.name).toBe('register');
@@ -145,7 +145,7 @@ describe('jsonl', () => {
     [`${line({})}\n\n${line({ input: { type: 'write' } })}`, 3, '"value" of the input must be a value'],
     [line({ input: { type: 'write', value: 1 }, output: 3 }), 1, 'the output must be null'],
     ['\n', 0, 'no operations'],
-  ])('malformed: %j', (text, number, message) => {
+  ])('rejects the malformed input %j', (text, number, message) => {
     expect(failure(() => parseHistory('jsonl', text, 'register'))).toEqual({
       line: number,
       message: expect.stringContaining(message),

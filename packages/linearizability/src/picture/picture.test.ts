@@ -31,7 +31,7 @@ test('the HTML page is self-contained and escapes the history', () => {
   expect(html.match(/<svg/g)).toHaveLength(1);
 });
 
-test('plain text for terminals', () => {
+test('a history is drawn as plain text for terminals', () => {
   const model = register<number>();
   const stale: History<RegisterInput<number>, RegisterOutput<number>> = [
     { process: 'a', input: { type: 'write', value: 1 }, output: null, callAt: 0, returnAt: 4 },
@@ -75,7 +75,7 @@ test('a long history is drawn only around the failing operation', () => {
   expect(drawHtml(model, verdict, { operationsMax: 10 })).toMatch(/Not shown: \d+ operations before, \d+ after/);
 });
 
-test('histories without a fault are drawn too', () => {
+test('linearizable histories are drawn too', () => {
   const verdict = checkLinearizability(register<number>(), []);
   expect(drawText(register<number>(), verdict)).toBe('');
   expect(drawHtml(register<number>(), verdict)).toContain('<table>');

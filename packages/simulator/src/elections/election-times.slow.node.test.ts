@@ -17,7 +17,7 @@ test('elections take as long as the Raft thesis says, within 10 % (section 9.4: 
   expect(two?.times.splitRate).toBeLessThan(0.4);
 });
 
-test('measured from the crash, an election is half a heartbeat interval shorter and one latency longer', async () => {
+test('the time from the crash to the next leader is half a heartbeat interval shorter and one latency longer than from the last heartbeat', async () => {
   const setup = THESIS_FIGURES[0]!.setup;
   const times = await measureElections(setup, 100, 'crash');
   const expectedMs = times.meanMs - setup.heartbeatMs / 2 + 35;

@@ -12,7 +12,7 @@ test('three machines have 64 distinct sets of cut directions', () => {
   );
 });
 
-describe('the required behaviour on a graph', () => {
+describe('what a cluster must do with permanently cut links', () => {
   test('three machines must serve if two are connected both ways, and otherwise have no leader', () => {
     const graphs = directedCuts();
     // Each of the three pairs has four states, and three of them are not connected both ways. So 3^3 graphs have no

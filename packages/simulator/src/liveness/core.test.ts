@@ -25,7 +25,7 @@ function observed(
   return cluster;
 }
 
-describe('the core of a liveness run', () => {
+describe('the machines that stay healthy in a liveness run', () => {
   test('has a majority of the voters', () => {
     const cluster = observed(5, [1, 2, 3, 4, 5]);
     expect(whyNoQuorum(cluster, ['n1', 'n3', 'n5'])).toBeUndefined();

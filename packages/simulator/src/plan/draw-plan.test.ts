@@ -7,7 +7,7 @@ import { drawPlan, onlyActions } from './draw-plan.js';
 const PLANS = Array.from({ length: 300 }, (_, seed) => drawPlan(seed, FAULTS));
 
 describe('a plan', () => {
-  test('is a function of its seed, and plain data', () => {
+  test('depends only on its seed, and is plain data', () => {
     for (const plan of PLANS.slice(0, 20)) {
       expect(drawPlan(plan.seed, FAULTS)).toEqual(plan);
       expect(JSON.parse(JSON.stringify(plan))).toEqual(plan);
@@ -40,7 +40,7 @@ describe('a plan', () => {
     expect([...kinds].toSorted()).toEqual(FAULTS.map(({ kind }) => kind).toSorted());
   });
 
-  test('for a liveness run has at least three machines, pre-vote and check-quorum', () => {
+  test('has at least three machines, pre-vote and check-quorum in liveness mode', () => {
     for (const { mode, nodes, config } of PLANS) {
       if (mode !== 'liveness') continue;
       expect(nodes).toBeGreaterThanOrEqual(3);

@@ -108,7 +108,7 @@ test.each<[string, Start, Script, string]>([
   expect(found.join()).toContain(message);
 });
 
-test('a watch without a cursor starts over; after a compaction it starts at the current revision', async () => {
+test('a watch without a cursor replays from the first revision, or after a compaction from the current one', async () => {
   const compacted = new FlotillaError('Compacted', {
     message: 'gone',
     details: { revision: 2, compactRevision: 3 },

@@ -64,7 +64,7 @@ function ends(observations: readonly Observation[]): string[] {
 }
 
 describe('a simulated cluster', () => {
-  test('a killed process restarts from its disk as a new incarnation', async () => {
+  test('a killed node restarts from its disk in a new process', async () => {
     const { cluster, observations } = await started(1);
     await add(cluster, 1, 5);
     const node = cluster.node('n2');
@@ -130,12 +130,12 @@ describe('a simulated cluster', () => {
     await cluster.world.settle(readEveryReplica(cluster, [...cluster.nodes.values()]));
   });
 
-  test('unrest() names what has not settled', async () => {
+  test('unrest() explains why the cluster has not settled', async () => {
     const { cluster } = await started(7);
     const nodes = [...cluster.nodes.values()];
     cluster.node('n3').kill();
     expect(unrest(cluster, nodes)).toBe('n3 is down');
-    expect(whyMisplaced(cluster, 3)).toBe('n3 is no member');
+    expect(whyMisplaced(cluster, 3)).toBe('n3 is not a member');
     expect(unrest(cluster, nodes.slice(0, 2))).toBeUndefined();
     cluster.node('n2').kill();
     await cluster.world.advance(10_000);

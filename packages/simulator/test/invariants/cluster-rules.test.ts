@@ -27,7 +27,7 @@ describe('cluster epoch', () => {
   });
 });
 
-describe('ready once', () => {
+describe('a node becomes ready once', () => {
   const phases =
     (...names: readonly ('starting' | 'joining' | 'restarting' | 'ready' | 'failed' | 'stopping')[]) =>
     () => {

@@ -13,13 +13,13 @@ async function quick(...layers: Layer[]): Promise<Tally> {
 }
 
 describe('every crash and bit flip is either recovered from or detected', () => {
-  test('crashes of the storage engines at every call', async () => {
+  test('the storage engines recover from a crash at every call', async () => {
     expect((await quick('storage')).crashStates).toBeGreaterThan(1_000);
   }, 120_000);
-  test('crashes of whole nodes, one at a time and all at once', async () => {
+  test('the cluster recovers from crashes of one node, and of all nodes at once', async () => {
     expect((await quick('node')).crashStates).toBeGreaterThan(60);
   }, 120_000);
-  test('damage to every file of a replica', async () => {
+  test('damage to any file of a replica is harmless or detected', async () => {
     expect((await quick('flips')).flips).toBeGreaterThan(3_000);
   }, 120_000);
 });

@@ -31,7 +31,7 @@ function run(words: readonly string[] = [folder], environment: Record<string, st
 }
 
 describe('the command', () => {
-  test('runs the three folders', () => {
+  test('runs the folders quorum, confchange and interaction', () => {
     write('quorum/vote.txt', VOTE);
     write('confchange/simple.txt', CHANGE);
     write('interaction/levels.txt', INTERACTION);
@@ -47,7 +47,7 @@ describe('the command', () => {
     });
   });
 
-  test('runs a checkout, by its root and by its folders', () => {
+  test('accepts the root of an etcd/raft checkout, or one of its folders', () => {
     write('testdata/levels.txt', INTERACTION);
     write('quorum/testdata/vote.txt', VOTE);
     write('confchange/testdata/simple.txt', CHANGE);
@@ -61,7 +61,7 @@ describe('the command', () => {
     });
   });
 
-  test('shows differences and fails', () => {
+  test('prints a diff and fails if an answer differs', () => {
     write('quorum/vote.txt', VOTE.replace('Won', 'Lost'));
     const { code, lines, last } = run();
     expect({ code, last }).toEqual({ code: 1, last: '0 passed, 1 failed' });

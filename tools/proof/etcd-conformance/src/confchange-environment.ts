@@ -1,7 +1,6 @@
 import type { ConfChangeSingle } from '@flotilla/raft-core';
 import { Changer, type ChangeResult, ProgressTracker } from '@flotilla/raft-core/internal';
-import { parseBoolean, singleValue } from './datadriven/arguments.js';
-import { type Directive, DirectiveError } from './datadriven/directive.js';
+import { type Directive, DirectiveError, parseBoolean, singleValue } from './datadriven/directive.js';
 import { parseConfChanges } from './text/conf-change.js';
 import { describeConfiguration, describeProgressOfAll } from './text/configuration.js';
 

@@ -5,8 +5,7 @@ import {
   majorityVoteResult,
   type VoteResult,
 } from '@flotilla/raft-core/internal';
-import { parseNumber } from './datadriven/arguments.js';
-import { type Directive, DirectiveError } from './datadriven/directive.js';
+import { type Directive, DirectiveError, parseNumber, valuesOf } from './datadriven/directive.js';
 import { describeMajority } from './text/configuration.js';
 import { hexId } from './text/names.js';
 
@@ -51,29 +50,18 @@ export function answerQuorumDirective(directive: Directive): string {
 }
 
 function parseQuestion(directive: Directive): QuorumQuestion {
-  const incoming: number[] = [];
-  let outgoing: number[] | undefined;
-  const indexes: string[] = [];
-  const votes: string[] = [];
-  for (const { key, values } of directive.arguments) {
-    switch (key) {
-      case 'cfg':
-        incoming.push(...values.map(parseNumber));
-        break;
-      case 'cfgj':
-        outgoing = values.length === 1 && values[0] === 'zero' ? [] : values.map(parseNumber);
-        break;
-      case 'idx':
-        indexes.push(...values);
-        break;
-      case 'votes':
-        votes.push(...values);
-        break;
-      default:
-        throw new DirectiveError(`unknown arg ${key}`);
-    }
-  }
-  return { incoming: distinct(incoming), outgoing: outgoing && distinct(outgoing), indexes, votes };
+  const given = directive.arguments;
+  const unknown = given.find(({ key }) => !['cfg', 'cfgj', 'idx', 'votes'].includes(key));
+  if (unknown !== undefined) throw new DirectiveError(`unknown arg ${unknown.key}`);
+  const idsOf = (name: string): readonly number[] => distinct(valuesOf(directive, name).map(parseNumber));
+  const isJoint = given.some(({ key }) => key === 'cfgj');
+  const outgoing = valuesOf(directive, 'cfgj').join() === 'zero' ? [] : idsOf('cfgj');
+  return {
+    incoming: idsOf('cfg'),
+    outgoing: isJoint ? outgoing : undefined,
+    indexes: valuesOf(directive, 'idx'),
+    votes: valuesOf(directive, 'votes'),
+  };
 }
 
 const distinct = (ids: readonly number[]): readonly number[] => [...new Set(ids)];

@@ -7,7 +7,7 @@ const run = (kind: FileKind, ...lines: readonly string[]) =>
   runFile({ kind, directives: parseDataDrivenFile(lines.join('\n')) });
 const answers = (kind: FileKind, ...lines: readonly string[]) => run(kind, ...lines).map(({ actual }) => actual);
 
-test('quorum: a wrong expectation is seen, and shown as a difference', () => {
+test('quorum: a wrong expected answer fails, and is shown as a diff', () => {
   const outcomes = run('quorum', 'vote cfg=(1,2,3) votes=(y,y,_)', '----', 'VoteWon', '', 'vote', '----', 'VoteLost');
   expect(tally(outcomes)).toEqual({ passed: 1, failed: 1 });
   expect(describeFile('votes.txt', outcomes)).toEqual([
@@ -20,20 +20,20 @@ test('quorum: a wrong expectation is seen, and shown as a difference', () => {
   ]);
 });
 
-test('quorum: the chart of what is acknowledged, and the index', () => {
+test('quorum: prints a chart of the acknowledged indexes, and the committed index', () => {
   expect(answers('quorum', 'committed cfg=(1,2,3) idx=(100,_,99)', '----')).toEqual([
     '       idx\nxx>    100    (id=1)\n?        0    (id=2)\nx>      99    (id=3)\n99\n',
   ]);
   expect(answers('quorum', 'committed', '----')).toEqual(['<empty majority quorum>∞\n']);
 });
 
-test('quorum: values that do not fit the voters are an error of the file', () => {
+test('quorum: the number of values must equal the number of voters', () => {
   expect(answers('quorum', 'vote cfg=(2,1) votes=(y)', '----')).toEqual([
     'error: mismatched input (explicit or _) for voters [1 2]: [y]\n',
   ]);
 });
 
-test('confchange: the state carries on, refusals change nothing but the last index', () => {
+test('confchange: directives share one configuration, and a refused change only advances the last index', () => {
   const [, refused, third] = answers(
     'confchange',
     'simple',
@@ -51,7 +51,7 @@ test('confchange: the state carries on, refusals change nothing but the last ind
   expect(third).toBe('voters=(1 2)\n1: StateProbe match=0 next=1\n2: StateProbe match=0 next=2\n');
 });
 
-test('interaction: one flipped number in an expectation is a difference, and so is a missing log line', () => {
+test('interaction: one wrong number or one missing log line fails a directive', () => {
   const lines = [
     'add-nodes 1 voters=(1) index=3',
     '----',
@@ -140,7 +140,7 @@ test('interaction: messages to the local storage threads are never dropped', () 
   expect(results[5]).toContain('1->1 MsgVoteResp Term:1 Log:0/0\n');
 });
 
-test('interaction: threads without work say so', () => {
+test('interaction: a storage thread reports that it has no work', () => {
   const script = [
     'add-nodes 2 voters=(1,2) index=2',
     '----',

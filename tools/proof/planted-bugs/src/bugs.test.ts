@@ -17,7 +17,7 @@ describe('every planted bug', () => {
     }
   });
 
-  test('has a unique name, a source, an effect and something that should find it', () => {
+  test('has a unique name, a source, an effect and an expected invariant', () => {
     expect(new Set(ALL_BUGS.map(({ name }) => name)).size).toBe(ALL_BUGS.length);
     for (const { name, seen, effect, expected } of ALL_BUGS) {
       expect(
@@ -34,7 +34,7 @@ describe('every planted bug', () => {
 });
 
 describe('a file of bugs', () => {
-  test('has a patch per hunk, with context', () => {
+  test('yields one patch per hunk, including its context lines', () => {
     const text = '=== one\nseen: x\neffect: y\nfound by: a, b\n--- f.ts\n@@\n c\n-old\n+new\n@@\n-gone\n';
     expect(parseBugs('area', text)).toEqual([
       {
@@ -51,7 +51,7 @@ describe('a file of bugs', () => {
     ]);
   });
 
-  test('is refused with an unknown field, or a bug without a patch', () => {
+  test('is rejected if it has an unknown field, or a bug without a patch', () => {
     expect(() => parseBugs('area', '=== one\nsaw: x\n--- f.ts\n')).toThrow('unknown field in "saw: x"');
     expect(() => parseBugs('area', '=== one\nseen: x\n')).toThrow('one has no patch');
   });

@@ -69,7 +69,7 @@ describe('the suite', { timeout: 600_000 }, () => {
     expect(await context.control.run({ ...ONE_SEED, seeds: 2, scenarios })).toMatchObject({ kind: 'clean' });
   });
 
-  test('fails a bug that its scenario does not find, even if a random run does', async () => {
+  test('reports a stale scenario if only a random run finds the bug', async () => {
     const bug = { ...bugNamed('catalog-renamed-before-sync'), scenario: 'even-halves' };
     const found = await search(bug, { from: 1, seeds: 20 }, context);
     expect(passes(found)).toBe(false);
@@ -93,7 +93,7 @@ describe('a history that the checker cannot decide', () => {
     expect((await search(bug, { from: seed, seeds: 1 }, context)).result.kind).toBe('clean');
   });
 
-  test('fails the control', async () => {
+  test('is a failure of the control run', async () => {
     const outfile = join(context.folder, 'undecided-control.mjs');
     await bundleSuite({ root, entry: SUITE_ENTRY, outfile, bug });
     const control = new Control(outfile, '');
@@ -102,7 +102,7 @@ describe('a history that the checker cannot decide', () => {
   });
 });
 
-describe('a process that the machine stops gives no verdict', () => {
+describe('a process that hangs or is killed gives no verdict', () => {
   test.each([
     ['silent', 'setInterval(() => {}, 1000);', 100],
     ['killed', "process.kill(process.pid, 'SIGKILL');", 600_000],

@@ -48,31 +48,23 @@ export function hunt(bundle: string, task: SuiteTask, silenceMsMax: number = SIL
       finish({ kind: 'found', part, by, seed, seeds, seconds, message });
     const stopped = (why: string): void =>
       finish({ kind: 'stopped', seeds, seconds: 0, message: `${why}, in ${part || 'its start'}, seed ${seed}` });
-    const rewind = (): void => {
+    const restartTimer = (): void => {
       clearTimeout(timer);
       timer = setTimeout(() => stopped(`no report for ${silenceMsMax} ms`), silenceMsMax);
     };
-    rewind();
+    restartTimer();
     child.stderr.on('data', (chunk: Buffer) => {
       stderr = (stderr + chunk.toString()).slice(-STDERR_MAX);
     });
     createInterface({ input: child.stdout }).on('line', (line) => {
       if (child.killed || !line.startsWith('{')) return;
       const report = JSON.parse(line) as SuiteReport;
-      rewind();
+      restartTimer();
       part = report.part;
-      switch (report.kind) {
-        case 'begun':
-          seed = report.seed;
-          seeds = report.seeds;
-          return;
-        case 'found':
-          seed = report.seed;
-          seeds = report.seeds;
-          return found(report.by, report.message, report.cpuMs / 1000);
-        case 'clean':
-          return finish({ kind: 'clean', seeds: report.seeds, seconds: report.cpuMs / 1000 });
-      }
+      seeds = report.seeds;
+      if (report.kind === 'clean') return finish({ kind: 'clean', seeds, seconds: report.cpuMs / 1000 });
+      seed = report.seed;
+      if (report.kind === 'found') found(report.by, report.message, report.cpuMs / 1000);
     });
     // A process that ends without a report has crashed, unless it was killed. V8 aborts when its heap is full.
     child.on('close', (code, signal) => {

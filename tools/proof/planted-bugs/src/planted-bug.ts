@@ -22,11 +22,11 @@ export interface PlantedBug {
   /** The invariants that should find it; any other may do so too. */
   readonly expected: readonly string[];
   /** Kinds of fault that trigger it. Random runs with only these precede those with all kinds. */
-  readonly faults?: readonly string[];
+  readonly faults?: readonly string[] | undefined;
   /** A scenario that shows it, for bugs that random runs rarely find. */
-  readonly scenario?: string;
+  readonly scenario?: string | undefined;
   /** The crash points that show it, for bugs of a single disk. */
-  readonly crashPoints?: CrashLayer;
+  readonly crashPoints?: CrashLayer | undefined;
   readonly patches: readonly Patch[];
 }
 

@@ -16,17 +16,15 @@ export function parseBugs(area: string, text: string): PlantedBug[] {
       if (patchesAt < 0) throw new SyntaxError(`${area}: ${name} has no patch`);
       const fields = fieldsOf(`${area}: ${name}`, lines.slice(0, patchesAt));
       const list = (field: string): string[] | undefined => fields.get(field)?.split(', ');
-      const [faults, scenario] = [list('faults'), fields.get('scenario')];
-      const crashPoints = CRASH_LAYERS.find((layer) => layer === fields.get('crash points'));
       return {
         name,
         area,
         seen: fields.get('seen') ?? '',
         effect: fields.get('effect') ?? '',
         expected: list('found by') ?? [],
-        ...(faults === undefined ? {} : { faults }),
-        ...(scenario === undefined ? {} : { scenario }),
-        ...(crashPoints === undefined ? {} : { crashPoints }),
+        faults: list('faults'),
+        scenario: fields.get('scenario'),
+        crashPoints: CRASH_LAYERS.find((layer) => layer === fields.get('crash points')),
         patches: patchesOf(lines.slice(patchesAt)),
       };
     });

@@ -77,8 +77,8 @@ async function crashPointRuns(
   await bundleSuite({ root, entry: CRASH_POINTS_ENTRY, outfile: bundle, bug });
   const result = await tryCrashPoints(bundle, layer);
   await rm(bundle);
-  const isVoid = result.kind === 'found' && (await control.runCrashPoints(layer)).kind === 'found';
-  return isVoid ? { kind: 'clean', seeds: 0, seconds: result.seconds } : result;
+  const failsUnchanged = result.kind === 'found' && (await control.runCrashPoints(layer)).kind === 'found';
+  return failsUnchanged ? { kind: 'clean', seeds: 0, seconds: result.seconds } : result;
 }
 
 /**

@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { type HuntResult, SILENCE_MS_MAX } from './hunt.js';
 
 /** The layers of the crash points; see their README. */
@@ -14,21 +14,15 @@ const PART = 'crash-points';
 /** Runs a quick sample of one layer's bundled crash points in a separate process. A failed recovery is a finding. */
 export function tryCrashPoints(bundle: string, layer: CrashLayer): Promise<HuntResult> {
   const startedAt = performance.now();
-  const child = spawn(process.execPath, [bundle, '--quick', '--only', layer], { stdio: ['ignore', 'pipe', 'inherit'] });
-  const timer = setTimeout(() => child.kill('SIGKILL'), SILENCE_MS_MAX);
-  let text = '';
-  child.stdout.on('data', (chunk: Buffer) => {
-    text += chunk.toString();
-  });
+  const args = [bundle, '--quick', '--only', layer];
+  const options = { timeout: SILENCE_MS_MAX, killSignal: 'SIGKILL', maxBuffer: Infinity } as const;
   return new Promise((resolve) => {
-    child.on('close', (code, signal) => {
-      clearTimeout(timer);
-      const seconds = (performance.now() - startedAt) / 1000;
-      if (code === 0) return resolve({ kind: 'clean', seeds: 0, seconds });
-      if (signal !== null)
-        return resolve({ kind: 'stopped', seeds: 0, seconds, message: `killed by ${signal}, in ${PART}` });
-      const message = text.trimEnd().split('\n').slice(-3).join('; ');
-      resolve({ kind: 'found', part: PART, by: layer, seed: 0, seeds: 0, seconds, message });
+    execFile(process.execPath, args, options, (error, stdout, stderr) => {
+      const spent = { seeds: 0, seconds: (performance.now() - startedAt) / 1000 };
+      const message = (stdout + stderr).trimEnd().split('\n').slice(-3).join('; ');
+      if (error === null) resolve({ kind: 'clean', ...spent });
+      else if (error.signal) resolve({ kind: 'stopped', ...spent, message: `killed by ${error.signal}, in ${PART}` });
+      else resolve({ kind: 'found', part: PART, by: layer, seed: 0, ...spent, message });
     });
   });
 }

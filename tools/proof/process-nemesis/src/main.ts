@@ -3,18 +3,10 @@ import { fileURLToPath } from 'node:url';
 import { program } from '@flotilla/fleet';
 import { Command, InvalidArgumentError } from 'commander';
 import { NEMESIS_KINDS, type NemesisKind } from './plan/plan.js';
-import { torture, type TortureReport } from './torture/torture.js';
+import { torture, type TortureOptions, type TortureReport } from './torture/torture.js';
 
-interface Flags {
-  readonly minutes: number;
-  readonly seed: string;
-  readonly nodes: number;
-  readonly groups: number;
+interface Flags extends Omit<TortureOptions, 'kinds' | 'preload' | 'say'> {
   readonly nemesis: readonly NemesisKind[];
-  readonly electionTimeoutMs: number;
-  readonly program: string;
-  readonly folder?: string;
-  readonly keep?: boolean;
   readonly quiet?: boolean;
 }
 
@@ -67,8 +59,6 @@ const report = await torture({
   ...flags,
   kinds: flags.nemesis,
   preload: fileURLToPath(new URL('./network/redirect-dials.js', import.meta.url)),
-  folder: flags.folder,
-  keep: flags.keep ?? false,
   say: flags.quiet === true ? () => undefined : (line) => process.stdout.write(`${line}\n`),
 });
 for (const problem of report.problems) process.stdout.write(`problem: ${problem}\n`);

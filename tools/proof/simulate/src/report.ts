@@ -29,12 +29,15 @@ export function faultTable({ counts }: SimulateResult): string {
 const RUNS_ENOUGH = 100;
 
 /**
- * Kinds of fault that should have taken effect but never did: those planned, if there were enough runs, and all that
- * were requested by name.
+ * Prints the totals after `heading`, and returns the exit code. A kind of fault that never took effect is a failure if
+ * it was requested by name, or if it was planned and there were enough runs.
  */
-export function missedFaults(result: SimulateResult, named: readonly string[] = []): string[] {
+export function printTotals(result: SimulateResult, named: readonly string[] = [], heading = ''): number {
   const planned = result.seeds >= RUNS_ENOUGH ? result.neverInjected : [];
-  return [...new Set([...planned, ...named.filter((kind) => !result.counts.has(kind))])];
+  const missed = new Set([...planned, ...named.filter((kind) => !result.counts.has(kind))]);
+  for (const kind of missed) process.stdout.write(`fault ${kind} was planned but never took effect\n`);
+  process.stdout.write(`${heading}${row(result)}\n`);
+  return result.violations.length === 0 && missed.size === 0 ? 0 : 1;
 }
 
 function hours({ virtualMs }: SimulateResult): string {

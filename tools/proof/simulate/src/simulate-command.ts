@@ -11,7 +11,7 @@ import {
   seedRange,
   wholeNumber,
 } from './arguments.js';
-import { missedFaults, row, violationText } from './report.js';
+import { printTotals, violationText } from './report.js';
 import { studyElections, studyGraphs, studyHeartbeats } from './studies.js';
 import { onUnhandledRejection } from './process-guards.js';
 
@@ -100,10 +100,9 @@ async function runSimulate(flags: SimulateFlags, command: Command): Promise<void
 
 async function runSeeds(flags: SimulateFlags): Promise<void> {
   const abort = new AbortController();
+  const { minutes } = flags;
   const timer =
-    flags.minutes === undefined
-      ? undefined
-      : systemRuntime.setTimer(flags.minutes * MS_PER_MINUTE, () => abort.abort());
+    minutes === undefined ? undefined : systemRuntime.setTimer(minutes * MS_PER_MINUTE, () => abort.abort());
   const result = await simulate({
     ...overridesOf(flags),
     seeds: seedsOf(flags),
@@ -115,10 +114,7 @@ async function runSeeds(flags: SimulateFlags): Promise<void> {
     onRun: (run) => process.stdout.write(runText(run, flags)),
   });
   timer?.cancel();
-  const missed = missedFaults(result, flags.faults);
-  for (const kind of missed) process.stdout.write(`fault ${kind} was planned but never took effect\n`);
-  process.stdout.write(`${row(result)}\n`);
-  process.exitCode = result.violations.length === 0 && missed.length === 0 ? 0 : 1;
+  process.exitCode = printTotals(result, flags.faults);
 }
 
 function seedsOf({ seed, seeds, minutes }: SimulateFlags): SeedRange {

@@ -5,9 +5,9 @@ import type { SeedRange } from '@flotilla/simulator';
 import { SimulationTally } from '@flotilla/simulator/internal';
 import { Command, Option } from 'commander';
 import { positiveNumber, seedRange, wholeNumber } from './arguments.js';
-import { faultTable, missedFaults, row, violationText } from './report.js';
+import { faultTable, printTotals, row, violationText } from './report.js';
 import { flagsText, overridesOf, type PlanFlags, withPlanFlags } from './simulate-command.js';
-import { TorturePool } from './torture-pool.js';
+import { runPool } from './torture-pool.js';
 
 const MS_PER_HOUR = 3_600_000;
 const MS_PER_MINUTE = 60_000;
@@ -54,7 +54,7 @@ async function runTorture(flags: TortureFlags, command: Command): Promise<void> 
   let next = seeds.from;
   let cpuMsUsed = 0;
   let printedAtMs = systemRuntime.now();
-  const pool = new TorturePool({
+  await runPool({
     workers: flags.workers,
     overrides: overridesOf(flags),
     minimiseRuns: flags.minimiseRuns,
@@ -72,12 +72,8 @@ async function runTorture(flags: TortureFlags, command: Command): Promise<void> 
       process.stderr.write(`${row(tally.result())}\n`);
     },
   });
-  await pool.run();
   const result = tally.result();
-  const missed = missedFaults(result, flags.faults);
-  for (const kind of missed) process.stdout.write(`fault ${kind} was planned but never took effect\n`);
-  process.stdout.write(`${faultTable(result)}\n\n${row(result)}\n`);
-  process.exitCode = result.violations.length === 0 && missed.length === 0 ? 0 : 1;
+  process.exitCode = printTotals(result, flags.faults, `${faultTable(result)}\n\n`);
 }
 
 /** Chooses a random range of seeds, and prints the command that repeats it. */

@@ -2,7 +2,7 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { FAULTS, drawPlan, type PlanOverrides, type SimulationResult } from '@flotilla/simulator';
 import type { TortureAnswer, TortureTask } from './torture-worker.js';
 
-/** Options for `TorturePool`. */
+/** Options for `runPool`. */
 export interface TorturePoolOptions {
   readonly workers: number;
   readonly overrides: PlanOverrides;
@@ -15,50 +15,35 @@ export interface TorturePoolOptions {
 }
 
 /** Runs seeds in parallel processes, so that a process that dies or hangs does not affect the others. */
-export class TorturePool {
-  readonly #options: TorturePoolOptions;
-
-  constructor(options: TorturePoolOptions) {
-    this.#options = options;
-  }
-
-  /** Resolves when there are no more seeds and all runs have ended. */
-  async run(): Promise<void> {
-    await Promise.all(Array.from({ length: this.#options.workers }, () => this.#work()));
-  }
-
-  async #work(): Promise<void> {
-    const { nextSeed, onRun, overrides, minimiseRuns } = this.#options;
-    let child: ChildProcess | undefined;
-    for (let seed = nextSeed(); seed !== undefined; seed = nextSeed()) {
-      child ??= startWorker();
-      const outcome = await askWorker(child, { seed, overrides, minimiseRuns });
-      if (typeof outcome !== 'string') onRun(outcome.run, outcome.cpuMs);
-      else {
-        child = undefined;
-        onRun(lostRun(seed, overrides, outcome), 0);
-      }
-    }
-    if (child?.connected === true) child.disconnect();
-  }
+export async function runPool(options: TorturePoolOptions): Promise<void> {
+  await Promise.all(Array.from({ length: options.workers }, () => feedWorker(options)));
 }
 
-function startWorker(): ChildProcess {
-  return fork(process.argv[1] ?? '', ['worker'], { serialization: 'advanced', execArgv: process.execArgv });
+async function feedWorker({ nextSeed, onRun, overrides, minimiseRuns }: TorturePoolOptions): Promise<void> {
+  let child: ChildProcess | undefined;
+  for (let seed = nextSeed(); seed !== undefined; seed = nextSeed()) {
+    child ??= fork(process.argv[1] ?? '', ['worker'], { serialization: 'advanced' });
+    const outcome = await askWorker(child, { seed, overrides, minimiseRuns });
+    if (typeof outcome !== 'string') onRun(outcome.run, outcome.cpuMs);
+    else {
+      child = undefined;
+      onRun(lostRun(seed, overrides, outcome), 0);
+    }
+  }
+  if (child?.connected === true) child.disconnect();
 }
 
 /** The result of the run, or the reason why the process did not return one. */
 function askWorker(child: ChildProcess, task: TortureTask): Promise<TortureAnswer | string> {
   return new Promise((resolve) => {
     const end = (outcome: TortureAnswer | string): void => {
-      child.off('message', onMessage);
+      child.off('message', end);
       child.off('exit', onExit);
       resolve(outcome);
     };
-    const onMessage = (answer: TortureAnswer): void => end(answer);
     const onExit = (code: number | null, signal: string | null): void =>
       end(`the process of the run ended with ${signal ?? `exit code ${code}`}`);
-    child.on('message', onMessage);
+    child.on('message', end);
     child.on('exit', onExit);
     child.send(task);
   });

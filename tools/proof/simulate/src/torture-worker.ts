@@ -21,7 +21,7 @@ const US_PER_MS = 1_000;
 /** A seed takes seconds. One that uses this much processor time is in an endless loop (ms). */
 const RUN_CPU_MS_MAX = 1_200_000;
 
-/** `worker`: makes runs for the parent process, one at a time. Not meant for people. */
+/** `worker`: runs seeds for the parent process, one at a time. It is internal. */
 export function workerCommand(): Command {
   return new Command('worker').action(async () => {
     const resetWatchdog = startWatchdog(RUN_CPU_MS_MAX);

@@ -33,7 +33,7 @@ beforeAll(async () => {
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 describe('simulate', () => {
-  test('one seed prints its hash, the same each time, and one row at the end', () => {
+  test('--seed prints the same hash each time, and a summary row', () => {
     const args = ['--seed', '3', '--faults-ms', '3000'];
     const first = run('simulate', ...args);
     expect(first.code).toBe(0);
@@ -51,7 +51,7 @@ describe('simulate', () => {
     expect(lines[2]).toMatch(/^ +0\.0 {2}n1 {12}life 1 begins$/);
   });
 
-  test('a fault that was asked for by name and never took effect fails the run', () => {
+  test('the run fails if a fault named in --faults never took effect', () => {
     const { code, lines } = run('--seed', '3', '--faults-ms', '2000', '--nodes', '1', '--faults', 'one-way-cut');
     expect(code).toBe(1);
     expect(lines.at(-2)).toBe('fault one-way-cut was planned but never took effect');

@@ -17,7 +17,7 @@ test('an endless loop is killed', () => {
   expect(signal).toBe('SIGKILL');
 });
 
-test('time in which the process does not run is not counted', () => {
+test('time in which the process is idle does not count towards the limit', () => {
   expect(watched('setTimeout(() => {}, 1_500);').status).toBe(0);
 });
 

@@ -75,7 +75,7 @@ describe('a proxy', () => {
     expect(world.proxy.counters('to-client')).toMatchObject({ received: 2, forwarded: 2 });
   });
 
-  test('keeps clients apart', async () => {
+  test('does not mix the packets of different clients', async () => {
     await using world = await setUp();
     const other = await bound();
     other.send('other', world.proxy.address.port, world.proxy.address.hostname);
@@ -86,7 +86,7 @@ describe('a proxy', () => {
     other.close();
   });
 
-  test('loses a direction while it is cut', async () => {
+  test('drops the packets of a direction while it is cut', async () => {
     await using world = await setUp();
     await world.ask('one');
     world.proxy.cut('to-client');
@@ -110,7 +110,7 @@ describe('a proxy', () => {
     expect(world.seen.map((one) => one.text)).toEqual(['one', 'one']);
   });
 
-  test('lets packets overtake one that it holds back', async () => {
+  test('reorders packets by holding one back', async () => {
     await using world = await setUp({ toTarget: { reorderRate: 1, reorderByMs: 200 } });
     world.client.send('late', world.proxy.address.port, world.proxy.address.hostname);
     while (world.proxy.counters('to-target').received === 0) await new Promise((resolve) => setImmediate(resolve));
@@ -120,7 +120,7 @@ describe('a proxy', () => {
     expect(world.seen.map((one) => one.text)).toEqual(['early', 'late']);
   });
 
-  test('goes to another target, and comes from another port', async () => {
+  test('can switch to another target, and to another source port', async () => {
     await using world = await setUp();
     await using elsewhere = await setUp();
     await world.ask('one');

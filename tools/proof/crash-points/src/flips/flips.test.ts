@@ -25,7 +25,7 @@ async function damageAndVerify(replica: DamagedReplica, damage: string): Promise
   return tally;
 }
 
-describe('damage', () => {
+describe('damaged files', () => {
   test('every kind of damage round-trips through its name', async () => {
     const { files, history } = await scriptReplica(3);
     const all = [...fileDamages(files, history), ...sectorDamages(files, 50, new Prng(1))];

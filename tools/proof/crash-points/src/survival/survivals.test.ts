@@ -28,7 +28,7 @@ describe('which unsynced writes survive a crash', () => {
       new Set(['000', '007', '070', '077', '700', '707', '770', '777']),
     );
   });
-  test('with many, the sample has none, all, each write alone and all but each write, up to the limit and without repeats', async () => {
+  test('with many unsynced writes, a sample without duplicates covers none, all, only one and all but one', async () => {
     const { remains, isComplete } = survivalsOf(await dirty(6), 20, new Prng(1));
     expect(isComplete).toBe(false);
     const contents = remains.slice(1).map(({ files }) => contentOf(files));

@@ -3,11 +3,11 @@ import { DirectiveError } from './directive.js';
 import { parseCommandLine } from './parse-command-line.js';
 
 describe('command line of a directive', () => {
-  test('a bare command', () => {
+  test('parses a command without arguments', () => {
     expect(parseCommandLine('raft-state')).toEqual({ command: 'raft-state', arguments: [] });
   });
 
-  test('words, values, lists and the empty value', () => {
+  test('parses words, values, lists and the empty value', () => {
     expect(parseCommandLine('add-nodes 3 voters=(1,2, 3) index=10 content= x=()')).toEqual({
       command: 'add-nodes',
       arguments: [
@@ -37,7 +37,7 @@ describe('command line of a directive', () => {
     ['c a=(1,2', 'column 5'],
     ['c =1', 'column 3'],
     ['', 'column 1'],
-  ])('%j is refused with its place', (line, place) => {
+  ])('%j is rejected with the column of the error', (line, place) => {
     expect(() => parseCommandLine(line)).toThrow(DirectiveError);
     expect(() => parseCommandLine(line)).toThrow(place);
   });

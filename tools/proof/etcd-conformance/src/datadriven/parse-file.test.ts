@@ -33,14 +33,14 @@ describe('file of directives', () => {
     ]);
   });
 
-  test('an answer ends at the first blank line, also one of spaces, or at the end of the file', () => {
+  test('an answer ends at the first line that is empty or only spaces, or at the end of the file', () => {
     expect(parsed('a', '----', 'one', '   ', 'b', '----', 'two').map(({ expected }) => expected)).toEqual([
       'one\n',
       'two\n',
     ]);
   });
 
-  test('an empty answer', () => {
+  test('an answer may be empty', () => {
     expect(parsed('a', '----', '', 'b', '----').map(({ expected }) => expected)).toEqual(['', '']);
   });
 
@@ -50,14 +50,14 @@ describe('file of directives', () => {
     expect(directive).toMatchObject({ line: 1, input: 'input', expected: 'ok\n' });
   });
 
-  test('doubled separators hold an answer with blank lines', () => {
+  test('an answer between doubled separators may contain blank lines', () => {
     expect(parsed('a', '----', '----', 'one', '', '----', 'two', '----', '----', '', 'b', '----', 'ok')).toMatchObject([
       { command: 'a', expected: 'one\n\n----\ntwo\n' },
       { command: 'b', expected: 'ok\n' },
     ]);
   });
 
-  test('text right after the doubled separators is an error with its line', () => {
+  test('text right after the doubled separators is rejected with its line number', () => {
     expect(() => parsed('a', '----', '----', 'one', '----', '----', 'two')).toThrow('line 7');
   });
 
@@ -65,7 +65,7 @@ describe('file of directives', () => {
     expect(parsed('a', 'input')).toMatchObject([{ command: 'a', input: 'input', expected: '' }]);
   });
 
-  test('subtest lines only group', () => {
+  test('subtest lines are not directives', () => {
     expect(parsed('subtest one', '', 'a', '----', 'ok', '', 'subtest end').map(({ command }) => command)).toEqual([
       'a',
     ]);
@@ -75,7 +75,7 @@ describe('file of directives', () => {
     expect(parseDataDrivenFile('a\r\n----\r\nok\r\n')).toMatchObject([{ command: 'a', expected: 'ok\n' }]);
   });
 
-  test('a command line that does not parse is an error with its line', () => {
+  test('an invalid command line is rejected with its line number', () => {
     expect(() => parsed('', '# x', 'a b=(1')).toThrow('line 3: cannot parse directive at column 5');
   });
 });

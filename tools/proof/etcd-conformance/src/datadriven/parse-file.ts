@@ -1,3 +1,4 @@
+import { splitLines } from './diff-lines.js';
 import { type Directive, DirectiveError } from './directive.js';
 import { parseCommandLine } from './parse-command-line.js';
 
@@ -19,9 +20,7 @@ class FileParser {
   #next = 0;
 
   constructor(text: string) {
-    const lines = text.split('\n').map((line) => (line.endsWith('\r') ? line.slice(0, -1) : line));
-    if (lines.at(-1) === '') lines.pop();
-    this.#lines = lines;
+    this.#lines = splitLines(text.replaceAll(/\r(?=\n|$)/g, ''));
   }
 
   directives(): readonly Directive[] {

@@ -1,5 +1,4 @@
 import {
-  type ConfState,
   EMPTY_SNAPSHOT,
   RawNode,
   type RawNodeConfig,
@@ -7,8 +6,15 @@ import {
   type Snapshot,
   type TraceSink,
 } from '@flotilla/raft-core';
-import { firstNumber, parseBoolean, parseNumber } from '../datadriven/arguments.js';
-import { type Directive, type DirectiveArgument, DirectiveError } from '../datadriven/directive.js';
+import { EMPTY_CONFIGURATION } from '@flotilla/raft-core/internal';
+import {
+  type Directive,
+  DirectiveError,
+  firstNumber,
+  parseBoolean,
+  parseNumber,
+  valuesOf,
+} from '../datadriven/directive.js';
 import { HistoryStorage, InteractionNode } from './node.js';
 
 export const ELECTION_TICKS = 3;
@@ -18,17 +24,7 @@ export const HEARTBEAT_TICKS = 1;
  */
 const MAX_INFLIGHT_MESSAGES = 2 ** 31 - 1;
 
-type NodeOptions = Pick<
-  RawNodeConfig,
-  | 'maxInflightMessages'
-  | 'asyncStorageWrites'
-  | 'preVote'
-  | 'checkQuorum'
-  | 'maxCommittedSizePerReadyBytes'
-  | 'disableConfChangeValidation'
-  | 'readOnly'
-  | 'stepDownOnRemoval'
->;
+type NodeOptions = Partial<RawNodeConfig>;
 
 /** The parsed arguments of `add-nodes`. */
 export interface AddNodes {
@@ -40,56 +36,23 @@ export interface AddNodes {
 
 /** Parses `add-nodes 3 voters=(1,2,3) learners=(4) index=10 content=text inflight=2 prevote=true …`. */
 export function parseAddNodes(directive: Directive): AddNodes {
-  const draft = new Draft();
-  for (const argument of directive.arguments.slice(1)) draft.take(argument);
-  return { count: firstNumber(directive), options: draft.options, start: draft.start() };
-}
-
-class Draft {
-  options: NodeOptions = {};
-  readonly #voters: number[] = [];
-  readonly #learners: number[] = [];
-  #index = 0;
-  #content = '';
-
-  take({ key, values }: DirectiveArgument): void {
-    for (const value of values) this.#takeValue(key, value);
-  }
-
-  /** `undefined` if the directive only has options. */
-  start(): Snapshot | undefined {
-    const isBootstrapped =
-      this.#voters.length > 0 || this.#learners.length > 0 || this.#index !== 0 || this.#content !== '';
-    if (!isBootstrapped) return undefined;
-    if (this.#index <= 1) throw new DirectiveError('index must be specified as > 1 due to bootstrap');
-    const confState: ConfState = {
-      voters: this.#voters,
-      learners: this.#learners,
-      votersOutgoing: [],
-      learnersNext: [],
-      autoLeave: false,
-    };
-    return { index: this.#index, term: 1, confState, data: new TextEncoder().encode(this.#content) };
-  }
-
-  #takeValue(key: string, value: string): void {
-    switch (key) {
-      case 'voters':
-        this.#voters.push(parseNumber(value));
-        break;
-      case 'learners':
-        this.#learners.push(parseNumber(value));
-        break;
-      case 'index':
-        this.#index = parseNumber(value);
-        break;
-      case 'content':
-        this.#content = value;
-        break;
-      default:
-        this.options = { ...this.options, ...optionOf(key, value) };
-    }
-  }
+  const options: NodeOptions = {};
+  for (const { key, values } of directive.arguments)
+    for (const value of values) Object.assign(options, optionOf(key, value));
+  const count = firstNumber(directive);
+  const [voters, learners] = [
+    valuesOf(directive, 'voters').map(parseNumber),
+    valuesOf(directive, 'learners').map(parseNumber),
+  ];
+  const [index, content] = [
+    parseNumber(valuesOf(directive, 'index').at(-1) ?? '0'),
+    valuesOf(directive, 'content').at(-1) ?? '',
+  ];
+  if (voters.length + learners.length === 0 && index === 0 && content === '')
+    return { count, options, start: undefined };
+  if (index <= 1) throw new DirectiveError('index must be specified as > 1 due to bootstrap');
+  const confState = { ...EMPTY_CONFIGURATION, voters, learners };
+  return { count, options, start: { index, term: 1, confState, data: new TextEncoder().encode(content) } };
 }
 
 /** Unknown options are ignored, as in etcd/raft's harness. */

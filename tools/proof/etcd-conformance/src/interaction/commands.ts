@@ -8,8 +8,16 @@ import {
   Role,
 } from '@flotilla/raft-core';
 import { allVoters } from '@flotilla/raft-core/internal';
-import { bareNumbers, firstNumber, parseBoolean, parseNumber, singleValue } from '../datadriven/arguments.js';
-import { type Directive, DirectiveError } from '../datadriven/directive.js';
+import {
+  bareNumbers,
+  type Directive,
+  DirectiveError,
+  firstNumber,
+  parseBoolean,
+  parseNumber,
+  singleValue,
+  valuesOf,
+} from '../datadriven/directive.js';
 import { parseConfChanges } from '../text/conf-change.js';
 import { describeMessage } from '../text/message.js';
 import { messageTypeOf, roleName } from '../text/names.js';
@@ -221,12 +229,10 @@ function stabilize(environment: InteractionEnvironment, directive: Directive): v
   const nodes = ids.length === 0 ? environment.nodes : ids.map((id) => environment.node(id));
   const level = output.level;
   try {
-    for (const { key, values } of directive.arguments) {
-      if (key === 'log-level') for (const value of values) setLogLevel(environment, value);
-    }
+    for (const name of valuesOf(directive, 'log-level')) setLogLevel(environment, name);
     environment.stabilize(nodes);
   } finally {
-    output.restoreLevel(level);
+    output.level = level;
   }
 }
 

@@ -1,12 +1,19 @@
-import { type Message, MessageType, type StepResult, type TraceEvent } from '@flotilla/raft-core';
+import {
+  createMessage,
+  LOCAL_APPEND_THREAD,
+  LOCAL_APPLY_THREAD,
+  type Message,
+  MessageType,
+  type Ready,
+  type StepResult,
+  type TraceEvent,
+} from '@flotilla/raft-core';
 import { DirectiveError } from '../datadriven/directive.js';
 import { describeEntries, describeMessage, describeReady } from '../text/message.js';
 import { logLineOf } from '../text/log-line.js';
 import { createNode, type AddNodes } from './add-nodes.js';
-import { MessagesInFlight } from './network.js';
 import type { InteractionNode } from './node.js';
 import { Output } from './output.js';
-import { storageMessagesOf } from './storage-messages.js';
 
 /** A node whose messages are delivered or dropped. */
 export interface Recipient {
@@ -24,7 +31,8 @@ const STEP_ERRORS: Readonly<Partial<Record<StepResult, string>>> = {
 export class InteractionEnvironment {
   readonly output: Output = new Output();
   readonly #nodes: InteractionNode[] = [];
-  readonly #messages: MessagesInFlight = new MessagesInFlight();
+  /** The messages in flight, in the order in which they were sent. */
+  #messages: Message[] = [];
 
   /** All nodes, ordered by their ids, which start at 1. */
   get nodes(): readonly InteractionNode[] {
@@ -46,7 +54,7 @@ export class InteractionEnvironment {
 
   /** Sends a message that did not come from a node. */
   send(message: Message): void {
-    this.#messages.add([message]);
+    this.#messages.push(message);
   }
 
   /** Handles one Ready of the node: saves and applies directly, or passes both to the threads of the node. */
@@ -59,7 +67,7 @@ export class InteractionEnvironment {
       node.save(ready.hardState, ready.entries, ready.snapshot);
       node.apply(ready.committedEntries);
     }
-    this.#messages.add(ready.messages);
+    this.#messages.push(...ready.messages);
     for (const message of local) (message.type === MessageType.StorageAppend ? appendWork : applyWork).push(message);
     if (!usesAsyncStorageWrites) rawNode.advance();
   }
@@ -81,7 +89,10 @@ export class InteractionEnvironment {
   deliver(recipients: readonly Recipient[], type?: number): number {
     let count = 0;
     for (const { id, isDropped } of recipients) {
-      const messages = isDropped ? this.#messages.takeToDrop(id, type) : this.#messages.take(id, type);
+      const matches = (message: Message): boolean =>
+        message.to === id && (type === undefined || message.type === type) && !(isDropped && isLocal(message));
+      const messages = this.#messages.filter(matches);
+      this.#messages = this.#messages.filter((message) => !matches(message));
       count += messages.length;
       for (const message of messages) {
         this.output.writeLine(`${isDropped ? 'dropped: ' : ''}${describeMessage(message)}`);
@@ -105,7 +116,7 @@ export class InteractionEnvironment {
         if (node.rawNode.hasReady()) act(node, 'handling Ready', () => this.processReady(node));
       }
       for (const node of nodes) {
-        if (!this.#messages.hasFor(node.id)) continue;
+        if (!this.#messages.some(({ to }) => to === node.id)) continue;
         act(node, 'receiving messages', () => this.deliver([{ id: node.id, isDropped: false }]));
       }
       for (const node of nodes) {
@@ -143,7 +154,7 @@ export class InteractionEnvironment {
     run(task);
     this.output.writeLine('Responses:');
     for (const response of responses) this.output.writeLine(describeMessage(response));
-    this.#messages.add(responses);
+    this.#messages.push(...responses);
   }
 
   #step(message: Message): void {
@@ -155,4 +166,24 @@ export class InteractionEnvironment {
     const line = logLineOf(event);
     if (line !== undefined) this.output.log(line.level, line.text);
   }
+}
+
+/** Whether a node sends the message to itself or to its storage. Such messages are never lost. */
+function isLocal({ from, to }: Message): boolean {
+  return from === to || [from, to].some((id) => id === LOCAL_APPEND_THREAD || id === LOCAL_APPLY_THREAD);
+}
+
+/** The append and apply of a Ready as the local messages that etcd/raft uses for them, in this order. */
+function storageMessagesOf(from: number, { append, apply }: Ready): readonly Message[] {
+  const messages: Message[] = [];
+  if (append !== undefined) {
+    const { entries, hardState, snapshot, responses } = append;
+    const fields = { ...hardState, entries, snapshot, responses };
+    messages.push(createMessage({ type: MessageType.StorageAppend, to: LOCAL_APPEND_THREAD, from, ...fields }));
+  }
+  if (apply !== undefined) {
+    const { entries, responses } = apply;
+    messages.push(createMessage({ type: MessageType.StorageApply, to: LOCAL_APPLY_THREAD, from, entries, responses }));
+  }
+  return messages;
 }

@@ -11,6 +11,7 @@ import {
   type RawNode,
   type Snapshot,
 } from '@flotilla/raft-core';
+import { EMPTY_CONFIGURATION } from '@flotilla/raft-core/internal';
 
 /** Memory storage that always offers the latest snapshot of the node, regardless of compaction. */
 export class HistoryStorage extends MemoryStorage {
@@ -67,8 +68,8 @@ export class InteractionNode {
       history.push({
         index: entry.index,
         term: entry.term,
-        confState: confState ?? last?.confState ?? EMPTY_CONF_STATE,
-        data: concatenated(last?.data, payload),
+        confState: confState ?? last?.confState ?? EMPTY_CONFIGURATION,
+        data: Uint8Array.of(...(last?.data ?? []), ...payload),
       });
     }
   }
@@ -79,20 +80,4 @@ export class InteractionNode {
     if (change.kind === 'malformed') throw new StorageError(`conf change at ${entry.index}: ${change.reason}`);
     return { payload: change.context, confState: this.rawNode.applyConfChange(asConfChangeV2(change)) };
   }
-}
-
-const EMPTY_CONF_STATE: ConfState = {
-  voters: [],
-  learners: [],
-  votersOutgoing: [],
-  learnersNext: [],
-  autoLeave: false,
-};
-
-function concatenated(first: Uint8Array | undefined, second: Uint8Array): Uint8Array {
-  const start = first ?? new Uint8Array();
-  const joined = new Uint8Array(start.length + second.length);
-  joined.set(start);
-  joined.set(second, start.length);
-  return joined;
 }

@@ -26,7 +26,7 @@ test('an unknown level changes nothing', () => {
   expect(output.level).toBe(0);
 });
 
-test('indented text keeps its place and ends with a newline', () => {
+test('indented text stays in order and ends with a newline', () => {
   const output = new Output();
   output.writeLine('> 1');
   output.indented(() => {

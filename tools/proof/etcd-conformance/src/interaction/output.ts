@@ -1,21 +1,19 @@
+import { splitLines } from '../datadriven/diff-lines.js';
+
 /** Log levels in ascending order. The last one hides everything except errors of the harness. */
 const LEVELS = ['DEBUG', 'INFO', 'WARN', 'ERROR', 'FATAL', 'NONE'] as const;
 
-/** Index of a log level: 0 prints the most. */
 export type LogLevel = (typeof LEVELS)[number];
 
 /** The answer to a directive: text of the harness and log lines in order. */
 export class Output {
   #text = '';
-  #level = 0;
-
-  get level(): number {
-    return this.#level;
-  }
+  /** An index into the log levels: 0 prints the most. */
+  level = 0;
 
   /** Whether the text of the harness is hidden too. */
   get isQuiet(): boolean {
-    return this.#level === LEVELS.length - 1;
+    return this.level === LEVELS.length - 1;
   }
 
   get text(): string {
@@ -29,13 +27,8 @@ export class Output {
   /** Sets the level by its name, ignoring case. Returns false if there is no such level. */
   setLevel(name: string): boolean {
     const level = LEVELS.findIndex((candidate) => candidate === name.toUpperCase());
-    if (level >= 0) this.#level = level;
+    if (level >= 0) this.level = level;
     return level >= 0;
-  }
-
-  /** Restores a level that `level` returned earlier. */
-  restoreLevel(level: number): void {
-    this.#level = level;
   }
 
   write(text: string): void {
@@ -47,7 +40,7 @@ export class Output {
   }
 
   log(level: LogLevel, text: string): void {
-    if (this.#level <= LEVELS.indexOf(level)) this.writeLine(`${level} ${text}`);
+    if (this.level <= LEVELS.indexOf(level)) this.writeLine(`${level} ${text}`);
   }
 
   /** Indents everything that `run` prints by two columns and ends it with a newline. */
@@ -57,8 +50,7 @@ export class Output {
     try {
       run();
     } finally {
-      const lines = this.#text.split('\n');
-      if (lines.at(-1) === '') lines.pop();
+      const lines = splitLines(this.#text);
       this.#text = before + lines.map((line) => `  ${line}\n`).join('');
     }
   }

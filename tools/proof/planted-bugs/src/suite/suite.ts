@@ -1,8 +1,8 @@
 /*
- * The suite that searches for planted bugs. It is bundled with one bug or none and runs as a separate process. Its argument is a task as JSON; it
- * prints its reports as lines of JSON.
+ * The suite that searches for planted bugs. It is bundled with one bug or none and runs as a separate process. Its
+ * argument is a task as JSON; it prints its reports as lines of JSON.
  */
-import { type PlanOverrides, simulate, type SimulationResult, type Violation } from '@flotilla/simulator';
+import { type PlanOverrides, simulate, type Violation } from '@flotilla/simulator';
 import { playScenario } from './scenarios/play-scenario.js';
 import type { SuiteReport, SuiteTask } from './suite-report.js';
 
@@ -22,10 +22,6 @@ function report(what: SuiteReport): void {
   process.stdout.write(`${JSON.stringify(what)}\n`);
 }
 
-function found(seed: number, violation: Violation): void {
-  report({ kind: 'found', part, by: violation.invariant, seed, seeds, cpuMs: cpuMs(), message: violation.message });
-}
-
 /** Unhandled rejections are violations of the current run. */
 function onUnhandled(listener: (error: unknown) => void): () => void {
   process.on('unhandledRejection', listener);
@@ -41,40 +37,31 @@ function onUnhandled(listener: (error: unknown) => void): () => void {
  */
 function shapeOf(seed: number): PlanOverrides {
   const mode = seed % 2 === 0 ? 'liveness' : 'safety';
-  const focus = task.focus.length === 0 ? {} : { faults: task.focus };
-  return seed % 5 === 0 ? { mode, ...focus } : { mode, ...focus, faultsMs: SHORT_MS };
+  const faults = task.focus.length === 0 ? undefined : task.focus;
+  return { mode, faults, faultsMs: seed % 5 === 0 ? undefined : SHORT_MS };
 }
 
-async function randomRuns(): Promise<boolean> {
-  for (let seed = task.fromSeed; seed < task.fromSeed + task.seeds; seed++) {
-    if (cpuMs() > (task.budgetMs ?? Infinity)) break;
-    seeds++;
-    report({ kind: 'begun', part, seed, seeds });
-    let violation: Violation | undefined;
-    const onRun = (run: SimulationResult): void => {
-      violation = run.violation;
-    };
-    await simulate({ ...shapeOf(seed), seeds: { from: seed, to: seed }, minimiseRuns: 0, onRun, onUnhandled });
-    if (violation !== undefined) {
-      found(seed, violation);
-      return true;
-    }
-  }
-  return false;
+async function randomRun(seed: number): Promise<Violation | undefined> {
+  const options = { ...shapeOf(seed), seeds: { from: seed, to: seed }, minimiseRuns: 0, onUnhandled };
+  return (await simulate(options)).violations[0]?.violation;
 }
 
-async function scenarios(): Promise<boolean> {
-  for (const name of task.scenarios) {
-    part = name;
-    report({ kind: 'begun', part, seed: 0, seeds });
-    const violation = await playScenario(name, onUnhandled);
-    if (violation !== undefined) {
-      found(0, violation);
-      return true;
-    }
-  }
-  return false;
+/** Reports a run, and ends the process if it finds a violation. */
+async function attempt(seed: number, run: () => Promise<Violation | undefined>): Promise<void> {
+  report({ kind: 'begun', part, seed, seeds });
+  const violation = await run();
+  if (violation === undefined) return;
+  report({ kind: 'found', part, by: violation.invariant, seed, seeds, cpuMs: cpuMs(), message: violation.message });
+  process.exit(0);
 }
 
-if (!(await randomRuns()) && !(await scenarios())) report({ kind: 'clean', part, seeds, cpuMs: cpuMs() });
+while (seeds < task.seeds && cpuMs() <= (task.budgetMs ?? Infinity)) {
+  const seed = task.fromSeed + seeds++;
+  await attempt(seed, () => randomRun(seed));
+}
+for (const name of task.scenarios) {
+  part = name;
+  await attempt(0, () => playScenario(name, onUnhandled));
+}
+report({ kind: 'clean', part, seeds, cpuMs: cpuMs() });
 process.exit(0);

@@ -15,7 +15,6 @@ export async function checkFinalState(
 ): Promise<{ readonly problems: readonly string[]; readonly compared: number }> {
   await using fresh = await connect({
     endpoints: () => fleet.endpoints,
-    pinnedTo: undefined,
     options: { requestTimeoutMs: REQUEST_MS },
     signal: AbortSignal.timeout(REQUEST_MS),
   });

@@ -7,7 +7,7 @@ import type { Member } from '../processes/member.js';
  */
 const PLAIN = /^flotilla: (StorageFull\b|StorageFailed\b|JoinExhausted\b|UnknownIncarnation: node \d+ was taken out)/;
 /** Events that report an internal failure, whatever their level. */
-const FAILURES: ReadonlySet<string> = new Set(['catalog.save_failed', 'epoch.persist_failed']);
+const FAILURES: ReadonlySet<string> = new Set(['catalog.save_failed', 'epoch.persist_failed', 'group.stopped']);
 /** A failure caused by a full disk. */
 const FULL = /StorageFull|ENOSPC|no space left|EFBIG|file too large/i;
 
@@ -17,7 +17,6 @@ const SHOWN = 10;
 /** Reads the new lines of the server logs and finds those that should not be there. */
 export class ServerLogs {
   readonly #read = new Map<string, number>();
-  lines = 0;
 
   /** Lines since the last call that no fault explains. */
   async problems(servers: readonly Member[]): Promise<string[]> {
@@ -46,13 +45,8 @@ export class ServerLogs {
     await file.read(bytes, 0, bytes.length, from);
     const end = bytes.lastIndexOf(10) + 1;
     this.#read.set(path, from + end);
-    const lines = bytes
-      .subarray(0, end)
-      .toString('utf8')
-      .split('\n')
-      .filter((line) => line !== '');
-    this.lines += lines.length;
-    return lines;
+    const lines = bytes.toString('utf8', 0, end).split('\n');
+    return lines.filter((line) => line !== '');
   }
 }
 
@@ -66,11 +60,6 @@ export function problemOf(line: string): string | undefined {
     if (line.startsWith('{')) return undefined;
     return PLAIN.test(line) ? undefined : line;
   }
-  const isFailure = event['level'] === 'error' || FAILURES.has(String(event['event'])) || isStopped(event);
+  const isFailure = event['level'] === 'error' || FAILURES.has(String(event['event']));
   return isFailure && !FULL.test(line) ? line : undefined;
-}
-
-/** Whether a group stopped because of a failure, not because it was removed. */
-function isStopped(event: Record<string, unknown>): boolean {
-  return event['event'] === 'group.stopped';
 }

@@ -8,9 +8,9 @@ import { PutProbe } from './latency.js';
 /** Keys with this tag are in the hot vShard. */
 export const HOT_TAG = '{hot}';
 /** Time limit for anything that the story waits for, in ms. Generous, for a busy machine. */
-export const PATIENCE_MS = 180_000;
+export const TIMEOUT_MS = 180_000;
 /** Options for `until`: requests may fail while the cluster changes. */
-export const RETRYING: UntilOptions = { timeoutMs: PATIENCE_MS, retryErrors: true };
+export const RETRYING: UntilOptions = { timeoutMs: TIMEOUT_MS, retryErrors: true };
 
 /** The quiet cluster is not asked for its members at all, so these questions must add little load. */
 const POLL_PAUSE_MS = 100;
@@ -22,7 +22,7 @@ export interface Scene {
   readonly load: Load;
 }
 
-/** The story, in order. An act resolves to what came of it, or throws. */
+/** The story, in order. An act resolves to a description of its result, or throws. */
 export const ACTS: ReadonlyMap<string, (scene: Scene) => Promise<string>> = new Map([
   ['three servers join', grow],
   ['a server dies for good', kill],
@@ -51,9 +51,11 @@ async function migrate(scene: Scene): Promise<string> {
   const { fleet, client, load } = scene;
   const vshard = vshardOfKey(new TextEncoder().encode(HOT_TAG));
   const { group: parent } = await client.put(HOT_TAG, 'before');
-  const home = living(fleet, await client.admin.members.list()).find(({ voterOf }) => !voterOf.includes(parent));
+  const home = runningMembers(fleet, await client.admin.members.list()).find(
+    ({ voterOf }) => !voterOf.includes(parent),
+  );
   if (home === undefined) throw new Error(`all servers vote in group ${parent}`);
-  const moving = client.admin.migrate(vshard, home.id, { timeoutMs: PATIENCE_MS });
+  const moving = client.admin.migrate(vshard, home.id, { timeoutMs: TIMEOUT_MS });
   const [{ voters }, waitMs] = await Promise.all([moving, longestHotPut(client, moving)]);
   const { group } = await client.put(HOT_TAG, 'after');
   if (group === parent || !voters.includes(home.id)) {
@@ -78,14 +80,14 @@ async function longestHotPut(client: FlotillaClient, work: Promise<unknown>): Pr
 
 async function drain(scene: Scene): Promise<string> {
   const leaving = scene.fleet.at(1);
-  const { id } = await leaving.status(PATIENCE_MS);
+  const { id } = await leaving.status(TIMEOUT_MS);
   leaving.allowExit();
-  await scene.client.admin.members.remove(id, { timeoutMs: PATIENCE_MS });
+  await scene.client.admin.members.remove(id, { timeoutMs: TIMEOUT_MS });
   await leaving.shutDown();
   return `${leaving.name} is out; ${await untilEven(scene)}`;
 }
 
-/** Waits until the running servers hold all data, equally much each. Fails if a group is seen short of voters. */
+/** Waits until the running servers hold all data, in equal shares. Fails if a group is seen short of voters. */
 async function untilEven({ fleet, client }: Scene): Promise<string> {
   fleet.members = fleet.up.length;
   const groups = Array.from({ length: fleet.groups }, (_, at) => at + 1);
@@ -93,7 +95,7 @@ async function untilEven({ fleet, client }: Scene): Promise<string> {
   const check = async (): Promise<string> => {
     await sleep(POLL_PAUSE_MS);
     const members = await client.admin.members.list();
-    const up = living(fleet, members);
+    const up = runningMembers(fleet, members);
     for (const group of groups) {
       const count = votersOf(members, group);
       // The server that answers may not know a new group yet.
@@ -109,7 +111,7 @@ async function untilEven({ fleet, client }: Scene): Promise<string> {
   return await until('spreading the groups', check, { ...RETRYING, isHopeless: () => shortage !== undefined });
 }
 
-function living(fleet: Testbed, members: readonly MemberReport[]): MemberReport[] {
+function runningMembers(fleet: Testbed, members: readonly MemberReport[]): MemberReport[] {
   return members.filter(({ name }) => fleet.up.some((server) => server.name === name));
 }
 

@@ -7,13 +7,13 @@ import { ServerLogs } from '../checks/server-log.js';
 import { Load } from '../load/load.js';
 import { connect } from '../load/test-client.js';
 import { Testbed } from '../processes/testbed.js';
-import { ACTS, HOT_TAG, PATIENCE_MS, RETRYING, type Scene } from './acts.js';
+import { ACTS, HOT_TAG, TIMEOUT_MS, RETRYING, type Scene } from './acts.js';
 import { type Latencies, PutProbe } from './latency.js';
 
 const PREFIX = 'growth/';
 
 const STILL_SWEEPS = 6;
-/** By default, a dead server is waited for for ten minutes. */
+/** By default, a dead server is replaced only after ten minutes. */
 const SETTINGS = { replaceDeadAfterMs: 5_000, rebalanceIntervalMs: 2_000 };
 
 /** Options for `playGrowth`. */
@@ -41,12 +41,11 @@ export async function playGrowth(options: GrowthOptions): Promise<GrowthReport> 
   const shape = { members: 3, spares: 3, groups: 8, disk: 'none' } as const;
   await using fleet = await Testbed.create({ ...shape, folder, settings: SETTINGS, random });
   fleet.bootstrap();
-  await fleet.healthy(PATIENCE_MS);
+  await fleet.healthy(TIMEOUT_MS);
   await using connected = await connect({
     endpoints: () => fleet.endpoints,
-    pinnedTo: undefined,
-    options: { requestTimeoutMs: PATIENCE_MS },
-    signal: AbortSignal.timeout(PATIENCE_MS),
+    options: { requestTimeoutMs: TIMEOUT_MS },
+    signal: AbortSignal.timeout(TIMEOUT_MS),
   });
   if (connected === undefined) throw new Error('a client cannot connect');
   const { client } = connected;
@@ -55,11 +54,11 @@ export async function playGrowth(options: GrowthOptions): Promise<GrowthReport> 
   const load = new Load({ ...signals, fleet, prefix: PREFIX, random, slowdown, hotTag: HOT_TAG });
   const probe = new PutProbe();
   try {
-    const { ended } = await within('starting the watches', load.start(), PATIENCE_MS);
+    const { ended } = await within('starting the watches', load.start(), TIMEOUT_MS);
     const probed = probe.run(client, working.signal);
     const latencies = await playActs({ fleet, client, load }, probe, options);
     working.abort();
-    await within('finishing the requests in progress', Promise.all([ended, probed]), PATIENCE_MS);
+    await within('finishing the requests in progress', Promise.all([ended, probed]), TIMEOUT_MS);
     await untilNoMoves(client);
     return {
       ...latencies,
@@ -100,7 +99,7 @@ async function untilNoMoves({ admin }: FlotillaClient): Promise<void> {
 
 async function problemsOf(fleet: Testbed, load: Load, folder: string): Promise<string[]> {
   return [
-    ...(await checkFinalState(fleet, load, await fleet.healthy(PATIENCE_MS), PREFIX)).problems,
+    ...(await checkFinalState(fleet, load, await fleet.healthy(TIMEOUT_MS), PREFIX)).problems,
     ...load.problems,
     ...(await checkHistory(load.history.toHistory(), folder, 'history')),
     ...fleet.list.flatMap(({ unexpectedExits }) => unexpectedExits),

@@ -13,20 +13,16 @@ export interface TestClient extends AsyncDisposable {
 /** Options for a test client. */
 export interface TestClientOptions {
   readonly endpoints: () => readonly string[];
-  /** The only address that the client ever connects to. `undefined`: it can use all members. */
-  readonly pinnedTo: string | undefined;
+  /** The only address that the client ever connects to. By default it can use all members. */
+  readonly pinnedTo?: string | undefined;
   readonly options: Partial<ClientOptions>;
   /** Stops trying to connect. */
   readonly signal: AbortSignal;
 }
 
 /** Connects, with retries. Returns `undefined` if the signal aborts first. */
-export async function connect({
-  endpoints,
-  pinnedTo,
-  options,
-  signal,
-}: TestClientOptions): Promise<TestClient | undefined> {
+export async function connect(given: TestClientOptions): Promise<TestClient | undefined> {
+  const { endpoints, pinnedTo, options, signal } = given;
   const transport = webSocketTransport({ runtime: systemRuntime });
   const restricted = pinnedTo === undefined ? transport : pinned(transport, pinnedTo);
   while (!signal.aborted) {

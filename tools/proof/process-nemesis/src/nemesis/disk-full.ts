@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { sleep, until } from '@flotilla/fleet';
 import type { Member } from '../processes/member.js';
 import type { Testbed } from '../processes/testbed.js';
-import { leaderOfSome, membersUp, type Nemesis } from './nemesis.js';
+import { drawLeader, membersUp, type Nemesis } from './nemesis.js';
 
 /** How the server reports a full disk. */
 const DISK_FULL = /StorageFull|storage\.full|ENOSPC|no space left|EFBIG|file too large/i;
@@ -20,7 +20,7 @@ export const diskFull: Nemesis = async ({ fleet, operator, electionTimeoutMs, fi
   // A member with few groups writes little and might never notice that its disk is full.
   const members = up.filter((server) => heldBy(server) === most);
   if (members.length === 0) return undefined;
-  const leader = await leaderOfSome(fleet, random);
+  const leader = await drawLeader(fleet, random);
   const server = members.find((one) => one.place === leader && random.chance(0.5)) ?? random.pick(members);
   const { pid } = server;
   if (pid === undefined) return undefined;

@@ -3,7 +3,7 @@ import { type Lane, laneOf, NEMESES, type NemesisKind, planFaults } from '../pla
 import { diskFull } from './disk-full.js';
 import { lossy, oneWay, partition, slow } from './links.js';
 import { members, transfer, wipe } from './members.js';
-import type { Arena, Nemesis } from './nemesis.js';
+import type { NemesisContext, Nemesis } from './nemesis.js';
 import { kill, pause, restart } from './processes.js';
 
 const NEMESIS_OF: Readonly<Record<NemesisKind, Nemesis>> = {
@@ -47,7 +47,7 @@ export class FaultTally {
 
 /** Options for `runLanes`. */
 export interface LanesOptions {
-  readonly arena: Arena;
+  readonly context: NemesisContext;
   readonly seed: string;
   readonly kinds: readonly NemesisKind[];
   /** Whether to stop before the time is over. */
@@ -57,18 +57,18 @@ export interface LanesOptions {
   readonly say: (text: string) => void;
 }
 
-/** Runs the faults of all lanes until the arena's signal aborts or `isEnough` returns true. */
+/** Runs the faults of all lanes until the context's signal aborts or `isEnough` returns true. */
 export async function runLanes(options: LanesOptions): Promise<void> {
   await Promise.all((Object.keys(NEMESES) as Lane[]).map(async (lane) => await runLane(lane, options)));
 }
 
-async function runLane(lane: Lane, { arena, seed, kinds, isEnough, tally, say }: LanesOptions): Promise<void> {
+async function runLane(lane: Lane, { context, seed, kinds, isEnough, tally, say }: LanesOptions): Promise<void> {
   const own = kinds.filter((kind) => laneOf(kind) === lane);
   for (const { kind, restMs, random } of planFaults(seed, lane, own)) {
-    await sleep(restMs, arena.signal);
-    if (arena.signal.aborted || isEnough()) return;
+    await sleep(restMs, context.signal);
+    if (context.signal.aborted || isEnough()) return;
     const begun = performance.now();
-    const what = await NEMESIS_OF[kind](arena, random);
+    const what = await NEMESIS_OF[kind](context, random);
     if (what !== undefined) tally.count(kind, what);
     say(`${kind}: ${what ?? 'no effect'}, ${Math.round(performance.now() - begun)} ms`);
   }

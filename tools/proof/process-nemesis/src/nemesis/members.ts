@@ -20,7 +20,7 @@ export const members: Nemesis = async ({ fleet, operator, electionTimeoutMs, sig
   const isReplaced = random.chance(0.5);
   if (!(await operator.join(spare, signal))) return undefined;
   await sleep(random.integer(0, electionTimeoutMs), signal);
-  if (isReplaced) return (await operator.replace(leaving, spare, signal)) ? 'replace' : undefined;
+  if (isReplaced) return (await operator.remove(leaving, signal, spare)) ? 'replace' : undefined;
   return (await operator.remove(leaving, signal)) ? 'add and remove' : undefined;
 };
 

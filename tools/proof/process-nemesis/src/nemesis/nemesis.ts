@@ -4,7 +4,7 @@ import type { Testbed } from '../processes/testbed.js';
 import type { Operator } from './operator.js';
 
 /** What a nemesis can use. */
-export interface Arena {
+export interface NemesisContext {
   readonly fleet: Testbed;
   readonly operator: Operator;
   /** Election timeout of the servers in ms; durations are multiples of it. */
@@ -19,7 +19,7 @@ export interface Arena {
  * Injects one fault and heals it as far as possible. Never rejects because of the state of the cluster. Resolves with a
  * short description, or `undefined` if the fault had no effect.
  */
-export type Nemesis = (arena: Arena, random: Prng) => Promise<string | undefined>;
+export type Nemesis = (context: NemesisContext, random: Prng) => Promise<string | undefined>;
 
 /** Members with a running process that are not part of a membership change. */
 export function membersUp(fleet: Testbed, operator: Operator): Member[] {
@@ -32,14 +32,14 @@ export async function victims(
   members: readonly Member[],
   random: Prng,
 ): Promise<{ readonly name: string; readonly chosen: Member[] }> {
-  const leader = await leaderOfSome(fleet, random);
+  const leader = await drawLeader(fleet, random);
   const order = random.shuffled(members);
   switch (random.pick(['one', 'leader', 'leader', 'minority', 'majority', 'all'] as const)) {
     case 'one':
       return { name: 'one', chosen: order.slice(0, 1) };
     case 'leader': {
-      const led = members.filter((server) => server.place === leader);
-      return led.length > 0 ? { name: 'leader', chosen: led } : { name: 'one', chosen: order.slice(0, 1) };
+      const leading = members.filter((server) => server.place === leader);
+      return leading.length > 0 ? { name: 'leader', chosen: leading } : { name: 'one', chosen: order.slice(0, 1) };
     }
     case 'minority':
       return { name: 'minority', chosen: order.slice(0, Math.max(1, Math.floor((members.length - 1) / 2))) };
@@ -51,6 +51,6 @@ export async function victims(
 }
 
 /** The place of the leader of a random group. */
-export async function leaderOfSome(fleet: Testbed, random: Prng): Promise<number | undefined> {
+export async function drawLeader(fleet: Testbed, random: Prng): Promise<number | undefined> {
   return await fleet.leaderPlace(random.integer(0, fleet.groups + 1));
 }

@@ -27,7 +27,7 @@ interface Change {
  */
 export class Operator {
   /** Errors of failed attempts, to analyse a run that did not settle. */
-  readonly complaints: string[] = [];
+  readonly errors: string[] = [];
   readonly #fleet: Testbed;
   #change: Change | undefined;
 
@@ -73,16 +73,8 @@ export class Operator {
     return false;
   }
 
-  /** Removes the member at a place, which is free afterwards. */
-  async remove(server: Member, signal: AbortSignal): Promise<boolean> {
-    const leaving = await idOf(server);
-    if (leaving === undefined) return false;
-    this.#change = { leaving, by: undefined, vacate: server };
-    return await this.finish(signal);
-  }
-
-  /** Replaces one running process by another. The place of the old one is free afterwards. */
-  async replace(server: Member, by: Member, signal: AbortSignal): Promise<boolean> {
+  /** Removes the member at a place, or replaces it `by` another running process. The place is free afterwards. */
+  async remove(server: Member, signal: AbortSignal, by?: Member): Promise<boolean> {
     const leaving = await idOf(server);
     if (leaving === undefined) return false;
     this.#change = { leaving, by, vacate: server };
@@ -173,7 +165,7 @@ export class Operator {
       return true;
     } catch (error) {
       if (!isFlotillaError(error)) throw error;
-      this.complaints.push(`${what}: ${error.message}`);
+      this.errors.push(`${what}: ${error.message}`);
       return false;
     }
   }

@@ -2,7 +2,7 @@ import { sleep } from '@flotilla/fleet';
 import type { Prng } from '@flotilla/runtime/virtual';
 import { isolate } from '../network/shapes.js';
 import type { Member } from '../processes/member.js';
-import { type Arena, leaderOfSome, membersUp, type Nemesis, victims } from './nemesis.js';
+import { type NemesisContext, drawLeader, membersUp, type Nemesis, victims } from './nemesis.js';
 
 /** Kills processes with SIGKILL, all at the same moment, and restarts them after a while. */
 export const kill: Nemesis = async ({ fleet, operator, electionTimeoutMs, signal }, random) => {
@@ -33,13 +33,13 @@ export const restart: Nemesis = async ({ fleet, operator, electionTimeoutMs, sig
 };
 
 /** Stops processes with SIGSTOP, for times from below to far above the election timeout, and continues them. */
-export const pause: Nemesis = async (arena, random) => {
-  const { fleet, operator, electionTimeoutMs, signal } = arena;
+export const pause: Nemesis = async (context, random) => {
+  const { fleet, operator, electionTimeoutMs, signal } = context;
   const members = membersUp(fleet, operator);
   if (members.length === 0) return undefined;
-  const leader = await leaderOfSome(fleet, random);
-  const led = members.find((server) => server.place === leader);
-  if (led !== undefined && random.chance(0.5)) return await resumeIsolated(arena, led, random);
+  const leader = await drawLeader(fleet, random);
+  const leading = members.find((server) => server.place === leader);
+  if (leading !== undefined && random.chance(0.5)) return await resumeIsolated(context, leading, random);
   const { name, chosen } = await victims(fleet, members, random);
   for (const server of chosen) server.pause();
   const timeouts = random.pick([0.2, 1, 2, 4, 8]);
@@ -53,16 +53,16 @@ export const pause: Nemesis = async (arena, random) => {
  * learn that it was deposed, and according to its own clock hardly any time has passed. Clients can reach it all the
  * time.
  */
-async function resumeIsolated(arena: Arena, led: Member, random: Prng): Promise<string> {
-  const { fleet, electionTimeoutMs, signal } = arena;
+async function resumeIsolated(context: NemesisContext, leading: Member, random: Prng): Promise<string> {
+  const { fleet, electionTimeoutMs, signal } = context;
   const places = fleet.up.map((server) => server.place);
-  const { cut } = isolate(places, led.place);
-  led.pause();
+  const { cut } = isolate(places, leading.place);
+  leading.pause();
   // The link must be cut at once: otherwise the leader would first receive what arrived at its sockets during the
   // pause.
   fleet.network.set(cut, { kind: 'held' });
   await sleep(electionTimeoutMs * (3 + 2 * random.float()), signal);
-  led.resume();
+  leading.resume();
   await sleep(electionTimeoutMs * (1 + 2 * random.float()), signal);
   fleet.network.set(cut, { kind: 'open' });
   return 'leader, isolated afterwards';

@@ -18,15 +18,17 @@ export async function settle(fleet: Testbed, operator: Operator, deadlineMs: num
     if (server.isTaken) server.start({ seeds: operator.seeds });
   }
   const isDone =
-    (await operator.finish(signal)) && (await toSize(fleet, operator, signal)) && (await operator.sweep(signal));
+    (await operator.finish(signal)) &&
+    (await removeExtraMembers(fleet, operator, signal)) &&
+    (await operator.sweep(signal));
   if (!isDone) {
-    const last = operator.complaints.slice(-3).join('; ');
+    const last = operator.errors.slice(-3).join('; ');
     throw new Error(`timed out after ${Math.round(deadlineMs / 1_000)} s: completing the membership change: ${last}`);
   }
   return await fleet.healthy(Math.max(1_000, deadlineMs - (performance.now() - begun)));
 }
 
-async function toSize(fleet: Testbed, operator: Operator, signal: AbortSignal): Promise<boolean> {
+async function removeExtraMembers(fleet: Testbed, operator: Operator, signal: AbortSignal): Promise<boolean> {
   for (;;) {
     const taken = fleet.list.filter((server) => server.isTaken);
     const last = taken.at(-1);

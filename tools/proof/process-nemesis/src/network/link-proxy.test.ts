@@ -110,7 +110,7 @@ test('a dial is answered only when both directions are open', async () => {
   expect(await received(await far, 5)).toBe('hello');
 });
 
-test('the close of a connection does not pass a held direction', async () => {
+test('closing a connection is not forwarded while its direction is held', async () => {
   const [here, far] = await pair();
   const [otherHere, otherFar] = await pair();
   back({ kind: 'held' });

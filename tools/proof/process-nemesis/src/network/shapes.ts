@@ -19,13 +19,8 @@ function between(some: readonly number[], others: readonly number[]): Edge[] {
 
 /** Isolates one member from all others. */
 export function isolate(places: readonly number[], place: number): Shape {
-  return {
-    name: 'isolate',
-    cut: between(
-      [place],
-      places.filter((one) => one !== place),
-    ),
-  };
+  const others = places.filter((one) => one !== place);
+  return { name: 'isolate', cut: between([place], others) };
 }
 
 /** Two members cannot reach each other, but all others can reach both. */

@@ -12,7 +12,7 @@ test('the seed determines the sequence of faults', () => {
   expect(first('7', 'processes', 40)).not.toEqual(first('8', 'processes', 40));
 });
 
-test('a lane uses every kind of fault before it starts over', () => {
+test('a lane injects every kind of fault before it repeats its kinds', () => {
   expect(new Set(first('1', 'links', NEMESES.links.length))).toEqual(new Set(NEMESES.links));
   // Kills and pauses come twice.
   expect(new Set(first('1', 'processes', NEMESES.processes.length + 2))).toEqual(new Set(NEMESES.processes));

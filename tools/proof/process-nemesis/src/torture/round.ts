@@ -34,8 +34,8 @@ export interface RoundOptions {
   readonly say: (text: string) => void;
 }
 
-/** The result of a round. */
-export interface RoundResult {
+/** The counts of one or more rounds. */
+export interface RoundTotals {
   /** Number of successful operations of all clients. */
   readonly operations: number;
   readonly failed: number;
@@ -44,11 +44,10 @@ export interface RoundResult {
   readonly events: number;
   /** Number of replicas of keys that were compared with those of the leader. */
   readonly compared: number;
-  readonly problems: readonly string[];
 }
 
 /** Runs one round: clients and faults in parallel, then all checks without faults. */
-export async function runRound(options: RoundOptions): Promise<RoundResult> {
+export async function runRound(options: RoundOptions): Promise<RoundTotals & { readonly problems: readonly string[] }> {
   const { fleet, number, seed, folder, say } = options;
   const problems: string[] = [];
   const [working, watching] = [new AbortController(), new AbortController()];
@@ -89,7 +88,7 @@ async function injectFaults(options: RoundOptions, load: Load): Promise<void> {
   const timer = setTimeout(() => over.abort(), faultsMs);
   try {
     const fillLogs = async (signal: AbortSignal): Promise<void> => await load.fillLogs(signal);
-    await runLanes({ ...options, arena: { ...options, signal: over.signal, fillLogs } });
+    await runLanes({ ...options, context: { ...options, signal: over.signal, fillLogs } });
   } finally {
     clearTimeout(timer);
   }

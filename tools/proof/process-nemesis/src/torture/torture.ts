@@ -10,7 +10,7 @@ import type { NemesisKind } from '../plan/plan.js';
 import { diskKind } from '../processes/disk.js';
 import { Testbed } from '../processes/testbed.js';
 import { story } from '../story.js';
-import { runRound } from './round.js';
+import { type RoundTotals, runRound } from './round.js';
 
 /** Time for the first members to create the cluster, in ms. */
 const BOOTSTRAP_MS = 120_000;
@@ -33,20 +33,13 @@ export interface TortureOptions {
   readonly preload: string;
   readonly electionTimeoutMs: number;
   /** Parent of the folder for the run, which is kept if the run fails or `keep` is set. */
-  readonly folder: string | undefined;
-  readonly keep: boolean;
+  readonly folder?: string;
+  readonly keep?: boolean;
   readonly say: (text: string) => void;
 }
 
 /** The result of a run. */
-export interface TortureReport {
-  readonly operations: number;
-  readonly failed: number;
-  readonly indeterminate: number;
-  readonly events: number;
-  readonly compared: number;
-  readonly rounds: number;
-  readonly logLines: number;
+export interface TortureReport extends RoundTotals {
   readonly memoryPeak: number;
   readonly faults: FaultTally;
   /** Requested kinds of fault that this machine does not support. */
@@ -79,118 +72,58 @@ export async function torture(options: TortureOptions): Promise<TortureReport> {
     random: new Prng(options.seed),
   });
   using memory = new MemoryWatch(fleet);
-  const run = new Run(options, { folder, say, kinds, fleet, memory });
-  await run.runRounds();
-  await run.end();
-  const { problems, faults, totals, logs, operator } = run;
+  const [operator, logs, faults] = [new Operator(fleet), new ServerLogs(), new FaultTally()];
+  const totals = { operations: 0, failed: 0, indeterminate: 0, events: 0, compared: 0 };
+  const problems: string[] = [];
+  const missingKinds = (): NemesisKind[] => kinds.filter((kind) => faults.of(kind) === 0);
+  const checkServers = async (): Promise<void> => {
+    problems.push(...unexpectedExits(fleet), ...(await logs.problems(fleet.list)));
+  };
+  const faultsMs = options.minutes * 60_000;
+  const rounds = Math.max(1, Math.ceil(faultsMs / ROUND_MS));
+  try {
+    fleet.bootstrap();
+    await fleet.healthy(BOOTSTRAP_MS);
+    say(`${fleet.members} servers are ready`);
+    for (let number = 1; number <= rounds + EXTRA_ROUNDS && problems.length === 0; number++) {
+      // An extra round only has the kinds that have had no effect yet, and ends as soon as they have had one.
+      const isExtra = number > rounds;
+      const isEnough = (): boolean => isExtra && missingKinds().length === 0;
+      if (isEnough()) break;
+      const round = await runRound({
+        fleet,
+        operator,
+        number,
+        seed: `${options.seed}/${number}`,
+        faultsMs: isExtra ? ROUND_MS : faultsMs / rounds,
+        kinds: isExtra ? missingKinds() : kinds,
+        isEnough,
+        tally: faults,
+        electionTimeoutMs: options.electionTimeoutMs,
+        folder,
+        say,
+      });
+      for (const name of Object.keys(totals) as (keyof RoundTotals)[]) totals[name] += round[name];
+      problems.push(...round.problems, ...memory.problems());
+      await checkServers();
+      say(`round ${number}: ${round.operations} operations, ${problems.length === 0 ? 'all well' : 'PROBLEMS'}`);
+    }
+    // A run that a problem interrupted had no time for all kinds.
+    if (problems.length > 0) await keepReports(fleet);
+    else problems.push(...missingKinds().map((kind) => `${kind} never had an effect`));
+  } catch (error) {
+    problems.push((error as Error).stack ?? String(error));
+  }
+  fleet.network.heal();
+  await Promise.all(fleet.list.map((server) => server.shutDown()));
+  await checkServers();
   for (const problem of problems) say(`PROBLEM  ${problem}`);
-  if (problems.length > 0) for (const complaint of operator.complaints.slice(-20)) say(`operator: ${complaint}`);
-  const isKept = options.keep || problems.length > 0;
+  if (problems.length > 0) for (const error of operator.errors.slice(-20)) say(`operator: ${error}`);
+  const isKept = options.keep === true || problems.length > 0;
   if (isKept) await keepDisks(fleet);
   await fleet[Symbol.asyncDispose]();
   if (!isKept) await rm(folder, { recursive: true, force: true, maxRetries: 5 });
-  return {
-    ...totals,
-    logLines: logs.lines,
-    memoryPeak: memory.peak,
-    faults,
-    skipped,
-    problems,
-    kept: isKept ? folder : undefined,
-  };
-}
-
-interface RunContext {
-  readonly folder: string;
-  readonly say: (text: string) => void;
-  readonly kinds: readonly NemesisKind[];
-  readonly fleet: Testbed;
-  readonly memory: MemoryWatch;
-}
-
-/** The rounds of a run with their total results. */
-class Run {
-  readonly problems: string[] = [];
-  readonly faults = new FaultTally();
-  readonly logs = new ServerLogs();
-  readonly operator: Operator;
-  readonly totals = { operations: 0, failed: 0, indeterminate: 0, events: 0, compared: 0, rounds: 0 };
-  readonly #options: TortureOptions;
-  readonly #parts: RunContext;
-
-  constructor(options: TortureOptions, parts: RunContext) {
-    this.#options = options;
-    this.#parts = parts;
-    this.operator = new Operator(parts.fleet);
-  }
-
-  /**
-   * Creates the cluster and runs rounds until the time is over and every kind of fault had an effect, or there is a
-   * problem.
-   */
-  async runRounds(): Promise<void> {
-    const { fleet, say } = this.#parts;
-    const faultsMs = this.#options.minutes * 60_000;
-    const rounds = Math.max(1, Math.ceil(faultsMs / ROUND_MS));
-    try {
-      fleet.bootstrap();
-      await fleet.healthy(BOOTSTRAP_MS);
-      say(`${fleet.members} servers are ready`);
-      for (let number = 1; number <= rounds + EXTRA_ROUNDS; number++) {
-        const isExtra = number > rounds;
-        if (isExtra && this.#missing().length === 0) break;
-        await this.#round(number, isExtra ? ROUND_MS : faultsMs / rounds, isExtra);
-        if (this.problems.length === 0) continue;
-        await keepReports(fleet);
-        // A run that was interrupted had no time for all kinds.
-        return;
-      }
-      this.problems.push(...this.#missing().map((kind) => `${kind} never had an effect`));
-    } catch (error) {
-      this.problems.push((error as Error).stack ?? String(error));
-    }
-  }
-
-  /** Kinds that have had no effect yet. */
-  #missing(): NemesisKind[] {
-    return this.#parts.kinds.filter((kind) => this.faults.of(kind) === 0);
-  }
-
-  /** Runs a round. An extra round only has the missing kinds and ends as soon as they have had an effect. */
-  async #round(number: number, faultsMs: number, isExtra: boolean): Promise<void> {
-    const { fleet, folder, kinds, memory, say } = this.#parts;
-    const round = await runRound({
-      fleet,
-      operator: this.operator,
-      number,
-      seed: `${this.#options.seed}/${number}`,
-      faultsMs,
-      kinds: isExtra ? this.#missing() : kinds,
-      isEnough: () => isExtra && this.#missing().length === 0,
-      tally: this.faults,
-      electionTimeoutMs: this.#options.electionTimeoutMs,
-      folder,
-      say,
-    });
-    const { totals, problems } = this;
-    totals.operations += round.operations;
-    totals.failed += round.failed;
-    totals.indeterminate += round.indeterminate;
-    totals.events += round.events;
-    totals.compared += round.compared;
-    totals.rounds++;
-    problems.push(...round.problems, ...unexpectedExits(fleet), ...(await this.logs.problems(fleet.list)));
-    problems.push(...memory.problems());
-    say(`round ${number}: ${round.operations} operations, ${problems.length === 0 ? 'all well' : 'PROBLEMS'}`);
-  }
-
-  /** Stops all servers gracefully. */
-  async end(): Promise<void> {
-    const { fleet } = this.#parts;
-    fleet.network.heal();
-    await Promise.all(fleet.list.map(async (server) => await server.shutDown()));
-    this.problems.push(...unexpectedExits(fleet), ...(await this.logs.problems(fleet.list)));
-  }
+  return { ...totals, memoryPeak: memory.peak, faults, skipped, problems, kept: isKept ? folder : undefined };
 }
 
 /** Unexpected exits, each reported once. */

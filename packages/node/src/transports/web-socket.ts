@@ -16,15 +16,11 @@ export function requireCertificates(key: string, addresses: readonly string[], t
 }
 
 /** The authority, the certificate and the key, in PEM: their paths or their contents. */
-export interface TlsFiles {
-  readonly ca: string;
-  readonly cert: string;
-  readonly key: string;
-}
+export type TlsFiles = NonNullable<TransportSettings['tls']>;
 
 export interface TransportSettings {
   /** PEM contents. Without them, only plain connections on loopback are possible. */
-  readonly tls: TlsFiles | undefined;
+  readonly tls: { readonly ca: string; readonly cert: string; readonly key: string } | undefined;
   readonly allowPlain: boolean;
   readonly allowedOrigins?: readonly string[];
   /** Verifies peers that do not use mutual TLS: on `wt:`, and on the listeners for pages. */

@@ -95,7 +95,7 @@ describe('a split', () => {
       expect(stores.reduce((sum, { keys }) => sum + keys, 0)).toBe(KEYS.length);
     }));
 
-  it('reaches a voter that was down, which then keeps the child group available', () =>
+  it('is applied by a voter that was down, which then keeps the child group available', () =>
     withCluster(
       async (cluster, wait) => {
         await cluster.crash('n3');
@@ -241,7 +241,7 @@ describe('a migration', () => {
       { nodes: 5 },
     ));
 
-  it('reports that its split succeeded if it fails later, with an outcome that is not definite', () =>
+  it('has an unknown outcome if it fails after its split, and reports that the split succeeded', () =>
     withCluster(async (cluster) => {
       const first = cluster.node('n1');
       const victim =
@@ -257,7 +257,7 @@ describe('a migration', () => {
 });
 
 describe('the rebalancer', () => {
-  it('does not split a large tag, and isolates it once when its neighbours are large enough for a group', () =>
+  it('never splits a large hash tag, and gives it its own group once the other vShards can fill one', () =>
     withCluster(
       async (cluster, wait) => {
         const { client } = cluster;

@@ -16,6 +16,8 @@ const NAME = 'job';
 const ABANDONED_MS = 5_000;
 /** Changes of leader while an abandoned lease runs out. */
 const LEADER_CHANGES = 4;
+/** Interval between checks of the cluster level, in ms. */
+const LEVEL_POLL_MS = 200;
 /** The error codes of requests during an outage. */
 const OUTAGE_CODES = new Set(['Timeout', 'SessionExpired', 'ConnectionClosed', 'ProposalOutcomeUnknown']);
 /** The fault that makes clocks too inaccurate for leases. */
@@ -68,6 +70,8 @@ export class KvLockClients {
 
   async #run({ client, runtime }: LockClient, process: number, prng: Prng): Promise<void> {
     const { signal } = this.#end;
+    // Below cluster level 2, every attempt is refused and retried. One client is enough to test that.
+    while (process > 1 && !signal.aborted && !this.#mayUseLeases()) await delay(runtime, LEVEL_POLL_MS);
     while (!signal.aborted) {
       try {
         const lock = await this.#lock(client);
@@ -84,6 +88,10 @@ export class KvLockClients {
       }
       await delay(runtime, prng.integer(1, 500), signal).catch(() => undefined);
     }
+  }
+
+  #mayUseLeases(): boolean {
+    return [...this.#cluster.nodes.values()].some(({ running }) => running?.mayUse(2) === true);
   }
 
   /** Holds the lock for a while. Meanwhile the client may be paused, or an operator may revoke the lock. */

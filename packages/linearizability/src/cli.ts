@@ -1,6 +1,6 @@
 import { checkLinearizability } from './check/check-linearizability.js';
 import type { Verdict, VerdictKind } from './check/verdict.js';
-import { MalformedFile } from './formats/malformed-file.js';
+import { MalformedFile } from './formats/line-recorder.js';
 import { NAMED_MODELS } from './formats/named-models.js';
 import { HISTORY_FORMATS, type HistoryFormat, type ParsedHistory, parseHistory } from './formats/parse-history.js';
 import { drawHtml } from './picture/html.js';

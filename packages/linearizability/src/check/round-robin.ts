@@ -1,8 +1,7 @@
 import type { History } from '../history/operation.js';
 import type { Model } from '../model/model.js';
 import { type CheckOptions, type Limits, limitsOf } from './budget.js';
-import { type Partition, partitionsOf } from './partition.js';
-import { PartitionCheck } from './partition-check.js';
+import { type Partition, PartitionCheck, partitionsOf } from './partition-check.js';
 import type { UnknownReason, Verdict } from './verdict.js';
 
 const FIRST_QUANTUM = 512;

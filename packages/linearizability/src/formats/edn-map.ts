@@ -1,4 +1,4 @@
-import { MalformedFile } from './malformed-file.js';
+import { MalformedFile } from './line-recorder.js';
 
 /**
  * A value in an EDN map, as far as histories use them. Keywords are strings that begin with a colon; strings are

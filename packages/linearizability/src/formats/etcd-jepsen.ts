@@ -1,7 +1,6 @@
 import type { History } from '../history/operation.js';
 import type { CompareAndSetInput, CompareAndSetOutput } from '../models/register.js';
-import { LineRecorder } from './line-recorder.js';
-import { MalformedFile } from './malformed-file.js';
+import { LineRecorder, MalformedFile } from './line-recorder.js';
 
 const OTHER_LOGGER = /^(?:\S+ )*(?:TRACE|DEBUG|INFO|WARN|ERROR|FATAL)\s+(?!jepsen\.util\s)\S+\s+-(?:\s|$)/;
 const ENTRY = /^(?:.*\s)?INFO\s+jepsen\.util\s+-\s+(\S+)\s+:(invoke|ok|fail|info)\s+:(\S+)\s+(.*?)\s*$/;

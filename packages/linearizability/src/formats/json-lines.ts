@@ -1,5 +1,5 @@
 import { type History, isIndeterminate, type Operation } from '../history/operation.js';
-import { MalformedFile } from './malformed-file.js';
+import { MalformedFile } from './line-recorder.js';
 
 /** Any JSON value. */
 export type JsonValue =

@@ -1,6 +1,17 @@
 import type { History } from '../history/operation.js';
 import { HistoryRecorder, type OpenCall } from '../history/recorder.js';
-import { MalformedFile } from './malformed-file.js';
+
+/** A line of a file is invalid or contradicts earlier lines. */
+export class MalformedFile extends Error {
+  override readonly name = 'MalformedFile';
+  /** Line number, ≥ 1; 0 for the file as a whole. */
+  readonly line: number;
+
+  constructor(line: number, reason: string) {
+    super(line === 0 ? reason : `line ${line}: ${reason}`);
+    this.line = line;
+  }
+}
 
 interface CalledLine<Input> {
   readonly call: OpenCall;

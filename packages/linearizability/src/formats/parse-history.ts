@@ -4,7 +4,7 @@ import { keyValue } from '../models/key-value.js';
 import { compareAndSetRegister } from '../models/register.js';
 import { parseEtcdJepsen } from './etcd-jepsen.js';
 import { parseJsonLines } from './json-lines.js';
-import { MalformedFile } from './malformed-file.js';
+import { MalformedFile } from './line-recorder.js';
 import { misfit, NAMED_MODELS } from './named-models.js';
 import { parsePorcupineKv } from './porcupine-kv.js';
 

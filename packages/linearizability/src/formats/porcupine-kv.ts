@@ -1,8 +1,7 @@
 import type { History } from '../history/operation.js';
 import type { KeyValueInput, KeyValueOutput } from '../models/key-value.js';
 import { type EdnValue, parseEdnMap } from './edn-map.js';
-import { LineRecorder } from './line-recorder.js';
-import { MalformedFile } from './malformed-file.js';
+import { LineRecorder, MalformedFile } from './line-recorder.js';
 
 /**
  * Parses a history of a string store with get, put and append, as in Porcupine's test data: one EDN map per line,

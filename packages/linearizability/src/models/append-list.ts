@@ -1,7 +1,6 @@
 import { structurallyEqual } from '../model/structure.js';
-import type { Model, ModelOperation } from '../model/model.js';
+import { type Model, type ModelOperation, show } from '../model/model.js';
 import { INITIAL, type UniqueWriteRole, ValueNumbers } from '../unique-writes/role.js';
-import { show } from './show.js';
 
 /** Operations on an append-only list. */
 export type AppendListInput<Value> = { readonly type: 'append'; readonly value: Value } | { readonly type: 'read' };

@@ -1,5 +1,4 @@
-import type { Model } from '../model/model.js';
-import { show } from './show.js';
+import { type Model, show } from '../model/model.js';
 
 /** Operations on a counter. `add-and-get` returns the sum. */
 export type CounterInput =

@@ -1,7 +1,6 @@
-import type { Model, ModelOperation } from '../model/model.js';
+import { type Model, type ModelOperation, show } from '../model/model.js';
 import { structurallyEqual } from '../model/structure.js';
 import { INITIAL, type UniqueWriteRole, ValueNumbers } from '../unique-writes/role.js';
-import { show } from './show.js';
 
 /** Operations on a key-value store, each on one key. `from: null` in a cas expects the key to be absent. */
 export type KeyValueInput<Value> =

@@ -1,5 +1,4 @@
-import type { Model } from '../model/model.js';
-import { show } from './show.js';
+import { type Model, show } from '../model/model.js';
 
 /** Operations on a lock. `owner` is the process or session that makes the call. */
 export interface MutexInput {

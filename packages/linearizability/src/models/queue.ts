@@ -1,6 +1,5 @@
 import { structurallyEqual } from '../model/structure.js';
-import type { Model } from '../model/model.js';
-import { show } from './show.js';
+import { type Model, show } from '../model/model.js';
 
 /** Operations on a queue. */
 export type QueueInput<Value> = { readonly type: 'enqueue'; readonly value: Value } | { readonly type: 'dequeue' };

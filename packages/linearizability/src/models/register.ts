@@ -1,7 +1,6 @@
 import { structurallyEqual } from '../model/structure.js';
-import type { Model, ModelOperation } from '../model/model.js';
+import { type Model, type ModelOperation, show } from '../model/model.js';
 import { type UniqueWriteRole, ValueNumbers } from '../unique-writes/role.js';
-import { show } from './show.js';
 
 /** Operations on a register. */
 export type RegisterInput<Value> = { readonly type: 'read' } | { readonly type: 'write'; readonly value: Value };

@@ -1,6 +1,5 @@
 import { structurallyEqual } from '../model/structure.js';
-import type { Model } from '../model/model.js';
-import { show } from './show.js';
+import { type Model, show } from '../model/model.js';
 
 /** Operations on a set. */
 export type SetInput<Value> =

@@ -1,7 +1,6 @@
 import type { PartitionVerdict } from '../check/verdict.js';
 import { isIndeterminate, type Operation } from '../history/operation.js';
-import { type Model, PossibleStates } from '../model/model.js';
-import { show } from '../models/show.js';
+import { type Model, PossibleStates, show } from '../model/model.js';
 import { NEVER, type Timeline, timelineOf } from '../search/timeline.js';
 
 /** Number of operations to draw that were called after the culprit returned. */

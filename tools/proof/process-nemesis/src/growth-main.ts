@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { Command } from 'commander';
 import { playGrowth } from './growth/growth.js';
 import { checkLatency } from './growth/latency.js';
-import { story } from './story.js';
+import { story } from './processes/testbed.js';
 
 const QUIET_MS = 10_000;
 

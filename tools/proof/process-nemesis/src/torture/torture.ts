@@ -8,8 +8,7 @@ import { FaultTally } from '../nemesis/lanes.js';
 import { Operator } from '../nemesis/operator.js';
 import type { NemesisKind } from '../plan/plan.js';
 import { diskKind } from '../processes/disk.js';
-import { Testbed } from '../processes/testbed.js';
-import { story } from '../story.js';
+import { story, Testbed } from '../processes/testbed.js';
 import { type RoundTotals, runRound } from './round.js';
 
 /** Time for the first members to create the cluster, in ms. */

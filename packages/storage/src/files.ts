@@ -79,8 +79,8 @@ export interface Files {
 export const SECTOR_BYTES = 512;
 
 /**
- * The results of `read` for 0 to `count` - 1. The next `ahead` reads run while the caller handles a result. No read is in
- * flight after the iteration has ended.
+ * The results of `read` for 0 to `count` - 1. The next `ahead` reads run while the caller handles a result. No read is
+ * in flight after the iteration has ended.
  */
 export async function* readAhead<T>(
   { count, ahead }: { readonly count: number; readonly ahead: number },

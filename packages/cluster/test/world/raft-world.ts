@@ -73,10 +73,10 @@ export class RaftWorldNode extends InProcessNode<RaftLoop, FakeDisk> {
         this.machines.set(group, machine);
         return machine;
       },
-      ...(options.timing === undefined ? {} : { timing: options.timing }),
-      ...(options.rules === undefined ? {} : { rules: options.rules }),
-      ...(options.limits === undefined ? {} : { limits: options.limits }),
-      addresses: { addressOf: (node) => `mem://${node}` },
+      timing: options.timing,
+      rules: options.rules,
+      limits: options.limits,
+      addressOf: (node) => `mem://${node}`,
       observers: options.observer === undefined ? [] : [options.observer(this.id)],
       ...(options.quiescence === true ? { hosts: { isAlive: (node: number) => network.isLinked(this.id, node) } } : {}),
     });
@@ -88,8 +88,8 @@ export class RaftWorldNode extends InProcessNode<RaftLoop, FakeDisk> {
       peers,
       runtime: this.runtime,
       onFailed: (error) => this.failures.push(error),
-      ...(options.snapshotting === undefined ? {} : { snapshotting: options.snapshotting }),
-      ...(options.promotion === undefined ? {} : { promotion: options.promotion }),
+      snapshotting: options.snapshotting,
+      promotion: options.promotion,
     });
     await this.data.start(specs);
     return this.data;

@@ -61,7 +61,10 @@ export class PackedEntries {
     return spans[2 * (this.#first + position - index) + 1] as number;
   }
 
-  /** The entries in [from, to). Ends after the one that exceeds `bytesMax`, where each counts one byte more than its data. */
+  /**
+   * The entries in [from, to). Ends after the one that exceeds `bytesMax`, where each counts one byte more than its
+   * data.
+   */
   slice(from: number = 0, to: number = this.length, bytesMax: number = Infinity): Entry[] {
     const entries: Entry[] = [];
     const end = Math.min(this.#next, this.#first + to);

@@ -17,8 +17,9 @@ import { firstZeroSector } from './sectors.js';
  *
  *  28       payload, then zeros, then the displaced words
  *
- * Every further sector begins with the tag too. A written sector is therefore never all zero, and its batch can be identified. The
- * tags displace four bytes of payload each. These are stored at the end of the batch, those of the second sector last.
+ * Every further sector begins with the tag too. A written sector is therefore never all zero, and its batch can be
+ * identified. The tags displace four bytes of payload each. These are stored at the end of the batch, those of the
+ * second sector last.
  */
 
 /** Size of a batch header in bytes. */

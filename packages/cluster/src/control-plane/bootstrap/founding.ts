@@ -20,19 +20,8 @@ export interface FoundingOptions {
 export function foundCluster(options: FoundingOptions): MetadataState {
   const { clusterId, node, dataGroups, replicationFactor } = options;
   const routing = initialRoutingTable({ nodes: [node.id], dataGroups, replicationFactor });
-  return {
-    index: 0,
-    clusterId,
-    replicationFactor,
-    epoch: 0,
-    epochTerm: 0,
-    topology: withNode(EMPTY_TOPOLOGY, node),
-    routing,
-    targets: targetsOf(routing),
-    splits: [],
-    repairs: [],
-    level: EMPTY_METADATA.level,
-  };
+  const topology = withNode(EMPTY_TOPOLOGY, node);
+  return { ...EMPTY_METADATA, clusterId, replicationFactor, topology, routing, targets: targetsOf(routing) };
 }
 
 /** The replicas of a founder: it is the only voter of every group. */

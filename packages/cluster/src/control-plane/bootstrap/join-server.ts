@@ -136,7 +136,7 @@ export class JoinServer {
 /** Identifies the joiner by its connection. @throws IncompatibleVersion, Unauthorized */
 function validateJoin(request: JoinRequest, from: RequestSender, state: MetadataState): ForwardedJoin {
   negotiateVersion(WIRE_VERSIONS, request.node.versions);
-  validateLevel(understoodLevel(from.hello), 0, { clusterLevel: state.level });
+  validateLevel(understoodLevel(from.hello), 0, state.level);
   validateRequestedId(request.node.id, from.remote);
   const shown = from.remote.tls?.spkiSha256;
   return { request, spkiPins: shown === undefined ? [] : [toHex(shown)] };

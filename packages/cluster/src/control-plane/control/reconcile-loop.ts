@@ -35,8 +35,8 @@ export interface Pass {
   /** Starts a task unless one with this key is running. The step runs again when it ends. A rejection is ignored. */
   start(key: string, task: () => Promise<unknown>): void;
   /**
-   * Like `start`, for an idempotent task whose effect may show later. It is repeated only if the loop was woken since it
-   * began, or `retryMs` after it failed.
+   * Like `start`, for an idempotent task whose effect may show later. It is repeated only if the loop was woken since
+   * it began, or `retryMs` after it failed.
    */
   attempt(key: string, retryMs: number, task: () => Promise<unknown>): void;
 }

@@ -118,8 +118,8 @@ async function decidedOrTooFew(decide: () => Promise<MemberDecision>): Promise<M
 
 /**
  * The dead nodes that need not block a replacement. Replicas check the quorums of the targets, which include nodes that
- * died before they ever voted. None is ignorable unless the real voters have their quorums, and the replacement can take
- * every place: otherwise the replicas might choose a dead node for one.
+ * died before they ever voted. None is ignorable unless the real voters have their quorums, and the replacement can
+ * take every place: otherwise the replicas might choose a dead node for one.
  */
 function ignorableDeadNodes(
   state: MetadataState,

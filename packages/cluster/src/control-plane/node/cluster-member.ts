@@ -134,7 +134,7 @@ export class ClusterMember {
     const { heartbeatMs, electionTimeoutMs } = config;
     return new HostLiveness({
       runtime,
-      carrier: links,
+      links,
       timing: livenessTiming(heartbeatMs, electionTimeoutMs),
       payload: () => ({
         hostEpoch,
@@ -344,7 +344,7 @@ function newHostedGroups(options: ClusterMemberOptions, peers: Peers): HostedGro
     keepsVotes: true,
     mayVote: (group, lastIndex) =>
       fence.mayVote(group) && mayVote(view.state.routing.groups.get(group), peers.nodeId, lastIndex),
-    addresses: peers,
+    addressOf: (node) => peers.addressOf(node),
     hosts: peers,
     trace,
   });

@@ -131,7 +131,7 @@ export class NodeLifecycle extends Lifecycle {
     this.to({ phase: 'restarting' });
     if (this.view.state.topology.nodes.get(this.nodeId)?.state === 'decommissioned')
       throw removedFromCluster(this.nodeId);
-    validateLevel(this.config.maxClusterLevel, this.nodeId, { clusterLevel: this.view.state.level });
+    validateLevel(this.config.maxClusterLevel, this.nodeId, this.view.state.level);
     await this.#becomeMember(this.#record.groups);
   }
 

@@ -1,4 +1,3 @@
-import type { FlotillaError } from '@flotilla/errors';
 import { onAbort } from '@flotilla/runtime';
 import { abortedByCaller } from '../errors.js';
 
@@ -43,9 +42,10 @@ export function untilAborted<T>(
   start: (resolve: (value: T) => void, reject: (error: unknown) => void) => void,
 ): Promise<T> {
   if (signal === undefined) return new Promise(start);
-  if (signal.aborted) return Promise.reject(waitAborted(what, signal));
+  const aborted = (): Error => abortedByCaller(`${what} that was sent may still take effect`, signal);
+  if (signal.aborted) return Promise.reject(aborted());
   return new Promise((resolve, reject) => {
-    const unwatch = onAbort(signal, () => reject(waitAborted(what, signal)));
+    const unwatch = onAbort(signal, () => reject(aborted()));
     start(
       (value) => {
         unwatch();
@@ -57,10 +57,6 @@ export function untilAborted<T>(
       },
     );
   });
-}
-
-function waitAborted(what: string, signal: AbortSignal): FlotillaError<'Aborted'> {
-  return abortedByCaller(`${what} that was sent may still take effect`, signal);
 }
 
 /** Settles as `work` does, but rejects with the signal's reason as soon as it aborts. Then `work` does not begin. */

@@ -29,12 +29,6 @@ import { groupLoadOf, groupStatusOf, progressOf } from './group-reports.js';
 import { GroupSet, type GroupSpec } from './group-set.js';
 import { ProposalPromises, ReadPromises } from './promise-sinks.js';
 
-/** The addresses of nodes, for redirects. */
-export interface AddressBook {
-  /** The advertised address of a node; undefined when unknown, or reachable only over connections that it opened. */
-  addressOf(node: number): string | undefined;
-}
-
 /** Options for `HostedGroups`. */
 export interface HostedGroupsOptions {
   /** A positive safe integer, which must not change while the logs exist. */
@@ -53,8 +47,8 @@ export interface HostedGroupsOptions {
   readonly mayVote?: (group: number, lastIndex: number) => boolean;
   /** Whether a dropped replica leaves its term and vote on the disk for the next one (default false). */
   readonly keepsVotes?: boolean;
-  /** Without it redirects name the leader, and no address. */
-  readonly addresses?: AddressBook;
+  /** The advertised address of a node, for redirects. Without it they name only the leader's id. */
+  readonly addressOf?: (node: number) => string | undefined;
   readonly observers?: readonly GroupObserver[];
   /** Without it, the cores create no trace events. */
   readonly trace?: GroupTraceSink | undefined;
@@ -115,7 +109,7 @@ export class HostedGroups {
         hosts: options.rules?.leaseReads === true ? undefined : options.hosts,
       },
       options.observers ?? [],
-      (node) => options.addresses?.addressOf(node),
+      (node) => options.addressOf?.(node),
       options.trace,
     );
   }

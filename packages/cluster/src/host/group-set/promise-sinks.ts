@@ -11,7 +11,9 @@ class PromiseSlots<T> {
   readonly #reject: ((error: unknown) => void)[] = [];
   readonly #free: number[] = [];
 
-  /** Opens a slot, passes it to `submit`, and returns the promise of its outcome. `what` names the request in errors. */
+  /**
+   * Opens a slot, passes it to `submit`, and returns the promise of its outcome. `what` names the request in errors.
+   */
   wait(what: string, signal: AbortSignal | undefined, submit: (slot: number) => void): Promise<T> {
     return untilAborted(what, signal, (resolve, reject) => {
       const slot = this.#free.pop() ?? this.#resolve.length;

@@ -71,8 +71,8 @@ export class ReadQueue {
   }
 
   /**
-   * The core confirmed the request `context` at `index`. That answers all reads that arrived before this request, but no later
-   * ones. Returns when the last of them was asked, by this node's clock; undefined if none was waiting.
+   * The core confirmed the request `context` at `index`. That answers all reads that arrived before this request, but
+   * no later ones. Returns when the last of them was asked, by this node's clock; undefined if none was waiting.
    */
   confirmed(context: number, index: number): number | undefined {
     if (context > this.#lastContext) return undefined;

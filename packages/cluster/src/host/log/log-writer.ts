@@ -9,8 +9,6 @@ export interface LogWriterParts {
   readonly log: LogEngine;
   readonly appends: AppendQueue;
   readonly runtime: Runtime;
-  /** A write that takes longer counts as hung. */
-  readonly stallMs: number;
   readonly metrics: { logAppends: number; readonly logWrites: { add(seconds: number): void } };
   /** A batch is durable. */
   batchDurable(batch: AppendBatch): void;
@@ -22,6 +20,8 @@ export interface LogWriterParts {
   failed(error: FlotillaError): void;
 }
 
+/** A write that takes longer counts as hung (ms). */
+const STALL_MS = 5_000;
 /** Time between attempts to write to a full disk (ms). */
 const ROOM_RETRY_MS = 500;
 
@@ -66,9 +66,8 @@ export class LogWriter {
 
   /** Checks whether the disk hangs. Called at each tick. */
   checkStall(): void {
-    const { runtime, stallMs } = this.#parts;
-    const stalls =
-      this.#awaitingRoom !== undefined || (this.#writing !== undefined && runtime.now() - this.#since > stallMs);
+    const isHung = this.#writing !== undefined && this.#parts.runtime.now() - this.#since > STALL_MS;
+    const stalls = isHung || this.#awaitingRoom !== undefined;
     if (stalls && !this.#silent) this.#parts.silenced('storage_stalled');
     this.#silent = stalls;
   }
@@ -141,7 +140,7 @@ export class LogWriter {
   unlessStalled(write: Promise<unknown> | undefined): Promise<void> {
     if (write === undefined) return Promise.resolve();
     return new Promise((resolve) => {
-      const timer = this.#parts.runtime.setTimer(this.#parts.stallMs, resolve);
+      const timer = this.#parts.runtime.setTimer(STALL_MS, resolve);
       void write.then(() => {
         timer.cancel();
         resolve();

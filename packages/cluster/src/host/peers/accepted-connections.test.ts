@@ -3,7 +3,7 @@ import { utf8Decode } from '@flotilla/bytes/internal';
 import { encodeHello, WIRE_VERSIONS } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { addressOf, CLUSTER, LinkWorld } from '../../../test/world/link-world.js';
-import { DEFAULT_LINK_TIMING } from './peer-links-options.js';
+import { HIGHER_ID_WAIT_MS } from './link-dialling.js';
 
 describe('accepted connections', () => {
   test('an unknown peer is asked for its topology, and admitted once it is a known member', async () => {
@@ -39,7 +39,7 @@ describe('accepted connections', () => {
       const two = await world.start(2);
       two.links.setPeers([{ id: 1, addresses: [addressOf(1)] }]);
       world.link([1, one]);
-      await world.virtual.advance(DEFAULT_LINK_TIMING.higherIdWaitsMs + ms);
+      await world.virtual.advance(HIGHER_ID_WAIT_MS + ms);
       world.know(2, { incarnation: 'f'.repeat(16) });
       await world.virtual.advance(2_000);
       expect([ms, one.links.isConnected(2), one.states]).toEqual([ms, false, []]);

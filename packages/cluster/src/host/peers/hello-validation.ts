@@ -64,7 +64,7 @@ export function validateMember(
     throw unexpectedResponse(remote.address, `${remote.address} answers as node ${nodeId}, not as node ${expected}`);
   }
   validatePin(known, remote);
-  validateLevel(understoodLevel(hello), nodeId, local);
+  validateLevel(understoodLevel(hello), nodeId, local.clusterLevel);
 }
 
 /**
@@ -91,13 +91,8 @@ export function validateCertificate(hello: Hello, remote: RemoteIdentity): void 
  * @param node 0 for a node that joins
  * @throws IncompatibleVersion
  */
-export function validateLevel(
-  understood: number,
-  node: number,
-  { clusterLevel }: Pick<LocalIdentity, 'clusterLevel'>,
-): void {
-  if (understood >= clusterLevel) return;
-  throw belowLevel(node, clusterLevel, understood);
+export function validateLevel(understood: number, node: number, clusterLevel: number): void {
+  if (understood < clusterLevel) throw belowLevel(node, clusterLevel, understood);
 }
 
 /** The refusal of a node whose release, or whose `maxClusterLevel`, is below what the cluster uses. */

@@ -40,7 +40,7 @@ class Tracker {
         randomBytes: (length) => real.randomBytes(length),
       },
       timing: TIMING,
-      carrier: {
+      links: {
         sendControl: () => {
           this.sent++;
           if (this.hears) this.#heard = this.sent;

@@ -2,15 +2,10 @@ import type { Runtime, Timer } from '@flotilla/runtime';
 import { encodeHostHeartbeat, FrameKind, frameKind, type HostHeartbeat } from '@flotilla/wire';
 import { decodeHostHeartbeat } from '@flotilla/wire/internal';
 import type { PeerLinksOptions } from './peer-links-options.js';
+import type { PeerLinks } from './peer-links.js';
 
 /** `suspected`: the connection to the node broke, and it may be back in a moment. */
 export type HostState = 'alive' | 'suspected' | 'dead';
-
-/** The links, as liveness uses them. */
-export interface HeartbeatCarrier {
-  sendControl(node: number, frame: Uint8Array): boolean;
-  breakLink(node: number, error: Error): void;
-}
 
 /** The payload of a heartbeat. */
 export interface HeartbeatPayload {
@@ -50,7 +45,7 @@ export function livenessTiming(heartbeatMs: number, electionTimeoutMs: number): 
 /** Options for `HostLiveness`. */
 export interface HostLivenessOptions {
   readonly runtime: Runtime;
-  readonly carrier: HeartbeatCarrier;
+  readonly links: Pick<PeerLinks, 'sendControl' | 'breakLink'>;
   readonly timing: LivenessTiming;
   /** Called for each round of heartbeats. */
   readonly payload: () => HeartbeatPayload;
@@ -221,12 +216,12 @@ export class HostLiveness {
   }
 
   #checkHost(node: number, host: Host, nowMs: number, payload: HeartbeatPayload): void {
-    const { carrier, timing, isSilent } = this.#options;
+    const { links, timing, isSilent } = this.#options;
     if (isSilent()) {
       host.echoedAtMs = nowMs;
     } else {
       host.sent += 1;
-      carrier.sendControl(node, encodeHostHeartbeat({ ...payload, sequence: host.sent, echo: host.received }));
+      links.sendControl(node, encodeHostHeartbeat({ ...payload, sequence: host.sent, echo: host.received }));
     }
     const silentMs = nowMs - host.heardAtMs;
     const deafMs = nowMs - host.echoedAtMs;
@@ -234,7 +229,7 @@ export class HostLiveness {
     const downMs = Math.max(silentMs, deafMs);
     if (downMs < timing.breakAfterMs) return;
     const what = silentMs < deafMs ? 'did not hear this node' : 'was silent';
-    carrier.breakLink(node, new Error(`node ${node} ${what} for ${Math.round(downMs)} ms`));
+    links.breakLink(node, new Error(`node ${node} ${what} for ${Math.round(downMs)} ms`));
   }
 
   /** Discounts a pause of this node, since messages from that time are still unread. */

@@ -1,20 +1,22 @@
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { toFlotillaError } from '@flotilla/errors/internal';
-import type { Backoff } from '@flotilla/runtime/internal';
 import type { Connection } from '@flotilla/transport';
 import { decodeHello, type Hello } from '@flotilla/wire';
 import { excludedByRecovery, type LocalIdentity } from './hello-validation.js';
 import { unexpected } from './link-errors.js';
 import type { PeerHellos } from './peer-hellos.js';
 import type { PeerLink } from './peer-link.js';
-import type { LinkTiming, PeerLinksOptions } from './peer-links-options.js';
+import type { PeerLinksOptions } from './peer-links-options.js';
 import type { SendRequest } from './peer-requests.js';
 import type { PeerTransports } from './peer-transports.js';
 import { Redial } from './redial.js';
 
+/** How long the node with the higher id waits for the other to dial first: at the start, and after a break (ms). */
+export const HIGHER_ID_WAIT_MS = 200;
+const HIGHER_ID_REDIAL_MS = 10;
+
 /** Options for `LinkDialling`. */
 export interface LinkDiallingOptions extends Omit<PeerLinksOptions, 'transports'> {
-  readonly timing: LinkTiming;
   readonly transports: PeerTransports;
   readonly hellos: PeerHellos;
   /** The current links, by node. */
@@ -44,12 +46,6 @@ export class LinkDialling {
     this.#options = options;
   }
 
-  /** The waits between dials of one link. */
-  get delays(): Backoff {
-    const { redialFirstMs, redialMaxMs } = this.#options.timing;
-    return { firstMs: redialFirstMs, maxMs: redialMaxMs };
-  }
-
   /** Whether this node has the lower id, so that its dial wins. */
   isLowerThan(node: number): boolean {
     return this.#options.identity().nodeId < node;
@@ -57,23 +53,23 @@ export class LinkDialling {
 
   /** Starts dialling for a new link. */
   begin(link: PeerLink): void {
-    link.dialIn(this.#dialsFirst(link.node) ? 0 : this.#options.timing.higherIdWaitsMs);
+    link.dialIn(this.#dialsFirst(link.node) ? 0 : HIGHER_ID_WAIT_MS);
   }
 
   /** Starts dialling again after a link was lost. A refused dial starts the fail-over, so neither side waits long. */
   restart(link: PeerLink): void {
-    link.dialIn(this.#dialsFirst(link.node) ? 0 : this.#options.timing.redialFirstMs / 5);
+    link.dialIn(this.#dialsFirst(link.node) ? 0 : HIGHER_ID_REDIAL_MS);
     for (const redial of this.#seeds.values()) redial.dialNow();
   }
 
   /** Adds addresses to dial while any link is missing. */
   addSeeds(addresses: readonly string[]): void {
-    const { runtime, timing, transports } = this.#options;
+    const { runtime, transports } = this.#options;
     for (const address of addresses) {
       if (this.#seeds.has(address) || !transports.supports(address)) continue;
-      const redial = new Redial(runtime, this.delays, () => this.#dialSeed(address));
+      const redial = new Redial(runtime, () => this.#dialSeed(address));
       this.#seeds.set(address, redial);
-      redial.start(timing.higherIdWaitsMs);
+      redial.start(HIGHER_ID_WAIT_MS);
     }
   }
 
@@ -112,7 +108,8 @@ export class LinkDialling {
   }
 
   /**
-   * Dials a possibly unknown node to probe it or to join. If it is this node itself, the hello has the same incarnation.
+   * Dials a possibly unknown node to probe it or to join. If it is this node itself, the hello has the same
+   * incarnation.
    *
    * @throws Unreachable, Timeout, Aborted, or the node's refusal
    */

@@ -97,7 +97,7 @@ export class PeerHellos {
     if (known === undefined) return;
     this.#reportingRefusal(node, remote.address, () => {
       validatePin(known, remote);
-      validateLevel(understood, node, identity());
+      validateLevel(understood, node, identity().clusterLevel);
     });
   }
 

@@ -1,5 +1,4 @@
 import type { Runtime } from '@flotilla/runtime';
-import type { Backoff } from '@flotilla/runtime/internal';
 import type { Connection } from '@flotilla/transport';
 import type { Hello } from '@flotilla/wire';
 import { Redial } from './redial.js';
@@ -29,7 +28,6 @@ export interface LinkReport {
 /** Options for a `PeerLink`. */
 export interface PeerLinkOptions {
   readonly runtime: Runtime;
-  readonly delays: Backoff;
   /** Whether this node can dial the address at all. */
   readonly supports: (address: string) => boolean;
   /** Dials the node once; must not reject. */
@@ -61,7 +59,7 @@ export class PeerLink {
     this.isVoter = voter;
     this.#addresses = addresses;
     this.#supports = options.supports;
-    this.#redial = new Redial(options.runtime, options.delays, () => options.dial(this));
+    this.#redial = new Redial(options.runtime, () => options.dial(this));
   }
 
   /** The node's host epoch at its last connection; 0 if it never connected. */

@@ -41,28 +41,7 @@ export interface PeerLinksOptions {
   /** A further check of a member's hello. It throws to refuse the member. */
   readonly checkMember?: (hello: Hello) => void;
   readonly onEvent?: (event: PeerEvent) => void;
-  readonly timing?: Partial<LinkTiming>;
 }
 
 /** Why a link broke: its connection ended, or the node is no longer a member. */
 export type BreakKind = 'reset' | 'dropped';
-
-/** When links are dialled (ms). */
-export interface LinkTiming {
-  readonly redialFirstMs: number;
-  readonly redialMaxMs: number;
-  /**
-   * How long the node with the higher id waits for the other to dial first. After a break it waits a fifth of
-   * `redialFirstMs`.
-   */
-  readonly higherIdWaitsMs: number;
-  readonly dialTimeoutMs: number;
-}
-
-/** Defaults of LinkTiming. */
-export const DEFAULT_LINK_TIMING: LinkTiming = {
-  redialFirstMs: 50,
-  redialMaxMs: 1_000,
-  higherIdWaitsMs: 200,
-  dialTimeoutMs: 5_000,
-};

@@ -10,7 +10,7 @@ import { notConnected, notReadyForSnapshots } from './link-errors.js';
 import { MemberConnection, type MemberConnectionHost } from './member-connection.js';
 import { PeerHellos } from './peer-hellos.js';
 import { type LinkedNode, type LinkReport, PeerLink } from './peer-link.js';
-import { type BreakKind, DEFAULT_LINK_TIMING, type PeerLinksOptions } from './peer-links-options.js';
+import type { BreakKind, PeerLinksOptions } from './peer-links-options.js';
 import type { PeerEvents, PeerNetwork } from './peer-network.js';
 import { PeerTransports } from './peer-transports.js';
 
@@ -33,9 +33,8 @@ export class PeerLinks {
   #closing: Promise<void> | undefined;
 
   constructor(options: PeerLinksOptions) {
-    const timing = { ...DEFAULT_LINK_TIMING, ...options.timing };
     this.#options = options;
-    this.#transports = new PeerTransports(options.runtime, options.transports, timing.dialTimeoutMs);
+    this.#transports = new PeerTransports(options.runtime, options.transports);
     this.#hellos = new PeerHellos({
       ...options,
       latestStart: (node) => {
@@ -46,7 +45,6 @@ export class PeerLinks {
     });
     this.#dialling = new LinkDialling({
       ...options,
-      timing,
       transports: this.#transports,
       hellos: this.#hellos,
       links: this.#links,
@@ -220,7 +218,6 @@ export class PeerLinks {
   #add(node: LinkedNode): PeerLink {
     const link = new PeerLink(node, {
       runtime: this.#options.runtime,
-      delays: this.#dialling.delays,
       supports: (address) => this.#transports.supports(address),
       dial: (dialled) => this.#dialling.dialPeer(dialled),
     });

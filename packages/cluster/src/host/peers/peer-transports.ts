@@ -2,15 +2,15 @@ import { type Runtime, withDeadline } from '@flotilla/runtime';
 import type { Connection, Handshake, Listener, Transport } from '@flotilla/transport';
 import { cannotDial, dialTimeout, noTransport } from './link-errors.js';
 
+const DIAL_TIMEOUT_MS = 5_000;
+
 /** The transports of this node. The scheme of an address selects one. */
 export class PeerTransports {
   readonly #runtime: Runtime;
-  readonly #dialTimeoutMs: number;
   readonly #byScheme = new Map<string, Transport>();
 
-  constructor(runtime: Runtime, transports: readonly Transport[], dialTimeoutMs: number) {
+  constructor(runtime: Runtime, transports: readonly Transport[]) {
     this.#runtime = runtime;
-    this.#dialTimeoutMs = dialTimeoutMs;
     for (const transport of transports) {
       for (const scheme of transport.schemes) this.#byScheme.set(scheme, transport);
     }
@@ -31,13 +31,13 @@ export class PeerTransports {
   }
 
   /**
-   * Dials an address, for no longer than `dialTimeoutMs`.
+   * Dials an address, for no longer than `DIAL_TIMEOUT_MS`.
    * @throws Unreachable, Timeout, Aborted, or the refusal of either side's handshake
    */
   dial(address: string, signal: AbortSignal, handshake: Handshake): Promise<Connection> {
     const transport = this.#transportFor(address);
     if (transport === undefined) return Promise.reject(cannotDial(address));
-    const ms = this.#dialTimeoutMs;
+    const ms = DIAL_TIMEOUT_MS;
     const expired = (): Error => dialTimeout(address, ms);
     return withDeadline(this.#runtime, { ms, signal, expired }, (dialSignal) =>
       transport.dial(address, { handshake, signal: dialSignal }),

@@ -1,5 +1,7 @@
 import type { Runtime, Timer } from '@flotilla/runtime';
-import { type Backoff, backoffMs } from '@flotilla/runtime/internal';
+import { backoffMs } from '@flotilla/runtime/internal';
+
+const BACKOFF = { firstMs: 50, maxMs: 1_000 };
 
 /**
  * Redials until it is stopped, with exponential backoff. The waits have jitter, so that nodes that lost each other at
@@ -7,7 +9,6 @@ import { type Backoff, backoffMs } from '@flotilla/runtime/internal';
  */
 export class Redial {
   readonly #runtime: Runtime;
-  readonly #delays: Backoff;
   readonly #dial: () => Promise<void>;
   #timer: Timer | undefined;
   #dialling = false;
@@ -15,9 +16,8 @@ export class Redial {
   #failures = 0;
 
   /** `dial` settles when the dial was answered or refused; it must not reject. */
-  constructor(runtime: Runtime, delays: Backoff, dial: () => Promise<void>) {
+  constructor(runtime: Runtime, dial: () => Promise<void>) {
     this.#runtime = runtime;
-    this.#delays = delays;
     this.#dial = dial;
   }
 
@@ -60,6 +60,6 @@ export class Redial {
 
   #nextDelayMs(): number {
     this.#failures += 1;
-    return backoffMs(this.#delays, this.#failures) * (0.5 + this.#runtime.random() / 2);
+    return backoffMs(BACKOFF, this.#failures) * (0.5 + this.#runtime.random() / 2);
   }
 }

@@ -12,9 +12,10 @@ export interface FrameIntakeParts {
   readonly runtime: Runtime;
   readonly epoch: EpochMark;
   readonly metrics: LoopMetrics;
-  /** Bytes of frames that may wait. */
-  readonly bytesMax: number;
 }
+
+/** Bytes of frames that may wait for a turn. */
+const QUEUED_BYTES_MAX = 256 * 1024 * 1024;
 
 /**
  * Queues the frames of other nodes, and steps their messages in the groups' cores. Bad input is only counted: malformed
@@ -41,7 +42,7 @@ export class FrameIntake {
   /** Queues the frames of a node in order. Frames beyond the limit are dropped, which Raft treats as message loss. */
   push(node: number, frames: readonly Uint8Array[]): void {
     for (const frame of frames) {
-      if (this.#bytes > 0 && this.#bytes + frame.length > this.#parts.bytesMax) {
+      if (this.#bytes > 0 && this.#bytes + frame.length > QUEUED_BYTES_MAX) {
         this.#parts.metrics.errors.inbox_full++;
         continue;
       }

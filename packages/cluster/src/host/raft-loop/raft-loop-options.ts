@@ -17,15 +17,6 @@ export interface RaftLoopOptions {
   readonly runtime: Runtime;
   /** Length of a tick (default 50 ms). */
   readonly tickMs?: number | undefined;
-  /** Time budget of one turn (default 2 ms). Applying has a second budget of the same length. */
-  readonly turnBudgetMs?: number | undefined;
-  /**
-   * A write that takes longer silences this node until it ends, so that leadership moves away from a disk that hangs
-   * (default 5,000 ms).
-   */
-  readonly diskStallMs?: number | undefined;
-  /** Bytes of frames that may wait for a turn; further frames are dropped (default 256 MiB). */
-  readonly inboxBytesMax?: number | undefined;
   /** Without it batches carry epoch 0. */
   readonly epoch?: EpochMark;
   /** Without it learners stay learners. */

@@ -24,6 +24,9 @@ import { LoopTicks } from './loop-ticks.js';
 import { Outbox } from './outbox.js';
 import type { RaftLoopOptions } from './raft-loop-options.js';
 
+/** Time budget of one turn (ms). Applying has a second budget of the same length. */
+const TURN_BUDGET_MS = 2;
+
 type LoopState = 'new' | 'starting' | 'running' | 'failed' | 'stopped';
 
 /**
@@ -47,7 +50,6 @@ export class RaftLoop implements AsyncDisposable {
   readonly #runtime: Runtime;
   readonly #epoch: EpochMark;
   readonly #ticks: LoopTicks;
-  readonly #turnBudgetMs: number;
   readonly #onFailed: ((error: FlotillaError) => void) | undefined;
   readonly #intake: FrameIntake;
   readonly #outbox: Outbox;
@@ -72,20 +74,12 @@ export class RaftLoop implements AsyncDisposable {
     this.#runtime = runtime;
     this.#epoch = options.epoch ?? NO_EPOCH;
     this.#ticks = new LoopTicks(this.#runtime, options.tickMs ?? DEFAULT_TICK_MS, () => this.#wake());
-    this.#turnBudgetMs = options.turnBudgetMs ?? 2;
     this.#onFailed = options.onFailed;
-    this.#intake = new FrameIntake({
-      groups: groups.set,
-      runtime,
-      epoch: this.#epoch,
-      metrics: this.metrics,
-      bytesMax: options.inboxBytesMax ?? 256 * 1024 * 1024,
-    });
+    this.#intake = new FrameIntake({ groups: groups.set, runtime, epoch: this.#epoch, metrics: this.metrics });
     this.#writer = new LogWriter({
       log: this.#log,
       appends: this.#appends,
       runtime,
-      stallMs: options.diskStallMs ?? 5_000,
       metrics: this.metrics,
       batchDurable: (batch) => this.#batchDurable(batch),
       failed: (error) => this.#fail(error),
@@ -265,7 +259,7 @@ export class RaftLoop implements AsyncDisposable {
     this.metrics.iterations++;
     this.metrics.lastIterationDurationSeconds = (this.#runtime.now() - startedAt) / 1000;
     if (this.#hasWork()) {
-      if (this.#runtime.now() - startedAt >= this.#turnBudgetMs) this.metrics.budgetExhausted++;
+      if (this.#runtime.now() - startedAt >= TURN_BUDGET_MS) this.metrics.budgetExhausted++;
       this.#wake();
     } else {
       this.#armTick();
@@ -285,18 +279,17 @@ export class RaftLoop implements AsyncDisposable {
   // The turn
 
   #turn(startedAt: number): void {
-    const budget = this.#turnBudgetMs;
     this.#collecting.takeReleases();
-    this.#intake.stepUntil(startedAt + budget);
+    this.#intake.stepUntil(startedAt + TURN_BUDGET_MS);
     this.#takeTick();
-    this.#collecting.run(startedAt + budget);
+    this.#collecting.run(startedAt + TURN_BUDGET_MS);
     if (this.#writer.isSilent) this.#outbox.clear();
     else this.#outbox.flush(this.#epoch.current());
     this.#writer.start();
     // Applying has its own budget, so that a flood of messages cannot starve it.
     const { files, taker } = this.#snapshots;
     const applyingSince = this.#runtime.now();
-    const isOver = (): boolean => this.#runtime.now() - applyingSince >= budget;
+    const isOver = (): boolean => this.#runtime.now() - applyingSince >= TURN_BUDGET_MS;
     const applying = (group: Group): void => taker.shrunk.measure(group);
     this.#applies.run(isOver, applying, (group, entries) => {
       this.metrics.appliedEntries += entries;

@@ -1,5 +1,3 @@
-import type { Group } from '../group/group.js';
-
 /** When a group takes a snapshot of its own state, and how much of the log it keeps for peers that lag a little. */
 export interface SnapshotPolicy {
   /** Applied entries since the newest snapshot. */
@@ -41,15 +39,4 @@ function shared(applied: number, kept: number, most: number): readonly [number, 
   if (applied + kept <= half) return [applied, kept];
   const keep = Math.min(kept, Math.floor(half / 4));
   return [Math.max(1, Math.min(applied, half - keep)), keep];
-}
-
-/** Whether the group has applied so much since its newest snapshot that it is time for another. */
-export function isSnapshotDue(group: Group, policy: SnapshotPolicy): boolean {
-  const since = group.appliedIndex - (group.log.snapshotMark?.index ?? 0);
-  return since >= policy.entriesMax || group.delivery.bytesSinceSnapshot >= policy.bytesMax;
-}
-
-/** The index up to which the log may be compacted once a snapshot at `index` is durable. */
-export function compactionIndex(group: Group, index: number, policy: SnapshotPolicy): number {
-  return Math.min(index, group.log.compactionIndexKeeping(policy.keepEntries, policy.keepBytes));
 }

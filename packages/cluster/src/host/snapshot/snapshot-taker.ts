@@ -5,7 +5,7 @@ import { Semaphore } from '../async/task-queues.js';
 import type { Group } from '../group/group.js';
 import { pinChecked } from '../group/machine-checks.js';
 import { ShrunkStates } from './shrunk-states.js';
-import { compactionIndex, isSnapshotDue, sharedPolicy, type SnapshotPolicy } from './snapshot-policy.js';
+import { sharedPolicy, type SnapshotPolicy } from './snapshot-policy.js';
 import type { PinnedSnapshot } from '../state-machine.js';
 import { snapshotAborted, type SnapshotContext, type SnapshotFiles } from './snapshot-files.js';
 import type { SnapshotSender } from './snapshot-sender.js';
@@ -35,7 +35,9 @@ export class SnapshotTaker {
 
   /** Takes a snapshot if the policy says so. Call it after the group applied entries. */
   takeIfDue(group: Group): void {
-    if (isSnapshotDue(group, this.#policy)) this.request(group);
+    const { entriesMax, bytesMax } = this.#policy;
+    const entries = group.appliedIndex - (group.log.snapshotMark?.index ?? 0);
+    if (entries >= entriesMax || group.delivery.bytesSinceSnapshot >= bytesMax) this.request(group);
   }
 
   /** Takes a snapshot in the background, if possible: a peer needs one, or the log is long. */
@@ -116,7 +118,7 @@ export class SnapshotTaker {
    * beyond the policy.
    */
   #compactionIndex(group: Group, index: number, policy: SnapshotPolicy): number {
-    const cut = compactionIndex(group, index, policy);
+    const cut = Math.min(index, group.log.compactionIndexKeeping(policy.keepEntries, policy.keepBytes));
     const isLong = group.log.bytes > 4 * (policy.bytesMax + policy.keepBytes);
     return isLong ? cut : Math.min(cut, this.#sender.oldestSending(group.id));
   }

@@ -174,7 +174,7 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
       nodeId: this.id,
       runtime,
       stateMachine,
-      addresses: { addressOf: (node) => members.get(node) },
+      addressOf: (node) => members.get(node),
       observers: observer === undefined ? [] : [observer],
       hosts: isSingleGroup ? undefined : { isAlive: (node) => this.#liveness?.isAlive(node) === true },
       trace,
@@ -231,7 +231,7 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
     const { tickMs, timing } = groups.set.defaults;
     return new HostLiveness({
       runtime: this.#runtime,
-      carrier: links,
+      links,
       timing: livenessTiming(timing.heartbeatTicks * tickMs, timing.electionTicks * tickMs),
       payload: () => ({ hostEpoch, clusterEpoch: 0, topologyVersion: 0, routingVersion: 0 }),
       isSilent: () => loop.isSilent || loop.failure !== undefined,

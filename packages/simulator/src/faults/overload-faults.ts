@@ -44,7 +44,7 @@ export const OVERLOAD_FAULTS: readonly Fault[] = [
       for (let dialled = 0; dialled < fault.action.amount; dialled++) connect(fault, address);
     },
   }),
-  // A node of another cluster, or one with a member's id and another disk, dials as a peer. Accepting it is a violation.
+  // A node of another cluster, or one with a member's id and another disk, dials as a peer. It must be refused.
   machineFault({
     kind: 'foreign-peer',
     family: 'overload',

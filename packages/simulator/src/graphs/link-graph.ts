@@ -119,6 +119,7 @@ function symmetric(name: string, count: number, linked: readonly Pair[]): LinkGr
 /** A text that is the same for all isomorphic graphs of five nodes: the smallest among all renamings of the nodes. */
 function shapeOf(linked: readonly Pair[]): string {
   const texts = permutations([1, 2, 3, 4, 5]).map((order) => {
+    // Each link becomes a bit set of its two nodes.
     const renamed = linked.map(([a, b]) => 2 ** (order[a - 1] ?? 0) + 2 ** (order[b - 1] ?? 0));
     return renamed.sort((x, y) => x - y).join();
   });

@@ -131,7 +131,7 @@ export class RunDriver {
     this.checker.violated({ invariant: otherwise, message });
   }
 
-  /** Advances time until the work is done. A refusal by the cluster is a violation. @throws {RunEnded | ExcusedTimeout} */
+  /** Advances time until the work is done. If the cluster refuses it, that counts as a timeout of `until`. */
   async settle(what: string, work: Promise<unknown>, wait: Wait): Promise<void> {
     const outcome: { isOver: boolean; error: unknown } = { isOver: false, error: undefined };
     work.then(

@@ -65,8 +65,8 @@ export const MEMBERSHIP_SCENARIOS: Scenarios = {
     },
   },
 
-  // While a node joins, it is added to a group as a learner. When it learns of this, its catalog hangs until it has been
-  // promoted to voter, and then the node loses power. Everything that it had acknowledged must still be there: the
+  // While a node joins, it is added to a group as a learner. When it learns of this, its catalog hangs until it is a
+  // voter, and then the node loses power. Everything that it had acknowledged must still be there, because the
   // catalog is saved before the first record of a group.
   'crash-while-a-replica-opens': {
     faultsMs: 60_000,

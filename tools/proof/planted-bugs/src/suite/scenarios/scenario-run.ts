@@ -122,7 +122,7 @@ export class ScenarioRun {
     for (const { name } of this.except(leader)) this.network.heal(name, leader.name);
   }
 
-  /** Makes the matching calls of a disk hang until `releaseDisks`. Returns a function that tells whether one has hung. */
+  /** Makes the matching calls of a disk hang until `releaseDisks`. The result tells whether one has hung. */
   hangDisk({ disk }: SimulatedNode, matches: (call: DiskCall) => boolean): () => boolean {
     const { promise: until, resolve } = Promise.withResolvers<void>();
     let hasHung = false;

@@ -73,8 +73,8 @@ export const SNAPSHOT_SCENARIOS: Scenarios = {
     },
   },
 
-  // A follower's read of a snapshot hangs. It falls behind again and receives a newer one. Then the read ends. The state
-  // of the replica must not go back.
+  // A follower's read of a snapshot hangs. It falls behind again and receives a newer one. Then the read ends. The
+  // state of the replica must not go back.
   'snapshot-during-a-restore': {
     faultsMs: 30_000,
     config: { compaction: { entries: 2 } },

@@ -12,8 +12,8 @@ const TWO_GROUPS: Omit<Scenario, 'play'> = {
 
 /** These scenarios test the promises of docs/splits.md and docs/growing.md. */
 export const SPLIT_SCENARIOS: Scenarios = {
-  // Busy vShards are split out one by one. In every second round the answers of the parent's leader are delayed, so that
-  // clients retry at the child what the parent has applied.
+  // Busy vShards are split out one by one. In every second round the answers of the parent's leader are delayed, so
+  // that clients retry at the child what the parent has applied.
   'splits-under-load': {
     faultsMs: 16_000,
     config: { splitRequestsPerSecond: 0 },

@@ -38,3 +38,10 @@ describe('transactions as text', () => {
     expect(() => parseOperation(text)).toThrow(expect.objectContaining({ code: 'InvalidArgument' }) as Error);
   });
 });
+
+test('with --base64, the keys and values of a transaction are bytes', () => {
+  const [key, value] = [Uint8Array.of(255), Uint8Array.of(0, 1)];
+  expect(parseCondition('/w== value = AAE=', { base64: true })).toEqual(compare(key, 'value', '=', value));
+  expect(parseCondition('/w== version > 7', { base64: true })).toEqual(compare(key, 'version', '>', 7));
+  expect(parseOperation('put /w== AAE=', { base64: true })).toEqual(op.put(key, value));
+});

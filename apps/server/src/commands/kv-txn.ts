@@ -14,7 +14,7 @@ import type { Command } from 'commander';
 import { withClient } from '../cli/connection.js';
 import { pairJson, prevJson, textOf } from '../output/bytes-text.js';
 import { printResult } from '../output/print.js';
-import { keyCommand, type KvOptions } from './kv-options.js';
+import { bytesArgument, type BytesOptions, keyCommand, type KvOptions } from './kv-options.js';
 
 interface TxnOptions extends KvOptions {
   readonly if?: readonly string[];
@@ -37,9 +37,9 @@ export function kvTxnCommand(): Command {
     )
     .action(async (options: TxnOptions) => {
       const spec = {
-        compares: (options.if ?? []).map(parseCondition),
-        success: (options.then ?? []).map(parseOperation),
-        failure: (options.else ?? []).map(parseOperation),
+        compares: (options.if ?? []).map((text) => parseCondition(text, options)),
+        success: (options.then ?? []).map((text) => parseOperation(text, options)),
+        failure: (options.else ?? []).map((text) => parseOperation(text, options)),
       };
       if (spec.success.length + spec.failure.length === 0) {
         throw invalidArgument('then', 'a transaction needs at least one operation: --then or --else');
@@ -90,9 +90,10 @@ const RELATIONS: readonly string[] = ['=', '!=', '>', '<'];
  *
  * @throws {FlotillaError} InvalidArgument
  */
-export function parseCondition(text: string): CompareSpec {
+export function parseCondition(text: string, how: BytesOptions = {}): CompareSpec {
   const words = wordsOf(text);
-  const [key, target, relation, operand] = words;
+  const [keyWord, target, relation, operand] = words;
+  const key = keyWord === undefined ? undefined : bytesArgument(keyWord, how);
   if (key !== undefined && words.length === 2 && target === 'exists') return exists(key);
   if (key !== undefined && words.length === 2 && target === 'missing') return missing(key);
   const known = TARGETS.find((name) => name === target);
@@ -109,7 +110,7 @@ export function parseCondition(text: string): CompareSpec {
       'a condition reads: KEY exists, KEY missing, or KEY version|create|mod|value =|!=|>|< OPERAND',
     );
   }
-  if (known === 'value') return compare(key, known, relation as Relation, operand);
+  if (known === 'value') return compare(key, known, relation as Relation, bytesArgument(operand, how));
   const number = Number(operand);
   if (!Number.isSafeInteger(number) || number < 0)
     throw syntaxError(text, `${known} is compared with a whole number, not "${operand}"`);
@@ -117,8 +118,9 @@ export function parseCondition(text: string): CompareSpec {
 }
 
 /** An operation as text: `put KEY VALUE`, `get KEY`, `del KEY`. @throws {FlotillaError} InvalidArgument */
-export function parseOperation(text: string): TxnOpSpec {
-  const [verb, key, value, ...rest] = wordsOf(text);
+export function parseOperation(text: string, how: BytesOptions = {}): TxnOpSpec {
+  const [verb, ...words] = wordsOf(text);
+  const [key, value, ...rest] = words.map((word) => bytesArgument(word, how));
   if (key !== undefined && rest.length === 0) {
     if (verb === 'put' && value !== undefined) return op.put(key, value);
     if (verb === 'get' && value === undefined) return op.get(key);

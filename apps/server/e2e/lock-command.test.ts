@@ -58,7 +58,8 @@ class Desk {
   /** Deno gets the permissions that docs/deno.md names. */
   static async open(runtime: 'node' | 'deno'): Promise<Desk> {
     const desk = new Desk();
-    const { command, args } = commandLine(runtime, ['--allow-net', '--allow-run', '--allow-env']);
+    const permissions = runtime === 'deno' ? ['--allow-net', '--allow-run', '--allow-env'] : [];
+    const { command, args } = commandLine(runtime, permissions);
     await mkdir(desk.path);
     await desk.write('flotilla', `#!/bin/sh\nexec '${[command, ...args].join("' '")}' "$@"\n`);
     await desk.write('work', WORK);

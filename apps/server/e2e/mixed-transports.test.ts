@@ -24,7 +24,6 @@ registerHooks({
 describe('a cluster with QUIC between some of its nodes, and WebSocket to one that has no QUIC', () => {
   let folder: TemporaryFolder;
   let certificates: Certificates;
-  let hook: string;
   let ofNode: TlsSettings[];
   let servers: Fleet;
   let transports: Transport[];
@@ -34,7 +33,7 @@ describe('a cluster with QUIC between some of its nodes, and WebSocket to one th
     folder = await temporaryFolder();
     certificates = await Certificates.make(join(folder.path, 'certificates'));
     ofNode = await Promise.all([1, 2, 3].map((nodeId) => certificates.node(`node-${nodeId}`, { nodeId })));
-    hook = join(folder.path, 'without-library.mjs');
+    const hook = join(folder.path, 'without-library.mjs');
     await writeFile(hook, WITHOUT_LIBRARY);
     servers = await Fleet.start(join(folder.path, 'cluster'), {
       count: 1,
@@ -45,7 +44,9 @@ describe('a cluster with QUIC between some of its nodes, and WebSocket to one th
     // They join over the first node's WebSocket. That node cannot dial them, so they must dial it.
     for (const number of [2, 3]) {
       const settings = (port: number): Settings => ({ ...ofNode[number - 1], listen: [`quic://127.0.0.1:${port}`] });
-      (await servers.add(`node-${number}`, settings)).start();
+      const server = await servers.add(`node-${number}`, settings);
+      server.nodeFlags = [];
+      server.start();
     }
     await servers.settled();
     const tls = await tlsOf(await certificates.client('application'));
@@ -116,7 +117,6 @@ describe('a cluster with QUIC between some of its nodes, and WebSocket to one th
       ...(await certificates.node('node-4', { nodeId: 4 })),
       voter: false,
     });
-    server.nodeFlags = ['--import', hook];
     server.start({ seeds: [servers.at(2).listen.replace('wss:', 'quic:'), servers.at(1).listen] });
     await server.ready();
     expect((await server.status()).peers.find(({ id }) => id === 1)?.address).toMatch(/^wss:/);

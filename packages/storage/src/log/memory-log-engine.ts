@@ -10,10 +10,14 @@ import { LogShape } from './log-shape.js';
  */
 export class MemoryLogEngine implements LogEngine {
   readonly durability: Durability = 'none';
-  readonly #groups = new Map<number, GroupState>();
+  readonly #groups: Map<number, GroupState>;
   readonly #shape = new LogShape();
   #state: 'new' | 'open' | 'closed' = 'new';
   #appends = 0;
+
+  constructor() {
+    this.#groups = new Map();
+  }
 
   /** Returns a new engine over the same log. This engine must be closed. */
   reopen(): MemoryLogEngine {

@@ -1,3 +1,4 @@
+import { compare, op } from '@flotilla/client';
 import { describe, expect, test } from 'vitest';
 import { parseCondition, parseOperation } from './kv-txn.js';
 

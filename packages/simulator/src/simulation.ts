@@ -77,7 +77,8 @@ export class Simulation {
   readonly #faults: FaultSchedule;
   #scheduleUpgrade: (() => void) | undefined;
 
-  constructor(plan: SimulationPlan, { subject, faults, invariants, story }: SimulationOptions) {
+  constructor(plan: SimulationPlan, options: SimulationOptions) {
+    const { subject, faults, invariants, story } = options;
     const entries = plan.config.compaction?.entries;
     const bounds = entries === undefined ? undefined : { logEntriesMax: 4 * entries + UNCOMPACTED_MAX };
     this.#plan = plan;

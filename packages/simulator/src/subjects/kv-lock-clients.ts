@@ -116,8 +116,11 @@ export class KvLockClients {
     const { signal } = this.#end;
     await client.leases.revoke(lock.lease, { signal });
     await delay(runtime, this.#ttlMs, signal);
-    if (lock.signal.aborted) return;
-    violated('revoked-lease-noticed', `a lock is relied on ${this.#ttlMs} ms after its lease was revoked`);
+    const late = `${this.#ttlMs} ms after its lease was revoked`;
+    if (!lock.signal.aborted) violated('revoked-lease-noticed', `a lock is relied on ${late}`);
+    // A lock also ends with its key. The owner of a plain lease learns of its end only from a keep-alive.
+    const ttlMs = await client.leases.keepAlive(lock.lease, { signal });
+    if (ttlMs !== 0) violated('revoked-lease-noticed', `the keep-alive of a lock succeeds ${late}`);
   }
 
   async #deleteKey(lock: Lock, client: FlotillaClient, runtime: VirtualRuntime): Promise<void> {

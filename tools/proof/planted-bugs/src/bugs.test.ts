@@ -17,6 +17,13 @@ describe('every planted bug', () => {
     }
   });
 
+  test.each(ALL_BUGS)('$name: its patches use only private members that exist', ({ patches }) => {
+    for (const { file, replace } of patches) {
+      const text = readFileSync(join(root, file), 'utf8');
+      expect(replace.match(/this\.#\w+/g)?.filter((member) => !text.includes(member)) ?? []).toEqual([]);
+    }
+  });
+
   test('has a unique name, a source, an effect and an expected invariant', () => {
     expect(new Set(ALL_BUGS.map(({ name }) => name)).size).toBe(ALL_BUGS.length);
     for (const { name, seen, effect, expected } of ALL_BUGS) {

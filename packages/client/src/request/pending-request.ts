@@ -78,6 +78,8 @@ export class PendingRequest implements LinkRequest {
   session: ClientSession<PendingRequest> | undefined = undefined;
   sequence = 0;
   lastError: FlotillaError | undefined = undefined;
+  /** The node that refused the last attempt as not ready, or 0. */
+  notReadyNode = 0;
   /** The timer of the next attempt. */
   retryTimer: Timer | undefined = undefined;
   /** Removes the listener from the caller's signal. */

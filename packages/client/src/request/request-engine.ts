@@ -103,7 +103,7 @@ export class RequestEngine implements RequestOwner {
       const leader = this.#view.leaderOf(request.group);
       if (leader === undefined) continue;
       // The leader is still the node that was not ready, so the backoff applies.
-      if (leader.node === request.targetNode && request.lastError?.code === 'NotReady') continue;
+      if (leader.node === request.notReadyNode) continue;
       request.retryTimer?.cancel();
       this.#attempt(request);
     }
@@ -210,6 +210,7 @@ export class RequestEngine implements RequestOwner {
   failed(request: PendingRequest, error: FlotillaError, sent: boolean): void {
     request.link = undefined;
     request.attemptDeadline = Infinity;
+    request.notReadyNode = error.code === 'NotReady' ? request.targetNode : 0;
     // A lost quorum explains more than the errors that the other replicas then report.
     if (request.lastError?.code !== 'QuorumLost' || !isUnspecific(error)) request.lastError = error;
     const unknown = sent && error.outcome === 'unknown' && request.spec.kind === 'write';

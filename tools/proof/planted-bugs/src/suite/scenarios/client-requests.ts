@@ -1,5 +1,6 @@
 import { failingEntry, putEntry } from './kv-operations.js';
-import { GROUP, type Scenarios } from './scenario.js';
+import { GROUP } from './scenario-run.js';
+import type { Scenarios } from './scenario.js';
 
 export const CLIENT_SCENARIOS: Scenarios = {
   // Thesis, section 6.3; RedisRaft #13. Writes arrive and are applied, but their answers are lost and the connections

@@ -1,6 +1,6 @@
 import type { SimulatedNode } from '@flotilla/simulator';
-import { expect, GROUP, type Scenarios } from './scenario.js';
-import { isLogWrite, leads, progressOf, statusOf } from './scenario-run.js';
+import { expect, GROUP, isLogWrite, leads, progressOf, statusOf } from './scenario-run.js';
+import type { Scenarios } from './scenario.js';
 
 /** Shorter than the pause of the leader balancer after a node has returned (virtual ms). */
 const RESTART_MS = 400;

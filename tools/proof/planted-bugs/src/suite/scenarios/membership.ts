@@ -1,6 +1,6 @@
 import type { SimulatedNode } from '@flotilla/simulator';
-import { expect, type Scenario, type Scenarios } from './scenario.js';
-import { hasLearner, hasUnapplied, idOf, isLogWrite, statusOf } from './scenario-run.js';
+import { expect, hasLearner, hasUnapplied, idOf, isLogWrite, statusOf } from './scenario-run.js';
+import type { Scenario, Scenarios } from './scenario.js';
 
 const FOUR_MACHINES: Pick<Scenario, 'nodes' | 'config'> = { nodes: 4, config: { replicationFactor: 3 } };
 

@@ -5,8 +5,8 @@ import { ELECTION_SCENARIOS } from './elections.js';
 import { MEMBERSHIP_SCENARIOS } from './membership.js';
 import { READ_SCENARIOS } from './reads.js';
 import { REPLICATION_SCENARIOS } from './replication.js';
-import { type Scenario, type Scenarios, UnmetExpectation } from './scenario.js';
-import { ScenarioRun } from './scenario-run.js';
+import { UnmetExpectation, ScenarioRun } from './scenario-run.js';
+import type { Scenario, Scenarios } from './scenario.js';
 import { SNAPSHOT_SCENARIOS } from './snapshots.js';
 import { SPLIT_SCENARIOS } from './splits.js';
 

@@ -1,7 +1,7 @@
 import { connectKvClient, type SimulatedNode } from '@flotilla/simulator';
 import { putEntry } from './kv-operations.js';
-import { expect, GROUP, NO_COMPACTION, type Scenarios } from './scenario.js';
-import { idOf, isLogWrite, progressOf, type ScenarioRun, statusOf } from './scenario-run.js';
+import { expect, GROUP, idOf, isLogWrite, progressOf, type ScenarioRun, statusOf } from './scenario-run.js';
+import { NO_COMPACTION, type Scenarios } from './scenario.js';
 
 const READER = 'reader';
 

@@ -1,6 +1,6 @@
 import { putEntry } from './kv-operations.js';
-import { expect, GROUP, NO_COMPACTION, type Scenarios } from './scenario.js';
-import { progressOf, type ScenarioRun } from './scenario-run.js';
+import { expect, GROUP, progressOf, type ScenarioRun } from './scenario-run.js';
+import { NO_COMPACTION, type Scenarios } from './scenario.js';
 
 export const REPLICATION_SCENARIOS: Scenarios = {
   // Raft paper, figure 8, with five machines.

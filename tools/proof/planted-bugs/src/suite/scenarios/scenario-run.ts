@@ -1,5 +1,17 @@
 import type { SimulatedCluster, SimulatedNode } from '@flotilla/simulator';
-import { expect, GROUP } from './scenario.js';
+
+/** The data group that scenarios are about. */
+export const GROUP = 1;
+
+/** Thrown when an expectation of the scenario itself does not hold. It ends the steps, but not the run. */
+export class UnmetExpectation extends Error {
+  override readonly name = 'UnmetExpectation';
+}
+
+/** @throws {UnmetExpectation} with this text, unless the condition holds */
+export function expect(holds: boolean, otherwise: string): asserts holds {
+  if (!holds) throw new UnmetExpectation(otherwise);
+}
 
 type GroupStatus = ReturnType<SimulatedNode['node']['groupStatus']>;
 type DiskCall = Parameters<NonNullable<SimulatedNode['disk']['onCall']>>[0];

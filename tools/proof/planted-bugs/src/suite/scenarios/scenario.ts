@@ -23,18 +23,5 @@ export interface Scenario {
 /** Scenarios by their names, which are in kebab-case. */
 export type Scenarios = Readonly<Record<string, Scenario>>;
 
-/** The data group that scenarios are about. */
-export const GROUP = 1;
-
 /** A configuration under which no log is compacted during a scenario. */
 export const NO_COMPACTION: PlannedConfig = { compaction: { entries: 100_000 } };
-
-/** Thrown when an expectation of the scenario itself does not hold. It ends the steps, but not the run. */
-export class UnmetExpectation extends Error {
-  override readonly name = 'UnmetExpectation';
-}
-
-/** @throws {UnmetExpectation} with this text, unless the condition holds */
-export function expect(holds: boolean, otherwise: string): asserts holds {
-  if (!holds) throw new UnmetExpectation(otherwise);
-}

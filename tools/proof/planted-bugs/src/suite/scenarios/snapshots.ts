@@ -1,8 +1,8 @@
 import type { SimulatedNode } from '@flotilla/simulator';
 import { kvRevisionOf } from '@flotilla/simulator/internal';
 import { compactEntry, putEntry } from './kv-operations.js';
-import { expect, GROUP, NO_COMPACTION, type Scenarios } from './scenario.js';
-import { hasLearner, hasUnapplied, isLogWrite, progressOf, type ScenarioRun } from './scenario-run.js';
+import { expect, GROUP, hasLearner, hasUnapplied, isLogWrite, progressOf, type ScenarioRun } from './scenario-run.js';
+import { NO_COMPACTION, type Scenarios } from './scenario.js';
 
 /** Number of entries that only the deposed leader has. */
 const TAIL = 200;

@@ -1,8 +1,8 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { vshardOfKey } from '@flotilla/routing';
 import type { SimulatedNode } from '@flotilla/simulator';
-import { GROUP, type Scenario, type Scenarios } from './scenario.js';
-import { idOf, type ScenarioRun } from './scenario-run.js';
+import { GROUP, idOf, type ScenarioRun } from './scenario-run.js';
+import type { Scenario, Scenarios } from './scenario.js';
 
 const TWO_GROUPS: Omit<Scenario, 'play'> = {
   faultsMs: 15_000,

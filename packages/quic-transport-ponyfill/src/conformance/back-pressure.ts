@@ -76,7 +76,7 @@ export function backPressureTests(test: SuiteTest): void {
             for (let at = 0; at < bytes; at += 30_000) {
               // Do not await each write, so that the stream's own queue fills.
               await writer.ready;
-              writer.write(patternBytes(Math.min(30_000, bytes - at), stream, at)).catch(() => undefined); // close() says so
+              writer.write(patternBytes(Math.min(30_000, bytes - at), stream, at)).catch(() => undefined); // close() reports a failure
             }
             await writer.close();
           })();

@@ -1,7 +1,8 @@
 export { connect, type ConnectOptions } from './connect.js';
 export type { Credentials } from './credentials.js';
 export { type EmbeddedServer, serve, type ServeOptions } from '@flotilla/node';
-export { replicate, type ReplicateOptions } from './replicate.js';
+export { replicate } from './replicate.js';
+export type { ReplicateOptions } from './replicate-bytes.js';
 export { vshardOfKey } from './vshard-of-key.js';
 export {
   CLUSTER_SETTINGS,

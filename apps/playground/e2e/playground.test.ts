@@ -112,18 +112,18 @@ describe.skipIf(findChromium() === undefined)('a live cluster in a page', () => 
     pages?.[Symbol.dispose]();
   });
 
-  test('a healthy cluster of three stores keys, and shows no message as lost', async () => {
-    const fromMs = await page.evaluate(() => flotilla.live.now());
-    // Longer than a message may take before it counts as lost.
-    for (const value of ['1', '2', '3']) await put(page, 'counted', value);
-    const lost = await page.evaluate(
-      (since) => flotilla.live.record.flights.filter(({ isLost, sentMs }) => isLost && sentMs > since),
-      fromMs,
-    );
-    expect(lost).toEqual([]);
-  });
-
   test('a visitor breaks the cluster in every way, and it keeps its keys', async () => {
+    await step('a healthy cluster of three stores keys, and shows no message as lost', async () => {
+      const fromMs = await page.evaluate(() => flotilla.live.now());
+      // Longer than a message may take before it counts as lost.
+      for (const value of ['1', '2', '3']) await put(page, 'counted', value);
+      const lost = await page.evaluate(
+        (since) => flotilla.live.record.flights.filter(({ isLost, sentMs }) => isLost && sentMs > since),
+        fromMs,
+      );
+      expect(lost).toEqual([]);
+    });
+
     await step('the leader crashes, another is elected, and the old one restarts', async () => {
       const killed = await leader(page);
       await act(page, killed, 'Crash it');

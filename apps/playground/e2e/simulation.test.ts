@@ -7,6 +7,10 @@ import { OpenBrowser } from './open-browser.js';
 
 declare const flotilla: { readonly player: Player };
 
+/** These show cut links, learners and several groups. scenarios.node.test.ts plays all scenarios without a page. */
+const SAMPLE = ['cut-off', 'growth', 'many-groups'];
+const SCENARIOS = [...SCENARIO_TITLES].filter(([id]) => process.env['FLOTILLA_FULL'] === '1' || SAMPLE.includes(id));
+
 /** The state of one server, as the page or the trace describes it. */
 interface ServerState {
   readonly node: string;
@@ -84,32 +88,29 @@ describe.skipIf(findChromium() === undefined)('simulated servers in a page', () 
     await browser?.[Symbol.asyncDispose]();
   });
 
-  test.each([...SCENARIO_TITLES])(
-    'scenario %s: at each step the page matches the simulator’s trace',
-    async (id, title) => {
-      const page = await browser.open('', { reducedMotion: 'reduce' });
-      await page.getByRole('button', { name: title }).click();
-      await page.waitForFunction((open) => {
-        const { subject, isWaiting } = flotilla.player;
-        return subject.kind === 'scenario' && subject.id === open && !isWaiting;
-      }, id);
-      const steps = await page.evaluate(() => flotilla.player.record.steps.map(({ says }) => says));
-      for (const [at, says] of steps.entries()) {
-        await page
-          .getByTestId('step')
-          .filter({ hasText: `${at + 1} of ${steps.length}` })
-          .waitFor();
-        expect(await page.getByTestId('story').textContent()).toContain(says);
-        const shown = await shownByPage(page);
-        expect(shown.length).toBeGreaterThan(0);
-        expect(shown).toEqual(await shownByTrace(page));
-        if (at < steps.length - 1) await page.getByRole('button', { name: 'Next', exact: true }).click();
-      }
-      // Each scenario ends in free play.
-      await page.getByTestId('choice').waitFor();
-      await page.context().close();
-    },
-  );
+  test.each(SCENARIOS)('scenario %s: at each step the page matches the simulator’s trace', async (id, title) => {
+    const page = await browser.open('', { reducedMotion: 'reduce' });
+    await page.getByRole('button', { name: title }).click();
+    await page.waitForFunction((open) => {
+      const { subject, isWaiting } = flotilla.player;
+      return subject.kind === 'scenario' && subject.id === open && !isWaiting;
+    }, id);
+    const steps = await page.evaluate(() => flotilla.player.record.steps.map(({ says }) => says));
+    for (const [at, says] of steps.entries()) {
+      await page
+        .getByTestId('step')
+        .filter({ hasText: `${at + 1} of ${steps.length}` })
+        .waitFor();
+      expect(await page.getByTestId('story').textContent()).toContain(says);
+      const shown = await shownByPage(page);
+      expect(shown.length).toBeGreaterThan(0);
+      expect(shown).toEqual(await shownByTrace(page));
+      if (at < steps.length - 1) await page.getByRole('button', { name: 'Next', exact: true }).click();
+    }
+    // Each scenario ends in free play.
+    await page.getByTestId('choice').waitFor();
+    await page.context().close();
+  });
 
   test('a scenario plays automatically', async () => {
     const page = await browser.open();

@@ -5,11 +5,11 @@ import { connect, pipelined, type TestClient } from './harness/client.js';
 import { CountingLoad } from './harness/counters.js';
 import { wordList } from './harness/words.js';
 
-const KEYS = 100_000;
+const KEYS = process.env['FLOTILLA_FULL'] === '1' ? 100_000 : 20_000;
 const AT_ONCE = 1_024;
 const ELECTION_TIMEOUT_MS = 500;
 
-describe('three servers with 100,000 keys', () => {
+describe(`three servers with ${KEYS} keys`, () => {
   let folder: TemporaryFolder;
   let servers: Fleet;
   let connected: TestClient;
@@ -21,7 +21,8 @@ describe('three servers with 100,000 keys', () => {
   beforeAll(async () => {
     folder = await temporaryFolder();
     servers = await Fleet.start(join(folder.path, 'cluster'), {
-      settings: { electionTimeoutMs: ELECTION_TIMEOUT_MS },
+      // Each of the eight groups takes a snapshot while the keys are written.
+      settings: { electionTimeoutMs: ELECTION_TIMEOUT_MS, compactionEntries: KEYS / 10 },
     });
     connected = await connect(servers.endpoints);
     await pipelined(KEYS, AT_ONCE, async (place) => {

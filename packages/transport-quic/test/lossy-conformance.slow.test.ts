@@ -15,7 +15,7 @@ function patient(limits: Partial<TransportLimits>): Partial<TransportLimits> {
   return { ...limits, handshakeTimeoutMs: given === undefined ? 20_000 : 8 * given };
 }
 
-for (const percent of [1, 5]) {
+for (const percent of process.env['FLOTILLA_FULL'] === '1' ? [1, 5] : [5]) {
   describe(`QUIC that loses ${percent} % of its packets, and reorders the others`, () => {
     let proxies: ProxyProcess;
     beforeAll(async () => {

@@ -45,9 +45,11 @@ const config: KnipConfig = {
         'tools/build/{build,bundle}.mjs',
         'tools/lock/complete-lock.mjs',
         'vitest.config.ts',
+        'examples/*/{main,serve,server}.ts',
+        'examples/**/*.test.ts',
         'tools/vitest/{seed-properties,*.test}.ts',
       ],
-      project: ['*.ts', 'tools/**/*.{ts,mjs}'],
+      project: ['*.ts', '{tools,examples}/**/*.{ts,mjs}'],
       // Only the bundle imports these; its build compares them with those of the bundled packages.
       ignoreDependencies: [...Object.keys(manifestAt('package.json').dependencies ?? {}), ...FOUND_BY_PATH],
     },

@@ -109,7 +109,7 @@ const E2E: ProjectOptions = { testTimeout: 240_000, hookTimeout: 240_000, maxWor
 const e2e = processTests({
   ...E2E,
   name: 'e2e',
-  include: ['{packages,apps,tools/proof}/*/e2e/**/*.test.ts'],
+  include: ['{packages,apps,tools/proof}/*/e2e/**/*.test.ts', 'examples/**/*.test.ts'],
   exclude: [SMOKE],
   env: { FLOTILLA_E2E_RUNTIMES: process.env['FLOTILLA_E2E_RUNTIMES'] ?? 'node,node,deno' },
 });

@@ -1,3 +1,9 @@
 export * from '@flotilla/testing';
-export { VirtualWorld } from '@flotilla/runtime/virtual';
+export { type Prng, VirtualWorld } from '@flotilla/runtime/virtual';
+export {
+  type SimulateByteMachineOptions,
+  simulateMachine,
+  type SimulateMachineResult,
+  SimulationFailure,
+} from '@flotilla/simulator';
 export { MemoryNetwork } from '@flotilla/transport/memory';

@@ -35,7 +35,8 @@ const deterministic = linesOf(
     .filter((path) =>
       /^packages\/(?!(runtime|quic-transport-ponyfill|storage-node|node\/src\/certificates)\/)[^/]+\/src\//.test(path),
     )
-    .filter((path) => !/\.test\.ts$|\/testdata\//.test(path)),
+    // The simulator names these sources when it finds them in a user's machine.
+    .filter((path) => !/\.test\.ts$|\/testdata\/|\/outside-reads\.ts$/.test(path)),
 ).filter(({ text }) => !/^\s*(\*|\/\/|\/\*)/.test(text));
 
 test.each([

@@ -12,7 +12,8 @@ const LAYERS = [
   ['kv'],
   ['client'],
   ['testing', 'node'],
-  ['simulator', 'flotilla'],
+  ['simulator'],
+  ['flotilla'],
 ];
 /** Transports and storage engines are passed in by apps, by users, and by the packages that assemble a server. */
 const PASSED_IN = LAYERS[2];

@@ -13,8 +13,8 @@ const manifestAt = (path: string): Manifest => JSON.parse(readFileSync(path, 'ut
 
 /** Besides `flotilla.entries` of package.json: what a test, a script or a benchmark bundles or starts by itself. */
 const STARTED_BY_PATH: Record<string, readonly string[]> = {
-  'apps/playground': ['src/{main,console/main}.tsx!', 'src/simulated/record-opening.ts!', 'examples/*/*.ts!'],
-  'apps/server': ['build-console.mjs'],
+  'apps/playground': ['src/main.tsx!', 'src/simulated/record-opening.ts!', 'examples/*/*.ts!'],
+  'packages/node': ['build-console.mjs'],
   'packages/quic-transport-ponyfill': ['test/browser-servers.ts', 'test/processes/typescript-imports.mjs'],
   'packages/storage-node': ['test/{appending,owning}-child.ts'],
   'tools/checks': ['src/pack-once.mjs'],
@@ -27,8 +27,8 @@ const FOUND_BY_PATH = ['@arethetypeswrong/cli', '@currentspace/http3', 'workerd'
 
 /** Dependencies that only a bundle imports. */
 const BUNDLED: Record<string, string[]> = {
-  'apps/server': ['prom-client'],
   'packages/linearizability': ['@flotilla/bytes'],
+  'packages/node': ['@flotilla/console'],
 };
 
 const workspaces = globSync('{packages,apps,tools,tools/proof}/*/package.json').map((path) => {

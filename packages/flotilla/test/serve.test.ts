@@ -36,6 +36,18 @@ describe('serve and connect', () => {
     await Promise.all(servers.map((server) => server.stop()));
   });
 
+  test('with http, a server answers health checks and metrics until it stops', async () => {
+    const [listen, http] = [`ws://127.0.0.1:${await freePort()}`, `http://127.0.0.1:${await freePort()}`];
+    await expect(serve({ folder, listen, allowedHosts: ['a.example'] })).rejects.toThrow('needs the option http');
+    await expect(serve({ folder, listen, http: listen })).rejects.toThrow('must be a URL such as http://');
+    await using server = await serve({ folder, listen, http, numGroups: 1 });
+    await server.ready();
+    expect(await (await fetch(`${http}/status`)).json()).toMatchObject({ http, lifecycle: 'ready' });
+    expect(await (await fetch(`${http}/metrics`)).text()).toContain('flotilla_node_info');
+    await server.stop();
+    await expect(fetch(`${http}/livez`)).rejects.toThrow('fetch failed');
+  });
+
   test('a misspelt option of connect is refused, and names the right ones', async () => {
     const refusal = {
       code: 'InvalidConfig',

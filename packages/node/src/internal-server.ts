@@ -1,6 +1,7 @@
-// For `flotilla serve` only. These names may change in any release.
-export { GIVEN_HEAP_VARIABLE, memoryCheck, type MemoryStatus } from './server/data-memory.js';
-export { type HostStatus, openNode, type OpenNode } from './server/open-node.js';
-export { checkAddress } from './server/preconditions.js';
+// For `flotilla serve` and `replicate` only. These names may change in any release.
+export type { ServerStatus } from './http/host-status.js';
+export { GIVEN_HEAP_VARIABLE } from './server/data-memory.js';
+export { isRemoved, type OpenNode } from './server/open-node.js';
 export { type ServerConfig, validateConfig } from './server/server-config.js';
+export { startNode } from './server/start-node.js';
 export { readServerIdentity } from './server/tls.js';

@@ -15,6 +15,7 @@ export {
 export { requireServePermissions } from './deno/serve-permissions.js';
 export { parsePath, PATH_HOST, type PathHost } from './files/parse-path.js';
 export { readPemFile, readTextFile } from './files/read-text.js';
+export { parseAllowedHosts, parseHttpAddress } from './http/http-address.js';
 export { createLogger, LOG_LEVELS, type Logger } from './log/logger.js';
 export { printable, printableJson } from './log/printable.js';
 export { bindError } from './server/preconditions.js';

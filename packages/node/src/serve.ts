@@ -5,19 +5,21 @@ import {
   checkOptions,
   FLAG,
   FUNCTION,
+  invalidConfig,
   LIST,
   oneOf,
   PATH,
   record,
   type Rules,
+  TEXT,
   WHOLE,
 } from '@flotilla/errors/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
-import { CleanupStack } from './cleanup-stack.js';
 import { parsePath } from './files/parse-path.js';
+import { parseAllowedHosts } from './http/http-address.js';
 import { createLogger, LOG_LEVELS, type LogLevel } from './log/logger.js';
-import { openNode } from './server/open-node.js';
-import { type ServerConfig, validateConfig } from './server/server-config.js';
+import type { ServerConfig } from './server/server-config.js';
+import { startNode } from './server/start-node.js';
 
 /** Options for `serve`: those of the node, and what its process needs. */
 export interface ServeOptions extends Omit<ClusterNodeConfig, 'listen' | 'seeds'> {
@@ -39,6 +41,13 @@ export interface ServeOptions extends Omit<ClusterNodeConfig, 'listen' | 'seeds'
   readonly allowPlain?: boolean;
   /** Origins of the pages that may connect (default none). */
   readonly allowedOrigins?: readonly string[];
+  /**
+   * Address of `/livez`, `/readyz`, `/metrics`, `/status` and `/console`, such as `http://127.0.0.1:7201` (default:
+   * none). Anybody who can reach it can read them.
+   */
+  readonly http?: string;
+  /** Host names that requests to `http` may use besides addresses and localhost; `*` allows all. */
+  readonly allowedHosts?: readonly string[];
   /** Memory that the data may take, in bytes (default: from the memory of the process; 0: no quota). */
   readonly quotaBytes?: number;
   /** Receives the log, line by line (default: no log). */
@@ -63,6 +72,8 @@ const RULES: Rules = {
   tls: PATH,
   allowPlain: FLAG,
   allowedOrigins: LIST,
+  http: TEXT,
+  allowedHosts: LIST,
   quotaBytes: WHOLE,
   log: FUNCTION,
   logLevel: oneOf(...LOG_LEVELS),
@@ -78,38 +89,33 @@ export async function serve(options: ServeOptions): Promise<EmbeddedServer> {
   check('folder', record('options', options)['folder'], PATH);
   checkOptions(options, RULES);
   const config = embeddedConfig(options);
-  validateConfig(config);
-  const startedAt = systemRuntime.now();
   const logger = createLogger({
     level: config.logLevel,
     format: config.logFormat,
     write: options.log ?? (() => undefined),
     wallClock: () => systemRuntime.wallClock(),
   });
-  const open = await openNode(config, { logger, startedAt, http: '' });
+  const { open, stop } = await startNode(config, { logger });
   const { node } = open;
-  const stack = new CleanupStack();
-  stack.use(open);
-  stack.defer(async () => void (await node.handOver()));
-  let stopping: Promise<void> | undefined;
-  const stop = (): Promise<void> => (stopping ??= stack[Symbol.asyncDispose]());
   return { node, ready: (signal) => node.whenReady(signal), stop, [Symbol.asyncDispose]: stop };
 }
 
 function embeddedConfig(options: ServeOptions): ServerConfig {
-  const { folder, listen, seeds, tls, allowPlain, allowedOrigins, quotaBytes, log: _log, logLevel, ...node } = options;
+  const { folder, listen, seeds, tls, allowPlain, allowedOrigins, quotaBytes, log: _log, logLevel, ...rest } = options;
+  const { http, allowedHosts, ...node } = rest;
+  if (http === undefined && allowedHosts !== undefined) throw invalidConfig('allowedHosts', 'needs the option http');
   const addresses = typeof listen === 'string' ? [listen] : listen;
   const tlsFolder = tls === undefined ? undefined : parsePath(tls, 'tls');
   return {
     node: { ...node, listen: addresses, seeds: seeds ?? addresses },
-    http: '',
-    allowedHosts: [],
+    http: http ?? '',
+    allowedHosts: parseAllowedHosts(allowedHosts ?? []),
     dataFolder: resolve(parsePath(folder, 'folder')),
     dataMount: undefined,
     rejoinAfterRemoval: false,
     // The event loop belongs to the program around the server.
     blockingWrites: false,
-    given: new Set(),
+    given: new Set(Object.entries(node).flatMap(([name, value]) => (value === undefined ? [] : name))),
     tls:
       tlsFolder === undefined
         ? undefined

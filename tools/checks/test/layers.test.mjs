@@ -9,7 +9,7 @@ const LAYERS = [
   ['wire', 'transport', 'storage', 'routing', 'linearizability', 'quic-transport-ponyfill'],
   ['transport-ws', 'transport-quic', 'transport-message-port', 'storage-node', 'storage-browser'],
   ['cluster'],
-  ['kv'],
+  ['kv', 'console'],
   ['client'],
   ['testing', 'node'],
   ['simulator'],

@@ -1,12 +1,12 @@
 import { FlotillaClient } from '@flotilla/client';
+import { linkKey } from '@flotilla/console/run/cluster-state';
+import type { ClientCall, RunEvent } from '@flotilla/console/run/run-event';
+import type { Action } from '@flotilla/console/run/run-plan';
+import { RunRecord } from '@flotilla/console/run/run-record';
 import { delay } from '@flotilla/runtime';
 import { systemRuntime as runtime } from '@flotilla/runtime/system';
 import { type HubLink, hubRendezvous, messagePortTransport, PortHub } from '@flotilla/transport-message-port';
 import { callClient } from '../run/call-client.js';
-import { linkKey } from '../run/cluster-state.js';
-import type { ClientCall, RunEvent } from '../run/run-event.js';
-import type { Action } from '../run/run-plan.js';
-import { RunRecord } from '../run/run-record.js';
 import { RunRecorder } from '../simulated/run-recorder.js';
 import type { NodeRequest, NodeReport } from './node-messages.js';
 

@@ -1,14 +1,14 @@
+import { leaderOf } from '@flotilla/console/run/cluster-state';
+import type { Action } from '@flotilla/console/run/run-plan';
+import { type Choice, Ring } from '@flotilla/console/view/ring';
+import { TimeLine } from '@flotilla/console/view/time-line';
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { leaderOf } from '../run/cluster-state.js';
-import type { Action } from '../run/run-plan.js';
 import { type Abilities, ChoicePanel } from '../view/choice-panel.js';
 import { ClientPanel } from '../view/client-panel.js';
 import { EventList } from '../view/event-list.js';
 import { KeyMap } from '../view/key-map.js';
 import { Logs } from '../view/logs.js';
-import { type Choice, Ring } from '../view/ring.js';
-import { TimeLine } from '../view/time-line.js';
 import { LiveCluster } from './live-cluster.js';
 import { takePlace } from './place.js';
 import { type Availability, availabilityOf } from '../run/availability.js';

@@ -1,5 +1,5 @@
-import type { RunEvent } from '../run/run-event.js';
-import type { RunSetup } from '../run/run-plan.js';
+import type { RunEvent } from '@flotilla/console/run/run-event';
+import type { RunSetup } from '@flotilla/console/run/run-plan';
 
 /** A scenario that was played when the page was built. */
 export interface RecordedScenario {

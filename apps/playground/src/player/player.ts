@@ -1,5 +1,5 @@
-import { RunRecord, type Step } from '../run/run-record.js';
-import { type Action, ACTION_STEP_MS, type RunPlan, type RunSetup } from '../run/run-plan.js';
+import { type Action, ACTION_STEP_MS, type RunPlan, type RunSetup } from '@flotilla/console/run/run-plan';
+import { RunRecord, type Step } from '@flotilla/console/run/run-record';
 import type { Opening } from './opening.js';
 import type { RunRequest, RunReport } from '../simulated/worker-messages.js';
 

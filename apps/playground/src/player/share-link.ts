@@ -1,4 +1,4 @@
-import { parsePlan, planText, type RunPlan } from '../run/run-plan.js';
+import { parsePlan, planText, type RunPlan } from '@flotilla/console/run/run-plan';
 import type { Player } from './player.js';
 
 /** The scenario or plan in the URL of the page. */

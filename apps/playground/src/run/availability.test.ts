@@ -1,6 +1,6 @@
+import { type ClusterState, EMPTY_STATE, stateAfter } from '@flotilla/console/run/cluster-state';
+import type { ProcessState, Role, RunEvent } from '@flotilla/console/run/run-event';
 import { describe, expect, test } from 'vitest';
-import { type ClusterState, EMPTY_STATE, stateAfter } from './cluster-state.js';
-import type { ProcessState, Role, RunEvent } from './run-event.js';
 import { lostMachines, availabilityOf } from './availability.js';
 
 /** Three servers with one group. */

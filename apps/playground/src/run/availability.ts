@@ -1,4 +1,4 @@
-import { type ClusterState, leaderOf } from './cluster-state.js';
+import { type ClusterState, leaderOf } from '@flotilla/console/run/cluster-state';
 
 /** Describes whether a cluster can serve requests now. */
 export interface Availability {

@@ -1,6 +1,6 @@
 import type { FlotillaClient } from '@flotilla/client';
+import type { CallOutcome, ClientCall } from '@flotilla/console/run/run-event';
 import { isFlotillaError } from '@flotilla/errors';
-import type { CallOutcome, ClientCall } from './run-event.js';
 
 /** Sends a visitor's call by a real client. Resolves to what became of it, whatever that is. */
 export async function callClient(

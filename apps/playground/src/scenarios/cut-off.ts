@@ -1,4 +1,4 @@
-import { leaderOf, leadersOf } from '../run/cluster-state.js';
+import { leaderOf, leadersOf } from '@flotilla/console/run/cluster-state';
 import { GROUP, hasWrite, knowsCommitted, roleOf, type Scenario } from './scenario.js';
 
 /** A leader without a majority cannot commit, and its entries are overwritten (Raft paper, figure 7). */

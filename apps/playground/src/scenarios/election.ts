@@ -1,4 +1,4 @@
-import { leaderOf } from '../run/cluster-state.js';
+import { leaderOf } from '@flotilla/console/run/cluster-state';
 import { GROUP, knowsCommitted, roleOf, type Scenario } from './scenario.js';
 
 /** Leaders die, and others take over (Raft paper, section 5.2). */

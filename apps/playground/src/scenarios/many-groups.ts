@@ -1,4 +1,4 @@
-import { leaderOf, type ClusterState } from '../run/cluster-state.js';
+import { leaderOf, type ClusterState } from '@flotilla/console/run/cluster-state';
 import type { Scenario } from './scenario.js';
 
 const GROUPS = 6;

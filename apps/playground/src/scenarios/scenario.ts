@@ -1,6 +1,6 @@
-import type { ClusterState } from '../run/cluster-state.js';
-import type { CallOutcome, MessageKind } from '../run/run-event.js';
-import type { Action, RunSetup } from '../run/run-plan.js';
+import type { ClusterState } from '@flotilla/console/run/cluster-state';
+import type { CallOutcome, MessageKind } from '@flotilla/console/run/run-event';
+import type { Action, RunSetup } from '@flotilla/console/run/run-plan';
 
 /** A story played by real nodes. Each sentence appears when the run reaches it, and uses the names of this run. */
 export interface Scenario {

@@ -1,6 +1,6 @@
+import type { RunEvent } from '@flotilla/console/run/run-event';
+import { RunRecord } from '@flotilla/console/run/run-record';
 import { describe, expect, test } from 'vitest';
-import type { RunEvent } from '../run/run-event.js';
-import { RunRecord } from '../run/run-record.js';
 import { VirtualRun } from '../simulated/virtual-run.js';
 import { playScenario } from '../simulated/virtual-stage.js';
 import { SCENARIO_TITLES } from './scenario-titles.js';

@@ -1,4 +1,4 @@
-import { leaderOf } from '../run/cluster-state.js';
+import { leaderOf } from '@flotilla/console/run/cluster-state';
 import { GROUP, roleOf, type Scenario } from './scenario.js';
 
 /** Two candidates at once, and no majority for either (Raft paper, section 5.2). */

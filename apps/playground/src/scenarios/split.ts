@@ -1,7 +1,7 @@
 import { utf8Encode } from '@flotilla/bytes';
+import { type ClusterState, leaderOf } from '@flotilla/console/run/cluster-state';
+import { ACTION_STEP_MS } from '@flotilla/console/run/run-plan';
 import { vshardOfKey } from '@flotilla/routing';
-import { type ClusterState, leaderOf } from '../run/cluster-state.js';
-import { ACTION_STEP_MS } from '../run/run-plan.js';
 import { GROUP, hasWrite, knowsCommitted, type Scenario, type Stage } from './scenario.js';
 
 const CHILD = 2;

@@ -1,5 +1,6 @@
 import { utf8Decode } from '@flotilla/bytes/internal';
 import { decodeSplitCommand } from '@flotilla/cluster/internal';
+import type { EntryKind, LoggedEntry } from '@flotilla/console/run/run-event';
 import { decodeCommand } from '@flotilla/kv/internal/protocol';
 import {
   asConfChangeV2,
@@ -11,7 +12,6 @@ import {
   EntryType,
 } from '@flotilla/raft-core';
 import { decodeSessionEnvelope } from '@flotilla/wire';
-import type { EntryKind, LoggedEntry } from '../run/run-event.js';
 
 /** Describes an entry in the log of a data group. */
 export function loggedEntry(entry: Entry, nameOf: (nodeId: number) => string): LoggedEntry {

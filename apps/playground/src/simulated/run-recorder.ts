@@ -1,8 +1,8 @@
+import { linkKey } from '@flotilla/console/run/cluster-state';
+import type { MessageKind, ReplicaFacts, Role, RunEvent } from '@flotilla/console/run/run-event';
+import type { LinkState } from '@flotilla/console/run/run-plan';
 import { type Message, MessageType, Role as CoreRole, type TraceEvent, TraceKind } from '@flotilla/raft-core';
 import { type Observation, ObservedCluster, type ObservedReplica, type Observer } from '@flotilla/simulator';
-import type { MessageKind, ReplicaFacts, Role, RunEvent } from '../run/run-event.js';
-import type { LinkState } from '../run/run-plan.js';
-import { linkKey } from '../run/cluster-state.js';
 import { loggedEntry } from './describe-command.js';
 
 const ROLES: Readonly<Record<CoreRole, Role>> = {

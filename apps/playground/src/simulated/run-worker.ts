@@ -1,4 +1,4 @@
-import { type RunPlan, type RunSetup, sameSetup } from '../run/run-plan.js';
+import { type RunPlan, type RunSetup, sameSetup } from '@flotilla/console/run/run-plan';
 import { SCENARIOS } from '../scenarios/scenarios.js';
 import type { RunRequest, RunReport } from './worker-messages.js';
 import { VirtualRun } from './virtual-run.js';

@@ -1,10 +1,10 @@
 import { FlotillaClient } from '@flotilla/client';
+import type { ClientCall, RunEvent } from '@flotilla/console/run/run-event';
+import type { Action, LinkState, RunSetup, TimedAction } from '@flotilla/console/run/run-plan';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { SimulatedCluster, Story } from '@flotilla/simulator';
 import { kvApplication } from '@flotilla/simulator/internal';
 import { callClient } from '../run/call-client.js';
-import type { ClientCall, RunEvent } from '../run/run-event.js';
-import type { Action, LinkState, RunSetup, TimedAction } from '../run/run-plan.js';
 import { RunRecorder } from './run-recorder.js';
 
 /** Times are those of the Raft paper: a message takes far less than an election timeout. */

@@ -1,6 +1,6 @@
-import { type ClusterState, EMPTY_STATE, leaderOf, stateAfter } from '../run/cluster-state.js';
-import type { CallOutcome, MessageKind, RunEvent } from '../run/run-event.js';
-import { type Action, ACTION_STEP_MS } from '../run/run-plan.js';
+import { type ClusterState, EMPTY_STATE, leaderOf, stateAfter } from '@flotilla/console/run/cluster-state';
+import type { CallOutcome, MessageKind, RunEvent } from '@flotilla/console/run/run-event';
+import { type Action, ACTION_STEP_MS } from '@flotilla/console/run/run-plan';
 import { GROUP, type Scenario, type Stage, StoryMissed } from '../scenarios/scenario.js';
 import { VirtualRun } from './virtual-run.js';
 

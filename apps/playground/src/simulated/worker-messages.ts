@@ -1,5 +1,5 @@
-import type { RunEvent } from '../run/run-event.js';
-import type { RunPlan, RunSetup } from '../run/run-plan.js';
+import type { RunEvent } from '@flotilla/console/run/run-event';
+import type { RunPlan, RunSetup } from '@flotilla/console/run/run-plan';
 
 /** A request from the page to the simulation worker. One with a higher number replaces all earlier ones. */
 export type RunRequest =

@@ -1,9 +1,9 @@
+import { type ClusterState, linkKey } from '@flotilla/console/run/cluster-state';
+import { messageWords } from '@flotilla/console/run/describe-messages';
+import type { EntryKind, LoggedEntry } from '@flotilla/console/run/run-event';
+import type { Action, LinkState } from '@flotilla/console/run/run-plan';
+import { type Choice, roleWord } from '@flotilla/console/view/ring';
 import type { VNode } from 'preact';
-import { type ClusterState, linkKey } from '../run/cluster-state.js';
-import { messageWords } from '../run/describe-messages.js';
-import type { EntryKind, LoggedEntry } from '../run/run-event.js';
-import type { Action, LinkState } from '../run/run-plan.js';
-import { type Choice, roleWord } from './ring.js';
 
 /** The actions that a kind of cluster supports. */
 export interface Abilities {

@@ -1,3 +1,5 @@
+import type { Action } from '@flotilla/console/run/run-plan';
+import type { RecordedCall } from '@flotilla/console/run/run-record';
 import {
   checkLinearizability,
   keyValue,
@@ -7,8 +9,6 @@ import {
 } from '@flotilla/linearizability';
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import type { RecordedCall } from '../run/run-record.js';
-import type { Action } from '../run/run-plan.js';
 
 const SHOWN_MAX = 8;
 const MODEL = keyValue();

@@ -1,7 +1,7 @@
+import { messageWords } from '@flotilla/console/run/describe-messages';
+import { isHeartbeat, type RunRecord } from '@flotilla/console/run/run-record';
+import type { Choice } from '@flotilla/console/view/ring';
 import type { VNode } from 'preact';
-import { messageWords } from '../run/describe-messages.js';
-import { isHeartbeat, type RunRecord } from '../run/run-record.js';
-import type { Choice } from './ring.js';
 
 const SHOWN_MAX = 5;
 /** Older messages are ignored (ms). */

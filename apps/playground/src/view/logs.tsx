@@ -1,9 +1,9 @@
+import type { ClusterState, ReplicaState } from '@flotilla/console/run/cluster-state';
+import type { LoggedEntry } from '@flotilla/console/run/run-event';
+import type { Choice } from '@flotilla/console/view/ring';
+import { termClass } from '@flotilla/console/view/term-colour';
+import { useWidth } from '@flotilla/console/view/use-width';
 import type { VNode } from 'preact';
-import type { ClusterState, ReplicaState } from '../run/cluster-state.js';
-import type { LoggedEntry } from '../run/run-event.js';
-import type { Choice } from './ring.js';
-import { termClass } from './term-colour.js';
-import { useWidth } from './use-width.js';
 
 const BOX_MIN_PX = 84;
 const NAME_PX = 44;

@@ -1,10 +1,12 @@
+import { leaderOf } from '@flotilla/console/run/cluster-state';
+import type { RunPlan } from '@flotilla/console/run/run-plan';
+import { type Choice, Ring } from '@flotilla/console/view/ring';
+import { TimeLine } from '@flotilla/console/view/time-line';
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { type Player } from '../player/player.js';
 import { addressOf } from '../player/share-link.js';
 import { useFrames, usePlayer } from '../player/use-player.js';
-import { leaderOf } from '../run/cluster-state.js';
-import type { RunPlan } from '../run/run-plan.js';
 import { SCENARIO_TITLES } from '../scenarios/scenario-titles.js';
 import { type Abilities, ChoicePanel } from './choice-panel.js';
 import { ClientPanel } from './client-panel.js';
@@ -12,9 +14,7 @@ import { Controls } from './controls.js';
 import { EventList } from './event-list.js';
 import { KeyMap } from './key-map.js';
 import { Logs } from './logs.js';
-import { type Choice, Ring } from './ring.js';
 import { StoryCard } from './story-card.js';
-import { TimeLine } from './time-line.js';
 
 /** The initial setup of free play. */
 const FREE_PLAY: RunPlan = { seed: 1, nodes: 3, groups: 1, preVote: true, actions: [] };

@@ -1,4 +1,4 @@
-import type { ServerStatus as FullStatus } from '../../src/serve/host-status.js';
+import type { ServerStatus as FullStatus } from '@flotilla/node/internal/server';
 
 // The fleet does not depend on the server, so it lacks the types of these fields.
 declare module '@flotilla/fleet' {

@@ -3,9 +3,9 @@ import type { ClusterLayout, FlotillaClient, GroupPage, GroupReplica, NodeAnswer
 import { FlotillaError } from '@flotilla/errors';
 import { timedOut, unreachable } from '@flotilla/errors/internal';
 import { readStoredPairs, writeStoredPair } from '@flotilla/kv/internal/protocol';
+import { silentEndpoints } from '@flotilla/node/internal/health';
 import { METADATA_GROUP, vshardOfKey } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
-import { silentEndpoints } from '../health/known-nodes.js';
 import { groupsText } from '../output/numbers.js';
 
 /** Options for `newestReplicas`. */

@@ -4,7 +4,7 @@ import { notReady } from '@flotilla/errors/internal';
 import { type BackupHead, type BackupMark, BackupWriter } from '@flotilla/kv/internal/backup';
 import { readStoredPairs } from '@flotilla/kv/internal/protocol';
 import { VERSION } from '@flotilla/node/internal';
-import { silentEndpoints } from '../health/known-nodes.js';
+import { silentEndpoints } from '@flotilla/node/internal/health';
 import type { BackupOutput } from './backup-output.js';
 import { type BackupSummary, type GroupSummary, summaryOf } from './backup-summary.js';
 import { newestReplicas, type NewestReplicasOptions, pagesOf } from './newest-replicas.js';

@@ -5,6 +5,8 @@ import { fileURLToPath } from 'node:url';
 import type { NodeAnswer } from '@flotilla/client';
 import { groupsOf } from '@flotilla/client/internal';
 import { denoHere } from '@flotilla/node/internal';
+import { clusterHealth, failures, groupList } from '@flotilla/node/internal/health';
+import type { ServerStatus } from '@flotilla/node/internal/server';
 import { Command } from 'commander';
 import { endpointsOf } from '../cli/endpoints.js';
 import { wholeNumber } from '../cli/flag-values.js';
@@ -14,12 +16,9 @@ import { fetchStatus, LocalServers } from '../dev/local-cluster.js';
 import { replaceLost } from '../dev/replace-lost.js';
 import { ExitCode } from '../errors/exit-code.js';
 import { ignoreInProject } from '../files/ignore-files.js';
-import { clusterHealth, failures } from '../health/cluster-health.js';
-import { groupList } from '../health/problem.js';
 import { errorLine, line } from '../output/print.js';
 import { progressBar } from '../output/progress.js';
 import { type Cell, groupCell, printTable } from '../output/table.js';
-import type { ServerStatus } from '../serve/host-status.js';
 
 const PROGRAM = fileURLToPath(new URL('../bin/flotilla.js', import.meta.url));
 /** How long a server that died is watched for a manual restart. */

@@ -1,10 +1,9 @@
 import type { GroupSummary } from '@flotilla/client';
 import { groupsOf } from '@flotilla/client/internal';
+import { clusterHealth, failures, idAndName, nodeNames, reportsOf } from '@flotilla/node/internal/health';
 import type { Command } from 'commander';
 import { clusterCommand, type ConnectionOptions } from '../cli/command-options.js';
 import { withClient } from '../cli/connection.js';
-import { clusterHealth, failures } from '../health/cluster-health.js';
-import { idAndName, nodeNames, reportsOf } from '../health/known-nodes.js';
 import { errorLine, json } from '../output/print.js';
 import { type Cell, NO_LEADER, printTable } from '../output/table.js';
 import { groupJson } from './status.js';

@@ -1,15 +1,14 @@
 import type { FlotillaAdmin, NodeReport } from '@flotilla/client';
 import { toFlotillaError, unreachable } from '@flotilla/errors/internal';
-import { isMissingPermission, printable } from '@flotilla/node/internal';
+import { isMissingPermission, parseHttpAddress, printable } from '@flotilla/node/internal';
 import type { Command } from 'commander';
 import { clusterCommand, type ConnectionOptions } from '../cli/command-options.js';
 import { withAdmin } from '../cli/connection.js';
 import { findLocalCluster } from '../dev/cluster-file.js';
 import { ExitCode } from '../errors/exit-code.js';
-import { type ClusterHealth, clusterHealth, failures } from '../health/cluster-health.js';
-import { parseHttpAddress } from '../http/http-address.js';
+import { clusterHealth, type ClusterHealth, failures } from '@flotilla/node/internal/health';
+import type { ServerStatus } from '@flotilla/node/internal/server';
 import { json, line, toned } from '../output/print.js';
-import type { ServerStatus } from '../serve/host-status.js';
 
 interface HealthOptions extends ConnectionOptions {
   readonly http?: string;

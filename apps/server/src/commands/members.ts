@@ -1,14 +1,13 @@
 import type { FlotillaClient, MemberReport } from '@flotilla/client';
 import { invalidArgument } from '@flotilla/errors/internal';
 import { certificateFacts, readCertificates } from '@flotilla/node/internal';
+import { numberRanges, withLiveness } from '@flotilla/node/internal/health';
 import type { Command } from 'commander';
 import { readText } from '../certificates/certificate-files.js';
 import { clusterCommand, commandGroup, type ConnectionOptions, givenTimeout } from '../cli/command-options.js';
 import { interruption, withClient } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';
 import { NotFound } from '../errors/exit-code.js';
-import { withLiveness } from '../health/known-nodes.js';
-import { numberRanges } from '../output/numbers.js';
 import { json, printResult } from '../output/print.js';
 import { withProgress } from '../output/progress.js';
 import { type Cell, printTable } from '../output/table.js';

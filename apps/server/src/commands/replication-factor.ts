@@ -1,10 +1,9 @@
 import type { FlotillaClient } from '@flotilla/client';
+import { clusterHealth, type Problem, type ProblemKind, problemText } from '@flotilla/node/internal/health';
 import type { Command } from 'commander';
 import { clusterCommand, type ConnectionOptions, givenTimeout } from '../cli/command-options.js';
 import { interruption, withClient } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';
-import { clusterHealth, problemText } from '../health/cluster-health.js';
-import type { Problem, ProblemKind } from '../health/problem.js';
 import { movesOf, newestReport } from '../moves/moves.js';
 import { confirmed, errorLine, json, line, warn } from '../output/print.js';
 import { withProgress } from '../output/progress.js';

@@ -1,4 +1,4 @@
-import { denoHere, parsePath } from '@flotilla/node/internal';
+import { denoHere, parseHttpAddress, parsePath } from '@flotilla/node/internal';
 import { readServerIdentity, validateConfig } from '@flotilla/node/internal/server';
 import { Command, Option } from 'commander';
 import { visibleEnvironment } from '../config/environment.js';
@@ -7,7 +7,6 @@ import { serveConfig } from '../config/serve-config.js';
 import { OTHER_VARIABLES, SERVE_SETTINGS } from '../config/serve-settings.js';
 import { flagOf, type Setting, variableOf } from '../config/setting.js';
 import { ExitCode } from '../errors/exit-code.js';
-import { parseHttpAddress } from '../http/http-address.js';
 import { line } from '../output/print.js';
 import { runServer } from '../serve/run-server.js';
 

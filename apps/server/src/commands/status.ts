@@ -1,12 +1,19 @@
 import type { GroupSummary, NodeAnswer } from '@flotilla/client';
 import { groupsOf } from '@flotilla/client/internal';
+import {
+  type ClusterHealth,
+  clusterHealth,
+  currentNodes,
+  latestReport,
+  nodeNames,
+  problemText,
+  releaseOf,
+  reportsOf,
+} from '@flotilla/node/internal/health';
 import type { Command } from 'commander';
 import { clusterCommand, type ConnectionOptions } from '../cli/command-options.js';
 import { statusesOf } from '../cli/connection.js';
 import { ExitCode } from '../errors/exit-code.js';
-import { type ClusterHealth, clusterHealth, problemText } from '../health/cluster-health.js';
-import { currentNodes, latestReport, nodeNames, reportsOf } from '../health/known-nodes.js';
-import { releaseOf } from '../health/node-problems.js';
 import { json, line } from '../output/print.js';
 import { type Cell, table } from '../output/table.js';
 

@@ -1,8 +1,7 @@
 import { relative, resolve } from 'node:path';
 import { invalidConfig } from '@flotilla/errors/internal';
-import { LOG_LEVELS } from '@flotilla/node/internal';
+import { LOG_LEVELS, parseAllowedHosts } from '@flotilla/node/internal';
 import type { ServerConfig } from '@flotilla/node/internal/server';
-import { parseAllowedHosts } from '../http/http-address.js';
 import type { SettingSource } from './load-settings.js';
 import { nodeConfig } from './node-settings.js';
 import type { SettingValue } from './setting.js';

@@ -4,8 +4,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { FlotillaError } from '@flotilla/errors';
 import { addressInUse } from '@flotilla/errors/internal';
 import { bindError } from '@flotilla/node/internal';
+import type { ServerStatus } from '@flotilla/node/internal/server';
 import { makeFolders } from '@flotilla/storage-node/internal';
-import type { ServerStatus } from '../serve/host-status.js';
 import { CLUSTER_FILE, type ClusterFile, lastClusterFile, type LocalNode, readClusterFile } from './cluster-file.js';
 import { adoptServer, endReason, isAlive, type ServerProcess, startServer } from './server-process.js';
 

@@ -1,8 +1,8 @@
 import { FlotillaAdmin, type NodeAnswer } from '@flotilla/client';
 import { CleanupStack } from '@flotilla/node/internal';
+import { votersWithoutAddress } from '@flotilla/node/internal/health';
 import { transportsOf } from '@flotilla/node/internal/transports';
 import { systemRuntime } from '@flotilla/runtime/system';
-import { votersWithoutAddress } from '../health/known-nodes.js';
 
 /**
  * Replaces the node of each wiped server with that server's new node. Otherwise its groups would keep a voter that

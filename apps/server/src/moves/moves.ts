@@ -1,6 +1,6 @@
 import type { MoveReport, NodeAnswer, NodeReport } from '@flotilla/client';
 import { groupsOf } from '@flotilla/client/internal';
-import { latestReport, reportsOf } from '../health/known-nodes.js';
+import { latestReport, reportsOf } from '@flotilla/node/internal/health';
 
 /** The latest report among the nodes that report moves; those of earlier releases do not. */
 export function newestReport(answers: readonly NodeAnswer[]): NodeReport | undefined {

@@ -3,7 +3,6 @@ import { createLogger, printable, printableJson } from '@flotilla/node/internal'
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { reportError } from '../errors/report-error.js';
-import { familyText } from '../http/prometheus.js';
 import { linesOf } from './bytes-text.js';
 
 const EVIL = 'x\u001B]0;title\u0007\u009B2J\u007F\u202E\r\nforged';
@@ -38,9 +37,4 @@ test.each(['text', 'json'] as const)('log lines and errors in %s are one line of
   reportError(new FlotillaError('NotReady', { message: EVIL, details: { reason: EVIL } }), write, format);
   expect(written).toHaveLength(2);
   for (const text of written) expect(text.slice(0, -1)).not.toMatch(OBEYED);
-});
-
-test('control characters in a metric label are escaped', () => {
-  const text = familyText({ name: 'a', help: '', type: 'gauge', samples: [{ labels: { name: EVIL }, value: 1 }] });
-  expect(text.split('\n')[2]).toBe(String.raw`a{name="x\\u001b]0;title\\u0007\\u009b2J\\u007f\\u202e\\r\nforged"} 1`);
 });

@@ -1,6 +1,6 @@
+import { numberRanges } from '@flotilla/node/internal/health';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { numberRanges } from './numbers.js';
 import { table } from './table.js';
 
 const widest = (text: string) => Math.max(...text.split('\n').map((line) => line.length));

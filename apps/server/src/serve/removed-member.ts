@@ -1,15 +1,9 @@
 import { rename } from 'node:fs/promises';
-import type { ClusterNode } from '@flotilla/cluster';
 import type { Logger } from '@flotilla/node/internal';
 import type { OpenNode, ServerConfig } from '@flotilla/node/internal/server';
 import { METADATA_GROUP } from '@flotilla/routing';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { storageError } from '@flotilla/storage-node/internal';
-
-/** Whether the node failed because it was removed. Only the message distinguishes that from a wiped or copied disk. */
-export function isRemoved({ lifecycle }: ClusterNode): boolean {
-  return lifecycle.phase === 'failed' && lifecycle.reason.includes('was taken out of the cluster');
-}
 
 /**
  * Resolves if the node was removed before this start. Never resolves if it was removed since: a supervisor would start

@@ -1,8 +1,14 @@
 import type { FlotillaClient, GroupSummary, MoveReport, NodeAnswer, NodeReport, StoreReport } from '@flotilla/client';
 import { groupsOf } from '@flotilla/client/internal';
+import {
+  type ClusterHealth,
+  clusterHealth,
+  currentNodes,
+  idOf,
+  nodeNames,
+  reportsOf,
+} from '@flotilla/node/internal/health';
 import { SHORT_WAIT_MS } from '../cli/connection.js';
-import { type ClusterHealth, clusterHealth } from '../health/cluster-health.js';
-import { currentNodes, idOf, nodeNames, reportsOf } from '../health/known-nodes.js';
 import { movesOf, newestReport } from '../moves/moves.js';
 
 /** The reports of all nodes at one moment. Their counters only grow, so rates need two samples. */

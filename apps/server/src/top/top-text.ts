@@ -1,4 +1,4 @@
-import { failures } from '../health/cluster-health.js';
+import { failures } from '@flotilla/node/internal/health';
 import { byteSize } from '../output/numbers.js';
 import { toned } from '../output/print.js';
 import { type Cell, NO_LEADER, table } from '../output/table.js';

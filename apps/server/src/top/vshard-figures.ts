@@ -2,8 +2,8 @@ import type { FlotillaClient, NodeAnswer, VshardReport } from '@flotilla/client'
 import { groupsOf } from '@flotilla/client/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { toFlotillaError } from '@flotilla/errors/internal';
+import { withoutRemoved } from '@flotilla/node/internal/health';
 import { delay, type Runtime } from '@flotilla/runtime';
-import { withoutRemoved } from '../health/known-nodes.js';
 
 const COUNTER_SPAN = 2 ** 32;
 

@@ -162,6 +162,11 @@ export async function openNode(config: ServerConfig, { logger, startedAt, http }
   };
 }
 
+/** Whether the node failed because it was removed. Only the message distinguishes that from a wiped or copied disk. */
+export function isRemoved({ lifecycle }: ClusterNode): boolean {
+  return lifecycle.phase === 'failed' && lifecycle.reason.includes('was taken out of the cluster');
+}
+
 /** The memory from which the quota follows. */
 function givenHostMemory(): HostMemory | undefined {
   const memory = systemRuntime.memory?.();

@@ -12,7 +12,7 @@ import { requireCertificates, type TlsFiles } from '../transports/web-socket.js'
 /** The settings of a server, divided into those of the node and those of the process. */
 export interface ServerConfig {
   readonly node: ClusterNodeConfig;
-  /** Address of health checks and metrics; empty for a server inside another program, which has none. */
+  /** Address of health checks and metrics; empty if the server has none. */
   readonly http: string;
   /** Host names that HTTP requests may use besides addresses and localhost. */
   readonly allowedHosts: readonly string[];

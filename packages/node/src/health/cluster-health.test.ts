@@ -2,7 +2,7 @@ import type { NodeAnswer, NodeReport } from '@flotilla/client';
 import { groupsOf } from '@flotilla/client/internal';
 import { FlotillaError } from '@flotilla/errors';
 import { describe, expect, test } from 'vitest';
-import { healthCheck, healthMetric, ownHealth } from '../serve/host-status.js';
+import { healthCheck, healthMetric, ownHealth } from '../http/host-status.js';
 import { clusterHealth } from './cluster-health.js';
 
 interface Scene {

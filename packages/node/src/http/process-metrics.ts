@@ -1,5 +1,6 @@
 import { memoryUsage } from 'node:process';
 import type { MetricFamily, MetricSample } from '@flotilla/cluster';
+import { systemRuntime } from '@flotilla/runtime/system';
 import { collectDefaultMetrics, Counter, Gauge, Registry } from 'prom-client';
 
 /** The prefix of Flotilla's own metrics. */
@@ -87,15 +88,15 @@ function registerWithoutProc(register: Registry): void {
       }),
     );
   };
-  const started = Date.now() / MILLISECONDS - process.uptime();
+  const started = systemRuntime.wallClock() / MILLISECONDS - process.uptime();
   gauge('process_start_time_seconds', 'Start time of the process since unix epoch in seconds.', () => started);
   gauge('process_resident_memory_bytes', 'Resident memory size in bytes.', () => memoryUsage().rss);
   gauge('nodejs_heap_size_total_bytes', 'Process heap size from Node.js in bytes.', () => memoryUsage().heapTotal);
   gauge('nodejs_heap_size_used_bytes', 'Process heap size used from Node.js in bytes.', () => memoryUsage().heapUsed);
   gauge('nodejs_external_memory_bytes', 'Node.js external memory size in bytes.', () => memoryUsage().external);
   gauge('nodejs_eventloop_lag_seconds', 'Lag of event loop in seconds.', async () => {
-    const from = performance.now();
-    await new Promise((resolve) => setImmediate(resolve));
-    return (performance.now() - from) / MILLISECONDS;
+    const from = systemRuntime.now();
+    await new Promise<void>((resolve) => systemRuntime.nextTurn(resolve));
+    return (systemRuntime.now() - from) / MILLISECONDS;
   });
 }

@@ -1,8 +1,8 @@
 import type { NodeReport } from '@flotilla/client';
 import type { MetricFamily, NodeStatus, ReadinessCheck } from '@flotilla/cluster';
-import type { HostStatus } from '@flotilla/node/internal/server';
 import { type ClusterHealth, clusterHealth, failures } from '../health/cluster-health.js';
 import { SEVERITIES } from '../health/problem.js';
+import type { HostStatus } from '../server/open-node.js';
 
 /** The body of `/status`: this node's own view, which needs no leader. */
 export type ServerStatus = NodeStatus & HostStatus & { readonly health: ClusterHealth };

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { ProcessMetrics } from './process-metrics.js';
-import { prometheusText } from './prometheus.js';
+import { familyText, prometheusText } from './prometheus.js';
 
 test('NaN is written in the notation of Prometheus, also in scrapes that follow each other at once', async () => {
   const processMetrics = new ProcessMetrics();
@@ -14,4 +14,10 @@ test('NaN is written in the notation of Prometheus, also in scrapes that follow 
     expect(values).toContain('flotilla_nothing NaN');
     for (const line of values) expect(line).toMatch(/ (-?\d|[+-]Inf$|NaN$)/);
   }
+});
+
+test('control characters in a metric label are escaped', () => {
+  const name = 'x\u001B]0;title\u0007\u009B2J\u007F\u202E\r\nforged';
+  const text = familyText({ name: 'a', help: '', type: 'gauge', samples: [{ labels: { name }, value: 1 }] });
+  expect(text.split('\n')[2]).toBe(String.raw`a{name="x\\u001b]0;title\\u0007\\u009b2J\\u007f\\u202e\\r\nforged"} 1`);
 });

@@ -2,8 +2,8 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from 'node:net';
 import type { MetricFamily, ReadinessCheck } from '@flotilla/cluster';
 import { addressInUse, invalidConfig } from '@flotilla/errors/internal';
-import { printable, printableJson } from '@flotilla/node/internal';
 import { hasLastDescriptor } from '@flotilla/transport-ws/internal';
+import { printable, printableJson } from '../log/printable.js';
 import { isAllowedHost, parseHttpAddress } from './http-address.js';
 import { ProcessMetrics } from './process-metrics.js';
 import { prometheusText, TEXT_FORMAT_TYPE } from './prometheus.js';
@@ -25,8 +25,10 @@ export interface HttpEndpoint {
   close(): Promise<void>;
 }
 
-const LOOPBACK = new Set(['127.0.0.1', 'localhost', '::1', '[::1]']);
 const PLAIN = 'text/plain; charset=utf-8';
+
+/** Its observers cannot be removed, so all servers of a program share them. */
+let sharedProcessMetrics: ProcessMetrics | undefined;
 
 /**
  * Listens on an `http:` URL. On loopback, and anywhere if there are `allowedHosts`, it refuses foreign host names.
@@ -39,7 +41,7 @@ export async function startHttp(
   source: HttpSource,
 ): Promise<HttpEndpoint> {
   const url = parseHttpAddress(address);
-  const processMetrics = new ProcessMetrics();
+  const processMetrics = (sharedProcessMetrics ??= new ProcessMetrics());
   const allowed = [...allowedHosts, url.hostname];
   let checksHosts = true;
   const server = createServer({ connectionsCheckingInterval: 1_000 }, (request, response) => {
@@ -79,11 +81,6 @@ export async function startHttp(
   };
 }
 
-/** Whether an `http:` URL stays on this machine. */
-export function isLoopbackUrl(address: string): boolean {
-  return URL.canParse(address) && LOOPBACK.has(new URL(address).hostname);
-}
-
 /** The hosts that a request names: in its header, which probes may omit, and in an absolute target. */
 function hostsOf({ headers, url = '' }: IncomingMessage): readonly string[] {
   const [, inTarget = ''] = /^[a-z]+:\/\/([^/?#]*)/i.exec(url) ?? [];
@@ -93,7 +90,7 @@ function hostsOf({ headers, url = '' }: IncomingMessage): readonly string[] {
 function listen(server: Server, port: number, host: string, address: string): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once('error', (cause: NodeJS.ErrnoException) => {
-      const taken = `${address} is taken by another process; give another one with --http`;
+      const taken = `${address} is taken by another process; give another one with --http, or with the option http in a program`;
       const message = `http: cannot listen on ${address}: ${cause.message}`;
       if (cause.code === 'EADDRINUSE') reject(addressInUse(address, taken, { cause }));
       else reject(invalidConfig('http', cause.message, { message, cause }));
@@ -167,7 +164,7 @@ const POLICY =
 
 /** Answers with the console: a page that reads `/status` and `/metrics` of this server, and can change nothing. */
 async function sendConsole(response: ServerResponse, isHead: boolean): Promise<void> {
-  const { CONSOLE_PAGE } = await import('../console/console-page.js');
+  const { CONSOLE_PAGE } = await import('./console-page.js');
   if (CONSOLE_PAGE === undefined) {
     response.writeHead(404, { 'content-type': PLAIN });
     response.end('this server runs from sources, and has no console: build it with npm run build\n');

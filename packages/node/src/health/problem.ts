@@ -1,5 +1,4 @@
-import { printable } from '@flotilla/node/internal';
-import { numberRanges } from '../output/numbers.js';
+import { printable } from '../log/printable.js';
 
 /**
  * How bad each kind of problem is. `unavailable`: requests fail. `degraded`: the cluster serves, but with less
@@ -51,4 +50,19 @@ export function problem(
 /** `group 1`, or `groups 1-3 5`. */
 export function groupList(groups: readonly number[]): string {
   return `${groups.length === 1 ? 'group' : 'groups'} ${numberRanges(groups)}`;
+}
+
+/** Ascending whole numbers in few words: `0-8`, `1 3-5`. */
+export function numberRanges(numbers: readonly number[]): string {
+  const ranges: [number, number][] = [];
+  for (const number of numbers) {
+    const last = ranges.at(-1);
+    if (last !== undefined && last[1] + 1 === number) last[1] = number;
+    else ranges.push([number, number]);
+  }
+  return ranges
+    .map(([first, last]) =>
+      first === last ? `${first}` : first + 1 === last ? `${first} ${last}` : `${first}-${last}`,
+    )
+    .join(' ');
 }

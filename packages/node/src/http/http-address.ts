@@ -10,6 +10,13 @@ export function parseHttpAddress(address: string): URL {
   });
 }
 
+const LOOPBACK = new Set(['127.0.0.1', 'localhost', '::1', '[::1]']);
+
+/** Whether an `http:` URL stays on this machine. */
+export function isLoopbackUrl(address: string): boolean {
+  return URL.canParse(address) && LOOPBACK.has(new URL(address).hostname);
+}
+
 const ANY_HOST = '*';
 /** A name or an IPv6 address in brackets, and perhaps a port. */
 const AUTHORITY = /^(?:([\w.-]+?)\.?|\[([\da-f:.]+)(?:%[\w.-]+)?\])(?::\d*)?$/i;

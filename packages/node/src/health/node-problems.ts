@@ -1,7 +1,7 @@
 import type { GroupSummary, NodeAnswer, NodeReport, PeerReport } from '@flotilla/client';
-import type { CertificateStatus } from '@flotilla/node/internal';
-import type { MemoryStatus } from '@flotilla/node/internal/server';
 import { METADATA_GROUP } from '@flotilla/routing';
+import type { CertificateStatus } from '../certificates/certificate-reloader.js';
+import type { MemoryStatus } from '../server/data-memory.js';
 import { currentNodes, latestReport, reportsOf } from './known-nodes.js';
 import { groupList, type Problem, problem, type ProblemKind } from './problem.js';
 
@@ -104,7 +104,7 @@ export function releaseOf({ version, clusterLevel }: NodeReport): string | undef
 export function releaseProblems(reports: readonly NodeReport[], nameOf: (node: number) => string): readonly Problem[] {
   const byRelease = Map.groupBy(reports, (report) => releaseOf(report) ?? '');
   byRelease.delete('');
-  const [newest, ...earlier] = [...byRelease.keys()].sort((a, b) => b.localeCompare(a, 'en', { numeric: true }));
+  const [newest, ...earlier] = [...byRelease.keys()].sort(new Intl.Collator('en', { numeric: true }).compare).reverse();
   const problems = earlier.map((release) => {
     const nodes = (byRelease.get(release) ?? []).map(({ id }) => id);
     const message = `release ${release}, earlier than ${newest}, still runs on ${nodes.map(nameOf).join(', ')}`;

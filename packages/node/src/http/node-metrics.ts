@@ -1,10 +1,10 @@
 import { statfs } from 'node:fs/promises';
 import type { MetricFamily } from '@flotilla/cluster';
 import { gauge, storeMetrics } from '@flotilla/kv/internal/endpoint';
-import { VERSION } from '@flotilla/node/internal';
-import type { OpenNode } from '@flotilla/node/internal/server';
 import { delay, type Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
+import type { OpenNode } from '../server/open-node.js';
+import { VERSION } from '../version.js';
 
 /** All metrics of a node and its endpoints. */
 export async function nodeMetrics({

@@ -1,13 +1,11 @@
-// Puts the console, which is made of the playground's views, into the built server: one page without other files, so that it needs one request and no folder.
+// Puts the console into the built package: one page without other files, so that it needs one request and no folder.
 import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 
-const source = fileURLToPath(new URL('../playground/src/', import.meta.url));
-
 async function bundle(entry, options) {
   const { outputFiles } = await build({
-    entryPoints: [source + entry],
+    entryPoints: [fileURLToPath(import.meta.resolve(entry))],
     bundle: true,
     minify: true,
     write: false,
@@ -16,14 +14,14 @@ async function bundle(entry, options) {
   return outputFiles[0].text.trim();
 }
 
-const script = await bundle('console/main.tsx', {
+const script = await bundle('@flotilla/console/page', {
   format: 'esm',
   target: 'es2024',
   jsx: 'automatic',
   jsxImportSource: 'preact',
   conditions: ['@flotilla/source'],
 });
-const style = await bundle('view/page.css', { target: 'chrome123' });
+const style = await bundle('@flotilla/console/page.css', { target: 'chrome123' });
 const page = `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
@@ -36,6 +34,6 @@ const page = `<!doctype html>
 </html>
 `;
 writeFileSync(
-  new URL('dist/console/console-page.js', import.meta.url),
+  new URL('dist/http/console-page.js', import.meta.url),
   `export const CONSOLE_PAGE = ${JSON.stringify(page)};\n`,
 );

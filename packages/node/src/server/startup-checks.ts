@@ -1,9 +1,10 @@
 import type { ClusterNode } from '@flotilla/cluster';
 import { invalidConfig } from '@flotilla/errors/internal';
-import { bindError, type Logger } from '@flotilla/node/internal';
-import type { ServerConfig } from '@flotilla/node/internal/server';
 import { METADATA_GROUP } from '@flotilla/routing';
 import { parentOf, parseAddress } from '@flotilla/routing/internal';
+import type { Logger } from '../log/logger.js';
+import { bindError } from './preconditions.js';
+import type { ServerConfig } from './server-config.js';
 
 /**
  * Refuses seeds that mean this server by an address at which it does not listen: it would wait for itself for ever. The

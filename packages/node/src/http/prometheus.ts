@@ -1,5 +1,5 @@
 import type { MetricFamily, MetricSample } from '@flotilla/cluster';
-import { printable } from '@flotilla/node/internal';
+import { printable } from '../log/printable.js';
 import type { ProcessMetrics } from './process-metrics.js';
 
 /** The given metrics and those of the process (CPU, memory, event loop), in the text format of Prometheus. */

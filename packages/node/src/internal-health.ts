@@ -1,0 +1,16 @@
+// For the command `flotilla` only. These names may change in any release.
+export { clusterHealth, type ClusterHealth, failures, problemText } from './health/cluster-health.js';
+export {
+  currentNodes,
+  idAndName,
+  idOf,
+  latestReport,
+  nodeNames,
+  reportsOf,
+  silentEndpoints,
+  votersWithoutAddress,
+  withLiveness,
+  withoutRemoved,
+} from './health/known-nodes.js';
+export { releaseOf } from './health/node-problems.js';
+export { groupList, numberRanges, type Problem, type ProblemKind } from './health/problem.js';

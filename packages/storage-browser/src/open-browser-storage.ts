@@ -5,6 +5,7 @@ import type { Runtime } from '@flotilla/runtime';
 import { type LogEngine, type NodeStorage, openStorage } from '@flotilla/storage';
 import { corrupt, failed, OpenLogs } from '@flotilla/storage/internal/engine';
 import { StrictDatabase } from './database/strict-database.js';
+import type { WebLock } from './database/web-lock.js';
 import { ChunkContents } from './files/chunk-contents.js';
 import { DatabaseFiles } from './files/database-files.js';
 import { IndexedDbLogEngine } from './log/indexed-db-log-engine.js';
@@ -57,7 +58,16 @@ export async function openBrowserStorage(options: OpenBrowserStorageOptions): Pr
   const refused = /^(kind|opfs|readonly|encrypt.*)$/;
   checkUnknownOptions(options, { call: 'openBrowserStorage', names: ['name', 'runtime', 'log'], refused });
   const { name, runtime = systemRuntime } = options;
-  const database = await StrictDatabase.open(name, runtime);
+  return storageIn(await StrictDatabase.open(name, runtime), options);
+}
+
+/** `openBrowserStorage` for a caller that waits for the lock of the database, or steals it, by itself. */
+export async function openLockedStorage(options: OpenBrowserStorageOptions, lock: WebLock): Promise<NodeStorage> {
+  return storageIn(await StrictDatabase.openLocked(options.name, lock), options);
+}
+
+async function storageIn(database: StrictDatabase, options: OpenBrowserStorageOptions): Promise<NodeStorage> {
+  const { runtime = systemRuntime } = options;
   try {
     const files = await DatabaseFiles.open(database, { tree: 'files', contents: new ChunkContents(database) });
     return new BrowserStorage(database, await openStorage({ files, runtime }), options);

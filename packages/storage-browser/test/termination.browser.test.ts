@@ -1,5 +1,6 @@
 import { systemRuntime as runtime } from '@flotilla/runtime/system';
 import { describe, expect, test } from 'vitest';
+import { StrictDatabase } from '../src/database/strict-database.js';
 import { openBrowserStorage } from '../src/index.js';
 import { openLog } from './open-log.js';
 import type { AppendingOrder, AppendingReport } from './workers/appending-worker.js';
@@ -90,6 +91,24 @@ describe('exclusive ownership', () => {
     const again = await openLog(name, { kind: 'indexeddb' });
     expect((await again.recover())[0]?.hardState.term).toBe(3);
     await again.close();
+  });
+
+  test('of two contexts that open a database at once under a stolen lock, only one can write', async () => {
+    const name = `race-${runtime.random()}`;
+    const unaware = { lost: new Promise<void>(() => undefined), release: () => Promise.resolve() };
+    const both = await Promise.all([1, 2].map(() => StrictDatabase.openLocked(name, unaware)));
+    const writes = await Promise.allSettled(both.map((each) => each.write(name, (store) => store.put(1, 'key'))));
+    expect(writes.map(({ status }) => status).toSorted()).toEqual(['fulfilled', 'rejected']);
+    await Promise.all(both.map((each) => each.close()));
+  });
+
+  test('a write in flight is aborted when the lock is lost', async () => {
+    const name = `lost-${runtime.random()}`;
+    const { promise: lost, resolve: lose } = Promise.withResolvers<void>();
+    const database = await StrictDatabase.openLocked(name, { lost, release: () => Promise.resolve() });
+    const write = database.write(name, (store) => store.put(1, 'key'));
+    lose();
+    await expect(write).rejects.toMatchObject({ code: 'StorageFailed' });
   });
 
   test('a closed page releases its database at once', async () => {

@@ -9,7 +9,9 @@ export const pages = [
   'README.md',
   'CONTRIBUTING.md',
   'CHANGELOG.md',
-  ...['docs', 'packages', 'apps', 'tools'].flatMap((top) => filesBelow(top, (path) => path.endsWith('.md'))),
+  ...['docs', 'packages', 'apps', 'tools', 'examples'].flatMap((top) =>
+    filesBelow(top, (path) => path.endsWith('.md')),
+  ),
 ];
 
 /** The programs of the pages for users: { page, file, code, line, output, runs }. */

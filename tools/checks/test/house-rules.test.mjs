@@ -11,7 +11,7 @@ const files = execFileSync('git', ['ls-files', '--cached', '--others', '--exclud
   .split('\n')
   .filter((path) => path !== '' && exists(join(root, path)) && !/\.(png|lock|bin)$/.test(path))
   .filter((path) => join(root, path) !== import.meta.filename);
-const sources = files.filter((path) => /^(packages|apps|tools)\/.*(?<!\.d)\.(tsx?|mjs)$/.test(path));
+const sources = files.filter((path) => /^(packages|apps|tools|examples)\/.*(?<!\.d)\.(tsx?|mjs)$/.test(path));
 
 const linesOf = (paths) =>
   paths.flatMap((path) =>

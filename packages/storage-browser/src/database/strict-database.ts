@@ -1,4 +1,4 @@
-import { get, promisifyRequest, type UseStore } from 'idb-keyval';
+import { promisifyRequest, type UseStore } from 'idb-keyval';
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
 import type { Durability } from '@flotilla/storage';
@@ -20,6 +20,7 @@ export class StrictDatabase {
   readonly #database: IDBDatabase;
   readonly #lock: WebLock;
   readonly #owner: number;
+  readonly #writes = new Set<IDBTransaction>();
   #open = true;
 
   private constructor(name: string, database: IDBDatabase, lock: WebLock, durability: Durability, owner: number) {
@@ -30,21 +31,26 @@ export class StrictDatabase {
     this.#owner = owner;
     database.onversionchange = () => this.#end();
     database.onclose = () => this.#end();
-    void lock.lost.then(() => this.#end());
+    void lock.lost.then(() => this.#abandon());
   }
 
   /** @throws {FlotillaError} StorageLocked, StorageFailed, StorageFull */
   static async open(name: string, runtime: Pick<Runtime, 'setTimer'>): Promise<StrictDatabase> {
-    const lock = await takeWebLock(name, runtime);
+    return StrictDatabase.openLocked(name, await takeWebLock(name, runtime));
+  }
+
+  /** Opens a database whose lock the caller has taken. @throws {FlotillaError} StorageFailed, StorageFull */
+  static async openLocked(name: string, lock: WebLock): Promise<StrictDatabase> {
     let database: IDBDatabase | undefined;
     try {
       const request = indexedDB.open(name, 1);
       request.onupgradeneeded = () => request.result.createObjectStore(OBJECT_STORE);
       database = await promisifyRequest(request);
-      const store = strictStore(database);
-      const owner = ((await get<number>(OWNER, store)) ?? 0) + 1;
-      await store('readwrite', (objects) => {
-        objects.put(owner, OWNER);
+      let owner = 0;
+      // One transaction: two contexts that open the database at once must get different counts.
+      await strictStore(database)('readwrite', (objects) => {
+        const count: IDBRequest<number | undefined> = objects.get(OWNER);
+        count.onsuccess = () => objects.put((owner = (count.result ?? 0) + 1), OWNER);
         return committed(objects.transaction);
       });
       return new StrictDatabase(name, database, lock, durabilityOf(database), owner);
@@ -83,7 +89,8 @@ export class StrictDatabase {
           store.transaction.abort();
           throw thrown;
         }
-        return committed(store.transaction);
+        this.#writes.add(store.transaction);
+        return committed(store.transaction).finally(() => this.#writes.delete(store.transaction));
       });
     } catch (error) {
       if (!stolen) throw browserStorageError('write', path, error);
@@ -96,6 +103,18 @@ export class StrictDatabase {
   async close(): Promise<void> {
     this.#end();
     await this.#lock.release();
+  }
+
+  /** Aborts the writes in flight. If this page is frozen next, they would block the new owner. */
+  #abandon(): void {
+    this.#end();
+    for (const transaction of this.#writes) {
+      try {
+        transaction.abort();
+      } catch {
+        // It is being committed, which needs nothing more from this page.
+      }
+    }
   }
 
   #end(): void {

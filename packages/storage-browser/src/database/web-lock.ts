@@ -12,6 +12,11 @@ export interface WebLock {
   release(): Promise<void>;
 }
 
+/** The name of the Web Lock that guards a database. */
+export function lockName(database: string): string {
+  return `flotilla/${database}`;
+}
+
 /**
  * Takes the Web Lock `flotilla/<name>` if it is free. The lock ends within milliseconds after its context, however that
  * ends. A reloaded page may still find the lock of its previous instance, and waits briefly.
@@ -31,7 +36,7 @@ export async function takeWebLock(name: string, runtime: Pick<Runtime, 'setTimer
       resolve(false);
       giveUp.abort();
     });
-    request = locks.request(`flotilla/${name}`, { signal: giveUp.signal }, () => {
+    request = locks.request(lockName(name), { signal: giveUp.signal }, () => {
       if (giveUp.signal.aborted) return undefined;
       timer.cancel();
       resolve(true);

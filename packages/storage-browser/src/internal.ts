@@ -1,0 +1,3 @@
+// For the other packages of Flotilla only. These names may change in any release.
+export { lockName } from './database/web-lock.js';
+export { openLockedStorage } from './open-browser-storage.js';

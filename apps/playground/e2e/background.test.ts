@@ -1,9 +1,16 @@
 import { join } from 'node:path';
-import { findChromium, Fleet, temporaryFolder, type TemporaryFolder, until } from '@flotilla/fleet';
+import {
+  findChromium,
+  Fleet,
+  PlainChromium,
+  type Tab,
+  temporaryFolder,
+  type TemporaryFolder,
+  until,
+} from '@flotilla/fleet';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { connect, type TestClient } from '../../server/e2e/harness/client.js';
 import { type PageServer, servePages } from './page-server.js';
-import { PlainChromium, type Tab } from './plain-chromium.js';
 
 const executablePath = findChromium();
 

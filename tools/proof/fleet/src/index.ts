@@ -1,6 +1,7 @@
 export { findChromium } from './chromium.js';
 export { Fleet, Servers } from './fleet.js';
 export { answersOk, get, getIfUp, type HttpAnswer } from './http.js';
+export { PlainChromium, type Tab } from './plain-chromium.js';
 export { freePort, freePorts, occupy } from './ports.js';
 export {
   commandLine,

@@ -18,8 +18,9 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import { parsePath } from './files/parse-path.js';
 import { parseAllowedHosts } from './http/http-address.js';
 import { createLogger, LOG_LEVELS, type LogLevel } from './log/logger.js';
+import type { ProgramParts } from './server/open-node.js';
 import type { ServerConfig } from './server/server-config.js';
-import { startNode } from './server/start-node.js';
+import { type StartedNode, startNode } from './server/start-node.js';
 
 /** Options for `serve`: those of the node, and what its process needs. */
 export interface ServeOptions extends Omit<ClusterNodeConfig, 'listen' | 'seeds'> {
@@ -86,6 +87,13 @@ const RULES: Rules = {
  * @throws {FlotillaError} StorageLocked, StorageCorrupt, StorageFailed, StorageFull, InvalidConfig, AddressInUse, IncompatibleVersion
  */
 export async function serve(options: ServeOptions): Promise<EmbeddedServer> {
+  const { open, stop } = await startEmbedded(options);
+  const { node } = open;
+  return { node, ready: (signal) => node.whenReady(signal), stop, [Symbol.asyncDispose]: stop };
+}
+
+/** Checks the options of `serve`, and starts the server. */
+export async function startEmbedded(options: ServeOptions, parts: ProgramParts = {}): Promise<StartedNode> {
   check('folder', record('options', options)['folder'], PATH);
   checkOptions(options, RULES);
   const config = embeddedConfig(options);
@@ -95,9 +103,7 @@ export async function serve(options: ServeOptions): Promise<EmbeddedServer> {
     write: options.log ?? (() => undefined),
     wallClock: () => systemRuntime.wallClock(),
   });
-  const { open, stop } = await startNode(config, { logger });
-  const { node } = open;
-  return { node, ready: (signal) => node.whenReady(signal), stop, [Symbol.asyncDispose]: stop };
+  return await startNode(config, { ...parts, logger });
 }
 
 function embeddedConfig(options: ServeOptions): ServerConfig {

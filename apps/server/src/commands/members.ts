@@ -55,6 +55,7 @@ function addCommand(): Command {
       printResult(options, added, [
         `node ${added.nodeId} may join. Start it with a data folder and addresses of its own:`,
         `  flotilla serve --node-id ${added.nodeId} --seeds ${added.seeds.join(',')} --data-folder <folder> --listen <address> --http <address>`,
+        `In a program, give replicate() or serve() the options nodeId: ${added.nodeId} and these seeds.`,
       ]);
     });
 }

@@ -72,7 +72,7 @@ async function recover(options: RecoverCommandOptions): Promise<void> {
   await appendFile(join(dataFolder, LOG_FILE), `${JSON.stringify(entry)}\n`);
   printResult(options, { recovered: true, recoveredAs: clusterId, isClockBehind, ...reportJson(report) }, [
     `Node ${report.node.id} is the whole cluster now; its id is ${clusterId}.`,
-    'Start the server as before. Then start others with empty data folders, --existing-cluster, and this one among their seeds.',
+    'Start the server as before. Then start others with empty data folders, existingCluster (--existing-cluster), and this one among their seeds.',
   ]);
 }
 

@@ -105,7 +105,7 @@ function report(restored: Restored, dataFolder: string, options: RestoreOptions)
   }
   if (options.servers === undefined) {
     line(
-      `Start the first server of cluster ${clusterId} with it, then others with empty folders, --existing-cluster, and this one as seed.`,
+      `Start the first server of cluster ${clusterId} with it, then others with empty folders, existingCluster (--existing-cluster), and this one as seed.`,
     );
     return;
   }

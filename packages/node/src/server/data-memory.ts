@@ -43,7 +43,7 @@ export function logQuota(groups: KvGroups, logger: Logger): void {
 export function logUnknownMemory(memory: HostMemory | undefined, logger: Logger): void {
   if (memory?.totalBytes !== undefined) return;
   logger.warn('quota.memory_unknown', {
-    note: 'no quota limits values; add --allow-sys=systemMemoryInfo to "deno run", or set --quota-bytes',
+    note: 'no quota limits values; add --allow-sys=systemMemoryInfo to "deno run", or set quotaBytes (--quota-bytes)',
   });
 }
 

@@ -1,4 +1,4 @@
-import type { ClusterEvent, ClusterNode } from '@flotilla/cluster';
+import type { ClusterEvent, ClusterNode, GroupObserver } from '@flotilla/cluster';
 import type { KvGroups } from '@flotilla/kv';
 import { type KvEndpoint, startKvNode } from '@flotilla/kv/endpoint';
 import { groupsWithSessions } from '@flotilla/kv/internal/endpoint';
@@ -6,6 +6,7 @@ import type { HostMemory } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { SnapshotStore } from '@flotilla/storage';
 import { openNodeStorage } from '@flotilla/storage-node';
+import type { Transport } from '@flotilla/transport';
 import { parseAddress } from '@flotilla/transport/internal/multiplex';
 import type { CertificateReloader, CertificateStatus } from '../certificates/certificate-reloader.js';
 import { CertificateProofVerifier } from '../certificates/proof-verifier.js';
@@ -38,8 +39,15 @@ export interface HostStatus {
   readonly memory: MemoryStatus;
 }
 
+/** What a program adds to the server inside it. */
+export interface ProgramParts {
+  /** The stores of the groups (default: plain key-value stores). */
+  readonly groups?: KvGroups;
+  readonly observers?: readonly GroupObserver[];
+}
+
 /** The process around a node. */
-export interface HostProcess {
+export interface HostProcess extends ProgramParts {
   readonly logger: Logger;
   /** By `systemRuntime.now()`. */
   readonly startedAt: number;
@@ -52,6 +60,8 @@ export interface OpenNode extends AsyncDisposable {
   readonly node: ClusterNode;
   /** Undefined without TLS. */
   readonly reloader: CertificateReloader | undefined;
+  /** They belong to the node, and get its renewed certificates. */
+  readonly transports: readonly Transport[];
   readonly groups: KvGroups;
   readonly folder: FolderWatch;
   readonly endpoint: KvEndpoint;
@@ -70,7 +80,8 @@ export interface OpenNode extends AsyncDisposable {
  * @throws {FlotillaError} StorageLocked, StorageCorrupt, StorageFailed, StorageFull, InvalidConfig, AddressInUse,
  * IncompatibleVersion
  */
-export async function openNode(config: ServerConfig, { logger, startedAt, http }: HostProcess): Promise<OpenNode> {
+export async function openNode(config: ServerConfig, around: HostProcess): Promise<OpenNode> {
+  const { logger, startedAt, http, groups = groupsWithSessions(), observers = [] } = around;
   // First, since certificates may be on that disk, too.
   if (config.dataMount !== undefined) await checkMount(config.dataMount);
   const identity = await readServerIdentity(config);
@@ -104,7 +115,6 @@ export async function openNode(config: ServerConfig, { logger, startedAt, http }
     await openNodeStorage({ folder: config.dataFolder, runtime: systemRuntime, blockingWrites: config.blockingWrites }),
   );
   const folder = stack.use(new FolderWatch(config.dataFolder, systemRuntime, logger));
-  const groups = groupsWithSessions();
   const { quotaBytes } = config;
   const outgrown = quotaBytes === 0 ? new Promise<never>(() => undefined) : outgrownHeap(groups);
   const acceptedBy = new Set<number>();
@@ -128,6 +138,7 @@ export async function openNode(config: ServerConfig, { logger, startedAt, http }
       storage,
       runtime: { ...systemRuntime, memory: givenHostMemory },
       groups,
+      observers,
       onEvent: (event) => {
         if (event.name === 'peer.connected') acceptedBy.add(event.peer);
         logEvent(logger, event);
@@ -151,6 +162,7 @@ export async function openNode(config: ServerConfig, { logger, startedAt, http }
   return {
     node,
     reloader,
+    transports,
     groups,
     folder,
     endpoint,

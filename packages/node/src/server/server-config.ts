@@ -72,7 +72,7 @@ export function checkListenAddresses({ node, listenPages, tls, allowPlain }: Ser
     if (scheme === 'ws:' && kind !== 'name' && !isLoopbackAddress(host) && !allowPlain) {
       throw invalidConfig(
         key,
-        `plain ${address} is for loopback only: use wss: with certificates ("flotilla cert" makes them), or allow it with --allow-plain`,
+        `plain ${address} is for loopback only: use wss: with certificates ("flotilla cert" makes them), or allow it with allowPlain (--allow-plain)`,
       );
     }
     if (isMulticastOrReserved(host))

@@ -7,12 +7,12 @@ import { isLoopbackUrl, parseHttpAddress } from '../http/http-address.js';
 import type { StartProgress } from '../http/node-http.js';
 import type { Logger } from '../log/logger.js';
 import { VERSION } from '../version.js';
-import { openNode, type OpenNode } from './open-node.js';
+import { openNode, type OpenNode, type ProgramParts } from './open-node.js';
 import { type ServerConfig, validateConfig } from './server-config.js';
 import { checkOwnSeeds, warnOfIgnoredSettings } from './startup-checks.js';
 
 /** Options for `startNode`. */
-export interface StartOptions {
+export interface StartOptions extends ProgramParts {
   readonly logger: Logger;
   /** Runs a step that may fail for a while, and reports what it waits for (default: one attempt). */
   readonly retry?: <T>(step: () => Promise<T>, waitingFor: (reason: string | undefined) => void) => Promise<T>;
@@ -37,7 +37,7 @@ export interface StartedNode {
  * IncompatibleVersion
  */
 export async function startNode(config: ServerConfig, options: StartOptions): Promise<StartedNode> {
-  const { logger, retry = (step) => step(), metrics } = options;
+  const { logger, retry = (step) => step(), metrics, ...parts } = options;
   const startedAt = systemRuntime.now();
   if (config.http !== '') parseHttpAddress(config.http);
   validateConfig(config);
@@ -54,7 +54,7 @@ export async function startNode(config: ServerConfig, options: StartOptions): Pr
     stack.defer(() => endpoint.close());
     http = endpoint.address;
   }
-  const open = stack.use(await retry(() => openNode(config, { logger, startedAt, http }), waitingFor));
+  const open = stack.use(await retry(() => openNode(config, { ...parts, logger, startedAt, http }), waitingFor));
   progress.open = open;
   const { node } = open;
   if (node.nodeId === 0) await checkOwnSeeds(config.node.seeds ?? [], [...node.listening, ...node.addresses]);

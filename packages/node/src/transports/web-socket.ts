@@ -12,7 +12,10 @@ export function isQuicAddress(address: string): boolean {
 export function requireCertificates(key: string, addresses: readonly string[], tls: unknown): void {
   const needing = addresses.find((address) => isQuicAddress(address) || /^wss:/i.test(address));
   if (needing === undefined || tls !== undefined) return;
-  throw invalidConfig(key, `${needing} needs certificates: set tlsCa, tlsCert and tlsKey ("flotilla cert" makes them)`);
+  throw invalidConfig(
+    key,
+    `${needing} needs certificates: set tlsCa, tlsCert and tlsKey, or tls in a program ("flotilla cert" makes them)`,
+  );
 }
 
 /** The authority, the certificate and the key, in PEM: their paths or their contents. */

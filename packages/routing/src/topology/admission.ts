@@ -119,7 +119,8 @@ function wipedDisk(node: number): FlotillaError<'UnknownIncarnation'> {
   return new FlotillaError('UnknownIncarnation', {
     message:
       `the join was refused: node ${node} is known with another disk, and must not vote without it. ` +
-      `Join under a new id, then replace node ${node} (members replace)`,
+      'Start it under an id that was never used (nodeId; or id and members in a program). At the same address, it then ' +
+      `takes the place of node ${node} by itself. At another, replace node ${node} (members replace, or replaceMember)`,
     details: { node },
   });
 }

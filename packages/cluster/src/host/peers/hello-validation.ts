@@ -215,7 +215,7 @@ export function startedElsewhere(node: number, where: string | undefined): Floti
 export function removedFromCluster(node: number): FlotillaError {
   return unknownIncarnation(
     node,
-    `node ${node} was taken out of the cluster; its id is not used again. Start it with an empty data folder and --existing-cluster to join again`,
+    `node ${node} was taken out of the cluster; its id is not used again. Start it with an empty data folder and existingCluster (--existing-cluster) to join again`,
   );
 }
 

@@ -39,8 +39,8 @@ await Promise.all([
     ...shared,
     format: 'cjs',
     entry: entries('.js'),
-    // uint8arrays only exists as an ES module, which Jest cannot require.
-    noExternal: [OWN_PACKAGES, /^uint8arrays\b/],
+    // uint8arrays and cborg only exist as ES modules, which Jest cannot require.
+    noExternal: [OWN_PACKAGES, /^(uint8arrays|cborg)\b/],
     // With this, Rollup converts the chunks to CommonJS. tsup's default, Sucrase, also rewrites `?.` and class fields.
     treeshake: true,
   }),

@@ -14,7 +14,7 @@ import { Coordination } from './coordination.js';
 import { reachCluster } from './cluster-view/reach-cluster.js';
 import { NodeLinks } from './connection/node-links.js';
 import { readGet, readPut, readTxn } from './data/answers.js';
-import { Caller, groupWide, keyDestination } from './data/call.js';
+import { Caller, COMMAND_CALLERS, groupWide, keyDestination } from './data/call.js';
 import { txnOperationOf } from './data/commands.js';
 import { compact } from './data/compaction.js';
 import { type BytesLike, bytesOf } from './data/arguments.js';
@@ -102,6 +102,7 @@ export class FlotillaClient implements KeyValueClient {
     this.#parts = parts;
     this.#admin = new FlotillaAdmin({ ...settings, links, runtime, endpoints, addresses: () => view.addresses() });
     this.#caller = new Caller(engine, runtime, settings.requestTimeoutMs);
+    COMMAND_CALLERS.set(this, this.#caller);
     this.#ranges = new RangeReader(view, this.#caller);
     this.#coordination = new Coordination(this, parts, this.#caller, engine);
     this.#locks = new LockQueue(this.#coordination);

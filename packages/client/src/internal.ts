@@ -3,3 +3,4 @@ export { callerOf } from './admin/flotilla-admin.js';
 export { groupsOf } from './admin/group-summaries.js';
 export { CLIENT_OPTION_NAMES } from './client-options.js';
 export { bytesOf } from './data/arguments.js';
+export { type Caller, COMMAND_CALLERS, keyDestination } from './data/call.js';

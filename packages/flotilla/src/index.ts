@@ -57,6 +57,7 @@ export {
   type WatchedEvent,
 } from '@flotilla/client';
 export { type ErrorCode, FlotillaError, isFlotillaError } from '@flotilla/errors';
+export * from '@flotilla/machine';
 export type { Split } from '@flotilla/routing';
 export { openNodeStorage } from '@flotilla/storage-node';
 export { webSocketTransport } from '@flotilla/transport-ws';

@@ -44,6 +44,7 @@ export {
   writeStoredPair,
 } from './protocol/group-export.js';
 export { isOpenEnd, prefixEnd, prefixRange, RANGE_END_OPEN } from './protocol/key-range.js';
+export { keyspacePrefix, toOneByteString, upkeepKeyspace } from './protocol/keyspace.js';
 export { checkKeyspace, groupOfKeyspace, SHARDED_KEYSPACE } from './protocol/keyspace.js';
 export {
   LEASE_KEYS_MAX,

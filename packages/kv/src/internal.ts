@@ -4,3 +4,5 @@ export { executeCommand } from './store/command-execution.js';
 export { revisionAfterLoss, revisionFloor, SKIPPED_REVISIONS } from './store/revisions.js';
 export { encodeSnapshot, SNAPSHOT_VERSION, SnapshotDecoder } from './store/snapshot-codec.js';
 export { type WatchChunk, Watcher, WatchHub, type WatchHubLimits, type WatchSink } from './watch/watch-hub.js';
+export { hashRange } from './store/range-hash.js';
+export type { Version } from './store/version.js';

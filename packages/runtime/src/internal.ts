@@ -2,3 +2,4 @@
 export { type Backoff, backoffMs } from './backoff.js';
 export { DeadlineSweep } from './deadline-sweep.js';
 export { Heap } from './heap.js';
+export { Prng } from './virtual/prng.js';

@@ -11,6 +11,7 @@ const LAYERS = [
   ['cluster'],
   ['kv', 'console'],
   ['client'],
+  ['machine'],
   ['testing', 'node'],
   ['simulator'],
   ['flotilla'],

@@ -3,7 +3,7 @@ import { join, resolve } from 'node:path';
 import { ClusterRecovery, type ClusterRecoveryReport } from '@flotilla/cluster/internal';
 import { invalidArgument } from '@flotilla/errors/internal';
 import { revisionAfterLoss, revisionFloor } from '@flotilla/kv/internal';
-import { groupsWithSessions } from '@flotilla/kv/internal/endpoint';
+import { groupsThatDeferCalls } from '@flotilla/machine/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { openNodeStorage } from '@flotilla/storage-node';
 import { Command } from 'commander';
@@ -34,7 +34,7 @@ export function recoverCommand(): Command {
 async function recover(options: RecoverCommandOptions): Promise<void> {
   const { dataFolder, startLostGroupsEmpty = false } = options;
   await using storage = await openStoppedStorage(dataFolder);
-  const groups = groupsWithSessions();
+  const groups = groupsThatDeferCalls();
   const recovery = await ClusterRecovery.open({ storage, runtime: systemRuntime, stateMachine: groups.stateMachine });
   const { report } = recovery;
   // --yes recovers anyway: the folder may be an older copy of a cluster of one.

@@ -88,3 +88,6 @@ export class Caller {
     });
   }
 }
+
+/** The caller of each client, for the packages of Flotilla that send commands of their own. */
+export const COMMAND_CALLERS: WeakMap<object, Caller> = new WeakMap();

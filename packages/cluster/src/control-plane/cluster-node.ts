@@ -41,6 +41,7 @@ import type { MetadataProposed } from './metadata/metadata-result.js';
 import type { PendingSplit } from './metadata/metadata-state.js';
 import type { NodeLifecycle } from './node/node-lifecycle.js';
 import type { ClusterNodeOptions } from './node/node-options.js';
+import { LIFECYCLES } from './node/member-access.js';
 import { startNode } from './node/node-start.js';
 import { registerClusterMetrics } from './observability/cluster-metrics.js';
 import { MetricsRegistry } from './observability/metrics-registry.js';
@@ -77,6 +78,7 @@ export class ClusterNode implements AsyncDisposable {
 
   private constructor(lifecycle: NodeLifecycle) {
     this.#lifecycle = lifecycle;
+    LIFECYCLES.set(this, lifecycle);
     registerClusterMetrics(this.#metrics, lifecycle);
   }
 

@@ -1,9 +1,10 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { shutdown } from '@flotilla/errors/internal';
-import type { MetricFamily } from '@flotilla/cluster';
+import type { ClusterNode, MetricFamily } from '@flotilla/cluster';
 import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { Connection } from '@flotilla/transport';
+import { CALL_HANDLERS } from '../state-machine/call-handler.js';
 import type { KvGroups } from '../state-machine/kv-groups.js';
 import { ClientConnection, type ClientServices } from './client-connection.js';
 import { DEFAULT_ENDPOINT_LIMITS, type EndpointContext, type EndpointLimits } from './endpoint-context.js';
@@ -64,6 +65,7 @@ export class KvEndpoint implements AsyncDisposable {
   readonly #compactor: HistoryCompactor;
   readonly #memory: MemoryMonitor;
   readonly #unobserve: () => void;
+  readonly #stopCalls: (() => void) | undefined;
   #stopped = false;
 
   /** Starts serving at once. */
@@ -73,6 +75,7 @@ export class KvEndpoint implements AsyncDisposable {
     const context: EndpointContext = {
       node,
       groups,
+      calls: CALL_HANDLERS.get(groups),
       runtime,
       limits: { ...DEFAULT_ENDPOINT_LIMITS, ...options.limits },
       leaders: new LeaderCache(node),
@@ -100,6 +103,8 @@ export class KvEndpoint implements AsyncDisposable {
       closed: (connection) => this.#connections.delete(connection),
     };
     this.#unobserve = this.#observe();
+    // Only Flotilla's own packages set a handler, and they pass a whole node.
+    this.#stopCalls = context.calls?.start(options.node as ClusterNode, runtime);
     node.serveClients((connection) => this.#accept(connection));
   }
 
@@ -153,6 +158,7 @@ export class KvEndpoint implements AsyncDisposable {
     if (this.#stopped) return;
     this.#stopped = true;
     this.#unobserve();
+    this.#stopCalls?.();
     this.#compactor.stop();
     const leasesStopped = this.#leases.stop();
     this.#exports.stop();

@@ -8,7 +8,9 @@ import { checkCommand, invalidArgument } from '../protocol/command-check.js';
 import { commandVersion, decodeCommand, encodeCommand, LEASE_TIME_COMMAND_VERSION } from '../protocol/command-codec.js';
 import { SHARDED_KEYSPACE } from '../protocol/keyspace.js';
 import { REQUEST_BYTES_MAX } from '../protocol/limits.js';
+import type { Command } from '../protocol/operation.js';
 import { GROUP_WIDE_VSHARD, vshardOfCommand } from '../protocol/vshard-of-command.js';
+import { type CallHandler, noMachine } from '../state-machine/call-handler.js';
 import type { EndpointContext } from './endpoint-context.js';
 import type { FullNode } from './endpoint-node.js';
 import { checkOwner, withCause } from './refusals.js';
@@ -27,11 +29,13 @@ const ENVELOPE_BYTES_MAX = REQUEST_BYTES_MAX + 64;
 export class Proposals implements ProposalSink {
   readonly #node: FullNode;
   readonly #meter: RequestMeter;
+  readonly #calls: CallHandler | undefined;
   readonly #waiting = new SlotTable<Waiting>();
   /** The operation in the envelope that is being checked, for the metrics of a refusal. */
   #operation: MeteredOperation = 'malformed';
 
-  constructor({ node, meter }: EndpointContext) {
+  constructor({ node, meter, calls }: EndpointContext) {
+    this.#calls = calls;
     this.#node = node;
     this.#meter = meter;
   }
@@ -70,7 +74,8 @@ export class Proposals implements ProposalSink {
     checkCommand(command, envelope.command.length);
     if (command.operation.kind === 'leaseExpire')
       throw invalidArgument('operation', 'leases are expired by their leader');
-    if (commandVersion(envelope.command) === LEASE_TIME_COMMAND_VERSION)
+    if (command.operation.kind === 'query') throw invalidArgument('operation', 'a query is read, not proposed');
+    if (commandVersion(envelope.command) === LEASE_TIME_COMMAND_VERSION && command.operation.kind !== 'call')
       throw invalidArgument('operation', 'only the leader writes checkpoints and exact grants');
     const vshard = vshardOfCommand(command);
     checkOwner(this.#node, group, command.keyspace, vshard);
@@ -80,9 +85,17 @@ export class Proposals implements ProposalSink {
       const message = `the session is of vShard ${envelope.vshard}, the command of ${owner}; nothing was written`;
       throw wrongArgument('vshard', 'not the vShard of the command', { message });
     }
-    const exact = withExactTtl(command);
-    if (exact === undefined || !this.#node.mayUse(3)) return bytes;
-    return encodeSessionEnvelope({ ...envelope, command: encodeCommand(exact) });
+    const rewritten = this.#forLog(command);
+    return rewritten === undefined ? bytes : encodeSessionEnvelope({ ...envelope, command: encodeCommand(rewritten) });
+  }
+
+  /** The command with what the leader adds to it; undefined if it goes into the log as it is. */
+  #forLog(command: Command): Command | undefined {
+    const { keyspace, operation } = command;
+    if (operation.kind !== 'call') return this.#node.mayUse(3) ? withExactTtl(command) : undefined;
+    if (this.#calls === undefined) throw noMachine();
+    if (keyspace !== SHARDED_KEYSPACE) throw invalidArgument('keyspace', 'instances are in keyspace 0');
+    return { keyspace, operation: { ...operation, body: this.#calls.prepare(operation) } };
   }
 
   applied(slot: number, _group: number, _index: number, _term: number, result: Uint8Array): void {

@@ -7,16 +7,17 @@ import { decodeCommand } from '../protocol/command-codec.js';
 import { SHARDED_KEYSPACE } from '../protocol/keyspace.js';
 import { type LeaseReadOperation, vshardOfLease } from '../protocol/lease-operation.js';
 import { RANGE_PAGE_BYTES } from '../protocol/limits.js';
-import type { Command, CommandAnswer, RangeOperation } from '../protocol/operation.js';
+import type { Command, CommandAnswer, QueryOperation, RangeOperation } from '../protocol/operation.js';
 import { vshardOfCommand } from '../protocol/vshard-of-command.js';
 import { checkOwnership } from '../split/ownership.js';
+import { noMachine } from '../state-machine/call-handler.js';
 import { compositeRange } from '../store/key-index.js';
 import type { KvStore } from '../store/kv-store.js';
 import type { Pin } from '../store/store-contents.js';
 import { RangeScan } from '../store/range-scan.js';
 import { type EndpointContext, overloaded } from './endpoint-context.js';
 import type { LeaseKeeper } from './lease-keeper.js';
-import { checkOwner, diskStuck, withCause, groupNotFound, quorumLost } from './refusals.js';
+import { checkOwner, diskStuck, withCause, groupNotFound, groupStopped, quorumLost } from './refusals.js';
 import { type Metered, meteredOperation } from './request-meter.js';
 import { type Requester, SlotTable } from './pending-requests.js';
 
@@ -25,7 +26,7 @@ interface Read extends Metered {
   readonly id: number;
   readonly group: number;
   readonly command: Command;
-  readonly query: RangeOperation | LeaseReadOperation;
+  readonly query: RangeOperation | QueryOperation | LeaseReadOperation;
   /** The term in which this node led the group when it accepted a read of leases. */
   readonly term: number;
 }
@@ -79,7 +80,7 @@ export class Reads implements ReadSink {
     const begun = meter.now();
     try {
       const read = this.#checked(requester, id, group, begun, command);
-      const isLeaseRead = read.query.kind !== 'range';
+      const isLeaseRead = read.query.kind === 'leaseKeepAlive' || read.query.kind === 'leaseList';
       if (consistency === 'stale' && !isLeaseRead) {
         this.checkReplayed(group);
         return this.#serve(read);
@@ -97,8 +98,13 @@ export class Reads implements ReadSink {
     const command = decodeCommand(bytes);
     checkCommand(command, bytes.length);
     const { keyspace, operation: query } = command;
-    if (query.kind !== 'range' && query.kind !== 'leaseKeepAlive' && query.kind !== 'leaseList') {
-      throw invalidArgument('operation', 'only ranges and leases can be read; propose what writes');
+    if (
+      query.kind !== 'range' &&
+      query.kind !== 'query' &&
+      query.kind !== 'leaseKeepAlive' &&
+      query.kind !== 'leaseList'
+    ) {
+      throw invalidArgument('operation', 'only ranges, queries and leases can be read; propose what writes');
     }
     const vshard = vshardOfCommand(command);
     checkOwner(this.#context.node, group, keyspace, vshard);
@@ -170,6 +176,8 @@ export class Reads implements ReadSink {
     switch (query.kind) {
       case 'range':
         return this.#serveRange(read, store, query);
+      case 'query':
+        return this.#answer(read, { revision, answer: { kind: 'query', result: this.#query(group, store, query) } });
       case 'leaseKeepAlive':
         return this.#leases.keepAlive(group, term, keyspace, query.leases, (ttlMs, error) => {
           if (error === undefined) this.#confirmKeepAlive(read, store, ttlMs);
@@ -178,6 +186,15 @@ export class Reads implements ReadSink {
       case 'leaseList':
         return this.#answer(read, { revision, answer: this.#leases.list(group, term, keyspace, query.lease) });
     }
+  }
+
+  #query(group: number, store: KvStore, query: QueryOperation): Uint8Array {
+    const { calls, node } = this.#context;
+    if (calls === undefined) throw noMachine();
+    // A local query asks no other replica, and this one may have stopped because its state differs.
+    const { stopped } = node.groupStatus(group);
+    if (stopped !== undefined) throw groupStopped(group, new Error(stopped));
+    return calls.query(store, query);
   }
 
   /** A checkpoint that follows a split does not reach the leases that have left. */

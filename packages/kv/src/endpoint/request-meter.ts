@@ -5,7 +5,18 @@ import type { Runtime } from '@flotilla/runtime';
 import type { Command } from '../protocol/operation.js';
 
 /** Requests as metrics name them; `session` opens or ends a client's session. */
-const OPERATIONS = ['range', 'put', 'delete', 'txn', 'compact', 'lease', 'session', 'malformed'] as const;
+const OPERATIONS = [
+  'range',
+  'put',
+  'delete',
+  'txn',
+  'compact',
+  'lease',
+  'call',
+  'query',
+  'session',
+  'malformed',
+] as const;
 export type MeteredOperation = (typeof OPERATIONS)[number];
 
 /**
@@ -118,6 +129,8 @@ export function meteredOperation(kind: Command['operation']['kind']): MeteredOpe
     case 'range':
     case 'txn':
     case 'compact':
+    case 'call':
+    case 'query':
       return kind;
     default:
       return 'lease';

@@ -20,6 +20,8 @@ export const AnswerKind = {
   leaseExpire: 8,
   leaseKeepAlive: 9,
   leaseList: 10,
+  call: 13,
+  query: 14,
 } as const;
 
 const LEASE_STATE = struct<LeaseState>({ lease: varint, ttlMs: varint, remainingMs: varint, keyCount: varint });
@@ -31,6 +33,8 @@ const GROUP_ANSWER = union('kind of answer', {
   leaseExpire: [AnswerKind.leaseExpire, { deleted: varint }],
   leaseKeepAlive: [AnswerKind.leaseKeepAlive, { ttlMs: list(varint) }],
   leaseList: [AnswerKind.leaseList, { more: flag, leases: list(LEASE_STATE), keys: list(blob()) }],
+  call: [AnswerKind.call, { result: blob() }],
+  query: [AnswerKind.query, { result: blob() }],
 });
 
 /** Encodes a command's result: kind, revision, then the fields of that kind. */

@@ -38,6 +38,9 @@ export function checkCommand(command: Command, encodedBytes: number = 0): void {
       throw limitExceeded('leases in one command', LEASES_AT_ONCE_MAX, operation.leases.length);
     case 'leaseList':
       return;
+    case 'call':
+    case 'query':
+      return checkKey(operation.key);
     default:
       checkOperation(operation, TXN_OPERATIONS_MAX);
       if (needsLeases(operation)) checkAttachments(keyspace, operation);

@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter, MalformedBytes } from '@flotilla/bytes';
-import { list, struct, union, varint } from '@flotilla/bytes/internal';
+import { blob, list, struct, union, varint } from '@flotilla/bytes/internal';
 import type { FlotillaError } from '@flotilla/errors';
 import { incompatibleVersion, malformedFrame } from '@flotilla/errors/internal';
 import { REQUEST_BYTES_MAX, TXN_OPERATIONS_MAX } from './limits.js';
@@ -24,7 +24,7 @@ export const COMMAND_VERSION = 1;
  * the others apply. It must not receive such a command, and stops if it does.
  */
 export const LEASE_COMMAND_VERSION = 2;
-/** Version of checkpoints and exact grants, which need cluster level 3. The format is unchanged. */
+/** Version of checkpoints, exact grants, calls and queries, which need cluster level 3. The format is unchanged. */
 export const LEASE_TIME_COMMAND_VERSION = 3;
 
 /** Kinds of operation as they are in the log. Never renumbered. */
@@ -41,6 +41,8 @@ const OperationKind = {
   leaseList: 10,
   leaseCheckpoint: 11,
   exactLeaseGrant: 12,
+  call: 13,
+  query: 14,
 } as const;
 
 /** Stands for the lease of a put in a format version without leases. Every release refuses such a put. */
@@ -76,6 +78,8 @@ const GROUP_OPERATION = union('kind of operation', {
     OperationKind.leaseCheckpoint,
     { term: varint, timeMs: varint, leases: list(struct({ keyspace: varint, lease: varint, deadline: varint })) },
   ],
+  call: [OperationKind.call, { key: blob(), body: blob() }],
+  query: [OperationKind.query, { key: blob(), body: blob() }],
 });
 
 /** Oversized keys are read up to this length, so that they are refused as too long and not as malformed. */
@@ -276,7 +280,7 @@ function readTopLevel(reader: ByteReader, kind: number, version: number): Comman
   const isGroupOperation =
     kind === OperationKind.compact ||
     (kind >= OperationKind.leaseRevoke && kind <= OperationKind.leaseList && version >= LEASE_COMMAND_VERSION) ||
-    (kind === OperationKind.leaseCheckpoint && version >= LEASE_TIME_COMMAND_VERSION);
+    ((kind === OperationKind.leaseCheckpoint || kind >= OperationKind.call) && version >= LEASE_TIME_COMMAND_VERSION);
   if (isGroupOperation) return GROUP_OPERATION.readFields(reader, kind);
   return readOperation(reader, kind, TXN_OPERATIONS_MAX, version);
 }

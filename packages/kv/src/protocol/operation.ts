@@ -109,13 +109,31 @@ export interface CompactOperation {
   readonly revision: number;
 }
 
+/** Runs a command of a typed state machine on the instance that is stored at `key`. The store does not read `body`. */
+export interface CallOperation {
+  readonly kind: 'call';
+  readonly key: Uint8Array;
+  readonly body: Uint8Array;
+}
+
+/** Like a call, but only reads. */
+export interface QueryOperation extends Omit<CallOperation, 'kind'> {
+  readonly kind: 'query';
+}
+
 /**
- * An operation on one keyspace. It is proposed to a group; a range, a keep-alive and a list of leases are read from the
- * group instead.
+ * An operation on one keyspace. It is proposed to a group; a range, a query, a keep-alive and a list of leases are read
+ * from the group instead.
  */
 export interface Command {
   readonly keyspace: number;
-  readonly operation: Operation | CompactOperation | LeaseWriteOperation | LeaseReadOperation;
+  readonly operation:
+    | Operation
+    | CompactOperation
+    | LeaseWriteOperation
+    | LeaseReadOperation
+    | CallOperation
+    | QueryOperation;
   /** For an operation on all vShards of a group: how many splits of the group the client knows (default 0). */
   readonly splits?: number;
 }
@@ -157,11 +175,16 @@ export interface CompactAnswer {
   readonly kind: 'compact';
 }
 
+/** Answer to a call or a query. */
+export type CallAnswer =
+  | { readonly kind: 'call'; readonly result: Uint8Array }
+  | { readonly kind: 'query'; readonly result: Uint8Array };
+
 /** The result of a command. */
 export interface CommandAnswer {
   /** The group's revision after the command (etcd's header revision). */
   readonly revision: number;
-  readonly answer: OperationAnswer | CompactAnswer | LeaseAnswer;
+  readonly answer: OperationAnswer | CompactAnswer | LeaseAnswer | CallAnswer;
 }
 
 /** Creates a range operation. By default it reads the current state without limit, sorting or filters. */

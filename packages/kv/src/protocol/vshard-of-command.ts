@@ -45,6 +45,8 @@ export function vshardOfCommand(command: Command): number | undefined {
   if (command.keyspace !== SHARDED_KEYSPACE) return undefined;
   switch (operation.kind) {
     case 'put':
+    case 'call':
+    case 'query':
       return vshardOfKey(operation.key);
     case 'range':
     case 'deleteRange':

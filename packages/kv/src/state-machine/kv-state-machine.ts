@@ -6,6 +6,7 @@ import { expireLeases } from '../lease/lease-commands.js';
 import { encodeAnswer, encodeErrorAnswer } from '../protocol/answer-codec.js';
 import { checkCommand, invalidArgument } from '../protocol/command-check.js';
 import { commandVersion, decodeCommand, isKnownVersion, unknownCommandVersion } from '../protocol/command-codec.js';
+import type { CommandAnswer } from '../protocol/operation.js';
 import { checkOwnership } from '../split/ownership.js';
 import { StoreForks } from '../split/store-forks.js';
 import { executeCommand } from '../store/command-execution.js';
@@ -14,6 +15,7 @@ import { KvStore } from '../store/kv-store.js';
 import { revisionAfterLoss, revisionFloor } from '../store/revisions.js';
 import { encodeSnapshot, SnapshotDecoder } from '../store/snapshot-codec.js';
 import type { KvStoreMemory, StoreContents } from '../store/store-contents.js';
+import { CALL_HANDLERS, type LoggedCall } from './call-handler.js';
 
 /** Versions that one step of compaction may drop. */
 const COMPACTION_STEP = 1_024;
@@ -115,7 +117,7 @@ export class KvStateMachine implements StateMachine {
     for (const listener of this.#listeners) listener.dropped?.();
   }
 
-  #applyOne({ data: bytes, term }: Command): Uint8Array {
+  #applyOne({ data: bytes, term, index }: Command): Uint8Array {
     try {
       const command = decodeCommand(bytes);
       checkCommand(command, bytes.length);
@@ -123,10 +125,25 @@ export class KvStateMachine implements StateMachine {
       if (command.operation.kind === 'leaseCheckpoint' && command.operation.term !== term) {
         throw invalidArgument('term', 'the checkpoint is of another term');
       }
+      const { keyspace, operation } = command;
+      if (operation.kind === 'call') return encodeAnswer(this.#call({ keyspace, call: operation, index }));
       return encodeAnswer(executeCommand(this.#store, command));
     } catch (error) {
       if (!isFlotillaError(error) || error.code === 'IncompatibleVersion') throw error;
       return encodeErrorAnswer(error);
+    }
+  }
+
+  #call(logged: LoggedCall): CommandAnswer {
+    const calls = CALL_HANDLERS.get(this);
+    // Not a FlotillaError, which would be an answer: the other replicas apply the call.
+    if (calls === undefined) throw new Error('the log has a call of a state machine, and this server runs none');
+    try {
+      const result = calls.apply(this.#store, logged);
+      return { revision: this.#store.commit(), answer: { kind: 'call', result } };
+    } catch (error) {
+      this.#store.rollback();
+      throw error;
     }
   }
 

@@ -54,6 +54,9 @@ export function executeCommand(store: KvStore, command: Command): CommandAnswer 
     case 'leaseKeepAlive':
     case 'leaseList':
       throw invalidArgument('operation', 'leases are kept alive and listed by reads');
+    case 'call':
+    case 'query':
+      throw invalidArgument('operation', 'calls and queries need a state machine');
     default:
       return execute(store, keyspace, operation);
   }

@@ -37,6 +37,8 @@ export const RequestId = {
   ReplicaSurvey: 19,
   NodeLoadWithMemory: 20,
   VshardSizes: 21,
+  MachineCode: 22,
+  StateHash: 23,
 } as const;
 
 export interface RequestSender {

@@ -1,0 +1,16 @@
+// What other packages of Flotilla need of a ClusterNode beyond its public methods.
+import type { Peers } from '../control/peers.js';
+import type { NodeLifecycle } from './node-lifecycle.js';
+
+/** By ClusterNode. */
+export const LIFECYCLES: WeakMap<object, NodeLifecycle> = new WeakMap();
+
+/** The other members of a node's cluster; undefined until it belongs to one. */
+export function peersOf(node: object): Peers | undefined {
+  return LIFECYCLES.get(node)?.member?.peers;
+}
+
+/** Stops a node's replica of a group, as if its state machine had thrown. */
+export function stopReplica(node: object, group: number, cause: Error): void {
+  LIFECYCLES.get(node)?.member?.data.groups.set.get(group)?.fail(cause);
+}

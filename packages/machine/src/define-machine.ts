@@ -1,0 +1,99 @@
+import { badArgument, check, checkOptionNames, FUNCTION, invalidArgument, record } from '@flotilla/errors/internal';
+import { checkState } from './values/storable.js';
+
+/** `this` in a command. All replicas get the same values, which `Date.now()` and `Math.random()` would not give. */
+export interface CommandContext {
+  /** The instance's key; undefined for the instance without one. */
+  readonly key: string | undefined;
+  /** The leader's time, in ms since 1970. It is never before that of the instance's last change. */
+  readonly now: number;
+  /** A number from 0 to below 1. Not for secrets. */
+  random(): number;
+}
+
+type Commands<State> = Readonly<Record<string, (this: CommandContext, state: State, ...args: never[]) => unknown>>;
+type Queries<State> = Readonly<Record<string, (state: State, ...args: never[]) => unknown>>;
+
+/** What `defineMachine` returns. */
+export interface Machine<State, C, Q> {
+  /** 1, or one more than that of `previous`. */
+  readonly version: number;
+  readonly initial: () => State;
+  readonly commands: C;
+  readonly queries: Q;
+  readonly previous: AnyMachine | undefined;
+  readonly migrate: ((state: never) => State) | undefined;
+}
+
+/** A machine of any state, commands and queries. */
+export type AnyMachine = Machine<object, Commands<never>, Queries<never>>;
+
+/** The type of a machine's state. */
+export type StateOf<M extends AnyMachine> = ReturnType<M['initial']>;
+
+/** The argument of `defineMachine`. */
+export interface MachineDefinition<State, C, Q, Previous extends AnyMachine> {
+  /** The state of a new instance: an object, an array, a Map or a Set. */
+  readonly initial: () => State;
+  /** Functions that change the state in place. Each replica runs them, so they must be synchronous and deterministic. */
+  readonly commands: C;
+  /** Functions that only read the state. */
+  readonly queries?: Q & Queries<State>;
+  /** The version before this one. It keeps running until all members have this one, and for older calls in the log. */
+  readonly previous?: Previous;
+  /** Converts a state of `previous`, at the instance's next call (default: the state stays as it is). */
+  readonly migrate?: (state: StateOf<Previous>) => NoInfer<State>;
+}
+
+/** Shared by all copies of this package, such as the ESM and the CommonJS one. */
+const BRAND = Symbol.for('flotilla.machine');
+
+/**
+ * Defines a replicated state machine by its state, commands and queries. A command that throws changes nothing.
+ *
+ * @throws {FlotillaError} InvalidArgument
+ */
+export function defineMachine<
+  State extends object,
+  C extends Commands<State>,
+  Q extends Queries<State> = Record<never, never>,
+  Previous extends AnyMachine = AnyMachine,
+>(definition: MachineDefinition<State, C, Q, Previous>): Machine<State, C, Q> {
+  checkOptionNames(record('definition', definition), ['initial', 'commands', 'queries', 'previous', 'migrate']);
+  const { initial, commands, queries = {} as Q, previous, migrate } = definition;
+  check('initial', initial, FUNCTION);
+  checkFunctions('commands', commands);
+  checkFunctions('queries', queries);
+  const twice = Object.keys(queries).find((name) => Object.hasOwn(commands, name));
+  if (twice !== undefined) throw invalidArgument('queries', `${twice} is both a command and a query`);
+  if (previous !== undefined || migrate !== undefined) checkMachine('previous', previous);
+  if (migrate !== undefined) check('migrate', migrate, FUNCTION);
+  checkState(initial(), 'initial()');
+  const version = (previous?.version ?? 0) + 1;
+  return Object.freeze({ [BRAND]: true, version, initial, commands, queries, previous, migrate });
+}
+
+function checkFunctions(argument: string, functions: unknown): void {
+  for (const [name, value] of Object.entries(record(argument, functions))) {
+    const path = `${argument}.${name}`;
+    check(path, value, FUNCTION);
+    if (name === 'then') throw invalidArgument(path, `${path} would make each instance a promise; choose another name`);
+    if (Object.prototype.toString.call(value) === '[object Function]') continue;
+    throw invalidArgument(path, `${path} must be a plain, synchronous function; do what must wait before the call`);
+  }
+}
+
+/** Whether `defineMachine` made the value. */
+export function isMachine(value: unknown): value is AnyMachine {
+  return typeof value === 'object' && value !== null && BRAND in value;
+}
+
+/** @throws {FlotillaError} InvalidArgument */
+export function checkMachine(argument: string, value: unknown): void {
+  if (!isMachine(value)) throw badArgument(argument, 'be the result of defineMachine', value);
+}
+
+/** All versions of a machine. Version 1 is at index 0. */
+export function versionsOf(machine: AnyMachine): readonly AnyMachine[] {
+  return machine.previous === undefined ? [machine] : [...versionsOf(machine.previous), machine];
+}

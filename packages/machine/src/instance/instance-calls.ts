@@ -1,0 +1,118 @@
+import { crc32c, equals } from '@flotilla/bytes';
+import { decode } from '@flotilla/bytes/internal';
+import { malformed } from '@flotilla/errors/internal';
+import type { KvStore } from '@flotilla/kv';
+import type { Version } from '@flotilla/kv/internal';
+import type { AnyMachine } from '../define-machine.js';
+import { changesOf } from '../values/changes.js';
+import { encodeValue } from '../values/value-codec.js';
+import { CALL, type Call, type Head, INLINE_BYTES_MAX, STATE_BYTES_MAX } from './formats.js';
+import { keyOfHead } from './instance-keys.js';
+import { type Loaded, MachineRunner } from './machine-runner.js';
+import { StoredInstance } from './stored-instance.js';
+
+/** A large state is saved after one call for each of these many bytes, and after `CALLS_MAX` at the latest. */
+const BYTES_PER_CALL = 1_024;
+const CALLS_MAX = 100;
+/** Saved bytes of the large states that a node keeps decoded. */
+const CACHE_BYTES_MAX = 2 * STATE_BYTES_MAX;
+
+/** A call or a query for the instance with the head `key`. */
+export interface Addressed {
+  readonly key: Uint8Array;
+  readonly body: Uint8Array;
+}
+
+/** @throws {FlotillaError} MalformedFrame */
+export function decodeCall(body: Uint8Array): Call {
+  return decode(CALL, body, malformed('a call'));
+}
+
+/** The call with a time that does not go back, although the clocks of two leaders may differ. */
+export function callAfter({ timeMs }: Head, body: Uint8Array): Call {
+  const call = decodeCall(body);
+  return call.timeMs >= timeMs ? call : { ...call, timeMs };
+}
+
+/**
+ * Runs commands and queries on the instances in a node's stores.
+ *
+ * A small state is decoded and saved for each command. A large one stays in memory, and only some commands save it;
+ * the others are stored as calls. Invariant: a cached state is the saved one, decoded, after these calls. So it does not
+ * matter which states a replica has cached.
+ */
+export class InstanceCalls {
+  readonly runner: MachineRunner;
+  /** In the order of last use. */
+  readonly #cache = new Map<Version, { readonly loaded: Loaded; readonly bytes: number }>();
+  #cachedBytes = 0;
+
+  constructor(machine: AnyMachine) {
+    this.runner = new MachineRunner(machine);
+  }
+
+  /** Returns the outcome. The caller commits the store's writes. Throws as `MachineRunner.command` does. */
+  command(store: KvStore, { key, body }: Addressed): Uint8Array {
+    const instance = new StoredInstance(store, key);
+    const { head, lastWrite } = instance;
+    const call = callAfter(head, body);
+    const loaded = this.load(instance, key);
+    return this.runner.command(keyOfHead(key), loaded, call, (next, isChangedInPlace) => {
+      const mayAppend = !isChangedInPlace && next.version === head.version && head.calls < callsMaxOf(head);
+      if (mayAppend && next.state === loaded.state) return;
+      if (mayAppend && append(instance, call, loaded, next)) this.#remember(instance, next);
+      else save(instance, call, next);
+      this.#forget(lastWrite);
+    });
+  }
+
+  query(store: KvStore, { key, body }: Addressed): Uint8Array {
+    return this.runner.query(this.load(new StoredInstance(store, key), key), decodeCall(body));
+  }
+
+  /** The present state. The caller must not change it. */
+  load(instance: StoredInstance, key: Uint8Array): Loaded {
+    const { head, read, lastWrite } = instance;
+    if (head.bytes <= INLINE_BYTES_MAX && head.calls === 0) return this.runner.saved(head, read);
+    const loaded =
+      this.#forget(lastWrite) ?? this.runner.replay(keyOfHead(key), this.runner.saved(head, read), head, read);
+    this.#remember(instance, loaded);
+    return loaded;
+  }
+
+  #remember({ lastWrite, head }: StoredInstance, loaded: Loaded): void {
+    const bytes = Math.max(INLINE_BYTES_MAX, head.bytes + head.changedBytes);
+    this.#cache.set(lastWrite as Version, { loaded, bytes });
+    this.#cachedBytes += bytes;
+    while (this.#cachedBytes > CACHE_BYTES_MAX) this.#forget(this.#cache.keys().next().value);
+  }
+
+  #forget(write: Version | undefined): Loaded | undefined {
+    const cached = write && this.#cache.get(write);
+    if (write === undefined || cached === undefined) return undefined;
+    this.#cache.delete(write);
+    this.#cachedBytes -= cached.bytes;
+    return cached.loaded;
+  }
+}
+
+function callsMaxOf({ bytes }: Head): number {
+  return bytes <= INLINE_BYTES_MAX ? 0 : Math.min(CALLS_MAX, bytes / BYTES_PER_CALL);
+}
+
+/** Stores the call, unless the state has changed or grown so much that it is time to save it. */
+function append(instance: StoredInstance, call: Call, before: Loaded, after: Loaded): boolean {
+  const { head } = instance;
+  const changes = encodeValue(changesOf(before.state, after.state), 'state');
+  const changedBytes = head.changedBytes + changes.length + call.args.length;
+  if (changedBytes > Math.min(head.bytes, STATE_BYTES_MAX - head.bytes)) return false;
+  instance.append(call, { changedBytes, changesHash: crc32c(changes, head.changesHash) });
+  return true;
+}
+
+function save(instance: StoredInstance, { timeMs }: Call, { version, state }: Loaded): void {
+  const { head } = instance;
+  const bytes = encodeValue(state, 'state');
+  const isUnchanged = version === head.version && head.calls === 0 && equals(bytes, head.inline);
+  if (!isUnchanged) instance.save(version, timeMs, bytes);
+}

@@ -1,0 +1,196 @@
+import { concat } from '@flotilla/bytes';
+import { decode } from '@flotilla/bytes/internal';
+import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { incompatibleVersion, invalidArgument, malformed, shown } from '@flotilla/errors/internal';
+import { Prng } from '@flotilla/runtime/internal';
+import { current, isDraft } from 'mutative';
+import { type AnyMachine, type CommandContext, versionsOf } from '../define-machine.js';
+import { changesOf } from '../values/changes.js';
+import { returned, threw } from '../values/outcome.js';
+import { checkState } from '../values/storable.js';
+import { decodeValue, encodeValue } from '../values/value-codec.js';
+import { Draft } from './draft.js';
+import { CALL, type Call, type Head, partCount } from './formats.js';
+import { callSuffix, partSuffix } from './instance-keys.js';
+
+/** A state in memory, with the version of the machine that it is for. Version 0 is an instance that does not exist. */
+export interface Loaded {
+  readonly version: number;
+  readonly state: object;
+}
+
+/** The value of one of an instance's keys, by what follows the head's key. */
+export type ReadKey = (suffix: string) => Uint8Array | undefined;
+
+/** Keeps the state after a command. It may refuse it by throwing a FlotillaError. */
+type Keep = (next: Loaded, isChangedInPlace: boolean) => void;
+
+type UserFunction = (this: unknown, ...args: unknown[]) => unknown;
+
+/** Carries what user code threw, so that it is never taken for an error of Flotilla. */
+class Thrown extends Error {}
+
+/** Runs the user's code, in the version that each call and state asks for. It holds no state. */
+export class MachineRunner {
+  readonly #versions: readonly AnyMachine[];
+
+  constructor(machine: AnyMachine) {
+    this.#versions = versionsOf(machine);
+  }
+
+  get version(): number {
+    return this.#versions.length;
+  }
+
+  /**
+   * Runs a command, and returns its outcome. `loaded` stays as it is, but for dates and bytes after a success.
+   *
+   * @throws {FlotillaError} InvalidArgument or LimitExceeded for what cannot be stored; IncompatibleVersion if this
+   * member lacks the code
+   */
+  command(key: string | undefined, loaded: Loaded, call: Call, keep: Keep): Uint8Array {
+    const version = Math.max(loaded.version, call.version);
+    const command = functionOf(this.#machine(version).commands, call.name);
+    if (command === undefined) {
+      // The leader has checked the name in the version of the call.
+      if (version === call.version) throw missingCode(`the command ${shown(call.name)}`);
+      throw unknownName('command', call.name, version);
+    }
+    return this.#run(loaded, version, (draft) => {
+      const outcome = outcomeOf(command, contextOf(key, call), draft, call);
+      keep({ version, state: asUser(draft.finish) }, draft.isChangedInPlace);
+      return outcome;
+    });
+  }
+
+  /** Runs a query, and returns its outcome. Whatever it changes is dropped. Throws as `command` does. */
+  query(loaded: Loaded, call: Call): Uint8Array {
+    const version = Math.max(loaded.version, Math.min(call.version, this.version));
+    const query = functionOf(this.#machine(version).queries, call.name);
+    if (query === undefined) throw unknownName('query', call.name, version);
+    return this.#run(loaded, version, (draft) => {
+      const outcome = outcomeOf(query, undefined, draft, call);
+      draft.undo();
+      return outcome;
+    });
+  }
+
+  #run(loaded: Loaded, version: number, use: (draft: Draft) => Uint8Array): Uint8Array {
+    let draft: Draft | undefined;
+    try {
+      return use((draft = new Draft(this.#stateIn(version, loaded))));
+    } catch (error) {
+      try {
+        if (error instanceof Thrown) return threw(error.cause);
+        throw error;
+      } finally {
+        draft?.undo();
+      }
+    }
+  }
+
+  /** The state for the newest version. Throws what `initial` or `migrate` throw. */
+  newestState(loaded: Loaded): object {
+    try {
+      this.#machine(Math.max(loaded.version, 1));
+      return this.#stateIn(this.version, loaded);
+    } catch (error) {
+      throw error instanceof Thrown ? error.cause : error;
+    }
+  }
+
+  #stateIn(version: number, loaded: Loaded): object {
+    if (loaded.version === version) return loaded.state;
+    if (loaded.version === 0) return ownState(asUser(this.#machine(version).initial), 'initial()');
+    let state = ownState(loaded.state, 'state');
+    for (const { migrate } of this.#versions.slice(loaded.version, version)) {
+      const old = state as never;
+      if (migrate !== undefined)
+        state = ownState(
+          asUser(() => migrate(old)),
+          'migrate()',
+        );
+    }
+    return state;
+  }
+
+  /** Reads the saved state of an instance. `replay` brings it up to date. */
+  saved({ version, bytes, inline }: Head, read: ReadKey): Loaded {
+    if (version === 0) return { version, state: {} };
+    const parts = Array.from({ length: partCount(bytes) }, (_, part) => required(read, partSuffix(part)));
+    return { version, state: decodeValue(parts.length === 0 ? inline : concat(parts)) as object };
+  }
+
+  /** Runs the calls of an instance that followed its saved state, starting with number `from`. */
+  replay(key: string | undefined, loaded: Loaded, { calls }: Head, read: ReadKey, from: number = 0): Loaded {
+    let last = loaded;
+    for (let at = from; at < calls; at++) {
+      const call = decode(CALL, required(read, callSuffix(at)), malformed('a call'));
+      try {
+        this.command(key, last, call, (next) => {
+          changesOf(last.state, next.state);
+          last = next;
+        });
+      } catch (error) {
+        // A recovery keeps calls without running them, also those that were refused.
+        if (!isFlotillaError(error) || error.code === 'IncompatibleVersion') throw error;
+      }
+    }
+    return last;
+  }
+
+  #machine(version: number): AnyMachine {
+    const machine = this.#versions[version - 1];
+    if (machine === undefined) throw missingCode(`version ${version} of the machine`);
+    return machine;
+  }
+}
+
+function functionOf(functions: object, name: string): UserFunction | undefined {
+  return Object.hasOwn(functions, name) ? (functions as Record<string, UserFunction>)[name] : undefined;
+}
+
+function outcomeOf(run: UserFunction, context: CommandContext | undefined, draft: Draft, call: Call): Uint8Array {
+  const args = decodeValue(call.args) as unknown[];
+  const result = asUser(() => run.call(context, draft.state, ...args));
+  // It is refused below. Its rejection would end the process.
+  if (result instanceof Promise) result.catch(() => undefined);
+  return returned(isDraft(result) ? current(result as object) : result);
+}
+
+function asUser<T>(run: () => T): T {
+  try {
+    return run();
+  } catch (cause) {
+    throw new Thrown('user code threw', { cause });
+  }
+}
+
+function contextOf(key: string | undefined, { timeMs, seed }: Call): CommandContext {
+  let numbers: Prng | undefined;
+  return { key, now: timeMs, random: () => (numbers ??= new Prng(seed)).float() };
+}
+
+/** A copy, as it would be after a restart: it shares nothing with the user's variables. */
+function ownState(state: unknown, name: string): object {
+  checkState(state, name);
+  return decodeValue(encodeValue(state)) as object;
+}
+
+function required(read: ReadKey, suffix: string): Uint8Array {
+  const value = read(suffix);
+  if (value !== undefined) return value;
+  throw invalidArgument('key', `the instance is damaged: its key ending in ${suffix} was deleted; remove the instance`);
+}
+
+function missingCode(what: string): FlotillaError<'IncompatibleVersion'> {
+  const message = `the cluster has used ${what}, which the code of this member lacks; start it with code that has it`;
+  return incompatibleVersion('the code of this member', what, message);
+}
+
+function unknownName(kind: string, name: string, version: number): FlotillaError<'InvalidArgument'> {
+  return invalidArgument(
+    'name',
+    `version ${version} of the machine has no ${kind} ${shown(name)} on the serving member`,
+  );
+}

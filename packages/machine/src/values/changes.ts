@@ -1,0 +1,75 @@
+import { checkPart, checkStorable, isExactly, isPlainObject, type Path } from './storable.js';
+
+/**
+ * Lists how `after` differs from `before`, and refuses new parts that cannot be stored. Both share their unchanged
+ * parts, which are skipped. The list is only hashed and measured, so it has no format.
+ *
+ * The patches of the draft library would serve, but they name every element of an array after a `shift`.
+ */
+export function changesOf(before: unknown, after: unknown): unknown[] {
+  const changes: unknown[] = [];
+  compare(before, after, ['state'], changes);
+  return changes;
+}
+
+function compare(before: unknown, after: unknown, path: Path, changes: unknown[]): void {
+  if (isPlainObject(before) && isPlainObject(after)) compareObjects(before, after, path, changes);
+  else if (isExactly(before, Map) && isExactly(after, Map)) compareMaps(before, after, path, changes);
+  else if (isExactly(before, Set) && isExactly(after, Set)) compareLists([...before], [...after], path, changes);
+  else if (isExactly(before, Array) && isExactly(after, Array)) compareLists(before, after, path, changes);
+  else {
+    checkStorable(after, path);
+    changes.push(after);
+  }
+}
+
+function compareAt(step: Path[number], before: unknown, after: unknown, path: Path, changes: unknown[]): void {
+  checkPart(path, step, undefined);
+  changes.push(typeof step === 'object' ? step.mapKey : step);
+  compare(before, after, [...path, step], changes);
+}
+
+function compareObjects(
+  before: Record<string, unknown>,
+  after: Record<string, unknown>,
+  path: Path,
+  changes: unknown[],
+): void {
+  for (const name of Object.keys(before)) if (!Object.hasOwn(after, name)) changes.push(name);
+  for (const name of Object.keys(after)) {
+    const isNew = !Object.hasOwn(before, name);
+    if (isNew || !Object.is(before[name], after[name])) compareAt(name, before[name], after[name], path, changes);
+  }
+}
+
+function compareMaps(
+  before: ReadonlyMap<unknown, unknown>,
+  after: ReadonlyMap<unknown, unknown>,
+  path: Path,
+  changes: unknown[],
+): void {
+  let kept = 0;
+  after.forEach((value, mapKey) => {
+    const old = before.get(mapKey);
+    const isNew = old === undefined && !before.has(mapKey);
+    if (!isNew) kept++;
+    if (isNew || !Object.is(old, value)) compareAt({ mapKey }, old, value, path, changes);
+  });
+  if (kept < before.size) for (const key of before.keys()) if (!after.has(key)) changes.push(key);
+}
+
+/** Skips what is equal at both ends, so that an insertion or a removal does not count the elements that it moves. */
+function compareLists(before: readonly unknown[], after: readonly unknown[], path: Path, changes: unknown[]): void {
+  const shorter = Math.min(before.length, after.length);
+  let head = 0;
+  while (head < shorter && Object.is(before[head], after[head])) head++;
+  let tail = 0;
+  while (head + tail < shorter && Object.is(before[before.length - 1 - tail], after[after.length - 1 - tail])) tail++;
+  changes.push(head, after.length);
+  const places = new Map(before.slice(head, before.length - tail).map((item, at) => [item, at]));
+  for (let at = head; at < after.length - tail; at++) {
+    const item = after[at];
+    if (places.has(item) && typeof item === 'object') changes.push(places.get(item));
+    else compareAt(at, before[at], item, path, changes);
+  }
+}

@@ -1,0 +1,74 @@
+import type { FlotillaError } from '@flotilla/errors';
+import { invalidArgument, shown } from '@flotilla/errors/internal';
+
+/** Nesting of a stored value. It bounds the recursion of the encoder on every runtime. */
+const DEPTH_MAX = 100;
+const SHOWN_STEPS_MAX = 12;
+
+/** The way to a value: the name of its root, then properties, indexes and the keys of Maps. */
+export type Path = (string | number | { readonly mapKey: unknown })[];
+
+/** Refuses a state that cannot be stored or changed in place. @throws {FlotillaError} InvalidArgument */
+export function checkState(state: unknown, name: string): void {
+  if (!(isPlainObject(state) || Array.isArray(state) || state instanceof Map || state instanceof Set)) {
+    throw invalidArgument(name, `${name} must return an object, an array, a Map or a Set, got ${shown(state)}`);
+  }
+  checkStorable(state, [name]);
+}
+
+/**
+ * Refuses a value that would not be the same after it is stored and read. `path` is as before when it returns.
+ *
+ * @throws {FlotillaError} InvalidArgument, with the path of the part that cannot be stored
+ */
+export function checkStorable(value: unknown, path: Path): void {
+  if (typeof value === 'function' || typeof value === 'symbol') throw unstorable(path, `a ${typeof value}`);
+  if (typeof value === 'string' && !value.isWellFormed()) throw unstorable(path, 'text with half a surrogate pair');
+  if (typeof value !== 'object' || value === null) return;
+  if (path.length > DEPTH_MAX) throw unstorable(path, `a value that contains itself, or is over ${DEPTH_MAX} deep`);
+  if (isPlainObject(value)) {
+    if (Object.getOwnPropertySymbols(value).length > 0) throw unstorable(path, 'an object with a symbol as a key');
+    for (const name of Object.keys(value)) checkPart(path, name, value[name]);
+  } else if (isExactly(value, Array) || isExactly(value, Set)) {
+    let at = 0;
+    for (const item of value) checkPart(path, at++, item);
+  } else if (isExactly(value, Map)) {
+    for (const [mapKey, item] of value) checkPart(path, { mapKey }, item);
+  } else if (!isExactly(value, Date) && !(ArrayBuffer.isView(value) && 'BYTES_PER_ELEMENT' in value)) {
+    throw unstorable(path, `an instance of ${value.constructor?.name || 'a class'}`);
+  }
+}
+
+/** Checks one entry of a container: its key and its value. */
+export function checkPart(path: Path, step: Path[number], value: unknown): void {
+  path.push(step);
+  checkStorable(typeof step === 'object' ? step.mapKey : step, path);
+  checkStorable(value, path);
+  path.pop();
+}
+
+/** Whether it is an object without a class, of any realm. */
+export function isPlainObject(value: unknown): value is Record<string, unknown> {
+  if (typeof value !== 'object' || value === null) return false;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  return prototype === null || Object.getPrototypeOf(prototype) === null;
+}
+
+/** A subclass would lose its methods. */
+export function isExactly<T>(value: unknown, kind: { readonly prototype: T }): value is T {
+  return typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === kind.prototype;
+}
+
+function unstorable([root, ...steps]: Path, what: string): FlotillaError<'InvalidArgument'> {
+  const cut = steps.length > SHOWN_STEPS_MAX ? '…' : '';
+  const path = `${root as string}${steps.slice(0, SHOWN_STEPS_MAX).map(stepText).join('')}${cut}`;
+  const reason = `${what} cannot be stored`;
+  return invalidArgument(path, reason, {
+    message: `${path}: ${reason}; nothing was changed. Use plain objects, arrays, Map, Set, Date, bytes and primitives`,
+  });
+}
+
+function stepText(step: Path[number]): string {
+  if (typeof step === 'object') return `.get(${shown(step.mapKey)})`;
+  return typeof step === 'string' && /^[a-z_$][\w$]{0,59}$/i.test(step) ? `.${step}` : `[${shown(step)}]`;
+}

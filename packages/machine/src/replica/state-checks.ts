@@ -69,7 +69,9 @@ export class StateChecks {
 
   constructor(parts: CheckedNode) {
     this.#parts = parts;
-    parts.peers.handle(STATE_HASH, async (report, { node }) => void this.#record(node, report));
+    parts.peers.handle(STATE_HASH, async (report, { node }): Promise<undefined> => {
+      this.#record(node, report);
+    });
   }
 
   stop(): void {

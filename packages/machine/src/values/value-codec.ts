@@ -3,10 +3,13 @@ import { malformedFrame } from '@flotilla/errors/internal';
 import { decode, encode, TAG_DATE_EPOCH } from 'cborg/extended';
 import { checkStorable } from './storable.js';
 
-/** A date is stored in seconds. The library's own decoder truncates, which loses a millisecond of some. */
-const DECODING = {
-  tags: { [TAG_DATE_EPOCH]: (content: () => unknown): Date => new Date(Math.round(Number(content()) * 1_000)) },
-};
+const DECODING = { tags: { [TAG_DATE_EPOCH]: decodeDate } };
+
+/** A date is stored in seconds. The library's own decoder truncates the product, which loses a millisecond of some. */
+function decodeDate(content: () => unknown): Date {
+  const seconds = Number(content());
+  return new Date(Math.trunc(seconds) * 1_000 + Math.round((seconds % 1) * 1_000));
+}
 
 /**
  * Encodes a value. Equal values give equal bytes on every runtime, and keys keep their order.

@@ -1,0 +1,40 @@
+import { expect, expectTypeOf, test } from 'vitest';
+import { defineMachine } from './define-machine.js';
+import type { Instance } from './instances.js';
+
+const initial = () => ({ total: 0 });
+
+test('the methods of an instance have the types of the commands and queries', () => {
+  const machine = defineMachine({
+    initial,
+    commands: {
+      add(state, amount: number, times = 1) {
+        state.total += amount * times;
+        return new Date(this.now);
+      },
+    },
+    queries: { isAbove: (state, limit: number) => state.total > limit },
+  });
+  expectTypeOf<Instance<typeof machine>['add']>().toEqualTypeOf<(amount: number, times?: number) => Promise<Date>>();
+  expectTypeOf<Instance<typeof machine>['isAbove']>().toEqualTypeOf<(limit: number) => Promise<boolean>>();
+  expectTypeOf<keyof Instance<typeof machine>>().toEqualTypeOf<'add' | 'isAbove'>();
+  expect(defineMachine({ initial, commands: {}, previous: machine, migrate: ({ total }) => ({ total }) }).version).toBe(
+    2,
+  );
+});
+
+test.each([
+  ['only contain initial', { initial, commands: {}, querys: {} }],
+  ['initial must be a function', { initial: { total: 0 }, commands: {} }],
+  ['initial() must return an object', { initial: () => 0, commands: {} }],
+  ['initial().at: an instance of WeakMap', { initial: () => ({ at: new WeakMap() }), commands: {} }],
+  ['commands must be an object', { initial }],
+  ['commands.add must be a plain, synchronous function', { initial, commands: { add: async () => 1 } }],
+  ['get is both a command and a query', { initial, commands: { get() {} }, queries: { get() {} } }],
+  ['would make each instance a promise', { initial, commands: Object.fromEntries([['then', () => 1]]) }],
+  ['previous must be the result of defineMachine', { initial, commands: {}, migrate: initial }],
+])('a definition is refused with "%s"', (message, definition) => {
+  expect(() => defineMachine(definition as never)).toThrow(
+    expect.objectContaining({ code: 'InvalidArgument', message: expect.stringContaining(message) }),
+  );
+});

@@ -1,0 +1,59 @@
+import { toHex } from '@flotilla/bytes';
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { decodeValue, encodeValue } from './value-codec.js';
+
+const again = (value: unknown) => decodeValue(encodeValue(value));
+
+test('ordinary values are the same after they are stored and read', () => {
+  const values = fc.anything({ withBigInt: true, withDate: true, withMap: true, withSet: true, withTypedArray: true });
+  fc.assert(fc.property(values, (value) => void expect(again(value)).toStrictEqual(value)));
+});
+
+test('a date keeps its millisecond', () => {
+  fc.assert(
+    fc.property(fc.date({ noInvalidDate: true }), (date) => void expect(again(date)).toEqual(date)),
+    { numRuns: 2_000 },
+  );
+});
+
+test('keys keep their order, and __proto__ is a key like any other', () => {
+  const read = again(JSON.parse('{"b":1,"__proto__":{"isAdmin":true},"a":2}')) as object;
+  expect(Object.keys(read)).toEqual(['b', '__proto__', 'a']);
+  expect('isAdmin' in read).toBe(false);
+});
+
+test('the stored bytes of each kind of value stay as they are', () => {
+  const value = { m: new Map([[1, 'a']]), s: new Set([-0, 1.5]), d: new Date(1_500), n: 2n, b: Uint8Array.of(7) };
+  expect(toHex(encodeValue([value, undefined, null, true]))).toMatchInlineSnapshot(`"84a5616dd90103a10161616173d901028200f93e006164c1f93e00616ec241026162d8404107f7f6f5"`);
+});
+
+const circle: Record<string, unknown> = {};
+circle['self'] = circle;
+
+test.each([
+  ['value.list[1]', 'a function', { list: [1, () => 1] }],
+  ['value.get("a b")["c d"]', 'a symbol', new Map([['a b', { 'c d': Symbol('x') }]])],
+  ['value[0].at', 'an instance of URL', new Set([{ at: new URL('https://example.com') }])],
+  ['value.stack', 'an instance of Stack', { stack: new (class Stack extends Array {})() }],
+  ['value.text', 'half a surrogate pair', { text: 'a\ud800' }],
+  ['value', 'a symbol as a key', { [Symbol('x')]: 1 }],
+  [`value${'.self'.repeat(12)}…`, 'contains itself', circle],
+])('%s is refused as %s', (argument, what, value) => {
+  expect(() => encodeValue(value)).toThrow(
+    expect.objectContaining({ code: 'InvalidArgument', details: { argument, reason: expect.stringContaining(what) } }),
+  );
+});
+
+test('any bytes are a value or a MalformedFrame', () => {
+  fc.assert(
+    fc.property(fc.uint8Array(), (bytes) => {
+      try {
+        decodeValue(bytes);
+      } catch (error) {
+        expect(error).toMatchObject({ code: 'MalformedFrame' });
+      }
+    }),
+    { numRuns: 1_000 },
+  );
+});

@@ -7,6 +7,9 @@ import type { Catalog } from '@flotilla/storage';
 import { expect, test } from 'vitest';
 import { decodeSplitCommand, encodeSplitCommand } from '../src/host/split/split-command.js';
 import { PROPOSE_TO_GROUP } from '../src/host/standalone/leader-requests.js';
+import { EXCHANGE_ROSTERS } from '../src/host/standalone/member-probe.js';
+import { CHANGE_MEMBERS } from '../src/host/standalone/member-steps.js';
+import { CALL_GROUP } from '../src/control-plane/node/vshard-requests.js';
 import { FORWARDED_JOIN, JOIN } from '../src/control-plane/bootstrap/join-request.js';
 import { NodeCatalog } from '../src/control-plane/bootstrap/node-catalog.js';
 import * as requests from '../src/control-plane/control/member-requests.js';
@@ -39,6 +42,7 @@ const nodeChange = (change: TopologyChange, hex: string) => entry(change.kind, {
 const clusterId = 'cd'.repeat(16);
 const incarnation = '0123456789abcdef';
 const pin = 'ab'.repeat(32);
+const roster = { founders: [1, 2], hasSessions: true, index: 5, addresses: new Map([[3, 'a']]), removed: [1] };
 const bytes = Uint8Array.of(7, 8);
 const versions = { min: 1, max: 2 };
 const request = { id: 4, name: 'n', incarnation, voter: true, versions, addresses: ['mem://a:1'], spkiPins: [] };
@@ -143,6 +147,14 @@ const GOLDEN = [
   ),
   message('proposal', PROPOSE_TO_GROUP.question, { group: 1, command: bytes }, '01020708'),
   message('applied proposal', PROPOSE_TO_GROUP.answer, { group: 1, index: 2, term: 3, result: bytes }, '010203020708'),
+  message('roster', EXCHANGE_ROSTERS.answer, { roster, voters: [2] }, '02010201050103016101010102'),
+  message(
+    'change of members',
+    CHANGE_MEMBERS.question,
+    { add: { id: 3, address: 'a' }, remove: 1, isRepeat: true },
+    '01030161010101',
+  ),
+  message('call to a group', CALL_GROUP.question, { group: 1, vshard: 2, body: bytes }, '0102020708'),
   message('proposal to group 0', requests.METADATA_PROPOSE.question, bytes, '020708'),
   message('answer of group 0', requests.METADATA_PROPOSE.answer, { index: 2, term: 3, result: bytes }, '0203020708'),
   message(
@@ -232,6 +244,7 @@ test('the values of the catalog are written and read as in earlier releases', as
   await catalog.saveStart(incarnation, 7);
   await catalog.saveMembership(record);
   await catalog.saveStandalone(standalone);
+  await catalog.saveRoster(roster);
   expect(Object.fromEntries([...values].map(([key, value]) => [key, toHex(value)]))).toEqual({
     incarnation: '0123456789abcdef',
     'host-epoch': '07',
@@ -244,6 +257,7 @@ test('the values of the catalog are written and read as in earlier releases', as
     'opened-at': '0409',
     metadata: toHex(encodeMetadataState(EMPTY_METADATA)),
     'standalone-member': '01020163020123456789abcdef',
+    roster: '010201020105010301610101',
   });
-  expect(await catalog.load()).toEqual({ ...record, incarnation, hostEpoch: 7, standalone });
+  expect(await catalog.load()).toEqual({ ...record, incarnation, hostEpoch: 7, standalone, roster });
 });

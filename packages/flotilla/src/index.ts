@@ -5,6 +5,7 @@ export { replicate } from './replicate.js';
 export type { ReplicateOptions } from './replicate-bytes.js';
 export { vshardOfKey } from './vshard-of-key.js';
 export {
+  type CallOptions,
   CLUSTER_SETTINGS,
   ClusterNode,
   type ClusterNodeConfig,
@@ -15,6 +16,7 @@ export {
   decodeSessionResult,
   type ElectionGate,
   type ForkedState,
+  type GroupMember,
   type LoadProvider,
   type MemberChange,
   type MigrateOptions,

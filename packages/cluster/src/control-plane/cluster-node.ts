@@ -24,6 +24,7 @@ import type { ProposalSink, Proposed, ReadSink } from '../host/group/completion-
 import type { GroupObserver } from '../host/group/group-observer.js';
 import type { GroupLoad, GroupStatus, PeerProgress, ReachableVoters } from '../host/group/group-status.js';
 import { checkChange, checkProposal, checkWait } from '../host/options/argument-checks.js';
+import type { CallOptions } from '../host/session/retries.js';
 import type { StateMachine } from '../host/state-machine.js';
 import type {
   MigrateOptions,
@@ -39,6 +40,7 @@ import type { FullMember, QuotaReport } from './members/full-members.js';
 import type { Members } from './members/members.js';
 import type { MetadataProposed } from './metadata/metadata-result.js';
 import type { PendingSplit } from './metadata/metadata-state.js';
+import { KeyCalls } from './node/key-calls.js';
 import type { NodeLifecycle } from './node/node-lifecycle.js';
 import type { ClusterNodeOptions } from './node/node-options.js';
 import { LIFECYCLES } from './node/member-access.js';
@@ -74,11 +76,13 @@ export interface MetadataApi {
  */
 export class ClusterNode implements AsyncDisposable {
   readonly #lifecycle: NodeLifecycle;
+  readonly #calls: KeyCalls;
   readonly #metrics = new MetricsRegistry();
 
   private constructor(lifecycle: NodeLifecycle) {
     this.#lifecycle = lifecycle;
     LIFECYCLES.set(this, lifecycle);
+    this.#calls = new KeyCalls(lifecycle);
     registerClusterMetrics(this.#metrics, lifecycle);
   }
 
@@ -192,6 +196,25 @@ export class ClusterNode implements AsyncDisposable {
    */
   mayUse(level: number): boolean {
     return level <= this.#lifecycle.view.state.level;
+  }
+
+  // Calls by key
+
+  /**
+   * Applies a command exactly once in the group that owns the key, and resolves with its result. Any node takes it, and
+   * retries through its own start, elections, moves and splits. The key only selects the group: the state machine does
+   * not see it. Each state machine must be wrapped in a `SessionStateMachine`.
+   *
+   * Rejects with InvalidArgument, InvalidConfig, LimitExceeded, IncompatibleVersion, Timeout, SessionExpired, Aborted or
+   * Shutdown. If `outcome` is `unknown`, the command is applied once or never.
+   */
+  call(key: string | Uint8Array, command: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
+    return this.#calls.call(key, command, options);
+  }
+
+  /** Asks the `query` method of the state machine that owns the key. Linearizable, and otherwise like `call`. */
+  query(key: string | Uint8Array, question: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
+    return this.#calls.query(key, question, options);
   }
 
   // Groups

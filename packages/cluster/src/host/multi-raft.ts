@@ -12,7 +12,7 @@ import type { ProposeOptions } from './standalone/leader-waits.js';
 import { confChangeOf, type MemberChange } from './standalone/member-change.js';
 import { checkNodeId, clusterIdFromText, ownAddress } from './standalone/members.js';
 import type { ReplicaList } from './standalone/replica-list.js';
-import { claimFolder } from './standalone/standalone-catalog.js';
+import { readFolder } from './standalone/standalone-catalog.js';
 import { type NodeSetup, StandaloneNode } from './standalone/standalone-node.js';
 import type { StandaloneOptions } from './standalone/standalone-options.js';
 import type { StateMachine } from './state-machine.js';
@@ -74,11 +74,12 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
 
   protected override async openFolder(runtime: Runtime): Promise<MultiRaftSetup> {
     const { storage, transports, stateMachine, clusterId } = this.#options;
-    const { replicas } = await claimFolder(storage.catalog, { id: this.id, clusterId }, runtime);
+    const { claim } = await readFolder(storage.catalog, { id: this.id, clusterId }, runtime);
+    const { replicas } = await claim();
     const specs = replicas.all;
     return {
       isSingleGroup: false,
-      clusterId: clusterId ?? clusterIdFromText('MultiRaft'),
+      clusterId: () => clusterId ?? clusterIdFromText('MultiRaft'),
       members: this.#members,
       transports,
       // With an empty catalog, a log that holds groups is another node's. Otherwise an unlisted group was being
@@ -102,7 +103,7 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
     const running = this.runningParts();
     this.#members.clear();
     for (const [id, address] of members) this.#members.set(id, address);
-    this.linkMembers(running);
+    running.linkMembers();
   }
 
   /**

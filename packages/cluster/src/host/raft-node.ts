@@ -1,28 +1,50 @@
 import type { FlotillaError } from '@flotilla/errors';
+import { BYTES, check, checkOptions, FLAG } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { LogEngine, NodeStorage, SnapshotStore } from '@flotilla/storage';
 import type { Transport } from '@flotilla/transport';
+import { encodeSessionEnvelope } from '@flotilla/wire';
+import { firstRoster } from './catalog/roster.js';
 import { argumentError } from './errors.js';
 import type { WaitOptions } from './group-set/hosted-groups.js';
 import type { GroupStatus } from './group/group-status.js';
+import { queryChecked } from './group/machine-checks.js';
 import { checkProposal, checkStateMachine, checkWait, TIMED } from './options/argument-checks.js';
+import { refuseOption } from './options/option-checks.js';
+import type { CallOptions } from './session/retries.js';
+import { decodeSessionResult } from './session/session-result.js';
+import { SessionStateMachine } from './session/session-state-machine.js';
+import type { Applicant } from './standalone/group-admission.js';
+import { GroupCalls } from './standalone/group-calls.js';
+import { openGroupFolder, saveRoster } from './standalone/group-folder.js';
+import { type GroupMember, GroupMembers } from './standalone/group-members.js';
 import type { ProposeOptions } from './standalone/leader-waits.js';
-import { clusterIdOf } from './standalone/members.js';
-import { claimFolder } from './standalone/standalone-catalog.js';
-import { type NodeSetup, StandaloneNode } from './standalone/standalone-node.js';
+import type { WantedChange } from './standalone/member-steps.js';
+import { checkNodeId, ONLY_GROUP as GROUP } from './standalone/members.js';
+import { type NodeSetup, type RunningNode, StandaloneNode } from './standalone/standalone-node.js';
 import type { StandaloneOptions } from './standalone/standalone-options.js';
 import type { StateMachine } from './state-machine.js';
-
-/** The one group of a RaftNode. */
-const GROUP = 1;
 
 /**
  * Options for a RaftNode. `stop` closes `storage` and `transports`. It leaves `log`, `snapshots` and `transport` open,
  * so that nodes can share a transport.
  */
 export interface RaftNodeOptions extends StandaloneOptions {
-  /** The URLs of all members by id, including this node. Ids are permanent and the same on all nodes. */
+  /**
+   * The URLs of the members by id, including this node. The founders of a group all list the same ids. After a change
+   * of members, the former list and the new one both work.
+   */
   readonly members: ReadonlyMap<number, string>;
+  /**
+   * With an empty folder, waits for `addMember` or `replaceMember` and never founds a group (default false). `members`
+   * must list a running member besides this one. It may stay set at later starts.
+   */
+  readonly join?: boolean;
+  /**
+   * Keeps sessions in the log and the snapshots, which `call` needs (default false). It is fixed when the group is
+   * founded, and the same on all members.
+   */
+  readonly exactlyOnce?: boolean;
   /** Log and snapshots of this node alone. Closed by `stop`. */
   readonly storage?: NodeStorage;
   /** Transports for the members' URLs. Closed by `stop`. */
@@ -39,8 +61,8 @@ export interface RaftNodeOptions extends StandaloneOptions {
   readonly clusterId?: string;
   /**
    * The node takes no part any more: its disk failed, its state machine threw or returned an invalid result
-   * (GroupStopped, with the `cause`), or its folder is not the one that the others know. Default: the error goes to the
-   * console.
+   * (GroupStopped, with the `cause`), its folder is not the one that the others know, or it was removed. Default: the
+   * error goes to the console.
    */
   readonly onFailed?: (error: FlotillaError) => void;
 }
@@ -57,44 +79,85 @@ export interface Submitted {
 export type RaftNodeStatus = Omit<GroupStatus, 'group' | 'vshardCount' | 'incarnation'>;
 
 /**
- * A single Raft group with fixed members: no group 0, routing or join.
+ * A single Raft group whose members the program lists and changes: no group 0 and no routing.
  *
  * With `storage`, the folder records its member and the group's members, and `start` refuses others. A member that lost
  * its disk must not return under its id, since it may have voted: it stops when it connects to a member that knew its
- * former folder.
+ * former folder. `replaceMember` repairs that.
  */
 export class RaftNode extends StandaloneNode {
   readonly #options: RaftNodeOptions;
+  /** Both are set by `start`. */
+  #members!: GroupMembers;
+  #calls!: GroupCalls;
 
   /**
    * @throws InvalidArgument if `id` is not a member, an id is not a positive safe integer, or storage or transport are
    * missing or given twice; InvalidConfig for an unknown option or an impossible value
    */
   constructor(options: RaftNodeOptions) {
-    super(options, ['transport', 'log', 'snapshots']);
+    super(options, ['transport', 'log', 'snapshots', 'join', 'exactlyOnce']);
     checkParts(options);
+    checkOptions(options, { join: FLAG, exactlyOnce: FLAG });
     checkStateMachine('stateMachine', options.stateMachine);
+    for (const name of ['join', 'exactlyOnce'] as const) if (options[name] === true) requireStorage(name, options);
+    if (options.join === true && options.members.size < 2)
+      refuseOption('members', 'with join: true, it must list a member of the group besides this one');
     this.#options = options;
   }
 
-  protected override async openFolder(runtime: Runtime): Promise<NodeSetup> {
-    const { members, storage, transport, transports, log, snapshots, stateMachine, clusterId } = this.#options;
-    const founders = [...members.keys()].sort((a, b) => a - b);
-    const claim = { id: this.id, clusterId, only: { group: GROUP, founders } };
-    const catalog = storage === undefined ? undefined : await claimFolder(storage.catalog, claim, runtime);
+  protected override async openFolder(runtime: Runtime, stopping: AbortSignal): Promise<NodeSetup> {
+    const { id, members, storage, transport, log, snapshots, stateMachine, clusterId } = this.#options;
+    const { transports = [transport as Transport], join = false, exactlyOnce = false } = this.#options;
+    const applicant: Applicant = { id, members, clusterId, join, exactlyOnce, runtime, transports, stopping };
+    const folder = storage && (await openGroupFolder(storage, applicant));
+    const roster = folder === undefined ? firstRoster(members.keys(), false) : folder.roster;
+    const changing = new GroupMembers(applicant, roster, async (next) => folder && saveRoster(folder, next));
+    this.#members = changing;
     return {
       isSingleGroup: true,
-      clusterId: clusterId ?? clusterIdOf(founders),
-      members,
-      transports: transports ?? [transport as Transport],
-      log: (await storage?.log(0)) ?? (log as LogEngine),
+      clusterId: () => changing.clusterId,
+      members: changing.addresses,
+      changing,
+      transports,
+      log: folder?.log ?? (log as LogEngine),
       claimed: [GROUP],
       snapshots: storage?.snapshots ?? (snapshots as SnapshotStore),
-      stateMachine: () => stateMachine,
-      specs: [{ group: GROUP, incarnation: 0, founders }],
-      replicas: catalog?.replicas,
-      folders: catalog?.folders,
+      stateMachine: () => (exactlyOnce ? new SessionStateMachine(stateMachine) : stateMachine),
+      specs: [{ group: GROUP, incarnation: 0, founders: roster?.founders.includes(id) ? roster.founders : undefined }],
+      replicas: folder?.replicas,
+      folders: folder?.folders,
     };
+  }
+
+  protected override assembled(running: RunningNode<NodeSetup>): void {
+    this.#members.attach(running);
+    this.#calls = new GroupCalls(running, this.#members, this.#options.exactlyOnce === true);
+  }
+
+  /**
+   * Applies a command exactly once, from any member, and resolves with its result. Unlike `propose`, it also retries
+   * when an answer is lost. It needs the option `exactlyOnce`.
+   *
+   * Rejects with InvalidConfig, InvalidArgument, LimitExceeded, Timeout, SessionExpired, GroupStopped, Aborted or
+   * Shutdown. If `outcome` is `unknown`, the command is applied once or never.
+   */
+  async call(command: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
+    checkProposal(command, options, TIMED);
+    if (this.#options.exactlyOnce !== true)
+      refuseOption('exactlyOnce', 'call needs a group that was founded with exactlyOnce: true; otherwise use propose');
+    this.runningParts();
+    return this.#calls.call(command, options);
+  }
+
+  /**
+   * Asks the `query` method of this node's state machine, after a `read`: the answer is linearizable. Rejects as `read`
+   * does, or with InvalidArgument if that method is missing or throws.
+   */
+  async query(question: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
+    check('question', question, BYTES);
+    await this.read(options);
+    return queryChecked(this.#options.stateMachine, question);
   }
 
   /**
@@ -106,8 +169,7 @@ export class RaftNode extends StandaloneNode {
    */
   async propose(command: Uint8Array, options: ProposeOptions = {}): Promise<Submitted> {
     checkProposal(command, options, TIMED);
-    const { index, term, result } = await this.runningParts().leader.propose(GROUP, command, options);
-    return { index, term, result };
+    return this.#submitted(await this.runningParts().leader.propose(GROUP, this.#entry(command), options));
   }
 
   /**
@@ -127,8 +189,15 @@ export class RaftNode extends StandaloneNode {
    */
   async submit(command: Uint8Array, options: WaitOptions = {}): Promise<Submitted> {
     checkProposal(command, options);
-    const { index, term, result } = await this.runningParts().groups.proposeToGroup(GROUP, command, options);
-    return { index, term, result };
+    return this.#submitted(await this.runningParts().groups.proposeToGroup(GROUP, this.#entry(command), options));
+  }
+
+  #entry(command: Uint8Array): Uint8Array {
+    return this.#options.exactlyOnce === true ? encodeSessionEnvelope({ kind: 'bare', command }) : command;
+  }
+
+  #submitted({ index, term, result }: Submitted): Submitted {
+    return { index, term, result: this.#options.exactlyOnce === true ? decodeSessionResult(result) : result };
   }
 
   /**
@@ -150,6 +219,52 @@ export class RaftNode extends StandaloneNode {
     await this.runningParts().groups.transferLeadership(GROUP, to, options);
   }
 
+  /** The members as this node knows them, by id. Works without a leader. @throws NotReady, Shutdown */
+  members(): readonly GroupMember[] {
+    this.runningParts();
+    return this.#members.list();
+  }
+
+  /**
+   * Adds a member, from any member. Start the new one with an empty folder and `join: true`, before or after the call.
+   * Resolves once it has caught up and votes. After a Timeout (default 60,000 ms) it stays without a vote: call again
+   * to go on, or remove it.
+   *
+   * Rejects with InvalidArgument, NodeIdCollision if the id is or was in use, IncompatibleVersion if a member runs an
+   * earlier release, Timeout, GroupStopped, Aborted or Shutdown.
+   */
+  async addMember(id: number, address: string, options: CallOptions = {}): Promise<void> {
+    checkNodeId('id', id);
+    return this.#change('addMember', { add: { id, address }, remove: undefined }, options);
+  }
+
+  /**
+   * Removes a member for good, from any member. A leader hands over first. If the member runs, it stops and calls its
+   * `onFailed`. Rejects as `addMember` does, or with UnsafeMembershipChange if no majority would be left.
+   */
+  async removeMember(id: number, options: CallOptions = {}): Promise<void> {
+    checkNodeId('id', id);
+    return this.#change('removeMember', { add: undefined, remove: id }, options);
+  }
+
+  /**
+   * Adds a member as `addMember` does, and removes another in the step that gives the new one its vote. The address may
+   * be that of the old member, as after a lost disk. Rejects as `removeMember` does.
+   */
+  async replaceMember(oldId: number, newId: number, address: string, options: CallOptions = {}): Promise<void> {
+    checkNodeId('oldId', oldId);
+    checkNodeId('newId', newId);
+    if (oldId === newId) throw argumentError('newId', `must differ from ${oldId}: the old member may have voted`);
+    return this.#change('replaceMember', { add: { id: newId, address }, remove: oldId }, options);
+  }
+
+  #change(operation: string, wanted: WantedChange, options: CallOptions): Promise<void> {
+    checkWait(options, TIMED);
+    requireStorage(operation, this.#options);
+    this.runningParts();
+    return this.#calls.changeMembers(operation, wanted, options);
+  }
+
   /** State of the group on this node. @throws NotReady before `start`, Shutdown after `stop` */
   status(): RaftNodeStatus {
     const {
@@ -160,6 +275,10 @@ export class RaftNode extends StandaloneNode {
     } = this.runningParts().groups.status(GROUP);
     return status;
   }
+}
+
+function requireStorage(what: string, { storage }: RaftNodeOptions): void {
+  if (storage === undefined) refuseOption('storage', `${what} needs it in the place of log and snapshots`);
 }
 
 /** Requires either `storage` or `log` and `snapshots`, and either `transports` or `transport`. */

@@ -44,6 +44,11 @@ export interface StateMachine {
    */
   refusal?(command: Uint8Array): FlotillaError | undefined;
   /**
+   * Answers a `query` of a node from the current state, synchronously. It must not change the state, and does not go
+   * through the log. A throw rejects that query alone. Optional.
+   */
+  query?(question: Uint8Array): Uint8Array;
+  /**
    * Bytes that the state takes in memory. Optional. Small groups are moved first, and one that shrinks frees its disk.
    */
   readonly bytes?: number;

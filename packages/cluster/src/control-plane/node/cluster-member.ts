@@ -34,6 +34,7 @@ import { RestartFence } from '../repair/restart-fence.js';
 import { ControlPlane, type ControlPlaneOptions } from './control-plane.js';
 import { answerRequests } from './member-handlers.js';
 import type { ResolvedNodeOptions } from './node-options.js';
+import { VshardRequests } from './vshard-requests.js';
 
 /** Options for a `ClusterMember`: those of its node, and what the node has once it belongs to a cluster. */
 export interface ClusterMemberOptions
@@ -71,6 +72,7 @@ export class ClusterMember {
   readonly replicas: ReplicaKeeper;
   readonly liveness: HostLiveness;
   readonly peers: Peers;
+  readonly vshards: VshardRequests;
   readonly #options: ClusterMemberOptions;
   readonly #metadataSaves: MetadataSaves;
   readonly #pulls: MetadataPulls;
@@ -122,6 +124,7 @@ export class ClusterMember {
       moves: new ManualMoves({ view, metadata, leaders, commands, loads, sizes, stopping }),
       repairs: new RepairCommands({ runtime, metadata, groups, peers, loads, stopping }),
     };
+    this.vshards = new VshardRequests({ ...context, leaders });
     this.peers = peers;
     this.data = data;
     this.replicas = replicas;

@@ -2,6 +2,7 @@ import { toHex } from '@flotilla/bytes';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { notReady, toFlotillaError } from '@flotilla/errors/internal';
 import type { NodeMemory } from '@flotilla/routing';
+import type { Runtime } from '@flotilla/runtime';
 import type { LogEngine } from '@flotilla/storage';
 import type { Connection } from '@flotilla/transport';
 import { decodeHello } from '@flotilla/wire';
@@ -46,6 +47,7 @@ export class NodeLifecycle extends Lifecycle {
   measureMemory: (() => NodeMemory) | undefined;
   readonly #options: ResolvedNodeOptions;
   readonly config: CheckedClusterConfig;
+  readonly runtime: Runtime;
   readonly #catalog: NodeCatalog;
   readonly #record: NodeRecord;
   readonly incarnation: string;
@@ -69,6 +71,7 @@ export class NodeLifecycle extends Lifecycle {
     this.#options = options;
     this.observers = new Observers(options.observers ?? []);
     this.config = config;
+    this.runtime = runtime;
     this.#catalog = catalog;
     this.#record = record;
     this.incarnation = record.incarnation ?? toHex(runtime.randomBytes(INCARNATION_BYTES));
@@ -298,7 +301,11 @@ export class NodeLifecycle extends Lifecycle {
 
   readonly #emit = (event: ClusterEvent): void => {
     this.eventCounts.set(event.name, (this.eventCounts.get(event.name) ?? 0) + 1);
-    this.#options.onEvent?.(event);
+    const { onEvent, observers = [] } = this.#options;
+    onEvent?.(event);
+    // A failure is never silent.
+    if (event.name === 'group.stopped' && onEvent === undefined && !observers.some((each) => 'groupStopped' in each))
+      console.error(`flotilla: group ${event.group} stopped on node ${this.nodeId}: ${event.error}`);
   };
 
   // Shutdown

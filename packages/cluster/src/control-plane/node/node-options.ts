@@ -39,6 +39,7 @@ export interface ClusterNodeOptions {
   readonly spkiPin?: Uint8Array;
   /** Replaces parts of the rebalancer: the load provider, the election gate or the dispatcher. */
   readonly rebalancerParts?: ReplaceRebalancerParts;
+  /** Gets all events. Without it, a group that stops is reported on the console. */
   readonly onEvent?: ClusterEventListener;
   /** Observe all groups from the moment they open. */
   readonly observers?: readonly GroupObserver[];

@@ -19,6 +19,7 @@ import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { unsupportedVersion } from '@flotilla/errors/internal';
 import type { Catalog } from '@flotilla/storage';
 import { storageCorrupt } from '../errors.js';
+import { ROSTER, type Roster } from './roster.js';
 
 /** A replica that this node holds, as its catalog lists it. */
 export interface HeldGroup {
@@ -49,6 +50,8 @@ export interface HostRecord {
   readonly groups: readonly HeldGroup[];
   /** Undefined for a ClusterNode, for a fresh folder, and for one of release 0.2.0 or earlier. */
   readonly standalone?: StandaloneMember | undefined;
+  /** Only for a RaftNode, since release 0.3.0. */
+  readonly roster?: Roster | undefined;
 }
 
 type CatalogValues = ReadonlyMap<string, Uint8Array>;
@@ -122,6 +125,7 @@ const GROUPS = new CatalogKey('groups', firstVersion('the list of groups', list(
 /** Stored apart from the list of groups, so that older releases can still read the list. */
 const OPENED_AT = new CatalogKey('opened-at', pairsToEnd(varint, varint));
 const STANDALONE = new CatalogKey('standalone-member', firstVersion('the member', MEMBER));
+const GROUP_ROSTER = new CatalogKey('roster', firstVersion('the roster', ROSTER));
 
 /** Typed access to a node's catalog. Every save is one transaction. While one is in flight, later saves are merged. */
 export class HostCatalog {
@@ -144,6 +148,10 @@ export class HostCatalog {
 
   saveStandalone(member: StandaloneMember): Promise<void> {
     return this.save([STANDALONE.set(member)]);
+  }
+
+  saveRoster(roster: Roster): Promise<void> {
+    return this.save([GROUP_ROSTER.set(roster)]);
   }
 
   /** Waits for the saves in flight, and ignores their errors. */
@@ -178,6 +186,7 @@ export function readHostRecord(values: CatalogValues): HostRecord {
       return index === undefined ? held : { ...held, openedAt: index };
     }),
     standalone: STANDALONE.read(values),
+    roster: GROUP_ROSTER.read(values),
   };
 }
 

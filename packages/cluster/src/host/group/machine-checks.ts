@@ -32,6 +32,42 @@ export function refusalOf(machine: StateMachine, command: Uint8Array): FlotillaE
   return invalidArgument('command', reason, { message: `the state machine refused the command: ${reason}`, cause });
 }
 
+/** Answers a query. @throws a FlotillaError, which can travel to another node */
+export function queryChecked(machine: StateMachine, question: Uint8Array): Uint8Array {
+  try {
+    if (machine.query === undefined) throw new TypeError('it has no method query');
+    const answer: unknown = machine.query(question);
+    if (isBytes(answer)) return answer;
+    throw new TypeError(`query must return a Uint8Array, and returned ${shown(answer)}`);
+  } catch (cause) {
+    if (isFlotillaError(cause)) throw cause;
+    const reason = cause instanceof Error ? cause.message : shown(cause);
+    throw invalidArgument('question', reason, { message: `the state machine refused the query: ${reason}`, cause });
+  }
+}
+
+/**
+ * Restores a state, and checks that the machine looked at it. Otherwise the replica would go on with another state.
+ *
+ * @throws what `restore` throws, or a TypeError
+ */
+export async function restoreChecked(machine: StateMachine, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  let wasRead = false;
+  const reader = chunks[Symbol.asyncIterator]();
+  const watched: AsyncIterableIterator<Uint8Array> = {
+    next: () => {
+      wasRead = true;
+      return reader.next();
+    },
+    [Symbol.asyncIterator]: () => watched,
+  };
+  await machine.restore(watched);
+  if (wasRead) return;
+  for await (const chunk of watched) {
+    if (chunk.length > 0) throw new TypeError('restore must read its chunks with for await, and read none of them');
+  }
+}
+
 /** Pins a state. Each error of the state machine goes to `failed` and is rethrown. Disk errors do not go there. */
 export function pinChecked(machine: StateMachine, failed: (error: unknown) => void): PinnedSnapshot {
   const reported = <T>(call: () => T): T => {

@@ -48,7 +48,7 @@ export class AcceptedConnections {
   async #admitUnknownPeer(member: MemberConnection): Promise<void> {
     const { connection, hello } = member;
     try {
-      await this.#host.fetchTopology?.((body, signal) => connection.request(body, { signal }));
+      await this.#host.fetchTopology?.((body, signal) => connection.request(body, { signal }), hello);
       this.#host.hellos.validate(hello, connection.remote);
       this.#host.adopt(member);
     } catch {

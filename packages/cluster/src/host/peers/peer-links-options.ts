@@ -21,7 +21,7 @@ export interface PeerLinksOptions {
    * Fetches the topology from an unknown node that claims to be a member. The node is then validated again. Without
    * this callback, such nodes are refused.
    */
-  readonly fetchTopology?: ((request: SendRequest) => Promise<void>) | undefined;
+  readonly fetchTopology?: ((request: SendRequest, hello: Hello) => Promise<void>) | undefined;
   /** A client connection, not yet attached. */
   readonly client: (connection: Connection) => void;
   /** Another node's hello carries this cluster epoch. */

@@ -39,6 +39,10 @@ export const RequestId = {
   VshardSizes: 21,
   MachineCode: 22,
   StateHash: 23,
+  ExchangeRosters: 24,
+  ChangeMembers: 25,
+  CallGroup: 26,
+  QueryGroup: 27,
 } as const;
 
 export interface RequestSender {

@@ -2,8 +2,7 @@ import type { Runtime, Timer } from '@flotilla/runtime';
 import { encodeSessionEnvelope, type ExpiredSession } from '@flotilla/wire';
 import type { HostedGroups } from '../group-set/hosted-groups.js';
 import type { ProposalSink } from '../group/completion-sink.js';
-import type { StateMachine } from '../state-machine.js';
-import type { SessionStateMachine } from './session-state-machine.js';
+import { hasSessions, type SessionStateMachine } from './session-state-machine.js';
 
 /** The most sessions that one proposal expires. */
 const EXPIRED_AT_ONCE_MAX = 1_000;
@@ -106,9 +105,4 @@ function pruneCheckpoints(checkpoints: Checkpoint[], decidedMs: number): Checkpo
   const needed = checkpoints.findIndex(({ atMs }) => atMs > decidedMs);
   const kept = needed > 1 ? checkpoints.slice(needed - 1) : checkpoints;
   return kept.length > CHECKPOINTS_MAX ? kept.filter((_, at) => at % 2 === 1 || at === 0) : kept;
-}
-
-/** Checks members and not the class, because the machine may come from another copy of this package. */
-function hasSessions(machine: StateMachine): machine is SessionStateMachine {
-  return 'inner' in machine && typeof (machine as Partial<SessionStateMachine>).sessions?.all === 'function';
 }

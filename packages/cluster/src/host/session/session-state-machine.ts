@@ -2,7 +2,7 @@ import { toHex } from '@flotilla/bytes';
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import type { Split, SplitHistory } from '@flotilla/routing';
 import { decodeSessionEnvelope, type SessionCommand, type SessionEnvelope } from '@flotilla/wire';
-import { applyChecked } from '../group/machine-checks.js';
+import { applyChecked, restoreChecked } from '../group/machine-checks.js';
 import { GroupSplits, type HeldFork, NEVER_SPLIT } from '../split/group-splits.js';
 import { decodeSplitCommand } from '../split/split-command.js';
 import type { Command, ForkedState, PinnedSnapshot, StateMachine } from '../state-machine.js';
@@ -240,7 +240,7 @@ export class SessionStateMachine implements StateMachine {
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const { table, lastIndex, splits, rest } = await readSessions(chunks, this.#table.limits);
-    await this.inner.restore(rest);
+    await restoreChecked(this.inner, rest);
     this.#table = table;
     this.#lastIndex = lastIndex;
     this.#splits.restore(splits);
@@ -270,4 +270,9 @@ function expired({ clientId, sequence }: SessionCommand, why: string): FlotillaE
     details: { session: toHex(clientId) },
     outcome: 'definite',
   });
+}
+
+/** Checks members and not the class, because the machine may come from another copy of this package. */
+export function hasSessions(machine: StateMachine): machine is SessionStateMachine {
+  return 'inner' in machine && typeof (machine as Partial<SessionStateMachine>).sessions?.all === 'function';
 }

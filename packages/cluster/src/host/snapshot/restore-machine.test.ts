@@ -29,7 +29,6 @@ async function prepared(restore: StateMachine['restore']) {
 const readOne: StateMachine['restore'] = async (chunks) => void (await chunks[Symbol.asyncIterator]().next());
 
 test.each<[string, StateMachine['restore']]>([
-  ['reads nothing', async () => undefined],
   ['reads one piece, and does not end the iteration', readOne],
   [
     'leaves its loop early',
@@ -40,6 +39,12 @@ test.each<[string, StateMachine['restore']]>([
 ])('a state machine that %s leaves no file open', async (_, restore) => {
   const { files, restored } = await prepared(restore);
   await restored();
+  expect(files.openHandles).toEqual([]);
+});
+
+test('a state machine that reads nothing is refused, and leaves no file open', async () => {
+  const { files, restored } = await prepared(async () => undefined);
+  await expect(restored()).rejects.toThrow('read none of them');
   expect(files.openHandles).toEqual([]);
 });
 

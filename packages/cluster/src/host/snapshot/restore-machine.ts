@@ -2,6 +2,7 @@ import { isFlotillaError } from '@flotilla/errors';
 import { delay, type Runtime } from '@flotilla/runtime';
 import { backoffMs } from '@flotilla/runtime/internal';
 import { abortable } from '../async/waits.js';
+import { restoreChecked } from '../group/machine-checks.js';
 import type { StateMachine } from '../state-machine.js';
 
 /** Attempts to read a snapshot before the group stops. */
@@ -50,7 +51,7 @@ export async function restoreMachine(
     [Symbol.asyncIterator]: () => source,
   };
   try {
-    await machine.restore(source);
+    await restoreChecked(machine, source);
     for (let next = await source.next(); next.done !== true;) next = await source.next();
   } finally {
     await reader.return?.();

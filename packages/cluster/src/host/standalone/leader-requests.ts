@@ -1,6 +1,6 @@
 import { blob, struct, varint } from '@flotilla/bytes/internal';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { timedOut } from '@flotilla/errors/internal';
+import { notReady, timedOut } from '@flotilla/errors/internal';
 import { type Deadline, delay, type Runtime, withDeadline } from '@flotilla/runtime';
 import { untilAborted } from '../async/waits.js';
 import type { HostedGroups } from '../group-set/hosted-groups.js';
@@ -12,6 +12,8 @@ import { type LocalProposal, LocalProposals } from './local-proposals.js';
 
 /** Wait before a request is retried (ms). */
 const RETRY_MS = 20;
+/** How long `askLeader` waits for an answer (ms). A leader that lost its power closes no connection. */
+const ATTEMPT_MS = 2_000;
 const DEFAULT_TIMEOUT_MS = 10_000;
 /** An error message lists at most this many members that are not connected. */
 const MISSING_SHOWN_MAX = 4;
@@ -78,6 +80,17 @@ export class LeaderRequests {
     return new Promise((resolve) => this.#local.submit({ group, command, timeoutMs, deadline, resolve }));
   }
 
+  /**
+   * Sends a request once, to the leader that is known now.
+   * @param here Answers it if that is this node
+   */
+  async askLeader<Q, A>(group: number, kind: RequestKind<Q, A>, question: Q, here: () => Promise<A>): Promise<A> {
+    const { leader } = this.#groups.status(group);
+    if (leader === undefined) throw notReady(`group ${group} has no leader${this.#missing()}`);
+    if (leader === this.#groups.nodeId) return here();
+    return this.#requests.call(leader, kind, question, { timeoutMs: ATTEMPT_MS, group });
+  }
+
   async #notApplied(proposal: LocalProposal, error: FlotillaError | undefined): Promise<Proposed> {
     if (error === undefined) throw unanswered(proposal.group, proposal.timeoutMs);
     if (!isRetryable(error)) throw error;
@@ -123,13 +136,18 @@ export class LeaderRequests {
   }
 
   #noLeader(operation: string, group: number, ms: number): FlotillaError<'Timeout'> {
-    const missing = this.#links.report().filter(({ connected }) => !connected);
-    const why = missing.map(({ node, error }) => `. Member ${node} is not connected: ${error ?? 'no answer yet'}`);
     const outcome = operation === 'propose' ? '; the proposal was not applied' : '';
     return timedOut(operation, ms, {
-      message: `group ${group} had no reachable leader for ${ms} ms${outcome}${why.slice(0, MISSING_SHOWN_MAX).join('')}`,
+      message: `group ${group} had no reachable leader for ${ms} ms${outcome}${this.#missing()}`,
       outcome: 'definite',
     });
+  }
+
+  /** A sentence for each member that is not connected. */
+  #missing(): string {
+    const missing = this.#links.report().filter(({ connected }) => !connected);
+    const why = missing.map(({ node, error }) => `. Member ${node} is not connected: ${error ?? 'no answer yet'}`);
+    return why.slice(0, MISSING_SHOWN_MAX).join('');
   }
 
   #proposeAt(

@@ -53,6 +53,7 @@ function replaced(member: number, witness: number): FlotillaError<'UnknownIncarn
   return unknownIncarnation(
     member,
     `member ${member} has another folder than member ${witness} knows of it. Without its log and its votes it could ` +
-      'lose acknowledged commands, so it takes no part. Start it with its former folder',
+      'lose acknowledged commands, so it takes no part. Start it with its former folder, or under a new id with ' +
+      `join: true, and call replaceMember(${member}, newId, address) on a member`,
   );
 }

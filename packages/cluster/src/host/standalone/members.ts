@@ -1,6 +1,28 @@
 import { crc32c, toHex, utf8Encode } from '@flotilla/bytes';
 import { badArgument, check, record, shown, TEXT } from '@flotilla/errors/internal';
 import { argumentError } from '../errors.js';
+import type { LocalIdentity } from '../peers/hello-validation.js';
+
+/** The one group of a RaftNode. */
+export const ONLY_GROUP = 1;
+/** The cluster level in the hellos. A RaftNode below it cannot follow a change of members. */
+export const STANDALONE_LEVEL = 3;
+/** A disk without a cluster has no identity of its own: all members show this one. */
+export const NO_INCARNATION: string = '0'.repeat(16);
+
+/** What a node without a control plane says about itself, before it names its cluster. */
+export function standaloneIdentity(id: number, members: ReadonlyMap<number, string>, hostEpoch: number): LocalIdentity {
+  return {
+    clusterId: undefined,
+    nodeId: id,
+    incarnation: NO_INCARNATION,
+    clusterEpoch: 0,
+    hostEpoch,
+    addresses: [members.get(id) ?? ''],
+    levelMax: STANDALONE_LEVEL,
+    clusterLevel: 1,
+  };
+}
 
 /**
  * The address of `id` among the members.

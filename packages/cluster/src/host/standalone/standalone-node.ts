@@ -13,17 +13,14 @@ import { HostedGroups } from '../group-set/hosted-groups.js';
 import { HostLiveness, livenessCallbacks, livenessTiming } from '../peers/host-liveness.js';
 import { PeerLinks } from '../peers/peer-links.js';
 import { NO_EPOCH } from '../peers/peer-network.js';
-import { PeerRequests } from '../peers/peer-requests.js';
+import { PeerRequests, type SendRequest } from '../peers/peer-requests.js';
 import { RaftLoop } from '../raft-loop/raft-loop.js';
 import type { StateMachine } from '../state-machine.js';
 import { LeaderRequests } from './leader-requests.js';
 import type { MemberFolders } from './member-folders.js';
-import { ownAddress } from './members.js';
+import { NO_INCARNATION, ownAddress, standaloneIdentity } from './members.js';
 import type { ReplicaList } from './replica-list.js';
 import { checkStandaloneOptions, type StandaloneOptions } from './standalone-options.js';
-
-/** A disk without a cluster has no identity of its own: all members show this one. */
-const NO_INCARNATION = '0'.repeat(16);
 
 interface NodeOptions extends StandaloneOptions {
   readonly storage?: NodeStorage;
@@ -37,7 +34,8 @@ export interface NodeSetup {
    * heartbeats.
    */
   readonly isSingleGroup: boolean;
-  readonly clusterId: string;
+  /** Undefined while the node waits to join. */
+  readonly clusterId: () => string | undefined;
   /** Addresses of all nodes by id, this one included; read at each use. */
   readonly members: ReadonlyMap<number, string>;
   readonly transports: readonly Transport[];
@@ -52,15 +50,36 @@ export interface NodeSetup {
   readonly replicas: ReplicaList | undefined;
   /** With it, a member that returns with another folder is refused. */
   readonly folders?: MemberFolders | undefined;
+  /** Without it, unknown nodes are refused. */
+  readonly changing?: ChangingMembers;
 }
 
-/** The parts of a node that has started. */
-export interface RunningNode<Setup extends NodeSetup> {
-  readonly setup: Setup;
+/** Follows the members of a group while they change. */
+export interface ChangingMembers {
+  connected(node: number): void;
+  /** An unknown node has connected as a member. It is accepted if it is a member when this resolves. */
+  askStranger(node: number, request: SendRequest): Promise<void>;
+}
+
+/** The parts of a node. */
+export interface NodeParts {
+  readonly runtime: Runtime;
   readonly groups: HostedGroups;
   readonly leader: LeaderRequests;
   readonly links: PeerLinks;
+  readonly requests: PeerRequests;
   readonly loop: RaftLoop;
+  /** Aborts when the node stops. */
+  readonly stopping: AbortSignal;
+  /** Links this node with its current members. */
+  linkMembers(): void;
+  /** Reports a failed save of the catalog as a failed disk. */
+  watchSave(save: Promise<void>): void;
+}
+
+/** A node that has started. */
+export interface RunningNode<Setup extends NodeSetup> extends NodeParts {
+  readonly setup: Setup;
 }
 
 /** A node whose caller decides its members and groups. RaftNode and MultiRaft add their calls to it. */
@@ -70,6 +89,7 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
   readonly #runtime: Runtime;
   /** Members whose refusal was reported; 0 stands for all other nodes. */
   readonly #refused = new Set<number>();
+  readonly #abort = new AbortController();
   #running: RunningNode<Setup> | undefined;
   #liveness: HostLiveness | undefined;
   #isStarted = false;
@@ -85,7 +105,10 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
   }
 
   /** Claims the folder and opens its log. */
-  protected abstract openFolder(runtime: Runtime): Promise<Setup>;
+  protected abstract openFolder(runtime: Runtime, stopping: AbortSignal): Promise<Setup>;
+
+  /** Called before the node listens. */
+  protected assembled?(running: RunningNode<Setup>): void;
 
   /**
    * Listens, recovers the groups from log and snapshots, and dials the other members. Resolves when the groups run,
@@ -98,14 +121,15 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
     if (this.#isStarted) throw argumentError('start', 'a node starts once');
     this.#isStarted = true;
     try {
-      const setup = await this.openFolder(this.#runtime);
+      const setup = await this.openFolder(this.#runtime, this.#abort.signal);
       this.#checkNotStopped();
       const running = this.#assemble(setup);
       this.#running = running;
+      this.assembled?.(running);
       this.#liveness?.start();
       await running.links.listen(setup.members.get(this.id) ?? '');
       await running.loop.start(setup.specs, { established: setup.replicas?.withLog ?? [], claimed: setup.claimed });
-      this.linkMembers(running);
+      running.linkMembers();
     } catch (error) {
       // After a stop, the error only says that the storage is closed.
       const reason = this.#stopping === undefined ? error : nodeStopped();
@@ -126,6 +150,7 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
   async #stop(): Promise<void> {
     const { storage, transports = [] } = this.#options;
     try {
+      this.#abort.abort(nodeStopped());
       this.#running?.leader.close();
       this.#liveness?.stop();
       await this.#running?.loop.stop();
@@ -145,12 +170,6 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
     const running = this.#running;
     if (running !== undefined && (!running.setup.isSingleGroup || running.groups.groupCount > 0)) return running;
     throw notReady('not started', { message: 'the node has not started: await start() first' });
-  }
-
-  /** Links this node with its current members. */
-  protected linkMembers({ setup, links }: RunningNode<Setup>): void {
-    const others = [...setup.members].filter(([id]) => id !== this.id);
-    links.setPeers(others.map(([id, address]) => ({ id, addresses: [address] })));
   }
 
   #checkNotStopped(): void {
@@ -195,31 +214,49 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
       groupStopped: (group) => this.#reportGroupStopped(groups.set.get(group)?.refusal() as FlotillaError, setup),
     });
     if (!isSingleGroup) this.#liveness = this.#newLiveness(hostEpoch, links, loop);
-    return { setup, groups, leader, links, loop };
+    const linkMembers = (): void => {
+      const others = [...members].filter(([id]) => id !== this.id);
+      links.setPeers(others.map(([id, address]) => ({ id, addresses: [address] })));
+    };
+    const watchSave = (save: Promise<void>): void => this.#watchSave(save);
+    const stopping = this.#abort.signal;
+    return { setup, runtime, groups, leader, links, requests, loop, stopping, linkMembers, watchSave };
   }
 
-  #newLinks({ transports, members, clusterId, folders }: Setup, hostEpoch: number, requests: PeerRequests): PeerLinks {
+  #newLinks(setup: Setup, hostEpoch: number, requests: PeerRequests): PeerLinks {
+    const { transports, members, clusterId, folders, changing } = setup;
+    const liveness = livenessCallbacks(() => this.#liveness);
     return new PeerLinks({
       runtime: this.#runtime,
       transports,
       directory: (node) => memberInfo(node, members.get(node)),
       identity: () => ({
-        clusterId,
-        nodeId: this.id,
-        incarnation: NO_INCARNATION,
-        clusterEpoch: 0,
-        hostEpoch,
-        addresses: [members.get(this.id) ?? ''],
-        levelMax: 1,
-        clusterLevel: 1,
+        ...standaloneIdentity(this.id, members, hostEpoch),
+        clusterId: clusterId(),
         folders: folders?.known,
       }),
+      fetchTopology:
+        changing &&
+        ((request, hello) =>
+          changing.askStranger(hello.nodeId, async (body, signal) => {
+            // It may belong to another group with the same founders.
+            this.#checkFolders(hello, folders);
+            return request(body, signal);
+          })),
       checkMember: (hello) => this.#checkFolders(hello, folders),
       onEvent: (event) => {
-        if (event.name === 'peer.refused') this.#reportRefusal(event.peer, members.has(event.peer), event.error);
+        if (event.name !== 'peer.refused') return;
+        // A member that replaces another at the same address also gets the dials for the old one.
+        const isReplacing = [...members.values()].filter((address) => address === members.get(event.peer)).length > 1;
+        if (!isReplacing) this.#reportRefusal(event.peer, members.has(event.peer), event.error);
       },
       serve: (from, body, signal) => requests.serve(from, body, signal),
-      ...livenessCallbacks(() => this.#liveness),
+      ...liveness,
+      connected: (node, theirEpoch) => {
+        liveness.connected(node, theirEpoch);
+        changing?.connected(node);
+      },
+      reconnected: (node) => changing?.connected(node),
       client: (connection) =>
         connection.destroy(unexpectedResponse('raft node', 'this node serves Raft groups only, not clients')),
     });

@@ -1,0 +1,47 @@
+import { utf8Encode } from '@flotilla/bytes';
+import { badArgument, BYTES, check, isBytes } from '@flotilla/errors/internal';
+import { vshardOfKey } from '@flotilla/routing';
+import { nodeStops } from '../../host/errors.js';
+import { checkProposal, checkWait, TIMED } from '../../host/options/argument-checks.js';
+import { type CallOptions, withRetries } from '../../host/session/retries.js';
+import { type CallRoute, SessionCalls } from '../../host/session/session-calls.js';
+import type { NodeLifecycle } from './node-lifecycle.js';
+import { CALL_GROUP, QUERY_GROUP } from './vshard-requests.js';
+
+/** The calls and queries by key of a node. They wait until it belongs to a cluster. */
+export class KeyCalls {
+  readonly #lifecycle: NodeLifecycle;
+  readonly #route: CallRoute;
+  readonly #sessions: SessionCalls;
+
+  constructor(lifecycle: NodeLifecycle) {
+    this.#lifecycle = lifecycle;
+    this.#route = {
+      runtime: lifecycle.runtime,
+      failure: () => (lifecycle.state.phase === 'stopping' ? nodeStops() : lifecycle.failure),
+      send: async (vshard, envelope) => lifecycle.requireMember().vshards.send(CALL_GROUP, vshard, envelope),
+    };
+    this.#sessions = new SessionCalls(this.#route);
+  }
+
+  async call(key: string | Uint8Array, command: Uint8Array, options: CallOptions): Promise<Uint8Array> {
+    const vshard = vshardOf(key);
+    checkProposal(command, options, TIMED);
+    return this.#sessions.call(vshard, command, options);
+  }
+
+  async query(key: string | Uint8Array, question: Uint8Array, options: CallOptions): Promise<Uint8Array> {
+    const vshard = vshardOf(key);
+    check('question', question, BYTES);
+    checkWait(options, TIMED);
+    return withRetries(this.#route, 'query', options, async () =>
+      this.#lifecycle.requireMember().vshards.send(QUERY_GROUP, vshard, question),
+    );
+  }
+}
+
+function vshardOf(key: string | Uint8Array): number {
+  if (typeof key === 'string') return vshardOfKey(utf8Encode(key));
+  if (isBytes(key)) return vshardOfKey(key);
+  throw badArgument('key', 'be a string or a Uint8Array', key);
+}

@@ -1,0 +1,75 @@
+import { list, optional, struct, varint } from '@flotilla/bytes/internal';
+import { timedOut } from '@flotilla/errors/internal';
+import { type Runtime, withDeadline } from '@flotilla/runtime';
+import type { Transport } from '@flotilla/transport';
+import { ROSTER, type Roster } from '../catalog/roster.js';
+import { PeerLinks } from '../peers/peer-links.js';
+import { NO_EPOCH } from '../peers/peer-network.js';
+import { PeerRequests, RequestId, type RequestKind } from '../peers/peer-requests.js';
+import { standaloneIdentity } from './members.js';
+
+/** How long a member may take to give its roster (ms). */
+export const ROSTER_TIMEOUT_MS = 2_000;
+
+interface RosterAnswer {
+  readonly roster: Roster;
+  /** As of the applied index. */
+  readonly voters: readonly number[];
+}
+
+/** Asks a member for its roster. Another member sends its own along. */
+export const EXCHANGE_ROSTERS: RequestKind<Roster | undefined, RosterAnswer> = {
+  id: RequestId.ExchangeRosters,
+  name: 'exchange rosters',
+  open: true,
+  question: optional(ROSTER),
+  answer: struct({ roster: ROSTER, voters: list(varint) }),
+};
+
+/** What a running member says about its group. */
+export interface ProbedMember extends RosterAnswer {
+  readonly id: number;
+  readonly clusterId: string | undefined;
+}
+
+/** The node that asks. */
+export interface Prober {
+  readonly id: number;
+  readonly members: ReadonlyMap<number, string>;
+  readonly runtime: Runtime;
+  readonly transports: readonly Transport[];
+  readonly stopping: AbortSignal;
+}
+
+/** Asks the other listed members which group they belong to. Omits those that are down, or of an earlier release. */
+export async function probeMembers({ id, members, runtime, transports, stopping }: Prober): Promise<ProbedMember[]> {
+  const ignore = (): void => undefined;
+  const links: PeerLinks = new PeerLinks({
+    runtime,
+    transports,
+    directory: () => undefined,
+    identity: () => standaloneIdentity(id, members, 1),
+    serve: (from, body, signal) => requests.serve(from, body, signal),
+    control: ignore,
+    client: ignore,
+  });
+  const requests = new PeerRequests({ runtime, epoch: NO_EPOCH, send: (...request) => links.request(...request) });
+  const ms = ROSTER_TIMEOUT_MS;
+  const probe = (address: string): Promise<ProbedMember> =>
+    withDeadline(runtime, { ms, signal: stopping, expired: () => timedOut('probe', ms) }, async (signal) => {
+      const link = await links.dialForJoin(address, signal);
+      try {
+        const answer = await requests.ask(link.request, address, EXCHANGE_ROSTERS, undefined, {
+          timeoutMs: ms,
+          signal,
+        });
+        return { ...answer, id: link.hello.nodeId, clusterId: link.hello.clusterId };
+      } finally {
+        link.close();
+      }
+    });
+  const others = new Set([...members.values()].filter((address) => address !== members.get(id)));
+  const outcomes = await Promise.allSettled([...others].map(probe));
+  await links.close();
+  return outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []));
+}

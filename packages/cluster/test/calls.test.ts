@@ -1,0 +1,175 @@
+import { utf8Encode } from '@flotilla/bytes';
+import { utf8Decode } from '@flotilla/bytes/internal';
+import { vshardOfKey } from '@flotilla/routing';
+import { openStorage } from '@flotilla/storage';
+import { afterEach, describe, expect, test, vi } from 'vitest';
+import { type Command, SessionStateMachine } from '../src/index.js';
+import { ClusterWorld } from './world/cluster-world.js';
+import { membersOf, RaftNodes } from './world/raft-nodes.js';
+import { RecordingMachine } from './world/recording-machine.js';
+
+afterEach(() => void vi.restoreAllMocks());
+
+/** Answers how often a text was applied. */
+function withQuery(machine: RecordingMachine): RecordingMachine {
+  const query = (text: Uint8Array) => utf8Encode(`${machine.texts.filter((each) => each === utf8Decode(text)).length}`);
+  return Object.assign(machine, { query });
+}
+
+describe('calls by key on a ClusterNode', () => {
+  const KEYS = Array.from({ length: 16 }, (_, at) => `key${at}`);
+  /** A `RecordingMachine` forks by the text of its commands. */
+  const commandOf = (key: string): Uint8Array => utf8Encode(`${vshardOfKey(utf8Encode(key))}`);
+
+  test('each call is applied once through crashes, lost answers, a split and a move, from any node', async () => {
+    let entries = 0;
+    class Counting extends SessionStateMachine {
+      override apply(commands: readonly Command[]): readonly Uint8Array[] {
+        entries += commands.filter(({ data }) => data[0] === 1).length;
+        return super.apply(commands);
+      }
+    }
+    const world = new ClusterWorld({ config: { numGroups: 1 }, wrap: (machine) => new Counting(withQuery(machine)) });
+    await world.startCluster('a', 'b', 'c');
+    await world.until(() => world.settled(3));
+    const outside = world.node('d');
+    const { node } = await outside.start({ seeds: [world.node('a').address] }).then(() => outside);
+    let rounds = 0;
+    const round = (): Promise<unknown> => {
+      rounds++;
+      return Promise.all(KEYS.map((key) => node.call(key, commandOf(key), { timeoutMs: 30_000 })));
+    };
+    await world.settle(round());
+    await world.virtual.advance(100);
+    expect(node.groupStatuses().map(({ group }) => group)).not.toContain(1);
+
+    // The leader crashes when the others have the commands, and before it has answered.
+    const leader = await world.awaitLeader(1);
+    const follower = world.all.find((each) => each !== leader)!.node;
+    const { lastIndex } = follower.groupStatus(1);
+    const answered = round();
+    await world.until(() => follower.groupStatus(1).lastIndex >= lastIndex + KEYS.length);
+    leader.crash('none');
+    await world.settle(answered);
+    await world.virtual.advance(100);
+    expect(entries).toBeGreaterThan(3 * 2 * KEYS.length);
+    await leader.start();
+    await world.allReady(leader);
+    await world.until(() => node.mayUse(3));
+
+    for (const change of [() => node.split(1), () => node.members.replace(leader.node.nodeId, node.nodeId)]) {
+      let isDone = false;
+      const calling = (async () => {
+        // oxlint-disable-next-line no-unmodified-loop-condition
+        while (!isDone) await round();
+      })();
+      await world.settle<unknown>(change());
+      isDone = true;
+      await world.settle(calling);
+    }
+    expect(world.dataGroups()).toHaveLength(2);
+    const counts = await world.settle(Promise.all(KEYS.map((key) => node.query(key, commandOf(key)))));
+    expect(counts.map((count) => Number(utf8Decode(count)))).toEqual(KEYS.map(() => rounds));
+  });
+
+  test('mistakes are refused at once, and a stop ends a call', async () => {
+    const world = new ClusterWorld({ config: { numGroups: 1 } });
+    const [plain] = await world.startCluster('a');
+    const command = commandOf('key');
+    const outcome = (call: Promise<unknown>) => world.outcome(call);
+    expect(await outcome(plain!.node.call('key', command))).toMatchObject({ code: 'InvalidConfig' });
+    expect(await outcome(plain!.node.call(7 as never, command))).toMatchObject({ code: 'InvalidArgument' });
+    expect(await outcome(plain!.node.query('key', 'text' as never))).toMatchObject({ code: 'InvalidArgument' });
+    const alone = await world.node('b').start({ seeds: ['mem://nowhere:1'] });
+    const timedOut = await outcome(alone.call('key', command, { timeoutMs: 500 }));
+    expect(timedOut).toMatchObject({ code: 'Timeout', outcome: 'definite' });
+    const calling = alone.call('key', command).catch((error: unknown) => error);
+    await world.node('b').stop();
+    expect(await world.settle(calling)).toMatchObject({ code: 'Shutdown', outcome: 'definite' });
+  });
+
+  test('without onEvent, a group that stops is reported on the console', async () => {
+    const report = vi.spyOn(console, 'error').mockImplementation(() => undefined);
+    const world = new ClusterWorld({
+      config: { numGroups: 1 },
+      wrap: (machine) => new SessionStateMachine(Object.assign(machine, { poison: 'bad' })),
+      nodeOptions: () => ({ onEvent: undefined as never }),
+    });
+    const [only] = await world.startCluster('a');
+    const failure = await world.outcome(only!.node.call('key', utf8Encode('bad'), { timeoutMs: 2_000 }));
+    expect(failure).toMatchObject({ outcome: 'unknown', message: expect.stringContaining('poisoned by bad') });
+    expect(report.mock.calls).toEqual([['flotilla: group 1 stopped on node 1: poisoned by bad']]);
+  });
+});
+
+describe('calls on a RaftNode', () => {
+  const COMMAND = utf8Encode('x');
+  const snapshotting = { policy: { entriesMax: 10, bytesMax: 1 << 30, keepEntries: 1, keepBytes: 1 << 30 } };
+
+  async function trio() {
+    const group = new RaftNodes();
+    const machines = [1, 2, 3].map(() => withQuery(new RecordingMachine()));
+    const options = (id: number) => ({ exactlyOnce: true, snapshotting, stateMachine: machines[id - 1]! });
+    const nodes = await group.startAll([1, 2, 3], options);
+    const leader = await group.awaitLeader(1);
+    return { group, leader, node: nodes.find((each) => each !== leader.node)! };
+  }
+
+  test('a call whose answer is lost gets its first result, and propose shows no envelope', async () => {
+    const { group, leader, node } = await trio();
+    expect(utf8Decode((await group.settle(node.propose(COMMAND))).result)).toBe('x#0');
+    const calls = Promise.all(Array.from({ length: 20 }, () => node.call(COMMAND)));
+    await group.until(() => node.status().lastIndex > 20);
+    leader.crash('none');
+    const results = (await group.settle(calls)).map((result) => utf8Decode(result));
+    expect(results).toEqual(Array.from({ length: 20 }, (_, at) => `x#${at + 1}`));
+    expect(node.status().lastIndex).toBeGreaterThan(40);
+    const stateMachine = withQuery(new RecordingMachine());
+    group.folders.set(leader.name, leader.files);
+    const again = await group.start(Number(leader.name), { exactlyOnce: true, stateMachine });
+    expect(utf8Decode(await group.settle(again.query(COMMAND)))).toBe('21');
+  });
+
+  test('a call after its session has expired opens another', async () => {
+    const group = new RaftNodes();
+    const node = await group.start(1, { members: membersOf(1), exactlyOnce: true, tickMs: 1_000 });
+    await group.settle(node.whenLeader());
+    const { lastIndex } = await group.settle(node.call(COMMAND)).then(() => node.status());
+    await group.until(() => node.status().appliedIndex > lastIndex, 400_000);
+    expect(utf8Decode(await group.settle(node.call(COMMAND)))).toBe('x#1');
+  });
+
+  test('the outcome of a call that gives up says whether it may be applied', async () => {
+    const { group, leader, node } = await trio();
+    const signal = AbortSignal.abort();
+    expect(await group.outcome(node.call(COMMAND, { signal }))).toMatchObject({ code: 'Aborted', outcome: 'definite' });
+    await group.settle(leader.node.call(COMMAND));
+    for (const other of group.all) if (other !== leader) other.crash();
+    const call = () => group.outcome(leader.node.call(COMMAND, { timeoutMs: 5_000 }));
+    expect(await call()).toMatchObject({ code: 'Timeout', outcome: 'unknown' });
+    expect(await call()).toMatchObject({ code: 'Timeout', outcome: 'definite' });
+  });
+
+  test('exactlyOnce is fixed when the group is founded, also in a folder of release 0.1.0', async () => {
+    const { group, leader } = await trio();
+    const refusal = { code: 'InvalidConfig', details: { key: 'exactlyOnce' } };
+    await leader.stop();
+    await expect(group.start(Number(leader.name))).rejects.toMatchObject(refusal);
+    await expect(group.start(Number(leader.name), { folder: 'empty' })).rejects.toMatchObject(refusal);
+
+    const members = membersOf(7);
+    const plain = await group.start(7, { members });
+    await group.settle(plain.propose(COMMAND));
+    await expect(plain.call(COMMAND)).rejects.toMatchObject(refusal);
+    await group.stopAll();
+    await expect(group.start(7, { members, exactlyOnce: true })).rejects.toMatchObject(refusal);
+    const files = group.folders.get('7')!;
+    const storage = await group.settle(openStorage({ files, runtime: group.virtual.createRuntime() }));
+    const keys = [...(await group.settle(storage.catalog.load())).keys()];
+    await group.settle(storage.catalog.save(new Map(keys.map((key) => [key, undefined]))));
+    await group.settle(storage.close());
+    await expect(group.start(7, { members, exactlyOnce: true })).rejects.toMatchObject(refusal);
+    const { result } = await group.settle((await group.start(7, { members })).propose(COMMAND));
+    expect(utf8Decode(result)).toBe('x#1');
+  });
+});

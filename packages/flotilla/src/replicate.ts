@@ -1,14 +1,33 @@
 import type { RaftNode } from '@flotilla/cluster';
+import { record } from '@flotilla/errors/internal';
+import type { AnyMachine, Member } from '@flotilla/machine';
 import { replicateBytes, type ReplicateOptions } from './replicate-bytes.js';
+import { type MemberOptions, replicateTyped } from './replicate-typed.js';
 
 /**
- * Runs this process as one member of a replicated state machine: opens the folder, listens, connects to the others and
- * takes part. Resolves before a leader is known; `propose` and `read` wait for one. `stop`, or `await using`, ends it
- * and closes everything.
+ * Runs this process as one member of a cluster that replicates a machine of `defineMachine`. Resolves once it listens,
+ * which is before the cluster is founded; calls wait for that. `stop`, or `await using`, closes everything.
+ *
+ * Rejects with InvalidArgument, InvalidConfig, AddressInUse, StorageLocked, StorageCorrupt, StorageFailed, StorageFull
+ * or IncompatibleVersion.
+ */
+export function replicate<M extends AnyMachine>(options: MemberOptions<M>): Promise<Member<M>>;
+/**
+ * Runs this process as one member of a replicated state machine over bytes: opens the folder, listens, connects to the
+ * others and takes part. Resolves before a leader is known; `propose` and `read` wait for one. `stop`, or
+ * `await using`, ends it and closes everything.
  *
  * Rejects with InvalidArgument, InvalidConfig, AddressInUse, StorageLocked, StorageCorrupt, StorageFailed or
  * IncompatibleVersion.
  */
-export function replicate(options: ReplicateOptions): Promise<RaftNode> {
-  return replicateBytes(options);
+export function replicate(options: ReplicateOptions): Promise<RaftNode>;
+export async function replicate(options: MemberOptions<AnyMachine> | ReplicateOptions): Promise<unknown> {
+  record('options', options);
+  return isTyped(options) ? await replicateTyped(options) : await replicateBytes(options);
+}
+
+/** A definition that `defineMachine` has not seen counts too, so that its error says so. */
+function isTyped(options: { readonly machine: unknown }): options is MemberOptions<AnyMachine> {
+  const { machine } = options;
+  return typeof machine === 'object' && machine !== null && 'commands' in machine && !('apply' in machine);
 }

@@ -36,7 +36,8 @@ function checkIdentity({ nodeId, forceBootstrap, seeds }: CheckedClusterConfig, 
   if (stored.clusterId === undefined && stored.groups.length > 0) {
     throw invalidConfig(
       'storage',
-      'the folder belongs to a RaftNode or MultiRaft, whose groups a ClusterNode would delete',
+      'the folder belongs to a RaftNode or MultiRaft, whose groups a ClusterNode would delete. ' +
+        'It holds a machine over bytes: start it as before, or give this node another folder',
     );
   }
   if (forceBootstrap && seeds.length === 0 && stored.clusterId === undefined) {

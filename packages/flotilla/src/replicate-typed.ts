@@ -1,0 +1,92 @@
+import { FlotillaClient } from '@flotilla/client';
+import { groupStopped } from '@flotilla/cluster/internal';
+import type { FlotillaError } from '@flotilla/errors';
+import {
+  check,
+  checkOptions,
+  FLAG,
+  FUNCTION,
+  invalidArgument,
+  invalidConfig,
+  POSITIVE,
+  record,
+  TEXT,
+} from '@flotilla/errors/internal';
+import type { AnyMachine, Member } from '@flotilla/machine';
+import { checkMachine, groupsOfMachine, memberOf } from '@flotilla/machine/internal';
+import type { ServeOptions } from '@flotilla/node';
+import { startEmbedded } from '@flotilla/node/internal/server';
+import { systemRuntime } from '@flotilla/runtime/system';
+
+/** The addresses of a member and its cluster, as a list. */
+interface MemberList extends Omit<ServeOptions, 'listen' | 'seeds' | 'nodeId'> {
+  /** This process: one of the ids in `members`. */
+  readonly id: number;
+  /** Addresses by id, such as `{ 1: 'ws://10.0.0.1:7001', … }`. The first members all list the same. */
+  readonly members: Readonly<Record<number, string>> | ReadonlyMap<number, string>;
+  /** With an empty folder, joins the others and never founds a cluster (default false). */
+  readonly join?: boolean;
+  /** Where to listen, if that is not this member's address in the list, as behind a forwarded port. */
+  readonly listen?: ServeOptions['listen'];
+}
+
+/** Options for `replicate` with a machine of `defineMachine`: those of `serve`, with `seeds` or a list of `members`. */
+export type MemberOptions<M extends AnyMachine> = (ServeOptions | MemberList) & {
+  /** The result of `defineMachine`. */
+  readonly machine: M;
+  /**
+   * Called if this member fails or is removed, and for each group whose replica stops here (GroupStopped). Default: the
+   * error goes to the console.
+   */
+  readonly onFailed?: (error: FlotillaError) => void;
+};
+
+/** `replicate` for a machine of `defineMachine`. */
+export async function replicateTyped<M extends AnyMachine>(options: MemberOptions<M>): Promise<Member<M>> {
+  checkMachine('machine', options.machine);
+  checkOptions(options, { onFailed: FUNCTION });
+  const { machine, onFailed, ...rest } = options;
+  const serveOptions = 'members' in rest || 'id' in rest ? fromList(rest as MemberList) : (rest as ServeOptions);
+  const report = (error: FlotillaError): void => {
+    if (onFailed !== undefined) onFailed(error);
+    else console.error(`flotilla: the member with the folder ${serveOptions.folder} reports:`, error);
+  };
+  const { open, failed, stop } = await startEmbedded(serveOptions, {
+    groups: groupsOfMachine(machine),
+    // Outside of the loop's turn, since the program may stop the member.
+    observers: [{ groupStopped: (group, cause) => queueMicrotask(() => report(groupStopped(group, cause))) }],
+  });
+  void failed.then(report);
+  const { node, transports } = open;
+  const connect = (): Promise<FlotillaClient> => {
+    const endpoints = [...new Set([...node.addresses, ...(serveOptions.seeds ?? [])])];
+    return FlotillaClient.connect({ endpoints, transports, closeTransports: false });
+  };
+  return memberOf({ machine, node, runtime: systemRuntime, connect, stop });
+}
+
+function fromList({ id, members, join, ...rest }: MemberList): ServeOptions {
+  const clash = ['seeds', 'nodeId'].find((name) => name in rest);
+  if (clash !== undefined) throw invalidConfig(clash, 'give either id and members, or listen and seeds');
+  check('id', id, POSITIVE);
+  checkOptions({ join }, { join: FLAG });
+  const listed = members instanceof Map ? [...members] : Object.entries(record('members', members));
+  for (const [key, address] of listed) {
+    check(`the id ${key} in members`, Number(key), POSITIVE);
+    check(`members[${key}]`, address, TEXT);
+  }
+  const addresses = new Map(listed.map(([key, address]) => [Number(key), String(address)]));
+  const own = addresses.get(id);
+  if (own === undefined)
+    throw invalidArgument('id', `${id} is not among the members: ${[...addresses.keys()].join(', ')}`);
+  return {
+    // Five listed members are meant to survive two failures.
+    ...(addresses.size >= 5 && { replicationFactor: 5 }),
+    ...(join === true && { existingCluster: true }),
+    advertise: [own],
+    ...rest,
+    listen: rest.listen ?? own,
+    nodeId: id,
+    seeds: [...addresses.values()],
+  };
+}

@@ -1,0 +1,82 @@
+import { join } from 'node:path';
+import { freePort, temporaryFolder } from '@flotilla/fleet';
+import { expect, expectTypeOf, onTestFinished, test, vi } from 'vitest';
+import { defineMachine, replicate } from '../src/index.js';
+
+const machine = defineMachine({
+  initial: () => ({ total: 0 }),
+  commands: { add: (state, amount: number) => (state.total += amount) },
+  queries: { total: (state) => state.total },
+});
+const QUICK = { machine, numGroups: 1, tickMs: 10, heartbeatMs: 10, electionTimeoutMs: 100 };
+
+async function newPlace(): Promise<{ folder: string; listen: string }> {
+  const folder = await temporaryFolder();
+  onTestFinished(async () => await folder[Symbol.asyncDispose]());
+  return { folder: join(folder.path, 'data'), listen: `ws://127.0.0.1:${await freePort()}` };
+}
+
+test('without seeds, one member is a cluster that keeps its state and can grow', async () => {
+  const place = await newPlace();
+  {
+    await using first = await replicate({ ...QUICK, ...place });
+    expectTypeOf(first.of().add).toEqualTypeOf<(amount: number) => Promise<number>>();
+    expect(await first.of('a').add(40)).toBe(40);
+  }
+  await using again = await replicate({ ...QUICK, ...place });
+  await again.ready();
+  await using second = await replicate({ ...QUICK, ...(await newPlace()), seeds: [place.listen] });
+  expect(await second.of('a').add(2)).toBe(42);
+});
+
+test('a replica that stops is reported to onFailed', async () => {
+  const place = await newPlace();
+  {
+    await using first = await replicate({ ...QUICK, ...place });
+    await first.of().add(1);
+  }
+  const onFailed = vi.fn();
+  const withoutAdd = defineMachine({ initial: machine.initial, commands: {} });
+  await using _again = await replicate({ ...QUICK, ...place, machine: withoutAdd, onFailed });
+  const stopped = { code: 'GroupStopped', message: expect.stringContaining('add') };
+  await expect.poll(() => onFailed.mock.calls, { timeout: 60_000 }).toMatchObject([[stopped]]);
+});
+
+test('without onFailed, a member that fails says so on the console', async () => {
+  const logged = vi.spyOn(console, 'error').mockReturnValue();
+  await using member = await replicate({ ...QUICK, ...(await newPlace()), existingCluster: true });
+  await expect(member.of().add(1)).rejects.toMatchObject({ code: 'JoinExhausted' });
+  expect(logged.mock.calls).toMatchObject([[expect.any(String), { code: 'JoinExhausted' }]]);
+});
+
+test.each<[string, object]>([
+  ['machine must be the result of defineMachine', { machine: { initial: machine.initial, commands: {} } }],
+  ['onFailed must be a function', { onFailed: 1 }],
+  ['sedes', { sedes: [] }],
+  ['members must be an object', { id: 1 }],
+  ['2 is not among the members: 1', { id: 2, members: { 1: 'ws://127.0.0.1:1' } }],
+  ['the id one in members must be an integer', { id: 1, members: { one: 'ws://127.0.0.1:1' } }],
+  ['either id and members, or listen and seeds', { id: 1, members: {}, seeds: [] }],
+])('bad options are refused: %s', async (message, wrong) => {
+  await expect(replicate({ machine, ...(await newPlace()), ...wrong })).rejects.toThrow(message);
+});
+
+test('the folder of a machine over bytes and that of a typed machine are not mistaken for each other', async () => {
+  const overBytes = {
+    apply: (commands: readonly unknown[]) => commands.map(() => new Uint8Array()),
+    snapshot: vi.fn(),
+    restore: vi.fn(),
+  };
+  const at = async (): Promise<{ folder: string; id: number; members: Record<number, string> }> => {
+    const { folder, listen } = await newPlace();
+    return { folder, id: 1, members: { 1: listen } };
+  };
+  const [ofBytes, ofTyped] = [await at(), await at()];
+  {
+    await using bytes = await replicate({ ...ofBytes, machine: overBytes });
+    await using typed = await replicate({ ...ofTyped, ...QUICK });
+    await Promise.all([bytes.propose(Uint8Array.of(1)), typed.of().add(1)]);
+  }
+  await expect(replicate({ ...ofBytes, machine })).rejects.toThrow('a machine over bytes');
+  await expect(replicate({ ...ofTyped, machine: overBytes })).rejects.toThrow('ClusterNode');
+});

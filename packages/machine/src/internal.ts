@@ -1,5 +1,7 @@
 // For the other packages of Flotilla only. These names may change in any release.
 export { checkMachine, isMachine } from './define-machine.js';
+export { decodeCall } from './instance/instance-calls.js';
+export { headKeyOf } from './instance/instance-keys.js';
 export { instancesOf } from './instances.js';
 export { LocalModel } from './local-model.js';
 export { memberOf } from './member.js';

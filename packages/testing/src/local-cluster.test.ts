@@ -74,6 +74,13 @@ describe('LocalCluster', () => {
     await world.settle(cluster.stop());
   });
 
+  test('starts with more nodes than a group has voters', async () => {
+    const world = new VirtualWorld({ seed: 1 });
+    const cluster = await world.settle(LocalCluster.start({ runtime: world.createRuntime(), nodes: 4 }));
+    expect(cluster.node('n4').lifecycle.phase).toBe('ready');
+    await world.settle(cluster.stop());
+  });
+
   test('a partitioned leader is replaced, and steps down when it reconnects', async () => {
     const world = new VirtualWorld({ seed: 9 });
     const cluster = await world.settle(

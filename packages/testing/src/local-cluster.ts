@@ -12,7 +12,9 @@ import {
   timedOut,
 } from '@flotilla/errors/internal';
 import { type KvNode, type KvNodeOptions, startKvNode } from '@flotilla/kv/endpoint';
-import { groupOfVshard, vshardOfKey } from '@flotilla/routing';
+import type { AnyMachine, Instance, InstanceOptions, Instances, StateOf } from '@flotilla/machine';
+import { checkMachine, groupsOfMachine, headKeyOf, instancesOf } from '@flotilla/machine/internal';
+import { groupOfVshard, METADATA_GROUP, vshardOfKey } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { MemoryNetwork } from '@flotilla/transport/memory';
@@ -20,7 +22,9 @@ import { addressOf, InProcessNode } from './in-process-cluster.js';
 import { type LocalDisk, MemoryDisk } from './local-disk.js';
 
 /** Options for `LocalCluster`. All are optional. */
-export interface LocalClusterOptions {
+export interface LocalClusterOptions<M extends AnyMachine = AnyMachine> {
+  /** The typed machine that the nodes run, beside the key-value store. */
+  readonly machine?: M;
   /** Number of nodes to start (default 3). Their names are n1, n2, … */
   readonly nodes?: number;
   /** Configuration of all nodes, except addresses and seeds. */
@@ -43,19 +47,23 @@ const DEADLINE_MS = 60_000;
  * A whole cluster in one process, with a client: real nodes, with the network and the disks in memory. For fault tests
  * and demonstrations, nodes can be stopped, crashed, restarted, wiped and added, and links can be cut and restored.
  */
-export class LocalCluster implements AsyncDisposable {
+export class LocalCluster<M extends AnyMachine = AnyMachine> implements AsyncDisposable {
   readonly network: MemoryNetwork;
   readonly #runtime: Runtime;
-  readonly #options: LocalClusterOptions;
+  readonly #options: LocalClusterOptions<M>;
   readonly #nodes = new Map<string, LocalNode>();
   readonly #seeds: readonly string[];
   /** Nodes whose disk contains data of the cluster. */
   readonly #members = new Set<string>();
   #client: FlotillaClient | undefined;
+  /** The code for new nodes: the last that `start` or `restart` was given. */
+  #newestMachine: AnyMachine | undefined;
 
-  private constructor(options: LocalClusterOptions) {
-    checkOptionNames(options, ['nodes', 'config', 'runtime', 'network', 'disk', 'onEvent']);
+  private constructor(options: LocalClusterOptions<M>) {
+    checkOptionNames(options, ['machine', 'nodes', 'config', 'runtime', 'network', 'disk', 'onEvent']);
     checkOptions(options, { disk: FUNCTION, onEvent: FUNCTION });
+    if (options.machine !== undefined) checkMachine('machine', options.machine);
+    this.#newestMachine = options.machine;
     this.#options = options;
     this.#runtime = options.runtime ?? systemRuntime;
     this.network = options.network ?? new MemoryNetwork({ runtime: this.#runtime });
@@ -71,7 +79,9 @@ export class LocalCluster implements AsyncDisposable {
    * Starts the nodes and a client. Resolves when all nodes are ready, every group has all its voters and a leader, and
    * all features of the cluster level can be used.
    */
-  static async start(options: LocalClusterOptions = {}): Promise<LocalCluster> {
+  static async start<M extends AnyMachine = AnyMachine>(
+    options: LocalClusterOptions<M> = {},
+  ): Promise<LocalCluster<M>> {
     const cluster = new LocalCluster(options);
     try {
       for (const node of cluster.#nodes.values()) await cluster.#start(node);
@@ -96,6 +106,30 @@ export class LocalCluster implements AsyncDisposable {
     return this.#client;
   }
 
+  /** An instance of the machine: its commands and queries, as methods. */
+  of(key?: string, options?: InstanceOptions): Instance<M> {
+    return this.#instances().of(key, options);
+  }
+
+  /** Yields the state of an instance, and again after each change. */
+  follow(key?: string, options?: Pick<InstanceOptions, 'signal'>): AsyncIterable<Readonly<StateOf<M>>> {
+    return this.#instances().follow(key, options);
+  }
+
+  /** Deletes an instance. Resolves to whether it existed. */
+  async remove(key?: string, options?: Omit<InstanceOptions, 'consistency'>): Promise<boolean> {
+    return await this.#instances().remove(key, options);
+  }
+
+  #instances(): Instances<M> {
+    const { machine } = this.#options;
+    if (machine !== undefined) return instancesOf(machine, () => this.client);
+    throw invalidArgument(
+      'machine',
+      'this cluster has no instances; give LocalCluster.start the result of defineMachine',
+    );
+  }
+
   /** Connects another client. The caller closes it. */
   connect(): Promise<FlotillaClient> {
     return FlotillaClient.connect({
@@ -117,10 +151,15 @@ export class LocalCluster implements AsyncDisposable {
     throw notReady(`node ${name} is down`);
   }
 
-  /** The node that leads the group of a key. Waits until there is one. @throws {FlotillaError} Timeout */
-  async leader(key: string | Uint8Array): Promise<string> {
-    if (typeof key !== 'string' && !isBytes(key)) throw badArgument('key', 'be a string or a Uint8Array', key);
-    const vshard = vshardOfKey(typeof key === 'string' ? utf8Encode(key) : key);
+  /**
+   * The node that leads the group of a key, or of an instance if there is a typed machine. Waits until there is one.
+   *
+   * @throws {FlotillaError} Timeout
+   */
+  async leader(key?: string | Uint8Array): Promise<string> {
+    const stored = this.#options.machine === undefined || isBytes(key) ? key : headKeyOf(key);
+    if (typeof stored !== 'string' && !isBytes(stored)) throw badArgument('key', 'be a string or a Uint8Array', key);
+    const vshard = vshardOfKey(typeof stored === 'string' ? utf8Encode(stored) : stored);
     let found: string | undefined;
     await this.until('electing a leader', () => {
       found = this.#leaderOfVshard(vshard);
@@ -149,10 +188,24 @@ export class LocalCluster implements AsyncDisposable {
   }
 
   /** Starts a stopped or crashed node with the data on its disk. Resolves when it is ready. */
-  async restart(name: string): Promise<void> {
-    await this.#start(this.#named(name));
+  restart(name: string): Promise<void>;
+  /**
+   * Restarts a node with other code, as in an upgrade; a running node is stopped first. Resolves to the instances as a
+   * program with that code calls them.
+   */
+  restart<Next extends AnyMachine>(name: string, options: { readonly machine: Next }): Promise<Instances<Next>>;
+  async restart(name: string, options?: { readonly machine: AnyMachine }): Promise<Instances<AnyMachine> | void> {
+    const node = this.#named(name);
+    if (options !== undefined) {
+      checkOptionNames(options, ['machine']);
+      checkMachine('machine', options.machine);
+      await node.stop();
+      node.machine = this.#newestMachine = options.machine;
+    }
+    await this.#start(node);
     await this.node(name).whenReady();
     this.#members.add(name);
+    return options && instancesOf(options.machine, () => this.client);
   }
 
   /** Deletes all data of a node that is down. It can no longer return with its old identity. */
@@ -163,7 +216,7 @@ export class LocalCluster implements AsyncDisposable {
     this.#members.delete(name);
   }
 
-  /** Adds a node. Resolves with its name when it is ready. */
+  /** Adds a node, with the machine that was given last. Resolves with its name when it is ready. */
   async addNode(): Promise<string> {
     const name = `n${this.#nodes.size + 1}`;
     this.#make(name);
@@ -172,7 +225,7 @@ export class LocalCluster implements AsyncDisposable {
   }
 
   /**
-   * Waits until all running nodes are ready and every group has a leader, all its voters and no learner.
+   * Waits until all running nodes are ready and every group has a leader and all its voters.
    *
    * @throws {FlotillaError} Timeout
    */
@@ -189,7 +242,9 @@ export class LocalCluster implements AsyncDisposable {
     return [...first.routing().groups.keys()].every((group) =>
       nodes.some((node) => {
         const status = node.groupStatuses().find((each) => each.group === group && each.role === 'leader');
-        return status !== undefined && status.members.length >= wanted && status.learners.length === 0;
+        if (status === undefined || status.members.length < wanted) return false;
+        // Each node that does not vote in group 0 stays its learner.
+        return group === METADATA_GROUP || status.learners.length === 0;
       }),
     );
   }
@@ -218,7 +273,9 @@ export class LocalCluster implements AsyncDisposable {
 
   #make(name: string): void {
     const disk = this.#options.disk?.(name) ?? new MemoryDisk(this.#runtime);
-    this.#nodes.set(name, new LocalNode({ name, network: this.network, disk }));
+    const node = new LocalNode({ name, network: this.network, disk });
+    node.machine = this.#newestMachine;
+    this.#nodes.set(name, node);
   }
 
   #start(node: LocalNode): Promise<void> {
@@ -255,11 +312,14 @@ export class LocalCluster implements AsyncDisposable {
 class LocalNode extends InProcessNode<KvNode, LocalDisk> {
   /** Set from the end of a start until a stop or crash begins. */
   serving: KvNode | undefined;
+  /** The code for the next start. */
+  machine: AnyMachine | undefined;
 
   start(options: () => KvNodeOptions): Promise<void> {
     return this.startProcess(async () => {
       const storage = await this.disk.open();
-      this.serving = await startKvNode({ ...options(), storage });
+      const groups = this.machine && { groups: groupsOfMachine(this.machine) };
+      this.serving = await startKvNode({ ...options(), ...groups, storage });
       return this.serving;
     });
   }

@@ -115,6 +115,8 @@ type Answer = CommandAnswer['answer'];
 /** The expected answer of a command. Undefined for commands that change no key and have no answer. */
 function expectedAnswer(store: ReferenceStore, operation: Command['operation']): Answer | undefined {
   switch (operation.kind) {
+    case 'call':
+    case 'query':
     case 'compact':
     case 'leaseCheckpoint':
     case 'leaseKeepAlive':
@@ -140,6 +142,8 @@ function isSameAnswer(left: Answer, right: Answer): boolean {
     case 'leaseRevoke':
     case 'leaseExpire':
       return right.kind === left.kind && left.deleted === right.deleted;
+    case 'call':
+    case 'query':
     case 'compact':
     case 'leaseGrant':
     case 'leaseKeepAlive':
@@ -174,6 +178,8 @@ function describe(answer: Answer): string {
     case 'leaseRevoke':
     case 'leaseExpire':
       return `${answer.deleted} keys of leases deleted`;
+    case 'call':
+    case 'query':
     case 'compact':
     case 'leaseGrant':
     case 'leaseKeepAlive':

@@ -16,6 +16,7 @@ export { restoreCluster, type RestoreClusterOptions } from './control-plane/reco
 export type { StoppedNode } from './control-plane/recovery/stopped-node.js';
 export { DEFAULT_GROUP_LIMITS, DEFAULT_GROUP_RULES, DEFAULT_GROUP_TIMING } from './host/group/group-options.js';
 export { groupStopped } from './host/errors.js';
+export { checkStateMachine } from './host/options/argument-checks.js';
 export { isSetting } from './host/options/config-setting.js';
 export { DEFAULT_SESSION_LIMITS } from './host/session/session-table.js';
 export { DEFAULT_SNAPSHOT_OPTIONS } from './host/snapshot/snapshot-options.js';

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { RaftNode, type RaftNodeOptions, type StateMachine } from '@flotilla/cluster';
-import { check, checkOptions, FLAG, PATH, record } from '@flotilla/errors/internal';
+import { check, checkOptions, FLAG, invalidArgument, PATH, record } from '@flotilla/errors/internal';
 import { transportsOf } from '@flotilla/node';
 import { denoHere, parsePath, requireServePermissions } from '@flotilla/node/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
@@ -15,8 +15,8 @@ export interface ReplicateOptions extends Omit<
   /** This process: one of the ids in `members`. */
   readonly id: number;
   /**
-   * Addresses of all members by id, such as `{ 1: 'ws://10.0.0.1:7001', … }`. The ids are the same on all, and never
-   * change.
+   * Addresses of all members by id, such as `{ 1: 'ws://10.0.0.1:7001', … }`. The founders all list the same ids;
+   * `addMember`, `removeMember` and `replaceMember` change them.
    */
   readonly members: Readonly<Record<number, string>> | ReadonlyMap<number, string>;
   /** Folder for the data of this member alone; made if missing. */
@@ -33,6 +33,11 @@ export interface ReplicateOptions extends Omit<
 export async function replicateBytes(options: ReplicateOptions): Promise<RaftNode> {
   check('folder', record('options', options)['folder'], PATH);
   checkOptions(options, { allowPlain: FLAG });
+  if (options.members === undefined && ('listen' in options || 'seeds' in options))
+    throw invalidArgument(
+      'machine',
+      'with listen and seeds, it must come from defineMachine, or be a function that makes machines',
+    );
   record('members', options.members);
   record('machine', options.machine);
   const { members, folder: givenFolder, machine, tls, allowPlain = false, ...rest } = options;

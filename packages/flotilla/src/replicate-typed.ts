@@ -1,5 +1,4 @@
 import { FlotillaClient } from '@flotilla/client';
-import { groupStopped } from '@flotilla/cluster/internal';
 import type { FlotillaError } from '@flotilla/errors';
 import {
   check,
@@ -15,8 +14,8 @@ import {
 import type { AnyMachine, Member } from '@flotilla/machine';
 import { checkMachine, groupsOfMachine, memberOf } from '@flotilla/machine/internal';
 import type { ServeOptions } from '@flotilla/node';
-import { startEmbedded } from '@flotilla/node/internal/server';
 import { systemRuntime } from '@flotilla/runtime/system';
+import { startMember } from './start-member.js';
 
 /** The addresses of a member and its cluster, as a list. */
 interface MemberList extends Omit<ServeOptions, 'listen' | 'seeds' | 'nodeId'> {
@@ -47,16 +46,7 @@ export async function replicateTyped<M extends AnyMachine>(options: MemberOption
   checkOptions(options, { onFailed: FUNCTION });
   const { machine, onFailed, ...rest } = options;
   const serveOptions = 'members' in rest || 'id' in rest ? fromList(rest as MemberList) : (rest as ServeOptions);
-  const report = (error: FlotillaError): void => {
-    if (onFailed !== undefined) onFailed(error);
-    else console.error(`flotilla: the member with the folder ${serveOptions.folder} reports:`, error);
-  };
-  const { open, failed, stop } = await startEmbedded(serveOptions, {
-    groups: groupsOfMachine(machine),
-    // Outside of the loop's turn, since the program may stop the member.
-    observers: [{ groupStopped: (group, cause) => queueMicrotask(() => report(groupStopped(group, cause))) }],
-  });
-  void failed.then(report);
+  const { open, stop } = await startMember(serveOptions, { groups: groupsOfMachine(machine) }, onFailed);
   const { node, transports } = open;
   const connect = (): Promise<FlotillaClient> => {
     const endpoints = [...new Set([...node.addresses, ...(serveOptions.seeds ?? [])])];

@@ -2,6 +2,7 @@ import type { RaftNode } from '@flotilla/cluster';
 import { record } from '@flotilla/errors/internal';
 import type { AnyMachine, Member } from '@flotilla/machine';
 import { replicateBytes, type ReplicateOptions } from './replicate-bytes.js';
+import { type BytesMember, type BytesMemberOptions, replicateGroups } from './replicate-groups.js';
 import { type MemberOptions, replicateTyped } from './replicate-typed.js';
 
 /**
@@ -13,6 +14,11 @@ import { type MemberOptions, replicateTyped } from './replicate-typed.js';
  */
 export function replicate<M extends AnyMachine>(options: MemberOptions<M>): Promise<Member<M>>;
 /**
+ * Runs this process as one member of a cluster that has a state machine over bytes in each group. Resolves once it
+ * listens; `call` and `query` wait for the cluster. Rejects as for a typed machine.
+ */
+export function replicate(options: BytesMemberOptions): Promise<BytesMember>;
+/**
  * Runs this process as one member of a replicated state machine over bytes: opens the folder, listens, connects to the
  * others and takes part. Resolves before a leader is known; `propose` and `read` wait for one. `stop`, or
  * `await using`, ends it and closes everything.
@@ -21,9 +27,16 @@ export function replicate<M extends AnyMachine>(options: MemberOptions<M>): Prom
  * IncompatibleVersion.
  */
 export function replicate(options: ReplicateOptions): Promise<RaftNode>;
-export async function replicate(options: MemberOptions<AnyMachine> | ReplicateOptions): Promise<unknown> {
+export async function replicate(
+  options: MemberOptions<AnyMachine> | BytesMemberOptions | ReplicateOptions,
+): Promise<unknown> {
   record('options', options);
+  if (makesMachines(options)) return await replicateGroups(options);
   return isTyped(options) ? await replicateTyped(options) : await replicateBytes(options);
+}
+
+function makesMachines(options: { readonly machine: unknown }): options is BytesMemberOptions {
+  return typeof options.machine === 'function';
 }
 
 /** A definition that `defineMachine` has not seen counts too, so that its error says so. */

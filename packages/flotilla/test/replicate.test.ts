@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePort } from '@flotilla/fleet';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { type Command, type PinnedSnapshot, replicate, type StateMachine } from '../src/index.js';
+import { type Command, connect, type PinnedSnapshot, replicate, serve, type StateMachine } from '../src/index.js';
 
 const decode = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -52,6 +52,33 @@ describe('replicate', () => {
     const second = await Promise.all([3, 1].map(start));
     expect(decode((await second[0]!.propose(Uint8Array.of(0))).result)).toBe('42');
     await Promise.all(second.map((node) => node.stop()));
+  });
+
+  test('a function that makes machines gives a cluster with calls by key, admin operations, and no keys', async () => {
+    const listen = `ws://127.0.0.1:${await freePort()}`;
+    const options = { machine: () => new Counter(), folder, listen, numGroups: 1 };
+    {
+      await using member = await replicate(options);
+      expect(decode(await member.call('a', Uint8Array.of(42)))).toBe('42');
+      await expect(member.query('a', Uint8Array.of())).rejects.toThrow('it has no method query');
+      await using client = await connect(listen);
+      expect(await client.admin.members.list()).toHaveLength(1);
+      await expect(client.put('a', 'b')).rejects.toThrow('has no keys');
+      await expect(client.get('a')).rejects.toThrow('has no keys');
+    }
+    await expect(serve({ folder, listen })).rejects.toThrow('belongs to a state machine over bytes');
+    await using again = await replicate(options);
+    expect(decode(await again.call('a', Uint8Array.of(0)))).toBe('42');
+  });
+
+  test('a function must make a new machine each time, and its folder must not be that of a server', async () => {
+    const options = { folder, listen: `ws://127.0.0.1:${await freePort()}` };
+    const shared = new Counter();
+    await expect(replicate({ ...options, machine: () => shared })).rejects.toThrow('a new state machine');
+    await expect(replicate({ ...options, machine: Counter as never })).rejects.toThrow('got a class');
+    await expect(replicate({ ...options, machine: shared as never })).rejects.toThrow('a function that makes');
+    await (await serve(options)).stop();
+    await expect(replicate({ ...options, machine: () => new Counter() })).rejects.toThrow('belongs to a server');
   });
 
   test('bad members are refused, and the folder is free again', async () => {

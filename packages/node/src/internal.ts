@@ -18,6 +18,7 @@ export { readPemFile, readTextFile } from './files/read-text.js';
 export { parseAllowedHosts, parseHttpAddress } from './http/http-address.js';
 export { createLogger, LOG_LEVELS, type Logger } from './log/logger.js';
 export { printable, printableJson } from './log/printable.js';
+export { requireStores } from './server/folder-kind.js';
 export { bindError } from './server/preconditions.js';
 export { requireCertificates, type TlsFiles, webSocketTransportOf } from './transports/web-socket.js';
 export { VERSION } from './version.js';

@@ -4,6 +4,7 @@ import { ClusterRecovery, type ClusterRecoveryReport } from '@flotilla/cluster/i
 import { invalidArgument } from '@flotilla/errors/internal';
 import { revisionAfterLoss, revisionFloor } from '@flotilla/kv/internal';
 import { groupsThatDeferCalls } from '@flotilla/machine/internal';
+import { requireStores } from '@flotilla/node/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { openNodeStorage } from '@flotilla/storage-node';
 import { Command } from 'commander';
@@ -34,6 +35,7 @@ export function recoverCommand(): Command {
 async function recover(options: RecoverCommandOptions): Promise<void> {
   const { dataFolder, startLostGroupsEmpty = false } = options;
   await using storage = await openStoppedStorage(dataFolder);
+  await requireStores(storage.catalog);
   const groups = groupsThatDeferCalls();
   const recovery = await ClusterRecovery.open({ storage, runtime: systemRuntime, stateMachine: groups.stateMachine });
   const { report } = recovery;

@@ -17,6 +17,7 @@ import { groupNotFound, quorumLost } from './refusals.js';
 import type { Watches } from './watches.js';
 
 export interface AdminServices {
+  readonly adminOnly?: boolean;
   readonly node: FullNode;
   readonly groups: KvGroups;
   readonly watches: Watches;
@@ -34,7 +35,7 @@ type Handler<Name extends OperationName> = (
 const HANDLERS: { readonly [Name in OperationName]: Handler<Name> } = {
   nodeStatus: ({ node, hostStatus }) => ({ ...node.status(), ...hostStatus() }),
   stores: storeReports,
-  vshards: (services, { groups, signal }) => vshardReports(services, groups, signal),
+  vshards: (services, { groups, signal }) => vshardReports(services, services.adminOnly === true ? [] : groups, signal),
   membersList: ({ node }) => memberReports(node),
   membersAdd: ({ node }, { signal, ...request }) => node.members.add(request, { signal }),
   membersRemove: ({ node }, { node: id, ...wait }) => node.members.remove(id, wait),

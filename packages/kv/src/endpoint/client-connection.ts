@@ -9,6 +9,7 @@ import { type EndpointContext, overloaded } from './endpoint-context.js';
 import { SendBuffer } from './send-buffer.js';
 import type { Proposals } from './proposals.js';
 import type { Reads } from './reads.js';
+import { noKeys } from './refusals.js';
 import type { Requester } from './pending-requests.js';
 import type { Watches, WatchRequester } from './watches.js';
 
@@ -92,9 +93,10 @@ export class ClientConnection implements Requester {
 
   #admit(id: number): boolean {
     this.#inFlight++;
-    const { requestsInFlightMax } = this.#services.limits;
-    if (this.#inFlight <= requestsInFlightMax) return true;
-    this.fail(id, overloaded('requests in flight on one connection', requestsInFlightMax));
+    const { adminOnly = false, limits } = this.#services;
+    const { requestsInFlightMax } = limits;
+    if (!adminOnly && this.#inFlight <= requestsInFlightMax) return true;
+    this.fail(id, adminOnly ? noKeys() : overloaded('requests in flight on one connection', requestsInFlightMax));
     return false;
   }
 
@@ -121,12 +123,15 @@ export class ClientConnection implements Requester {
 
   #watch(received: WatchMessage): void {
     const { id, range } = received;
-    const { watches, limits } = this.#services;
+    const { watches, limits, adminOnly = false } = this.#services;
     if (this.#watches.has(id)) {
       throw malformedFrame('an id that is taken', { message: `watch id ${id} is already in use on this connection` });
     }
-    if (this.#watches.size >= limits.watchesMax) {
-      this.#buffer.writer.watchEnded(id, overloaded('watches on one connection', limits.watchesMax));
+    if (adminOnly || this.#watches.size >= limits.watchesMax) {
+      this.#buffer.writer.watchEnded(
+        id,
+        adminOnly ? noKeys() : overloaded('watches on one connection', limits.watchesMax),
+      );
       this.#buffer.written();
       return;
     }

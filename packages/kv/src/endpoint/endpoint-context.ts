@@ -9,6 +9,8 @@ import type { RequestMeter } from './request-meter.js';
 
 /** The parts of an endpoint that its services share. */
 export interface EndpointContext {
+  /** The groups are not key-value stores, so requests for keys are refused. */
+  readonly adminOnly?: boolean;
   readonly node: FullNode;
   readonly groups: KvGroups;
   /** Undefined on a server without a typed state machine. */

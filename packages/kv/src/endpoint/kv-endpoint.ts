@@ -38,6 +38,8 @@ export interface KvEndpointOptions {
    * A second limit follows from the memory of the process, if the runtime knows it. 0 disables both.
    */
   readonly quotaBytes?: number;
+  /** Serves admin operations alone, for a node whose groups are not key-value stores (default false). */
+  readonly adminOnly?: boolean;
   /** Fields that the host adds to the answer of `nodeStatus`, such as its process id; they must survive JSON. */
   readonly hostStatus?: () => Readonly<Record<string, unknown>>;
 }
@@ -75,6 +77,7 @@ export class KvEndpoint implements AsyncDisposable {
     const context: EndpointContext = {
       node,
       groups,
+      adminOnly: options.adminOnly === true,
       calls: CALL_HANDLERS.get(groups),
       runtime,
       limits: { ...DEFAULT_ENDPOINT_LIMITS, ...options.limits },

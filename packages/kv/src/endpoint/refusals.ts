@@ -87,3 +87,8 @@ export function checkOwner(node: FullNode, group: number, keyspace: number, vsha
     details: { vshard, hint: owner },
   });
 }
+
+/** The refusal of a request for keys by an endpoint that serves admin operations alone. */
+export function noKeys(): FlotillaError {
+  return invalidArgument('operation', 'this cluster runs a state machine over bytes, and has no keys');
+}

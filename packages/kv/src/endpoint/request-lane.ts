@@ -3,6 +3,7 @@ import { decodeLaneRequest, encodeErrorReply, encodeJsonReply, encodeReply, isPi
 import { type AdminServices, serveAdmin } from './admin-handlers.js';
 import type { FullNode } from './endpoint-node.js';
 import type { GroupExports } from './group-exports.js';
+import { noKeys } from './refusals.js';
 
 export interface LaneServices extends AdminServices {
   readonly exports: GroupExports;
@@ -14,6 +15,7 @@ export async function serveLane(services: LaneServices, body: Uint8Array, signal
     if (isPing(body)) return encodeReply(new Uint8Array(0));
     const request = decodeLaneRequest(body);
     if (request.kind === 'map') return encodeReply(clusterMap(services.node));
+    if (request.kind === 'export' && services.adminOnly === true) throw noKeys();
     if (request.kind === 'export') return encodeReply(await services.exports.page(request.request, signal));
     return encodeJsonReply(await serveAdmin(services, request.request, signal));
   } catch (error) {

@@ -1,4 +1,4 @@
-import type { ClusterEvent, ClusterNode, GroupObserver } from '@flotilla/cluster';
+import type { ClusterEvent, ClusterNode, GroupObserver, StateMachine } from '@flotilla/cluster';
 import type { KvGroups } from '@flotilla/kv';
 import { type KvEndpoint, startKvNode } from '@flotilla/kv/endpoint';
 import { groupsWithSessions } from '@flotilla/kv/internal/endpoint';
@@ -16,6 +16,7 @@ import { type Logger, logTransportEvent } from '../log/logger.js';
 import { transportsOf } from '../transports/transports.js';
 import { VERSION } from '../version.js';
 import { givenMemory, logQuota, logUnknownMemory, memoryStatus, type MemoryStatus } from './data-memory.js';
+import { claimForBytes, requireStores } from './folder-kind.js';
 import { FolderWatch } from './folder-watch.js';
 import { checkAddress, checkDataFolder, checkMount } from './preconditions.js';
 import type { ServerConfig } from './server-config.js';
@@ -43,6 +44,8 @@ export interface HostStatus {
 export interface ProgramParts {
   /** The stores of the groups (default: plain key-value stores). */
   readonly groups?: KvGroups;
+  /** Makes a state machine over bytes for each group, in the place of a store. */
+  readonly stateMachine?: () => StateMachine;
   readonly observers?: readonly GroupObserver[];
 }
 
@@ -81,7 +84,7 @@ export interface OpenNode extends AsyncDisposable {
  * IncompatibleVersion
  */
 export async function openNode(config: ServerConfig, around: HostProcess): Promise<OpenNode> {
-  const { logger, startedAt, http, groups = groupsWithSessions(), observers = [] } = around;
+  const { logger, startedAt, http, groups = groupsWithSessions(), stateMachine, observers = [] } = around;
   // First, since certificates may be on that disk, too.
   if (config.dataMount !== undefined) await checkMount(config.dataMount);
   const identity = await readServerIdentity(config);
@@ -114,6 +117,7 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
   const storage = stack.use(
     await openNodeStorage({ folder: config.dataFolder, runtime: systemRuntime, blockingWrites: config.blockingWrites }),
   );
+  await (stateMachine === undefined ? requireStores : claimForBytes)(storage.catalog);
   const folder = stack.use(new FolderWatch(config.dataFolder, systemRuntime, logger));
   const { quotaBytes } = config;
   const outgrown = quotaBytes === 0 ? new Promise<never>(() => undefined) : outgrownHeap(groups);
@@ -138,6 +142,7 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
       storage,
       runtime: { ...systemRuntime, memory: givenHostMemory },
       groups,
+      ...(stateMachine && { stateMachine, adminOnly: true }),
       observers,
       onEvent: (event) => {
         if (event.name === 'peer.connected') acceptedBy.add(event.peer);

@@ -15,8 +15,9 @@ export type { ClusterRecoveryReport, ReplicaRecovery } from './control-plane/rec
 export { restoreCluster, type RestoreClusterOptions } from './control-plane/recovery/restored-cluster.js';
 export type { StoppedNode } from './control-plane/recovery/stopped-node.js';
 export { DEFAULT_GROUP_LIMITS, DEFAULT_GROUP_RULES, DEFAULT_GROUP_TIMING } from './host/group/group-options.js';
-export { groupStopped } from './host/errors.js';
-export { checkStateMachine } from './host/options/argument-checks.js';
+export { groupStopped, nodeIdCollision } from './host/errors.js';
+export { checkStateMachine, checkWait, TIMED } from './host/options/argument-checks.js';
+export { withRetries } from './host/session/retries.js';
 export { isSetting } from './host/options/config-setting.js';
 export { DEFAULT_SESSION_LIMITS } from './host/session/session-table.js';
 export { DEFAULT_SNAPSHOT_OPTIONS } from './host/snapshot/snapshot-options.js';
@@ -24,5 +25,5 @@ export { DEFAULT_SNAPSHOT_POLICY } from './host/snapshot/snapshot-policy.js';
 export { decodeSplitCommand, type SplitCommand } from './host/split/split-command.js';
 export { applyChecked, pinChecked, refusalOf } from './host/group/machine-checks.js';
 export type { Peers } from './control-plane/control/peers.js';
-export { peersOf, stopReplica } from './control-plane/node/member-access.js';
+export { callerOf, peersOf, stopReplica } from './control-plane/node/member-access.js';
 export { RequestId, type RequestKind } from './host/peers/peer-requests.js';

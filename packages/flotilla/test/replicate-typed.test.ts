@@ -78,5 +78,5 @@ test('the folder of a machine over bytes and that of a typed machine are not mis
     await Promise.all([bytes.propose(Uint8Array.of(1)), typed.of().add(1)]);
   }
   await expect(replicate({ ...ofBytes, machine })).rejects.toThrow('a machine over bytes');
-  await expect(replicate({ ...ofTyped, machine: overBytes })).rejects.toThrow('ClusterNode');
+  await expect(replicate({ ...ofTyped, machine: overBytes })).rejects.toThrow('a typed machine');
 });

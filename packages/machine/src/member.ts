@@ -4,9 +4,10 @@ import { aborted, shutdown, timedOut } from '@flotilla/errors/internal';
 import { onAbort, type Runtime, withDeadline } from '@flotilla/runtime';
 import type { AnyMachine } from './define-machine.js';
 import { type InstanceOptions, type Instances, instancesOf } from './instances.js';
+import { type MemberChanges, memberChangesOf } from './member-changes.js';
 
 /** A member of a cluster that runs a machine. It takes calls for all instances, wherever their replicas are. */
-export interface Member<M extends AnyMachine> extends Instances<M>, AsyncDisposable {
+export interface Member<M extends AnyMachine> extends Instances<M>, MemberChanges, AsyncDisposable {
   /** The node itself: status, metrics, members and groups. */
   readonly node: ClusterNode;
   /** Resolves once this member serves; rejects with what made it fail. Calls wait for that by themselves. */
@@ -40,6 +41,7 @@ export function memberOf<M extends AnyMachine>(parts: MemberParts<M>): Member<M>
       (options) => client.get(options),
       () => node.nodeId,
     ),
+    ...memberChangesOf(node),
     node,
     ready: (signal) => node.whenReady(signal),
     stop,

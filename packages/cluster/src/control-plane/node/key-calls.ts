@@ -1,10 +1,10 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { badArgument, BYTES, check, isBytes } from '@flotilla/errors/internal';
 import { vshardOfKey } from '@flotilla/routing';
-import { nodeStops } from '../../host/errors.js';
 import { checkProposal, checkWait, TIMED } from '../../host/options/argument-checks.js';
 import { type CallOptions, withRetries } from '../../host/session/retries.js';
 import { type CallRoute, SessionCalls } from '../../host/session/session-calls.js';
+import { callerIn } from './member-access.js';
 import type { NodeLifecycle } from './node-lifecycle.js';
 import { CALL_GROUP, QUERY_GROUP } from './vshard-requests.js';
 
@@ -17,8 +17,7 @@ export class KeyCalls {
   constructor(lifecycle: NodeLifecycle) {
     this.#lifecycle = lifecycle;
     this.#route = {
-      runtime: lifecycle.runtime,
-      failure: () => (lifecycle.state.phase === 'stopping' ? nodeStops() : lifecycle.failure),
+      ...callerIn(lifecycle),
       send: async (vshard, envelope) => lifecycle.requireMember().vshards.send(CALL_GROUP, vshard, envelope),
     };
     this.#sessions = new SessionCalls(this.#route);

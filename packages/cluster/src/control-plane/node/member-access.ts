@@ -1,4 +1,6 @@
 // What other packages of Flotilla need of a ClusterNode beyond its public methods.
+import type { Caller } from '../../host/session/retries.js';
+import { nodeStops } from '../../host/errors.js';
 import type { Peers } from '../control/peers.js';
 import type { NodeLifecycle } from './node-lifecycle.js';
 
@@ -13,4 +15,17 @@ export function peersOf(node: object): Peers | undefined {
 /** Stops a node's replica of a group, as if its state machine had thrown. */
 export function stopReplica(node: object, group: number, cause: Error): void {
   LIFECYCLES.get(node)?.member?.data.groups.set.get(group)?.fail(cause);
+}
+
+/** A node as the caller of `withRetries`. */
+export function callerOf(node: object): Caller {
+  return callerIn(LIFECYCLES.get(node) as NodeLifecycle);
+}
+
+/** The calls of a node end when it fails or stops. */
+export function callerIn(lifecycle: NodeLifecycle): Caller {
+  return {
+    runtime: lifecycle.runtime,
+    failure: () => (lifecycle.state.phase === 'stopping' ? nodeStops() : lifecycle.failure),
+  };
 }

@@ -39,7 +39,10 @@ export async function readFolder(stored: Catalog, owner: FolderClaim, runtime: R
   const catalog = new HostCatalog(stored);
   const record = await catalog.load();
   if (record.clusterId !== undefined) {
-    refuseOption('storage', `the folder belongs to a node of cluster ${record.clusterId}; open it with ClusterNode`);
+    refuseOption(
+      'storage',
+      `the folder belongs to a node of cluster ${record.clusterId}, such as a server or a member of a typed machine; open it as before, or with ClusterNode`,
+    );
   }
   const known = record.standalone;
   if (known !== undefined) checkOwner(known, owner);

@@ -1,8 +1,8 @@
 export * from '@flotilla/testing';
 export { type Prng, VirtualWorld } from '@flotilla/runtime/virtual';
 export {
-  type SimulateByteMachineOptions,
   simulateMachine,
+  type SimulateMachineOptions,
   type SimulateMachineResult,
   SimulationFailure,
 } from '@flotilla/simulator';

@@ -14,6 +14,7 @@ export { onlyActions } from './plan/draw-plan.js';
 export { SimulationTally } from './simulation-tally.js';
 export { kvRevisionOf } from './subjects/kv-access.js';
 export { kvSubject } from './subjects/kv-subject.js';
+export { warehouseSubject } from './subjects/warehouse-subject.js';
 export { ClientHistory, type ClientInput, type ClientOutput } from './workload/client-history.js';
 export { ClientLoop, type Mix } from './workload/client-loop.js';
 export { Counters } from './workload/counters.js';

@@ -10,35 +10,21 @@ import {
   record,
   WHOLE,
 } from '@flotilla/errors/internal';
+import { isMachine } from '@flotilla/machine/internal';
 import { Prng } from '@flotilla/runtime/virtual';
 import { FAULTS } from '../faults/faults.js';
 import { InvariantViolation } from '../invariants/invariant.js';
 import { INVARIANTS } from '../invariants/invariants.js';
-import { drawPlan } from '../plan/draw-plan.js';
-import type { SimulationPlan } from '../plan/simulation-plan.js';
 import { SimulationTally } from '../simulation-tally.js';
 import { Simulation, type SimulationResult } from '../simulation.js';
+import { BUSY_INSTANCES } from '../subjects/machine-subject.js';
 import { byteTrial } from './byte-trial.js';
+import type { ByteChecks } from './checked-byte-machine.js';
+import type { MachineTest } from './machine-model.js';
+import type { SimulateMachineOptions, Testable } from './machine-options.js';
+import { machinePlan } from './machine-plan.js';
 import type { Trial } from './trial.js';
-import type { Invariants } from './user-invariants.js';
-
-/** The seeds that `simulateMachine` runs. Each is one cluster with its own calls and faults. */
-export interface MachineSeeds {
-  /** Runs the seeds from 1 to this number (default 3). */
-  readonly seeds?: number | undefined;
-  /** Runs only this seed, to repeat a failure. */
-  readonly seed?: number | undefined;
-}
-
-/** Options for `simulateMachine` with a machine over bytes. */
-export interface SimulateByteMachineOptions<Machine extends StateMachine> extends MachineSeeds {
-  /** Creates the machine of one replica, in its first state. */
-  readonly machine: () => Machine;
-  /** Draws the next command. */
-  readonly calls: (random: Prng) => Uint8Array;
-  /** Rules by name, checked after commands and restores. A rule is broken if it returns false or throws. */
-  readonly invariants?: Invariants<[machine: Machine]> | undefined;
-}
+import { typedTrial } from './typed-trial.js';
 
 /** What a machine has passed. */
 export interface SimulateMachineResult {
@@ -61,23 +47,9 @@ export class SimulationFailure extends Error {
   }
 }
 
+type UncheckedOptions = Readonly<Partial<Record<'machine' | 'calls' | 'invariants' | 'keys', unknown>>>;
+
 const SEEDS = 3;
-/** Duration of the faults of one seed, in virtual ms. */
-const FAULTS_MS = 20_000;
-/** The faults that make a machine replay its log, take and restore snapshots, and get commands twice. */
-const MACHINE_FAULTS = [
-  'kill',
-  'power-cut',
-  'restart',
-  'symmetric-partition',
-  'connection-reset',
-  'transfer',
-  'snapshot-now',
-  'held-back-follower',
-  'join',
-  'replace',
-  'wipe',
-];
 
 /**
  * Runs your machine in simulated clusters, with your calls, under crashes, partitions, snapshots, member changes and
@@ -86,10 +58,10 @@ const MACHINE_FAULTS = [
  * @throws {SimulationFailure} at the first failure
  * @throws {FlotillaError} InvalidArgument for invalid options
  */
-export async function simulateMachine<Machine extends StateMachine>(
-  options: SimulateByteMachineOptions<Machine>,
+export async function simulateMachine<M extends Testable>(
+  options: SimulateMachineOptions<M>,
 ): Promise<SimulateMachineResult> {
-  checkOptionNames(options, ['machine', 'calls', 'invariants', 'seeds', 'seed']);
+  checkOptionNames(options, ['machine', 'calls', 'invariants', 'keys', 'seeds', 'seed']);
   checkOptions(options, { seeds: POSITIVE, seed: WHOLE });
   const { seed: only, seeds = SEEDS, invariants = {} } = options;
   if (only !== undefined && options.seeds !== undefined) throw invalidArgument('seed', 'give seed or seeds, not both');
@@ -101,20 +73,17 @@ export async function simulateMachine<Machine extends StateMachine>(
   return { seeds: total.seeds, calls: total.operations, faults: Object.fromEntries(total.counts) };
 }
 
-function trialOf<Machine extends StateMachine>(
-  { machine, calls, invariants = {} }: SimulateByteMachineOptions<Machine>,
-  report: (violation: InvariantViolation) => void,
-): Trial {
+function trialOf(options: UncheckedOptions, report: (violation: InvariantViolation) => void): Trial {
+  const { machine, calls, invariants = {}, keys = BUSY_INSTANCES } = options;
+  if (isMachine(machine)) return typedTrial(machine, { calls, invariants, keys } as MachineTest);
   if (typeof machine !== 'function')
     throw badArgument('machine', 'be the result of defineMachine, or a function that creates a StateMachine', machine);
+  if (options.keys !== undefined) throw invalidArgument('keys', 'only a typed machine has keys');
   check('calls', calls, FUNCTION);
-  return byteTrial({ create: machine, invariants, report }, calls);
+  return byteTrial({ create: machine, invariants, report } as ByteChecks<StateMachine>, calls as () => Uint8Array);
 }
 
-async function runSeed<Machine extends StateMachine>(
-  options: SimulateByteMachineOptions<Machine>,
-  seed: number,
-): Promise<SimulationResult> {
+async function runSeed(options: UncheckedOptions, seed: number): Promise<SimulationResult> {
   let reported: InvariantViolation | undefined;
   let trial: Trial;
   try {
@@ -124,7 +93,11 @@ async function runSeed<Machine extends StateMachine>(
     throw error instanceof InvariantViolation ? new SimulationFailure(error.message, seed) : error;
   }
   const { subject, faults } = trial;
-  const run = await new Simulation(planOf(seed, faults), { subject, faults: FAULTS, invariants: INVARIANTS }).run();
+  const run = await new Simulation(machinePlan(seed, faults), {
+    subject,
+    faults: FAULTS,
+    invariants: INVARIANTS,
+  }).run();
   if (run.violation === undefined) return run;
   const { invariant, message } = run.violation;
   throw new SimulationFailure(
@@ -136,15 +109,3 @@ async function runSeed<Machine extends StateMachine>(
 const UNEQUAL =
   'Replicas that got the same commands differ. Look for a variable outside the state, for state that a snapshot ' +
   'leaves out, and for an apply() that treats several commands differently from one at a time.';
-
-/** A short, busy run with small logs, so that snapshots are frequent. */
-function planOf(seed: number, faults: readonly string[]): SimulationPlan {
-  return drawPlan(seed, FAULTS, {
-    mode: 'safety',
-    nodes: 3,
-    faults: [...MACHINE_FAULTS, ...faults],
-    faultsMs: FAULTS_MS,
-    config: { numGroups: 1, compaction: { entries: 20 } },
-    workload: { clients: 3, pauseMs: 150 },
-  });
-}

@@ -12,4 +12,4 @@ export interface Trial {
 }
 
 /** The number of calls in a rehearsal. */
-export const REHEARSED_CALLS = 200;
+export const REHEARSED_CALLS = 400;

@@ -1,4 +1,5 @@
 import type { ClusterNode, ClusterNodeOptions, StateMachine } from '@flotilla/cluster';
+import type { KvGroups } from '@flotilla/kv';
 import { KvEndpoint, startKvNode } from '@flotilla/kv/endpoint';
 import { groupsWithSessions } from '@flotilla/kv/internal/endpoint';
 import type { Runtime } from '@flotilla/runtime';
@@ -29,22 +30,27 @@ export interface ApplicationInstance {
 }
 
 /** The key-value store with exactly-once sessions and its endpoint for clients, as a server runs it. */
-export const kvApplication: Application = {
-  open({ runtime }) {
-    const groups = groupsWithSessions();
-    let endpoint: KvEndpoint | undefined;
-    return {
-      stateMachine: groups.stateMachine,
-      startNode: async (options) => {
-        const started = await startKvNode({ ...options, groups });
-        endpoint = started.endpoint;
-        return started.node;
-      },
-      // An application that wraps this one may start the node itself.
-      started: (node) => {
-        endpoint ??= new KvEndpoint({ node, groups, runtime });
-      },
-      stop: async () => endpoint?.stop(),
-    };
-  },
-};
+export const kvApplication: Application = /* @__PURE__ */ kvApplicationWith(groupsWithSessions);
+
+/** The same with other stores, such as those that run a typed machine. */
+export function kvApplicationWith(createGroups: () => KvGroups): Application {
+  return {
+    open({ runtime }) {
+      const groups = createGroups();
+      let endpoint: KvEndpoint | undefined;
+      return {
+        stateMachine: groups.stateMachine,
+        startNode: async (options) => {
+          const started = await startKvNode({ ...options, groups });
+          endpoint = started.endpoint;
+          return started.node;
+        },
+        // An application that wraps this one may start the node itself.
+        started: (node) => {
+          endpoint ??= new KvEndpoint({ node, groups, runtime });
+        },
+        stop: async () => endpoint?.stop(),
+      };
+    },
+  };
+}

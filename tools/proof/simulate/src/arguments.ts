@@ -1,4 +1,5 @@
-import type { SeedRange } from '@flotilla/simulator';
+import type { SeedRange, Subject } from '@flotilla/simulator';
+import { kvSubject, warehouseSubject } from '@flotilla/simulator/internal';
 import { InvalidArgumentError } from 'commander';
 
 /** `7`: an integer of 0 or more. */
@@ -37,6 +38,18 @@ export function faultKinds(text: string): string[] {
 export function mode(text: string): 'safety' | 'liveness' {
   if (text === 'safety' || text === 'liveness') return text;
   throw new InvalidArgumentError('Expected safety or liveness.');
+}
+
+/** What runs on the nodes: the key-value store, or a typed machine. */
+export type SubjectName = 'kv' | 'machine';
+
+export function subjectName(text: string): SubjectName {
+  if (text === 'kv' || text === 'machine') return text;
+  throw new InvalidArgumentError('Expected kv or machine.');
+}
+
+export function subjectOf(name: SubjectName | undefined): Subject {
+  return name === 'machine' ? warehouseSubject() : kvSubject;
 }
 
 export function extent(text: string): 'named' | 'all' {

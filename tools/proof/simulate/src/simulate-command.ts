@@ -9,6 +9,9 @@ import {
   mode,
   positiveNumber,
   seedRange,
+  type SubjectName,
+  subjectName,
+  subjectOf,
   wholeNumber,
 } from './arguments.js';
 import { printTotals, violationText } from './report.js';
@@ -19,6 +22,7 @@ const MS_PER_MINUTE = 60_000;
 
 /** Options that change plans. The command that replays a run must repeat them. */
 export interface PlanFlags {
+  readonly subject?: SubjectName;
   readonly mode?: 'safety' | 'liveness';
   readonly nodes?: number;
   readonly faults?: readonly string[];
@@ -40,6 +44,7 @@ interface SimulateFlags extends PlanFlags {
 /** Adds the options that change plans. */
 export function withPlanFlags(command: Command): Command {
   return command
+    .option('--subject <subject>', 'kv, the key-value store (default), or machine, a typed state machine', subjectName)
     .option('--mode <mode>', 'safety or liveness (default: chosen by each seed)', mode)
     .option('--nodes <count>', 'number of machines at the start (default: chosen by each seed)', wholeNumber)
     .option('--faults <kinds>', 'kinds of fault, such as crash,cut, or none (default: chosen by each seed)', faultKinds)
@@ -51,8 +56,9 @@ export function overridesOf({ mode, nodes, faults, faultsMs }: PlanFlags): PlanO
 }
 
 /** The options as they were given. */
-export function flagsText({ mode, nodes, faults, faultsMs }: PlanFlags): string {
+export function flagsText({ subject, mode, nodes, faults, faultsMs }: PlanFlags): string {
   return [
+    subject === undefined ? '' : ` --subject ${subject}`,
     mode === undefined ? '' : ` --mode ${mode}`,
     nodes === undefined ? '' : ` --nodes ${nodes}`,
     faults === undefined ? '' : ` --faults ${faults.length === 0 ? 'none' : faults.join(',')}`,
@@ -105,6 +111,7 @@ async function runSeeds(flags: SimulateFlags): Promise<void> {
     minutes === undefined ? undefined : systemRuntime.setTimer(minutes * MS_PER_MINUTE, () => abort.abort());
   const result = await simulate({
     ...overridesOf(flags),
+    subject: subjectOf(flags.subject),
     seeds: seedsOf(flags),
     only: flags.only,
     story: flags.story,

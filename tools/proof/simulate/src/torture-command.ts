@@ -56,6 +56,7 @@ async function runTorture(flags: TortureFlags, command: Command): Promise<void> 
   let printedAtMs = systemRuntime.now();
   await runPool({
     workers: flags.workers,
+    subject: flags.subject,
     overrides: overridesOf(flags),
     minimiseRuns: flags.minimiseRuns,
     nextSeed: () => {

@@ -5,6 +5,7 @@ import type { TortureAnswer, TortureTask } from './torture-worker.js';
 /** Options for `runPool`. */
 export interface TorturePoolOptions {
   readonly workers: number;
+  readonly subject: TortureTask['subject'];
   readonly overrides: PlanOverrides;
   /** Maximum number of runs to find a shorter story for each violation. */
   readonly minimiseRuns: number;
@@ -19,11 +20,11 @@ export async function runPool(options: TorturePoolOptions): Promise<void> {
   await Promise.all(Array.from({ length: options.workers }, () => feedWorker(options)));
 }
 
-async function feedWorker({ nextSeed, onRun, overrides, minimiseRuns }: TorturePoolOptions): Promise<void> {
+async function feedWorker({ nextSeed, onRun, subject, overrides, minimiseRuns }: TorturePoolOptions): Promise<void> {
   let child: ChildProcess | undefined;
   for (let seed = nextSeed(); seed !== undefined; seed = nextSeed()) {
     child ??= fork(process.argv[1] ?? '', ['worker'], { serialization: 'advanced' });
-    const outcome = await askWorker(child, { seed, overrides, minimiseRuns });
+    const outcome = await askWorker(child, { seed, subject, overrides, minimiseRuns });
     if (typeof outcome !== 'string') onRun(outcome.run, outcome.cpuMs);
     else {
       child = undefined;

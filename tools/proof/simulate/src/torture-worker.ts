@@ -1,10 +1,12 @@
 import { type PlanOverrides, simulate, type SimulationResult } from '@flotilla/simulator';
 import { Command } from 'commander';
+import { type SubjectName, subjectOf } from './arguments.js';
 import { onUnhandledRejection, startWatchdog } from './process-guards.js';
 
 /** One run for a worker. */
 export interface TortureTask {
   readonly seed: number;
+  readonly subject: SubjectName | undefined;
   readonly overrides: PlanOverrides;
   /** Maximum number of runs to find a shorter story. */
   readonly minimiseRuns: number;
@@ -35,12 +37,13 @@ export function workerCommand(): Command {
   });
 }
 
-async function runTask({ seed, overrides, minimiseRuns }: TortureTask): Promise<void> {
+async function runTask({ seed, subject, overrides, minimiseRuns }: TortureTask): Promise<void> {
   const before = process.cpuUsage();
   // A run that waits for nothing uses no processor time. Without the channel, it ends the process instead of hanging.
   process.channel?.unref();
   await simulate({
     ...overrides,
+    subject: subjectOf(subject),
     minimiseRuns,
     seeds: { from: seed, to: seed },
     onUnhandled: onUnhandledRejection,

@@ -44,6 +44,13 @@ describe('simulate', () => {
     expect(run('simulate', ...args).lines).toEqual(first.lines);
   });
 
+  test('--subject machine runs a typed machine instead of the key-value store', () => {
+    const args = ['--seed', '3', '--faults-ms', '2000', '--nodes', '1', '--mode', 'safety'];
+    const { code, lines } = run(...args, '--subject', 'machine');
+    expect(code).toBe(0);
+    expect(lines[0]).not.toBe(run(...args).lines[0]);
+  });
+
   test('--story prints the story in columns', () => {
     const { code, lines } = run('--seed', '3', '--faults-ms', '2000', '--nodes', '1', '--mode', 'safety', '--story');
     expect(code).toBe(0);

@@ -1,0 +1,174 @@
+import { FlotillaClient } from '@flotilla/client';
+import { isFlotillaError } from '@flotilla/errors';
+import type { AnyMachine, Instances } from '@flotilla/machine';
+import { groupsOfMachine, instancesOf } from '@flotilla/machine/internal';
+import { delay } from '@flotilla/runtime';
+import type { Prng } from '@flotilla/runtime/virtual';
+import { violated } from '../invariants/invariant.js';
+import {
+  callText,
+  type DrawnCall,
+  isSame,
+  MachineModel,
+  type MachineTest,
+  type Outcome,
+  returned,
+  thrown,
+} from '../machines/machine-model.js';
+import { valueText } from '../machines/value-text.js';
+import type { WatchedMachine } from '../machines/watched-machine.js';
+import type { Observation } from '../observation/observation.js';
+import { kvApplicationWith } from '../world/application.js';
+import { kvSubject } from './kv-subject.js';
+import { MachineOracle } from './machine-oracle.js';
+import type { Subject, Workload, WorkloadContext } from './subject.js';
+
+/** Keys whose groups the faults split and move. */
+export const BUSY_INSTANCES: readonly string[] = ['key 0', 'key 1', 'key 2'];
+
+/** How a client reaches the instances. Tests pass faulty ways, to show that the checks can fail. */
+export type Access = (machine: AnyMachine, client: FlotillaClient) => Instances<AnyMachine>;
+
+/** The key-value server with a typed machine, and clients that call its instances. */
+export function machineSubject(watched: WatchedMachine, test: MachineTest, access: Access = instancesOf): Subject {
+  return {
+    ...kvSubject,
+    application: kvApplicationWith(() => groupsOfMachine(watched.machine)),
+    workload: (context) =>
+      new MachineWorkload(context, new MachineModel(watched, test), test.keys, (client) =>
+        access(watched.machine, client),
+      ),
+  };
+}
+
+const TIMEOUTS_MS = [300, 2_000, 10_000];
+/** Probes must eventually succeed, so their timeout is long. */
+const PROBE_TIMEOUT_MS = 60_000;
+/** Pause before a probe is repeated (virtual ms). */
+const RETRY_MS = 100;
+/** Errors that no fault explains: a value of the machine cannot be stored, or is too large. */
+const REFUSALS = new Set(['InvalidArgument', 'LimitExceeded']);
+/** Calls that one client has in flight. */
+const LOOPS = 2;
+/** The cluster level that calls need. A run with an earlier release may never reach it. */
+const CALL_LEVEL = 3;
+
+type Methods = Readonly<Record<string, (...args: unknown[]) => Promise<unknown>>>;
+
+/** Clients with sessions and short attempts, so that they often send a command again. */
+class MachineWorkload implements Workload {
+  operations = 0;
+  readonly undecided = 0;
+  readonly #context: WorkloadContext;
+  readonly #model: MachineModel;
+  readonly #oracle: MachineOracle;
+  readonly #keys: MachineTest['keys'];
+  readonly #instancesOf: (client: FlotillaClient) => Instances<AnyMachine>;
+  readonly #clients: FlotillaClient[] = [];
+  readonly #loops: Promise<void>[] = [];
+  #prober: Instances<AnyMachine> | undefined;
+  #isStopped = false;
+  #failure: Error | undefined;
+
+  constructor(
+    context: WorkloadContext,
+    model: MachineModel,
+    keys: MachineTest['keys'],
+    instances: (client: FlotillaClient) => Instances<AnyMachine>,
+  ) {
+    this.#context = context;
+    this.#model = model;
+    this.#oracle = new MachineOracle(model);
+    this.#keys = keys;
+    this.#instancesOf = instances;
+  }
+
+  observe(observation: Observation): void {
+    if (this.#failure !== undefined) throw this.#failure;
+    this.#oracle.observe(observation);
+  }
+
+  async start(): Promise<void> {
+    const { plan, prng } = this.#context;
+    this.#prober = await this.#connect('prober', 2_000);
+    for (let number = 1; number <= plan.clients; number++) {
+      const own = prng.fork(`client ${number}`);
+      const instances = await this.#connect(`client${number}`, own.pick([200, 1_000]));
+      for (let loop = 1; loop <= LOOPS; loop++) {
+        const running = this.#loop(instances, own.fork(loop));
+        this.#loops.push(running.catch((error: unknown) => void (this.#failure ??= error as Error)));
+      }
+    }
+  }
+
+  async #connect(name: string, attemptTimeoutMs: number): Promise<Instances<AnyMachine>> {
+    const { world, network, endpoints } = this.#context.cluster;
+    const runtime = world.createRuntime();
+    const transports = [network.transport(name, { runtime })];
+    const connectTimeoutMs = PROBE_TIMEOUT_MS;
+    const client = await FlotillaClient.connect({ endpoints, transports, runtime, connectTimeoutMs, attemptTimeoutMs });
+    this.#clients.push(client);
+    return this.#instancesOf(client);
+  }
+
+  async #loop(instances: Instances<AnyMachine>, prng: Prng): Promise<void> {
+    const { cluster, plan } = this.#context;
+    while (!this.#isStopped) {
+      await delay(cluster.director, prng.integer(1, 2 * LOOPS * plan.pauseMs));
+      await this.#call(instances, this.#model.draw(prng, prng.pick(this.#keys)), prng.pick(TIMEOUTS_MS));
+    }
+  }
+
+  /** Resolves to whether the call was answered. */
+  async #call(instances: Instances<AnyMachine>, call: DrawnCall, timeoutMs: number): Promise<boolean> {
+    this.operations++;
+    this.#oracle.begin(call);
+    let outcome: Outcome;
+    try {
+      const instance = instances.of(call.key, { timeoutMs }) as Methods;
+      outcome = returned(await instance[call.name]?.(...call.args, call.number));
+    } catch (error) {
+      if (isFlotillaError(error)) {
+        if (REFUSALS.has(error.code)) violated('storable', `${callText(call)} is refused: ${error.message}`);
+        if (error.code === 'Internal') throw error;
+        this.#oracle.failed(call, error);
+        return false;
+      }
+      outcome = thrown(error);
+    }
+    this.#oracle.answered(call, outcome);
+    return true;
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await Promise.all(this.#loops);
+  }
+
+  /** Each instance must answer a call. */
+  async probe(): Promise<void> {
+    const { cluster, prng } = this.#context;
+    if (this.#prober === undefined || cluster.readyNode()?.mayUse(CALL_LEVEL) !== true) return;
+    for (const key of this.#keys) {
+      while (!(await this.#call(this.#prober, this.#model.draw(prng, key), PROBE_TIMEOUT_MS)))
+        await delay(cluster.director, RETRY_MS);
+    }
+  }
+
+  /** The stored states must be the model's. They would differ if the replicas had applied a retry. */
+  async check(): Promise<void> {
+    if (this.#failure !== undefined) throw this.#failure;
+    for (const key of this.#keys) {
+      for await (const state of this.#prober?.follow(key) ?? []) {
+        const expected = this.#model.state(key);
+        if (isSame(returned(state), returned(expected))) break;
+        const found = `the key ${valueText(key)} ends with the state ${valueText(state)}`;
+        violated('exactly-once', `${found}, but its commands, each applied once, give ${valueText(expected)}`);
+      }
+    }
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.#clients.map((client) => client.close()));
+  }
+}

@@ -11,20 +11,23 @@ import {
   notReady,
   timedOut,
 } from '@flotilla/errors/internal';
-import { type KvNode, type KvNodeOptions, startKvNode } from '@flotilla/kv/endpoint';
 import type { AnyMachine, Instance, InstanceOptions, Instances, StateOf } from '@flotilla/machine';
-import { checkMachine, groupsOfMachine, headKeyOf, instancesOf } from '@flotilla/machine/internal';
+import { checkMachine, headKeyOf, instancesOf } from '@flotilla/machine/internal';
 import { groupOfVshard, METADATA_GROUP, vshardOfKey } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { MemoryNetwork } from '@flotilla/transport/memory';
-import { addressOf, InProcessNode } from './in-process-cluster.js';
+import { addressOf } from './in-process-cluster.js';
 import { type LocalDisk, MemoryDisk } from './local-disk.js';
+import { type ByteMachineFactory, LocalNode } from './local-node.js';
 
 /** Options for `LocalCluster`. All are optional. */
 export interface LocalClusterOptions<M extends AnyMachine = AnyMachine> {
-  /** The typed machine that the nodes run, beside the key-value store. */
-  readonly machine?: M;
+  /**
+   * A typed machine, which the nodes run beside the key-value store. Or a function that creates a machine over bytes for
+   * a group: then there is no client, and `node(name).call` and `query` reach the machines.
+   */
+  readonly machine?: M | ByteMachineFactory;
   /** Number of nodes to start (default 3). Their names are n1, n2, … */
   readonly nodes?: number;
   /** Configuration of all nodes, except addresses and seeds. */
@@ -57,12 +60,13 @@ export class LocalCluster<M extends AnyMachine = AnyMachine> implements AsyncDis
   readonly #members = new Set<string>();
   #client: FlotillaClient | undefined;
   /** The code for new nodes: the last that `start` or `restart` was given. */
-  #newestMachine: AnyMachine | undefined;
+  #newestMachine: LocalNode['machine'];
 
   private constructor(options: LocalClusterOptions<M>) {
     checkOptionNames(options, ['machine', 'nodes', 'config', 'runtime', 'network', 'disk', 'onEvent']);
     checkOptions(options, { disk: FUNCTION, onEvent: FUNCTION });
-    if (options.machine !== undefined) checkMachine('machine', options.machine);
+    if (options.machine !== undefined && typeof options.machine !== 'function')
+      checkMachine('machine', options.machine);
     this.#newestMachine = options.machine;
     this.#options = options;
     this.#runtime = options.runtime ?? systemRuntime;
@@ -92,7 +96,7 @@ export class LocalCluster<M extends AnyMachine = AnyMachine> implements AsyncDis
         cluster.#up().every(({ node }) => (node.status().clusterLevel ?? 0) >= level),
       );
       for (const name of cluster.#nodes.keys()) cluster.#members.add(name);
-      cluster.#client = await cluster.connect();
+      if (typeof options.machine !== 'function') cluster.#client = await cluster.connect();
       return cluster;
     } catch (error) {
       await cluster.stop();
@@ -102,6 +106,7 @@ export class LocalCluster<M extends AnyMachine = AnyMachine> implements AsyncDis
 
   /** A client that knows all nodes. It is closed when the cluster stops. */
   get client(): FlotillaClient {
+    this.#checkServesClients('client');
     if (this.#client === undefined) throw invalidArgument('client', 'the cluster is stopped');
     return this.#client;
   }
@@ -123,7 +128,7 @@ export class LocalCluster<M extends AnyMachine = AnyMachine> implements AsyncDis
 
   #instances(): Instances<M> {
     const { machine } = this.#options;
-    if (machine !== undefined) return instancesOf(machine, () => this.client);
+    if (typeof machine === 'object') return instancesOf(machine, () => this.client);
     throw invalidArgument(
       'machine',
       'this cluster has no instances; give LocalCluster.start the result of defineMachine',
@@ -131,12 +136,18 @@ export class LocalCluster<M extends AnyMachine = AnyMachine> implements AsyncDis
   }
 
   /** Connects another client. The caller closes it. */
-  connect(): Promise<FlotillaClient> {
-    return FlotillaClient.connect({
+  async connect(): Promise<FlotillaClient> {
+    this.#checkServesClients('client');
+    return await FlotillaClient.connect({
       endpoints: this.#seeds,
       transports: [this.network.transport('client', { runtime: this.#runtime })],
       runtime: this.#runtime,
     });
+  }
+
+  #checkServesClients(argument: string): void {
+    if (typeof this.#options.machine !== 'function') return;
+    throw invalidArgument(argument, 'this cluster runs a machine over bytes; use node(name).call and node(name).query');
   }
 
   /** Names of all nodes, in the order in which they were created. */
@@ -157,7 +168,7 @@ export class LocalCluster<M extends AnyMachine = AnyMachine> implements AsyncDis
    * @throws {FlotillaError} Timeout
    */
   async leader(key?: string | Uint8Array): Promise<string> {
-    const stored = this.#options.machine === undefined || isBytes(key) ? key : headKeyOf(key);
+    const stored = typeof this.#options.machine !== 'object' || isBytes(key) ? key : headKeyOf(key);
     if (typeof stored !== 'string' && !isBytes(stored)) throw badArgument('key', 'be a string or a Uint8Array', key);
     const vshard = vshardOfKey(typeof stored === 'string' ? utf8Encode(stored) : stored);
     let found: string | undefined;
@@ -199,6 +210,7 @@ export class LocalCluster<M extends AnyMachine = AnyMachine> implements AsyncDis
     if (options !== undefined) {
       checkOptionNames(options, ['machine']);
       checkMachine('machine', options.machine);
+      this.#checkServesClients('machine');
       await node.stop();
       node.machine = this.#newestMachine = options.machine;
     }
@@ -305,39 +317,5 @@ export class LocalCluster<M extends AnyMachine = AnyMachine> implements AsyncDis
     if (node === undefined)
       throw invalidArgument('name', `there is no node ${name}; the nodes are ${this.names.join(', ')}`);
     return node;
-  }
-}
-
-/** A key-value node on any runtime. */
-class LocalNode extends InProcessNode<KvNode, LocalDisk> {
-  /** Set from the end of a start until a stop or crash begins. */
-  serving: KvNode | undefined;
-  /** The code for the next start. */
-  machine: AnyMachine | undefined;
-
-  start(options: () => KvNodeOptions): Promise<void> {
-    return this.startProcess(async () => {
-      const storage = await this.disk.open();
-      const groups = this.machine && { groups: groupsOfMachine(this.machine) };
-      this.serving = await startKvNode({ ...options(), ...groups, storage });
-      return this.serving;
-    });
-  }
-
-  /** The timers of a real runtime cannot be halted, so the node is stopped once it has lost its network and disk. */
-  async crash(): Promise<void> {
-    const { serving } = this;
-    if (serving === undefined) return;
-    this.kill();
-    await Promise.allSettled([serving.endpoint.stop(), serving.node.stop()]);
-  }
-
-  protected stopNode(node: KvNode): Promise<void> {
-    this.serving = undefined;
-    return node.stop();
-  }
-
-  protected onExit(): void {
-    this.serving = undefined;
   }
 }

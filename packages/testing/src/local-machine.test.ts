@@ -1,3 +1,4 @@
+import type { StateMachine } from '@flotilla/cluster';
 import { defineMachine } from '@flotilla/machine';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, expectTypeOf, test } from 'vitest';
@@ -68,4 +69,34 @@ test('a cluster without a machine has no instances, and a definition must come f
   await using cluster = await LocalCluster.start({ nodes: 1 });
   expect(() => cluster.of('a')).toThrow('this cluster has no instances');
   await expect(LocalCluster.start({ machine: {} as typeof counter })).rejects.toThrow('the result of defineMachine');
+});
+
+test('a machine over bytes is called through any node, and there is no client', async () => {
+  const machine = (): StateMachine => {
+    let sum = 0;
+    return {
+      apply: (commands) => commands.map(({ data: [amount = 0] }) => Uint8Array.of((sum += amount))),
+      snapshot() {
+        const pinned = Uint8Array.of(sum);
+        return {
+          async *read() {
+            yield pinned;
+          },
+          release: () => undefined,
+        };
+      },
+      async restore(chunks) {
+        for await (const chunk of chunks) sum = chunk[0] ?? 0;
+      },
+    };
+  };
+  const world = new VirtualWorld({ seed: 1 });
+  const cluster = await world.settle(LocalCluster.start({ machine, runtime: world.createRuntime() }));
+  const leader = await world.settle(cluster.leader('a'));
+  const other = cluster.node(leader === 'n1' ? 'n2' : 'n1');
+  await world.settle(other.call('a', Uint8Array.of(2)));
+  await world.settle(cluster.crash(leader));
+  expect([...(await world.settle(other.call('a', Uint8Array.of(3))))]).toEqual([5]);
+  expect(() => cluster.client).toThrow('use node(name).call');
+  await world.settle(cluster.stop());
 });

@@ -1,0 +1,55 @@
+import { ClusterNode, SessionStateMachine, type StateMachine } from '@flotilla/cluster';
+import { type KvNode, type KvNodeOptions, startKvNode } from '@flotilla/kv/endpoint';
+import type { AnyMachine } from '@flotilla/machine';
+import { groupsOfMachine } from '@flotilla/machine/internal';
+import { InProcessNode } from './in-process-cluster.js';
+import type { LocalDisk } from './local-disk.js';
+
+/** Creates the machine over bytes of one group, in its first state. */
+export type ByteMachineFactory = (group: number) => StateMachine;
+
+/** A node, and its endpoint for clients if it has the key-value store. */
+type Serving = Pick<KvNode, 'node' | 'stop'> & Partial<Pick<KvNode, 'endpoint'>>;
+
+/** A node of a `LocalCluster`, on any runtime. */
+export class LocalNode extends InProcessNode<Serving, LocalDisk> {
+  /** Set from the end of a start until a stop or crash begins. */
+  serving: Serving | undefined;
+  /** The code for the next start. */
+  machine: AnyMachine | ByteMachineFactory | undefined;
+
+  start(options: () => KvNodeOptions): Promise<void> {
+    return this.startProcess(async () => {
+      const storage = await this.disk.open();
+      this.serving = await serve(this.machine, { ...options(), storage });
+      return this.serving;
+    });
+  }
+
+  /** The timers of a real runtime cannot be halted, so the node is stopped once it has lost its network and disk. */
+  async crash(): Promise<void> {
+    const { serving } = this;
+    if (serving === undefined) return;
+    this.kill();
+    await Promise.allSettled([serving.endpoint?.stop(), serving.node.stop()]);
+  }
+
+  protected stopNode(node: Serving): Promise<void> {
+    this.serving = undefined;
+    return node.stop();
+  }
+
+  protected onExit(): void {
+    this.serving = undefined;
+  }
+}
+
+async function serve(machine: LocalNode['machine'], options: KvNodeOptions): Promise<Serving> {
+  if (machine === undefined) return startKvNode(options);
+  if (typeof machine === 'object') return startKvNode({ ...options, groups: groupsOfMachine(machine) });
+  const node = await ClusterNode.start({
+    ...options,
+    stateMachine: (group) => new SessionStateMachine(machine(group)),
+  });
+  return { node, stop: () => node.stop() };
+}

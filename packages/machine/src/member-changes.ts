@@ -1,5 +1,5 @@
 import type { CallOptions, ClusterNode, GroupMember } from '@flotilla/cluster';
-import { callerOf, checkWait, nodeIdCollision, peersOf, TIMED, withRetries } from '@flotilla/cluster/internal';
+import { checkWait, nodeIdCollision, peersOf, retriesOf, TIMED } from '@flotilla/cluster/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { check, invalidArgument, notReady, POSITIVE, TEXT } from '@flotilla/errors/internal';
 import { canonicalAddress } from '@flotilla/routing/internal';
@@ -90,7 +90,7 @@ function change(
 ): Promise<void> {
   checkWait(options, TIMED);
   const { timeoutMs = DEFAULT_TIMEOUT_MS } = options;
-  return withRetries(callerOf(node), name, { ...options, timeoutMs }, async (attempts, deadline) => {
+  return retriesOf(node).run(name, { ...options, timeoutMs }, async (attempts, deadline) => {
     // A node that fails or stops no longer learns that the change is complete.
     const ended = new AbortController();
     const forgetNode = node.watchLifecycle(() => ended.abort());

@@ -1,4 +1,4 @@
-import { type ErrorDetails, FlotillaError } from '@flotilla/errors';
+import { type ErrorDetails, FlotillaError, isFlotillaError } from '@flotilla/errors';
 import {
   aborted,
   type ErrorOverrides,
@@ -50,8 +50,12 @@ export function wrongLeader(
 /** The group stopped before the call. @param doing What failed, such as `taking a snapshot` */
 export function groupStopped(group: number, cause: Error | undefined, doing?: string): FlotillaError<'GroupStopped'> {
   const reason = cause?.message ?? 'unknown';
+  // A restart does not help a member that was removed or has lost its folder.
+  const advice = isFlotillaError(cause, 'UnknownIncarnation')
+    ? ''
+    : '; ask another replica, and restart this node once the cause is fixed';
   return new FlotillaError('GroupStopped', {
-    message: `group ${group} stopped on this node${doing === undefined ? '' : ` while ${doing}`}: ${reason}; ask another replica, and restart this node once the cause is fixed`,
+    message: `group ${group} stopped on this node${doing === undefined ? '' : ` while ${doing}`}: ${reason}${advice}`,
     details: { group, reason },
     outcome: 'definite',
     cause,

@@ -2,25 +2,24 @@ import { utf8Encode } from '@flotilla/bytes';
 import { badArgument, BYTES, check, isBytes } from '@flotilla/errors/internal';
 import { vshardOfKey } from '@flotilla/routing';
 import { checkProposal, checkWait, TIMED } from '../../host/options/argument-checks.js';
-import { type CallOptions, withRetries } from '../../host/session/retries.js';
-import { type CallRoute, SessionCalls } from '../../host/session/session-calls.js';
-import { callerIn } from './member-access.js';
+import type { CallOptions, Retries } from '../../host/session/retries.js';
+import { SessionCalls } from '../../host/session/session-calls.js';
+import { retriesIn } from './member-access.js';
 import type { NodeLifecycle } from './node-lifecycle.js';
 import { CALL_GROUP, QUERY_GROUP } from './vshard-requests.js';
 
 /** The calls and queries by key of a node. They wait until it belongs to a cluster. */
 export class KeyCalls {
   readonly #lifecycle: NodeLifecycle;
-  readonly #route: CallRoute;
+  readonly #retries: Retries;
   readonly #sessions: SessionCalls;
 
   constructor(lifecycle: NodeLifecycle) {
     this.#lifecycle = lifecycle;
-    this.#route = {
-      ...callerIn(lifecycle),
-      send: async (vshard, envelope) => lifecycle.requireMember().vshards.send(CALL_GROUP, vshard, envelope),
-    };
-    this.#sessions = new SessionCalls(this.#route);
+    this.#retries = retriesIn(lifecycle);
+    this.#sessions = new SessionCalls(this.#retries, async (vshard, envelope) =>
+      lifecycle.requireMember().vshards.send(CALL_GROUP, vshard, envelope),
+    );
   }
 
   async call(key: string | Uint8Array, command: Uint8Array, options: CallOptions): Promise<Uint8Array> {
@@ -33,7 +32,7 @@ export class KeyCalls {
     const vshard = vshardOf(key);
     check('question', question, BYTES);
     checkWait(options, TIMED);
-    return withRetries(this.#route, 'query', options, async () =>
+    return this.#retries.run('query', options, async () =>
       this.#lifecycle.requireMember().vshards.send(QUERY_GROUP, vshard, question),
     );
   }

@@ -1,5 +1,5 @@
 // What other packages of Flotilla need of a ClusterNode beyond its public methods.
-import type { Caller } from '../../host/session/retries.js';
+import { Retries } from '../../host/session/retries.js';
 import { nodeStops } from '../../host/errors.js';
 import type { Peers } from '../control/peers.js';
 import type { NodeLifecycle } from './node-lifecycle.js';
@@ -17,15 +17,12 @@ export function stopReplica(node: object, group: number, cause: Error): void {
   LIFECYCLES.get(node)?.member?.data.groups.set.get(group)?.fail(cause);
 }
 
-/** A node as the caller of `withRetries`. */
-export function callerOf(node: object): Caller {
-  return callerIn(LIFECYCLES.get(node) as NodeLifecycle);
+/** Repeats calls on behalf of a node. */
+export function retriesOf(node: object): Retries {
+  return retriesIn(LIFECYCLES.get(node) as NodeLifecycle);
 }
 
 /** The calls of a node end when it fails or stops. */
-export function callerIn(lifecycle: NodeLifecycle): Caller {
-  return {
-    runtime: lifecycle.runtime,
-    failure: () => (lifecycle.state.phase === 'stopping' ? nodeStops() : lifecycle.failure),
-  };
+export function retriesIn(lifecycle: NodeLifecycle): Retries {
+  return new Retries(lifecycle.runtime, () => (lifecycle.state.phase === 'stopping' ? nodeStops() : lifecycle.failure));
 }

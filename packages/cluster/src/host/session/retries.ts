@@ -2,6 +2,7 @@ import { type ErrorCode, FlotillaError, isFlotillaError } from '@flotilla/errors
 import { timedOut } from '@flotilla/errors/internal';
 import { delay, type Runtime, withDeadline } from '@flotilla/runtime';
 import { backoffMs } from '@flotilla/runtime/internal';
+import { Semaphore } from '../async/task-queues.js';
 import { abortedByCaller } from '../errors.js';
 import type { WaitOptions } from '../group-set/hosted-groups.js';
 
@@ -11,14 +12,9 @@ export interface CallOptions extends WaitOptions {
   readonly timeoutMs?: number;
 }
 
-/** The node that makes a call. */
-export interface Caller {
-  readonly runtime: Runtime;
-  /** The error that ends all its calls, once the node has stopped or failed. */
-  failure(): FlotillaError | undefined;
-}
-
 const DEFAULT_TIMEOUT_MS = 10_000;
+/** More calls wait. A connection takes 4,096 requests, and those of the control plane must find room. */
+const ATTEMPTS_AT_ONCE_MAX = 1_024;
 const BACKOFF = { firstMs: 10, maxMs: 200 };
 
 /** Errors that an election, a move, a split or some patience may cure. Those of a node are another node's here. */
@@ -63,40 +59,59 @@ export class Attempts {
   }
 }
 
-/**
- * Repeats `attempt` after each temporary error, also one of unknown outcome: it must be safe to repeat. The outcome of
- * the final error covers all attempts.
- */
-export async function withRetries<T>(
-  caller: Caller,
-  operation: string,
-  { timeoutMs: ms = DEFAULT_TIMEOUT_MS, signal: given }: CallOptions,
-  attempt: (attempts: Attempts, signal: AbortSignal) => Promise<T>,
-): Promise<T> {
-  const { runtime } = caller;
-  const attempts = new Attempts();
-  let last: FlotillaError | undefined;
-  const expired = (): Error => {
-    const why = last === undefined ? '' : `. Its last attempt: ${last.message}`;
-    return timedOut(operation, ms, { message: `${operation} did not finish within ${ms} ms${why}`, cause: last });
-  };
-  try {
-    return await withDeadline(runtime, { ms, signal: given, expired }, async (signal) => {
-      for (let failures = 1; ; failures++) {
-        const failure = caller.failure();
-        if (failure !== undefined) throw failure;
-        try {
-          return await attempt(attempts, signal);
-        } catch (error) {
-          if (!isFlotillaError(error) || !TEMPORARY.has(error.code)) throw error;
-          last = error;
-        }
-        if (caller.failure() === undefined) await delay(runtime, backoffMs(BACKOFF, failures), signal);
+/** One try of a call. The signal aborts when the call has ended. */
+type Attempt<T> = (attempts: Attempts, signal: AbortSignal) => Promise<T>;
+
+/** Runs the calls of one node, and repeats them. */
+export class Retries {
+  readonly runtime: Runtime;
+  readonly #failure: () => FlotillaError | undefined;
+  readonly #slots = new Semaphore(ATTEMPTS_AT_ONCE_MAX);
+
+  /** @param failure The error that ends all calls, once the node has stopped or failed */
+  constructor(runtime: Runtime, failure: () => FlotillaError | undefined) {
+    this.runtime = runtime;
+    this.#failure = failure;
+  }
+
+  /**
+   * Repeats `attempt` after each temporary error, also one of unknown outcome: it must be safe to repeat. The outcome
+   * of the final error covers all attempts.
+   */
+  async run<T>(operation: string, options: CallOptions, attempt: Attempt<T>): Promise<T> {
+    const { timeoutMs: ms = DEFAULT_TIMEOUT_MS, signal: given } = options;
+    const attempts = new Attempts();
+    let last: FlotillaError | undefined;
+    let failures = 0;
+    const expired = (): Error => {
+      const why = last === undefined ? '' : `. Its last attempt: ${last.message}`;
+      return timedOut(operation, ms, { message: `${operation} did not finish within ${ms} ms${why}`, cause: last });
+    };
+    // The pause keeps its slot, so that many waiting calls cannot take the processor during an election.
+    const tryOnce = async (signal: AbortSignal): Promise<{ readonly result: T } | undefined> => {
+      signal.throwIfAborted();
+      const failure = this.#failure();
+      if (failure !== undefined) throw failure;
+      try {
+        return { result: await attempt(attempts, signal) };
+      } catch (error) {
+        if (!isFlotillaError(error) || !TEMPORARY.has(error.code)) throw error;
+        last = error;
       }
-    });
-  } catch (error) {
-    const isAborted = given?.aborted === true && error === given.reason;
-    throw withOutcome(isAborted ? abortedByCaller(operation, given) : error, attempts);
+      if (this.#failure() === undefined) await delay(this.runtime, backoffMs(BACKOFF, ++failures), signal);
+      return undefined;
+    };
+    try {
+      return await withDeadline(this.runtime, { ms, signal: given, expired }, async (signal) => {
+        for (;;) {
+          const answer = await this.#slots.run(() => tryOnce(signal));
+          if (answer !== undefined) return answer.result;
+        }
+      });
+    } catch (error) {
+      const isAborted = given?.aborted === true && error === given.reason;
+      throw withOutcome(isAborted ? abortedByCaller(operation, given) : error, attempts);
+    }
   }
 }
 

@@ -1,7 +1,7 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import { CLIENT_ID_BYTES } from '@flotilla/wire/internal';
-import { type Attempts, type Caller, type CallOptions, withRetries } from './retries.js';
+import type { Attempts, CallOptions, Retries } from './retries.js';
 import { DEFAULT_SESSION_LIMITS } from './session-table.js';
 
 /** How long a group keeps an idle session (ms). */
@@ -9,14 +9,11 @@ const TTL_MS = 300_000;
 /** A session takes no more calls once its oldest open one is this far behind, so that its group evicts no result. */
 const WINDOW = DEFAULT_SESSION_LIMITS.resultsPerSessionMax / 2;
 
-/** The way from a node to the groups. */
-export interface CallRoute extends Caller {
-  /**
-   * Sends a session envelope once to the leader of the vShard's group, and resolves with what `decodeSessionResult`
-   * makes of the result. It does not wait for an election.
-   */
-  send(vshard: number, envelope: Uint8Array): Promise<Uint8Array>;
-}
+/**
+ * Sends a session envelope once to the leader of the vShard's group, and resolves with what `decodeSessionResult` makes
+ * of the result. It does not wait for an election.
+ */
+type SendEnvelope = (vshard: number, envelope: Uint8Array) => Promise<Uint8Array>;
 
 interface Session {
   readonly clientId: Uint8Array;
@@ -34,11 +31,13 @@ interface Ticket {
 
 /** The caller's side of sessions (thesis, section 6.3): one for each vShard, registered at its first call. */
 export class SessionCalls {
-  readonly #route: CallRoute;
+  readonly #retries: Retries;
+  readonly #send: SendEnvelope;
   readonly #sessions = new Map<number, Session>();
 
-  constructor(route: CallRoute) {
-    this.#route = route;
+  constructor(retries: Retries, send: SendEnvelope) {
+    this.#retries = retries;
+    this.#send = send;
   }
 
   /** Sends a command until it is answered. It is applied once, however many attempts reach the log. */
@@ -62,7 +61,7 @@ export class SessionCalls {
             vshard,
             command,
           });
-          return await attempts.track(() => this.#route.send(vshard, envelope));
+          return await attempts.track(() => this.#send(vshard, envelope));
         } catch (error) {
           if (isRegistered && !isFlotillaError(error, 'SessionExpired')) throw error;
           // The next session has a new id, so a late copy of a registration cannot revive one that has expired.
@@ -75,7 +74,7 @@ export class SessionCalls {
       }
     };
     try {
-      return await withRetries(this.#route, 'call', options, attempt);
+      return await this.#retries.run('call', options, attempt);
     } finally {
       ticket?.session.open.delete(ticket.sequence);
     }
@@ -84,9 +83,9 @@ export class SessionCalls {
   #enter(vshard: number): Ticket {
     let session = this.#sessions.get(vshard);
     if (session === undefined || session.next - oldestOpen(session) >= WINDOW) {
-      const clientId = this.#route.runtime.randomBytes(CLIENT_ID_BYTES);
+      const clientId = this.#retries.runtime.randomBytes(CLIENT_ID_BYTES);
       const registration = encodeSessionEnvelope({ kind: 'register', clientId, vshard, ttlMs: TTL_MS });
-      session = { clientId, registered: this.#route.send(vshard, registration), open: new Set(), next: 1 };
+      session = { clientId, registered: this.#send(vshard, registration), open: new Set(), next: 1 };
       this.#sessions.set(vshard, session);
     }
     const sequence = session.next++;

@@ -2,7 +2,7 @@ import { check, notReady, TEXT } from '@flotilla/errors/internal';
 import { onAbort } from '@flotilla/runtime';
 import { canonicalAddress, isAdvertisable } from '@flotilla/routing/internal';
 import { argumentError } from '../errors.js';
-import { type Caller, type CallOptions, withRetries } from '../session/retries.js';
+import { type CallOptions, Retries } from '../session/retries.js';
 import { SessionCalls } from '../session/session-calls.js';
 import { SessionExpiry } from '../session/session-expiry.js';
 import { decodeSessionResult } from '../session/session-result.js';
@@ -21,7 +21,7 @@ const VSHARD = 0;
 export class GroupCalls {
   readonly #parts: NodeParts;
   readonly #members: GroupMembers;
-  readonly #caller: Caller;
+  readonly #retries: Retries;
   readonly #sessions: SessionCalls;
   readonly #steps: MemberSteps;
 
@@ -29,8 +29,8 @@ export class GroupCalls {
     const { runtime, groups, requests, stopping } = parts;
     this.#parts = parts;
     this.#members = members;
-    this.#caller = { runtime, failure: () => groups.set.get(ONLY_GROUP)?.refusal() };
-    this.#sessions = new SessionCalls({ ...this.#caller, send: (_vshard, envelope) => this.#send(envelope) });
+    this.#retries = new Retries(runtime, () => groups.set.get(ONLY_GROUP)?.refusal());
+    this.#sessions = new SessionCalls(this.#retries, (_vshard, envelope) => this.#send(envelope));
     this.#steps = new MemberSteps(parts, members);
     requests.handle(CHANGE_MEMBERS, (request) => this.#steps.next(request));
     if (!hasSessions) return;
@@ -57,7 +57,7 @@ export class GroupCalls {
     const isLeaving = wanted.remove === groups.nodeId;
     const { timeoutMs = CHANGE_TIMEOUT_MS } = options;
     try {
-      await withRetries(this.#caller, operation, { ...options, timeoutMs }, async (attempts, signal) => {
+      await this.#retries.run(operation, { ...options, timeoutMs }, async (attempts, signal) => {
         this.#checkAdded();
         const leading = groups.status(ONLY_GROUP).leader ?? 0;
         if ((links.understoodLevelOf(leading) ?? STANDALONE_LEVEL) < STANDALONE_LEVEL) throw earlierRelease(leading);

@@ -24,8 +24,8 @@ import { type ByteMachineFactory, LocalNode } from './local-node.js';
 /** Options for `LocalCluster`. All are optional. */
 export interface LocalClusterOptions<M extends AnyMachine = AnyMachine> {
   /**
-   * A typed machine, which the nodes run beside the key-value store. Or a function that creates a machine over bytes for
-   * a group: then there is no client, and `node(name).call` and `query` reach the machines.
+   * A typed machine, which the nodes run beside the key-value store. Or a function that creates a machine over bytes
+   * for a group: then there is no client, and `node(name).call` and `query` reach the machines.
    */
   readonly machine?: M | ByteMachineFactory;
   /** Number of nodes to start (default 3). Their names are n1, n2, … */

@@ -22,8 +22,8 @@ const GAP_MS = 1_000;
 const LASTS_MAX_MS = 1_500;
 
 /**
- * A short, busy run with small logs. Each kind of fault comes once, so that a few seeds cover all, and is short, so that
- * most calls are answered. The `first` kinds begin while the cluster is still healthy.
+ * A short, busy run with small logs. Each kind of fault comes once, so that a few seeds cover all, and is short, so
+ * that most calls are answered. The `first` kinds begin while the cluster is still healthy.
  */
 export function machinePlan(seed: number, first: readonly string[]): SimulationPlan {
   const kinds = [...first, ...new Prng(`${seed}/order`).shuffled(MACHINE_FAULTS)];

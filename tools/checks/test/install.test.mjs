@@ -78,15 +78,18 @@ describe.skipIf(lacksDeno)('the README on Deno, with only the permissions that i
 test('the tutorial prints what its page shows', async () => {
   const page = read('docs/tutorial.md');
   // Members listen on 7300 + id for each other, and on 8300 + id for HTTP.
-  const [first] = await freePorts(8);
-  const bases = { 730: first, 830: first + 4 };
-  const withFreePorts = (text) => text.replaceAll(/([78]30)([0-3])/g, (_, base, id) => bases[base] + Number(id));
+  const [first] = await freePorts(10);
+  const bases = { 730: first, 830: first + 5 };
+  const withFreePorts = (text) =>
+    text.replace('730${id}', '${7300 + id}').replaceAll(/([78]30)([0-4])/g, (_, base, id) => bases[base] + Number(id));
   const [install, ...steps] = commands(page);
   const clone = standInForClone();
   await type(withTarball(install.code, tarball), { cwd: clone, env });
   const cwd = join(clone, '../counter');
   for (const { name, code } of namedFiles(page)) writeFileSync(join(cwd, name), withFreePorts(code));
-  const printed = await type(withFreePorts(steps.map(({ code }) => code).join('')), { cwd, env });
+  // The page does not show the tables of the command, which depend on elections.
+  const script = steps.map(({ code, output }) => (output === undefined ? `{\n${code}} >/dev/null\n` : code)).join('');
+  const printed = await type(withFreePorts(script), { cwd, env });
   expect(printed).toBe(steps.map(({ output = '' }) => output).join(''));
 });
 

@@ -29,6 +29,16 @@ test('without seeds, one member is a cluster that keeps its state and can grow',
   expect(await second.of('a').add(2)).toBe(42);
 });
 
+test('a majority of the seeds takes calls without waiting for the others', async () => {
+  const places = [await newPlace(), await newPlace()];
+  // The absent seed must not be the smallest, which founds the cluster.
+  const seeds = [...places.map(({ listen }) => listen), `ws://127.0.0.2:${await freePort()}`];
+  const options = { machine, numGroups: 1, seeds };
+  await using first = await replicate({ ...options, ...places[0]! });
+  await using _second = await replicate({ ...options, ...places[1]! });
+  expect(await first.of('a', { timeoutMs: 25_000 }).add(1)).toBe(1);
+});
+
 test('a replica that stops is reported to onFailed', async () => {
   const place = await newPlace();
   {

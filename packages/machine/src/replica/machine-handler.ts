@@ -1,6 +1,6 @@
 import { encode } from '@flotilla/bytes/internal';
 import type { ClusterNode } from '@flotilla/cluster';
-import { peersOf } from '@flotilla/cluster/internal';
+import { peersOf, raiseLevelNow } from '@flotilla/cluster/internal';
 import { notReady } from '@flotilla/errors/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
 import { type CallHandler, groupsWithCalls, type LoggedCall } from '@flotilla/kv/internal/endpoint';
@@ -89,6 +89,8 @@ class MachineHandler implements CallHandler {
       const checks = new StateChecks({ node, groups: this.#groups, runtime, peers, recipients });
       this.#running = { node, runtime, code, checks };
     }
+    // A new or restored cluster would otherwise wait for its absent seeds, and take no call meanwhile.
+    if (!node.mayUse(CALL_LEVEL)) raiseLevelNow(node, CALL_LEVEL);
     this.#running.code.refresh();
     this.#running.checks.tick();
   }

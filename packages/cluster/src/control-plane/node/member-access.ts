@@ -2,6 +2,7 @@
 import { Retries } from '../../host/session/retries.js';
 import { nodeStops } from '../../host/errors.js';
 import type { Peers } from '../control/peers.js';
+import { raiseLevelWithout } from '../members/level-raising.js';
 import type { NodeLifecycle } from './node-lifecycle.js';
 
 /** By ClusterNode. */
@@ -25,4 +26,14 @@ export function retriesOf(node: object): Retries {
 /** The calls of a node end when it fails or stops. */
 export function retriesIn(lifecycle: NodeLifecycle): Retries {
   return new Retries(lifecycle.runtime, () => (lifecycle.state.phase === 'stopping' ? nodeStops() : lifecycle.failure));
+}
+
+/**
+ * Raises the cluster level without the usual wait, if this node leads group 0 and all members understand it. This is
+ * for a program that cannot work below that level. Call it periodically: a failed attempt is not reported.
+ */
+export function raiseLevelNow(node: object, level: number): void {
+  const member = LIFECYCLES.get(node)?.member;
+  if (member?.control.metadata.acting !== true) return;
+  raiseLevelWithout({ metadata: member.control.metadata, peers: member.peers }, 0, level).catch(() => undefined);
 }

@@ -34,7 +34,14 @@ export function memberOf<M extends AnyMachine>(parts: MemberParts<M>): Member<M>
   const { machine, node } = parts;
   const client = new OwnClient(parts);
   let stopping: Promise<void> | undefined;
-  const stop = (): Promise<void> => (stopping ??= client.close().finally(parts.stop));
+  const close = async (): Promise<void> => {
+    try {
+      await client.close();
+    } finally {
+      await parts.stop();
+    }
+  };
+  const stop = (): Promise<void> => (stopping ??= close());
   return {
     ...instancesOf(
       machine,

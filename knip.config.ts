@@ -25,6 +25,9 @@ const STARTED_BY_PATH: Record<string, readonly string[]> = {
 /** Programs and libraries that tests find in node_modules without importing them. */
 const FOUND_BY_PATH = ['@arethetypeswrong/cli', '@currentspace/http3', 'workerd'];
 
+/** Packages of the workspace that the tests of the examples import. */
+const FOR_EXAMPLES = ['@flotilla/fleet'];
+
 /** Dependencies that only a bundle imports. */
 const BUNDLED: Record<string, string[]> = {
   'packages/linearizability': ['@flotilla/bytes'],
@@ -51,7 +54,11 @@ const config: KnipConfig = {
       ],
       project: ['*.ts', '{tools,examples}/**/*.{ts,mjs}'],
       // Only the bundle imports these; its build compares them with those of the bundled packages.
-      ignoreDependencies: [...Object.keys(manifestAt('package.json').dependencies ?? {}), ...FOUND_BY_PATH],
+      ignoreDependencies: [
+        ...Object.keys(manifestAt('package.json').dependencies ?? {}),
+        ...FOUND_BY_PATH,
+        ...FOR_EXAMPLES,
+      ],
     },
     ...Object.fromEntries(workspaces),
   },

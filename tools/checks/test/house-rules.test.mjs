@@ -28,12 +28,14 @@ test('files and folders are named after a concept', () => {
   expect(sources.filter(isVague)).toEqual([]);
 });
 
-// `runtime` is the port itself, the ponyfill does not depend on our packages, real files need real time, and
-// certificates need secret randomness.
+// `runtime` is the port itself, the ponyfill does not depend on our packages, real files and the console's page
+// need real time, and certificates need secret randomness.
 const deterministic = linesOf(
   sources
     .filter((path) =>
-      /^packages\/(?!(runtime|quic-transport-ponyfill|storage-node|node\/src\/certificates)\/)[^/]+\/src\//.test(path),
+      /^packages\/(?!(runtime|quic-transport-ponyfill|storage-node|console|node\/src\/certificates)\/)[^/]+\/src\//.test(
+        path,
+      ),
     )
     // The simulator names these sources when it finds them in a user's machine.
     .filter((path) => !/\.test\.ts$|\/testdata\/|\/outside-reads\.ts$/.test(path)),

@@ -1,8 +1,8 @@
 // Joins the built library (packages/flotilla) and the built command (apps/server) in `dist`, so that users install a
 // single tarball or git URL. Runs in the root folder. The `dependencies` of the root package.json stay imports.
-// dist/index.js, client.js, testing.js   the entry points; beside each its .cjs, .d.ts and .d.cts
-// dist/bin/flotilla.js                   the command
-// dist/chunks                            what they share, so that each class exists once
+// dist/*.js              the entry points; beside each its .cjs, .d.ts and .d.cts
+// dist/bin/flotilla.js   the command
+// dist/chunks            what they share, so that each class exists once
 import { deepEqual } from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
 import { rolldown } from 'rolldown';
@@ -13,7 +13,10 @@ import { licences } from './inline.mjs';
 const OWN_PACKAGES = /^@flotilla\//;
 const entries = (extension) =>
   Object.fromEntries(
-    ['index', 'client', 'testing'].map((name) => [name, `packages/flotilla/dist/${name}${extension}`]),
+    ['index', 'browser-index', 'browser', 'client', 'testing'].map((name) => [
+      name,
+      `packages/flotilla/dist/${name}${extension}`,
+    ]),
   );
 const shared = {
   target: 'node22.12',

@@ -110,6 +110,16 @@ export class Tab implements AsyncDisposable {
     await this.#browser.send('Page.setWebLifecycleState', { state: 'active' }, this.#session);
   }
 
+  /** Halts the page's scripts without notice, as a breakpoint does. */
+  async hang(): Promise<void> {
+    await this.#browser.send('Debugger.enable', {}, this.#session);
+    await this.#browser.send('Debugger.pause', {}, this.#session);
+  }
+
+  async continue(): Promise<void> {
+    await this.#browser.send('Debugger.disable', {}, this.#session);
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#browser.send('Target.closeTarget', { targetId: this.#target });
   }

@@ -30,7 +30,7 @@ describe.skipIf(findChromium() === undefined)('a machine shared by tabs', () => 
 
   beforeAll(async () => {
     const stdin = { contents: SCRIPT, resolveDir: repository };
-    const { outputFiles } = await build({ stdin, bundle: true, write: false, tsconfigRaw: {} });
+    const { outputFiles } = await build({ stdin, bundle: true, write: false, tsconfigRaw: {}, logLevel: 'error' });
     server = createServer(({ url }, response) => {
       if (url === '/main.js') response.setHeader('content-type', 'text/javascript').end(outputFiles[0]?.text);
       else

@@ -63,11 +63,23 @@ class SharedLocks {
     this.#channel.onmessage = ({ data }: MessageEvent<Answer | 'roll call'>) => {
       // A turn also fires the timers that the browser has throttled, so a visible tab keeps the hidden ones going.
       if (data === 'roll call') runtime.nextTurn(() => this.#post(this.#answer()));
-      else this.#answers.push(data);
+      else this.#heard(data);
     };
     onAbort(this.#signal, () => this.#channel.close());
     for (const lock of locks) void this.#queueFor(lock);
     void this.#callRolls();
+  }
+
+  /** A tab of a lower rank loses its locks at once, before this tab's first call can reach it. */
+  #heard(answer: Answer): void {
+    this.#answers.push(answer);
+    const { locks, rank } = this.#options;
+    if (answer.rank >= rank) return;
+    this.#steal(locks.filter(({ name }) => answer.held.includes(name) && !this.#held.has(name)));
+  }
+
+  #steal(locks: readonly SharedLock[]): void {
+    if (!this.#signal.aborted) for (const lock of locks) void this.#hold(lock, { steal: true });
   }
 
   async #queueFor(lock: SharedLock): Promise<void> {
@@ -103,7 +115,7 @@ class SharedLocks {
       this.#answers = [];
       this.#post('roll call');
       await this.#pause(ROLL_CALL_MS);
-      if (!this.#signal.aborted) for (const lock of this.#locksToSteal()) void this.#hold(lock, { steal: true });
+      this.#steal(this.#locksToSteal());
     }
   }
 
@@ -112,10 +124,9 @@ class SharedLocks {
     const answers = [...this.#answers, this.#answer()];
     if (answers.some((answer) => answer.rank > rank)) return [];
     const neglected = locks.filter(({ name }) => {
-      const holder = answers.find(({ held }) => held.includes(name));
-      const missed = holder === undefined ? (this.#missed.get(name) ?? 0) + 1 : 0;
+      const missed = answers.some(({ held }) => held.includes(name)) ? 0 : (this.#missed.get(name) ?? 0) + 1;
       this.#missed.set(name, missed % MISSED_MAX);
-      return holder === undefined ? missed === MISSED_MAX : holder.rank < rank;
+      return missed === MISSED_MAX;
     });
     if (neglected.length > 0 || this.#held.size > 0) return neglected;
     const spare = answers.find(({ held }) => held.length > 1)?.held ?? [];

@@ -1,4 +1,4 @@
-import type { ClusterEvent, ClusterNode } from '@flotilla/cluster';
+import type { ClusterNode, ClusterNodeConfig } from '@flotilla/cluster';
 import { startKvNode } from '@flotilla/kv/endpoint';
 import type { AnyMachine } from '@flotilla/machine';
 import { groupsOfMachine } from '@flotilla/machine/internal';
@@ -10,6 +10,18 @@ import { broadcastRendezvous, messagePortTransport } from '@flotilla/transport-m
 
 /** The addresses of the replicas. They stay the same while the replicas move from tab to tab. */
 export const ADDRESSES: readonly string[] = ['port://1', 'port://2', 'port://3'];
+
+const CONFIG: Omit<ClusterNodeConfig, 'listen'> = {
+  seeds: ADDRESSES,
+  // All replicas share one disk and one processor, so more groups would gain nothing.
+  numGroups: 1,
+  // A short log opens quickly.
+  compaction: { entries: 1_000 },
+  // While all tabs are hidden, a tick takes a second. An election must therefore need only a few ticks.
+  tickMs: 150,
+  heartbeatMs: 150,
+  electionTimeoutMs: 450,
+};
 
 /** A transport to all tabs with this channel. When `closed` aborts, they are told at once, as the page may end then. */
 export function tabTransport(channel: string, closed: AbortSignal): Transport {
@@ -41,13 +53,12 @@ export async function runReplica(options: ReplicaOptions, lost: AbortSignal): Pr
   const storage = await openLockedStorage({ name: database, runtime }, lock);
   if (lost.aborted) return storage.close();
   const replica = await startKvNode({
-    // All replicas share one disk and one processor, so more groups would gain nothing. A short log opens quickly.
-    config: { listen: [address], seeds: ADDRESSES, numGroups: 1, compaction: { entries: 1_000 } },
+    config: { ...CONFIG, listen: [address] },
     groups: groupsOfMachine(machine),
     transports: [tabTransport(channel, lost)],
     storage,
     runtime,
-    onEvent: (event: ClusterEvent) => {
+    onEvent: (event) => {
       if (event.name === 'group.stopped' || event.name === 'storage.full') reportProblem(database, event.error);
     },
   });

@@ -2,7 +2,7 @@ import { FlotillaClient } from '@flotilla/client';
 import type { ClusterNode } from '@flotilla/cluster';
 import type { Rule } from '@flotilla/errors';
 import { check, checkOptionNames, invalidConfig, notReady, record } from '@flotilla/errors/internal';
-import type { AnyMachine, Member } from '@flotilla/machine';
+import type { AnyMachine, Instances, Member } from '@flotilla/machine';
 import { checkMachine, headKeyOf, instancesOf } from '@flotilla/machine/internal';
 import { systemRuntime as runtime } from '@flotilla/runtime/system';
 import { browserStorageError, lockName } from '@flotilla/storage-browser/internal';
@@ -18,6 +18,10 @@ export interface ReplicateOptions<M extends AnyMachine> {
   readonly name: string;
 }
 
+/** A `Member` without the calls that change members, since tabs always have the same three replicas. */
+export interface TabMember<M extends AnyMachine>
+  extends Instances<M>, Pick<Member<M>, 'node' | 'ready' | 'stop'>, AsyncDisposable {}
+
 const NAME: Rule = {
   must: 'be a string that is not empty',
   holds: (name) => typeof name === 'string' && name !== '',
@@ -32,7 +36,7 @@ const CONNECT_TIMEOUT_MS = 60_000;
  *
  * Rejects with InvalidArgument, InvalidConfig if the browser lacks a feature, or the error of the storage.
  */
-export async function replicate<M extends AnyMachine>(options: ReplicateOptions<M>): Promise<Member<M>> {
+export async function replicate<M extends AnyMachine>(options: ReplicateOptions<M>): Promise<TabMember<M>> {
   checkOptionNames(record('options', options), ['machine', 'name']);
   const { machine, name } = options;
   checkMachine('machine', machine);

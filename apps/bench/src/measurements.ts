@@ -6,6 +6,7 @@ import { IDLE } from './groups/idle-command.js';
 import { RESTART } from './groups/restart-command.js';
 import { SNAPSHOT } from './groups/snapshot-command.js';
 import { LOCKS } from './locks/locks-command.js';
+import { MACHINES } from './machines/machines-command.js';
 import { ONE_GROUP, PUTS } from './puts/puts-command.js';
 
 /** The benchmarks behind docs/performance.md. */
@@ -13,6 +14,7 @@ export const MEASUREMENTS: readonly Measurement[] = [
   PUTS,
   ONE_GROUP,
   LOCKS,
+  MACHINES,
   GROUPS,
   FAILOVER,
   SNAPSHOT,

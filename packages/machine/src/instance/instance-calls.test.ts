@@ -221,7 +221,9 @@ describe('a command', () => {
   test('is stored, with its instance, in bytes that stay as they are', () => {
     const store = new KvStore();
     new LocalModel(editable(0), store).call('a', 'edit', [['toggle'], 1, false], { now: 5 });
-    expect(toHex(store.latest('\0_machine/{a}')!.value)).toMatchInlineSnapshot(`"01010529000000000000a56770616464696e6760636d6170d90103a0646c6973748063736574d901028101666669656c6473a0"`);
+    expect(toHex(store.latest('\0_machine/{a}')!.value)).toMatchInlineSnapshot(
+      `"01010529000000000000a56770616464696e6760636d6170d90103a0646c6973748063736574d901028101666669656c6473a0"`,
+    );
     expect(toHex(encodeCall(2, 'add', [1], 5, 6))).toMatchInlineSnapshot(`"0102050603616464028101"`);
   });
 });

@@ -25,7 +25,9 @@ test('keys keep their order, and __proto__ is a key like any other', () => {
 
 test('the stored bytes of each kind of value stay as they are', () => {
   const value = { m: new Map([[1, 'a']]), s: new Set([-0, 1.5]), d: new Date(1_500), n: 2n, b: Uint8Array.of(7) };
-  expect(toHex(encodeValue([value, undefined, null, true]))).toMatchInlineSnapshot(`"84a5616dd90103a10161616173d901028200f93e006164c1f93e00616ec241026162d8404107f7f6f5"`);
+  expect(toHex(encodeValue([value, undefined, null, true]))).toMatchInlineSnapshot(
+    `"84a5616dd90103a10161616173d901028200f93e006164c1f93e00616ec241026162d8404107f7f6f5"`,
+  );
 });
 
 const circle: Record<string, unknown> = {};

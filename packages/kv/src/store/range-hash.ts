@@ -1,29 +1,43 @@
 import { crc32c } from '@flotilla/bytes';
 import type { KeyRange } from '../protocol/key-range.js';
 import { SHARDED_KEYSPACE } from '../protocol/keyspace.js';
-import { RANGE_PAGE_BYTES } from '../protocol/limits.js';
-import { rangeOperation } from '../protocol/operation.js';
 import { compositeRange } from './key-index.js';
 import type { KvStore } from './kv-store.js';
-import { RangeScan } from './range-scan.js';
+import { versionAt } from './version.js';
 
-const STEP_KEYS = 1_024;
+/** The work of one step, in bytes of values. Each key counts as `KEY_COST` of them. */
+const STEP_BYTES = 524_288;
+const KEY_COST = 256;
+const FNV_PRIME = 0x100_0193;
 
 /**
- * The CRC32C of the keys and values in a range of keyspace 0, in short steps. The caller keeps the revision pinned.
+ * A 32-bit hash of the keys and values in a range of keyspace 0, in short steps. The caller keeps the revision pinned.
  */
 export function* hashRange(store: KvStore, range: KeyRange, revision: number): Generator<undefined, number, undefined> {
-  const operation = rangeOperation(range, { limit: STEP_KEYS, count: 'returned' });
+  const { low, high } = compositeRange(SHARDED_KEYSPACE, range);
   let hash = 0;
-  for (let { key } = range; ;) {
-    const rest = compositeRange(SHARDED_KEYSPACE, { key, end: range.end });
-    const scan = new RangeScan(store, rest, operation, revision, RANGE_PAGE_BYTES);
-    while (!scan.advance(2 * STEP_KEYS)) yield;
-    const { kvs, more } = scan.answer();
-    for (const pair of kvs) hash = crc32c(pair.value, crc32c(pair.key, hash));
-    const last = kvs.at(-1);
-    if (!more || last === undefined) return hash;
-    key = Uint8Array.of(...last.key, 0);
-    yield;
+  // A write ends a walk, so each step begins a new one.
+  for (let next: string | undefined = low; ; yield) {
+    const walk = store.ascending(next, 'all');
+    next = undefined;
+    let work = 0;
+    for (const [key, { newest }] of walk) {
+      if (key >= high) break;
+      if (work >= STEP_BYTES) {
+        next = key;
+        break;
+      }
+      const version = versionAt(newest, revision);
+      work += KEY_COST + (version?.valueLength ?? 0);
+      if (version !== undefined) hash = crc32c(version.value, withKey(hash, key));
+    }
+    if (next === undefined) return hash;
   }
+}
+
+/** FNV-1a, which needs no copy of the key as bytes. */
+function withKey(hash: number, key: string): number {
+  let mixed = hash;
+  for (let at = 0; at < key.length; at++) mixed = Math.imul(mixed ^ key.charCodeAt(at), FNV_PRIME);
+  return mixed >>> 0;
 }

@@ -10,7 +10,7 @@ export class Draft {
   /** Ends the draft, and returns the changed state. It shares all unchanged parts with the original. */
   readonly finish: () => object;
   readonly #dates = new Map<Date, number>();
-  readonly #bytes = new Map<ArrayBufferView, Uint8Array>();
+  readonly #bytes = new Map<Uint8Array, Uint8Array>();
 
   constructor(original: object) {
     [this.state, this.finish] = create(original, { mark: (value: unknown) => this.#remember(value) });
@@ -18,23 +18,19 @@ export class Draft {
 
   #remember(value: unknown): undefined {
     if (value instanceof Date && !this.#dates.has(value)) this.#dates.set(value, value.getTime());
-    else if (ArrayBuffer.isView(value) && !this.#bytes.has(value)) this.#bytes.set(value, bytesOf(value).slice());
+    else if (value instanceof Uint8Array && !this.#bytes.has(value)) this.#bytes.set(value, new Uint8Array(value));
   }
 
   /** Whether a date or bytes were changed, which also changed them in the original. */
   get isChangedInPlace(): boolean {
     for (const [date, time] of this.#dates) if (!Object.is(date.getTime(), time)) return true;
-    for (const [view, bytes] of this.#bytes) if (!equals(bytesOf(view), bytes)) return true;
+    for (const [view, bytes] of this.#bytes) if (!equals(view, bytes)) return true;
     return false;
   }
 
   /** Gives the original its dates and bytes back. */
   undo(): void {
     for (const [date, time] of this.#dates) date.setTime(time);
-    for (const [view, bytes] of this.#bytes) bytesOf(view).set(bytes);
+    for (const [view, bytes] of this.#bytes) view.set(bytes);
   }
-}
-
-function bytesOf({ buffer, byteOffset, byteLength }: ArrayBufferView): Uint8Array {
-  return new Uint8Array(buffer, byteOffset, byteLength);
 }

@@ -27,8 +27,8 @@ export const STATE_HASH: RequestKind<StateHash, undefined> = {
 /** The least time between two checks of a group that changes, and the time between those of an idle one, in ms. */
 const BUSY_INTERVAL_MS = 500;
 const IDLE_INTERVAL_MS = 60_000;
-/** After a check, the leader waits this many times as long as hashing took. */
-const PAUSE_FACTOR = 100;
+/** The part of a node's time that hashing may take. Its groups share it. */
+const TIME_SHARE = 0.02;
 /** Two replicas that differ both stop if the others have not decided within this time, in ms. */
 const DISPUTE_MS = 10_000;
 
@@ -130,14 +130,14 @@ export class StateChecks {
     revision: number,
     isValid: () => boolean,
   ): Promise<number | undefined> {
-    const { runtime } = this.#parts;
+    const { runtime, groups } = this.#parts;
     const steps = hashRange(store, ALL_INSTANCES, revision);
     for (let busyMs = 0; isValid(); await turn(runtime)) {
       const begun = runtime.now();
       const step = steps.next();
       busyMs += runtime.now() - begun;
       if (step.done !== true) continue;
-      checks.pauseMs = Math.min(PAUSE_FACTOR * busyMs, IDLE_INTERVAL_MS);
+      checks.pauseMs = Math.min((busyMs * groups.size) / TIME_SHARE, IDLE_INTERVAL_MS);
       return step.value;
     }
     return undefined;

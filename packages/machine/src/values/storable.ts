@@ -1,5 +1,5 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { invalidArgument, shown } from '@flotilla/errors/internal';
+import { invalidArgument, isBytes, shown } from '@flotilla/errors/internal';
 
 /** Nesting of a stored value. It bounds the recursion of the encoder on every runtime. */
 const DEPTH_MAX = 100;
@@ -34,7 +34,7 @@ export function checkStorable(value: unknown, path: Path): void {
     for (const item of value) checkPart(path, at++, item);
   } else if (isExactly(value, Map)) {
     for (const [mapKey, item] of value) checkPart(path, { mapKey }, item);
-  } else if (!isExactly(value, Date) && !(ArrayBuffer.isView(value) && 'BYTES_PER_ELEMENT' in value)) {
+  } else if (!isExactly(value, Date) && !isBytes(value)) {
     throw unstorable(path, `an instance of ${value.constructor?.name || 'a class'}`);
   }
 }
@@ -64,7 +64,7 @@ function unstorable([root, ...steps]: Path, what: string): FlotillaError<'Invali
   const path = `${root as string}${steps.slice(0, SHOWN_STEPS_MAX).map(stepText).join('')}${cut}`;
   const reason = `${what} cannot be stored`;
   return invalidArgument(path, reason, {
-    message: `${path}: ${reason}; nothing was changed. Use plain objects, arrays, Map, Set, Date, bytes and primitives`,
+    message: `${path}: ${reason}; nothing was changed. Use plain objects, arrays, Map, Set, Date, Uint8Array and primitives`,
   });
 }
 

@@ -6,7 +6,8 @@ import { decodeValue, encodeValue } from './value-codec.js';
 const again = (value: unknown) => decodeValue(encodeValue(value));
 
 test('ordinary values are the same after they are stored and read', () => {
-  const values = fc.anything({ withBigInt: true, withDate: true, withMap: true, withSet: true, withTypedArray: true });
+  const kinds = fc.anything({ withBigInt: true, withDate: true, withMap: true, withSet: true });
+  const values = fc.tuple(kinds, fc.uint8Array());
   fc.assert(fc.property(values, (value) => void expect(again(value)).toStrictEqual(value)));
 });
 
@@ -15,6 +16,12 @@ test('a date keeps its millisecond', () => {
     fc.property(fc.date({ noInvalidDate: true }), (date) => void expect(again(date)).toEqual(date)),
     { numRuns: 2_000 },
   );
+});
+
+test('bytes that were read are a copy, also of a Buffer', () => {
+  const stored = Buffer.from(encodeValue(Buffer.of(1, 2)));
+  (decodeValue(stored) as Uint8Array).fill(0);
+  expect(decodeValue(stored)).toStrictEqual(Uint8Array.of(1, 2));
 });
 
 test('keys keep their order, and __proto__ is a key like any other', () => {
@@ -26,7 +33,7 @@ test('keys keep their order, and __proto__ is a key like any other', () => {
 test('the stored bytes of each kind of value stay as they are', () => {
   const value = { m: new Map([[1, 'a']]), s: new Set([-0, 1.5]), d: new Date(1_500), n: 2n, b: Uint8Array.of(7) };
   expect(toHex(encodeValue([value, undefined, null, true]))).toMatchInlineSnapshot(
-    `"84a5616dd90103a10161616173d901028200f93e006164c1f93e00616ec241026162d8404107f7f6f5"`,
+    `"84a5616dd90103a10161616173d901028200f93e006164c1f93e00616ec2410261624107f7f6f5"`,
   );
 });
 

@@ -1,9 +1,31 @@
-// Values are CBOR (RFC 8949), with the registered tags for Map, Set, Date, bigint and typed arrays.
+// Values are CBOR (RFC 8949), with the registered tags for Map, Set, Date and bigint.
 import { malformedFrame } from '@flotilla/errors/internal';
-import { decode, encode, TAG_DATE_EPOCH } from 'cborg/extended';
+import { decode, type DecodeOptions, encode, type EncodeOptions } from 'cborg';
+import * as tags from 'cborg/taglib';
 import { checkStorable } from './storable.js';
 
-const DECODING = { tags: { [TAG_DATE_EPOCH]: decodeDate } };
+// `cborg/extended` has the same tables, but copies them in each call, which takes longer than a small value.
+const ENCODING: EncodeOptions = {
+  // Keeps the order of keys. The option is declared without `undefined`.
+  mapSorter: undefined as never,
+  typeEncoders: {
+    number: tags.negativeZeroEncoder,
+    bigint: tags.structBigIntEncoder,
+    Date: tags.dateEncoder,
+    Set: tags.setEncoder,
+    Map: tags.mapEncoder,
+  },
+};
+
+const DECODING: DecodeOptions = {
+  tags: {
+    [tags.TAG_BIGINT_POS]: tags.bigIntDecoder,
+    [tags.TAG_BIGINT_NEG]: tags.bigNegIntDecoder,
+    [tags.TAG_DATE_EPOCH]: decodeDate,
+    [tags.TAG_SET]: tags.setDecoder,
+    [tags.TAG_MAP]: tags.mapDecoder,
+  },
+};
 
 /** A date is stored in seconds. The library's own decoder truncates the product, which loses a millisecond of some. */
 function decodeDate(content: () => unknown): Date {
@@ -19,7 +41,7 @@ function decodeDate(content: () => unknown): Date {
  */
 export function encodeValue(value: unknown, name: string = 'value'): Uint8Array {
   checkStorable(value, [name]);
-  return encode(value);
+  return encode(value, ENCODING);
 }
 
 /** The value, which shares no memory with the bytes. @throws {FlotillaError} MalformedFrame */

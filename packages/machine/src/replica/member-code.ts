@@ -10,7 +10,7 @@ type Code = readonly (readonly string[])[];
 const CODE = list(list(utf8()));
 
 /** The sender's code, answered by the receiver's. */
-export const MACHINE_CODE: RequestKind<Code, Code> = {
+const MACHINE_CODE: RequestKind<Code, Code> = {
   id: RequestId.MachineCode,
   name: 'exchange the commands of machines',
   question: CODE,

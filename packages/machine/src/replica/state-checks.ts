@@ -17,7 +17,7 @@ interface StateHash {
   readonly hash: number;
 }
 
-export const STATE_HASH: RequestKind<StateHash, undefined> = {
+const STATE_HASH: RequestKind<StateHash, undefined> = {
   id: RequestId.StateHash,
   name: 'report the hash of a state',
   question: struct({ group: varint, index: varint, hash: u32 }),

@@ -1,6 +1,6 @@
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { findChromium, PlainChromium, repository, type Tab, until } from '@flotilla/fleet';
+import { findChromium, PlainChromium, repository, sleep, type Tab, until } from '@flotilla/fleet';
 import { build } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 
@@ -16,6 +16,14 @@ const SCRIPT = `
   const errors = [];
   addEventListener('error', ({ message }) => errors.push(message));
   addEventListener('unhandledrejection', ({ reason }) => errors.push(String(reason)));
+  const { transaction } = IDBDatabase.prototype;
+  globalThis.transactions = 0;
+  IDBDatabase.prototype.transaction = function (...args) {
+    const begun = transaction.apply(this, args);
+    transactions++;
+    for (const end of ['complete', 'abort']) begun.addEventListener(end, () => transactions--);
+    return begun;
+  };
   async function join(name, code = machine) {
     globalThis.member = await replicate({ machine: code, name });
     globalThis.counter = member.of('key', { timeoutMs: 60_000 });
@@ -45,8 +53,11 @@ describe.skipIf(findChromium() === undefined)('a machine shared by tabs', () => 
     server?.close();
   });
 
+  /** A page that enters the back/forward cache meanwhile may never answer, so each question has its own limit. */
   const becomes = (tab: Tab, condition: string): Promise<boolean> =>
-    until(condition, () => tab.evaluate<boolean>(condition), { retryErrors: true });
+    until(condition, () => Promise.race([tab.evaluate<boolean>(condition), sleep(2_000).then(() => false)]), {
+      retryErrors: true,
+    });
 
   /** Opens a tab in front of the others, and runs an expression in it. */
   async function open(expression: string): Promise<Tab> {
@@ -89,9 +100,10 @@ describe.skipIf(findChromium() === undefined)('a machine shared by tabs', () => 
     await first.thaw();
     await becomes(first, `followed.get('a') === 2`);
 
-    // The second tab has taken all replicas, and keeps at least two.
-    await second.hang();
+    // The second tab has taken all replicas, and keeps at least two. An open transaction would block its database.
+    await second.hang('transactions === 0');
     await first.show();
+    await becomes(first, `${holders('asleep')}.then((count) => count === 1 && member.node !== undefined)`);
     expect(await first.evaluate(`counter.add('a')`)).toBe(3);
     await second.continue();
     expect(await second.evaluate(`counter.add('a')`)).toBe(4);

@@ -110,10 +110,10 @@ export class Tab implements AsyncDisposable {
     await this.#browser.send('Page.setWebLifecycleState', { state: 'active' }, this.#session);
   }
 
-  /** Halts the page's scripts without notice, as a breakpoint does. */
-  async hang(): Promise<void> {
+  /** Halts the page's scripts at a breakpoint, as soon as an expression is true. Resolves before that. */
+  async hang(when: string): Promise<void> {
     await this.#browser.send('Debugger.enable', {}, this.#session);
-    await this.#browser.send('Debugger.pause', {}, this.#session);
+    await this.evaluate(`setTimeout(function check() { if (${when}) debugger; else setTimeout(check, 10); }, 10)`);
   }
 
   async continue(): Promise<void> {

@@ -55,8 +55,11 @@ test.each(['leader', 'follower'])('a %s whose state differs stops, and serves ag
 
 test('a difference in a snapshot is found after a restart, without a further command', () =>
   withCluster(counter, async ({ cluster, stopped, wait }) => {
-    await cluster.of('a').add(1);
     await cluster.restart('n3', { machine: wrong });
+    await wait(1_000);
+    await cluster.of('a').add(1);
+    const applied = (name: string) => cluster.node(name).groupStatus(1).appliedIndex;
+    await cluster.until('applying the command', () => applied('n3') === Math.max(applied('n1'), applied('n2')));
     await cluster.node('n3').snapshotNow(1);
     await wait(1_500);
     stopped.clear();

@@ -20,14 +20,22 @@ const MACHINE_CODE: RequestKind<Code, Code> = {
 /** A member that does not know the request after this many tries runs no machine. Before, it may be starting. */
 const REFUSALS_MAX = 8;
 
+/** What is known of another member's process. */
+interface Heard {
+  readonly hostEpoch: number | undefined;
+  readonly code: Code;
+}
+
 /**
  * Knows which code the members run, so that a leader logs no call that one of them could not apply. Code changes only
- * with a restart, so each member tells the others once. One that has been down since this one started is not known.
+ * with a restart, so each process is asked once. A member that is down counts with the code that it had, unless it has
+ * been down since this one started.
  */
 export class MemberCode {
   readonly #own: Code;
   readonly #peers: Peers;
-  readonly #others = new Map<number, Code>();
+  readonly #started: () => void;
+  readonly #others = new Map<number, Heard>();
   readonly #asking = new Set<number>();
   readonly #refusals = new Map<number, number>();
 
@@ -35,9 +43,9 @@ export class MemberCode {
   constructor(machine: AnyMachine, peers: Peers, started: () => void) {
     this.#own = versionsOf(machine).map(({ commands }) => Object.keys(commands));
     this.#peers = peers;
-    peers.handle(MACHINE_CODE, async (code, { node }) => {
-      this.#others.set(node, code);
-      started();
+    this.#started = started;
+    peers.handle(MACHINE_CODE, async (code, { node, hello }) => {
+      this.#record(node, { hostEpoch: hello.hostEpoch, code });
       return this.#own;
     });
   }
@@ -46,51 +54,68 @@ export class MemberCode {
   refresh(): void {
     const members = new Set(this.#peers.all().map(({ id }) => id));
     for (const node of this.#others.keys()) if (!members.has(node)) this.#others.delete(node);
-    for (const node of this.#peers.connected()) if (!this.#others.has(node)) void this.#ask(node);
+    for (const node of this.#unknown()) void this.#ask(node);
+  }
+
+  #unknown(): readonly number[] {
+    return this.#peers.connected().filter((node) => !this.#isKnown(node));
+  }
+
+  #isKnown(node: number): boolean {
+    return this.#others.get(node)?.hostEpoch === this.#peers.hostEpochOf(node);
   }
 
   async #ask(node: number): Promise<void> {
     if (this.#asking.has(node)) return;
     this.#asking.add(node);
+    const hostEpoch = this.#peers.hostEpochOf(node);
     try {
-      this.#others.set(node, await this.#peers.call(node, MACHINE_CODE, this.#own));
+      this.#record(node, { hostEpoch, code: await this.#peers.call(node, MACHINE_CODE, this.#own) });
     } catch (error) {
-      if (!isFlotillaError(error, 'MalformedFrame')) return;
+      if (!isFlotillaError(error, 'MalformedFrame') || this.#isKnown(node)) return;
       const refusals = (this.#refusals.get(node) ?? 0) + 1;
       this.#refusals.set(node, refusals);
-      if (refusals >= REFUSALS_MAX && !this.#others.has(node)) this.#others.set(node, []);
+      if (refusals >= REFUSALS_MAX) this.#record(node, { hostEpoch, code: [] });
     } finally {
       this.#asking.delete(node);
     }
   }
 
+  #record(node: number, heard: Heard): void {
+    this.#others.set(node, heard);
+    this.#refusals.delete(node);
+    this.#started();
+  }
+
   /** The connected members that run a machine. */
   withMachine(): readonly number[] {
-    return this.#peers.connected().filter((node) => (this.#others.get(node)?.length ?? 0) > 0);
+    return this.#peers.connected().filter((node) => (this.#others.get(node)?.code.length ?? 0) > 0);
   }
 
   /**
-   * The newest version that all members have.
+   * The newest version that all members have. A group's leader is connected with a majority, so it knows at least the
+   * code of that.
    *
    * @throws {FlotillaError} InvalidArgument if a member lacks the command in it; NotReady until the members answered
    */
   versionFor(name: string): number {
-    this.#checkHeard();
-    let version = this.#own.length;
-    for (const { length } of this.#others.values()) if (length > 0) version = Math.min(version, length);
-    for (const [node, code] of [[this.#peers.nodeId, this.#own] as const, ...this.#others]) {
-      if (code.length === 0 || code[version - 1]?.includes(name) === true) continue;
-      const behind = [...this.#others].find(([, { length }]) => length === version && length < code.length)?.[0];
-      const reason = `member ${behind ?? node} has no command ${shown(name)}; it can be called once all members have it`;
-      throw invalidArgument('name', reason, { message: `${reason}. Nothing was changed` });
+    if (this.#unknown().some((node) => this.#peers.isAlive(node))) {
+      throw notReady('a member has not said yet which commands it has');
     }
+    let oldest = { node: this.#peers.nodeId, code: this.#own };
+    for (const [node, { code }] of this.#others) {
+      if (code.length > 0 && code.length < oldest.code.length) oldest = { node, code };
+    }
+    const version = oldest.code.length;
+    checkCommand(oldest.node, oldest.code, version, name);
+    checkCommand(this.#peers.nodeId, this.#own, version, name);
+    for (const [node, { code }] of this.#others) if (code.length > 0) checkCommand(node, code, version, name);
     return version;
   }
+}
 
-  /** A group's leader is connected with a majority, so it knows a majority's code before it logs a call. */
-  #checkHeard(): void {
-    const isMissing = (node: number): boolean => !this.#others.has(node) && this.#peers.isAlive(node);
-    if (this.#others.size >= this.#peers.all().length || !this.#peers.connected().some(isMissing)) return;
-    throw notReady('a member has not said yet which commands it has');
-  }
+function checkCommand(node: number, code: Code, version: number, name: string): void {
+  if (code[version - 1]?.includes(name) === true) return;
+  const reason = `member ${node} has no command ${shown(name)}; it can be called once all members have it`;
+  throw invalidArgument('name', reason, { message: `${reason}. Nothing was changed` });
 }

@@ -66,6 +66,11 @@ export class Peers {
     return this.#options.view.state.topology.nodes.get(node)?.addresses[0];
   }
 
+  /** Counts the starts of a node; undefined: it is not connected. */
+  hostEpochOf(node: number): number | undefined {
+    return this.#options.links.hostEpochOf(node);
+  }
+
   /** The highest cluster level that a node takes part in; undefined: it is not connected. */
   understoodLevelOf(node: number): number | undefined {
     const { links, levelMax } = this.#options;

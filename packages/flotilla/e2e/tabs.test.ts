@@ -108,10 +108,12 @@ describe.skipIf(findChromium() === undefined)('a machine shared by tabs', () => 
     await second.continue();
     expect(await second.evaluate(`counter.add('a')`)).toBe(4);
 
-    await first.evaluate(`location.href = '/elsewhere'; undefined`);
+    // A navigation may cut off the answer to the expression that starts it.
+    const navigate = (expression: string): void => void first.evaluate(expression).catch(() => undefined);
+    navigate(`location.href = '/elsewhere'`);
     await becomes(first, `location.pathname === '/elsewhere'`);
     expect(await second.evaluate(`counter.add('a')`)).toBe(5);
-    await first.evaluate('history.back()');
+    navigate('history.back()');
     // The browser may have dropped the page from its cache.
     await becomes(first, `location.pathname === '/' && 'join' in globalThis`);
     await first.evaluate(`globalThis.member === undefined ? join('asleep') : undefined`);

@@ -1,13 +1,11 @@
 import { utf8Encode } from '@flotilla/bytes';
-import { encode } from '@flotilla/bytes/internal';
 import type { FlotillaClient } from '@flotilla/client';
 import { type Caller, COMMAND_CALLERS, keyDestination } from '@flotilla/client/internal';
 import { checkOptionNames, checkOptions, DURATION, oneOf, type Rules, SIGNAL } from '@flotilla/errors/internal';
 import type { AnyMachine, StateOf } from './define-machine.js';
-import { ARGUMENT_BYTES_MAX, CALL } from './instance/formats.js';
+import { ARGUMENT_BYTES_MAX, callBytes, decodeHead } from './instance/formats.js';
 import { headKeyOf, partSuffix } from './instance/instance-keys.js';
 import { type Loaded, MachineRunner, type ReadKey } from './instance/machine-runner.js';
-import { decodeHead } from './instance/stored-instance.js';
 import { settle } from './values/outcome.js';
 import { checkSize } from './values/size-limit.js';
 import { encodeValue } from './values/value-codec.js';
@@ -50,6 +48,7 @@ export interface Instances<M extends AnyMachine> {
 /** Gives the client for a call, at once if it is connected. */
 export type ClientSource = (options: InstanceOptions) => FlotillaClient | Promise<FlotillaClient>;
 
+const NO_OPTIONS: InstanceOptions = {};
 const FOLLOW_RULES: Rules = { signal: SIGNAL };
 const REMOVE_RULES: Rules = { ...FOLLOW_RULES, timeoutMs: DURATION };
 const CALL_RULES: Rules = { ...REMOVE_RULES, consistency: oneOf('linearizable', 'local') };
@@ -78,17 +77,18 @@ export function instancesOf<M extends AnyMachine>(
     options: InstanceOptions,
   ): Promise<unknown> {
     const body = encodeCall(machine.version, name, args);
-    const caller = COMMAND_CALLERS.get(await clientFor(options)) as Caller;
+    const connected = clientFor(options);
+    const caller = COMMAND_CALLERS.get(connected instanceof Promise ? await connected : connected) as Caller;
     const mode = kind === 'call' ? 'write' : options.consistency === 'local' ? 'stale' : 'linearizable';
-    const to = { ...keyDestination(0, key), near: localNode() };
+    const to = { vshard: keyDestination(0, key).vshard, group: 0, near: localNode() };
     const command = { keyspace: 0, operation: { kind, key, body } };
     return settle(await caller.send(mode, name, command, to, options, ({ result }) => result));
   }
 
   return {
-    of(key, options = {}) {
+    of(key, options = NO_OPTIONS) {
       const head = utf8Encode(headKeyOf(key));
-      checkRules(options, CALL_RULES);
+      if (options !== NO_OPTIONS) checkRules(options, CALL_RULES);
       const entries = methods.map(([kind, name]) => [
         name,
         (...args: unknown[]) => send(kind, name, head, args, options),
@@ -118,7 +118,7 @@ function checkRules(options: InstanceOptions, rules: Rules): void {
 export function encodeCall(version: number, name: string, given: readonly unknown[], timeMs = 0, seed = 0): Uint8Array {
   const args = encodeValue(given, 'arguments');
   checkSize('the arguments', args.length, ARGUMENT_BYTES_MAX);
-  return encode(CALL, { version, timeMs, seed, name, args });
+  return callBytes({ version, timeMs, seed, name, args });
 }
 
 /** Follows the keys of an instance, and computes its state from them as a replica does. */
@@ -137,7 +137,7 @@ async function* statesOf<M extends AnyMachine>(
     const part = read(partSuffix(0));
     // While a large state has not been saved again, only the new calls are run.
     const from = part !== undefined && part === last?.part ? last : { calls: 0, loaded: runner.saved(head, read) };
-    last = { part, calls: head.calls, loaded: runner.replay(key, from.loaded, head, read, from.calls) };
+    last = { part, calls: head.calls, loaded: runner.replay(utf8Encode(prefix), from.loaded, head, read, from.calls) };
     yield runner.newestState(last.loaded) as StateOf<M>;
   }
 }

@@ -1,6 +1,6 @@
 // For the other packages of Flotilla only. These names may change in any release.
 export { checkMachine, isMachine } from './define-machine.js';
-export { decodeCall } from './instance/instance-calls.js';
+export { decodeCall } from './instance/formats.js';
 export { headKeyOf } from './instance/instance-keys.js';
 export { instancesOf } from './instances.js';
 export { LocalModel } from './local-model.js';

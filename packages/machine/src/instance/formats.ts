@@ -1,6 +1,12 @@
-// The bytes of calls and of stored instances. Both are of cluster level 3.
-import { blob, type Codec, rest, struct, u32, utf8, varint, versioned } from '@flotilla/bytes/internal';
+// The bytes of calls and of stored instances. Both are of cluster level 3, and on the path of each command.
+import type { ByteReader, ByteWriter } from '@flotilla/bytes';
+import { decode } from '@flotilla/bytes/internal';
+import { malformed } from '@flotilla/errors/internal';
+import { encodeWith } from '@flotilla/kv/internal/protocol';
 import { VALUE_BYTES_MAX } from '@flotilla/kv/protocol';
+
+/** The first byte of both. */
+const FORMAT = 1;
 
 /** A command or a query, with its arguments. The leader sets the first three fields of a command. */
 export interface Call {
@@ -14,10 +20,36 @@ export interface Call {
   readonly args: Uint8Array;
 }
 
-export const CALL: Codec<Call> = versioned(
-  1,
-  struct({ version: varint, timeMs: varint, seed: varint, name: utf8(), args: blob() }),
-);
+const CALL = {
+  write: (writer: ByteWriter, { version, timeMs, seed, name, args }: Call): void => {
+    writer.u8(FORMAT);
+    writer.varint(version);
+    writer.varint(timeMs);
+    writer.varint(seed);
+    writer.string(name);
+    writer.bytes(args);
+  },
+  read(reader: ByteReader): Call {
+    readFormat(reader);
+    return {
+      version: reader.varint(),
+      timeMs: reader.varint(),
+      seed: reader.varint(),
+      name: reader.string(),
+      args: reader.bytes(),
+    };
+  },
+};
+const NOT_A_CALL = /* @__PURE__ */ malformed('a call');
+
+export function callBytes(call: Call): Uint8Array {
+  return encodeWith(CALL.write, call);
+}
+
+/** @throws {FlotillaError} MalformedFrame */
+export function decodeCall(bytes: Uint8Array): Call {
+  return decode(CALL, bytes, NOT_A_CALL);
+}
 
 /** A call may be stored as one value, with its name. */
 export const ARGUMENT_BYTES_MAX: number = VALUE_BYTES_MAX - 4_096;
@@ -42,18 +74,44 @@ export interface Head {
   readonly inline: Uint8Array;
 }
 
-export const HEAD: Codec<Head> = versioned(
-  1,
-  struct({
-    version: varint,
-    timeMs: varint,
-    bytes: varint,
-    calls: varint,
-    changedBytes: varint,
-    changesHash: u32,
-    inline: rest,
-  }),
-);
+const HEAD = {
+  write: (writer: ByteWriter, head: Head): void => {
+    writer.u8(FORMAT);
+    writer.varint(head.version);
+    writer.varint(head.timeMs);
+    writer.varint(head.bytes);
+    writer.varint(head.calls);
+    writer.varint(head.changedBytes);
+    writer.u32(head.changesHash);
+    writer.raw(head.inline);
+  },
+  read(reader: ByteReader): Head {
+    readFormat(reader);
+    return {
+      version: reader.varint(),
+      timeMs: reader.varint(),
+      bytes: reader.varint(),
+      calls: reader.varint(),
+      changedBytes: reader.varint(),
+      changesHash: reader.u32(),
+      inline: reader.raw(reader.remaining),
+    };
+  },
+};
+const NOT_A_HEAD = /* @__PURE__ */ malformed('an instance');
+
+export function headBytes(head: Head): Uint8Array {
+  return encodeWith(HEAD.write, head);
+}
+
+/** @throws {FlotillaError} MalformedFrame if a client has overwritten it */
+export function decodeHead(bytes: Uint8Array | undefined): Head {
+  return bytes === undefined ? NO_HEAD : decode(HEAD, bytes, NOT_A_HEAD);
+}
+
+function readFormat(reader: ByteReader): void {
+  if (reader.u8() !== FORMAT) reader.fail('unknown format');
+}
 
 /** The head of an instance that does not exist. */
 export const NO_HEAD: Head = {

@@ -1,13 +1,10 @@
 import { crc32c, equals } from '@flotilla/bytes';
-import { decode } from '@flotilla/bytes/internal';
-import { malformed } from '@flotilla/errors/internal';
 import type { KvStore } from '@flotilla/kv';
 import type { Version } from '@flotilla/kv/internal';
 import type { AnyMachine } from '../define-machine.js';
 import { changesOf } from '../values/changes.js';
 import { encodeValue } from '../values/value-codec.js';
-import { CALL, type Call, type Head, INLINE_BYTES_MAX, STATE_BYTES_MAX } from './formats.js';
-import { keyOfHead } from './instance-keys.js';
+import { type Call, decodeCall, type Head, INLINE_BYTES_MAX, STATE_BYTES_MAX } from './formats.js';
 import { type Loaded, MachineRunner } from './machine-runner.js';
 import { StoredInstance } from './stored-instance.js';
 
@@ -21,11 +18,6 @@ const CACHE_BYTES_MAX = 2 * STATE_BYTES_MAX;
 export interface Addressed {
   readonly key: Uint8Array;
   readonly body: Uint8Array;
-}
-
-/** @throws {FlotillaError} MalformedFrame */
-export function decodeCall(body: Uint8Array): Call {
-  return decode(CALL, body, malformed('a call'));
 }
 
 /** The call with a time that does not go back, although the clocks of two leaders may differ. */
@@ -57,7 +49,7 @@ export class InstanceCalls {
     const { head, lastWrite } = instance;
     const call = callAfter(head, body);
     const loaded = this.load(instance, key);
-    return this.runner.command(keyOfHead(key), loaded, call, (next, isChangedInPlace) => {
+    return this.runner.command(key, loaded, call, (next, isChangedInPlace) => {
       const mayAppend = !isChangedInPlace && next.version === head.version && head.calls < callsMaxOf(head);
       if (mayAppend && next.state === loaded.state) return;
       if (mayAppend && append(instance, call, loaded, next)) this.#remember(instance, next);
@@ -73,9 +65,11 @@ export class InstanceCalls {
   /** The present state. The caller must not change it. */
   load(instance: StoredInstance, key: Uint8Array): Loaded {
     const { head, read, lastWrite } = instance;
-    if (head.bytes <= INLINE_BYTES_MAX && head.calls === 0) return this.runner.saved(head, read);
-    const loaded =
-      this.#forget(lastWrite) ?? this.runner.replay(keyOfHead(key), this.runner.saved(head, read), head, read);
+    if (head.bytes <= INLINE_BYTES_MAX && head.calls === 0) {
+      const { version, state } = this.runner.saved(head, read);
+      return { version, state, isOwn: true };
+    }
+    const loaded = this.#forget(lastWrite) ?? this.runner.replay(key, this.runner.saved(head, read), head, read);
     this.#remember(instance, loaded);
     return loaded;
   }

@@ -28,7 +28,12 @@ export function headKeyOf(key: string | undefined): string {
 
 /** The user's key of the instance with this head. */
 export function keyOfHead(head: Uint8Array): string | undefined {
-  const tag = utf8Decode(head).slice(PREFIX.length + 1, -1);
+  return keyOfText(utf8Decode(head));
+}
+
+function keyOfText(head: string): string | undefined {
+  const tag = head.slice(PREFIX.length + 1, -1);
+  if (!tag.includes('%')) return tag;
   return tag === NO_KEY ? undefined : decodeURIComponent(tag);
 }
 
@@ -45,7 +50,8 @@ export function callSuffix(call: number): string {
 /** Refuses a key that `headKeyOf` cannot have made. @throws {FlotillaError} InvalidArgument */
 export function checkHeadKey(head: Uint8Array): void {
   try {
-    if (headKeyOf(keyOfHead(head)) === utf8Decode(head)) return;
+    const text = utf8Decode(head);
+    if (headKeyOf(keyOfText(text)) === text) return;
   } catch {
     // It is not UTF-8, or badly escaped.
   }

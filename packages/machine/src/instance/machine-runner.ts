@@ -1,7 +1,6 @@
 import { concat } from '@flotilla/bytes';
-import { decode } from '@flotilla/bytes/internal';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { incompatibleVersion, invalidArgument, malformed, shown } from '@flotilla/errors/internal';
+import { incompatibleVersion, invalidArgument, shown } from '@flotilla/errors/internal';
 import { Prng } from '@flotilla/runtime/internal';
 import { current, isDraft } from 'mutative';
 import { type AnyMachine, type CommandContext, versionsOf } from '../define-machine.js';
@@ -9,14 +8,16 @@ import { changesOf } from '../values/changes.js';
 import { returned, threw } from '../values/outcome.js';
 import { checkState } from '../values/storable.js';
 import { decodeValue, encodeValue } from '../values/value-codec.js';
-import { Draft } from './draft.js';
-import { CALL, type Call, type Head, partCount } from './formats.js';
-import { callSuffix, partSuffix } from './instance-keys.js';
+import { CopyOnWrite, type Draft, draftOfOwn } from './draft.js';
+import { type Call, decodeCall, type Head, partCount } from './formats.js';
+import { callSuffix, keyOfHead, partSuffix } from './instance-keys.js';
 
 /** A state in memory, with the version of the machine that it is for. Version 0 is an instance that does not exist. */
 export interface Loaded {
   readonly version: number;
   readonly state: object;
+  /** Set if it was decoded for one call, which may change it. */
+  readonly isOwn?: true;
 }
 
 /** The value of one of an instance's keys, by what follows the head's key. */
@@ -43,12 +44,12 @@ export class MachineRunner {
   }
 
   /**
-   * Runs a command, and returns its outcome. `loaded` stays as it is, but for dates and bytes after a success.
+   * Runs a command, and returns its outcome. A shared `loaded` stays as it is, but for dates and bytes after a success.
    *
    * @throws {FlotillaError} InvalidArgument or LimitExceeded for what cannot be stored; IncompatibleVersion if this
    * member lacks the code
    */
-  command(key: string | undefined, loaded: Loaded, call: Call, keep: Keep): Uint8Array {
+  command(head: Uint8Array, loaded: Loaded, call: Call, keep: Keep): Uint8Array {
     const version = Math.max(loaded.version, call.version);
     const command = functionOf(this.#machine(version).commands, call.name);
     if (command === undefined) {
@@ -57,7 +58,7 @@ export class MachineRunner {
       throw unknownName('command', call.name, version);
     }
     return this.#run(loaded, version, (draft) => {
-      const outcome = outcomeOf(command, contextOf(key, call), draft, call);
+      const outcome = outcomeOf(command, new Context(head, call), draft, call);
       keep({ version, state: asUser(draft.finish) }, draft.isChangedInPlace);
       return outcome;
     });
@@ -78,7 +79,8 @@ export class MachineRunner {
   #run(loaded: Loaded, version: number, use: (draft: Draft) => Uint8Array): Uint8Array {
     let draft: Draft | undefined;
     try {
-      return use((draft = new Draft(this.#stateIn(version, loaded))));
+      const state = this.#stateIn(version, loaded);
+      return use((draft = loaded.isOwn === true ? draftOfOwn(state) : new CopyOnWrite(state)));
     } catch (error) {
       try {
         if (error instanceof Thrown) return threw(error.cause);
@@ -122,12 +124,12 @@ export class MachineRunner {
   }
 
   /** Runs the calls of an instance that followed its saved state, starting with number `from`. */
-  replay(key: string | undefined, loaded: Loaded, { calls }: Head, read: ReadKey, from: number = 0): Loaded {
+  replay(head: Uint8Array, loaded: Loaded, { calls }: Head, read: ReadKey, from: number = 0): Loaded {
     let last = loaded;
     for (let at = from; at < calls; at++) {
-      const call = decode(CALL, required(read, callSuffix(at)), malformed('a call'));
+      const call = decodeCall(required(read, callSuffix(at)));
       try {
-        this.command(key, last, call, (next) => {
+        this.command(head, last, call, (next) => {
           changesOf(last.state, next.state);
           last = next;
         });
@@ -166,9 +168,24 @@ function asUser<T>(run: () => T): T {
   }
 }
 
-function contextOf(key: string | undefined, { timeMs, seed }: Call): CommandContext {
-  let numbers: Prng | undefined;
-  return { key, now: timeMs, random: () => (numbers ??= new Prng(seed)).float() };
+/** Computes only what the command asks for. */
+class Context implements CommandContext {
+  readonly now: number;
+  readonly #head: Uint8Array;
+  readonly #seed: number;
+  #numbers: Prng | undefined;
+
+  constructor(head: Uint8Array, { timeMs, seed }: Call) {
+    this.now = timeMs;
+    this.#head = head;
+    this.#seed = seed;
+  }
+
+  get key(): string | undefined {
+    return keyOfHead(this.#head);
+  }
+
+  readonly random = (): number => (this.#numbers ??= new Prng(this.#seed)).float();
 }
 
 /** A copy, as it would be after a restart: it shares nothing with the user's variables. */

@@ -1,22 +1,27 @@
-import { decode, encode } from '@flotilla/bytes/internal';
-import { malformed } from '@flotilla/errors/internal';
 import type { KvStore } from '@flotilla/kv';
 import type { Version } from '@flotilla/kv/internal';
 import { keyspacePrefix, toOneByteString } from '@flotilla/kv/internal/protocol';
 import { checkSize } from '../values/size-limit.js';
-import { CALL, type Call, HEAD, type Head, NO_HEAD, PART_BYTES, partCount, STATE_BYTES_MAX } from './formats.js';
+import {
+  type Call,
+  callBytes,
+  decodeHead,
+  type Head,
+  headBytes,
+  NO_HEAD,
+  PART_BYTES,
+  partCount,
+  STATE_BYTES_MAX,
+} from './formats.js';
 import { callSuffix, partSuffix } from './instance-keys.js';
 import type { ReadKey } from './machine-runner.js';
-
-/** @throws {FlotillaError} MalformedFrame if a client has overwritten it */
-export function decodeHead(bytes: Uint8Array | undefined): Head {
-  return bytes === undefined ? NO_HEAD : decode(HEAD, bytes, malformed('an instance'));
-}
 
 /** The keys of one instance in a store, during one call. */
 export class StoredInstance {
   /** As it was before the call. */
   readonly head: Head;
+  /** Identifies the state before the call, or after `append`. Undefined if the instance does not exist. */
+  lastWrite: Version | undefined;
   readonly read: ReadKey = (suffix) => this.#store.latest(this.#key + suffix)?.value;
   readonly #store: KvStore;
   readonly #key: string;
@@ -24,12 +29,8 @@ export class StoredInstance {
   constructor(store: KvStore, headKey: Uint8Array) {
     this.#store = store;
     this.#key = keyspacePrefix(0) + toOneByteString(headKey);
-    this.head = decodeHead(this.read(''));
-  }
-
-  /** Identifies the present state: each change makes a new one. Undefined if the instance does not exist. */
-  get lastWrite(): Version | undefined {
-    return this.#store.latest(this.#key);
+    this.lastWrite = store.latest(this.#key);
+    this.head = decodeHead(this.lastWrite?.value);
   }
 
   /** Replaces the saved state and the calls after it. @throws {FlotillaError} LimitExceeded */
@@ -41,16 +42,18 @@ export class StoredInstance {
       this.#put(partSuffix(at), state.subarray(at * PART_BYTES, (at + 1) * PART_BYTES));
     for (let at = parts; at < partCount(this.head.bytes); at++) this.#store.delete(this.#key + partSuffix(at));
     for (let at = 0; at < this.head.calls; at++) this.#store.delete(this.#key + callSuffix(at));
-    this.#put('', encode(HEAD, { ...NO_HEAD, version, timeMs, bytes, inline: parts === 0 ? state : NO_HEAD.inline }));
+    const inline = parts === 0 ? state : NO_HEAD.inline;
+    this.#put('', headBytes({ version, timeMs, bytes, calls: 0, changedBytes: 0, changesHash: 0, inline }));
   }
 
   /** Stores a call in place of the state that it led to. */
   append(call: Call, changed: Pick<Head, 'changedBytes' | 'changesHash'> = this.head): void {
     const { head } = this;
     const { changedBytes, changesHash } = changed;
-    const next = encode(HEAD, { ...head, timeMs: call.timeMs, calls: head.calls + 1, changedBytes, changesHash });
-    this.#put(callSuffix(head.calls), encode(CALL, call));
+    const next = headBytes({ ...head, timeMs: call.timeMs, calls: head.calls + 1, changedBytes, changesHash });
+    this.#put(callSuffix(head.calls), callBytes(call));
     this.#put('', next);
+    this.lastWrite = this.#store.latest(this.#key);
   }
 
   #put(suffix: string, value: Uint8Array): void {

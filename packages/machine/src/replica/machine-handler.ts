@@ -1,4 +1,3 @@
-import { encode } from '@flotilla/bytes/internal';
 import type { ClusterNode } from '@flotilla/cluster';
 import { peersOf, raiseLevelNow } from '@flotilla/cluster/internal';
 import { notReady } from '@flotilla/errors/internal';
@@ -8,8 +7,8 @@ import { groupOfKeyspace } from '@flotilla/kv/internal/protocol';
 import { VALUE_BYTES_MAX } from '@flotilla/kv/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import { type AnyMachine, checkMachine } from '../define-machine.js';
-import { CALL } from '../instance/formats.js';
-import { type Addressed, callAfter, decodeCall, InstanceCalls } from '../instance/instance-calls.js';
+import { callBytes, decodeCall } from '../instance/formats.js';
+import { type Addressed, callAfter, InstanceCalls } from '../instance/instance-calls.js';
 import { checkHeadKey } from '../instance/instance-keys.js';
 import { StoredInstance } from '../instance/stored-instance.js';
 import { DEFERRED_OUTCOME } from '../values/outcome.js';
@@ -105,7 +104,7 @@ class MachineHandler implements CallHandler {
     const { name, args } = decodeCall(body);
     const version = code.versionFor(name);
     const timeMs = Math.max(0, Math.floor(runtime.wallClock()));
-    const logged = encode(CALL, { version, timeMs, seed: Math.floor(runtime.random() * 2 ** 53), name, args });
+    const logged = callBytes({ version, timeMs, seed: Math.floor(runtime.random() * 2 ** 53), name, args });
     checkSize('the call', logged.length, VALUE_BYTES_MAX);
     return logged;
   }

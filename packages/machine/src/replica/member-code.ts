@@ -39,6 +39,9 @@ export class MemberCode {
   readonly #asking = new Set<number>();
   readonly #refusals = new Map<number, number>();
 
+  /** The other members, as of the last `refresh`. One that has just joined holds no replica yet. */
+  #members: ReadonlySet<number> = new Set();
+
   /** @param started Called when another member has started */
   constructor(machine: AnyMachine, peers: Peers, started: () => void) {
     this.#own = versionsOf(machine).map(({ commands }) => Object.keys(commands));
@@ -52,8 +55,8 @@ export class MemberCode {
 
   /** Asks the connected members whose code is not known, and forgets those that have left. */
   refresh(): void {
-    const members = new Set(this.#peers.all().map(({ id }) => id));
-    for (const node of this.#others.keys()) if (!members.has(node)) this.#others.delete(node);
+    this.#members = new Set(this.#peers.all().map(({ id }) => id));
+    for (const node of this.#others.keys()) if (!this.#members.has(node)) this.#others.delete(node);
     for (const node of this.#unknown()) void this.#ask(node);
   }
 
@@ -87,6 +90,14 @@ export class MemberCode {
     this.#started();
   }
 
+  /** Whether a live member has not answered. It is asked for each call, so it makes no list. */
+  #isWaiting(): boolean {
+    for (const node of this.#members) {
+      if (this.#peers.isReachable(node) && !this.#isKnown(node) && this.#peers.isAlive(node)) return true;
+    }
+    return false;
+  }
+
   /** The connected members that run a machine. */
   withMachine(): readonly number[] {
     return this.#peers.connected().filter((node) => (this.#others.get(node)?.code.length ?? 0) > 0);
@@ -99,7 +110,7 @@ export class MemberCode {
    * @throws {FlotillaError} InvalidArgument if a member lacks the command in it; NotReady until the members answered
    */
   versionFor(name: string): number {
-    if (this.#unknown().some((node) => this.#peers.isAlive(node))) {
+    if (this.#isWaiting()) {
       throw notReady('a member has not said yet which commands it has');
     }
     let oldest = { node: this.#peers.nodeId, code: this.#own };

@@ -1,5 +1,5 @@
 // What a command or a query returned or threw, on its way to the caller.
-import { concat } from '@flotilla/bytes';
+import { concat, equals } from '@flotilla/bytes';
 import { FlotillaError } from '@flotilla/errors';
 import { COMMAND_ANSWER_BYTES_MAX } from '@flotilla/kv/internal/protocol';
 import { checkSize } from './size-limit.js';
@@ -14,13 +14,16 @@ const DEFERRED = 3;
 /** The outcome of a call that a recovery has kept for later. */
 export const DEFERRED_OUTCOME: Uint8Array = Uint8Array.of(DEFERRED);
 
+/** Most commands return nothing. The second byte is `undefined` in CBOR. */
+const RETURNED_NOTHING = Uint8Array.of(RETURNED, 0xf7);
+
 const BUILT_IN_ERRORS = [TypeError, RangeError, SyntaxError, ReferenceError, URIError];
 
 type ErrorParts = readonly [name: string, message: string, fields: object];
 
 /** @throws {FlotillaError} InvalidArgument or LimitExceeded */
 export function returned(result: unknown): Uint8Array {
-  return outcome(RETURNED, encodeValue(result, 'result'));
+  return result === undefined ? RETURNED_NOTHING : outcome(RETURNED, encodeValue(result, 'result'));
 }
 
 /** An error keeps its name, its message, and the fields that can be stored. @throws {FlotillaError} as `returned` */
@@ -47,6 +50,7 @@ function outcome(kind: number, value: Uint8Array): Uint8Array {
 
 /** Returns or throws what the user's function did. */
 export function settle(bytes: Uint8Array): unknown {
+  if (equals(bytes, RETURNED_NOTHING)) return undefined;
   if (bytes[0] === DEFERRED) {
     throw new FlotillaError('SessionExpired', {
       message: 'the cluster was recovered, and the result of this call is lost; it may have been applied',

@@ -88,7 +88,9 @@ export class FakeGroup {
       case 'leaseExpire':
       case 'leaseKeepAlive':
       case 'leaseList':
-        throw new Error('this group has no leases');
+      case 'call':
+      case 'query':
+        throw new Error('this group has no leases and no machine');
       default:
         return this.#operation(operation, revision);
     }

@@ -1,32 +1,5 @@
-import type { FlotillaClient } from '@flotilla/client';
-import { record } from '@flotilla/errors/internal';
-import { basicRuntime } from '@flotilla/runtime/system';
-import type { PeerProof } from '@flotilla/transport';
-import { webSocketClientTransport } from '@flotilla/transport-ws/browser';
-import { connectBy, type ConnectedClientOptions } from './connect-by.js';
-
 export * from '@flotilla/client';
 export { type ErrorCode, FlotillaError, isFlotillaError } from '@flotilla/errors';
 export { certificateProof, type CertificateProofOptions, type PeerProof } from '@flotilla/transport/proof';
 export { vshardOfKey } from './vshard-of-key.js';
-
-/** Options for `connect` in pages, workers and on edge platforms. */
-export interface ConnectOptions extends ConnectedClientOptions {
-  /** Proves this client's identity to listeners for pages: see `certificateProof`. */
-  readonly proof?: PeerProof;
-}
-
-/**
- * Connects to a cluster by the WebSocket of the web. Rejects with InvalidConfig for bad options, and as
- * `FlotillaClient.connect` does.
- */
-export async function connect(
-  endpoints: string | readonly string[],
-  given: ConnectOptions = {},
-): Promise<FlotillaClient> {
-  record('options', given);
-  const { proof, ...options } = given;
-  const { runtime = basicRuntime } = options;
-  const newTransports = () => [webSocketClientTransport({ runtime, ...(proof === undefined ? {} : { proof }) })];
-  return connectBy(newTransports, endpoints, options, ['proof']);
-}
+export { connect, type ConnectOptions } from './connect-from-web.js';

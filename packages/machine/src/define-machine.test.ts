@@ -31,7 +31,11 @@ test.each([
   ['commands must be an object', { initial }],
   ['commands.add must be a plain, synchronous function', { initial, commands: { add: async () => 1 } }],
   ['get is both a command and a query', { initial, commands: { get() {} }, queries: { get() {} } }],
-  ['would make each instance a promise', { initial, commands: Object.fromEntries([['then', () => 1]]) }],
+  [
+    'would make each instance a promise',
+    // oxlint-disable-next-line unicorn/no-thenable
+    { initial, commands: { then() {} } },
+  ],
   ['previous must be the result of defineMachine', { initial, commands: {}, migrate: initial }],
 ])('a definition is refused with "%s"', (message, definition) => {
   expect(() => defineMachine(definition as never)).toThrow(

@@ -8,7 +8,9 @@ import { defineMachine } from '../define-machine.js';
 import { encodeCall } from '../instances.js';
 import { LocalModel } from '../local-model.js';
 import { groupsThatDeferCalls } from '../replica/machine-handler.js';
+import { settle } from '../values/outcome.js';
 import { STATE_BYTES_MAX } from './formats.js';
+import { InstanceCalls } from './instance-calls.js';
 import { ALL_INSTANCES, headKeyOf, keyOfHead } from './instance-keys.js';
 
 function hashOf(store: KvStore): number {
@@ -179,6 +181,14 @@ describe('a command', () => {
         throw new SoldOut('no apples');
       },
       slip: (state) => (state as unknown as { missing: string }).missing.length,
+      lazy(state) {
+        state.draws.push(1);
+        return {
+          get total(): number {
+            throw new Error('not now');
+          },
+        };
+      },
       later: (state) => (state.draws.push(1), Promise.reject(new Error('too late'))),
     },
   });
@@ -210,6 +220,14 @@ describe('a command', () => {
       expect.objectContaining({ name: 'SoldOut', message: 'no apples', item: 'apple' }),
     );
     expect(() => model.call('a', 'slip', [])).toThrow(TypeError);
+  });
+
+  test('whose result throws when it is read changes nothing, and its caller gets the error', () => {
+    const store = new KvStore();
+    const call = { key: utf8Encode(headKeyOf('a')), body: encodeCall(1, 'lazy', []) };
+    const outcome = new InstanceCalls(machine).command(store, call);
+    expect(() => settle(outcome)).toThrow('not now');
+    expect(store.stats.keys).toBe(0);
   });
 
   test('that returns a promise is refused, and changes nothing', () => {

@@ -83,8 +83,9 @@ export class MachineRunner {
       return use((draft = loaded.isOwn === true ? draftOfOwn(state) : new CopyOnWrite(state)));
     } catch (error) {
       try {
-        if (error instanceof Thrown) return threw(error.cause);
-        throw error;
+        if (isFlotillaError(error)) throw error;
+        // User code also runs while a value is encoded, in a getter. That must not stop every replica.
+        return threw(error instanceof Thrown ? error.cause : error);
       } finally {
         draft?.undo();
       }

@@ -8,12 +8,18 @@ const again = (value: unknown) => decodeValue(encodeValue(value));
 test('ordinary values are the same after they are stored and read', () => {
   const kinds = fc.anything({ withBigInt: true, withDate: true, withMap: true, withSet: true });
   const values = fc.tuple(kinds, fc.uint8Array());
-  fc.assert(fc.property(values, (value) => expect(again(value)).toStrictEqual(value)));
+  fc.assert(
+    fc.property(values, (value) => {
+      expect(again(value)).toStrictEqual(value);
+    }),
+  );
 });
 
 test('a date keeps its millisecond', () => {
   fc.assert(
-    fc.property(fc.date({ noInvalidDate: true }), (date) => expect(again(date)).toEqual(date)),
+    fc.property(fc.date({ noInvalidDate: true }), (date) => {
+      expect(again(date)).toEqual(date);
+    }),
     { numRuns: 2_000 },
   );
 });

@@ -128,7 +128,8 @@ describe.skipIf(findChromium() === undefined)('a machine shared by tabs', () => 
     await next.evaluate('counter.clear()');
     expect(await old.evaluate(`counter.add('a')`)).toBe(1);
     expect(await old.evaluate(`Promise.try(() => member.node).catch(({ code }) => code)`)).toBe('NotReady');
-    expect(await next.evaluate('member.ready().then(() => member.node.lifecycle.phase)')).toBe('ready');
+    // Two replicas answer a call, so the third may still be starting.
+    await becomes(next, `member.ready().then(() => member.node.lifecycle.phase === 'ready')`);
   });
 
   test('invalid options, a storage that fails, and a missing feature are reported', async () => {

@@ -1,4 +1,5 @@
 import { systemRuntime as runtime } from '@flotilla/runtime/system';
+import { get } from 'idb-keyval';
 import { describe, expect, test } from 'vitest';
 import { StrictDatabase } from '../src/database/strict-database.js';
 import { openBrowserStorage } from '../src/index.js';
@@ -102,13 +103,23 @@ describe('exclusive ownership', () => {
     await Promise.all(both.map((each) => each.close()));
   });
 
-  test('a write in flight is aborted when the lock is lost', async () => {
+  test('writes and reads in flight are aborted when the lock is lost', async () => {
     const name = `lost-${runtime.random()}`;
     const { promise: lost, resolve: lose } = Promise.withResolvers<void>();
     const database = await StrictDatabase.openLocked(name, { lost, release: () => Promise.resolve() });
-    const write = database.write(name, (store) => store.put(1, 'key'));
+    const inFlight = [database.write(name, (store) => store.put(1, 'key')), get('key', database.store)];
     lose();
-    await expect(write).rejects.toMatchObject({ code: 'StorageFailed' });
+    const aborted = { reason: { code: 'StorageFailed' } };
+    expect(await Promise.allSettled(inFlight)).toMatchObject([aborted, aborted]);
+  });
+
+  test('a context that lost the lock while it opened the database does not displace the new owner', async () => {
+    const name = `late-${runtime.random()}`;
+    const owner = await StrictDatabase.open(name, runtime);
+    const late = StrictDatabase.openLocked(name, { lost: Promise.resolve(), release: () => Promise.resolve() });
+    await expect(late).rejects.toMatchObject({ code: 'StorageFailed' });
+    await owner.write(name, (store) => store.put(1, 'key'));
+    await owner.close();
   });
 
   test('a closed page releases its database at once', async () => {

@@ -19,16 +19,15 @@ export class StrictDatabase {
   readonly durability: Durability;
   readonly #database: IDBDatabase;
   readonly #lock: WebLock;
-  readonly #owner: number;
-  readonly #writes = new Set<IDBTransaction>();
+  readonly #inFlight = new Set<IDBTransaction>();
+  #owner = 0;
   #open = true;
 
-  private constructor(name: string, database: IDBDatabase, lock: WebLock, durability: Durability, owner: number) {
+  private constructor(name: string, database: IDBDatabase, lock: WebLock) {
     this.name = name;
     this.#database = database;
     this.#lock = lock;
-    this.durability = durability;
-    this.#owner = owner;
+    this.durability = durabilityOf(database);
     database.onversionchange = () => this.#end();
     database.onclose = () => this.#end();
     void lock.lost.then(() => this.#abandon());
@@ -46,14 +45,9 @@ export class StrictDatabase {
       const request = indexedDB.open(name, 1);
       request.onupgradeneeded = () => request.result.createObjectStore(OBJECT_STORE);
       database = await promisifyRequest(request);
-      let owner = 0;
-      // One transaction: two contexts that open the database at once must get different counts.
-      await strictStore(database)('readwrite', (objects) => {
-        const count: IDBRequest<number | undefined> = objects.get(OWNER);
-        count.onsuccess = () => objects.put((owner = (count.result ?? 0) + 1), OWNER);
-        return committed(objects.transaction);
-      });
-      return new StrictDatabase(name, database, lock, durabilityOf(database), owner);
+      const opened = new StrictDatabase(name, database, lock);
+      await opened.#claim();
+      return opened;
     } catch (error) {
       database?.close();
       await lock.release();
@@ -61,9 +55,21 @@ export class StrictDatabase {
     }
   }
 
+  /** One transaction: two contexts that open the database at once must get different counts. */
+  #claim(): Promise<void> {
+    return this.#transact('readwrite', (store) => {
+      const count: IDBRequest<number | undefined> = store.get(OWNER);
+      count.onsuccess = () => store.put((this.#owner = (count.result ?? 0) + 1), OWNER);
+      return committed(store.transaction);
+    });
+  }
+
   /** For reads through the functions of idb-keyval. */
   get store(): UseStore {
-    return strictStore(this.#usable());
+    return (mode, body) =>
+      this.#transact(mode, body).catch((error: unknown) => {
+        throw browserStorageError('read', this.name, error);
+      });
   }
 
   /**
@@ -76,7 +82,7 @@ export class StrictDatabase {
   async write(path: string, body: (store: IDBObjectStore) => void): Promise<void> {
     let stolen = false;
     try {
-      await strictStore(this.#usable())('readwrite', (store) => {
+      await this.#transact('readwrite', (store) => {
         const owner: IDBRequest<unknown> = store.get(OWNER);
         owner.onsuccess = () => {
           stolen = owner.result !== this.#owner;
@@ -89,8 +95,7 @@ export class StrictDatabase {
           store.transaction.abort();
           throw thrown;
         }
-        this.#writes.add(store.transaction);
-        return committed(store.transaction).finally(() => this.#writes.delete(store.transaction));
+        return committed(store.transaction);
       });
     } catch (error) {
       if (!stolen) throw browserStorageError('write', path, error);
@@ -105,10 +110,18 @@ export class StrictDatabase {
     await this.#lock.release();
   }
 
-  /** Aborts the writes in flight. If this page is frozen next, they would block the new owner. */
+  async #transact<T>(mode: IDBTransactionMode, body: (store: IDBObjectStore) => T | PromiseLike<T>): Promise<T> {
+    const transaction = this.#usable().transaction(OBJECT_STORE, mode, { durability: 'strict' });
+    this.#inFlight.add(transaction);
+    for (const end of ['complete', 'abort'])
+      transaction.addEventListener(end, () => this.#inFlight.delete(transaction));
+    return body(transaction.objectStore(OBJECT_STORE));
+  }
+
+  /** Aborts all transactions. If this page is frozen next, even a read would never end, and block the new owner. */
   #abandon(): void {
     this.#end();
-    for (const transaction of this.#writes) {
+    for (const transaction of this.#inFlight) {
       try {
         transaction.abort();
       } catch {
@@ -150,12 +163,6 @@ function committed(transaction: IDBTransaction): Promise<void> {
     transaction.oncomplete = () => resolve();
     transaction.onabort = () => reject(transaction.error ?? new Error('the transaction was aborted'));
   });
-}
-
-/** A store in the form of idb-keyval. The durability is that of the transactions created here. */
-function strictStore(database: IDBDatabase): UseStore {
-  return async (mode, callback) =>
-    callback(database.transaction(OBJECT_STORE, mode, { durability: 'strict' }).objectStore(OBJECT_STORE));
 }
 
 /** All keys that begin with these parts. */

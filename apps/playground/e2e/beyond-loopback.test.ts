@@ -14,6 +14,7 @@ declare const flotilla: Member;
 
 const executablePath = findChromium();
 
+// Buttons are pressed by keyboard: they move while the lists above them fill, and a click could miss them.
 describe.skipIf(executablePath === undefined)('pages that authenticate to servers with certificates', () => {
   let folder: TemporaryFolder;
   let profile: string;
@@ -56,13 +57,13 @@ describe.skipIf(executablePath === undefined)('pages that authenticate to server
 
   /** Fills in a certificate and its key, as a visitor does; the page then restarts. */
   const loadCertificate = async (page: Page, certificate: string): Promise<void> => {
-    await page.getByText('Certificate, for servers').click();
+    await page.getByText('Certificate, for servers').press('Enter');
     await page
       .getByLabel('Certificate', { exact: true })
       .fill(await readFile(join(at(certificate), 'cert.pem'), 'utf8'));
     await page.getByLabel('Key of the certificate').fill(await readFile(join(at(certificate), 'key.pem'), 'utf8'));
     const reloaded = page.waitForEvent('load');
-    await page.getByRole('button', { name: 'Keep it' }).click();
+    await page.getByRole('button', { name: 'Keep it' }).press('Enter');
     await reloaded;
   };
 
@@ -156,7 +157,7 @@ describe.skipIf(executablePath === undefined)('pages that authenticate to server
     const page = await open('near', webSocket);
     await loadCertificate(page, 'page');
     await shows(page, 'ready');
-    await page.getByRole('button', { name: 'Put into the cluster' }).click();
+    await page.getByRole('button', { name: 'Put into the cluster' }).press('Enter');
     await page.getByTestId('answer').filter({ hasText: 'written' }).waitFor();
     expect((await outside.client.get('greeting'))?.text()).toBe('hello');
     const { stdout } = await run(['members', 'list', '--json', ...person()]);

@@ -15,6 +15,7 @@ declare const flotilla: Member;
 const executablePath = findChromium();
 const GROUPS = 2;
 
+// Buttons are pressed by keyboard: they move while the lists above them fill, and a click could miss them.
 describe.skipIf(executablePath === undefined)('a page as a member of a cluster of servers', () => {
   let folder: TemporaryFolder;
   let profile: string;
@@ -127,10 +128,10 @@ describe.skipIf(executablePath === undefined)('a page as a member of a cluster o
   });
 
   test('a visitor writes to the cluster and reads from the page’s replica', async () => {
-    await page.getByRole('button', { name: 'Put into the cluster' }).click();
+    await page.getByRole('button', { name: 'Put into the cluster' }).press('Enter');
     await page.getByTestId('answer').filter({ hasText: 'written' }).waitFor();
     await hasInCopy('greeting', 'hello');
-    await page.getByRole('button', { name: 'Get from the copy' }).click();
+    await page.getByRole('button', { name: 'Get from the copy' }).press('Enter');
     await page.getByTestId('answer').filter({ hasText: 'the copy says: hello' }).waitFor();
     expect((await outside.client.get('greeting'))?.text()).toBe('hello');
   });
@@ -242,7 +243,7 @@ describe.skipIf(executablePath === undefined)('a page as a member of a cluster o
     await using forgetful = await open(address({ name: 'forgetful' }));
     const forget = async (): Promise<number> => {
       const reloaded = forgetful.waitForEvent('load');
-      await forgetful.getByRole('button', { name: 'Forget everything' }).click();
+      await forgetful.getByRole('button', { name: 'Forget everything' }).press('Enter');
       await reloaded;
       return await ready(forgetful);
     };

@@ -7,6 +7,7 @@ import { type PageServer, servePages } from './page-server.js';
 import { step } from '../../server/e2e/harness/step.js';
 
 declare const flotilla: { readonly live: LiveCluster };
+declare const places: ReadonlySet<string>;
 
 const EVERYTHING = 'Everything can be read and written.';
 
@@ -26,6 +27,17 @@ function drawLess(): void {
   document.adoptedStyleSheets.push(sheet);
   window.requestAnimationFrame = (draw) => window.setTimeout(() => draw(performance.now()), 100);
   window.cancelAnimationFrame = (id) => window.clearTimeout(id);
+}
+
+/** Runs in each page. Records where two buttons have been, since a click on a button that moves is lost. */
+function recordPlaces(): void {
+  const seen = new Set<string>();
+  Object.assign(globalThis, { places: seen });
+  new MutationObserver(() => {
+    for (const button of document.querySelectorAll('.client .primary, .availability button')) {
+      seen.add(`${button.textContent} at ${Math.round(button.getBoundingClientRect().top + scrollY)}`);
+    }
+  }).observe(document, { childList: true, subtree: true });
 }
 
 async function open(): Promise<Page> {
@@ -53,7 +65,8 @@ async function put(page: Page, key: string, value: string): Promise<void> {
   await panel.getByLabel('Key').fill(key);
   await panel.getByLabel('Value').fill(value);
   await panel.getByRole('button', { name: 'Write' }).click();
-  await panel.locator('li.answered', { hasText: `write ${key} = ${value}` }).waitFor();
+  const call = panel.locator('li:not(.open)', { hasText: `write ${key} = ${value}` });
+  expect(await call.textContent()).toContain('done in');
   await stored(page, `${key} = ${value}`);
 }
 
@@ -171,6 +184,7 @@ describe.skipIf(findChromium() === undefined)('a live cluster in a page', () => 
   });
 
   test('a second tab has a cluster of its own, and wipes only that', async () => {
+    await context.addInitScript(recordPlaces);
     const other = await open();
     await showsState(other, EVERYTHING);
     await put(other, 'mine', 'in the second tab');
@@ -179,6 +193,7 @@ describe.skipIf(findChromium() === undefined)('a live cluster in a page', () => 
     await other.getByRole('button', { name: 'Start over' }).click();
     await showsState(other, EVERYTHING);
     await put(other, 'new', 'cluster');
+    expect(await other.evaluate(() => [...places])).toHaveLength(2);
     await other.close();
     await page.bringToFront();
     await stored(page, 'greeting = hello');

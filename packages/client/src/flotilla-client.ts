@@ -27,6 +27,7 @@ import {
   type GroupPage,
   type GroupReplica,
 } from './data/group-export.js';
+import { type JsonView, jsonView } from './data/json-view.js';
 import { type KeySelector, rangeOf } from './data/key-selector.js';
 import {
   checkCall,
@@ -52,7 +53,9 @@ import type {
   TxnSpec,
 } from './data/requests.js';
 import type { DeleteResult, PutResult, RangeResult, TxnResult, WriteResult } from './data/results.js';
+import type { StandardSchema } from './data/standard-schema.js';
 import { TxnBuilder } from './data/txn-builder.js';
+import { type Change, type UpdateOptions, Updates } from './data/update.js';
 import { ClientLeases, keptLease } from './lease/client-leases.js';
 import type { Lease, LeaseOptions, Leases } from './lease/lease-api.js';
 import { HeldLeadership, HeldLock } from './lock/held-lock.js';
@@ -63,6 +66,7 @@ import type {
   Leader,
   Leadership,
   Lock,
+  LockCallback,
   LockOptions,
   TryLockOptions,
 } from './lock/lock-api.js';
@@ -92,6 +96,7 @@ export class FlotillaClient implements KeyValueClient {
   readonly #coordination: Coordination;
   readonly #locks: LockQueue;
   readonly #leases: Leases;
+  readonly #updates: Updates;
   readonly #watches = new Set<KeyWatch>();
   #exportWaitsFor: FlotillaError | undefined;
   #closing: Promise<void> | undefined;
@@ -107,6 +112,7 @@ export class FlotillaClient implements KeyValueClient {
     this.#coordination = new Coordination(this, parts, this.#caller, engine);
     this.#locks = new LockQueue(this.#coordination);
     this.#leases = new ClientLeases(this.#coordination.calls);
+    this.#updates = new Updates(this.#coordination, parts);
     links.onClusterReplaced = () => {
       view.refresh();
       // It may have lost any lease, and given any lock to another client.
@@ -203,6 +209,21 @@ export class FlotillaClient implements KeyValueClient {
     return new RangeDelete(this.#parts.view, this.#caller, rangeOf(selector), options ?? {}).run();
   }
 
+  /**
+   * Reads a key, and writes the result of `change` unless the key was written in between; then it tries again. Keeps
+   * the key's expiry or lease. Resolves to the pair that is stored.
+   *
+   * Rejects with Conflict after `attemptsMax` attempts, with what `change` throws, or as `put` does.
+   */
+  update(key: BytesLike, change: Change, options?: UpdateOptions): Promise<KeyValuePair | undefined> {
+    return this.#updates.run(key, change, options);
+  }
+
+  /** A view that reads and writes values as JSON. A schema, such as one of Zod, validates each write and read. */
+  json<T = unknown, Input = T>(schema?: StandardSchema<Input, T>): JsonView<T, Input> {
+    return jsonView(this, schema);
+  }
+
   range(selector: KeySelector, options?: RangeOptions): Promise<RangeResult> {
     return this.#ranges.page(selector, options ?? {});
   }
@@ -279,8 +300,12 @@ export class FlotillaClient implements KeyValueClient {
    *
    * Rejects with Timeout after `timeoutMs`, with Aborted, or as `put` does.
    */
-  async lock(name: BytesLike, options: LockOptions = {}): Promise<Lock> {
-    return new HeldLock(await this.#locks.wait('lock', name, options));
+  lock(name: BytesLike, options?: LockOptions): Promise<Lock>;
+  /** Runs a callback under a lock, and releases the lock however the callback ends. Resolves to its result. */
+  lock<T>(name: BytesLike, callback: LockCallback<T>): Promise<T>;
+  lock<T>(name: BytesLike, options: LockOptions | undefined, callback: LockCallback<T>): Promise<T>;
+  lock<T>(name: BytesLike, second?: LockOptions | LockCallback<T>, third?: LockCallback<T>): Promise<Lock | T> {
+    return this.#locks.lock(name, second, third);
   }
 
   /** Takes a lock if it is free now; else resolves to undefined. */

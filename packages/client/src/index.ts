@@ -6,6 +6,7 @@ export { type ClientLimits, type ClientOptions, DEFAULT_CLIENT_LIMITS } from './
 export { FlotillaClient } from './flotilla-client.js';
 export type { BytesLike } from './data/arguments.js';
 export type { ClusterLayout, ExportOptions, GroupPage, GroupReplica } from './data/group-export.js';
+export type { JsonEntry, JsonView } from './data/json-view.js';
 export type { KeySelector } from './data/key-selector.js';
 export { KeyValuePair } from './data/key-value-pair.js';
 export type {
@@ -23,7 +24,9 @@ export type {
   TxnSpec,
 } from './data/requests.js';
 export type { DeleteResult, PutResult, RangeResult, TxnOpResult, TxnResult, WriteResult } from './data/results.js';
+export type { StandardSchema } from './data/standard-schema.js';
 export { compare, exists, missing, op, TxnBuilder } from './data/txn-builder.js';
+export type { UpdateOptions } from './data/update.js';
 export type { Lease, LeaseInfo, LeaseOptions, Leases } from './lease/lease-api.js';
 export type {
   Contender,

@@ -247,3 +247,15 @@ test('a client’s leases keep its keys alive, and operators can list and revoke
   await cluster.virtual.advance(TTL_MS + 1_000);
   expect(await cluster.settle(client.leases.keepAlive(alone.id))).toBe(0);
 });
+
+test('lock with a callback resolves to its result, and releases the lock however the callback ends', async () => {
+  const cluster = await start(20);
+  const client = await cluster.connect();
+  const holders = (): Promise<number> => client.contenders('job').then(({ length }) => length);
+  expect(await cluster.settle(client.lock('job', holders))).toBe(1);
+  const failing = client.lock('job', { ttlMs: 60_000 }, ({ name }) => Promise.reject(new RangeError(name)));
+  await expect(cluster.settle(failing)).rejects.toThrow(new RangeError('job'));
+  await expect(client.lock('job', {}, 5 as never)).rejects.toThrow('callback must be a function');
+  await expect(client.lock('job', holders as never, {} as never)).rejects.toThrow('options must come before');
+  expect(await cluster.settle(holders())).toBe(0);
+});

@@ -51,6 +51,8 @@ export interface ErrorDetails {
   Compacted: { readonly revision: number; readonly compactRevision: number };
   FutureRevision: { readonly revision: number; readonly currentRevision: number };
   TxnSpansVShards: { readonly first: number; readonly second: number };
+  Conflict: { readonly key: string; readonly attempts: number };
+  InvalidValue: { readonly key: string; readonly path: string; readonly reason: string };
   CursorInvalid: { readonly reason: string };
   Internal: { readonly reason: string };
 }
@@ -134,6 +136,8 @@ export const ERROR_SHAPES: { readonly [C in ErrorCode]: ErrorShape<C> } = {
   Compacted: { outcome: 'definite', details: { revision: 'number', compactRevision: 'number' } },
   FutureRevision: { outcome: 'definite', details: { revision: 'number', currentRevision: 'number' } },
   TxnSpansVShards: { outcome: 'definite', details: { first: 'number', second: 'number' } },
+  Conflict: { outcome: 'definite', details: { key: 'string', attempts: 'number' } },
+  InvalidValue: { outcome: 'definite', details: { key: 'string', path: 'string', reason: 'string' } },
   CursorInvalid: { outcome: 'definite', details: { reason: 'string' } },
   Internal: { outcome: 'unknown', details: { reason: 'string' } },
 };

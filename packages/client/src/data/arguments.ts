@@ -1,4 +1,5 @@
 import { utf8Encode } from '@flotilla/bytes';
+import { utf8Decode } from '@flotilla/bytes/internal';
 import type { Rule } from '@flotilla/errors';
 import { badArgument, DURATION, isBytes, type Rules, SIGNAL } from '@flotilla/errors/internal';
 import { checkKeyspace } from '@flotilla/kv/internal/protocol';
@@ -33,5 +34,17 @@ function isKeyspace(value: unknown): boolean {
     return true;
   } catch {
     return false;
+  }
+}
+
+/**
+ * Bytes as text. If they are not UTF-8, each byte above 127 becomes the lone surrogate U+DC00 + byte. No valid text has
+ * those, so different bytes always give different strings.
+ */
+export function losslessText(bytes: Uint8Array): string {
+  try {
+    return utf8Decode(bytes);
+  } catch {
+    return Array.from(bytes, (byte) => String.fromCharCode(byte < 0x80 ? byte : 0xdc00 + byte)).join('');
   }
 }

@@ -1,5 +1,12 @@
 import { utf8Decode } from '@flotilla/bytes/internal';
+import { invalidArgument } from '@flotilla/errors/internal';
 import type { KeyValue } from '@flotilla/kv/protocol';
+import { accepted, checkSchema, decodeJson } from './json-values.js';
+import type { StandardSchema } from './standard-schema.js';
+
+declare const btoa: (text: string) => string;
+
+type Inspect = (value: unknown, options: unknown) => string;
 
 /** A key with its value and revisions. */
 export class KeyValuePair implements KeyValue {
@@ -34,6 +41,44 @@ export class KeyValuePair implements KeyValue {
   keyText(): string {
     return utf8Decode(this.key);
   }
+
+  /**
+   * The value as JSON, validated by the schema if one is given. An asynchronous schema needs `client.json`.
+   *
+   * @throws {FlotillaError} InvalidValue
+   */
+  json<T = unknown>(schema?: StandardSchema<unknown, T>): T {
+    checkSchema(schema);
+    const value = decodeJson(this);
+    if (schema === undefined) return value as T;
+    const verdict = schema['~standard'].validate(value);
+    if (!('then' in verdict)) return accepted(this.key, verdict);
+    verdict.catch(() => undefined);
+    throw invalidArgument('schema', 'pair.json cannot wait for an asynchronous schema; use client.json(schema)');
+  }
+
+  /** For `JSON.stringify`: key and value as text, or as `keyBase64` and `valueBase64` if they are not UTF-8. */
+  toJSON(): Record<string, string | number> {
+    const { key, value, ...numbers }: KeyValue = this;
+    return { ...textField('key', key), ...textField('value', value), ...numbers };
+  }
+
+  static {
+    // `console.log` looks for this method on Node and Deno.
+    Object.defineProperty(this.prototype, Symbol.for('nodejs.util.inspect.custom'), {
+      value(this: KeyValuePair, _depth: number, options: object, inspect: Inspect): string {
+        return `KeyValuePair ${inspect(this.toJSON(), options)}`;
+      },
+    });
+  }
+}
+
+function textField(name: string, bytes: Uint8Array): Record<string, string> {
+  try {
+    return { [name]: utf8Decode(bytes) };
+  } catch {
+    return { [`${name}Base64`]: btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join('')) };
+  }
 }
 
 export function pairOf(kv: KeyValue | undefined): KeyValuePair | undefined {
@@ -43,16 +88,4 @@ export function pairOf(kv: KeyValue | undefined): KeyValuePair | undefined {
 /** Copies the bytes, so that a small value does not keep its whole frame in memory. */
 export function detachedPair(kv: KeyValue): KeyValuePair {
   return new KeyValuePair({ ...kv, key: kv.key.slice(), value: kv.value.slice() });
-}
-
-/**
- * Bytes as text. If they are not UTF-8, each byte above 127 becomes the lone surrogate U+DC00 + byte. No valid text has
- * those, so different bytes always give different strings.
- */
-export function losslessText(bytes: Uint8Array): string {
-  try {
-    return utf8Decode(bytes);
-  } catch {
-    return Array.from(bytes, (byte) => String.fromCharCode(byte < 0x80 ? byte : 0xdc00 + byte)).join('');
-  }
 }

@@ -65,6 +65,12 @@ const RANGE_REFUSES = [PLACE, BOUNDS, PAGE, ORDER, HISTORY];
 const READ: Rules = { ...KEY_CALL_RULES, consistency: CONSISTENCY, keysOnly: FLAG };
 
 export const PUT_RULES: CallRules = callRules('put', { ...CALL_RULES, ...PUT }, ...PUT_REFUSES);
+export const UPDATE_RULES: CallRules = callRules(
+  'update',
+  { ...KEY_CALL_RULES, attemptsMax: POSITIVE },
+  ...PUT_REFUSES,
+  '.*(attempt|retr[yi]|tries).*|default.*|initial.*',
+);
 export const GET_RULES: CallRules = callRules('get', { ...READ, revision: WHOLE }, PLACE, BOUNDS, HISTORY, 'default.*');
 export const DELETE_RULES: CallRules = callRules('delete', { ...CALL_RULES, ...DELETE }, ...DELETE_REFUSES);
 export const RANGE_RULES: CallRules = callRules('range', { ...READ, ...RANGE, cursor: TEXT }, ...RANGE_REFUSES);

@@ -1,4 +1,5 @@
-import type { BytesLike } from './arguments.js';
+import { type BytesLike, bytesOf } from './arguments.js';
+import { encodeJson } from './json-values.js';
 import type { KeySelector } from './key-selector.js';
 import type { CompareSpec, KeyCallOptions, Relation, TxnOpSpec, TxnSpec } from './requests.js';
 import type { TxnResult } from './results.js';
@@ -11,6 +12,8 @@ type OptionsOf<K extends TxnOpSpec['kind']> = Extract<TxnOpSpec, { kind: K }> ex
 export const op: {
   /** Writes a key. */
   put(key: BytesLike, value: BytesLike, options?: OptionsOf<'put'>): TxnOpSpec;
+  /** Writes a key with a value as JSON. @throws {FlotillaError} InvalidValue */
+  putJson(key: BytesLike, value: unknown, options?: OptionsOf<'put'>): TxnOpSpec;
   /** Reads a key or a range. */
   get(selector: KeySelector, options?: OptionsOf<'range'>): TxnOpSpec;
   /** Deletes a key or a range. */
@@ -19,6 +22,7 @@ export const op: {
   txn(txn: TxnSpec): TxnOpSpec;
 } = {
   put: (key, value, options) => checked({ kind: 'put', key, value, ...(options === undefined ? {} : { options }) }),
+  putJson: (key, value, options) => op.put(key, encodeJson(bytesOf(key, 'key'), value), options),
   get: (selector, options) => checked({ kind: 'range', selector, ...(options === undefined ? {} : { options }) }),
   delete: (selector, options) => checked({ kind: 'delete', selector, ...(options === undefined ? {} : { options }) }),
   txn: (txn) => checked({ kind: 'txn', txn }),

@@ -39,6 +39,9 @@ export interface Lock extends AsyncDisposable {
   release(): Promise<void>;
 }
 
+/** Work that runs under a lock. */
+export type LockCallback<T> = (lock: Lock) => T | Promise<T>;
+
 /** The leader of an election. */
 export interface Leader {
   /** The value that the leader published, as text. If that is not UTF-8, use `bytes`. */

@@ -2,8 +2,7 @@ import { utf8Encode } from '@flotilla/bytes';
 import { badArgument } from '@flotilla/errors/internal';
 import { KEY_BYTES_MAX, type KeyRange, type RangeOperation, rangeOperation } from '@flotilla/kv/protocol';
 import { limitExceeded, prefixRange } from '@flotilla/kv/internal/protocol';
-import { type BytesLike, bytesOf } from '../data/arguments.js';
-import { losslessText } from '../data/key-value-pair.js';
+import { type BytesLike, bytesOf, losslessText } from '../data/arguments.js';
 
 /** Locks and elections have separate names. */
 export type QueueKind = 'lock' | 'elect';

@@ -1,3 +1,4 @@
+import { badArgument, check, FUNCTION } from '@flotilla/errors/internal';
 import { type Compare, type KeyValue, putOperation, rangeOperation } from '@flotilla/kv/protocol';
 import type { Coordination } from '../coordination.js';
 import { type BytesLike, bytesOf } from '../data/arguments.js';
@@ -5,7 +6,8 @@ import type { CallOptions } from '../data/requests.js';
 import { checkLeaseOptions, TTL_MS_DEFAULT } from '../lease/client-leases.js';
 import { type HeldLease, KEY_GONE, momentOf } from '../lease/held-lease.js';
 import { DONE, linkedAbort, pause } from '../request/long-calls.js';
-import type { LockOptions } from './lock-api.js';
+import { HeldLock } from './held-lock.js';
+import type { Lock, LockCallback, LockOptions } from './lock-api.js';
 import { LockKeys, type QueueKind } from './lock-keys.js';
 import { WaiterLimit } from './waiter-limit.js';
 
@@ -49,6 +51,21 @@ export class LockQueue {
 
   constructor(parts: Coordination) {
     this.#parts = parts;
+  }
+
+  /** Takes a lock. With a callback, holds it only while that runs. */
+  async lock<T>(name: BytesLike, second?: LockOptions | LockCallback<T>, third?: LockCallback<T>): Promise<Lock | T> {
+    const isShort = typeof second === 'function';
+    if (isShort && third !== undefined) throw badArgument('options', 'come before the callback', second);
+    const [options = {}, callback] = isShort ? [undefined, second] : [second, third];
+    if (callback !== undefined) check('callback', callback, FUNCTION);
+    const lock = new HeldLock(await this.wait('lock', name, options));
+    if (callback === undefined) return lock;
+    try {
+      return await callback(lock);
+    } finally {
+      await lock.release();
+    }
   }
 
   /** Takes the lock if it is free now. */

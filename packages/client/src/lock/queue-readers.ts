@@ -4,8 +4,8 @@ import { checkOptionNames, checkOptions, FLAG, type Rules } from '@flotilla/erro
 import type { KeyValueClient } from '../client-api.js';
 import { clientClosed } from '../client-errors.js';
 import type { Coordination } from '../coordination.js';
-import { type BytesLike, KEY_CALL_RULES } from '../data/arguments.js';
-import { type KeyValuePair, losslessText } from '../data/key-value-pair.js';
+import { type BytesLike, KEY_CALL_RULES, losslessText } from '../data/arguments.js';
+import type { KeyValuePair } from '../data/key-value-pair.js';
 import type { KeyCallOptions } from '../data/requests.js';
 import type { Contender, ContendersOptions, Leader } from './lock-api.js';
 import { LockKeys } from './lock-keys.js';

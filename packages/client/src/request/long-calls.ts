@@ -37,6 +37,14 @@ export function pause(runtime: Runtime, ms: number, signal: AbortSignal): Promis
   return delay(runtime, ms, signal).catch(() => undefined);
 }
 
+/** Settles as the promise does, or rejects with the signal's reason if that aborts first. */
+export function untilAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
+  return new Promise((resolve, reject) => {
+    if (signal.aborted) reject(signal.reason);
+    void promise.then(resolve, reject).finally(onAbort(signal, () => reject(signal.reason)));
+  });
+}
+
 /** Runs calls that consist of several requests. They end with Shutdown as soon as the client begins to close. */
 export class LongCalls {
   readonly #context: ClientContext;

@@ -4,7 +4,7 @@ import { prefixRange } from '@flotilla/kv/internal/protocol';
 import { onAbort } from '@flotilla/runtime';
 import type { ClientContext } from '../cluster-view/cluster-view.js';
 import type { Destination } from '../data/call.js';
-import { losslessText } from '../data/key-value-pair.js';
+import { losslessText } from '../data/arguments.js';
 import { spreadOf, wholeGroup } from '../data/spread.js';
 import type { LeaseCalls } from '../lease/lease-calls.js';
 import type { LongCalls } from '../request/long-calls.js';

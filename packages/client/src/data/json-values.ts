@@ -1,0 +1,89 @@
+import { utf8Decode } from '@flotilla/bytes/internal';
+import { FlotillaError } from '@flotilla/errors';
+import { badArgument, shown } from '@flotilla/errors/internal';
+import type { KeyValue } from '@flotilla/kv/protocol';
+import { type BytesLike, losslessText } from './arguments.js';
+import type { StandardSchema, Verdict } from './standard-schema.js';
+
+/** How many of a schema's issues an error message lists. Its `cause` has all of them. */
+const ISSUES_SHOWN_MAX = 3;
+
+/** @throws {FlotillaError} InvalidArgument */
+export function checkSchema(schema: StandardSchema<unknown, unknown> | undefined): void {
+  if (schema === undefined || typeof (schema as StandardSchema | null)?.['~standard']?.validate === 'function') return;
+  throw badArgument('schema', 'be a Standard Schema, such as one of Zod or Valibot', schema);
+}
+
+/**
+ * Like `JSON.stringify`, but refuses what that would drop or change.
+ *
+ * @param takesDates A schema decides what becomes of a date's text
+ * @throws {FlotillaError} InvalidValue
+ */
+export function encodeJson(key: BytesLike, root: unknown, takesDates: boolean = false): string {
+  const parents: unknown[] = [];
+  const path: PropertyKey[] = [];
+  return JSON.stringify(root, function (this: Readonly<Record<string, unknown>>, name, value: unknown) {
+    while (parents.length > 0 && parents.at(-1) !== this) parents.pop();
+    path.length = Math.max(0, parents.length - 1);
+    if (parents.length > 0) path.push(Array.isArray(this) ? Number(name) : name);
+    // `value` is the result of `toJSON`, which hides a Buffer or a Date.
+    const flaw = parents.includes(value) ? 'a cycle' : (flawOf(this[name], takesDates) ?? flawOf(value, takesDates));
+    if (flaw !== undefined) throw invalidValue(key, 'was not written', [{ path, message: `JSON cannot hold ${flaw}` }]);
+    parents.push(value);
+    return value;
+  });
+}
+
+function flawOf(value: unknown, takesDates: boolean): string | undefined {
+  if (value === null || typeof value === 'string' || typeof value === 'boolean') return undefined;
+  if (typeof value === 'bigint') return 'a bigint';
+  if (typeof value !== 'object') return Number.isFinite(value) ? undefined : shown(value);
+  const kind = Object.prototype.toString.call(value).slice(8, -1);
+  if (kind !== 'Date') return kind === 'Object' || kind === 'Array' ? undefined : shown(value);
+  if (Number.isNaN(Number(value))) return 'an invalid Date';
+  return takesDates ? undefined : 'a Date: store a number or text, or use a schema that converts it';
+}
+
+/** @throws {FlotillaError} InvalidValue */
+export function decodeJson({ key, value }: KeyValue): unknown {
+  try {
+    return JSON.parse(utf8Decode(value));
+  } catch (cause) {
+    const message = value.length === 0 ? 'it is empty' : `it is ${shown(losslessText(value))}`;
+    throw invalidValue(key, 'is not JSON', [{ message }], cause);
+  }
+}
+
+/** The value that a schema has accepted. @throws {FlotillaError} InvalidValue */
+export function accepted<T>(key: BytesLike, verdict: Verdict<T>, problem: string = 'does not match the schema'): T {
+  if (verdict.issues === undefined) return verdict.value;
+  throw invalidValue(key, problem, verdict.issues, verdict.issues);
+}
+
+function invalidValue(
+  given: BytesLike,
+  problem: string,
+  issues: NonNullable<Verdict<never>['issues']>,
+  cause?: unknown,
+): FlotillaError<'InvalidValue'> {
+  const key = typeof given === 'string' ? given : losslessText(given);
+  // The lists of some libraries are subclasses of Array, whose own `map` fails.
+  const found = Array.from(issues, ({ path = [], message }) => ({
+    path: Array.from(path, (step) => stepText(typeof step === 'object' ? step.key : step))
+      .join('')
+      .replace(/^\./, ''),
+    reason: message,
+  }));
+  const listed = found.slice(0, ISSUES_SHOWN_MAX).map(({ path, reason }) => (path ? `at ${path}: ${reason}` : reason));
+  if (found.length > listed.length) listed.push(`and ${found.length - listed.length} more`);
+  return new FlotillaError('InvalidValue', {
+    message: `the value of ${JSON.stringify(key)} ${problem}: ${listed.join('; ')}`,
+    details: { key, path: '', reason: problem, ...found[0] },
+    cause,
+  });
+}
+
+function stepText(step: PropertyKey): string {
+  return typeof step === 'string' && /^[A-Z_$][\w$]*$/i.test(step) ? `.${step}` : `[${shown(step)}]`;
+}

@@ -1,0 +1,192 @@
+import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { check, FUNCTION, invalidArgument, timedOut } from '@flotilla/errors/internal';
+import { delay } from '@flotilla/runtime';
+import { clientOverloaded, withOutcome } from '../client-errors.js';
+import type { ClientContext } from '../cluster-view/cluster-view.js';
+import { type Backoff, backoffMs } from '../connection/backoff.js';
+import type { Coordination } from '../coordination.js';
+import { untilAborted } from '../request/long-calls.js';
+import { type BytesLike, bytesOf, losslessText } from './arguments.js';
+import { detachedPair, KeyValuePair } from './key-value-pair.js';
+import { checkCall, UPDATE_RULES } from './option-rules.js';
+import type { KeyCallOptions, PutOptions } from './requests.js';
+
+const ATTEMPTS_MAX_DEFAULT = 100;
+const BACKOFF: Backoff = { firstMs: 5, maxMs: 250 };
+
+/**
+ * Computes the new value of a key from its present state, which is undefined if the key is missing. Returns undefined
+ * to leave the key alone. It runs again after a conflict, so it should have no side effects.
+ */
+export type Change<Present = KeyValuePair, Next = BytesLike> = (
+  present: Present | undefined,
+) => Next | undefined | Promise<Next | undefined>;
+
+/** Options for `update`. A `timeoutMs` limits the whole call; the client's default limits each step. */
+export interface UpdateOptions extends KeyCallOptions {
+  /** How often `change` may run before the call rejects with Conflict (default 100). */
+  readonly attemptsMax?: number;
+}
+
+/** One call of `update`. */
+interface Update {
+  readonly key: Uint8Array;
+  readonly change: Change;
+  /** With a signal that also aborts at the deadline, and when the client closes. */
+  readonly options: UpdateOptions & { readonly signal: AbortSignal };
+  mayBeApplied: boolean;
+}
+
+/** The calls of this client on one key. */
+interface Queue {
+  /** Resolves when all of them have had their turn. */
+  drained: Promise<unknown>;
+  size: number;
+  /** When the cluster last answered one of them. */
+  movedAt: number;
+  /** The synchronous part of a `change` is running. */
+  isChanging: boolean;
+}
+
+/** Runs read-modify-write calls. Those on one key take turns, so they conflict only with other writers. */
+export class Updates {
+  readonly #parts: Coordination;
+  readonly #context: ClientContext;
+  readonly #queues = new Map<string, Queue>();
+  #pending = 0;
+
+  constructor(parts: Coordination, context: ClientContext) {
+    this.#parts = parts;
+    this.#context = context;
+  }
+
+  async run(given: BytesLike, change: Change, options: UpdateOptions = {}): Promise<KeyValuePair | undefined> {
+    checkCall(options, UPDATE_RULES);
+    check('change', change, FUNCTION);
+    const key = Uint8Array.from(bytesOf(given, 'key'));
+    let update: Update | undefined;
+    try {
+      return await this.#parts.long.wait(
+        'update',
+        options,
+        (signal) => this.#inTurn((update = { key, change, options: { ...options, signal }, mayBeApplied: false })),
+        () => this.#parts.outage(options.keyspace ?? 0, key),
+      );
+    } catch (error) {
+      throw update?.mayBeApplied === true && isFlotillaError(error) ? withOutcome(error, 'unknown') : error;
+    }
+  }
+
+  async #inTurn(update: Update): Promise<KeyValuePair | undefined> {
+    const { pendingRequestsMax } = this.#context.settings.limits;
+    if (this.#pending >= pendingRequestsMax) throw clientOverloaded('pending updates', pendingRequestsMax);
+    const id = `${update.options.keyspace ?? 0} ${losslessText(update.key)}`;
+    const queue = this.#queues.get(id) ?? { drained: Promise.resolve(), size: 0, movedAt: 0, isChanging: false };
+    if (queue.isChanging) {
+      throw invalidArgument('change', `change must not update its own key ${quoted(update)}; return the new value`);
+    }
+    const { promise: done, resolve } = Promise.withResolvers<void>();
+    const turn = queue.drained;
+    queue.drained = turn.then(() => done);
+    this.#queues.set(id, queue);
+    this.#pending++;
+    try {
+      if (queue.size++ > 0) await this.#waitFor(turn, queue, update);
+      return await this.#attempts(update, queue);
+    } finally {
+      resolve();
+      this.#pending--;
+      if (--queue.size === 0) this.#queues.delete(id);
+    }
+  }
+
+  /** Without a `timeoutMs`, a call waits as long as the queue moves. */
+  async #waitFor(turn: Promise<unknown>, queue: Queue, update: Update): Promise<void> {
+    const { runtime, settings } = this.#context;
+    const { signal, timeoutMs, keyspace = 0 } = update.options;
+    if (timeoutMs !== undefined) return void (await untilAborted(turn, signal));
+    const ms = settings.requestTimeoutMs;
+    const stalled = Promise.withResolvers<never>();
+    const checkProgress = (): void => {
+      const leftMs = queue.movedAt + ms - runtime.now();
+      if (leftMs >= 1) return void (timer = runtime.setTimer(leftMs, checkProgress));
+      const cause = this.#parts.outage(keyspace, update.key);
+      const why = cause?.message ?? 'the cluster or its change is slow, or its change waits for this update';
+      const message = `an earlier update of ${quoted(update)} made no progress for ${ms} ms: ${why}`;
+      stalled.reject(timedOut('update', ms, { message, outcome: 'definite', cause }));
+    };
+    let timer = runtime.setTimer(ms, checkProgress);
+    await untilAborted(Promise.race([turn, stalled.promise]), signal).finally(() => timer.cancel());
+  }
+
+  async #attempts(update: Update, queue: Queue): Promise<KeyValuePair | undefined> {
+    const { runtime } = this.#context;
+    const { attemptsMax = ATTEMPTS_MAX_DEFAULT, ...call } = update.options;
+    const { signal } = call;
+    let pair: KeyValuePair | undefined;
+    for (let attempt = 1; attempt <= attemptsMax; attempt++) {
+      // Every second attempt starts at once, from the pair that the conflict returned. That is quicker than the read
+      // and write of the winner's next call, so a client with a long queue does not starve the others.
+      if (attempt % 2 === 1) {
+        if (attempt > 1) await delay(runtime, backoffMs(runtime, BACKOFF, (attempt - 1) / 2), signal);
+        pair = await this.#parts.client.get(update.key, call);
+      }
+      queue.movedAt = runtime.now();
+      const value = await untilAborted(runChange(update.change, pair, queue), signal);
+      if (value === undefined) return pair;
+      const written = await this.#write(update, pair, bytesOf(value, 'the result of change'));
+      queue.movedAt = runtime.now();
+      if (written.succeeded) return written.pair;
+      pair = written.pair;
+    }
+    throw new FlotillaError('Conflict', {
+      message:
+        `others wrote ${quoted(update)} during each of ${attemptsMax} attempts to update it; nothing was written. ` +
+        'Raise attemptsMax, or use add or a lock',
+      details: { key: losslessText(update.key), attempts: attemptsMax },
+    });
+  }
+
+  /** Writes unless the key has changed. Either way, the result has the pair that is stored now. */
+  async #write(
+    update: Update,
+    before: KeyValuePair | undefined,
+    value: Uint8Array,
+  ): Promise<{ readonly succeeded: boolean; readonly pair: KeyValuePair | undefined }> {
+    const { key, options } = update;
+    const { attemptsMax: _, ...call } = options;
+    const lifetime: PutOptions = { lease: before?.lease ?? 0 };
+    try {
+      const { succeeded, revision, results } = await this.#parts.client.txn(
+        {
+          compares: [{ key, target: 'mod', relation: '=', operand: before?.modRevision ?? 0 }],
+          success: [{ kind: 'put', key, value, options: lifetime }],
+          failure: [{ kind: 'range', selector: key }],
+        },
+        call,
+      );
+      const [found] = results[0]?.kind === 'range' ? results[0].kvs : [];
+      if (!succeeded) return { succeeded, pair: found && detachedPair(found) };
+      const { createRevision = revision, version = 0 } = before ?? {};
+      const lease = lifetime.lease ?? 0;
+      const pair = new KeyValuePair({ key, value, createRevision, modRevision: revision, version: version + 1, lease });
+      return { succeeded, pair };
+    } catch (error) {
+      update.mayBeApplied = isFlotillaError(error) && error.outcome === 'unknown';
+      throw error;
+    }
+  }
+}
+
+async function runChange(change: Change, pair: KeyValuePair | undefined, queue: Queue): Promise<BytesLike | undefined> {
+  queue.isChanging = true;
+  try {
+    return change(pair);
+  } finally {
+    queue.isChanging = false;
+  }
+}
+
+function quoted({ key }: Update): string {
+  return JSON.stringify(losslessText(key));
+}

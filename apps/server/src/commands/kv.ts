@@ -1,25 +1,14 @@
-import { readFile } from 'node:fs/promises';
-import { buffer } from 'node:stream/consumers';
-import { invalidArgument } from '@flotilla/errors/internal';
 import type { Command } from 'commander';
 import { commandGroup } from '../cli/command-options.js';
-import { interruption, withClient } from '../cli/connection.js';
+import { withClient } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';
 import { NotFound } from '../errors/exit-code.js';
-import { linesOf, pairJson, prevJson, textOf } from '../output/bytes-text.js';
+import { linesOf, pairJson, textOf } from '../output/bytes-text.js';
 import { json, line, printResult, stdoutDrained } from '../output/print.js';
-import {
-  bytesArgument,
-  keyCommand,
-  type KvOptions,
-  type KvRangeOptions,
-  type KvReadOptions,
-  rangeCommand,
-  readCommand,
-  selectorOf,
-} from './kv-options.js';
+import { bytesArgument, type KvReadOptions, readCommand, selectorOf } from './kv-options.js';
 import { kvTxnCommand } from './kv-txn.js';
 import { kvWatchCommand } from './kv-watch.js';
+import { kvDeleteCommand, kvPutCommand } from './kv-write.js';
 
 /** `flotilla kv`: keys and values. */
 export function kvCommand(): Command {
@@ -31,48 +20,6 @@ export function kvCommand(): Command {
     kvTxnCommand(),
     kvWatchCommand(),
   ]);
-}
-
-interface PutOptions extends KvOptions {
-  readonly prevKv?: boolean;
-  readonly file?: string;
-}
-
-const STANDARD_INPUT = '-';
-
-/** `flotilla kv put KEY VALUE`; the value may come from standard input or a file, byte for byte. */
-function kvPutCommand(): Command {
-  return keyCommand('put', 'write a key')
-    .argument('<key>')
-    .argument('[value]', 'or - to read it from standard input')
-    .option('--file <path>', 'read the value from a file, byte for byte')
-    .option('--prev-kv', 'print the previous value')
-    .addHelpText('after', '\nA value that begins with a dash goes after --, as in: flotilla kv put flags -- --verbose')
-    .action(async (key: string, value: string | undefined, options: PutOptions) => {
-      const name = bytesArgument(key, options);
-      const bytes = await valueOf(value, options);
-      const { group, revision, prevKv } = await withClient(options, (client) =>
-        client.put(name, bytes, { keyspace: options.keyspace, prevKv: options.prevKv ?? false }),
-      );
-      const before = prevKv === undefined ? [] : [`before: ${textOf(prevKv.value)}`];
-      printResult(options, { group, revision, ...prevJson(prevKv) }, [
-        `OK (revision ${revision} of group ${group})`,
-        ...before,
-      ]);
-    });
-}
-
-async function valueOf(value: string | undefined, options: PutOptions): Promise<string | Uint8Array> {
-  const { file } = options;
-  if ((value === undefined) === (file === undefined)) {
-    throw invalidArgument('value', 'give one value: as an argument, - for standard input, or with --file');
-  }
-  if (file !== undefined) {
-    return await readFile(file).catch((cause: unknown) => {
-      throw invalidArgument('file', `${file} cannot be read: ${(cause as Error).message}`);
-    });
-  }
-  return value === STANDARD_INPUT || value === undefined ? await buffer(process.stdin) : bytesArgument(value, options);
 }
 
 interface GetOptions extends KvReadOptions {
@@ -98,21 +45,6 @@ function kvGetCommand(): Command {
         process.stdout.write(process.stdout.isTTY && !raw ? linesOf(pair.value) : pair.value);
         if (!raw) process.stdout.write('\n');
       }
-    });
-}
-
-function kvDeleteCommand(): Command {
-  return rangeCommand('del', 'delete a key or a range; says how many keys existed', 'deletes')
-    .option('--prev-kv', 'print the previous values')
-    .action(async (key: string | undefined, end: string | undefined, options: KvRangeOptions) => {
-      const selector = selectorOf({ ...options, key, end });
-      const { deleted, prevKvs } = await withClient(options, async (client) => {
-        const { keyspace, prevKv = false } = options;
-        return await client.delete(selector, { keyspace, prevKv, signal: interruption() });
-      });
-      const previous = prevKvs.map(pairJson);
-      const lines = [`deleted ${deleted}`, ...previous.map((pair) => JSON.stringify(pair))];
-      printResult(options, options.prevKv === true ? { deleted, prevKvs: previous } : { deleted }, lines);
     });
 }
 

@@ -32,9 +32,12 @@ export interface KeyValueClient extends AsyncDisposable {
    * call fails after a part, its outcome is `unknown`, and `details.deleted` of the error counts that part.
    */
   delete(selector: KeySelector, options?: DeleteOptions): Promise<DeleteResult>;
-  /** Reads one sorted page of a range, across all groups. */
+  /** Reads one sorted page of a range, across all groups. They are read at different moments, unless `atomic` is set. */
   range(selector: KeySelector, options?: RangeOptions): Promise<RangeResult>;
-  /** Iterates over a range in key order, across all groups and with bounded memory. */
+  /**
+   * Iterates over a range in key order, across all groups and with bounded memory. The groups are read at different
+   * moments, unless `atomic` is set.
+   */
   scan(selector: KeySelector, options?: ScanOptions): AsyncIterable<KeyValuePair>;
   /** Begins a transaction. */
   txn(): TxnBuilder;

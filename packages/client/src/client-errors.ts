@@ -2,6 +2,7 @@ import { FlotillaError, type Outcome } from '@flotilla/errors';
 import {
   aborted,
   connectionClosed,
+  invalidArgument,
   notReady,
   shutdown,
   timedOut,
@@ -48,6 +49,14 @@ export function notMapped(vshard: number): FlotillaError<'VShardNotMapped'> {
     message: `no known group serves ${what}`,
     details: { vshard },
   });
+}
+
+/** A numbered keyspace, or a compaction, names a group that the cluster does not have. */
+export function noSuchGroup(group: number, groups: readonly number[]): FlotillaError {
+  const message =
+    `there is no group ${group}; the highest is ${groups.at(-1)}. A numbered keyspace lives in the group that its ` +
+    "lowest 20 bits name. Use a named keyspace, whose group is chosen for you: client.keyspace('orders'), or --keyspace orders";
+  return invalidArgument('keyspace', `there is no group ${group}`, { message });
 }
 
 export function noReplica(group: number): FlotillaError {

@@ -108,8 +108,9 @@ export class FlotillaClient implements KeyValueClient {
     this.#admin = new FlotillaAdmin({ ...settings, links, runtime, endpoints, addresses: () => view.addresses() });
     this.#caller = new Caller(engine, runtime, settings.requestTimeoutMs);
     COMMAND_CALLERS.set(this, this.#caller);
-    this.#ranges = new RangeReader(view, this.#caller);
     this.#coordination = new Coordination(this, parts, this.#caller, engine);
+    const { long, outage } = this.#coordination;
+    this.#ranges = new RangeReader({ ...parts, caller: this.#caller, long, outage: () => outage(0) });
     this.#locks = new LockQueue(this.#coordination);
     this.#leases = new ClientLeases(this.#coordination.calls);
     this.#updates = new Updates(this.#coordination, parts);
@@ -334,7 +335,10 @@ export class FlotillaClient implements KeyValueClient {
     return KeptRegistration.start(this.#coordination, key, value, options);
   }
 
-  /** Follows a range of keys, such as registered services. Yields all its pairs, and again after each change. */
+  /**
+   * Follows a range of keys, such as registered services. Yields all its pairs, and again after each change. The groups
+   * report their changes independently, so pairs of several groups may be from different moments.
+   */
   follow(selector: KeySelector, options: KeyCallOptions = {}): LiveView {
     return new LivePairs(this.#coordination, selector, options);
   }

@@ -54,6 +54,7 @@ const MEANINGS: Readonly<Record<ErrorCode, string>> = {
   Conflict: 'Others wrote the key during every attempt to update it.',
   InvalidValue: 'A value is not JSON, or does not match its schema.',
   CursorInvalid: 'The cursor is damaged, or belongs to a different range.',
+  Contended: 'Other writers changed the keys during every attempt.',
   Internal: 'A bug, or an error code from a newer version.',
 };
 

@@ -55,6 +55,7 @@ interface ScanOptions extends KvReadOptions {
   readonly keysOnly?: boolean;
   readonly countOnly?: boolean;
   readonly reverse?: boolean;
+  readonly atomic?: boolean;
 }
 
 /** `flotilla kv scan [PREFIX]`: pairs in order of keys, of all groups. */
@@ -67,15 +68,16 @@ function kvScanCommand(): Command {
     .option('--keys-only', 'without values')
     .option('--count-only', 'print only the number of keys')
     .option('--reverse', 'from the last key to the first')
+    .option('--atomic', 'as the keys were at one moment; without it, each group is read at its own moment')
     .action(async (prefix: string | undefined, options: ScanOptions) => {
       await withClient(options, async (client) => {
-        const { keyspace, consistency } = options;
+        const { keyspace, consistency, atomic = false } = options;
         // --end alone scans from the lowest possible key. Without any selector, all keys are scanned.
         const lowest = options.base64 === true ? 'AA==' : '\0';
         const { from = options.end === undefined ? undefined : lowest } = options;
         const selector = selectorOf({ ...options, from, prefix: from === undefined ? (prefix ?? '') : prefix });
         if (options.countOnly === true) {
-          const { count } = await client.range(selector, { keyspace, consistency, countOnly: true });
+          const { count } = await client.range(selector, { keyspace, consistency, atomic, countOnly: true });
           printResult(options, { count }, [String(count)]);
           return;
         }
@@ -84,6 +86,7 @@ function kvScanCommand(): Command {
         const scan = client.scan(selector, {
           keyspace,
           consistency,
+          atomic,
           keysOnly,
           sortOrder: options.reverse === true ? 'descend' : 'ascend',
         });

@@ -5,6 +5,7 @@ import { decodeReply } from '@flotilla/kv/internal/protocol';
 import { type ClusterTopology, groupOfVshard, type NodeInfo, type RoutingTable } from '@flotilla/routing';
 import { childrenOf } from '@flotilla/routing/internal';
 import { type Runtime, type Timer, withDeadline } from '@flotilla/runtime';
+import { noSuchGroup } from '../client-errors.js';
 import type { ClientSettings } from '../client-options.js';
 import { adoptCluster } from '../connection/client-handshake.js';
 import type { NodeLink } from '../connection/node-link.js';
@@ -68,6 +69,9 @@ export class ClusterView {
   #refreshes = 0;
   #learnedAt = -Infinity;
   #idleTimer: Timer | undefined;
+  /** The last round of `#askAll`, and the one that has not begun yet. */
+  #lastRound = Promise.resolve(false);
+  #nextRound: Promise<boolean> | undefined;
 
   constructor(options: ClusterViewOptions) {
     this.#options = options;
@@ -96,6 +100,29 @@ export class ClusterView {
     const owners = new Set(this.#map?.routing.vshards);
     owners.delete(0);
     return [...owners].sort((a, b) => a - b);
+  }
+
+  hasGroup(group: number): boolean {
+    return this.#map?.routing.groups.has(group) === true;
+  }
+
+  /**
+   * The error if a group does not exist. Undefined if it does, or no node answers. A split may just have made it, so
+   * only maps that are fetched after this call count.
+   */
+  async missingGroup(group: number): Promise<FlotillaError | undefined> {
+    this.#nextRound ??= this.#lastRound = this.#lastRound.then(() => this.#askAll());
+    return (await this.#nextRound) && !this.hasGroup(group) ? noSuchGroup(group, this.dataGroups()) : undefined;
+  }
+
+  /** Fetches the maps of the voters of group 0, whose leader has the newest, and of the connected nodes. */
+  async #askAll(): Promise<boolean> {
+    this.#nextRound = undefined;
+    const voters = this.routing?.groups.get(0)?.voters.flatMap((node) => this.linkOf(node) ?? []) ?? [];
+    const asked = [...new Set([...voters, ...this.#options.links.open()])].map(async (link) =>
+      this.learn(await this.fetch(link, undefined, PROBE_MS)),
+    );
+    return (await Promise.allSettled(asked)).some(({ status }) => status === 'fulfilled');
   }
 
   /** The groups that were split from a group, oldest first. */
@@ -284,11 +311,10 @@ export class ClusterView {
   }
 
   /** Fetches one node's map. Rejects with NotReady if the node has not joined a cluster yet. */
-  async fetch(link: NodeLink, signal?: AbortSignal): Promise<ClusterMap> {
-    const { runtime, attemptTimeoutMs } = this.#options;
-    const message = `${link.address} did not answer within ${attemptTimeoutMs} ms`;
-    const expired = (): FlotillaError => timedOut('map', attemptTimeoutMs, { message, outcome: 'definite' });
-    const reply = await withDeadline(runtime, { ms: attemptTimeoutMs, signal, expired }, (inner) =>
+  async fetch(link: NodeLink, signal?: AbortSignal, ms: number = this.#options.attemptTimeoutMs): Promise<ClusterMap> {
+    const message = `${link.address} did not answer within ${ms} ms`;
+    const expired = (): FlotillaError => timedOut('map', ms, { message, outcome: 'definite' });
+    const reply = await withDeadline(this.#options.runtime, { ms, signal, expired }, (inner) =>
       link.request(encodeMapRequest(), inner),
     );
     const map = decodeClusterMap(decodeReply(reply));

@@ -61,7 +61,7 @@ const RANGE: Rules = {
   minCreateRevision: WHOLE,
   maxCreateRevision: WHOLE,
 };
-const RANGE_REFUSES = [PLACE, BOUNDS, PAGE, ORDER, HISTORY];
+const RANGE_REFUSES = [PLACE, BOUNDS, PAGE, ORDER, HISTORY, 'atomic.*|snapshot|consistent|isolat.*'];
 const READ: Rules = { ...KEY_CALL_RULES, consistency: CONSISTENCY, keysOnly: FLAG };
 
 export const PUT_RULES: CallRules = callRules('put', { ...CALL_RULES, ...PUT }, ...PUT_REFUSES);
@@ -73,10 +73,14 @@ export const UPDATE_RULES: CallRules = callRules(
 );
 export const GET_RULES: CallRules = callRules('get', { ...READ, revision: WHOLE }, PLACE, BOUNDS, HISTORY, 'default.*');
 export const DELETE_RULES: CallRules = callRules('delete', { ...CALL_RULES, ...DELETE }, ...DELETE_REFUSES);
-export const RANGE_RULES: CallRules = callRules('range', { ...READ, ...RANGE, cursor: TEXT }, ...RANGE_REFUSES);
+export const RANGE_RULES: CallRules = callRules(
+  'range',
+  { ...READ, ...RANGE, cursor: TEXT, atomic: FLAG },
+  ...RANGE_REFUSES,
+);
 export const SCAN_RULES: CallRules = callRules(
   'scan',
-  { ...READ, sortTarget: oneOf('key'), sortOrder: SORT_ORDER, cursor: TEXT, bufferedPairsMax: POSITIVE },
+  { ...READ, sortTarget: oneOf('key'), sortOrder: SORT_ORDER, cursor: TEXT, bufferedPairsMax: POSITIVE, atomic: FLAG },
   ...RANGE_REFUSES,
 );
 export const WATCH_RULES: CallRules = callRules(

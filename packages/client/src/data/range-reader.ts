@@ -9,6 +9,7 @@ import { rangeOperationOf } from './commands.js';
 import { mergeRanges, pairOrder } from './group-merge.js';
 import { KeyValuePair } from './key-value-pair.js';
 import { type KeySelector, rangeOf } from './key-selector.js';
+import { atOneMoment, type OneMomentParts, type Revisions } from './one-moment.js';
 import { checkCall, RANGE_RULES, SCAN_RULES } from './option-rules.js';
 import type { RangeOptions, ScanOptions } from './requests.js';
 import type { RangeResult } from './results.js';
@@ -21,27 +22,46 @@ const BUFFERED_PAIRS_DEFAULT = 4_096;
 interface PageStart {
   readonly range: KeyRange;
   /** By group. Empty for the current revisions. */
-  readonly revisions: ReadonlyMap<number, number>;
+  readonly revisions: Revisions;
   readonly scope: number;
 }
 
 /** Reads ranges from all groups that hold them. */
 export class RangeReader {
+  readonly #parts: OneMomentParts;
   readonly #view: ClusterView;
   readonly #caller: Caller;
 
-  constructor(view: ClusterView, caller: Caller) {
-    this.#view = view;
-    this.#caller = caller;
+  constructor(parts: OneMomentParts) {
+    this.#parts = parts;
+    this.#view = parts.view;
+    this.#caller = parts.caller;
+  }
+
+  /** Reads the first answer of each group: at the revisions of the cursor, of one moment, or of the present. */
+  async #readGroups<T>(
+    whole: KeyRange,
+    start: PageStart,
+    options: ScanOptions,
+    read: (to: Destination, revision: number | undefined) => Promise<T>,
+  ): Promise<T[]> {
+    const view = this.#view;
+    const { destinations, single } = spreadOf(view, options.keyspace ?? 0, whole);
+    const readAt = (revisions: Revisions): Promise<T[]> =>
+      acrossSplits(view, destinations, (to) => read(to, positionOf(view, revisions, to.group)));
+    if (options.atomic !== true || options.cursor !== undefined) return readAt(start.revisions);
+    // The only group of a cluster may turn out to be split.
+    const parts = single ? await readAt(start.revisions) : [];
+    return parts.length === 1 ? parts : atOneMoment(this.#parts, whole, options, readAt);
   }
 
   async page(selector: KeySelector, options: RangeOptions): Promise<RangeResult> {
     checkCall(options, RANGE_RULES);
+    refuseStaleMoment(options);
     const limit = options.limit ?? PAGE_LIMIT_DEFAULT;
     const keyspace = options.keyspace ?? 0;
     const whole = rangeOf(selector);
-    const spread = spreadOf(this.#view, keyspace, whole);
-    if (!spread.single) refuseRevisions(options);
+    if (!spreadOf(this.#view, keyspace, whole).single) refuseRevisions(options);
     const descending = options.sortOrder === 'descend';
     const byKey = (options.sortTarget ?? 'key') === 'key' && options.countOnly !== true;
     if (!byKey && options.cursor !== undefined) {
@@ -49,8 +69,7 @@ export class RangeReader {
     }
     const start = pageStart(whole, keyspace, options.cursor, descending);
     const consistency = options.consistency ?? 'linearizable';
-    const parts = await acrossSplits(this.#view, spread.destinations, async (to) => {
-      const revision = positionOf(this.#view, start.revisions, to.group) ?? options.revision ?? 0;
+    const parts = await this.#readGroups(whole, start, options, async (to, revision = options.revision ?? 0) => {
       const operation = rangeOperationOf(start.range, options, {
         limit: options.countOnly === true ? 0 : limit,
         revision,
@@ -81,6 +100,7 @@ export class RangeReader {
    */
   scan(selector: KeySelector, options: ScanOptions): AsyncGenerator<KeyValuePair, void, undefined> {
     checkCall(options, SCAN_RULES);
+    refuseStaleMoment(options);
     const whole = rangeOf(selector);
     checkRange(whole);
     const start = pageStart(whole, options.keyspace ?? 0, options.cursor, options.sortOrder === 'descend');
@@ -101,11 +121,7 @@ export class RangeReader {
       const part = await this.#caller.send(consistency, 'scan', { keyspace, operation }, to, options, groupAnswer);
       return new ScanPage(to, part, revision);
     };
-    const pages = new Set(
-      await acrossSplits(this.#view, destinations, (to) =>
-        fetch(to, start.range, positionOf(this.#view, start.revisions, to.group) ?? 0),
-      ),
-    );
+    const pages = new Set(await this.#readGroups(whole, start, options, (to, at = 0) => fetch(to, start.range, at)));
     const order = pairOrder('key', sortOrder);
     for (;;) {
       let best: ScanPage | undefined;
@@ -193,11 +209,16 @@ const REVISION_OPTIONS = [
   'maxCreateRevision',
 ] as const;
 const SPREAD_REVISION =
-  'be left out for a range over several groups, each with its own revisions; use a cursor, a hash tag or a pinned keyspace';
+  'be left out for a range over several groups, each with its own revisions; use a cursor, a named keyspace or a hash tag';
 
 /** Each group has its own revision counter, so one revision cannot apply to several groups. */
 function refuseRevisions(options: RangeOptions): void {
   for (const name of REVISION_OPTIONS) {
     if ((options[name] ?? 0) !== 0) throw badArgument(name, SPREAD_REVISION, options[name]);
   }
+}
+
+function refuseStaleMoment({ atomic, consistency }: ScanOptions): void {
+  if (atomic !== true || consistency !== 'stale') return;
+  throw badArgument('consistency', "be 'linearizable' or 'follower' for an atomic read", consistency);
 }

@@ -46,8 +46,17 @@ export interface DeleteOptions extends KeyCallOptions {
   readonly prevKv?: boolean;
 }
 
+/** Options for `range` and `scan`. */
+interface RangeReadOptions extends ReadOptions {
+  /**
+   * Shows the whole range as it was at one moment of the call; otherwise each group is read at its own moment. Rejects
+   * with Contended if the range never rests for a round trip. Pages that follow by cursor show the moment of the first.
+   */
+  readonly atomic?: boolean;
+}
+
 /** Options for `range`. */
-export interface RangeOptions extends ReadOptions {
+export interface RangeOptions extends RangeReadOptions {
   /** Maximum number of pairs in the page (default 1,000). */
   readonly limit?: number;
   /** The field to sort by (default `key`). Only pages by key can be continued by a cursor. */
@@ -68,7 +77,7 @@ export interface RangeOptions extends ReadOptions {
 }
 
 /** Options for `scan`. */
-export interface ScanOptions extends ReadOptions {
+export interface ScanOptions extends RangeReadOptions {
   /** `descend`: from the last key to the first. */
   readonly sortOrder?: SortOrder;
   /** Continues an earlier scan. */
@@ -111,7 +120,7 @@ export type TxnOpSpec =
   | {
       readonly kind: 'range';
       readonly selector: KeySelector;
-      readonly options?: Omit<RangeOptions, keyof KeyCallOptions | 'cursor' | 'consistency'>;
+      readonly options?: Omit<RangeOptions, keyof KeyCallOptions | 'cursor' | 'consistency' | 'atomic'>;
     }
   | {
       readonly kind: 'delete';

@@ -154,6 +154,8 @@ export class RequestEngine implements RequestOwner {
     const group = spec.group === 0 ? Math.max(this.#view.groupOf(spec.vshard) ?? 0, request.hint) : spec.group;
     if (group === 0) return this.failed(request, notMapped(spec.vshard), false);
     request.group = group;
+    if (spec.group !== 0 && spec.splits === undefined && !this.#view.hasGroup(group))
+      return void this.#lookForGroup(request);
     if (spec.kind === 'write' && this.#settings.sessions === 'on' && !this.#sessions.enter(request)) return;
     const link = this.#route(request);
     if (link === undefined) return this.failed(request, noReplica(group), false);
@@ -165,6 +167,15 @@ export class RequestEngine implements RequestOwner {
     request.attemptDeadline = this.#runtime.now() + attemptLimitMs(limitMs, request.attempts);
     this.#deadlines.by(request.attemptDeadline);
     link.send(request);
+  }
+
+  async #lookForGroup(request: PendingRequest): Promise<void> {
+    const { group } = request;
+    const missing = await this.#view.missingGroup(group);
+    if (request.settled) return;
+    if (missing !== undefined) this.#reject(request, withOutcome(missing, this.#outcome(request)));
+    else if (this.#view.hasGroup(group)) this.#attempt(request);
+    else this.failed(request, noReplica(group), false);
   }
 
   #route(request: PendingRequest): NodeLink | undefined {

@@ -126,6 +126,7 @@ export class GroupWatch implements LinkWatch {
     const group = to.group === 0 ? view.groupOf(to.vshard) : to.group;
     if (group === undefined) return this.#retryLater();
     this.group = group;
+    if (!view.hasGroup(group) && view.clusterId === this.#clusterId) return void this.#lookForGroup();
     // Every other time another replica is asked: the leader may have lost its disk or its peers, and not know it.
     const leader = this.#failures % 2 === 0 ? view.leaderLink(group) : undefined;
     const link = leader ?? view.replicaLink(group, true);
@@ -136,6 +137,14 @@ export class GroupWatch implements LinkWatch {
       this.#retryLater();
     });
     link.watch(this);
+  }
+
+  async #lookForGroup(): Promise<void> {
+    const { view, owner } = this.#options;
+    const missing = await view.missingGroup(this.group);
+    if (this.#state !== 'running') return;
+    if (missing === undefined) this.#retryLater();
+    else owner.failed(missing);
   }
 
   /** A replica ends the watch at a split that is new to the client. The children resume from its position. */

@@ -59,6 +59,18 @@ export function noSuchGroup(group: number, groups: readonly number[]): FlotillaE
   return invalidArgument('keyspace', `there is no group ${group}`, { message });
 }
 
+/** A node has refused a command of a version that it does not know. */
+export function notUpgraded(
+  operation: string,
+  node: number,
+  cause: FlotillaError<'IncompatibleVersion'>,
+): FlotillaError {
+  const message =
+    `this ${operation} needs cluster level 3, as expiry, numbers, named keyspaces and writes under a lock do, ` +
+    `and node ${node} runs an older release. Upgrade all nodes; nothing was done`;
+  return new FlotillaError('IncompatibleVersion', { message, details: cause.details, cause });
+}
+
 export function noReplica(group: number): FlotillaError {
   return notReady('no replica can be reached', { message: `no replica of group ${group} can be reached` });
 }

@@ -1,8 +1,6 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { badArgument } from '@flotilla/errors/internal';
 import { canonicalAddress } from '@flotilla/routing/internal';
-import { putOperation, rangeOperation } from '@flotilla/kv/protocol';
-import { groupOfKeyspace, vshardOfCommand } from '@flotilla/kv/internal/protocol';
+import { rangeOperation } from '@flotilla/kv/protocol';
 import { basicRuntime } from '@flotilla/runtime/system';
 import type { AdminClient } from './admin/admin-api.js';
 import { FlotillaAdmin } from './admin/flotilla-admin.js';
@@ -13,9 +11,8 @@ import { type ClientContext, ClusterView } from './cluster-view/cluster-view.js'
 import { Coordination } from './coordination.js';
 import { reachCluster } from './cluster-view/reach-cluster.js';
 import { NodeLinks } from './connection/node-links.js';
-import { readGet, readPut, readTxn } from './data/answers.js';
-import { Caller, COMMAND_CALLERS, groupWide, keyDestination } from './data/call.js';
-import { txnOperationOf } from './data/commands.js';
+import { readGet } from './data/answers.js';
+import { Caller, COMMAND_CALLERS, keyDestination } from './data/call.js';
 import { compact } from './data/compaction.js';
 import { type BytesLike, bytesOf } from './data/arguments.js';
 import {
@@ -28,18 +25,9 @@ import {
   type GroupReplica,
 } from './data/group-export.js';
 import { type JsonView, jsonView } from './data/json-view.js';
-import { type KeySelector, rangeOf } from './data/key-selector.js';
-import {
-  checkCall,
-  DELETE_RULES,
-  EXPORT_RULES,
-  GET_RULES,
-  PUT_RULES,
-  REPLICA_RULES,
-  TXN_RULES,
-} from './data/option-rules.js';
+import type { KeySelector } from './data/key-selector.js';
+import { checkCall, EXPORT_RULES, GET_RULES, REPLICA_RULES } from './data/option-rules.js';
 import type { KeyValuePair } from './data/key-value-pair.js';
-import { explainLargeTxn, RangeDelete } from './data/range-delete.js';
 import { RangeReader } from './data/range-reader.js';
 import type {
   CallOptions,
@@ -47,15 +35,17 @@ import type {
   DeleteOptions,
   GetOptions,
   KeyCallOptions,
+  NumberOptions,
   PutOptions,
   RangeOptions,
   ScanOptions,
   TxnSpec,
 } from './data/requests.js';
-import type { DeleteResult, PutResult, RangeResult, TxnResult, WriteResult } from './data/results.js';
+import type { DeleteResult, NumberLike, PutResult, RangeResult, TxnResult, WriteResult } from './data/results.js';
 import type { StandardSchema } from './data/standard-schema.js';
 import { TxnBuilder } from './data/txn-builder.js';
 import { type Change, type UpdateOptions, Updates } from './data/update.js';
+import { Writes } from './data/writes.js';
 import { ClientLeases, keptLease } from './lease/client-leases.js';
 import type { Lease, LeaseOptions, Leases } from './lease/lease-api.js';
 import { HeldLeadership, HeldLock } from './lock/held-lock.js';
@@ -93,6 +83,7 @@ export class FlotillaClient implements KeyValueClient {
   readonly #parts: ClientParts;
   readonly #caller: Caller;
   readonly #ranges: RangeReader;
+  readonly #writes: Writes;
   readonly #coordination: Coordination;
   readonly #locks: LockQueue;
   readonly #leases: Leases;
@@ -108,6 +99,7 @@ export class FlotillaClient implements KeyValueClient {
     this.#admin = new FlotillaAdmin({ ...settings, links, runtime, endpoints, addresses: () => view.addresses() });
     this.#caller = new Caller(engine, runtime, settings.requestTimeoutMs);
     COMMAND_CALLERS.set(this, this.#caller);
+    this.#writes = new Writes(view, this.#caller);
     this.#coordination = new Coordination(this, parts, this.#caller, engine);
     const { long, outage } = this.#coordination;
     this.#ranges = new RangeReader({ ...parts, caller: this.#caller, long, outage: () => outage(0) });
@@ -179,14 +171,30 @@ export class FlotillaClient implements KeyValueClient {
   }
 
   put(key: BytesLike, value: BytesLike, options?: PutOptions): Promise<PutResult> {
-    return rejecting(() => {
-      checkCall(options, PUT_RULES);
-      const keyBytes = bytesOf(key, 'key');
-      const keyspace = options?.keyspace ?? 0;
-      const operation = putOperation(keyBytes, bytesOf(value, 'value'), options);
-      const to = keyDestination(keyspace, keyBytes);
-      return this.#caller.send('write', 'put', { keyspace, operation }, to, options, readPut);
-    });
+    return rejecting(() => this.#writes.put(key, value, options));
+  }
+
+  /** Lets a key expire `ttlMs` from now, or with Infinity never. Resolves to false if it does not exist. */
+  expire(key: BytesLike, ttlMs: number, options?: KeyCallOptions): Promise<boolean> {
+    return this.#writes.expire(key, ttlMs, options);
+  }
+
+  /**
+   * Adds to the number in a key, exactly once, and resolves to the sum. A key that does not exist counts as 0. Rejects
+   * with InvalidArgument if its value is not a number.
+   */
+  add<N extends number | bigint>(key: BytesLike, value: N, options?: NumberOptions): Promise<NumberLike<N>> {
+    return rejecting(() => this.#writes.number('add', key, value, options));
+  }
+
+  /** Lowers the number in a key to `value`, if it is higher or missing. Resolves to the result. */
+  min<N extends number | bigint>(key: BytesLike, value: N, options?: NumberOptions): Promise<NumberLike<N>> {
+    return rejecting(() => this.#writes.number('min', key, value, options));
+  }
+
+  /** Raises the number in a key to `value`, if it is lower or missing. Resolves to the result. */
+  max<N extends number | bigint>(key: BytesLike, value: N, options?: NumberOptions): Promise<NumberLike<N>> {
+    return rejecting(() => this.#writes.number('max', key, value, options));
   }
 
   get(key: BytesLike, options?: GetOptions): Promise<KeyValuePair | undefined> {
@@ -198,6 +206,7 @@ export class FlotillaClient implements KeyValueClient {
       const operation = rangeOperation(range, {
         revision: options?.revision ?? 0,
         keysOnly: options?.keysOnly ?? false,
+        withTtl: options?.withTtl ?? false,
       });
       const to = keyDestination(keyspace, keyBytes);
       const consistency = options?.consistency ?? 'linearizable';
@@ -205,9 +214,8 @@ export class FlotillaClient implements KeyValueClient {
     });
   }
 
-  async delete(selector: KeySelector, options?: DeleteOptions): Promise<DeleteResult> {
-    checkCall(options, DELETE_RULES);
-    return new RangeDelete(this.#parts.view, this.#caller, rangeOf(selector), options ?? {}).run();
+  delete(selector: KeySelector, options?: DeleteOptions): Promise<DeleteResult> {
+    return this.#writes.delete(selector, options);
   }
 
   /**
@@ -241,16 +249,7 @@ export class FlotillaClient implements KeyValueClient {
   }
 
   #txn(spec: TxnSpec, options: KeyCallOptions | undefined): Promise<TxnResult> {
-    return rejecting(() => {
-      checkCall(options, TXN_RULES);
-      const keyspace = options?.keyspace ?? 0;
-      const command = { keyspace, operation: txnOperationOf(spec, keyspace) };
-      const pinned = groupOfKeyspace(keyspace);
-      const vshard = vshardOfCommand(command);
-      if (pinned === undefined && vshard === undefined) throw badArgument('txn', 'have an operation', spec);
-      const to = pinned === undefined ? { vshard: vshard as number, group: 0 } : groupWide(pinned);
-      return this.#caller.send('write', 'txn', command, to, options, readTxn).catch(explainLargeTxn);
-    });
+    return rejecting(() => this.#writes.txn(spec, options));
   }
 
   compact(target: CompactTarget, options?: CallOptions): Promise<readonly WriteResult[]> {

@@ -16,6 +16,7 @@ export type {
   DeleteOptions,
   GetOptions,
   KeyCallOptions,
+  NumberOptions,
   PutOptions,
   RangeOptions,
   Relation,
@@ -25,7 +26,7 @@ export type {
 } from './data/requests.js';
 export type { DeleteResult, PutResult, RangeResult, TxnOpResult, TxnResult, WriteResult } from './data/results.js';
 export type { StandardSchema } from './data/standard-schema.js';
-export { compare, exists, missing, op, TxnBuilder } from './data/txn-builder.js';
+export { compare, exists, missing, op, TxnBuilder, unchanged } from './data/txn-builder.js';
 export type { UpdateOptions } from './data/update.js';
 export type { Lease, LeaseInfo, LeaseOptions, Leases } from './lease/lease-api.js';
 export type {

@@ -90,7 +90,9 @@ export class FakeGroup {
       case 'leaseList':
       case 'call':
       case 'query':
-        throw new Error('this group has no leases and no machine');
+      case 'keyspaceCreate':
+      case 'keyspaceDrop':
+        throw new Error('this group has no leases, machine or named keyspaces');
       default:
         return this.#operation(operation, revision);
     }
@@ -99,7 +101,8 @@ export class FakeGroup {
   #operation(operation: Operation, revision: number): OperationAnswer {
     switch (operation.kind) {
       case 'leaseGrant':
-        throw new Error('this group has no leases');
+      case 'number':
+        throw new Error('this group has no leases and no numbers');
       case 'put': {
         const id = toHex(operation.key);
         const prev = this.pairs.get(id);

@@ -22,6 +22,7 @@ export interface ErrorDetails {
   Overloaded: { readonly resource: string; readonly limit: number };
   SessionExpired: { readonly session: string };
   LeaseExpired: { readonly lease: number };
+  KeyspaceDropped: { readonly keyspace: number };
   StorageFailed: { readonly operation: string; readonly path?: string };
   StorageCorrupt: { readonly path: string; readonly offset: number; readonly reason: string };
   StorageLocked: { readonly path: string };
@@ -105,6 +106,7 @@ export const ERROR_SHAPES: { readonly [C in ErrorCode]: ErrorShape<C> } = {
   Overloaded: { outcome: 'definite', details: { resource: 'string', limit: 'number' } },
   SessionExpired: { outcome: 'unknown', details: { session: 'string' } },
   LeaseExpired: { outcome: 'definite', details: { lease: 'number' } },
+  KeyspaceDropped: { outcome: 'definite', details: { keyspace: 'number' } },
   StorageFailed: { outcome: 'unknown', details: { operation: 'string', path: 'string?' } },
   StorageCorrupt: { outcome: 'definite', details: { path: 'string', offset: 'number', reason: 'string' } },
   StorageLocked: { outcome: 'definite', details: { path: 'string' } },

@@ -22,6 +22,7 @@ const MEANINGS: Readonly<Record<ErrorCode, string>> = {
   Overloaded: 'A bounded queue is full; the request was not accepted.',
   SessionExpired: 'The client session has expired, so exactly-once can no longer be guaranteed.',
   LeaseExpired: 'The lease has ended, or never existed.',
+  KeyspaceDropped: 'The named keyspace was dropped.',
   StorageFailed: 'A disk operation failed; the node stops.',
   StorageCorrupt: 'Stored bytes differ from what was written.',
   StorageLocked: 'Another process is using the data folder.',

@@ -32,7 +32,8 @@ export {
 } from './protocol/client-frame.js';
 export { encodeClusterMap } from './protocol/cluster-map.js';
 export { checkCommand, checkRange, invalidArgument, limitExceeded } from './protocol/command-check.js';
-export { COMMAND_VERSION, decodeCommand, LEASE_COMMAND_VERSION, writeCommand } from './protocol/command-codec.js';
+export { commandVersion, decodeCommand, writeCommand } from './protocol/command-codec.js';
+export { COMMAND_VERSION, LEASE_COMMAND_VERSION, LEVEL_3_COMMAND_VERSION } from './protocol/command-version.js';
 export { type Cursor, cursorScope, decodeCursor, encodeCursor, type GroupPosition } from './protocol/cursor.js';
 export {
   decodeExportPage,
@@ -45,6 +46,7 @@ export {
 } from './protocol/group-export.js';
 export { isOpenEnd, prefixEnd, prefixRange, RANGE_END_OPEN } from './protocol/key-range.js';
 export { keyspacePrefix, toOneByteString, upkeepKeyspace } from './protocol/keyspace.js';
+export { DIRECTORY_KEYSPACE, isNamedKeyspace, NAMED_ORDINAL_MAX, namedKeyspace } from './protocol/keyspace.js';
 export { checkKeyspace, groupOfKeyspace, SHARDED_KEYSPACE } from './protocol/keyspace.js';
 export {
   LEASE_KEYS_MAX,
@@ -58,11 +60,12 @@ export {
   COMMAND_ANSWER_BYTES_MAX,
   COMMAND_KEYS_READ_MAX,
   COMMAND_KEYS_WRITTEN_MAX,
+  KEY_TTL_MS_MAX,
   KEYSPACE_MAX,
   RANGE_PAGE_BYTES,
   TXN_TOTAL_MAX,
 } from './protocol/limits.js';
-export { deleteRangeOperation } from './protocol/operation.js';
+export { deleteRangeOperation, expiryOf, type NumberAnswer, type NumberOperation } from './protocol/operation.js';
 export {
   decodeJsonReply,
   decodeLaneRequest,

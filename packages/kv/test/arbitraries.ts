@@ -66,7 +66,7 @@ const anyDelete: fc.Arbitrary<Operation> = fc
   .record({ range: anyRange, prevKv: fc.boolean() })
   .map(({ range, prevKv }) => ({ kind: 'deleteRange', ...range, prevKv }));
 
-const anyRelation = fc.constantFrom<CompareRelation>('equal', 'notEqual', 'greater', 'less');
+const anyRelation = fc.constantFrom<CompareRelation>('equal', 'notEqual', 'greater', 'less', 'atLeast', 'atMost');
 const anyCompare: fc.Arbitrary<Compare> = fc.oneof(
   fc.record({
     key: anyKey,

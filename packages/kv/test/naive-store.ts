@@ -106,7 +106,8 @@ class Draft {
     const revision = this.#store.revision + 1;
     switch (operation.kind) {
       case 'leaseGrant':
-        throw new Error('this store has no leases');
+      case 'number':
+        throw new Error('this store has no leases and no numbers');
       case 'range':
         return this.#range(operation);
       case 'put': {
@@ -201,7 +202,7 @@ function branch(txn: TxnOperation, succeeded: boolean): readonly Operation[] {
 }
 
 function relates<T extends number | string>(relation: Compare['relation'], a: T, b: T): boolean {
-  return { equal: a === b, notEqual: a !== b, greater: a > b, less: a < b }[relation];
+  return { equal: a === b, notEqual: a !== b, greater: a > b, less: a < b, atLeast: a >= b, atMost: a <= b }[relation];
 }
 
 /** The pairs in [key, end), ascending. `end` has the same meaning as in etcd. */

@@ -57,6 +57,8 @@ function resultJson(result: TxnOpResult): Readonly<Record<string, unknown>> {
   switch (result.kind) {
     case 'put':
       return { kind: 'put', ...prevJson(result.prevKv) };
+    case 'number':
+      return { kind: 'number', value: String(result.value) };
     case 'range':
       return { kind: 'get', kvs: result.kvs.map(pairJson), count: result.count };
     case 'delete':
@@ -70,6 +72,8 @@ function resultLines(result: TxnOpResult): readonly string[] {
   switch (result.kind) {
     case 'put':
       return ['put'];
+    case 'number':
+      return [`number: ${result.value}`];
     case 'range':
       return result.kvs.length === 0
         ? ['get: does not exist']

@@ -29,6 +29,7 @@ const BY_CODE: Partial<Record<ErrorCode, ExitCode>> = {
   GroupNotFound: ExitCode.notFound,
   VShardNotMapped: ExitCode.notFound,
   LeaseExpired: ExitCode.notFound,
+  KeyspaceDropped: ExitCode.notFound,
   NotLeader: ExitCode.unavailable,
   NotReady: ExitCode.unavailable,
   QuorumLost: ExitCode.unavailable,

@@ -1,4 +1,5 @@
 import type { OperationAnswer, PutAnswer, RangeAnswer, TxnAnswer } from '@flotilla/kv/protocol';
+import { type NumberAnswer, toOneByteString } from '@flotilla/kv/internal/protocol';
 import type { AnswerKind, AnswerOf } from '../request/pending-request.js';
 import { detachedPair, KeyValuePair, pairOf } from './key-value-pair.js';
 import type { PutResult, TxnOpResult, TxnResult } from './results.js';
@@ -29,6 +30,10 @@ export function readGet({ kvs: [kv] }: RangeAnswer): KeyValuePair | undefined {
   return kv === undefined ? undefined : detachedPair(kv);
 }
 
+export function readNumber({ value, isBigInt }: NumberAnswer): number | bigint {
+  return isBigInt ? BigInt(toOneByteString(value)) : Number(toOneByteString(value));
+}
+
 export function readTxn({ succeeded, answers }: TxnAnswer, revision: number, group: number): TxnResult {
   return { group, revision, succeeded, results: answers.map(memberResult) };
 }
@@ -37,6 +42,8 @@ function memberResult(answer: OperationAnswer): TxnOpResult {
   switch (answer.kind) {
     case 'put':
       return { kind: 'put', prevKv: pairOf(answer.prevKv) };
+    case 'number':
+      return { kind: 'number', value: readNumber(answer) };
     case 'range': {
       const { count, more } = answer;
       return { kind: 'range', kvs: answer.kvs.map((kv) => new KeyValuePair(kv)), count, more };

@@ -43,7 +43,7 @@ const CALLS: readonly (readonly [string, (client: Untyped) => unknown])[] = [
   ['target', (client) => client.txn({ compares: [{ key: 'k', relation: '=', operand: 1 }], success: [op.get('k')] })],
   ['relation', (client) => client.txn({ compares: [{ key: 'k', target: 'mod', relation: '==', operand: 1 }] })],
   ['operand', (client) => client.txn({ compares: [{ key: 'k', target: 'mod', relation: '=', operand: '1' }] })],
-  ['operand', (client) => client.txn({ compares: [{ key: 'k', target: 'value', relation: '=', operand: 1 }] })],
+  ['operand', (client) => client.txn({ compares: [{ key: 'k', target: 'value', relation: '=', operand: NaN }] })],
   ['value', () => op.put('k', 5 as never)],
   ['limit', () => op.get('k', { limit: -1 })],
   ['relation', () => compare('k', 'mod', '==' as never, 1)],

@@ -2,7 +2,7 @@ import { utf8Encode } from '@flotilla/bytes';
 import { utf8Decode } from '@flotilla/bytes/internal';
 import type { Rule } from '@flotilla/errors';
 import { badArgument, DURATION, isBytes, type Rules, SIGNAL } from '@flotilla/errors/internal';
-import { checkKeyspace } from '@flotilla/kv/internal/protocol';
+import { checkKeyspace, KEY_TTL_MS_MAX } from '@flotilla/kv/internal/protocol';
 
 /** A key or a value: bytes, or text that is taken as UTF-8. */
 export type BytesLike = string | Uint8Array;
@@ -10,6 +10,11 @@ export type BytesLike = string | Uint8Array;
 export const KEYSPACE: Rule = {
   must: 'be 0, or a value below 2^44 whose low 20 bits are a data group id',
   holds: isKeyspace,
+};
+
+export const TIME_TO_LIVE: Rule = {
+  must: `be a number of ms above 0 and up to ${KEY_TTL_MS_MAX} (ten years), or Infinity`,
+  holds: (value) => typeof value === 'number' && value > 0 && (value <= KEY_TTL_MS_MAX || value === Infinity),
 };
 
 /** Options that every call takes. */
@@ -26,6 +31,12 @@ export function bytesOf(value: BytesLike, argument: string): Uint8Array {
   }
   if (isBytes(value)) return value;
   throw badArgument(argument, 'be a string or a Uint8Array', value);
+}
+
+/** A number as the store reads it: decimal text. @throws {FlotillaError} InvalidArgument */
+export function decimalOf(value: number | bigint, argument: string): Uint8Array {
+  if (typeof value === 'bigint' || Number.isFinite(value)) return utf8Encode(String(value));
+  throw badArgument(argument, 'be a finite number or a bigint', value);
 }
 
 function isKeyspace(value: unknown): boolean {

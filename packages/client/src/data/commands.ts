@@ -13,34 +13,77 @@ import {
   type CompareRelation,
   type KeyRange,
   type Operation,
+  type PutOperation,
   putOperation,
   type RangeOperation,
   rangeOperation,
   TXN_OPERATIONS_MAX,
   type TxnOperation,
 } from '@flotilla/kv/protocol';
-import { deleteRangeOperation } from '@flotilla/kv/internal/protocol';
+import { deleteRangeOperation, expiryOf, type NumberOperation } from '@flotilla/kv/internal/protocol';
 import { rangeOf } from './key-selector.js';
-import { type BytesLike, bytesOf } from './arguments.js';
+import { type BytesLike, bytesOf, decimalOf } from './arguments.js';
 import {
   checkCall,
   COMPARE_FIELDS,
   OPERATION_FIELDS,
   TXN_DELETE_RULES,
+  TXN_NUMBER_RULES,
   TXN_PARTS,
   TXN_PUT_RULES,
   TXN_RANGE_RULES,
 } from './option-rules.js';
-import type { CompareSpec, KeyCallOptions, RangeOptions, Relation, TxnOpSpec, TxnSpec } from './requests.js';
+import type {
+  CompareSpec,
+  KeyCallOptions,
+  NumberOptions,
+  PutOptions,
+  RangeOptions,
+  Relation,
+  TxnOpSpec,
+  TxnSpec,
+} from './requests.js';
 
 const RELATIONS: { readonly [R in Relation]: CompareRelation } = {
   '=': 'equal',
   '!=': 'notEqual',
   '>': 'greater',
   '<': 'less',
+  '>=': 'atLeast',
+  '<=': 'atMost',
 };
 const RELATION = oneOf(...Object.keys(RELATIONS));
 const TARGET = oneOf('version', 'create', 'mod', 'value');
+
+/** @throws {FlotillaError} InvalidArgument */
+export function putOperationOf(key: BytesLike, value: BytesLike, options: PutOptions | undefined): PutOperation {
+  const [keyBytes, valueBytes] = [bytesOf(key, 'key'), bytesOf(value, 'value')];
+  if (options?.ttlMs === undefined) return putOperation(keyBytes, valueBytes, options);
+  const { ttlMs, ...others } = options;
+  return putOperation(keyBytes, valueBytes, { ...others, ...expiryOf({ ttlMs: wholeTtl(ttlMs) }) });
+}
+
+/** @throws {FlotillaError} InvalidArgument */
+export function numberOperationOf(
+  action: NumberOperation['action'],
+  key: BytesLike,
+  value: number | bigint,
+  { ttlMs, keepTtl = true }: NumberOptions = {},
+): NumberOperation {
+  return {
+    kind: 'number',
+    action,
+    key: bytesOf(key, 'key'),
+    operand: decimalOf(value, 'value'),
+    isBigInt: typeof value === 'bigint',
+    ...expiryOf({ ttlMs: wholeTtl(ttlMs), keepTtl }),
+  };
+}
+
+/** Undefined: the key does not expire. */
+function wholeTtl(ttlMs: number | undefined): number | undefined {
+  return ttlMs === undefined || ttlMs === Infinity ? undefined : Math.ceil(ttlMs);
+}
 
 /** Converts range options to the operation that each group runs. */
 export function rangeOperationOf(
@@ -79,7 +122,12 @@ function memberOf(spec: TxnOpSpec, keyspace: number | undefined, depthLeft: numb
   switch (spec.kind) {
     case 'put':
       checkCall(spec.options, TXN_PUT_RULES);
-      return putOperation(bytesOf(spec.key, 'key'), bytesOf(spec.value, 'value'), spec.options);
+      return putOperationOf(spec.key, spec.value, spec.options);
+    case 'add':
+    case 'min':
+    case 'max':
+      checkCall(spec.options, TXN_NUMBER_RULES);
+      return numberOperationOf(spec.kind, spec.key, spec.value, spec.options);
     case 'range':
       checkCall(spec.options, TXN_RANGE_RULES);
       return rangeOperationOf(rangeOf(spec.selector), spec.options ?? {});
@@ -89,7 +137,11 @@ function memberOf(spec: TxnOpSpec, keyspace: number | undefined, depthLeft: numb
     case 'txn':
       return txnOperationOf(spec.txn, keyspace, depthLeft - 1);
     default:
-      throw badArgument('operation', 'be a put, range, delete or txn', (spec as { readonly kind?: unknown }).kind);
+      throw badArgument(
+        'operation',
+        'be a put, add, min, max, range, delete or txn',
+        (spec as { readonly kind?: unknown }).kind,
+      );
   }
 }
 
@@ -99,14 +151,19 @@ export function compareOf(spec: CompareSpec): Compare {
   const { key, end, target, relation, operand } = spec;
   check('target', target, TARGET);
   check('relation', relation, RELATION);
-  if (target !== 'value') check('operand', operand, WHOLE);
-  return {
+  const compare = {
     key: bytesOf(key, 'key'),
     end: end === undefined ? undefined : bytesOf(end, 'end'),
     target,
     relation: RELATIONS[relation],
-    operand: target === 'value' ? bytesOf(operand as BytesLike, 'operand') : (operand as number),
   };
+  if (target !== 'value') {
+    check('operand', operand, WHOLE);
+    return { ...compare, operand: operand as number };
+  }
+  if (typeof operand !== 'number' && typeof operand !== 'bigint')
+    return { ...compare, operand: bytesOf(operand, 'operand') };
+  return { ...compare, operand: decimalOf(operand, 'operand'), isNumeric: true };
 }
 
 function tooDeep(): FlotillaError<'LimitExceeded'> {

@@ -22,6 +22,8 @@ export class KeyValuePair implements KeyValue {
   readonly version: number;
   /** The lease that the key is attached to; 0: none. */
   readonly lease: number;
+  /** Time until the key expires, in ms. Only if it does, and the read had `withTtl`. */
+  declare readonly ttlMs?: number;
 
   constructor(kv: KeyValue) {
     this.key = kv.key;
@@ -30,6 +32,7 @@ export class KeyValuePair implements KeyValue {
     this.modRevision = kv.modRevision;
     this.version = kv.version;
     this.lease = kv.lease;
+    if (kv.ttlMs !== undefined) this.ttlMs = kv.ttlMs;
   }
 
   /** The value as text. @throws {TypeError} if it is not UTF-8 */

@@ -1,3 +1,4 @@
+import type { Rule } from '@flotilla/errors';
 import {
   checkOptions,
   checkUnknownOptions,
@@ -10,7 +11,7 @@ import {
   TEXT,
   WHOLE,
 } from '@flotilla/errors/internal';
-import { CALL_RULES, KEY_CALL_RULES, KEYSPACE } from './arguments.js';
+import { CALL_RULES, KEY_CALL_RULES, KEYSPACE, TIME_TO_LIVE } from './arguments.js';
 
 /** The options of one call: their rules, and the unknown ones that it refuses. */
 export interface CallRules extends KnownOptions {
@@ -44,14 +45,23 @@ const HISTORY = '(start|from|at)?rev(ision)?|since|asof|cursor';
 const CONSISTENCY = oneOf('linearizable', 'follower', 'stale');
 const SORT_ORDER = oneOf('none', 'ascend', 'descend');
 
-const PUT: Rules = { keyspace: KEYSPACE, prevKv: FLAG, ignoreValue: FLAG, lease: WHOLE };
+const UNCHANGED: Rule = {
+  must: 'be a pair that was read, its modRevision, or undefined for a key that was missing',
+  holds: (value) =>
+    WHOLE.holds(value) || WHOLE.holds((value as { readonly modRevision?: unknown } | null)?.modRevision),
+};
+
+const NUMBER: Rules = { keyspace: KEYSPACE, ttlMs: TIME_TO_LIVE, keepTtl: FLAG };
+const PUT: Rules = { ...NUMBER, prevKv: FLAG, ignoreValue: FLAG, lease: WHOLE };
 const PUT_REFUSES = [PLACE, CONDITION, DRY_RUN, EXPIRY];
+const NUMBER_REFUSES = [...PUT_REFUSES, 'min.*|max.*|limit|floor|ceil.*|clamp|initial.*|default.*|prevkv'];
 const DELETE: Rules = { keyspace: KEYSPACE, prevKv: FLAG };
 const DELETE_REFUSES = [PLACE, CONDITION, DRY_RUN, BOUNDS, PAGE];
 const RANGE: Rules = {
   keyspace: KEYSPACE,
   revision: WHOLE,
   keysOnly: FLAG,
+  withTtl: FLAG,
   limit: POSITIVE,
   sortTarget: oneOf('key', 'version', 'create', 'mod', 'value'),
   sortOrder: SORT_ORDER,
@@ -62,21 +72,35 @@ const RANGE: Rules = {
   maxCreateRevision: WHOLE,
 };
 const RANGE_REFUSES = [PLACE, BOUNDS, PAGE, ORDER, HISTORY, 'atomic.*|snapshot|consistent|isolat.*'];
-const READ: Rules = { ...KEY_CALL_RULES, consistency: CONSISTENCY, keysOnly: FLAG };
+const READ: Rules = { ...KEY_CALL_RULES, consistency: CONSISTENCY, keysOnly: FLAG, withTtl: FLAG };
 
-export const PUT_RULES: CallRules = callRules('put', { ...CALL_RULES, ...PUT }, ...PUT_REFUSES);
 export const UPDATE_RULES: CallRules = callRules(
   'update',
   { ...KEY_CALL_RULES, attemptsMax: POSITIVE },
   ...PUT_REFUSES,
   '.*(attempt|retr[yi]|tries).*|default.*|initial.*',
 );
+export const PUT_RULES: CallRules = callRules(
+  'put',
+  { ...CALL_RULES, ...PUT, ifMissing: FLAG, ifUnchanged: UNCHANGED },
+  ...PUT_REFUSES,
+);
+export const EXPIRE_RULES: CallRules = callRules('expire', KEY_CALL_RULES, ...PUT_REFUSES);
+export const NUMBER_RULES: Readonly<Record<'add' | 'min' | 'max', CallRules>> = {
+  add: callRules('add', { ...CALL_RULES, ...NUMBER }, ...NUMBER_REFUSES),
+  min: callRules('min', { ...CALL_RULES, ...NUMBER }, ...NUMBER_REFUSES),
+  max: callRules('max', { ...CALL_RULES, ...NUMBER }, ...NUMBER_REFUSES),
+};
 export const GET_RULES: CallRules = callRules('get', { ...READ, revision: WHOLE }, PLACE, BOUNDS, HISTORY, 'default.*');
-export const DELETE_RULES: CallRules = callRules('delete', { ...CALL_RULES, ...DELETE }, ...DELETE_REFUSES);
 export const RANGE_RULES: CallRules = callRules(
   'range',
   { ...READ, ...RANGE, cursor: TEXT, atomic: FLAG },
   ...RANGE_REFUSES,
+);
+export const DELETE_RULES: CallRules = callRules(
+  'delete',
+  { ...CALL_RULES, ...DELETE, ifUnchanged: UNCHANGED },
+  ...DELETE_REFUSES,
 );
 export const SCAN_RULES: CallRules = callRules(
   'scan',
@@ -115,6 +139,7 @@ export const TXN_PARTS: CallRules = callRules(
   'then|do|else|otherwise|ops?|operations?|mutations?|requests?|writes?|(on)?(succe|fail).*|cmps?|puts?|deletes?|gets?',
 );
 export const TXN_PUT_RULES: CallRules = callRules('a put in a transaction', PUT, ...PUT_REFUSES);
+export const TXN_NUMBER_RULES: CallRules = callRules('a number in a transaction', NUMBER, ...NUMBER_REFUSES);
 export const TXN_DELETE_RULES: CallRules = callRules('a delete in a transaction', DELETE, ...DELETE_REFUSES);
 /** A limit of 0 means none. */
 export const TXN_RANGE_RULES: CallRules = callRules(

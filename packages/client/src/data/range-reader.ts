@@ -115,9 +115,9 @@ export class RangeReader {
     const limit = Math.max(1, Math.floor(buffered / destinations.length));
     const consistency = options.consistency ?? 'linearizable';
     const sortOrder = options.sortOrder ?? 'none';
-    const keysOnly = options.keysOnly ?? false;
+    const { keysOnly = false, withTtl = false } = options;
     const fetch = async (to: Destination, range: KeyRange, revision: number): Promise<ScanPage> => {
-      const operation = rangeOperation(range, { sortOrder, keysOnly, revision, limit, count: 'returned' });
+      const operation = rangeOperation(range, { sortOrder, keysOnly, withTtl, revision, limit, count: 'returned' });
       const part = await this.#caller.send(consistency, 'scan', { keyspace, operation }, to, options, groupAnswer);
       return new ScanPage(to, part, revision);
     };

@@ -1,6 +1,7 @@
 import type { CompareTarget, Consistency, SortOrder, SortTarget } from '@flotilla/kv/protocol';
 import type { BytesLike } from './arguments.js';
 import type { KeySelector } from './key-selector.js';
+import type { KeyValuePair } from './key-value-pair.js';
 
 /** Options for every call. */
 export interface CallOptions {
@@ -16,9 +17,29 @@ export interface KeyCallOptions extends CallOptions {
   readonly keyspace?: number;
 }
 
+/** The conditions of a single write. With one, the result has `succeeded`. */
+interface Conditions {
+  /** Writes only if the key does not exist. */
+  readonly ifMissing?: boolean;
+  /** Writes only if the key is as `get` returned it: this pair, one of this `modRevision`, or, for undefined, none. */
+  readonly ifUnchanged?: Pick<KeyValuePair, 'key' | 'modRevision'> | number | undefined;
+}
+
+/** Options for `add`, `min` and `max`. */
+export interface NumberOptions extends KeyCallOptions {
+  /** Deletes the key this long after the write, in ms, unless it has an expiry that is kept. */
+  readonly ttlMs?: number;
+  /** Keeps the key's expiry or lease (default true). */
+  readonly keepTtl?: boolean;
+}
+
 /** Options for `put`. */
-export interface PutOptions extends KeyCallOptions {
-  /** Also returns the previous pair. */
+export interface PutOptions extends KeyCallOptions, Conditions {
+  /** Deletes the key this long after the write, in ms; never earlier. Default: it does not expire, even if it did. */
+  readonly ttlMs?: number;
+  /** Keeps the key's expiry or lease. `ttlMs` then applies only to a key that has neither. */
+  readonly keepTtl?: boolean;
+  /** Also returns the previous pair, or the present one if a condition fails. */
   readonly prevKv?: boolean;
   /** Keeps the present value, which must exist; the value given must be empty. */
   readonly ignoreValue?: boolean;
@@ -32,6 +53,8 @@ interface ReadOptions extends KeyCallOptions {
   readonly consistency?: Consistency;
   /** Leaves values out. */
   readonly keysOnly?: boolean;
+  /** Also reads the time until each key expires, into `ttlMs` of its pair. */
+  readonly withTtl?: boolean;
 }
 
 /** Options for `get`. */
@@ -41,7 +64,7 @@ export interface GetOptions extends ReadOptions {
 }
 
 /** Options for `delete`. */
-export interface DeleteOptions extends KeyCallOptions {
+export interface DeleteOptions extends KeyCallOptions, Pick<Conditions, 'ifUnchanged'> {
   /** Also returns the deleted pairs. */
   readonly prevKv?: boolean;
 }
@@ -96,7 +119,7 @@ export type CompactTarget =
   | { readonly cursor: string; readonly selector: KeySelector; readonly keyspace?: number };
 
 /** The comparison operator of a condition. */
-export type Relation = '=' | '!=' | '>' | '<';
+export type Relation = '=' | '!=' | '>' | '<' | '>=' | '<=';
 
 /** A condition of a transaction; over a range it must hold for every key. A key that is absent compares as 0. */
 export interface CompareSpec {
@@ -105,8 +128,8 @@ export interface CompareSpec {
   readonly end?: BytesLike;
   readonly target: CompareTarget;
   readonly relation: Relation;
-  /** A number for `version`, `create` and `mod`; bytes or text for `value`. */
-  readonly operand: number | BytesLike;
+  /** A number for `version`, `create` and `mod`; for `value`, bytes and text compare byte by byte, numbers by size. */
+  readonly operand: number | bigint | BytesLike;
 }
 
 /** An operation of a transaction. Made by {@link op}, or written out. */
@@ -115,7 +138,13 @@ export type TxnOpSpec =
       readonly kind: 'put';
       readonly key: BytesLike;
       readonly value: BytesLike;
-      readonly options?: Omit<PutOptions, keyof KeyCallOptions>;
+      readonly options?: Omit<PutOptions, keyof KeyCallOptions | keyof Conditions>;
+    }
+  | {
+      readonly kind: 'add' | 'min' | 'max';
+      readonly key: BytesLike;
+      readonly value: number | bigint;
+      readonly options?: Omit<NumberOptions, keyof KeyCallOptions>;
     }
   | {
       readonly kind: 'range';
@@ -125,7 +154,7 @@ export type TxnOpSpec =
   | {
       readonly kind: 'delete';
       readonly selector: KeySelector;
-      readonly options?: Omit<DeleteOptions, keyof KeyCallOptions>;
+      readonly options?: Omit<DeleteOptions, keyof KeyCallOptions | keyof Conditions>;
     }
   | { readonly kind: 'txn'; readonly txn: TxnSpec };
 

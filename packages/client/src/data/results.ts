@@ -11,6 +11,8 @@ export interface WriteResult {
 export interface PutResult extends WriteResult {
   /** The previous pair, if it was requested and existed. */
   readonly prevKv: KeyValuePair | undefined;
+  /** Whether the condition held, so that the key was written. Absent without a condition. */
+  readonly succeeded?: boolean;
 }
 
 /** The result of `delete`. */
@@ -21,7 +23,12 @@ export interface DeleteResult {
   readonly prevKvs: readonly KeyValuePair[];
   /** The last write of each group involved, ascending. */
   readonly writes: readonly WriteResult[];
+  /** Whether the condition held. Absent without a condition. */
+  readonly succeeded?: boolean;
 }
+
+/** The result of `add`, `min` and `max` has the type of their operand. */
+export type NumberLike<N extends number | bigint> = N extends bigint ? bigint : number;
 
 /** One page of `range`. */
 export interface RangeResult {
@@ -42,6 +49,7 @@ export interface RangeResult {
 /** The result of one operation in a transaction. */
 export type TxnOpResult =
   | { readonly kind: 'put'; readonly prevKv: KeyValuePair | undefined }
+  | { readonly kind: 'number'; readonly value: number | bigint }
   | { readonly kind: 'range'; readonly kvs: readonly KeyValuePair[]; readonly count: number; readonly more: boolean }
   | { readonly kind: 'delete'; readonly deleted: number; readonly prevKvs: readonly KeyValuePair[] }
   | { readonly kind: 'txn'; readonly succeeded: boolean; readonly results: readonly TxnOpResult[] };

@@ -1,12 +1,17 @@
+import { badArgument } from '@flotilla/errors/internal';
 import { type BytesLike, bytesOf } from './arguments.js';
 import { encodeJson } from './json-values.js';
 import type { KeySelector } from './key-selector.js';
+import type { KeyValuePair } from './key-value-pair.js';
 import type { CompareSpec, KeyCallOptions, Relation, TxnOpSpec, TxnSpec } from './requests.js';
 import type { TxnResult } from './results.js';
 import type { CompareTarget } from '@flotilla/kv/protocol';
 import { compareOf, txnOperationOf } from './commands.js';
 
-type OptionsOf<K extends TxnOpSpec['kind']> = Extract<TxnOpSpec, { kind: K }> extends { options?: infer O } ? O : never;
+type OptionsOf<K extends TxnOpSpec['kind']> = Exclude<
+  (TxnOpSpec & { kind: K; options?: unknown })['options'],
+  undefined
+>;
 
 /** Builders for the operations in a transaction. @throws {FlotillaError} InvalidArgument */
 export const op: {
@@ -14,6 +19,12 @@ export const op: {
   put(key: BytesLike, value: BytesLike, options?: OptionsOf<'put'>): TxnOpSpec;
   /** Writes a key with a value as JSON. @throws {FlotillaError} InvalidValue */
   putJson(key: BytesLike, value: unknown, options?: OptionsOf<'put'>): TxnOpSpec;
+  /** Adds to the number in a key. */
+  add(key: BytesLike, value: number | bigint, options?: OptionsOf<'add'>): TxnOpSpec;
+  /** Lowers the number in a key to `value`, if it is higher. */
+  min(key: BytesLike, value: number | bigint, options?: OptionsOf<'min'>): TxnOpSpec;
+  /** Raises the number in a key to `value`, if it is lower. */
+  max(key: BytesLike, value: number | bigint, options?: OptionsOf<'max'>): TxnOpSpec;
   /** Reads a key or a range. */
   get(selector: KeySelector, options?: OptionsOf<'range'>): TxnOpSpec;
   /** Deletes a key or a range. */
@@ -23,6 +34,9 @@ export const op: {
 } = {
   put: (key, value, options) => checked({ kind: 'put', key, value, ...(options === undefined ? {} : { options }) }),
   putJson: (key, value, options) => op.put(key, encodeJson(bytesOf(key, 'key'), value), options),
+  add: (key, value, options) => checked({ kind: 'add', key, value, ...(options === undefined ? {} : { options }) }),
+  min: (key, value, options) => checked({ kind: 'min', key, value, ...(options === undefined ? {} : { options }) }),
+  max: (key, value, options) => checked({ kind: 'max', key, value, ...(options === undefined ? {} : { options }) }),
   get: (selector, options) => checked({ kind: 'range', selector, ...(options === undefined ? {} : { options }) }),
   delete: (selector, options) => checked({ kind: 'delete', selector, ...(options === undefined ? {} : { options }) }),
   txn: (txn) => checked({ kind: 'txn', txn }),
@@ -33,12 +47,17 @@ function checked(spec: TxnOpSpec): TxnOpSpec {
   return spec;
 }
 
-/** Makes a condition: `compare('user', 'mod', '=', 7)`. @throws {FlotillaError} InvalidArgument */
+/**
+ * Makes a condition: `compare('user', 'mod', '=', 7)`. With a number, `compare('stock', 'value', '>=', 10)` compares
+ * the value as a number.
+ *
+ * @throws {FlotillaError} InvalidArgument
+ */
 export function compare(
   key: BytesLike,
   target: CompareTarget,
   relation: Relation,
-  operand: number | BytesLike,
+  operand: number | bigint | BytesLike,
 ): CompareSpec {
   const spec = { key, target, relation, operand };
   compareOf(spec);
@@ -53,6 +72,12 @@ export function exists(key: BytesLike): CompareSpec {
 /** The condition that a key does not exist. */
 export function missing(key: BytesLike): CompareSpec {
   return compare(key, 'version', '=', 0);
+}
+
+/** The condition that a key has not been written or deleted since this pair was read. */
+export function unchanged(pair: Pick<KeyValuePair, 'key' | 'modRevision'>): CompareSpec {
+  if (typeof pair === 'object' && pair !== null) return compare(pair.key, 'mod', '=', pair.modRevision);
+  throw badArgument('pair', 'be a pair that was read; for a key that did not exist, use missing(key)', pair);
 }
 
 /**

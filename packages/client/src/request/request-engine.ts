@@ -12,6 +12,7 @@ import {
   noAnswer,
   noReplica,
   notMapped,
+  notUpgraded,
   withOutcome,
 } from '../client-errors.js';
 import type { ClientSettings } from '../client-options.js';
@@ -20,7 +21,7 @@ import { attemptLimitMs, backoffMs, leaderlessRounds, RETRY_BACKOFF, skipLateRet
 import type { NodeLink } from '../connection/node-link.js';
 import { ClientSessions, type Session } from '../session/client-sessions.js';
 import { PendingRequest, type RequestOwner, type RequestSpec } from './pending-request.js';
-import { failureKind, mayRepeat } from './retry-rules.js';
+import { failsBelowLevel3, failureKind, mayRepeat } from './retry-rules.js';
 
 /** Consecutive redirects that are followed at once. Later ones back off, since nodes may redirect in a circle. */
 const PROMPT_REDIRECTS = 3;
@@ -227,6 +228,10 @@ export class RequestEngine implements RequestOwner {
     const unknown = sent && error.outcome === 'unknown' && request.spec.kind === 'write';
     if (error.code === 'SessionExpired' && request.session !== undefined) return this.#sessionExpired(request, error);
     if (isFlotillaError(error, 'WrongOwner')) return this.#wrongOwner(request, error);
+    if (sent && isFlotillaError(error, 'IncompatibleVersion') && failsBelowLevel3(request.spec)) {
+      const refusal = notUpgraded(request.spec.operation, request.targetNode, error);
+      return this.#reject(request, withOutcome(refusal, this.#outcome(request)));
+    }
     if (unknown) request.uncertain = true;
     const isBehind = error.code === 'FutureRevision' && request.consistency === 'stale';
     request.consistency = isBehind ? 'linearizable' : request.spec.consistency;

@@ -1,5 +1,6 @@
 import type { ErrorCode, FlotillaError } from '@flotilla/errors';
-import type { RequestKind } from './pending-request.js';
+import { commandVersion, LEVEL_3_COMMAND_VERSION } from '@flotilla/kv/internal/protocol';
+import type { RequestKind, RequestSpec } from './pending-request.js';
 
 /**
  * How a failed attempt is handled.
@@ -49,4 +50,9 @@ export function failureKind(error: Pick<FlotillaError, 'code'>): FailureKind {
  */
 export function mayRepeat(kind: RequestKind, inSession: boolean): boolean {
   return kind !== 'write' || inSession;
+}
+
+/** Whether one node of an older release proves that a request cannot succeed. Calls of a machine wait for the upgrade. */
+export function failsBelowLevel3({ command, expects }: RequestSpec): boolean {
+  return commandVersion(command) === LEVEL_3_COMMAND_VERSION && expects !== 'call' && expects !== 'query';
 }

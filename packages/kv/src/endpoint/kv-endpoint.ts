@@ -99,7 +99,7 @@ export class KvEndpoint implements AsyncDisposable {
     const lane = { ...context, watches, exports: this.#exports, hostStatus: options.hostStatus ?? (() => ({})) };
     this.#services = {
       ...context,
-      proposals: new Proposals(context),
+      proposals: new Proposals(context, this.#leases),
       reads,
       watches,
       lane: (body, signal) => serveLane(lane, body, signal),

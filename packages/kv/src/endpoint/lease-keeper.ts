@@ -1,15 +1,18 @@
 import type { LeaderChange, ProposalSink } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
+import { notReady } from '@flotilla/errors/internal';
 import { delay } from '@flotilla/runtime';
 import { encodeSessionEnvelope } from '@flotilla/wire';
-import type { Lease } from '../lease/lease.js';
+import { groupTimeAt, type Lease } from '../lease/lease.js';
 import { LeaseClock, type LeaseUpkeep } from '../lease/lease-clock.js';
 import type { LeaseTable } from '../lease/lease-table.js';
 import { encodeCommand } from '../protocol/command-codec.js';
 import { type LeaseListAnswer, LEASES_AT_ONCE_MAX, type LeaseState } from '../protocol/lease-operation.js';
 import { fromOneByteString, keyspacePrefixLength } from '../protocol/keyspace.js';
+import type { Command } from '../protocol/operation.js';
 import { machinesOf } from '../state-machine/kv-groups.js';
 import type { KvStateMachine } from '../state-machine/kv-state-machine.js';
+import type { KvStore } from '../store/kv-store.js';
 import type { EndpointContext } from './endpoint-context.js';
 import { notLeader } from './refusals.js';
 import { RunningTime } from './running-time.js';
@@ -26,7 +29,9 @@ type Confirmation = (error?: FlotillaError) => void;
 interface LedGroup {
   readonly group: number;
   readonly term: number;
-  /** Undefined until the group has leases, and the entries of earlier terms are applied. */
+  /** No entry of an earlier term has a higher index. */
+  readonly electedAt: number;
+  /** Undefined until the group has leases or expiring keys, and the entries of earlier terms are applied. */
   clock: LeaseClock | undefined;
   /** No request is made before this time. Infinity while one is in flight. */
   idleFrom: number;
@@ -35,7 +40,7 @@ interface LedGroup {
 }
 
 /**
- * Proposes the checkpoints and expiries of leases in the groups that this node leads; the log decides. In all its
+ * Proposes the checkpoints and expiries of leases and keys in the groups that this node leads; the log decides. In all its
  * groups it counts the time since the last checkpoint, in case it leads them next.
  */
 export class LeaseKeeper {
@@ -82,8 +87,9 @@ export class LeaseKeeper {
     if (leads && this.termOf(group) === term) return;
     this.removed(group);
     if (!leads) return;
-    this.#led.set(group, { group, term, clock: undefined, idleFrom: -Infinity, waiting: [] });
-    if (this.#hasLeases(group)) this.#time.scheduleTick(-Infinity);
+    const electedAt = this.#context.node.groupStatus(group).lastIndex;
+    this.#led.set(group, { group, term, electedAt, clock: undefined, idleFrom: -Infinity, waiting: [] });
+    if (this.#needsClock(group)) this.#time.scheduleTick(-Infinity);
   }
 
   /** The group left this node. */
@@ -98,8 +104,26 @@ export class LeaseKeeper {
     this.#led.get(group)?.clock?.checkpointBy(-Infinity);
   }
 
-  #hasLeases(group: number): boolean {
-    return (this.#context.groups.machine(group)?.store.leases.size ?? 0) > 0;
+  #needsClock(group: number): boolean {
+    const store = this.#context.groups.machine(group)?.store;
+    return store !== undefined && store.leases.size + store.expiring.size > 0;
+  }
+
+  /** The time of a store's group, as far as this replica can prove it. */
+  timeOf({ leases: { time } }: KvStore): number {
+    return time.loggedMs === 0 ? 0 : groupTimeAt(time, this.#time.now());
+  }
+
+  /** The time for a command that is proposed now. @throws {FlotillaError} NotLeader, NotReady */
+  timeForLog(group: number): NonNullable<Command['time']> {
+    const { node, leaders } = this.#context;
+    const led = this.#led.get(group);
+    if (led === undefined) throw leaders.refusal(group);
+    if (led.clock === undefined && node.groupStatus(group).appliedIndex < led.electedAt) {
+      throw notReady('the new leader has not applied the entries of earlier terms yet');
+    }
+    const clock = led.clock ?? this.#confirmed(group, led.term).clock;
+    return { term: led.term, timeMs: clock.timeAt(this.#time.now()) };
   }
 
   /** The term in which this node leads a group, or 0. A read of leases is valid only within this term. */
@@ -155,20 +179,20 @@ export class LeaseKeeper {
     return { lease: id, ttlMs, remainingMs: Math.min(Math.max(0, leftMs), ttlMs), keyCount: keys?.size ?? 0 };
   }
 
-  /** Call it after a read index in `term`, when the entries of earlier terms are applied. */
+  /** Call it when the entries of earlier terms are applied. */
   #confirmed(group: number, term: number): { led: LedGroup; clock: LeaseClock; leases: LeaseTable } {
     const led = this.#led.get(group);
-    const leases = this.#context.groups.machine(group)?.store.leases;
-    if (led?.term !== term || leases === undefined) throw notLeader(group, this.#context.node.leaderHint(group));
-    led.clock ??= new LeaseClock(term, leases, this.#time.now(), () => this.#context.node.mayUse(3));
-    return { led, clock: led.clock, leases };
+    const store = this.#context.groups.machine(group)?.store;
+    if (led?.term !== term || store === undefined) throw notLeader(group, this.#context.node.leaderHint(group));
+    led.clock ??= new LeaseClock(term, store, this.#time.now(), () => this.#context.node.mayUse(3));
+    return { led, clock: led.clock, leases: store.leases };
   }
 
   #check(led: LedGroup): void {
     const now = this.#time.now();
     const { clock } = led;
     if (now < led.idleFrom) return;
-    if (clock === undefined) return this.#hasLeases(led.group) ? this.#startClock(led) : undefined;
+    if (clock === undefined) return this.#needsClock(led.group) ? this.#startClock(led) : undefined;
     const dueAt = clock.nextDue();
     if (dueAt > now) this.#time.scheduleTick(dueAt);
     else this.#propose(led, clock, clock.takeDue(now));
@@ -228,7 +252,7 @@ export class LeaseKeeper {
 
   #lastCheckpoint(led: LedGroup): Promise<unknown> | undefined {
     const { clock, idleFrom, waiting, group } = led;
-    if (clock === undefined || idleFrom === Infinity || !this.#hasLeases(group)) return undefined;
+    if (clock === undefined || idleFrom === Infinity || !this.#needsClock(group)) return undefined;
     const logged = new Promise((resolve) => waiting.push(resolve));
     clock.checkpointBy(-Infinity);
     this.#propose(led, clock, clock.takeDue(this.#time.now()));

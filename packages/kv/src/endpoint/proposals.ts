@@ -2,10 +2,12 @@ import type { ProposalSink } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
 import { invalidArgument as wrongArgument, limitExceeded } from '@flotilla/errors/internal';
 import { decodeSessionEnvelope, encodeSessionEnvelope } from '@flotilla/wire';
-import { withExactTtl } from '../lease/lease.js';
+import { needsTime } from '../expiry/key-expiry.js';
+import { isLeadersOwn, withExactTtl } from '../lease/lease.js';
 import { isErrorBody } from '../protocol/client-frame.js';
 import { checkCommand, invalidArgument } from '../protocol/command-check.js';
-import { commandVersion, decodeCommand, encodeCommand, LEASE_TIME_COMMAND_VERSION } from '../protocol/command-codec.js';
+import { commandVersion, decodeCommand, encodeCommand } from '../protocol/command-codec.js';
+import { LEVEL_3_COMMAND_VERSION } from '../protocol/command-version.js';
 import { SHARDED_KEYSPACE } from '../protocol/keyspace.js';
 import { REQUEST_BYTES_MAX } from '../protocol/limits.js';
 import type { Command } from '../protocol/operation.js';
@@ -13,7 +15,8 @@ import { GROUP_WIDE_VSHARD, vshardOfCommand } from '../protocol/vshard-of-comman
 import { type CallHandler, noMachine } from '../state-machine/call-handler.js';
 import type { EndpointContext } from './endpoint-context.js';
 import type { FullNode } from './endpoint-node.js';
-import { checkOwner, withCause } from './refusals.js';
+import type { LeaseKeeper } from './lease-keeper.js';
+import { belowLevel3, checkOwner, withCause } from './refusals.js';
 import { type Metered, type MeteredOperation, meteredOperation, type RequestMeter } from './request-meter.js';
 import { type Requester, SlotTable } from './pending-requests.js';
 
@@ -30,11 +33,13 @@ export class Proposals implements ProposalSink {
   readonly #node: FullNode;
   readonly #meter: RequestMeter;
   readonly #calls: CallHandler | undefined;
+  readonly #leases: LeaseKeeper;
   readonly #waiting = new SlotTable<Waiting>();
   /** The operation in the envelope that is being checked, for the metrics of a refusal. */
   #operation: MeteredOperation = 'malformed';
 
-  constructor({ node, meter, calls }: EndpointContext) {
+  constructor({ node, meter, calls }: EndpointContext, leases: LeaseKeeper) {
+    this.#leases = leases;
     this.#calls = calls;
     this.#node = node;
     this.#meter = meter;
@@ -75,8 +80,11 @@ export class Proposals implements ProposalSink {
     if (command.operation.kind === 'leaseExpire')
       throw invalidArgument('operation', 'leases are expired by their leader');
     if (command.operation.kind === 'query') throw invalidArgument('operation', 'a query is read, not proposed');
-    if (commandVersion(envelope.command) === LEASE_TIME_COMMAND_VERSION && command.operation.kind !== 'call')
-      throw invalidArgument('operation', 'only the leader writes checkpoints and exact grants');
+    if (commandVersion(envelope.command) === LEVEL_3_COMMAND_VERSION && command.operation.kind !== 'call') {
+      if (isLeadersOwn(command))
+        throw invalidArgument('operation', 'only the leader writes checkpoints and exact grants');
+      if (!this.#node.mayUse(3)) throw belowLevel3();
+    }
     const vshard = vshardOfCommand(command);
     checkOwner(this.#node, group, command.keyspace, vshard);
     if (vshard !== undefined) this.#node.countRequest(vshard);
@@ -85,14 +93,17 @@ export class Proposals implements ProposalSink {
       const message = `the session is of vShard ${envelope.vshard}, the command of ${owner}; nothing was written`;
       throw wrongArgument('vshard', 'not the vShard of the command', { message });
     }
-    const rewritten = this.#forLog(command);
+    const rewritten = this.#forLog(group, command);
     return rewritten === undefined ? bytes : encodeSessionEnvelope({ ...envelope, command: encodeCommand(rewritten) });
   }
 
   /** The command with what the leader adds to it; undefined if it goes into the log as it is. */
-  #forLog(command: Command): Command | undefined {
+  #forLog(group: number, command: Command): Command | undefined {
     const { keyspace, operation } = command;
-    if (operation.kind !== 'call') return this.#node.mayUse(3) ? withExactTtl(command) : undefined;
+    if (operation.kind !== 'call') {
+      const exact = this.#node.mayUse(3) ? withExactTtl(command) : undefined;
+      return needsTime(operation) ? { ...(exact ?? command), time: this.#leases.timeForLog(group) } : exact;
+    }
     if (this.#calls === undefined) throw noMachine();
     if (keyspace !== SHARDED_KEYSPACE) throw invalidArgument('keyspace', 'instances are in keyspace 0');
     return { keyspace, operation: { ...operation, body: this.#calls.prepare(operation) } };

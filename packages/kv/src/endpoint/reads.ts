@@ -13,6 +13,7 @@ import { checkOwnership } from '../split/ownership.js';
 import { noMachine } from '../state-machine/call-handler.js';
 import { compositeRange } from '../store/key-index.js';
 import type { KvStore } from '../store/kv-store.js';
+import { keyspaceRefusal } from '../store/named-keyspaces.js';
 import type { Pin } from '../store/store-contents.js';
 import { RangeScan } from '../store/range-scan.js';
 import { type EndpointContext, overloaded } from './endpoint-context.js';
@@ -209,11 +210,13 @@ export class Reads implements ReadSink {
 
   #serveRange(read: Read, store: KvStore, range: RangeOperation): void {
     const { limits, readers } = this.#context;
+    const refusal = keyspaceRefusal(store, read.command.keyspace);
+    if (refusal !== undefined) throw refusal;
     const revision = store.readableRevision(range.revision);
     if (range.revision !== 0 && range.end !== undefined) readers.read(read.group, revision);
     const scan = new RangeScan(store, compositeRange(read.command.keyspace, range), range, revision, RANGE_PAGE_BYTES);
     if (scan.advance(limits.scanStepKeys)) {
-      this.#answer(read, { revision: store.revision, answer: scan.answer() });
+      this.#answer(read, { revision: store.revision, answer: scan.answer(this.#leases.timeOf(store)) });
       return;
     }
     if (this.#scans.length >= limits.scansMax) throw overloaded('long scans under way', limits.scansMax);
@@ -248,7 +251,7 @@ export class Reads implements ReadSink {
     try {
       checkOwnership(step.store.splits, step.command);
       if (!scan.advance(this.#context.limits.scanStepKeys)) return false;
-      this.#answer(step, { revision, answer: scan.answer() });
+      this.#answer(step, { revision, answer: scan.answer(this.#leases.timeOf(step.store)) });
     } catch (error) {
       this.#fail(step, error);
     }

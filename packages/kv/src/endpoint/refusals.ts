@@ -54,6 +54,13 @@ export function withCause(node: FullNode, error: FlotillaError): FlotillaError {
   return quorumLost(node, error.details.group) ?? error;
 }
 
+/** A new cluster reaches the level within moments, so clients must retry. */
+export function belowLevel3(): FlotillaError<'NotReady'> {
+  const reason = 'expiry, numbers, named keyspaces and writes under a lock need cluster level 3';
+  const message = `${reason}, which a cluster reaches once all its nodes run this release: see flotilla status`;
+  return notReady(reason, { message });
+}
+
 /** This node applies nothing new, so its reads would stay stale. */
 export function diskStuck(): FlotillaError<'NotReady'> {
   const message = 'the disk of this node is full or hangs, so that it falls behind; go to another replica';

@@ -8,10 +8,12 @@ import type { Command } from '../protocol/operation.js';
 const OPERATIONS = [
   'range',
   'put',
+  'number',
   'delete',
   'txn',
   'compact',
   'lease',
+  'keyspace',
   'call',
   'query',
   'session',
@@ -125,7 +127,11 @@ export function meteredOperation(kind: Command['operation']['kind']): MeteredOpe
   switch (kind) {
     case 'deleteRange':
       return 'delete';
+    case 'keyspaceCreate':
+    case 'keyspaceDrop':
+      return 'keyspace';
     case 'put':
+    case 'number':
     case 'range':
     case 'txn':
     case 'compact':

@@ -1,9 +1,12 @@
+import type { ExpiringKeys } from '../expiry/expiring-keys.js';
+import { CHECKPOINT_KEYS_MAX } from '../expiry/key-expiry.js';
 import {
   type LeaseCheckpointOperation,
   type LeaseExpireOperation,
   LEASES_AT_ONCE_MAX,
   NO_DEADLINE,
 } from '../protocol/lease-operation.js';
+import type { KvStore } from '../store/kv-store.js';
 import { groupTimeAt, type Lease } from './lease.js';
 import type { LeaseTable } from './lease-table.js';
 
@@ -18,12 +21,14 @@ const GRACE_MS = 1_000;
 /** Bounds of the interval between checkpoints while any lease has a deadline, in ms. */
 const CHECKPOINT_MS_MIN = 500;
 const CHECKPOINT_MS_MAX = 60_000;
+/** The most keys that expire in one round of checkpoints. At 50 rounds a second, that outruns a group's writes. */
+const ROUND_KEYS_MAX = 8 * CHECKPOINT_KEYS_MAX;
 
 /** The lease commands that the leader proposes on its own. */
 export type LeaseUpkeep = LeaseCheckpointOperation | LeaseExpireOperation;
 
 /**
- * Decides when the leases of a group expire, during one term of this node's leadership. Times are the node's running
+ * Decides when the leases and keys of a group expire, during one term of this node's leadership. Times are the node's running
  * time.
  *
  * A lease with a deadline expires then under any leader, so its keep-alive must be logged before it is confirmed. A
@@ -33,6 +38,7 @@ export type LeaseUpkeep = LeaseCheckpointOperation | LeaseExpireOperation;
 export class LeaseClock {
   readonly #term: number;
   readonly #leases: LeaseTable;
+  readonly #keys: ExpiringKeys;
   readonly #clusterLogsTime: () => boolean;
   readonly #since: number;
   /** The group's time minus the running time. */
@@ -48,9 +54,10 @@ export class LeaseClock {
    * @param now - A time at which this node led, and had applied all entries of earlier terms
    * @param clusterLogsTime - Whether the cluster level allows checkpoints
    */
-  constructor(term: number, leases: LeaseTable, now: number, clusterLogsTime: () => boolean) {
+  constructor(term: number, { leases, expiring }: KvStore, now: number, clusterLogsTime: () => boolean) {
     this.#term = term;
     this.#leases = leases;
+    this.#keys = expiring;
     this.#clusterLogsTime = clusterLogsTime;
     this.#since = now;
     this.#offset = groupTimeAt(leases.time, now) - now;
@@ -59,6 +66,11 @@ export class LeaseClock {
   /** An earlier checkpoint proves the cluster level, even if this node has not learned it yet. */
   get #logsTime(): boolean {
     return this.#leases.time.loggedMs > 0 || this.#clusterLogsTime();
+  }
+
+  /** The group's time as it is logged: in whole ms, and never ahead. */
+  timeAt(now: number): number {
+    return Math.max(1, Math.floor(now + this.#offset));
   }
 
   granted(lease: Lease, now: number): void {
@@ -119,15 +131,20 @@ export class LeaseClock {
   }
 
   /**
-   * A restarted replica loses the time since the last checkpoint. The interval is therefore short for short leases, and
+   * A restarted replica loses the time since the last checkpoint. The interval is therefore short before a near deadline, and
    * early in a term, when more elections may follow. Otherwise it is long, so that the group can quiesce.
    */
   #nextCheckpoint(): number {
-    const first = this.#leases.firstToEnd;
-    if (first === undefined) return this.#checkpointAt;
+    if (!this.#hasDeadlines) return this.#checkpointAt;
     const last = this.#lastCheckpointAt;
-    const intervalMs = Math.min(first.ttlMs / 10, (last - this.#since) / 2, CHECKPOINT_MS_MAX);
-    return Math.min(this.#checkpointAt, last + Math.max(intervalMs, CHECKPOINT_MS_MIN));
+    const keyEndsAt = this.#keys.firstDeadline - this.#offset;
+    const shortestMs = Math.min(this.#leases.firstToEnd?.ttlMs ?? Infinity, keyEndsAt - last);
+    const intervalMs = Math.min(shortestMs / 10, (last - this.#since) / 2, CHECKPOINT_MS_MAX);
+    return Math.min(this.#checkpointAt, keyEndsAt, last + Math.max(intervalMs, CHECKPOINT_MS_MIN));
+  }
+
+  get #hasDeadlines(): boolean {
+    return this.#leases.firstToEnd !== undefined || this.#keys.size > 0;
   }
 
   /** The commands to propose now. Call `settled` before the next call. */
@@ -168,14 +185,15 @@ export class LeaseClock {
         lease: lease.id,
         deadline: hasDeadline ? Math.ceil(this.endOf(lease) + this.#offset) : NO_DEADLINE,
       }));
-    if (changes.length === 0 && this.#leases.firstToEnd === undefined) return [];
+    if (changes.length === 0 && !this.#hasDeadlines) return [];
     this.#lastCheckpointAt = now;
-    const timeMs = Math.max(1, Math.floor(now + this.#offset));
+    const timeMs = this.timeAt(now);
+    const dueKeys = this.#keys.due(timeMs, ROUND_KEYS_MAX).length;
     const checkpoints: LeaseCheckpointOperation[] = [];
     do {
       const leases = changes.splice(0, LEASES_AT_ONCE_MAX);
       checkpoints.push({ kind: 'leaseCheckpoint', term: this.#term, timeMs, leases });
-    } while (changes.length > 0);
+    } while (changes.length > 0 || checkpoints.length * CHECKPOINT_KEYS_MAX < dueKeys);
     return checkpoints;
   }
 

@@ -6,7 +6,7 @@ import {
   type LeaseGrantOperation,
   type LeaseName,
 } from '../protocol/lease-operation.js';
-import type { CommandAnswer } from '../protocol/operation.js';
+import type { Command, CommandAnswer } from '../protocol/operation.js';
 import type { KvStore } from '../store/kv-store.js';
 import { type Lease, roundedTtl } from './lease.js';
 
@@ -36,6 +36,20 @@ export function expireLeases(store: KvStore, names: readonly LeaseName[]): Comma
     if (lease !== undefined) deleted += endLease(store, lease);
   }
   return { revision: store.commit(), answer: { kind: 'leaseExpire', deleted } };
+}
+
+/** Ends all leases of a keyspace, and returns how many keys they had. The caller commits. */
+export function endLeasesOf(store: KvStore, keyspace: number): number {
+  let deleted = 0;
+  for (const lease of store.leases.all()) if (lease.keyspace === keyspace) deleted += endLease(store, lease);
+  return deleted;
+}
+
+/** Refuses a write whose guard does not hold. @throws {FlotillaError} LeaseExpired */
+export function checkGuard(store: KvStore, { keyspace, guard }: Command): void {
+  if (guard === undefined) return;
+  const lease = store.leases.get(keyspace, guard.lease);
+  if (lease === undefined || (guard.needsKey && (lease.keys?.size ?? 0) === 0)) throw leaseExpired(guard.lease);
 }
 
 /** Sort the keys, because replicas may have attached them in different orders. */

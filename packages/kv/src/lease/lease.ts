@@ -56,6 +56,16 @@ export function withExactTtl(command: Command): Command | undefined {
   return isRounded(operation) ? { ...command, operation: exact(operation) } : undefined;
 }
 
+/** Whether a command has parts that only the leader may write: its time, a checkpoint, or an exact grant. */
+export function isLeadersOwn({ operation, time }: Command): boolean {
+  return time !== undefined || operation.kind === 'leaseCheckpoint' || hasExactGrant(operation);
+}
+
+function hasExactGrant(operation: Command['operation']): boolean {
+  if (operation.kind === 'txn') return operation.success.some(hasExactGrant) || operation.failure.some(hasExactGrant);
+  return operation.kind === 'leaseGrant' && operation.isExact === true;
+}
+
 function isRounded(operation: Operation): boolean {
   if (operation.kind === 'txn') return operation.success.some(isRounded) || operation.failure.some(isRounded);
   return operation.kind === 'leaseGrant' && roundedTtl(operation.ttlMs) !== operation.ttlMs;
@@ -68,7 +78,7 @@ function exact(operation: Operation): Operation {
 }
 
 /**
- * The replicated clock of a group, in ms. Checkpoints in the log set it, and between them each replica advances it with
+ * The replicated clock of a group, in ms. Checkpoints and writes with a time to live set it, and between them each replica advances it with
  * its own monotonic clock. No wall clock is read, and no two nodes compare their clocks.
  *
  * A replica applies a checkpoint after the leader has read its time, so no replica is ahead of the leader. The group's

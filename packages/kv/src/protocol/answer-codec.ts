@@ -22,6 +22,10 @@ export const AnswerKind = {
   leaseList: 10,
   call: 13,
   query: 14,
+  rangeWithTtl: 15,
+  number: 16,
+  keyspaceCreate: 17,
+  keyspaceDrop: 18,
 } as const;
 
 const LEASE_STATE = struct<LeaseState>({ lease: varint, ttlMs: varint, remainingMs: varint, keyCount: varint });
@@ -35,7 +39,12 @@ const GROUP_ANSWER = union('kind of answer', {
   leaseList: [AnswerKind.leaseList, { more: flag, leases: list(LEASE_STATE), keys: list(blob()) }],
   call: [AnswerKind.call, { result: blob() }],
   query: [AnswerKind.query, { result: blob() }],
+  keyspaceCreate: [AnswerKind.keyspaceCreate, { created: flag }],
+  keyspaceDrop: [AnswerKind.keyspaceDrop, { deleted: varint, more: flag }],
 });
+
+/** The time to live of a pair that has no expiry. Others are written as one more than they are. */
+const NO_TTL = 0;
 
 /** Encodes a command's result: kind, revision, then the fields of that kind. */
 export function encodeAnswer(answer: CommandAnswer): Uint8Array {
@@ -44,7 +53,7 @@ export function encodeAnswer(answer: CommandAnswer): Uint8Array {
 
 /** Appends a command's result. */
 export function writeAnswer(writer: ByteWriter, { revision, answer }: CommandAnswer): void {
-  writer.u8(AnswerKind[answer.kind]);
+  writer.u8(kindOf(answer));
   writer.varint(revision);
   writeFields(writer, answer);
 }
@@ -64,6 +73,14 @@ export function errorOfAnswer(bytes: Uint8Array): FlotillaError | undefined {
   return bytes[0] === AnswerKind.error ? decodeError(bytes.subarray(1, 1 + ENCODED_ERROR_BYTES_MAX)) : undefined;
 }
 
+function kindOf(answer: CommandAnswer['answer']): number {
+  return answer.kind === 'range' && answer.kvs.some(hasTtl) ? AnswerKind.rangeWithTtl : AnswerKind[answer.kind];
+}
+
+function hasTtl({ ttlMs }: KeyValue): boolean {
+  return ttlMs !== undefined;
+}
+
 function writeFields(writer: ByteWriter, answer: CommandAnswer['answer']): void {
   switch (answer.kind) {
     case 'leaseGrant':
@@ -78,12 +95,18 @@ function writeFields(writer: ByteWriter, answer: CommandAnswer['answer']): void 
     case 'range':
       writer.boolean(answer.more);
       writer.varint(answer.count);
-      return writeKeyValues(writer, answer.kvs);
+      writeKeyValues(writer, answer.kvs);
+      if (answer.kvs.some(hasTtl))
+        for (const { ttlMs } of answer.kvs) writer.varint(ttlMs === undefined ? NO_TTL : ttlMs + 1);
+      return;
+    case 'number':
+      writer.bytes(answer.value);
+      return writer.boolean(answer.isBigInt);
     case 'txn':
       writer.boolean(answer.succeeded);
       writer.varint(answer.answers.length);
       for (const member of answer.answers) {
-        writer.u8(AnswerKind[member.kind]);
+        writer.u8(kindOf(member));
         writeFields(writer, member);
       }
       return;
@@ -134,7 +157,9 @@ export function decodeAnswer(bytes: Uint8Array): CommandAnswer {
   try {
     const kind = reader.u8();
     const revision = reader.varint();
-    const isGroupAnswer = kind === AnswerKind.compact || kind >= AnswerKind.leaseRevoke;
+    const isGroupAnswer =
+      kind === AnswerKind.compact ||
+      (kind >= AnswerKind.leaseRevoke && kind !== AnswerKind.rangeWithTtl && kind !== AnswerKind.number);
     const answer = isGroupAnswer
       ? GROUP_ANSWER.readFields(reader, kind)
       : readOperationAnswer(reader, kind, TXN_OPERATIONS_MAX);
@@ -155,6 +180,10 @@ function readOperationAnswer(reader: ByteReader, kind: number, depthLeft: number
       return { kind: 'deleteRange', deleted: reader.varint(), prevKvs: readKeyValues(reader) };
     case AnswerKind.range:
       return { kind: 'range', more: reader.boolean(), count: reader.varint(), kvs: readKeyValues(reader) };
+    case AnswerKind.rangeWithTtl:
+      return { kind: 'range', more: reader.boolean(), count: reader.varint(), kvs: readKeyValuesWithTtl(reader) };
+    case AnswerKind.number:
+      return { kind: 'number', value: reader.bytes(), isBigInt: reader.boolean() };
     case AnswerKind.txn:
       return readTxnAnswer(reader, depthLeft);
     default:
@@ -176,4 +205,11 @@ function readKeyValues(reader: ByteReader): KeyValue[] {
   const kvs: KeyValue[] = [];
   for (let left = reader.count(KEY_VALUE_BYTES_MIN); left > 0; left--) kvs.push(readKeyValue(reader));
   return kvs;
+}
+
+function readKeyValuesWithTtl(reader: ByteReader): KeyValue[] {
+  return readKeyValues(reader).map((kv) => {
+    const ttl = reader.varint();
+    return ttl === NO_TTL ? kv : { ...kv, ttlMs: ttl - 1 };
+  });
 }

@@ -1,8 +1,8 @@
 import { assertNever, type FlotillaError } from '@flotilla/errors';
 import * as errors from '@flotilla/errors/internal';
-import { needsLeases, NO_SUCH_LEASE } from './command-codec.js';
+import { needsLeases } from './command-version.js';
 import { isOpenEnd, type KeyRange } from './key-range.js';
-import { checkKeyspace, toOneByteString } from './keyspace.js';
+import { checkKeyspace, DIRECTORY_KEYSPACE, isNamedKeyspace, toOneByteString } from './keyspace.js';
 import {
   LEASE_TTL_MS_MAX,
   LEASE_TTL_MS_MIN,
@@ -10,8 +10,16 @@ import {
   LEASES_AT_ONCE_MAX,
   mayAttach,
 } from './lease-operation.js';
-import { KEY_BYTES_MAX, REQUEST_BYTES_MAX, TXN_OPERATIONS_MAX, TXN_TOTAL_MAX, VALUE_BYTES_MAX } from './limits.js';
-import type { Command, Compare, Operation, PutOperation, TxnOperation } from './operation.js';
+import {
+  KEY_BYTES_MAX,
+  KEY_TTL_MS_MAX,
+  REQUEST_BYTES_MAX,
+  TXN_OPERATIONS_MAX,
+  TXN_TOTAL_MAX,
+  VALUE_BYTES_MAX,
+} from './limits.js';
+import type { Command, Compare, Expiry, Operation, PutOperation, TxnOperation } from './operation.js';
+import { NO_SUCH_LEASE } from './operation-codec.js';
 
 /**
  * Refuses commands that are invalid in every state, with etcd's rules and messages: an empty key, an oversized key or
@@ -41,6 +49,10 @@ export function checkCommand(command: Command, encodedBytes: number = 0): void {
     case 'call':
     case 'query':
       return checkKey(operation.key);
+    case 'keyspaceCreate':
+    case 'keyspaceDrop':
+      if (isNamedKeyspace(keyspace) && keyspace !== DIRECTORY_KEYSPACE) return;
+      throw invalidArgument('keyspace', 'only named keyspaces are created and dropped');
     default:
       checkOperation(operation, TXN_OPERATIONS_MAX);
       if (needsLeases(operation)) checkAttachments(keyspace, operation);
@@ -75,6 +87,9 @@ function checkOperation(operation: Operation, operationsLeft: number): void {
   switch (operation.kind) {
     case 'put':
       return checkPut(operation);
+    case 'number':
+      checkKey(operation.key);
+      return checkExpiry(operation);
     case 'range':
     case 'deleteRange':
       return checkRange(operation);
@@ -105,6 +120,15 @@ function checkPut(put: PutOperation): void {
   if (put.value.length > VALUE_BYTES_MAX) throw limitExceeded('value bytes', VALUE_BYTES_MAX, put.value.length);
   if (put.ignoreValue && put.value.length > 0) throw invalidArgument('value', 'value is provided');
   if (put.lease === NO_SUCH_LEASE) throw invalidArgument('lease', 'requested lease not found');
+  if (put.lease !== 0 && (put.ttlMs !== undefined || put.keepTtl === true)) {
+    throw invalidArgument('lease', 'a key ends with a lease or by its own time: leave out lease, or ttlMs and keepTtl');
+  }
+  checkExpiry(put);
+}
+
+function checkExpiry({ ttlMs }: Expiry): void {
+  if (ttlMs === undefined || (ttlMs >= 1 && ttlMs <= KEY_TTL_MS_MAX)) return;
+  throw invalidArgument('ttlMs', `must be from 1 to ${KEY_TTL_MS_MAX} ms, got ${ttlMs}`);
 }
 
 function checkTxn(txn: TxnOperation, operationsLeft: number): void {
@@ -144,6 +168,9 @@ function checkTxnMember(operation: Operation, operationsLeft: number): void {
 
 function checkCompare(compare: Compare): void {
   checkRange(compare);
+  if (compare.isNumeric === true && compare.target !== 'value') {
+    throw invalidArgument('target', 'only values are compared as decimal numbers');
+  }
   if ((compare.target === 'value') === (typeof compare.operand === 'number')) {
     throw invalidArgument(
       'operand',
@@ -166,6 +193,7 @@ interface BranchWrites {
 /**
  * The keys that a branch writes, including its nested transactions. One branch may put a key only once, and must not
  * both put and delete it. The two branches of a nested transaction exclude each other, so they may write the same key.
+ * Operations on numbers are exempt: each sees the result of the last.
  */
 function writesOf(operations: readonly Operation[]): BranchWrites {
   const puts = new Set<string>();

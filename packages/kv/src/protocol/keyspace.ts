@@ -6,6 +6,21 @@ export const SHARDED_KEYSPACE = 0;
 
 const SHORT_FORM_MAX = 247;
 const GROUP_SPAN = 2 ** 20;
+/** The highest ordinal of a named keyspace. Its prefix has 8 bytes. */
+export const NAMED_ORDINAL_MAX: number = 2 ** 32;
+
+/** The keyspace in which clients keep the ids of named keyspaces. It is in group 1, which every cluster has. */
+export const DIRECTORY_KEYSPACE: number = KEYSPACE_MAX + 1;
+
+/** The id of a named keyspace. @param ordinal - From 1 to {@link NAMED_ORDINAL_MAX} */
+export function namedKeyspace(group: number, ordinal: number): number {
+  return KEYSPACE_MAX + ordinal * GROUP_SPAN + group;
+}
+
+/** Whether an id is that of a named keyspace, or of their directory. They need cluster level 3. */
+export function isNamedKeyspace(keyspace: number): boolean {
+  return keyspace >= KEYSPACE_MAX;
+}
 
 /**
  * The prefix of a keyspace's keys, as a one-byte string. An id below 248 takes one byte; a larger one takes 247 + n and
@@ -35,7 +50,7 @@ export function keyspaceOfKey(compositeKey: string): number {
 
 /** @throws {FlotillaError} InvalidArgument if `keyspace` is invalid */
 export function checkKeyspace(keyspace: number): void {
-  if (Number.isSafeInteger(keyspace) && keyspace >= 0 && keyspace < KEYSPACE_MAX) {
+  if (Number.isSafeInteger(keyspace) && keyspace >= 0 && keyspace < namedKeyspace(0, NAMED_ORDINAL_MAX + 1)) {
     if (keyspace === SHARDED_KEYSPACE || keyspace % GROUP_SPAN !== 0) return;
   }
   throw invalidArgument('keyspace', 'not a keyspace id', {

@@ -21,5 +21,9 @@ export const COMMAND_KEYS_READ_MAX = 1_000_000;
 export const COMMAND_ANSWER_BYTES_MAX = 2_097_152;
 /** Bytes of keys and values after which an answer to a range is cut, with `more`; at least one pair is in it. */
 export const RANGE_PAGE_BYTES = 1_048_576;
-/** Largest keyspace id. */
+/** Digits of a stored number, before its point and after it. */
+export const NUMBER_DIGITS_MAX = 60;
+/** The longest time to live of a key, in ms: ten years. */
+export const KEY_TTL_MS_MAX: number = 3_653 * 86_400_000;
+/** The ids of numbered keyspaces are below it. Those of named keyspaces begin here. */
 export const KEYSPACE_MAX: number = 2 ** 44;

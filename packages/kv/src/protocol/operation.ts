@@ -20,6 +20,8 @@ export interface KeyValue {
   readonly version: number;
   /** The lease that the key is attached to; 0: none. */
   readonly lease: number;
+  /** Time until the key expires, in ms. Only if the read asked for it, and the key has an expiry. */
+  readonly ttlMs?: number;
 }
 
 /** The field by which the result of a range is sorted. */
@@ -50,10 +52,20 @@ export interface RangeOperation extends KeyRange {
   readonly maxModRevision: number;
   readonly minCreateRevision: number;
   readonly maxCreateRevision: number;
+  /** Also returns the time to live that each key has left. */
+  readonly withTtl?: boolean;
+}
+
+/** When a written key expires. Without either field it never does. */
+export interface Expiry {
+  /** The key is deleted this long after the write, in ms. */
+  readonly ttlMs?: number;
+  /** Keeps the key's expiry or lease. `ttlMs` then applies only to a key that has neither. */
+  readonly keepTtl?: boolean;
 }
 
 /** Writes a key. */
-export interface PutOperation {
+export interface PutOperation extends Expiry {
   readonly kind: 'put';
   readonly key: Uint8Array;
   readonly value: Uint8Array;
@@ -63,6 +75,17 @@ export interface PutOperation {
   readonly prevKv: boolean;
   /** Keeps the present value, which must exist; `value` must be empty. */
   readonly ignoreValue: boolean;
+}
+
+/** Changes the number that a key holds as decimal text. A key that does not exist takes the operand. */
+export interface NumberOperation extends Expiry {
+  readonly kind: 'number';
+  readonly action: 'add' | 'min' | 'max';
+  readonly key: Uint8Array;
+  /** Decimal text. */
+  readonly operand: Uint8Array;
+  /** The result must be an integer. Otherwise it must be within ±(2^53 - 1). */
+  readonly isBigInt: boolean;
 }
 
 /** Deletes a key or a range. */
@@ -75,7 +98,7 @@ export interface DeleteRangeOperation extends KeyRange {
 /** The field that a compare tests. */
 export type CompareTarget = 'version' | 'create' | 'mod' | 'value';
 /** The comparison operator of a condition. */
-export type CompareRelation = 'equal' | 'notEqual' | 'greater' | 'less';
+export type CompareRelation = 'equal' | 'notEqual' | 'greater' | 'less' | 'atLeast' | 'atMost';
 
 /**
  * One condition of a transaction. Over a range it must hold for every key. Where nothing is found, numbers compare as 0
@@ -86,6 +109,8 @@ export interface Compare extends KeyRange {
   readonly relation: CompareRelation;
   /** A number for `version`, `create` and `mod`, bytes for `value`. */
   readonly operand: number | Uint8Array;
+  /** Value and operand are compared as decimal numbers. A key that does not exist counts as 0. */
+  readonly isNumeric?: boolean;
 }
 
 /**
@@ -101,7 +126,13 @@ export interface TxnOperation {
 }
 
 /** An operation that a transaction can contain. */
-export type Operation = RangeOperation | PutOperation | DeleteRangeOperation | TxnOperation | LeaseGrantOperation;
+export type Operation =
+  | RangeOperation
+  | PutOperation
+  | NumberOperation
+  | DeleteRangeOperation
+  | TxnOperation
+  | LeaseGrantOperation;
 
 /** Drops history: afterwards no revision below `revision` can be read or watched. Concerns the whole group. */
 export interface CompactOperation {
@@ -121,6 +152,9 @@ export interface QueryOperation extends Omit<CallOperation, 'kind'> {
   readonly kind: 'query';
 }
 
+/** Makes a named keyspace usable, or takes one step of its drop. */
+export type KeyspaceOperation = { readonly kind: 'keyspaceCreate' } | { readonly kind: 'keyspaceDrop' };
+
 /**
  * An operation on one keyspace. It is proposed to a group; a range, a query, a keep-alive and a list of leases are read
  * from the group instead.
@@ -133,9 +167,14 @@ export interface Command {
     | LeaseWriteOperation
     | LeaseReadOperation
     | CallOperation
-    | QueryOperation;
+    | QueryOperation
+    | KeyspaceOperation;
   /** For an operation on all vShards of a group: how many splits of the group the client knows (default 0). */
   readonly splits?: number;
+  /** The write fails with LeaseExpired unless this lease of the keyspace exists, and with `needsKey` has a key. */
+  readonly guard?: { readonly lease: number; readonly needsKey: boolean };
+  /** The group's time, by the leader of this term. Only the leader sets it, where a time to live needs it. */
+  readonly time?: { readonly term: number; readonly timeMs: number };
 }
 
 /** Answer to a range. */
@@ -151,6 +190,14 @@ export interface RangeAnswer {
 export interface PutAnswer {
   readonly kind: 'put';
   readonly prevKv: KeyValue | undefined;
+}
+
+export interface NumberAnswer {
+  readonly kind: 'number';
+  /** The new value, as decimal text. */
+  readonly value: Uint8Array;
+  /** As in the operation. */
+  readonly isBigInt: boolean;
 }
 
 export interface DeleteRangeAnswer {
@@ -169,7 +216,7 @@ export interface TxnAnswer {
 }
 
 /** The result of an {@link Operation}. */
-export type OperationAnswer = RangeAnswer | PutAnswer | DeleteRangeAnswer | TxnAnswer | LeaseGrantAnswer;
+export type OperationAnswer = RangeAnswer | PutAnswer | NumberAnswer | DeleteRangeAnswer | TxnAnswer | LeaseGrantAnswer;
 
 export interface CompactAnswer {
   readonly kind: 'compact';
@@ -180,11 +227,16 @@ export type CallAnswer =
   | { readonly kind: 'call'; readonly result: Uint8Array }
   | { readonly kind: 'query'; readonly result: Uint8Array };
 
+/** `created` is false if the keyspace existed. `more`: the drop needs another step. */
+export type KeyspaceAnswer =
+  | { readonly kind: 'keyspaceCreate'; readonly created: boolean }
+  | { readonly kind: 'keyspaceDrop'; readonly deleted: number; readonly more: boolean };
+
 /** The result of a command. */
 export interface CommandAnswer {
   /** The group's revision after the command (etcd's header revision). */
   readonly revision: number;
-  readonly answer: OperationAnswer | CompactAnswer | LeaseAnswer | CallAnswer;
+  readonly answer: OperationAnswer | CompactAnswer | LeaseAnswer | CallAnswer | KeyspaceAnswer;
 }
 
 /** Creates a range operation. By default it reads the current state without limit, sorting or filters. */
@@ -207,6 +259,7 @@ export function rangeOperation(
     maxModRevision: options.maxModRevision ?? 0,
     minCreateRevision: options.minCreateRevision ?? 0,
     maxCreateRevision: options.maxCreateRevision ?? 0,
+    ...(options.withTtl === true && { withTtl: true }),
   };
 }
 
@@ -223,7 +276,17 @@ export function putOperation(
     lease: options.lease ?? 0,
     prevKv: options.prevKv ?? false,
     ignoreValue: options.ignoreValue ?? false,
+    ...expiryOf(options),
   };
+}
+
+/** The fields of an expiry that have an effect; undefined if none has. */
+export function expiryOf({
+  ttlMs,
+  keepTtl,
+}: { readonly [Name in keyof Expiry]?: Expiry[Name] | undefined }): Expiry | undefined {
+  if (keepTtl !== true) return ttlMs === undefined ? undefined : { ttlMs };
+  return ttlMs === undefined ? { keepTtl } : { ttlMs, keepTtl };
 }
 
 /** Creates a delete operation, by default without `prevKv`. */

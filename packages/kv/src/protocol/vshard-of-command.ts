@@ -45,6 +45,7 @@ export function vshardOfCommand(command: Command): number | undefined {
   if (command.keyspace !== SHARDED_KEYSPACE) return undefined;
   switch (operation.kind) {
     case 'put':
+    case 'number':
     case 'call':
     case 'query':
       return vshardOfKey(operation.key);
@@ -59,6 +60,8 @@ export function vshardOfCommand(command: Command): number | undefined {
     case 'leaseList':
       return operation.lease === 0 ? undefined : vshardOfLease(operation.lease);
     case 'compact':
+    case 'keyspaceCreate':
+    case 'keyspaceDrop':
     case 'leaseCheckpoint':
     case 'leaseExpire':
     case 'leaseKeepAlive':
@@ -76,7 +79,7 @@ function vshardOfTxn(txn: TxnOperation, outer: number | undefined): number | und
 
 function joinOperation(vshard: number | undefined, operation: Operation): number | undefined {
   if (operation.kind === 'txn') return vshardOfTxn(operation, vshard);
-  if (operation.kind === 'put') return join(vshard, vshardOfKey(operation.key));
+  if (operation.kind === 'put' || operation.kind === 'number') return join(vshard, vshardOfKey(operation.key));
   return join(vshard, operation.kind === 'leaseGrant' ? vshardOfLease(operation.lease) : vshardInTxn(operation));
 }
 

@@ -181,7 +181,7 @@ function mebibytes(bytes: number): string {
   return `${(bytes / 1_048_576).toFixed(1)} MiB`;
 }
 
-/** Whether a command may add data: a put, a call, a new lease, or a transaction with one in either branch. */
+/** Whether a command may add data: a put, a number, a call, a new lease or keyspace, or a transaction with one in either branch. */
 function addsData(group: number, command: Uint8Array): boolean {
   try {
     const { keyspace, operation } = decodeCommand(command);
@@ -193,6 +193,7 @@ function addsData(group: number, command: Uint8Array): boolean {
 }
 
 function hasPut(operation: Command['operation'] | Operation): boolean {
-  if (operation.kind !== 'txn') return ['put', 'call', 'leaseGrant'].includes(operation.kind);
+  if (operation.kind !== 'txn')
+    return ['put', 'number', 'call', 'leaseGrant', 'keyspaceCreate'].includes(operation.kind);
   return operation.success.some(hasPut) || operation.failure.some(hasPut);
 }

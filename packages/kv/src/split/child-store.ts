@@ -120,10 +120,10 @@ export class ChildStore {
   #visit(store: KvStore, source: Version | undefined, where: 'base' | 'history'): void {
     if (this.#freeVisits-- <= 0) this.#visitsLeft -= 1 + (source?.valueLength ?? 0) / VISIT_BYTES;
     if (source === undefined) return;
-    const { key, mod, create, version, lease, valueStart, valueLength } = source;
+    const { key, mod, create, version, lease, deadline, valueStart, valueLength } = source;
     // The lookup is cheaper than the hash of the key.
     if (store.latest(key) === undefined && !isForeign(this.#leaving, key)) return;
-    const copy = new Version(key, mod, create, version, lease, undefined);
+    const copy = new Version(key, mod, create, version, lease, undefined, deadline);
     store.load(copy, source.valueSource, where, valueStart, valueLength);
   }
 

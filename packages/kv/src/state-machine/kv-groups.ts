@@ -1,7 +1,8 @@
 import type { StateMachine } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
-import { commandVersion, LEASE_COMMAND_VERSION } from '../protocol/command-codec.js';
+import { commandVersion } from '../protocol/command-codec.js';
+import { LEASE_COMMAND_VERSION } from '../protocol/command-version.js';
 import { StorageQuota } from '../quota/storage-quota.js';
 import { KvStateMachine } from './kv-state-machine.js';
 

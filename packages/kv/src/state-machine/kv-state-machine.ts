@@ -1,5 +1,6 @@
 import type { Command, ForkedState, PinnedSnapshot, StateMachine } from '@flotilla/cluster';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { notReady } from '@flotilla/errors/internal';
 import { crc32c } from '@flotilla/bytes';
 import type { Split } from '@flotilla/routing';
 import { expireLeases } from '../lease/lease-commands.js';
@@ -125,6 +126,7 @@ export class KvStateMachine implements StateMachine {
       if (command.operation.kind === 'leaseCheckpoint' && command.operation.term !== term) {
         throw invalidArgument('term', 'the checkpoint is of another term');
       }
+      if (command.time !== undefined && command.time.term !== term) throw staleTime();
       const { keyspace, operation } = command;
       if (operation.kind === 'call') return encodeAnswer(this.#call({ keyspace, call: operation, index }));
       return encodeAnswer(executeCommand(this.#store, command));
@@ -221,4 +223,9 @@ export class KvStateMachine implements StateMachine {
       this.#store.unpin(contents.pin);
     }
   }
+}
+
+/** The time of a former leader must not set the group's clock. */
+function staleTime(): FlotillaError {
+  return notReady('the leader has changed', { message: 'the leader changed during the write; nothing was written' });
 }

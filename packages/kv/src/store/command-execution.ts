@@ -1,5 +1,6 @@
 import { compare as compareBytes } from '@flotilla/bytes';
 import { assertNever, invariant } from '@flotilla/errors';
+import { deadlineOf, expireKeys } from '../expiry/key-expiry.js';
 import { invalidArgument, limitExceeded } from '../protocol/command-check.js';
 import {
   COMMAND_ANSWER_BYTES_MAX,
@@ -7,8 +8,9 @@ import {
   COMMAND_KEYS_WRITTEN_MAX,
   RANGE_PAGE_BYTES,
 } from '../protocol/limits.js';
-import { checkAttachable, expireLeases, grantLease, revokeLease } from '../lease/lease-commands.js';
+import { checkAttachable, checkGuard, expireLeases, grantLease, revokeLease } from '../lease/lease-commands.js';
 import { keyspacePrefix, toOneByteString } from '../protocol/keyspace.js';
+import { NO_DEADLINE } from '../protocol/lease-operation.js';
 import type {
   Command,
   CommandAnswer,
@@ -16,7 +18,10 @@ import type {
   CompareRelation,
   DeleteRangeAnswer,
   DeleteRangeOperation,
+  Expiry,
   KeyValue,
+  NumberAnswer,
+  NumberOperation,
   Operation,
   OperationAnswer,
   PutAnswer,
@@ -26,19 +31,23 @@ import type {
   TxnAnswer,
   TxnOperation,
 } from '../protocol/operation.js';
+import { calculate, compareNumbers } from './decimal.js';
 import { compositeRange, type CompositeRange } from './key-index.js';
 import type { KvStore } from './kv-store.js';
+import { createKeyspace, dropKeyspace, keyspaceRefusal } from './named-keyspaces.js';
 import { RangeScan, UNCOMMITTED } from './range-scan.js';
 import { answerBytesOf, keyValueOf, type Version } from './version.js';
 
 /**
  * Runs a validated command atomically. It creates one revision if it writes, and none otherwise.
  *
- * @throws {FlotillaError} InvalidArgument, LeaseExpired, LimitExceeded, Compacted or FutureRevision; nothing is written
+ * @throws {FlotillaError} InvalidArgument, KeyspaceDropped, LeaseExpired, LimitExceeded, Compacted or FutureRevision; nothing is written
  * then
  */
 export function executeCommand(store: KvStore, command: Command): CommandAnswer {
-  const { operation, keyspace } = command;
+  const { operation, keyspace, time } = command;
+  if (time !== undefined) store.leases.time = { loggedMs: time.timeMs };
+  checkGuard(store, command);
   switch (operation.kind) {
     case 'compact':
       store.compact(operation.revision);
@@ -47,10 +56,16 @@ export function executeCommand(store: KvStore, command: Command): CommandAnswer 
       return revokeLease(store, keyspace, operation.lease);
     case 'leaseExpire':
       return expireLeases(store, operation.leases);
-    case 'leaseCheckpoint':
+    case 'leaseCheckpoint': {
       store.leases.checkpoint(operation);
+      const deleted = expireKeys(store, operation.timeMs);
       // The answer is never read, so it has no kind of its own.
-      return { revision: store.revision, answer: { kind: 'leaseExpire', deleted: 0 } };
+      return { revision: store.commit(), answer: { kind: 'leaseExpire', deleted } };
+    }
+    case 'keyspaceCreate':
+      return createKeyspace(store, keyspace);
+    case 'keyspaceDrop':
+      return dropKeyspace(store, keyspace);
     case 'leaseKeepAlive':
     case 'leaseList':
       throw invalidArgument('operation', 'leases are kept alive and listed by reads');
@@ -58,13 +73,15 @@ export function executeCommand(store: KvStore, command: Command): CommandAnswer 
     case 'query':
       throw invalidArgument('operation', 'calls and queries need a state machine');
     default:
-      return execute(store, keyspace, operation);
+      return execute(store, command, operation);
   }
 }
 
-function execute(store: KvStore, keyspace: number, operation: Operation): CommandAnswer {
+function execute(store: KvStore, { keyspace, time }: Command, operation: Operation): CommandAnswer {
+  const refusal = keyspaceRefusal(store, keyspace);
+  if (refusal !== undefined) throw refusal;
   try {
-    const answer = new Execution(store, keyspace).run(operation);
+    const answer = new Execution(store, keyspace, time?.timeMs).run(operation);
     return { revision: store.commit(), answer };
   } catch (error) {
     store.rollback();
@@ -87,12 +104,14 @@ class Execution {
   readonly #store: KvStore;
   readonly #keyspace: number;
   readonly #prefix: string;
+  readonly #timeMs: number | undefined;
   #read = 0;
   #written = 0;
   #answerBytes = 0;
 
-  constructor(store: KvStore, keyspace: number) {
+  constructor(store: KvStore, keyspace: number, timeMs: number | undefined) {
     this.#store = store;
+    this.#timeMs = timeMs;
     this.#keyspace = keyspace;
     this.#prefix = keyspacePrefix(keyspace);
   }
@@ -105,6 +124,8 @@ class Execution {
     switch (operation.kind) {
       case 'put':
         return this.#put(operation);
+      case 'number':
+        return this.#number(operation);
       case 'leaseGrant':
         return grantLease(this.#store, this.#keyspace, operation);
       case 'range':
@@ -121,7 +142,6 @@ class Execution {
 
   #put(put: PutOperation): PutAnswer {
     const key = this.#prefix + toOneByteString(put.key);
-    this.#countWritten(1);
     if (put.lease !== 0) checkAttachable(this.#store, this.#keyspace, put.lease);
     let { value } = put;
     if (put.ignoreValue) {
@@ -129,8 +149,25 @@ class Execution {
       if (present === undefined) throw invalidArgument('key', 'key not found');
       value = present.value;
     }
-    const before = this.#store.put(key, value, put.lease);
+    const before = this.#write(key, value, put.lease, put);
     return { kind: 'put', prevKv: put.prevKv && before !== undefined ? this.#keyValue(before) : undefined };
+  }
+
+  #number(operation: NumberOperation): NumberAnswer {
+    const key = this.#prefix + toOneByteString(operation.key);
+    const value = calculate(operation, this.#store.latest(key)?.value);
+    this.#write(key, value, 0, operation);
+    return { kind: 'number', value, isBigInt: operation.isBigInt };
+  }
+
+  /** Returns the previous live version. */
+  #write(key: string, value: Uint8Array, lease: number, { ttlMs, keepTtl }: Expiry): Version | undefined {
+    this.#countWritten(1);
+    const kept = keepTtl === true ? this.#store.latest(key) : undefined;
+    if (kept !== undefined && (kept.lease !== 0 || kept.deadline !== NO_DEADLINE)) {
+      return this.#store.put(key, value, kept.lease, kept.deadline);
+    }
+    return this.#store.put(key, value, lease, deadlineOf(ttlMs, this.#timeMs));
   }
 
   #range(operation: RangeOperation): RangeAnswer {
@@ -144,7 +181,7 @@ class Execution {
     );
     scan.advance(Number.MAX_SAFE_INTEGER, COMMAND_KEYS_READ_MAX - this.#read);
     this.#countRead(scan.seen);
-    const answer = scan.answer();
+    const answer = scan.answer(this.#timeMs);
     this.#countAnswer(scan.answerBytes);
     return answer;
   }
@@ -233,8 +270,9 @@ class Execution {
 
 function holdsFor(condition: Compare, found: Version | undefined): boolean {
   const { relation, operand } = condition;
-  if (typeof operand !== 'number') return found !== undefined && relates(relation, compareBytes(found.value, operand));
-  return relates(relation, numberOf(condition, found) - operand);
+  if (typeof operand === 'number') return relates(relation, numberOf(condition, found) - operand);
+  if (condition.isNumeric === true) return relates(relation, compareNumbers(found?.value, operand));
+  return found !== undefined && relates(relation, compareBytes(found.value, operand));
 }
 
 function numberOf({ target }: Compare, found: Version | undefined): number {
@@ -253,6 +291,10 @@ function relates(relation: CompareRelation, difference: number): boolean {
       return difference > 0;
     case 'less':
       return difference < 0;
+    case 'atLeast':
+      return difference >= 0;
+    case 'atMost':
+      return difference <= 0;
     default:
       return assertNever(relation);
   }

@@ -1,8 +1,10 @@
 import { invariant } from '@flotilla/errors';
 import type { Split, SplitHistory } from '@flotilla/routing';
 import { NO_SPLITS } from '@flotilla/routing/internal';
+import { ExpiringKeys } from '../expiry/expiring-keys.js';
 import { LeaseTable } from '../lease/lease-table.js';
 import { keyspaceOfKey } from '../protocol/keyspace.js';
+import { NO_DEADLINE } from '../protocol/lease-operation.js';
 import { ForeignKeys, isForeign } from '../split/foreign-keys.js';
 import { History } from './history.js';
 import { KeyIndex, type KeyWalk, type WhichKeys } from './key-index.js';
@@ -21,6 +23,7 @@ import { Version, VERSION_BYTES, versionAt } from './version.js';
 export class KvStore {
   /** Lease attachments follow from the live versions, once they are committed. */
   readonly leases: LeaseTable = new LeaseTable();
+  readonly expiring: ExpiringKeys = new ExpiringKeys();
   #index = new KeyIndex();
   readonly #history = new History();
   readonly #arena = new ValueArena();
@@ -86,7 +89,7 @@ export class KvStore {
   }
 
   get #heapBytes(): number {
-    return this.#versions * VERSION_BYTES + this.#index.bytes + this.leases.bytes;
+    return this.#versions * VERSION_BYTES + this.#index.bytes + this.leases.bytes + this.expiring.bytes;
   }
 
   /** The live version of a key, writes that are not committed included. */
@@ -136,17 +139,17 @@ export class KvStore {
   }
 
   /** Writes a key at the next revision and returns its previous live version. The revision is created by `commit`. */
-  put(key: string, value: Uint8Array, lease: number): Version | undefined {
+  put(key: string, value: Uint8Array, lease: number, deadline: number = NO_DEADLINE): Version | undefined {
     const newest = this.#index.get(key);
     const mod = this.#revision + 1;
     let version: Version;
     let before: Version | undefined;
     if (newest === undefined || newest.version === 0) {
-      version = new Version(newest?.key ?? key, mod, mod, 1, lease, newest);
+      version = new Version(newest?.key ?? key, mod, mod, 1, lease, newest, deadline);
       this.#keys++;
     } else {
       before = newest;
-      version = new Version(newest.key, mod, newest.create, newest.version + 1, lease, newest);
+      version = new Version(newest.key, mod, newest.create, newest.version + 1, lease, newest, deadline);
     }
     this.#arena.own(version, value, 0, value.length);
     this.#append(version);
@@ -166,6 +169,7 @@ export class KvStore {
     this.#versions++;
     this.#valueBytes += version.valueLength;
     this.#index.set(version.key, version);
+    this.expiring.replace(version.prev, version);
     this.#history.push(version);
     this.#historyBytes += version.bytes;
     this.#pending++;
@@ -205,6 +209,7 @@ export class KvStore {
       const { prev } = version;
       if (prev === undefined) this.#index.delete(version.key);
       else this.#index.set(version.key, prev);
+      this.expiring.replace(version, prev);
       this.#historyBytes -= version.bytes;
       this.#drop(version);
       if (version.version === 1) this.#keys--;
@@ -251,6 +256,7 @@ export class KvStore {
   compactSome(max: number = Number.MAX_SAFE_INTEGER): void {
     for (const newest of this.#foreign?.purge(this.#index, max) ?? []) {
       if (!newest.deleted) this.#keys--;
+      this.expiring.replace(newest, undefined);
       this.#purged.push(newest);
     }
     this.#dropPurged(max);
@@ -358,6 +364,7 @@ export class KvStore {
     if (version.version > 0 && !lived) this.#keys++;
     else if (version.version === 0 && lived) this.#keys--;
     this.#index.set(version.key, version);
+    this.expiring.replace(version.prev, version);
     if (this.leases.size > 0) this.#attach(version);
     if (where === 'history') {
       this.#history.push(version);

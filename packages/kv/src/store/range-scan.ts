@@ -1,4 +1,6 @@
 import { compare as compareBytes } from '@flotilla/bytes';
+import { ttlAt } from '../expiry/key-expiry.js';
+import { NO_DEADLINE } from '../protocol/lease-operation.js';
 import type { RangeAnswer, RangeOperation, SortTarget } from '../protocol/operation.js';
 import type { CompositeRange } from './key-index.js';
 import type { KvStore } from './kv-store.js';
@@ -130,11 +132,14 @@ export class RangeScan {
     );
   }
 
-  /** The answer of a scan that is done. */
-  answer(): RangeAnswer {
-    const { keysOnly, countOnly, count } = this.#operation;
+  /** The answer of a scan that is done. @param timeMs - The group's time, if the range asks for times to live */
+  answer(timeMs: number = 0): RangeAnswer {
+    const { keysOnly, countOnly, count, withTtl = false } = this.#operation;
     if (!this.#streaming) this.#sortAndCut();
-    const kvs = this.#found.map((version) => keyValueOf(version, keysOnly));
+    const kvs = this.#found.map((version) => {
+      const kv = keyValueOf(version, keysOnly);
+      return withTtl && version.deadline !== NO_DEADLINE ? { ...kv, ttlMs: ttlAt(version.deadline, timeMs) } : kv;
+    });
     return {
       kind: 'range',
       kvs,

@@ -26,6 +26,8 @@ const RECORD_PUT = 2;
 const RECORD_DELETE = 3;
 const RECORD_LEASE = 4;
 const RECORD_SPLITS = 5;
+/** Added to the record of a live version that expires. Its deadline precedes its value. Only in version 3. */
+const HAS_DEADLINE = 16;
 
 const CHUNK_BYTES = 131_072;
 /**
@@ -38,7 +40,7 @@ const CHUNK_RECORDS_MAX = 2_048;
 const WRITER_BYTES = 4_096;
 /** A chunk is emitted after this many visited keys, even if it is small. */
 const VISITS_MAX = 4_096;
-/** A composite key is a keyspace prefix of up to 7 bytes, followed by the user's key. */
+/** A composite key is a keyspace prefix of up to 8 bytes, followed by the user's key. */
 const COMPOSITE_KEY_BYTES_MAX = KEY_BYTES_MAX + 8;
 const EMPTY = new Uint8Array(0);
 
@@ -86,7 +88,7 @@ export function* encodeSnapshot(contents: StoreContents): Generator<Uint8Array, 
 export type SnapshotVersion = Pick<
   Version,
   'mod' | 'create' | 'version' | 'lease' | 'valueSource' | 'valueStart' | 'valueLength'
->;
+> & { readonly deadline?: number };
 
 /** Writes a snapshot without a store, record by record: live versions in key order, then the history. */
 export class SnapshotWriter {
@@ -162,10 +164,10 @@ export class SnapshotWriter {
   }
 
   #write(record: number, key: Uint8Array | string, source: SnapshotVersion): void {
-    const { mod, create, version, lease, valueSource, valueStart, valueLength } = source;
+    const { mod, create, version, lease, deadline = NO_DEADLINE, valueSource, valueStart, valueLength } = source;
     this.#records++;
     const writer = this.#writer;
-    writer.u8(record);
+    writer.u8(deadline === NO_DEADLINE ? record : record + HAS_DEADLINE);
     if (typeof key === 'string') writer.latin1(key);
     else writer.bytes(key);
     writer.varint(mod);
@@ -173,6 +175,7 @@ export class SnapshotWriter {
     writer.varint(create);
     writer.varint(version);
     writer.varint(lease);
+    if (deadline !== NO_DEADLINE) writer.varint(deadline);
     writer.varint(valueLength);
     writer.raw(valueSource, valueStart, valueLength);
   }
@@ -298,20 +301,27 @@ export class SnapshotDecoder {
     if (record === RECORD_SPLITS && this.#state === 'leases') return this.#readSplits(reader);
     if (record === RECORD_LEASE) return this.#readLease(reader);
     if (this.#state === 'leases') this.#state = 'base';
-    if (record > RECORD_DELETE) throw this.#corrupt(`unknown record ${record}`);
+    const expires = record === RECORD_BASE + HAS_DEADLINE || record === RECORD_PUT + HAS_DEADLINE;
+    const isKnown = expires ? this.#store.leases.time.loggedMs > 0 : record <= RECORD_DELETE;
+    if (!isKnown) throw this.#corrupt(`unknown record ${record}`);
+    this.#readVersion(reader, bytes, expires ? record - HAS_DEADLINE : record, expires);
+  }
+
+  #readVersion(reader: ByteReader, bytes: Uint8Array, record: number, expires: boolean): void {
     const key = this.#keys.of(bytes, reader.skipBytes(COMPOSITE_KEY_BYTES_MAX), reader.offset);
     const mod = reader.varint();
     const deleted = record === RECORD_DELETE;
     const create = deleted ? 0 : reader.varint();
     const count = deleted ? 0 : reader.varint();
     const lease = deleted ? 0 : reader.varint();
+    const deadline = expires ? reader.varint() : NO_DEADLINE;
     const valueStart = deleted ? reader.offset : reader.skipBytes(VALUE_BYTES_MAX);
     if (!deleted && (count < 1 || create < 1 || create > mod)) throw this.#corrupt('a version has invalid revisions');
     if (record === RECORD_BASE) this.#checkBase(key, mod);
     else this.#checkHistory(mod);
     this.#records++;
     const where = record === RECORD_BASE ? 'base' : 'history';
-    const version = new Version(key, mod, create, count, lease, undefined);
+    const version = new Version(key, mod, create, count, lease, undefined, deadline);
     this.#store.load(version, bytes, where, valueStart, reader.offset - valueStart);
   }
 

@@ -1,5 +1,6 @@
 import { invariant } from '@flotilla/errors';
 import { fromOneByteString, keyspacePrefixLength } from '../protocol/keyspace.js';
+import { NO_DEADLINE } from '../protocol/lease-operation.js';
 import type { KeyValue } from '../protocol/operation.js';
 
 /** Memory that a version takes beside its value, in bytes; measured on Node 24. */
@@ -35,6 +36,8 @@ export class Version {
   /** Writes since creation, from 1; 0: this is a delete. */
   readonly version: number;
   readonly lease: number;
+  /** When the key expires, in the group's time. */
+  readonly deadline: number;
   /** The slab that holds the value at `valueStart`; undefined if it is empty or dropped. Only the arena changes it. */
   slab: ValueSlab | undefined;
   valueStart: number;
@@ -42,12 +45,21 @@ export class Version {
   /** The version before, possibly of the same revision. */
   prev: Version | undefined;
 
-  constructor(key: string, mod: number, create: number, version: number, lease: number, prev: Version | undefined) {
+  constructor(
+    key: string,
+    mod: number,
+    create: number,
+    version: number,
+    lease: number,
+    prev: Version | undefined,
+    deadline: number = NO_DEADLINE,
+  ) {
     this.key = key;
     this.mod = mod;
     this.create = create;
     this.version = version;
     this.lease = lease;
+    this.deadline = deadline;
     this.slab = undefined;
     this.valueStart = 0;
     this.valueLength = 0;

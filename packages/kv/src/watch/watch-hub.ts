@@ -4,6 +4,7 @@ import type { SplitHistory } from '@flotilla/routing';
 import type { WatchSpec } from '../protocol/client-frame.js';
 import { compositeRange, type CompositeRange } from '../store/key-index.js';
 import type { KvStore } from '../store/kv-store.js';
+import { dropsKeyspace, keyspaceRefusal } from '../store/named-keyspaces.js';
 import type { Version } from '../store/version.js';
 import { watchRefusal } from '../split/ownership.js';
 import { EventEncoder } from './event-encoder.js';
@@ -114,11 +115,11 @@ export class WatchHub {
   /**
    * Begins a watch. Its first events come from `catchUp` or `advance`, never from inside this call.
    *
-   * @throws {FlotillaError} Compacted if the start is below the compaction point; WrongOwner after a split.
+   * @throws {FlotillaError} Compacted if the start is below the compaction point; WrongOwner after a split; KeyspaceDropped.
    */
   add(spec: WatchSpec, sink: WatchSink): Watcher {
     const { revision, compactRevision, history, splits } = this.#store;
-    const refusal = watchRefusal(splits, spec);
+    const refusal = watchRefusal(splits, spec) ?? keyspaceRefusal(this.#store, spec.keyspace);
     if (refusal !== undefined) throw refusal;
     const start = spec.startRevision === 0 ? revision + 1 : spec.startRevision;
     if (start < compactRevision) throw compacted(start, compactRevision);
@@ -153,8 +154,10 @@ export class WatchHub {
     const from = this.#position;
     const end = history.end;
     if (from === end) return;
+    let hasDrop = false;
     for (let position = from; position < end; position++) {
       const version = history.at(position);
+      hasDrop ||= dropsKeyspace(version);
       this.#index.match(version.key, (watcher) => {
         if (!watcher.wants(version)) return;
         if (watcher.matched.length === 0) this.#touched.push(watcher);
@@ -165,6 +168,15 @@ export class WatchHub {
     for (const watcher of this.#touched) this.#deliverMatched(watcher, end);
     this.#touched.length = 0;
     this.#encoder.clear();
+    if (hasDrop) this.#endDropped();
+  }
+
+  /** Ends the watches of keyspaces that were dropped. */
+  #endDropped(): void {
+    for (const watcher of this.#watchers) {
+      const refusal = keyspaceRefusal(this.#store, watcher.spec.keyspace);
+      if (refusal !== undefined) this.#end(watcher, refusal);
+    }
   }
 
   #deliverMatched(watcher: Watcher, end: number): void {
@@ -297,6 +309,7 @@ export class WatchHub {
     this.#store = store;
     this.#position = store.history.end;
     this.#behind = [];
+    this.#endDropped();
     for (const watcher of this.#watchers) {
       if (watcher.state === 'synced') {
         this.#index.delete(watcher);

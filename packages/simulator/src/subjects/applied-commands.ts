@@ -1,3 +1,5 @@
+import { equals } from '@flotilla/bytes';
+import { utf8Decode } from '@flotilla/bytes/internal';
 import {
   type Command,
   type CommandAnswer,
@@ -117,6 +119,8 @@ function expectedAnswer(store: ReferenceStore, operation: Command['operation']):
   switch (operation.kind) {
     case 'call':
     case 'query':
+    case 'keyspaceCreate':
+    case 'keyspaceDrop':
     case 'compact':
     case 'leaseCheckpoint':
     case 'leaseKeepAlive':
@@ -144,11 +148,15 @@ function isSameAnswer(left: Answer, right: Answer): boolean {
       return right.kind === left.kind && left.deleted === right.deleted;
     case 'call':
     case 'query':
+    case 'keyspaceCreate':
+    case 'keyspaceDrop':
     case 'compact':
     case 'leaseGrant':
     case 'leaseKeepAlive':
     case 'leaseList':
       return right.kind === left.kind;
+    case 'number':
+      return right.kind === 'number' && equals(left.value, right.value);
     case 'put':
       return right.kind === 'put' && isSameOrBothAbsent(left.prevKv, right.prevKv);
     case 'deleteRange':
@@ -180,11 +188,15 @@ function describe(answer: Answer): string {
       return `${answer.deleted} keys of leases deleted`;
     case 'call':
     case 'query':
+    case 'keyspaceCreate':
+    case 'keyspaceDrop':
     case 'compact':
     case 'leaseGrant':
     case 'leaseKeepAlive':
     case 'leaseList':
       return answer.kind;
+    case 'number':
+      return `number ${utf8Decode(answer.value)}`;
     case 'put':
       return `put after ${answer.prevKv?.modRevision ?? 'nothing'}`;
     case 'deleteRange':

@@ -154,6 +154,8 @@ export class ReferenceStore {
       }
       case 'txn':
         return this.#transaction(operation, changes);
+      case 'number':
+        throw new Error('the reference store has no numbers');
       case 'leaseGrant':
         return { kind: 'leaseGrant', ttlMs: operation.ttlMs };
     }

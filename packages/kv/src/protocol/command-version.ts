@@ -1,0 +1,56 @@
+import { isNamedKeyspace } from './keyspace.js';
+import type { Command, Compare, Operation } from './operation.js';
+
+/** The format version, the first byte of each command. Commands are in the log, so every version stays readable. */
+export const COMMAND_VERSION = 1;
+/**
+ * Version of commands that need leases. The format is the same, but a replica of the first release would reject what
+ * the others apply. It must not receive such a command, and stops if it does.
+ */
+export const LEASE_COMMAND_VERSION = 2;
+/** Version of commands that need cluster level 3. The others keep their version, so that older nodes can apply them. */
+export const LEVEL_3_COMMAND_VERSION = 3;
+
+/** The lowest version that has all parts of a command. */
+export function versionOfCommand({ keyspace, operation, splits = 0, time, guard }: Command): number {
+  if (time !== undefined || guard !== undefined || isNamedKeyspace(keyspace)) return LEVEL_3_COMMAND_VERSION;
+  return Math.max(versionOf(operation), splits > 0 ? LEASE_COMMAND_VERSION : COMMAND_VERSION);
+}
+
+/** Whether an operation needs replicas that support leases. */
+export function needsLeases(operation: Command['operation']): boolean {
+  return versionOf(operation) >= LEASE_COMMAND_VERSION;
+}
+
+function versionOf(operation: Command['operation']): number {
+  switch (operation.kind) {
+    case 'put':
+      if (operation.ttlMs !== undefined || operation.keepTtl === true) return LEVEL_3_COMMAND_VERSION;
+      return operation.lease === 0 ? COMMAND_VERSION : LEASE_COMMAND_VERSION;
+    case 'range':
+      return operation.withTtl === true ? LEVEL_3_COMMAND_VERSION : COMMAND_VERSION;
+    case 'txn':
+      if (operation.compares.some(needsLevel3)) return LEVEL_3_COMMAND_VERSION;
+      return operation.failure.reduce(higherVersion, operation.success.reduce(higherVersion, COMMAND_VERSION));
+    case 'deleteRange':
+    case 'compact':
+      return COMMAND_VERSION;
+    case 'leaseGrant':
+      return operation.isExact === true ? LEVEL_3_COMMAND_VERSION : LEASE_COMMAND_VERSION;
+    case 'leaseRevoke':
+    case 'leaseExpire':
+    case 'leaseKeepAlive':
+    case 'leaseList':
+      return LEASE_COMMAND_VERSION;
+    default:
+      return LEVEL_3_COMMAND_VERSION;
+  }
+}
+
+function higherVersion(version: number, operation: Operation): number {
+  return Math.max(version, versionOf(operation));
+}
+
+function needsLevel3({ isNumeric, relation }: Compare): boolean {
+  return isNumeric === true || relation === 'atLeast' || relation === 'atMost';
+}

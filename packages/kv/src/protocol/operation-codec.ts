@@ -1,0 +1,368 @@
+import type { ByteReader, ByteWriter } from '@flotilla/bytes';
+import { blob, list, struct, union, varint } from '@flotilla/bytes/internal';
+import { COMMAND_VERSION, LEASE_COMMAND_VERSION, LEVEL_3_COMMAND_VERSION } from './command-version.js';
+import { REQUEST_BYTES_MAX, TXN_OPERATIONS_MAX } from './limits.js';
+import {
+  type Command,
+  type Compare,
+  type CompareRelation,
+  type CompareTarget,
+  type DeleteRangeOperation,
+  type Expiry,
+  expiryOf,
+  type NumberOperation,
+  type Operation,
+  type PutOperation,
+  type RangeOperation,
+  type SortOrder,
+  type SortTarget,
+  type TxnOperation,
+} from './operation.js';
+
+/** Kinds of operation as they are in the log. Never renumbered. */
+const OperationKind = {
+  put: 1,
+  deleteRange: 2,
+  txn: 3,
+  compact: 4,
+  range: 5,
+  leaseGrant: 6,
+  leaseRevoke: 7,
+  leaseExpire: 8,
+  leaseKeepAlive: 9,
+  leaseList: 10,
+  leaseCheckpoint: 11,
+  exactLeaseGrant: 12,
+  call: 13,
+  query: 14,
+  rangeWithTtl: 15,
+  number: 16,
+  keyspaceCreate: 17,
+  keyspaceDrop: 18,
+} as const;
+
+/** Stands for the lease of a put in a format version without leases. Every release refuses such a put. */
+export const NO_SUCH_LEASE = -1;
+
+const SORT_TARGETS: readonly SortTarget[] = ['key', 'version', 'create', 'mod', 'value'];
+const SORT_ORDERS: readonly SortOrder[] = ['none', 'ascend', 'descend'];
+const COMPARE_TARGETS: readonly CompareTarget[] = ['version', 'create', 'mod', 'value'];
+const COMPARE_RELATIONS: readonly CompareRelation[] = ['equal', 'notEqual', 'greater', 'less', 'atLeast', 'atMost'];
+const NUMBER_ACTIONS: readonly NumberOperation['action'][] = ['add', 'min', 'max'];
+
+const PUT_PREV_KV = 1;
+const PUT_IGNORE_VALUE = 2;
+const NUMBER_IS_BIGINT = 1;
+/** Flags of both puts and numbers. */
+const HAS_TTL = 4;
+const KEEP_TTL = 8;
+const DELETE_PREV_KV = 1;
+const DELETE_HAS_END = 2;
+const RANGE_HAS_END = 1;
+const RANGE_KEYS_ONLY = 2;
+const RANGE_COUNT_ONLY = 4;
+const RANGE_COUNT_RETURNED = 8;
+const RANGE_SORTED = 16;
+const RANGE_LIMITED = 32;
+const RANGE_AT_REVISION = 64;
+const RANGE_FILTERED = 128;
+const COMPARE_HAS_END = 1;
+const COMPARE_NUMERIC = 2;
+/** The first byte of a compare has two bits for its relation. This flag is the third. */
+const COMPARE_LATER_RELATION = 4;
+
+/** The operations that cannot be part of a transaction. */
+const GROUP_OPERATION = union('kind of operation', {
+  compact: [OperationKind.compact, { revision: varint }],
+  leaseRevoke: [OperationKind.leaseRevoke, { lease: varint }],
+  leaseExpire: [OperationKind.leaseExpire, { leases: list(struct({ keyspace: varint, lease: varint })) }],
+  leaseKeepAlive: [OperationKind.leaseKeepAlive, { leases: list(varint) }],
+  leaseList: [OperationKind.leaseList, { lease: varint }],
+  leaseCheckpoint: [
+    OperationKind.leaseCheckpoint,
+    { term: varint, timeMs: varint, leases: list(struct({ keyspace: varint, lease: varint, deadline: varint })) },
+  ],
+  call: [OperationKind.call, { key: blob(), body: blob() }],
+  query: [OperationKind.query, { key: blob(), body: blob() }],
+  keyspaceCreate: [OperationKind.keyspaceCreate, {}],
+  keyspaceDrop: [OperationKind.keyspaceDrop, {}],
+});
+
+/** The version in which each kind of `GROUP_OPERATION` appeared. */
+const GROUP_OPERATION_VERSIONS: ReadonlyMap<number, number> = new Map([
+  [OperationKind.compact, COMMAND_VERSION],
+  [OperationKind.leaseRevoke, LEASE_COMMAND_VERSION],
+  [OperationKind.leaseExpire, LEASE_COMMAND_VERSION],
+  [OperationKind.leaseKeepAlive, LEASE_COMMAND_VERSION],
+  [OperationKind.leaseList, LEASE_COMMAND_VERSION],
+  [OperationKind.leaseCheckpoint, LEVEL_3_COMMAND_VERSION],
+  [OperationKind.call, LEVEL_3_COMMAND_VERSION],
+  [OperationKind.query, LEVEL_3_COMMAND_VERSION],
+  [OperationKind.keyspaceCreate, LEVEL_3_COMMAND_VERSION],
+  [OperationKind.keyspaceDrop, LEVEL_3_COMMAND_VERSION],
+]);
+
+/** Oversized keys are read up to this length, so that they are refused as too long and not as malformed. */
+const KEY_BYTES_READ_MAX = REQUEST_BYTES_MAX;
+
+/** The number that precedes the fields of an operation. */
+export function kindOf(operation: Command['operation']): number {
+  if (operation.kind === 'leaseGrant' && operation.isExact === true) return OperationKind.exactLeaseGrant;
+  if (operation.kind === 'range' && operation.withTtl === true) return OperationKind.rangeWithTtl;
+  return OperationKind[operation.kind];
+}
+
+/** Appends the fields of an operation. */
+export function writeOperation(writer: ByteWriter, operation: Command['operation']): void {
+  switch (operation.kind) {
+    case 'leaseGrant':
+      writer.varint(operation.lease);
+      return writer.varint(operation.ttlMs);
+    case 'put':
+      return writePut(writer, operation);
+    case 'number':
+      return writeNumber(writer, operation);
+    case 'range':
+      return writeRange(writer, operation);
+    case 'deleteRange':
+      return writeDeleteRange(writer, operation);
+    case 'txn':
+      return writeTxn(writer, operation);
+    default:
+      return GROUP_OPERATION.writeFields(writer, operation);
+  }
+}
+
+function writePut(writer: ByteWriter, put: PutOperation): void {
+  writeFlagsAndExpiry(writer, (put.prevKv ? PUT_PREV_KV : 0) | (put.ignoreValue ? PUT_IGNORE_VALUE : 0), put);
+  writer.varint(put.lease);
+  writer.bytes(put.key);
+  writer.bytes(put.value);
+}
+
+function writeNumber(writer: ByteWriter, operation: NumberOperation): void {
+  writeFlagsAndExpiry(writer, operation.isBigInt ? NUMBER_IS_BIGINT : 0, operation);
+  writer.u8(NUMBER_ACTIONS.indexOf(operation.action));
+  writer.bytes(operation.key);
+  writer.bytes(operation.operand);
+}
+
+function writeFlagsAndExpiry(writer: ByteWriter, flags: number, { ttlMs, keepTtl }: Expiry): void {
+  writer.u8(flags | (ttlMs === undefined ? 0 : HAS_TTL) | (keepTtl === true ? KEEP_TTL : 0));
+  if (ttlMs !== undefined) writer.varint(ttlMs);
+}
+
+function writeDeleteRange(writer: ByteWriter, operation: DeleteRangeOperation): void {
+  const { key, end } = operation;
+  writer.u8((operation.prevKv ? DELETE_PREV_KV : 0) | (end === undefined ? 0 : DELETE_HAS_END));
+  writer.bytes(key);
+  if (end !== undefined) writer.bytes(end);
+}
+
+function writeRange(writer: ByteWriter, range: RangeOperation): void {
+  const { key, end, revision, limit } = range;
+  const sorted = range.sortTarget !== 'key' || range.sortOrder !== 'none';
+  const filtered =
+    range.minModRevision !== 0 ||
+    range.maxModRevision !== 0 ||
+    range.minCreateRevision !== 0 ||
+    range.maxCreateRevision !== 0;
+  writer.u8(
+    (end === undefined ? 0 : RANGE_HAS_END) |
+      (range.keysOnly ? RANGE_KEYS_ONLY : 0) |
+      (range.countOnly ? RANGE_COUNT_ONLY : 0) |
+      (range.count === 'returned' ? RANGE_COUNT_RETURNED : 0) |
+      (sorted ? RANGE_SORTED : 0) |
+      (limit === 0 ? 0 : RANGE_LIMITED) |
+      (revision === 0 ? 0 : RANGE_AT_REVISION) |
+      (filtered ? RANGE_FILTERED : 0),
+  );
+  writer.bytes(key);
+  if (end !== undefined) writer.bytes(end);
+  if (sorted) writer.u8(SORT_TARGETS.indexOf(range.sortTarget) * 4 + SORT_ORDERS.indexOf(range.sortOrder));
+  if (limit !== 0) writer.varint(limit);
+  if (revision !== 0) writer.varint(revision);
+  if (filtered) {
+    writer.varint(range.minModRevision);
+    writer.varint(range.maxModRevision);
+    writer.varint(range.minCreateRevision);
+    writer.varint(range.maxCreateRevision);
+  }
+}
+
+function writeTxn(writer: ByteWriter, txn: TxnOperation): void {
+  writer.varint(txn.compares.length);
+  for (const compare of txn.compares) writeCompare(writer, compare);
+  writeOperations(writer, txn.success);
+  writeOperations(writer, txn.failure);
+}
+
+function writeOperations(writer: ByteWriter, operations: readonly Operation[]): void {
+  writer.varint(operations.length);
+  for (const operation of operations) {
+    writer.u8(kindOf(operation));
+    writeOperation(writer, operation);
+  }
+}
+
+function writeCompare(writer: ByteWriter, compare: Compare): void {
+  const relation = COMPARE_RELATIONS.indexOf(compare.relation);
+  writer.u8(COMPARE_TARGETS.indexOf(compare.target) * 4 + (relation & 3));
+  writer.u8(
+    (compare.end === undefined ? 0 : COMPARE_HAS_END) |
+      (compare.isNumeric === true ? COMPARE_NUMERIC : 0) |
+      (relation & COMPARE_LATER_RELATION),
+  );
+  writer.bytes(compare.key);
+  if (compare.end !== undefined) writer.bytes(compare.end);
+  if (typeof compare.operand === 'number') writer.varint(compare.operand);
+  else writer.bytes(compare.operand);
+}
+
+/** Reads the fields of an operation. What the version lacks is malformed, as it is for the release of that version. */
+export function readOperation(reader: ByteReader, kind: number, version: number): Command['operation'] {
+  if (version >= (GROUP_OPERATION_VERSIONS.get(kind) ?? Infinity)) return GROUP_OPERATION.readFields(reader, kind);
+  return readMember(reader, kind, TXN_OPERATIONS_MAX, version);
+}
+
+/** `depthLeft`: the remaining depth of nested transactions. */
+function readMember(reader: ByteReader, kind: number, depthLeft: number, version: number): Operation {
+  switch (kind) {
+    case OperationKind.put:
+      return readPut(reader, version);
+    case OperationKind.range:
+      return readRange(reader);
+    case OperationKind.deleteRange:
+      return readDeleteRange(reader);
+    case OperationKind.txn:
+      return readTxn(reader, depthLeft, version);
+    case OperationKind.leaseGrant:
+      if (version < LEASE_COMMAND_VERSION) break;
+      return { kind: 'leaseGrant', lease: reader.varint(), ttlMs: reader.varint() };
+    case OperationKind.exactLeaseGrant:
+      if (version < LEVEL_3_COMMAND_VERSION) break;
+      return { kind: 'leaseGrant', lease: reader.varint(), ttlMs: reader.varint(), isExact: true };
+    case OperationKind.rangeWithTtl:
+      if (version < LEVEL_3_COMMAND_VERSION) break;
+      return { ...readRange(reader), withTtl: true };
+    case OperationKind.number:
+      if (version < LEVEL_3_COMMAND_VERSION) break;
+      return readNumber(reader);
+  }
+  return reader.fail(`unknown kind of operation ${kind}`);
+}
+
+/** Reads a byte of flags, and refuses those outside `known`. */
+export function readFlags(reader: ByteReader, known: number): number {
+  const flags = reader.u8();
+  if ((flags & ~known) !== 0) reader.fail(`unknown flags ${flags}`);
+  return flags;
+}
+
+function readPut(reader: ByteReader, version: number): PutOperation {
+  const expiryFlags = version < LEVEL_3_COMMAND_VERSION ? 0 : HAS_TTL | KEEP_TTL;
+  const flags = readFlags(reader, PUT_PREV_KV | PUT_IGNORE_VALUE | expiryFlags);
+  const expiry = readExpiry(reader, flags);
+  const named = reader.varint();
+  const lease = named === 0 || version >= LEASE_COMMAND_VERSION ? named : NO_SUCH_LEASE;
+  const key = reader.bytes(KEY_BYTES_READ_MAX);
+  const value = reader.bytes();
+  return {
+    kind: 'put',
+    key,
+    value,
+    lease,
+    prevKv: (flags & PUT_PREV_KV) !== 0,
+    ignoreValue: (flags & PUT_IGNORE_VALUE) !== 0,
+    ...expiry,
+  };
+}
+
+function readNumber(reader: ByteReader): NumberOperation {
+  const flags = readFlags(reader, NUMBER_IS_BIGINT | HAS_TTL | KEEP_TTL);
+  const expiry = readExpiry(reader, flags);
+  return {
+    kind: 'number',
+    action: NUMBER_ACTIONS[reader.u8()] ?? reader.fail('unknown action on a number'),
+    key: reader.bytes(KEY_BYTES_READ_MAX),
+    operand: reader.bytes(),
+    isBigInt: (flags & NUMBER_IS_BIGINT) !== 0,
+    ...expiry,
+  };
+}
+
+function readExpiry(reader: ByteReader, flags: number): Expiry | undefined {
+  return expiryOf({ ttlMs: (flags & HAS_TTL) === 0 ? undefined : reader.varint(), keepTtl: (flags & KEEP_TTL) !== 0 });
+}
+
+function readDeleteRange(reader: ByteReader): DeleteRangeOperation {
+  const flags = readFlags(reader, DELETE_PREV_KV | DELETE_HAS_END);
+  const key = reader.bytes(KEY_BYTES_READ_MAX);
+  const end = (flags & DELETE_HAS_END) !== 0 ? reader.bytes(KEY_BYTES_READ_MAX) : undefined;
+  return { kind: 'deleteRange', key, end, prevKv: (flags & DELETE_PREV_KV) !== 0 };
+}
+
+function readRange(reader: ByteReader): RangeOperation {
+  const flags = readFlags(reader, 255);
+  const key = reader.bytes(KEY_BYTES_READ_MAX);
+  const end = (flags & RANGE_HAS_END) !== 0 ? reader.bytes(KEY_BYTES_READ_MAX) : undefined;
+  const sort = (flags & RANGE_SORTED) !== 0 ? reader.u8() : 0;
+  const sortTarget = SORT_TARGETS[sort >> 2] ?? reader.fail(`unknown sort ${sort}`);
+  const sortOrder = SORT_ORDERS[sort & 3] ?? reader.fail(`unknown sort ${sort}`);
+  const limit = (flags & RANGE_LIMITED) !== 0 ? reader.varint() : 0;
+  const revision = (flags & RANGE_AT_REVISION) !== 0 ? reader.varint() : 0;
+  const filtered = (flags & RANGE_FILTERED) !== 0;
+  return {
+    kind: 'range',
+    key,
+    end,
+    revision,
+    limit,
+    sortTarget,
+    sortOrder,
+    keysOnly: (flags & RANGE_KEYS_ONLY) !== 0,
+    countOnly: (flags & RANGE_COUNT_ONLY) !== 0,
+    count: (flags & RANGE_COUNT_RETURNED) !== 0 ? 'returned' : 'total',
+    minModRevision: filtered ? reader.varint() : 0,
+    maxModRevision: filtered ? reader.varint() : 0,
+    minCreateRevision: filtered ? reader.varint() : 0,
+    maxCreateRevision: filtered ? reader.varint() : 0,
+  };
+}
+
+/** Minimum sizes of a compare and an operation, used to reject impossible counts early. */
+const COMPARE_BYTES_MIN = 4;
+const OPERATION_BYTES_MIN = 3;
+
+function readTxn(reader: ByteReader, depthLeft: number, version: number): TxnOperation {
+  if (depthLeft === 0) reader.fail('transactions nested too deep');
+  const compares: Compare[] = [];
+  for (let left = reader.count(COMPARE_BYTES_MIN); left > 0; left--) compares.push(readCompare(reader, version));
+  return {
+    kind: 'txn',
+    compares,
+    success: readOperations(reader, depthLeft - 1, version),
+    failure: readOperations(reader, depthLeft - 1, version),
+  };
+}
+
+function readOperations(reader: ByteReader, depthLeft: number, version: number): Operation[] {
+  const operations: Operation[] = [];
+  for (let left = reader.count(OPERATION_BYTES_MIN); left > 0; left--) {
+    operations.push(readMember(reader, reader.u8(), depthLeft, version));
+  }
+  return operations;
+}
+
+function readCompare(reader: ByteReader, version: number): Compare {
+  const code = reader.u8();
+  const target = COMPARE_TARGETS[code >> 2] ?? reader.fail(`unknown compare ${code}`);
+  const laterFlags = version < LEVEL_3_COMMAND_VERSION ? 0 : COMPARE_NUMERIC | COMPARE_LATER_RELATION;
+  const flags = readFlags(reader, COMPARE_HAS_END | laterFlags);
+  const relation =
+    COMPARE_RELATIONS[(code & 3) | (flags & COMPARE_LATER_RELATION)] ?? reader.fail(`unknown compare ${code}`);
+  const key = reader.bytes(KEY_BYTES_READ_MAX);
+  const end = (flags & COMPARE_HAS_END) !== 0 ? reader.bytes(KEY_BYTES_READ_MAX) : undefined;
+  const operand = target === 'value' ? reader.bytes() : reader.varint();
+  return { key, end, target, relation, operand, ...((flags & COMPARE_NUMERIC) !== 0 && { isNumeric: true }) };
+}

@@ -1,0 +1,103 @@
+import { invalidArgument, limitExceeded } from '../protocol/command-check.js';
+import { fromOneByteString, toOneByteString } from '../protocol/keyspace.js';
+import { NUMBER_DIGITS_MAX } from '../protocol/limits.js';
+import type { NumberOperation } from '../protocol/operation.js';
+
+/*
+ * Numbers are stored as decimal text, which people and JSON can read. The arithmetic is exact: 0.1 + 0.2 is 0.3.
+ */
+
+/** The number `units` × 10^-`scale`. */
+interface Decimal {
+  readonly units: bigint;
+  readonly scale: number;
+}
+
+/** White space is allowed, because a value that comes from a file or a pipe ends with a newline. */
+const NUMBER = /^[ \t\r\n]*([+-]?)(?=\.?\d)(\d*)(?:\.(\d*))?(?:e([+-]?\d{1,3}))?[ \t\r\n]*$/i;
+const TEXT_BYTES_MAX = 2 * NUMBER_DIGITS_MAX + 16;
+/** The sum of two integers with this many digits is still exact as a double. */
+const SMALL_DIGITS_MAX = 15;
+const SAFE_MAX: Decimal = { units: BigInt(Number.MAX_SAFE_INTEGER), scale: 0 };
+const MINUS = 0x2d;
+const DIGIT_0 = 0x30;
+const ZERO = Uint8Array.of(DIGIT_0);
+
+/**
+ * The value that an operation leaves in its key. A key without a value takes the operand.
+ *
+ * @throws {FlotillaError} InvalidArgument if either is not a number, or the caller could not represent the result;
+ * LimitExceeded
+ */
+export function calculate({ action, operand, isBigInt }: NumberOperation, stored: Uint8Array | undefined): Uint8Array {
+  const present = stored ?? (action === 'add' ? ZERO : operand);
+  const sum = action === 'add' ? smallInteger(present) + smallInteger(operand) : NaN;
+  if (!Number.isNaN(sum)) return fromOneByteString(String(sum));
+  const [b, a] = [parse(operand, 'operand'), parse(present, 'key')];
+  const result = action === 'add' ? plus(a, b) : difference(a, b) < 0 === (action === 'min') ? a : b;
+  const text = format(result);
+  if (isBigInt && text.includes('.')) throw invalidArgument('operand', `the result ${text} is no bigint; use a number`);
+  if (!isBigInt && difference({ ...result, units: magnitude(result) }, SAFE_MAX) > 0) {
+    throw invalidArgument('operand', `the result ${text} is too large for a number; use a bigint`);
+  }
+  return fromOneByteString(text);
+}
+
+/**
+ * Negative, 0 or positive, as the stored number is below, at or above the operand. A key without a value counts as 0.
+ *
+ * @throws {FlotillaError} InvalidArgument if either is not a number; LimitExceeded
+ */
+export function compareNumbers(stored: Uint8Array | undefined, operand: Uint8Array): number {
+  return difference(parse(stored ?? ZERO, 'key'), parse(operand, 'operand'));
+}
+
+/** The value of a short integer, which most counters are; otherwise NaN. */
+function smallInteger(bytes: Uint8Array): number {
+  const first = bytes[0] === MINUS ? 1 : 0;
+  if (bytes.length === first || bytes.length - first > SMALL_DIGITS_MAX) return NaN;
+  let value = 0;
+  for (let at = first; at < bytes.length; at++) {
+    const digit = (bytes[at] as number) - DIGIT_0;
+    if (digit < 0 || digit > 9) return NaN;
+    value = value * 10 + digit;
+  }
+  return first === 1 ? -value : value;
+}
+
+function parse(bytes: Uint8Array, argument: 'key' | 'operand'): Decimal {
+  const match = bytes.length > TEXT_BYTES_MAX ? null : NUMBER.exec(toOneByteString(bytes));
+  if (match === null) throw invalidArgument(argument, 'its value is not a decimal number, such as 42 or -0.5');
+  const [, sign = '', whole = '', fraction = '', exponent = '0'] = match;
+  const scale = fraction.length - Number(exponent);
+  checkDigits(Math.max(scale, whole.length + Number(exponent)));
+  const units = BigInt(sign + whole + fraction);
+  return scale < 0 ? { units: units * 10n ** BigInt(-scale), scale: 0 } : { units, scale };
+}
+
+/** The shortest text without an exponent. */
+function format(number: Decimal): string {
+  const digits = String(magnitude(number)).padStart(number.scale + 1, '0');
+  const point = digits.length - number.scale;
+  checkDigits(point);
+  const fraction = digits.slice(point).replace(/0+$/, '');
+  return `${number.units < 0n ? '-' : ''}${digits.slice(0, point)}${fraction === '' ? '' : '.'}${fraction}`;
+}
+
+function checkDigits(digits: number): void {
+  if (digits > NUMBER_DIGITS_MAX) throw limitExceeded('digits on one side of the point', NUMBER_DIGITS_MAX, digits);
+}
+
+function magnitude({ units }: Decimal): bigint {
+  return units < 0n ? -units : units;
+}
+
+function plus(a: Decimal, b: Decimal): Decimal {
+  const scale = Math.max(a.scale, b.scale);
+  return { units: a.units * 10n ** BigInt(scale - a.scale) + b.units * 10n ** BigInt(scale - b.scale), scale };
+}
+
+/** Only its sign is meaningful. */
+function difference(a: Decimal, b: Decimal): number {
+  return Number(plus(a, { units: -b.units, scale: b.scale }).units);
+}

@@ -7,11 +7,11 @@ import type {
   CompactTarget,
   DeleteOptions,
   GetOptions,
-  KeyCallOptions,
   PutOptions,
   RangeOptions,
   ScanOptions,
   TxnSpec,
+  WriteOptions,
 } from './data/requests.js';
 import type { DeleteResult, PutResult, RangeResult, TxnResult, WriteResult } from './data/results.js';
 import type { TxnBuilder } from './data/txn-builder.js';
@@ -42,7 +42,7 @@ export interface KeyValueClient extends AsyncDisposable {
   /** Begins a transaction. */
   txn(): TxnBuilder;
   /** Runs a transaction. Rejects with TxnSpansVShards if its keys are in different vShards. */
-  txn(spec: TxnSpec, options?: KeyCallOptions): Promise<TxnResult>;
+  txn(spec: TxnSpec, options?: WriteOptions): Promise<TxnResult>;
   /** Drops history. Older revisions can no longer be read or watched. */
   compact(target: CompactTarget, options?: CallOptions): Promise<readonly WriteResult[]>;
   /** Follows changes. */

@@ -40,6 +40,7 @@ import type {
   RangeOptions,
   ScanOptions,
   TxnSpec,
+  WriteOptions,
 } from './data/requests.js';
 import type { DeleteResult, NumberLike, PutResult, RangeResult, TxnResult, WriteResult } from './data/results.js';
 import type { StandardSchema } from './data/standard-schema.js';
@@ -175,7 +176,7 @@ export class FlotillaClient implements KeyValueClient {
   }
 
   /** Lets a key expire `ttlMs` from now, or with Infinity never. Resolves to false if it does not exist. */
-  expire(key: BytesLike, ttlMs: number, options?: KeyCallOptions): Promise<boolean> {
+  expire(key: BytesLike, ttlMs: number, options?: WriteOptions): Promise<boolean> {
     return this.#writes.expire(key, ttlMs, options);
   }
 
@@ -242,13 +243,13 @@ export class FlotillaClient implements KeyValueClient {
   }
 
   txn(): TxnBuilder;
-  txn(spec: TxnSpec, options?: KeyCallOptions): Promise<TxnResult>;
-  txn(spec?: TxnSpec, options?: KeyCallOptions): TxnBuilder | Promise<TxnResult> {
+  txn(spec: TxnSpec, options?: WriteOptions): Promise<TxnResult>;
+  txn(spec?: TxnSpec, options?: WriteOptions): TxnBuilder | Promise<TxnResult> {
     if (spec === undefined) return new TxnBuilder((built, given) => this.#txn(built, given));
     return this.#txn(spec, options);
   }
 
-  #txn(spec: TxnSpec, options: KeyCallOptions | undefined): Promise<TxnResult> {
+  #txn(spec: TxnSpec, options: WriteOptions | undefined): Promise<TxnResult> {
     return rejecting(() => this.#writes.txn(spec, options));
   }
 

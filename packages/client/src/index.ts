@@ -23,6 +23,7 @@ export type {
   ScanOptions,
   TxnOpSpec,
   TxnSpec,
+  WriteOptions,
 } from './data/requests.js';
 export type { DeleteResult, PutResult, RangeResult, TxnOpResult, TxnResult, WriteResult } from './data/results.js';
 export type { StandardSchema } from './data/standard-schema.js';

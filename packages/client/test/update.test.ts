@@ -1,6 +1,6 @@
 import { delay } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
-import type { KeyValuePair } from '../src/index.js';
+import type { KeyValuePair, UpdateOptions } from '../src/index.js';
 import { FakeCluster } from './fake-cluster.js';
 import { outcomeOf, start } from './lock-cluster.js';
 
@@ -90,4 +90,23 @@ test('several clients on one key all finish, and the key keeps its lease', async
   await cluster.settle(Promise.all(calls));
   const pair = await cluster.settle(clients[0]!.get('n'));
   expect([pair?.text(), pair?.lease]).toEqual(['60', id]);
+});
+
+test('the key keeps its expiry, unless ttlMs is given', async () => {
+  const cluster = await start(3);
+  await cluster.until(() => cluster.all.every(({ node }) => node.mayUse(3)));
+  const client = await cluster.connect();
+  const minutesAfter = async (options: UpdateOptions): Promise<number> => {
+    await client.update('n', increment, options);
+    return Math.round(((await client.get('n', { withTtl: true }))?.ttlMs ?? Infinity) / 60_000);
+  };
+  for (const [options, minutes] of [
+    [{ ttlMs: 60_000, keepTtl: true }, 1],
+    [{}, 1],
+    [{ ttlMs: 120_000 }, 2],
+    [{ ttlMs: 60_000, keepTtl: true }, 2],
+    [{ keepTtl: false }, Infinity],
+  ] as const) {
+    expect(await cluster.settle(minutesAfter(options))).toBe(minutes);
+  }
 });

@@ -5,7 +5,7 @@ import { vshardOfKey } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
 import type { AnswerKind, AnswerReader } from '../request/pending-request.js';
 import type { RequestEngine } from '../request/request-engine.js';
-import type { CallOptions } from './requests.js';
+import type { CallOptions, WriteOptions } from './requests.js';
 
 /** Where a command is sent. */
 export interface Destination {
@@ -30,6 +30,17 @@ export function keyDestination(keyspace: number, key: Uint8Array): Destination {
   return groupWide(groupOfKeyspace(keyspace) as number);
 }
 
+export type Guard = NonNullable<Command['guard']>;
+
+/** Makes writes depend on a lock. */
+export interface WriteGuard {
+  /** Calls `send` with the guard for a command. Rejects with LeaseExpired if the lock is no longer held. */
+  run<T>(keyspace: number, to: Destination, call: CallOptions, send: (guard: Guard) => Promise<T>): Promise<T>;
+}
+
+/** The guard of each lock and leadership. */
+export const WRITE_GUARDS: WeakMap<object, WriteGuard> = new WeakMap();
+
 /** Submits commands to the engine, and returns a promise for each. */
 export class Caller {
   readonly #engine: RequestEngine;
@@ -47,6 +58,24 @@ export class Caller {
   /** A caller whose commands share one timeout, which starts now. */
   within(timeoutMs: number): Caller {
     return new Caller(this.#engine, this.#runtime, timeoutMs, this.#runtime.now() + timeoutMs);
+  }
+
+  /** Runs a user's write, under the lock that its options name. */
+  write<K extends AnswerKind, T>(
+    operation: string,
+    command: Command & { readonly operation: { readonly kind: K } },
+    to: Destination,
+    options: WriteOptions | undefined,
+    read: AnswerReader<K, T>,
+  ): Promise<T> {
+    const lock = options?.lock && WRITE_GUARDS.get(options.lock);
+    if (lock === undefined) return this.send('write', operation, command, to, options, read);
+    const timeoutMs = options?.timeoutMs ?? this.#timeoutMs;
+    const caller = this.#deadline === undefined ? this.within(timeoutMs) : this;
+    const leftMs = this.#deadline === undefined ? timeoutMs : Math.ceil(this.#deadline - this.#runtime.now());
+    return lock.run(command.keyspace, to, { ...options, timeoutMs: Math.max(1, leftMs) }, (guard) =>
+      caller.send('write', operation, { ...command, guard }, to, options, read),
+    );
   }
 
   /**

@@ -1,5 +1,6 @@
 import type { Rule } from '@flotilla/errors';
 import {
+  check,
   checkOptions,
   checkUnknownOptions,
   FLAG,
@@ -12,6 +13,7 @@ import {
   WHOLE,
 } from '@flotilla/errors/internal';
 import { CALL_RULES, KEY_CALL_RULES, KEYSPACE, TIME_TO_LIVE } from './arguments.js';
+import { WRITE_GUARDS } from './call.js';
 
 /** The options of one call: their rules, and the unknown ones that it refuses. */
 export interface CallRules extends KnownOptions {
@@ -22,6 +24,10 @@ export interface CallRules extends KnownOptions {
 export function checkCall(options: unknown, call: CallRules): void {
   checkOptions(options, call.rules);
   checkUnknownOptions(options, call);
+  // `lock: undefined` is what a failed `tryLock` gives. The write must not go ahead without a lock.
+  if (options !== undefined && 'lock' in call.rules && 'lock' in (options as object)) {
+    check('lock', (options as { readonly lock: unknown }).lock, LOCK);
+  }
 }
 
 /** @param refused Patterns of whole names */
@@ -51,6 +57,12 @@ const UNCHANGED: Rule = {
     WHOLE.holds(value) || WHOLE.holds((value as { readonly modRevision?: unknown } | null)?.modRevision),
 };
 
+const LOCK: Rule = {
+  must: 'be a lock or leadership that a client has returned',
+  holds: (value) => WRITE_GUARDS.has(value as object),
+};
+
+const WRITE: Rules = { ...KEY_CALL_RULES, lock: LOCK };
 const NUMBER: Rules = { keyspace: KEYSPACE, ttlMs: TIME_TO_LIVE, keepTtl: FLAG };
 const PUT: Rules = { ...NUMBER, prevKv: FLAG, ignoreValue: FLAG, lease: WHOLE };
 const PUT_REFUSES = [PLACE, CONDITION, DRY_RUN, EXPIRY];
@@ -76,20 +88,20 @@ const READ: Rules = { ...KEY_CALL_RULES, consistency: CONSISTENCY, keysOnly: FLA
 
 export const UPDATE_RULES: CallRules = callRules(
   'update',
-  { ...KEY_CALL_RULES, attemptsMax: POSITIVE },
+  { ...WRITE, ...NUMBER, attemptsMax: POSITIVE },
   ...PUT_REFUSES,
   '.*(attempt|retr[yi]|tries).*|default.*|initial.*',
 );
 export const PUT_RULES: CallRules = callRules(
   'put',
-  { ...CALL_RULES, ...PUT, ifMissing: FLAG, ifUnchanged: UNCHANGED },
+  { ...WRITE, ...PUT, ifMissing: FLAG, ifUnchanged: UNCHANGED },
   ...PUT_REFUSES,
 );
-export const EXPIRE_RULES: CallRules = callRules('expire', KEY_CALL_RULES, ...PUT_REFUSES);
+export const EXPIRE_RULES: CallRules = callRules('expire', WRITE, ...PUT_REFUSES);
 export const NUMBER_RULES: Readonly<Record<'add' | 'min' | 'max', CallRules>> = {
-  add: callRules('add', { ...CALL_RULES, ...NUMBER }, ...NUMBER_REFUSES),
-  min: callRules('min', { ...CALL_RULES, ...NUMBER }, ...NUMBER_REFUSES),
-  max: callRules('max', { ...CALL_RULES, ...NUMBER }, ...NUMBER_REFUSES),
+  add: callRules('add', { ...WRITE, ...NUMBER }, ...NUMBER_REFUSES),
+  min: callRules('min', { ...WRITE, ...NUMBER }, ...NUMBER_REFUSES),
+  max: callRules('max', { ...WRITE, ...NUMBER }, ...NUMBER_REFUSES),
 };
 export const GET_RULES: CallRules = callRules('get', { ...READ, revision: WHOLE }, PLACE, BOUNDS, HISTORY, 'default.*');
 export const RANGE_RULES: CallRules = callRules(
@@ -99,7 +111,7 @@ export const RANGE_RULES: CallRules = callRules(
 );
 export const DELETE_RULES: CallRules = callRules(
   'delete',
-  { ...CALL_RULES, ...DELETE, ifUnchanged: UNCHANGED },
+  { ...WRITE, ...DELETE, ifUnchanged: UNCHANGED },
   ...DELETE_REFUSES,
 );
 export const SCAN_RULES: CallRules = callRules(
@@ -130,7 +142,7 @@ export const FOLLOW_RULES: CallRules = callRules('follow', KEY_CALL_RULES, ...RA
 /** Calls that name a lease by its id, or list leases. */
 export const LEASE_CALL_RULES: CallRules = callRules('a call on leases', KEY_CALL_RULES, PLACE, DRY_RUN);
 
-export const TXN_RULES: CallRules = callRules('txn', KEY_CALL_RULES, ...PUT_REFUSES);
+export const TXN_RULES: CallRules = callRules('txn', WRITE, ...PUT_REFUSES);
 /** The parts of a transaction. */
 export const TXN_PARTS: CallRules = callRules(
   'a transaction',

@@ -110,7 +110,7 @@ export class RangeDelete {
     const command = { keyspace: this.#keyspace, operation: deleteRangeOperation(range, this.#options) };
     const at = this.#destinationOf(range, to);
     try {
-      this.#count(await this.#caller.send('write', 'delete', command, at, this.#options, groupAnswer));
+      this.#count(await this.#caller.write('delete', command, at, this.#options, groupAnswer));
       return true;
     } catch (error) {
       if (exceedsRangeLimit(error)) return false;

@@ -1,4 +1,5 @@
 import type { CompareTarget, Consistency, SortOrder, SortTarget } from '@flotilla/kv/protocol';
+import type { Lock } from '../lock/lock-api.js';
 import type { BytesLike } from './arguments.js';
 import type { KeySelector } from './key-selector.js';
 import type { KeyValuePair } from './key-value-pair.js';
@@ -17,6 +18,12 @@ export interface KeyCallOptions extends CallOptions {
   readonly keyspace?: number;
 }
 
+/** Options for every write. */
+export interface WriteOptions extends KeyCallOptions {
+  /** Writes only while this lock or leadership is held. Otherwise the call rejects with LeaseExpired. */
+  readonly lock?: Lock;
+}
+
 /** The conditions of a single write. With one, the result has `succeeded`. */
 interface Conditions {
   /** Writes only if the key does not exist. */
@@ -26,7 +33,7 @@ interface Conditions {
 }
 
 /** Options for `add`, `min` and `max`. */
-export interface NumberOptions extends KeyCallOptions {
+export interface NumberOptions extends WriteOptions {
   /** Deletes the key this long after the write, in ms, unless it has an expiry that is kept. */
   readonly ttlMs?: number;
   /** Keeps the key's expiry or lease (default true). */
@@ -34,7 +41,7 @@ export interface NumberOptions extends KeyCallOptions {
 }
 
 /** Options for `put`. */
-export interface PutOptions extends KeyCallOptions, Conditions {
+export interface PutOptions extends WriteOptions, Conditions {
   /** Deletes the key this long after the write, in ms; never earlier. Default: it does not expire, even if it did. */
   readonly ttlMs?: number;
   /** Keeps the key's expiry or lease. `ttlMs` then applies only to a key that has neither. */
@@ -64,7 +71,7 @@ export interface GetOptions extends ReadOptions {
 }
 
 /** Options for `delete`. */
-export interface DeleteOptions extends KeyCallOptions, Pick<Conditions, 'ifUnchanged'> {
+export interface DeleteOptions extends WriteOptions, Pick<Conditions, 'ifUnchanged'> {
   /** Also returns the deleted pairs. */
   readonly prevKv?: boolean;
 }
@@ -138,13 +145,13 @@ export type TxnOpSpec =
       readonly kind: 'put';
       readonly key: BytesLike;
       readonly value: BytesLike;
-      readonly options?: Omit<PutOptions, keyof KeyCallOptions | keyof Conditions>;
+      readonly options?: Omit<PutOptions, keyof WriteOptions | keyof Conditions>;
     }
   | {
       readonly kind: 'add' | 'min' | 'max';
       readonly key: BytesLike;
       readonly value: number | bigint;
-      readonly options?: Omit<NumberOptions, keyof KeyCallOptions>;
+      readonly options?: Omit<NumberOptions, keyof WriteOptions>;
     }
   | {
       readonly kind: 'range';
@@ -154,7 +161,7 @@ export type TxnOpSpec =
   | {
       readonly kind: 'delete';
       readonly selector: KeySelector;
-      readonly options?: Omit<DeleteOptions, keyof KeyCallOptions | keyof Conditions>;
+      readonly options?: Omit<DeleteOptions, keyof WriteOptions | keyof Conditions>;
     }
   | { readonly kind: 'txn'; readonly txn: TxnSpec };
 

@@ -3,7 +3,7 @@ import { type BytesLike, bytesOf } from './arguments.js';
 import { encodeJson } from './json-values.js';
 import type { KeySelector } from './key-selector.js';
 import type { KeyValuePair } from './key-value-pair.js';
-import type { CompareSpec, KeyCallOptions, Relation, TxnOpSpec, TxnSpec } from './requests.js';
+import type { CompareSpec, Relation, TxnOpSpec, TxnSpec, WriteOptions } from './requests.js';
 import type { TxnResult } from './results.js';
 import type { CompareTarget } from '@flotilla/kv/protocol';
 import { compareOf, txnOperationOf } from './commands.js';
@@ -85,13 +85,13 @@ export function unchanged(pair: Pick<KeyValuePair, 'key' | 'modRevision'>): Comp
  * `then` method, so awaiting or returning the builder does not run it.
  */
 export class TxnBuilder {
-  readonly #commit: (spec: TxnSpec, options: KeyCallOptions | undefined) => Promise<TxnResult>;
+  readonly #commit: (spec: TxnSpec, options: WriteOptions | undefined) => Promise<TxnResult>;
   readonly #compares: CompareSpec[] = [];
   readonly #success: TxnOpSpec[] = [];
   readonly #failure: TxnOpSpec[] = [];
 
   /** Made by `client.txn()`. */
-  constructor(commit: (spec: TxnSpec, options: KeyCallOptions | undefined) => Promise<TxnResult>) {
+  constructor(commit: (spec: TxnSpec, options: WriteOptions | undefined) => Promise<TxnResult>) {
     this.#commit = commit;
   }
 
@@ -114,7 +114,7 @@ export class TxnBuilder {
   }
 
   /** Runs the transaction. Rejects like `txn`. */
-  commit(options?: KeyCallOptions): Promise<TxnResult> {
+  commit(options?: WriteOptions): Promise<TxnResult> {
     return this.#commit({ compares: this.#compares, success: this.#success, failure: this.#failure }, options);
   }
 }

@@ -9,7 +9,8 @@ import { untilAborted } from '../request/long-calls.js';
 import { type BytesLike, bytesOf, losslessText } from './arguments.js';
 import { detachedPair, KeyValuePair } from './key-value-pair.js';
 import { checkCall, UPDATE_RULES } from './option-rules.js';
-import type { KeyCallOptions, PutOptions } from './requests.js';
+import type { PutOptions, WriteOptions } from './requests.js';
+import type { TxnResult } from './results.js';
 
 const ATTEMPTS_MAX_DEFAULT = 100;
 const BACKOFF: Backoff = { firstMs: 5, maxMs: 250 };
@@ -23,7 +24,11 @@ export type Change<Present = KeyValuePair, Next = BytesLike> = (
 ) => Next | undefined | Promise<Next | undefined>;
 
 /** Options for `update`. A `timeoutMs` limits the whole call; the client's default limits each step. */
-export interface UpdateOptions extends KeyCallOptions {
+export interface UpdateOptions extends WriteOptions {
+  /** Deletes the key this long after the write, in ms. */
+  readonly ttlMs?: number;
+  /** Keeps the key's expiry or lease (default: true without `ttlMs`). `ttlMs` then applies to a key that has neither. */
+  readonly keepTtl?: boolean;
   /** How often `change` may run before the call rejects with Conflict (default 100). */
   readonly attemptsMax?: number;
 }
@@ -121,7 +126,7 @@ export class Updates {
 
   async #attempts(update: Update, queue: Queue): Promise<KeyValuePair | undefined> {
     const { runtime } = this.#context;
-    const { attemptsMax = ATTEMPTS_MAX_DEFAULT, ...call } = update.options;
+    const { attemptsMax = ATTEMPTS_MAX_DEFAULT, ttlMs: _ttl, keepTtl: _keep, lock: _lock, ...call } = update.options;
     const { signal } = call;
     let pair: KeyValuePair | undefined;
     for (let attempt = 1; attempt <= attemptsMax; attempt++) {
@@ -154,10 +159,9 @@ export class Updates {
     value: Uint8Array,
   ): Promise<{ readonly succeeded: boolean; readonly pair: KeyValuePair | undefined }> {
     const { key, options } = update;
-    const { attemptsMax: _, ...call } = options;
-    const lifetime: PutOptions = { lease: before?.lease ?? 0 };
-    try {
-      const { succeeded, revision, results } = await this.#parts.client.txn(
+    const { attemptsMax: _, ttlMs, keepTtl = ttlMs === undefined, ...call } = options;
+    const write = (lifetime: PutOptions): Promise<TxnResult> =>
+      this.#parts.client.txn(
         {
           compares: [{ key, target: 'mod', relation: '=', operand: before?.modRevision ?? 0 }],
           success: [{ kind: 'put', key, value, options: lifetime }],
@@ -165,10 +169,18 @@ export class Updates {
         },
         call,
       );
+    // Only a key without a lease needs `keepTtl`. A cluster that refuses it is below level 3, so no key expires there.
+    const lease = keepTtl ? (before?.lease ?? 0) : 0;
+    const expiry = { keepTtl: keepTtl && before !== undefined, ...(ttlMs === undefined ? {} : { ttlMs }) };
+    try {
+      const { succeeded, revision, results } = await write(lease === 0 ? expiry : { lease }).catch((error: unknown) => {
+        const isTooOld = isFlotillaError(error, 'IncompatibleVersion') && error.outcome === 'definite';
+        if (isTooOld && lease === 0 && expiry.keepTtl && ttlMs === undefined) return write({});
+        throw error;
+      });
       const [found] = results[0]?.kind === 'range' ? results[0].kvs : [];
       if (!succeeded) return { succeeded, pair: found && detachedPair(found) };
       const { createRevision = revision, version = 0 } = before ?? {};
-      const lease = lifetime.lease ?? 0;
       const pair = new KeyValuePair({ key, value, createRevision, modRevision: revision, version: version + 1, lease });
       return { succeeded, pair };
     } catch (error) {

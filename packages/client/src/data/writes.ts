@@ -1,6 +1,6 @@
 import { equals } from '@flotilla/bytes';
 import { badArgument, check } from '@flotilla/errors/internal';
-import { type Command, type Compare, type Operation, rangeOperation, type TxnOperation } from '@flotilla/kv/protocol';
+import { type Compare, type Operation, rangeOperation, type TxnOperation } from '@flotilla/kv/protocol';
 import {
   deleteRangeOperation,
   groupOfKeyspace,
@@ -16,7 +16,7 @@ import { numberOperationOf, putOperationOf, txnOperationOf } from './commands.js
 import { type KeySelector, rangeOf } from './key-selector.js';
 import { checkCall, DELETE_RULES, EXPIRE_RULES, NUMBER_RULES, PUT_RULES, TXN_RULES } from './option-rules.js';
 import { explainLargeTxn, RangeDelete } from './range-delete.js';
-import type { DeleteOptions, KeyCallOptions, NumberOptions, PutOptions, TxnSpec } from './requests.js';
+import type { DeleteOptions, NumberOptions, PutOptions, TxnSpec, WriteOptions } from './requests.js';
 import type { DeleteResult, NumberLike, PutResult, TxnResult } from './results.js';
 
 const NO_BYTES = new Uint8Array(0);
@@ -56,7 +56,7 @@ export class Writes {
     return { deleted, prevKvs, writes: [{ group, revision }], succeeded };
   }
 
-  async expire(key: BytesLike, ttlMs: number, options: KeyCallOptions | undefined): Promise<boolean> {
+  async expire(key: BytesLike, ttlMs: number, options: WriteOptions | undefined): Promise<boolean> {
     checkCall(options, EXPIRE_RULES);
     check('ttlMs', ttlMs, TIME_TO_LIVE);
     const put = putOperationOf(key, NO_BYTES, { ignoreValue: true, ttlMs });
@@ -75,7 +75,7 @@ export class Writes {
     return this.#sendForKey(action, operation, operation.key, options, readNumber) as Promise<NumberLike<N>>;
   }
 
-  txn(spec: TxnSpec, options: KeyCallOptions | undefined): Promise<TxnResult> {
+  txn(spec: TxnSpec, options: WriteOptions | undefined): Promise<TxnResult> {
     checkCall(options, TXN_RULES);
     const keyspace = options?.keyspace ?? 0;
     const command = { keyspace, operation: txnOperationOf(spec, keyspace) };
@@ -83,7 +83,7 @@ export class Writes {
     const vshard = vshardOfCommand(command);
     if (pinned === undefined && vshard === undefined) throw badArgument('txn', 'have an operation', spec);
     const to = pinned === undefined ? { vshard: vshard as number, group: 0 } : groupWide(pinned);
-    return this.#send('txn', command, to, options, readTxn).catch(explainLargeTxn);
+    return this.#caller.write('txn', command, to, options, readTxn).catch(explainLargeTxn);
   }
 
   /** A put that asks for the previous pair gets the present one if the condition fails. */
@@ -91,7 +91,7 @@ export class Writes {
     name: string,
     condition: Compare,
     write: Operation,
-    options: KeyCallOptions | undefined,
+    options: WriteOptions | undefined,
   ): Promise<TxnResult> {
     const failure = write.kind === 'put' && write.prevKv ? [rangeOperation(condition)] : [];
     const txn: TxnOperation = { kind: 'txn', compares: [condition], success: [write], failure };
@@ -102,21 +102,11 @@ export class Writes {
     name: string,
     operation: Operation & { readonly kind: K },
     key: Uint8Array,
-    options: KeyCallOptions | undefined,
+    options: WriteOptions | undefined,
     read: AnswerReader<K, T>,
   ): Promise<T> {
     const keyspace = options?.keyspace ?? 0;
-    return this.#send(name, { keyspace, operation }, keyDestination(keyspace, key), options, read);
-  }
-
-  #send<K extends Operation['kind'], T>(
-    name: string,
-    command: Command & { readonly operation: { readonly kind: K } },
-    to: Destination,
-    options: KeyCallOptions | undefined,
-    read: AnswerReader<K, T>,
-  ): Promise<T> {
-    return this.#caller.send('write', name, command, to, options, read);
+    return this.#caller.write(name, { keyspace, operation }, keyDestination(keyspace, key), options, read);
   }
 }
 

@@ -1,6 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import type { ClientContext } from '../cluster-view/cluster-view.js';
+import type { CallOptions } from '../data/requests.js';
 import { DONE } from '../request/long-calls.js';
 import type { Lease } from './lease-api.js';
 
@@ -56,6 +57,10 @@ export class HeldLease implements Lease {
   isKeyGone = false;
   /** A loss does not revoke the lease: its owner first moves the keys to another one. */
   isKeptOnLoss = false;
+  /** Runs after a release or loss, before the lease is revoked. Must not reject. */
+  beforeEnd: (() => Promise<void>) | undefined;
+  /** Runs once the cluster has confirmed the end, and again after a transient failure. */
+  afterEnd: ((call: CallOptions) => Promise<void>) | undefined;
   readonly #owner: HeldLeaseOwner;
   readonly #end = new AbortController();
   readonly #loss = new AbortController();

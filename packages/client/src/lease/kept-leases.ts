@@ -27,8 +27,8 @@ const REPAIR_REVISIONS_PER_MS = 500;
 /** A lease to be granted. */
 export interface LeaseRequest {
   readonly keyspace: number;
-  /** A key that will be attached. */
-  readonly key: Uint8Array;
+  /** A key that will be attached, or the lease's vShard. */
+  readonly key: Uint8Array | number;
   readonly ttlMs: number;
   /** See `HeldLease.isKeptOnLoss`. */
   readonly isKeptOnLoss?: boolean;
@@ -203,16 +203,21 @@ export class KeptLeases implements HeldLeaseOwner {
 
   end(lease: HeldLease): Promise<void> {
     this.#held.delete(lease);
-    return this.#revoke(lease.keyspace, lease.id);
+    return this.#revoke(lease.keyspace, lease.id, lease);
   }
 
   /** Ends a lease that may exist. Retries through an outage, since its keys would block others after it. */
-  async #revoke(keyspace: number, id: number): Promise<void> {
+  async #revoke(keyspace: number, id: number, held?: HeldLease): Promise<void> {
     const { calls, long } = this.#options;
     const { signal } = this.#closed;
     this.#pending++;
-    // If the cluster refuses, the lease has ended, or will after its time to live.
-    await long.retry(keyspace, signal, () => calls.revoke(keyspace, id, { signal })).catch(() => undefined);
+    if (held?.beforeEnd !== undefined) await held.beforeEnd();
+    const end = async (): Promise<void> => {
+      await calls.end(keyspace, id, { signal });
+      await held?.afterEnd?.({ signal });
+    };
+    // If the cluster refuses, the lease ends after its time to live.
+    await long.retry(keyspace, signal, end).catch(() => undefined);
     this.#revoked++;
     this.#settled();
   }

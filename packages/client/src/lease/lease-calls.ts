@@ -1,6 +1,7 @@
+import { isFlotillaError } from '@flotilla/errors';
 import { vshardOfKey } from '@flotilla/routing';
 import type { Consistency, LeaseGrantOperation, RangeOperation, TxnOperation } from '@flotilla/kv/protocol';
-import { groupOfKeyspace, leaseOfVshard, vshardOfLease } from '@flotilla/kv/internal/protocol';
+import { GROUP_WIDE_VSHARD, groupOfKeyspace, leaseOfVshard, vshardOfLease } from '@flotilla/kv/internal/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import type { ClientContext, ClusterView } from '../cluster-view/cluster-view.js';
 import { type Caller, type Destination, groupWide } from '../data/call.js';
@@ -8,6 +9,12 @@ import type { CallOptions } from '../data/requests.js';
 import { groupAnswer, type GroupAnswer } from '../data/answers.js';
 import { acrossSplits, wholeGroup } from '../data/spread.js';
 import type { LeaseInfo } from './lease-api.js';
+
+/** What identifies a lease. */
+export interface LeaseName {
+  readonly keyspace: number;
+  readonly id: number;
+}
 
 /** Single requests about leases. */
 export class LeaseCalls {
@@ -21,9 +28,15 @@ export class LeaseCalls {
     this.#runtime = runtime;
   }
 
-  /** A new id for a lease to which `key` can be attached. */
-  newId(keyspace: number, key: Uint8Array): number {
-    return leaseOfVshard(keyspace === 0 ? vshardOfKey(key) : 0, this.#runtime.random());
+  /** A new id for a lease to which `key` can be attached, or for a lease of this vShard. */
+  newId(keyspace: number, key: Uint8Array | number): number {
+    const vshard = typeof key === 'number' ? key : vshardOfKey(key);
+    return leaseOfVshard(keyspace === 0 ? vshard : 0, this.#runtime.random());
+  }
+
+  /** A vShard whose leases a command of keyspace 0 finds at its destination. */
+  vshardAt({ vshard, group }: Destination): number {
+    return vshard === GROUP_WIDE_VSHARD ? Math.max(0, this.#view.routing?.vshards.indexOf(group) ?? 0) : vshard;
   }
 
   /** Grants a lease and resolves to its time to live. */
@@ -45,7 +58,7 @@ export class LeaseCalls {
    */
   async range(
     operation: RangeOperation,
-    { keyspace, id }: { readonly keyspace: number; readonly id: number },
+    { keyspace, id }: LeaseName,
     since: number,
     options: CallOptions,
   ): Promise<GroupAnswer<'range'>> {
@@ -63,6 +76,15 @@ export class LeaseCalls {
     const command = { keyspace, operation: { kind: 'leaseRevoke', lease } } as const;
     const to = destinationOf(keyspace, lease);
     return this.#caller.send('write', 'revoking a lease', command, to, options, () => undefined);
+  }
+
+  /** Like `revoke`, but also succeeds if the lease has ended already. */
+  async end(keyspace: number, lease: number, options: CallOptions): Promise<void> {
+    try {
+      await this.revoke(keyspace, lease, options);
+    } catch (error) {
+      if (!isFlotillaError(error, 'LeaseExpired') && !isFlotillaError(error, 'KeyspaceDropped')) throw error;
+    }
   }
 
   /** The group that holds a lease; undefined if that is not known now. */

@@ -1,5 +1,6 @@
 import type { BytesLike } from '../data/arguments.js';
 import type { KeyValueClient } from '../client-api.js';
+import { WRITE_GUARDS } from '../data/call.js';
 import { KEY_GONE, leaseLost } from '../lease/held-lease.js';
 import type { Leadership, Lock } from './lock-api.js';
 import type { QueueEntry } from './lock-queue.js';
@@ -12,6 +13,7 @@ export class HeldLock implements Lock {
   constructor(entry: QueueEntry) {
     this.name = entry.name;
     this.#entry = entry;
+    WRITE_GUARDS.set(this, entry.guard);
   }
 
   get token(): number {

@@ -12,6 +12,8 @@ const NAME_BYTES_MAX = KEY_BYTES_MAX - 27;
 /** A closing brace would end the hash tag, and the name. Both characters are percent-encoded. */
 const ESCAPES: Readonly<Record<number, readonly number[]>> = { 0x25: [0x25, 0x32, 0x35], 0x7d: [0x25, 0x37, 0x44] };
 const READER = 0x72;
+/** Records in one read. */
+const RECORDS_PAGE = 128;
 
 /**
  * The keys of a queue: one per holder or waiter, each with its own lease, ordered by create revision. They share a hash
@@ -42,6 +44,20 @@ export class LockKeys {
   /** The key that belongs to a lease. */
   own(shared: boolean, lease: number): Uint8Array {
     return Uint8Array.of(...this.prefix, ...utf8Encode(`${shared ? 'r' : 'w'}/${lease}`));
+  }
+
+  /** The key that records a permit. It is outside the queue's prefix, where released clients would take it for a waiter. */
+  record(permit: number | ''): Uint8Array {
+    return Uint8Array.of(...this.prefix.subarray(0, -1), ...utf8Encode(`+${permit}`));
+  }
+
+  /** Reads a page of the records of permits. */
+  records(after?: Uint8Array): RangeOperation {
+    const { key, end } = prefixRange(this.record(''));
+    return rangeOperation(
+      { key: after === undefined ? key : Uint8Array.of(...after, 0), end },
+      { limit: RECORDS_PAGE },
+    );
   }
 
   /** Whether a key of this queue asks for a shared lock. */

@@ -1,6 +1,7 @@
 import { badArgument, check, FUNCTION } from '@flotilla/errors/internal';
 import { type Compare, type KeyValue, putOperation, rangeOperation } from '@flotilla/kv/protocol';
 import type { Coordination } from '../coordination.js';
+import type { GroupAnswer } from '../data/answers.js';
 import { type BytesLike, bytesOf } from '../data/arguments.js';
 import type { CallOptions } from '../data/requests.js';
 import { checkLeaseOptions, TTL_MS_DEFAULT } from '../lease/client-leases.js';
@@ -8,7 +9,9 @@ import { type HeldLease, KEY_GONE, momentOf } from '../lease/held-lease.js';
 import { DONE, linkedAbort, pause } from '../request/long-calls.js';
 import { HeldLock } from './held-lock.js';
 import type { Lock, LockCallback, LockOptions } from './lock-api.js';
+import { LockGuard } from './lock-guard.js';
 import { LockKeys, type QueueKind } from './lock-keys.js';
+import { revokeFormerPermits } from './permit-records.js';
 import { WaiterLimit } from './waiter-limit.js';
 
 /** Waiters of one client in one queue. Each entry and each hand-over reads the whole queue on the servers. */
@@ -31,6 +34,7 @@ export interface QueueEntry {
   readonly name: string;
   readonly lease: HeldLease;
   readonly key: Uint8Array;
+  readonly guard: LockGuard;
   /** Create revision of the key: the order of the queue, and the fencing token. */
   readonly revision: number;
   /** The key to wait for. Undefined if the lock is held. */
@@ -108,22 +112,29 @@ export class LockQueue {
   /** One write: a lease, and a key in the queue that is attached to it. Undefined if a condition fails. */
   async #enter(request: LockRequest, compares: readonly Compare[], call: CallOptions): Promise<QueueEntry | undefined> {
     const { keys, keyspace, shared, ttlMs, value } = request;
-    const { kept } = this.#parts;
+    const { calls, kept } = this.#parts;
     const sent = momentOf(kept.runtime);
     const granted = await kept.grant({ keyspace, key: keys.prefix, ttlMs }, call, (grant) => ({
       compares,
-      success: [grant, keys.last(shared, 1, 0), putOperation(keys.own(shared, grant.lease), value, grant)],
+      success: [
+        grant,
+        keys.last(shared, 1, 0),
+        putOperation(keys.own(shared, grant.lease), value, grant),
+        keys.records(),
+      ],
       failure: [],
     }));
     if (granted === undefined) return undefined;
     const { lease, revision, answer } = granted;
-    const [, last] = answer.answers;
+    const [, last, , records] = answer.answers;
     const before = last?.kind === 'range' ? last.kvs[0] : undefined;
-    const entry = { name: keys.name, lease, key: keys.own(shared, lease.id), revision, before };
+    const guard = new LockGuard(this.#parts, { keys, shared, lease, token: revision }, lease);
+    const entry = { name: keys.name, lease, key: keys.own(shared, lease.id), guard, revision, before };
     void this.#watchOwnKey(keys, entry);
-    if (before !== undefined || !kept.isLate(sent)) return entry;
+    if (before !== undefined) return entry;
     try {
-      await this.#lastBefore(request, entry, Infinity, call);
+      if (records?.kind === 'range') await revokeFormerPermits(calls, guard.holder, { records, revision }, call);
+      if (kept.isLate(sent)) await this.#lastBefore(request, entry, Infinity, call);
       return entry;
     } catch (error) {
       void lease.release();
@@ -150,15 +161,16 @@ export class LockQueue {
     const { lease } = entry;
     const end = linkedAbort(given, lease.ended);
     const { signal } = end;
-    const read = (since: number): Promise<Predecessor> =>
-      long.retry(lease.keyspace, signal, () => this.#lastBefore(request, entry, since, { signal }));
+    const retry = <T>(attempt: () => Promise<T>): Promise<T> => long.retry(lease.keyspace, signal, attempt);
     try {
       for (let seen: Predecessor = entry; seen.before !== undefined;) {
         const predecessor = { lease, key: seen.before.key, prefix: request.keys.kindPrefix };
         const leftAt = await deletions.wait(predecessor, seen.revision, signal);
         const sent = momentOf(kept.runtime);
-        seen = await read(leftAt);
-        if (seen.before === undefined && kept.isLate(sent)) await read(Infinity);
+        seen = await retry(() => this.#takeOver(request, entry, leftAt, { signal }));
+        if (seen.before === undefined && kept.isLate(sent)) {
+          await retry(() => this.#lastBefore(request, entry, Infinity, { signal }));
+        }
       }
     } catch (error) {
       if (lease.isLost && !given.aborted) return;
@@ -167,6 +179,20 @@ export class LockQueue {
     } finally {
       end.abort(DONE);
     }
+  }
+
+  /** Reads whom the entry waits for. If its turn has come, ends the permits of former holders. */
+  async #takeOver(request: LockRequest, entry: QueueEntry, since: number, call: CallOptions): Promise<Predecessor> {
+    const { calls } = this.#parts;
+    const read = (from: number): Promise<GroupAnswer<'range'>> =>
+      calls.range(request.keys.records(), entry.lease, from, call);
+    const [seen, early] = await Promise.all([this.#lastBefore(request, entry, since, call), read(since)]);
+    if (seen.before !== undefined || entry.lease.isLost) return seen;
+    const { revision } = seen;
+    // Records that were read before the queue may lack the permit of a holder that left in between.
+    const { answer: records } = early.revision >= revision ? early : await read(revision);
+    await revokeFormerPermits(calls, entry.guard.holder, { records, revision }, call);
+    return seen;
   }
 
   /**

@@ -113,7 +113,7 @@ export async function commandsFor(word: string | undefined, program: Command): P
 
 /** Commands that only read from a cluster, or that work on local files. */
 const SENDS_NO_CHANGE =
-  /^(?:serve|status|top|health|groups|vshards|locate|locks|cert|backup|restore|completion|kv (?:get|scan|watch)|(?:members|lease) list)(?: |$)/;
+  /^(?:serve|status|top|health|groups|vshards|locate|locks|cert|backup|restore|completion|kv (?:get|ttl|scan|watch|export)|(?:members|lease) list)(?: |$)/;
 
 /** Whether a command line may send a change to a cluster, so that the outcome of an error may be unknown. */
 export function sendsChanges(args: readonly string[]): boolean {

@@ -47,6 +47,10 @@ import type { StandardSchema } from './data/standard-schema.js';
 import { TxnBuilder } from './data/txn-builder.js';
 import { type Change, type UpdateOptions, Updates } from './data/update.js';
 import { Writes } from './data/writes.js';
+import { exportLines } from './json-lines/export-lines.js';
+import { importLines } from './json-lines/import-lines.js';
+import type { ExportLinesOptions, ImportCounts, ImportLinesOptions, LinesContext } from './json-lines/lines-api.js';
+import type { ImportSource } from './json-lines/read-source.js';
 import { ClientLeases, keptLease } from './lease/client-leases.js';
 import type { Lease, LeaseOptions, Leases } from './lease/lease-api.js';
 import { HeldLeadership, HeldLock } from './lock/held-lock.js';
@@ -255,6 +259,26 @@ export class FlotillaClient implements KeyValueClient {
 
   compact(target: CompactTarget, options?: CallOptions): Promise<readonly WriteResult[]> {
     return compact(this.#caller, target, options);
+  }
+
+  /** Reads keys as JSON lines, each with its line break. Keys with a lease are left out. */
+  exportLines(
+    selector: KeySelector = { prefix: '' },
+    options: ExportLinesOptions = {},
+  ): AsyncGenerator<string, void, undefined> {
+    return exportLines(this.#linesContext, selector, options);
+  }
+
+  /**
+   * Writes the keys of JSON lines, or of etcd's JSON output. A source that can be read twice is checked whole first. If
+   * the call fails after a part, its outcome is `unknown`, and the error says how far it came.
+   */
+  importLines(source: ImportSource, options: ImportLinesOptions = {}): Promise<ImportCounts> {
+    return importLines(this.#linesContext, source, options);
+  }
+
+  get #linesContext(): LinesContext {
+    return { store: this, runtime: this.#parts.runtime, limits: this.#parts.settings.limits, named: undefined };
   }
 
   /** The groups and their vShards, which a backup stores beside the data. */

@@ -29,6 +29,8 @@ export type { DeleteResult, PutResult, RangeResult, TxnOpResult, TxnResult, Writ
 export type { StandardSchema } from './data/standard-schema.js';
 export { compare, exists, missing, op, TxnBuilder, unchanged } from './data/txn-builder.js';
 export type { UpdateOptions } from './data/update.js';
+export type { ExportCounts, ExportLinesOptions, ImportCounts, ImportLinesOptions } from './json-lines/lines-api.js';
+export type { ImportSource } from './json-lines/read-source.js';
 export type { Lease, LeaseInfo, LeaseOptions, Leases } from './lease/lease-api.js';
 export type {
   Contender,

@@ -45,7 +45,7 @@ export {
   writeStoredPair,
 } from './protocol/group-export.js';
 export { isOpenEnd, prefixEnd, prefixRange, RANGE_END_OPEN } from './protocol/key-range.js';
-export { keyspacePrefix, toOneByteString, upkeepKeyspace } from './protocol/keyspace.js';
+export { fromOneByteString, keyspacePrefix, toOneByteString, upkeepKeyspace } from './protocol/keyspace.js';
 export { DIRECTORY_KEYSPACE, isNamedKeyspace, NAMED_ORDINAL_MAX, namedKeyspace } from './protocol/keyspace.js';
 export { checkKeyspace, groupOfKeyspace, SHARDED_KEYSPACE } from './protocol/keyspace.js';
 export {

@@ -35,7 +35,7 @@ export function transferError(use: 'read' | 'write', name: string, cause: unknow
   const { code, message } = cause as NodeJS.ErrnoException;
   const why = code === 'EPIPE' || code === 'ECONNRESET' ? 'the other end of the pipe was closed' : message;
   return new FlotillaError(error.code, {
-    message: `cannot ${use} ${name}: ${why}${use === 'write' ? '. The backup is incomplete' : ''}`,
+    message: `cannot ${use} ${name}: ${why}${use === 'write' ? '. The output is incomplete' : ''}`,
     details: { operation: use, path: name },
     outcome: 'definite',
     cause,

@@ -19,6 +19,7 @@ test.each([
   ['lock -- -job ./run -n', 'lock -- -job ./run -n'],
   ['lock -- job -- ./run', 'lock -- job ./run'],
   ['lock job --', 'lock -- job '],
+  ['kv update doc --default {} jq -c .n+=1', 'kv update --default {} -- doc jq -c .n+=1'],
   ['elect job --value -- ./run --value b', 'elect --value -- -- job ./run --value b'],
 ])('%s is read as %s', async (line, expected) => {
   expect(await separated(line)).toBe(expected);

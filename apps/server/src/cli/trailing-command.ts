@@ -7,6 +7,7 @@ import type { Command } from 'commander';
 export function separateCommand(args: readonly string[], program: Command): readonly string[] {
   const [first = '', ...rest] = args;
   const command = program.commands.find((each) => each.name() === first);
+  if (command !== undefined && command.commands.length > 0) return [first, ...separateCommand(rest, command)];
   if (command?.registeredArguments.at(-1)?.name() !== 'command') return args;
   const options: string[] = [];
   const takeOptions = (): void => {

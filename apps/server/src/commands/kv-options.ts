@@ -2,6 +2,8 @@ import type { Consistency, KeySelector } from '@flotilla/client';
 import { invalidArgument } from '@flotilla/errors/internal';
 import { type Command, Option } from 'commander';
 import { keyspaceCommand, type KeyspaceOptions } from '../cli/command-options.js';
+import { NotFound } from '../errors/exit-code.js';
+import { textOf } from '../output/bytes-text.js';
 
 /** Options of every command on keys. */
 export type KvOptions = KeyspaceOptions & BytesOptions;
@@ -77,4 +79,20 @@ export function selectorOf({ key, end, prefix, from, ...how }: SelectorWords): K
   const first = bytesArgument(key ?? from ?? '', how);
   if (end !== undefined) return { key: first, end: bytesArgument(end, how) };
   return from === undefined ? first : { from: first };
+}
+
+/** The keys of a scan: all, unless they are narrowed. `--end` alone starts at the lowest possible key. */
+export function scanSelectorOf(prefix: string | undefined, words: SelectorWords): KeySelector {
+  const lowest = words.base64 === true ? 'AA==' : '\0';
+  const { from = words.end === undefined ? undefined : lowest } = words;
+  return selectorOf({ ...words, from, prefix: from === undefined ? (prefix ?? '') : prefix });
+}
+
+/** `the key "a"`, for messages. */
+export function theKey(key: string | Uint8Array): string {
+  return `the key "${typeof key === 'string' ? key : textOf(key)}"`;
+}
+
+export function keyNotFound(key: string | Uint8Array, advice: string = ''): NotFound {
+  return new NotFound(`${theKey(key)} does not exist${advice}`);
 }

@@ -2,11 +2,16 @@ import type { Command } from 'commander';
 import { commandGroup } from '../cli/command-options.js';
 import { withClient } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';
-import { NotFound } from '../errors/exit-code.js';
-import { linesOf, pairJson, textOf } from '../output/bytes-text.js';
+import { pairJson, textOf } from '../output/bytes-text.js';
 import { json, line, printResult, stdoutDrained } from '../output/print.js';
-import { bytesArgument, type KvReadOptions, readCommand, selectorOf } from './kv-options.js';
+import { kvExpireCommand, kvTtlCommand } from './kv-expiry.js';
+import { kvExportCommand } from './kv-export.js';
+import { kvGetCommand } from './kv-get.js';
+import { kvImportCommand } from './kv-import.js';
+import { kvNumberCommand } from './kv-numbers.js';
+import { type KvReadOptions, readCommand, scanSelectorOf } from './kv-options.js';
 import { kvTxnCommand } from './kv-txn.js';
+import { kvUpdateCommand } from './kv-update.js';
 import { kvWatchCommand } from './kv-watch.js';
 import { kvDeleteCommand, kvPutCommand } from './kv-write.js';
 
@@ -17,35 +22,17 @@ export function kvCommand(): Command {
     kvGetCommand(),
     kvDeleteCommand(),
     kvScanCommand(),
+    kvExpireCommand(),
+    kvTtlCommand(),
+    kvNumberCommand('add'),
+    kvNumberCommand('min'),
+    kvNumberCommand('max'),
+    kvUpdateCommand(),
     kvTxnCommand(),
     kvWatchCommand(),
+    kvExportCommand(),
+    kvImportCommand(),
   ]);
-}
-
-interface GetOptions extends KvReadOptions {
-  readonly revision?: number;
-  readonly raw?: boolean;
-}
-
-/** `flotilla kv get KEY`: prints the value and a newline. Only a terminal gets control characters escaped. */
-function kvGetCommand(): Command {
-  return readCommand('get', 'read a key')
-    .argument('<key>')
-    .option('--revision <revision>', 'as of this revision of its group', wholeNumber(1))
-    .option('--raw', 'the bytes of the value, also on a terminal, and no newline after them')
-    .action(async (key: string, options: GetOptions) => {
-      const { keyspace, consistency, revision = 0, raw = false } = options;
-      const name = bytesArgument(key, options);
-      const pair = await withClient(options, (client) => client.get(name, { keyspace, consistency, revision }));
-      if (pair === undefined) {
-        throw new NotFound(`the key "${typeof name === 'string' ? name : textOf(name)}" does not exist`);
-      }
-      if (options.json === true) json(pairJson(pair));
-      else {
-        process.stdout.write(process.stdout.isTTY && !raw ? linesOf(pair.value) : pair.value);
-        if (!raw) process.stdout.write('\n');
-      }
-    });
 }
 
 interface ScanOptions extends KvReadOptions {
@@ -72,10 +59,7 @@ function kvScanCommand(): Command {
     .action(async (prefix: string | undefined, options: ScanOptions) => {
       await withClient(options, async (client) => {
         const { keyspace, consistency, atomic = false } = options;
-        // --end alone scans from the lowest possible key. Without any selector, all keys are scanned.
-        const lowest = options.base64 === true ? 'AA==' : '\0';
-        const { from = options.end === undefined ? undefined : lowest } = options;
-        const selector = selectorOf({ ...options, from, prefix: from === undefined ? (prefix ?? '') : prefix });
+        const selector = scanSelectorOf(prefix, options);
         if (options.countOnly === true) {
           const { count } = await client.range(selector, { keyspace, consistency, atomic, countOnly: true });
           printResult(options, { count }, [String(count)]);

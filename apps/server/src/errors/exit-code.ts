@@ -13,7 +13,7 @@ export const ExitCode = {
   unavailable: 4,
   /** It may or may not have been applied. */
   outcomeUnknown: 5,
-  /** The cluster refused: it would lose data or quorum, or is busy with another change. */
+  /** The cluster refused: it would lose data or quorum, is busy with another change, or a condition failed. */
   refused: 6,
   /** The data folder or its contents: locked by another process, corrupt, full, failed. */
   storage: 7,
@@ -78,6 +78,7 @@ export class WithExitCode extends Error {
 /** The exit code for an error. */
 export function exitCodeOf(error: unknown): ExitCode {
   if (error instanceof NotFound) return ExitCode.notFound;
+  if (error instanceof ConditionFailed) return ExitCode.refused;
   if (!isFlotillaError(error)) return ExitCode.failure;
   const code = BY_CODE[error.code] ?? ExitCode.failure;
   const isOpen = code === ExitCode.failure || code === ExitCode.unavailable || code === ExitCode.interrupted;
@@ -87,4 +88,9 @@ export function exitCodeOf(error: unknown): ExitCode {
 /** The requested item does not exist. The command ends with `ExitCode.notFound`. */
 export class NotFound extends Error {
   override readonly name = 'NotFound';
+}
+
+/** The condition of a write does not hold. The command ends with `ExitCode.refused`. */
+export class ConditionFailed extends Error {
+  override readonly name = 'ConditionFailed';
 }

@@ -2,11 +2,11 @@ import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { toFlotillaError } from '@flotilla/errors/internal';
 import { isNotCapable, printable, printableJson } from '@flotilla/node/internal';
 import { CommanderError } from 'commander';
-import { ExitCode, exitCodeOf, NotFound, WithExitCode } from './exit-code.js';
+import { ConditionFailed, ExitCode, exitCodeOf, NotFound, WithExitCode } from './exit-code.js';
 
 /** An error as `--json` prints it on standard error, in one line; docs/errors.md describes it. */
 interface ErrorReport {
-  /** A code of `FlotillaError`, or `NotFound`. */
+  /** A code of `FlotillaError`, `NotFound` or `ConditionFailed`. */
   readonly code: string;
   readonly message: string;
   readonly details: Readonly<Record<string, unknown>>;
@@ -38,8 +38,9 @@ export function reportError(
     return report.exitCode;
   }
   write(`flotilla: ${printableMessage(isExpected(error) ? report.message : stackOf(error))}\n`);
-  // The message of a partial delete already says what was applied.
-  if (report.outcome === 'unknown' && !('deleted' in report.details)) write('It may or may not have been applied.\n');
+  // The message of a partial delete or import already says what was applied.
+  const isExplained = 'deleted' in report.details || 'imported' in report.details;
+  if (report.outcome === 'unknown' && !isExplained) write('It may or may not have been applied.\n');
   if (error instanceof CommanderError) write('(see --help)\n');
   return report.exitCode;
 }
@@ -66,7 +67,8 @@ function reportOf(error: unknown): ErrorReport {
     const reason = error.message.replace(/^error: /, '').replace('\n(Did you mean', ' (Did you mean');
     return refusal('InvalidArgument', reason, { argument: 'command line', reason }, ExitCode.usage);
   }
-  if (error instanceof NotFound) return refusal('NotFound', error.message, {}, ExitCode.notFound);
+  if (error instanceof NotFound || error instanceof ConditionFailed)
+    return refusal(error.name, error.message, {}, exitCodeOf(error));
   if (isNotCapable(error)) return reportOf(toFlotillaError(error));
   const reason = error instanceof Error ? error.message : String(error);
   return { code: 'Internal', message: reason, details: { reason }, outcome: 'unknown', exitCode: ExitCode.failure };
@@ -82,6 +84,7 @@ function isExpected(error: unknown): boolean {
     isFlotillaError(error) ||
     error instanceof CommanderError ||
     error instanceof NotFound ||
+    error instanceof ConditionFailed ||
     error instanceof WithExitCode ||
     isNotCapable(error) ||
     isSystemError

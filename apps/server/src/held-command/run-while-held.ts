@@ -2,8 +2,7 @@ import { once } from 'node:events';
 import { constants } from 'node:os';
 import { setTimeout } from 'node:timers/promises';
 import type { Lock } from '@flotilla/client';
-import { invalidArgument } from '@flotilla/errors/internal';
-import { isNotCapable } from '@flotilla/node/internal';
+import { cannotStart } from '../errors/cannot-start.js';
 import { CommandProcesses } from './command-processes.js';
 import { SignalRelay } from './signal-relay.js';
 import { Watchdog } from './watchdog.js';
@@ -77,10 +76,7 @@ async function exitOf(
     const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals | null];
     return { code, signal };
   } catch (cause) {
-    if (isNotCapable(cause)) throw cause;
-    const { code, message } = cause as NodeJS.ErrnoException;
-    const why = code === 'ENOENT' ? 'command not found' : code === 'EACCES' ? 'permission denied' : message;
-    throw invalidArgument('command', `${command[0]} cannot be started: ${why}`, { cause });
+    throw cannotStart(command, cause);
   }
 }
 

@@ -15,3 +15,8 @@ export function byteSize(bytes: number): string {
 export function groupsText(groups: readonly number[]): string {
   return `group${groups.length === 1 ? '' : 's'} ${groups.join(', ')}`;
 }
+
+/** `1 key`, or `2 keys`. */
+export function keysText(count: number): string {
+  return `${count} key${count === 1 ? '' : 's'}`;
+}

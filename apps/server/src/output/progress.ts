@@ -2,6 +2,8 @@ import { printable } from '@flotilla/node/internal';
 import { Presets, SingleBar } from 'cli-progress';
 
 const POLL_MS = 250;
+const LOG_EVERY_MS = 5_000;
+const CLEAR_LINE = '\r\u001B[K';
 
 /** The progress of a long operation. */
 export interface Progress extends Disposable {
@@ -58,4 +60,22 @@ export async function withProgress<T>(title: string, work: Promise<T>, stepsLeft
     isOver = true;
     clearTimeout(timer);
   }
+}
+
+/**
+ * Shows on standard error how far work of unknown size has come. A terminal gets one line that is rewritten and finally
+ * removed; a log gets a line every few seconds.
+ */
+export function progressCounter(isWanted: boolean): Disposable & { show(text: string): void } {
+  const { isTTY } = process.stderr;
+  let shownAt = performance.now();
+  const write = (text: string): void => void (isWanted && process.stderr.write(text));
+  return {
+    show: (text) => {
+      if (performance.now() - shownAt < (isTTY ? POLL_MS : LOG_EVERY_MS)) return;
+      shownAt = performance.now();
+      write(isTTY ? `${CLEAR_LINE}${text}` : `flotilla: so far ${text}\n`);
+    },
+    [Symbol.dispose]: () => void (isTTY && write(CLEAR_LINE)),
+  };
 }

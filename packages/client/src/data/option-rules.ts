@@ -65,7 +65,7 @@ const LOCK: Rule = {
 const WRITE: Rules = { ...KEY_CALL_RULES, lock: LOCK };
 const NUMBER: Rules = { keyspace: KEYSPACE, ttlMs: TIME_TO_LIVE, keepTtl: FLAG };
 const PUT: Rules = { ...NUMBER, prevKv: FLAG, ignoreValue: FLAG, lease: WHOLE };
-const PUT_REFUSES = [PLACE, CONDITION, DRY_RUN, EXPIRY];
+export const PUT_REFUSES: readonly string[] = [PLACE, CONDITION, DRY_RUN, EXPIRY];
 const NUMBER_REFUSES = [...PUT_REFUSES, 'min.*|max.*|limit|floor|ceil.*|clamp|initial.*|default.*|prevkv'];
 const DELETE: Rules = { keyspace: KEYSPACE, prevKv: FLAG };
 const DELETE_REFUSES = [PLACE, CONDITION, DRY_RUN, BOUNDS, PAGE];
@@ -83,7 +83,14 @@ const RANGE: Rules = {
   minCreateRevision: WHOLE,
   maxCreateRevision: WHOLE,
 };
-const RANGE_REFUSES = [PLACE, BOUNDS, PAGE, ORDER, HISTORY, 'atomic.*|snapshot|consistent|isolat.*'];
+export const RANGE_REFUSES: readonly string[] = [
+  PLACE,
+  BOUNDS,
+  PAGE,
+  ORDER,
+  HISTORY,
+  'atomic.*|snapshot|consistent|isolat.*',
+];
 const READ: Rules = { ...KEY_CALL_RULES, consistency: CONSISTENCY, keysOnly: FLAG, withTtl: FLAG };
 
 export const UPDATE_RULES: CallRules = callRules(

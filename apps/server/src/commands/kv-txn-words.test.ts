@@ -1,6 +1,6 @@
 import { compare, op } from '@flotilla/client';
 import { describe, expect, test } from 'vitest';
-import { parseCondition, parseOperation } from './kv-txn.js';
+import { parseCondition, parseOperation } from './kv-txn-words.js';
 
 describe('transactions as text', () => {
   test('conditions are parsed', () => {
@@ -21,6 +21,25 @@ describe('transactions as text', () => {
     expect(parseOperation('del a')).toEqual({ kind: 'delete', selector: 'a' });
   });
 
+  test('a number compares by size, and a value still byte by byte', () => {
+    expect(parseCondition('a number >= -9.5')).toEqual(compare('a', 'value', '>=', -9.5));
+    expect(parseCondition('a value <= 9')).toEqual(compare('a', 'value', '<=', '9'));
+  });
+
+  test('a write takes a time to live', () => {
+    expect(parseOperation('put a ttl ttl 1m keep-ttl')).toEqual(op.put('a', 'ttl', { ttlMs: 60_000, keepTtl: true }));
+    expect(parseOperation('add a -1 ttl 2s')).toEqual(op.add('a', -1, { ttlMs: 2_000 }));
+  });
+
+  test.each([
+    ['+7', 7],
+    ['-.50', -0.5],
+    ['9007199254740993', 9_007_199_254_740_993n],
+    ['-9007199254740993.00', -9_007_199_254_740_993n],
+  ])('the number %s is read exactly', (text, number) => {
+    expect(parseOperation(`max a ${text}`)).toEqual(op.max('a', number));
+  });
+
   test.each([
     '',
     'a',
@@ -35,7 +54,22 @@ describe('transactions as text', () => {
     expect(() => parseCondition(text)).toThrow(expect.objectContaining({ code: 'InvalidArgument' }) as Error);
   });
 
-  test.each(['', 'put a', 'put a b c', 'get', 'get a b', 'delete a', 'del'])('the operation %j is refused', (text) => {
+  test.each([
+    '',
+    'put a',
+    'put a b c',
+    'get',
+    'get a b',
+    'delete a',
+    'del',
+    'put a b ttl 30',
+    'get a keep-ttl',
+    'add a',
+    'add a 1,5',
+    'add a 0x10',
+    'add a -',
+    'add a 0.1234567890123456789',
+  ])('the operation %j is refused', (text) => {
     expect(() => parseOperation(text)).toThrow(expect.objectContaining({ code: 'InvalidArgument' }) as Error);
   });
 });

@@ -1,0 +1,136 @@
+import { toFlotillaError } from '@flotilla/errors/internal';
+import { toOneByteString } from '@flotilla/kv/internal/protocol';
+import type { KeyCallOptions } from '../data/requests.js';
+import type { Entry } from './line-format.js';
+import type { ImportCounts, ImportLinesOptions, LinesContext } from './lines-api.js';
+import type { Place } from './object-splitter.js';
+
+const BATCH_ENTRIES_MAX = 2_048;
+const BATCH_BYTES_MAX = 4 * 1_048_576;
+
+/** A batch that failed. All entries before `first` are done, and none after `last` was sent. */
+export interface FailedBatch {
+  readonly error: unknown;
+  /** The entry whose write failed. */
+  readonly at: Place;
+  readonly first: Place;
+  readonly last: Place;
+  /** Whether a write of the batch was applied, or may have been. */
+  readonly isPartlyApplied: boolean;
+}
+
+/**
+ * Writes entries in batches. The writes of a batch run together while the next batch fills. Batches take turns, and each
+ * writes a key once, so the last entry for a key wins.
+ */
+export class BatchWriter {
+  readonly #context: LinesContext;
+  readonly #call: KeyCallOptions;
+  readonly #onProgress: ImportLinesOptions['onProgress'];
+  readonly #stop = new AbortController();
+  #counts: ImportCounts = { imported: 0, expired: 0, leased: 0 };
+  #next: Entry[] = [];
+  #nextBytes = 0;
+  #running: Promise<void> | undefined;
+  #failure: FailedBatch | undefined;
+  #lastDone: Place | undefined;
+
+  constructor(context: LinesContext, options: ImportLinesOptions) {
+    // The writes get no signal. A batch runs to its end, so that an error can say how far the import came.
+    const { onProgress, signal: _, ...call } = options;
+    this.#context = context;
+    this.#call = call;
+    this.#onProgress = onProgress;
+  }
+
+  /** The counts of the batches that are done. */
+  get counts(): ImportCounts {
+    return this.#counts;
+  }
+
+  /** The last entry of the batches that are done. */
+  get lastDone(): Place | undefined {
+    return this.#lastDone;
+  }
+
+  get failure(): FailedBatch | undefined {
+    return this.#failure;
+  }
+
+  /** Aborted when a write has failed or `onProgress` has thrown. Nothing is sent after that. */
+  get stopped(): AbortSignal {
+    return this.#stop.signal;
+  }
+
+  /** Queues an entry. If it returns a promise, the caller must wait for that before it adds another. */
+  add(entry: Entry): Promise<void> | undefined {
+    const { pendingRequestsMax, pendingBytesMax } = this.#context.limits;
+    this.#next.push(entry);
+    this.#nextBytes += entry.key.length + entry.value.length;
+    // Half of the client's limits stays free for its other calls.
+    const isFull =
+      this.#next.length >= Math.min(BATCH_ENTRIES_MAX, pendingRequestsMax / 2) ||
+      this.#nextBytes >= Math.min(BATCH_BYTES_MAX, pendingBytesMax / 4);
+    if (!isFull) return undefined;
+    const before = this.#running;
+    this.send();
+    return before;
+  }
+
+  /** Sends the queued entries as soon as the running batch is done. */
+  send(): void {
+    if (this.#running !== undefined || this.#next.length === 0 || this.stopped.aborted) return;
+    const batch = this.#next;
+    [this.#next, this.#nextBytes] = [[], 0];
+    this.#running = this.#write(batch)
+      .catch((error: unknown) => this.#stop.abort(error))
+      .then(() => {
+        this.#running = undefined;
+        this.send();
+      });
+  }
+
+  /** Resolves when all entries are written, or the writer has stopped. */
+  async finish(): Promise<void> {
+    this.send();
+    while (this.#running !== undefined) await this.#running;
+  }
+
+  async #write(batch: readonly Entry[]): Promise<void> {
+    const now = this.#context.runtime.wallClock();
+    const counts = { ...this.#counts };
+    const byKey = new Map<string, Entry>();
+    for (const entry of batch) {
+      if (entry.hasLease) counts.leased++;
+      else if ((entry.expiresAt ?? Number.POSITIVE_INFINITY) <= now) counts.expired++;
+      else {
+        counts.imported++;
+        byKey.set(`${entry.keyspace ?? ''}\u0100${toOneByteString(entry.key)}`, entry);
+      }
+    }
+    const entries = [...byKey.values()];
+    const results = await Promise.allSettled(entries.map(async (entry) => await this.#put(entry, now)));
+    const failed = results.findIndex(({ status }) => status === 'rejected');
+    const [first, last] = [batch[0] as Place, batch.at(-1) as Place];
+    if (failed !== -1) {
+      const error: unknown = (results[failed] as PromiseRejectedResult).reason;
+      const isPartlyApplied = results.some(
+        (result) => result.status === 'fulfilled' || toFlotillaError(result.reason).outcome === 'unknown',
+      );
+      this.#failure = { error, at: entries[failed] as Place, first, last, isPartlyApplied };
+      throw error;
+    }
+    [this.#counts, this.#lastDone] = [counts, last];
+    this.#onProgress?.(counts);
+  }
+
+  #put({ key, value, keyspace, expiresAt }: Entry, now: number): Promise<unknown> {
+    const { store, named } = this.#context;
+    const to = keyspace === undefined || named === undefined ? store : named.open(keyspace);
+    return to.put(
+      key,
+      value,
+      expiresAt === undefined ? this.#call : { ...this.#call, ttlMs: Math.ceil(expiresAt - now) },
+    );
+  }
+}

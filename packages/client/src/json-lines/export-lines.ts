@@ -1,0 +1,75 @@
+import { isFlotillaError } from '@flotilla/errors';
+import { FLAG, FUNCTION, invalidArgument, oneOf } from '@flotilla/errors/internal';
+import { KEY_CALL_RULES } from '../data/arguments.js';
+import { type KeySelector, rangeOf } from '../data/key-selector.js';
+import type { KeyValuePair } from '../data/key-value-pair.js';
+import { callRules, checkCall, RANGE_REFUSES } from '../data/option-rules.js';
+import type { ScanOptions } from '../data/requests.js';
+import { lineOf } from './line-format.js';
+import type { ExportLinesOptions, KeyStore, LinesContext } from './lines-api.js';
+
+const RULES = callRules(
+  'exportLines',
+  {
+    ...KEY_CALL_RULES,
+    consistency: oneOf('linearizable', 'follower', 'stale'),
+    allKeyspaces: FLAG,
+    onProgress: FUNCTION,
+  },
+  ...RANGE_REFUSES,
+);
+const KEYS_PER_PROGRESS = 1_000;
+
+type Lines = AsyncGenerator<string, void, undefined>;
+
+/** @throws {FlotillaError} InvalidArgument */
+export function exportLines(context: LinesContext, selector: KeySelector, options: ExportLinesOptions): Lines {
+  checkCall(options, RULES);
+  rangeOf(selector);
+  if (options.allKeyspaces === true && (context.named === undefined || (options.keyspace ?? 0) !== 0)) {
+    throw invalidArgument('allKeyspaces', 'an export takes one keyspace or all of them, not both');
+  }
+  return linesOf(context, selector, options);
+}
+
+async function* linesOf(
+  { store, named, runtime }: LinesContext,
+  selector: KeySelector,
+  options: ExportLinesOptions,
+): Lines {
+  const { allKeyspaces, onProgress, consistency: _, ...call } = options;
+  const names = allKeyspaces === true ? ((await named?.list(call)) ?? []) : [];
+  let [exported, leased] = [0, 0];
+  for (const keyspace of [undefined, ...names]) {
+    const from = keyspace === undefined || named === undefined ? store : named.open(keyspace);
+    for await (const pair of scanWithTtl(from, selector, {
+      ...call,
+      consistency: options.consistency ?? 'linearizable',
+    })) {
+      if (pair.lease === 0) {
+        yield lineOf(pair, keyspace, pair.ttlMs === undefined ? undefined : runtime.wallClock() + pair.ttlMs);
+        exported++;
+      } else leased++;
+      if ((exported + leased) % KEYS_PER_PROGRESS === 0) onProgress?.({ exported, leased });
+    }
+  }
+  onProgress?.({ exported, leased });
+}
+
+/** Servers that refuse `withTtl` have no keys that expire. */
+async function* scanWithTtl(
+  store: KeyStore,
+  selector: KeySelector,
+  options: ScanOptions,
+): AsyncGenerator<KeyValuePair> {
+  let hasBegun = false;
+  try {
+    for await (const pair of store.scan(selector, { ...options, withTtl: true })) {
+      hasBegun = true;
+      yield pair;
+    }
+  } catch (error) {
+    if (hasBegun || !isFlotillaError(error, 'IncompatibleVersion')) throw error;
+    yield* store.scan(selector, options);
+  }
+}

@@ -1,0 +1,106 @@
+import { utf8Encode } from '@flotilla/bytes';
+import { utf8Decode } from '@flotilla/bytes/internal';
+import { incompatibleVersion, timedOut } from '@flotilla/errors/internal';
+import { VirtualWorld } from '@flotilla/runtime/virtual';
+import { expect, test } from 'vitest';
+import { DEFAULT_CLIENT_LIMITS } from '../client-options.js';
+import { KeyValuePair } from '../data/key-value-pair.js';
+import { exportLines } from './export-lines.js';
+import { importLines } from './import-lines.js';
+import type { KeyStore, LinesContext } from './lines-api.js';
+
+const line = (key: string, value: unknown = ''): string => `${JSON.stringify({ key, value })}\n`;
+const lines = (count: number): string[] => Array.from({ length: count }, (_, at) => line(`k${at + 1}`));
+
+/** A store whose writes overtake each other, and fail for the key `bad`. An import sends it 4 at a time. */
+function fakeStore(): LinesContext & { readonly data: Map<string, string> } {
+  const data = new Map<string, string>();
+  let writes = 0;
+  const store: KeyStore = {
+    put: async (keyBytes, value) => {
+      for (let turns = 20 - (writes++ % 4) * 5; turns > 0; turns--) await Promise.resolve();
+      const key = utf8Decode(keyBytes as Uint8Array);
+      if (key === 'bad') throw timedOut('put', 10, { outcome: 'unknown' });
+      data.set(key, utf8Decode(value as Uint8Array));
+      return { group: 1, revision: writes } as never;
+    },
+    // As a released server does.
+    async *scan(_, options) {
+      if (options?.withTtl === true) await Promise.reject(incompatibleVersion('2', '3', 'too new'));
+      for (const [key, value] of data) {
+        const revisions = { createRevision: 1, modRevision: 1, version: 1, lease: 0 };
+        yield new KeyValuePair({ key: utf8Encode(key), value: utf8Encode(value), ...revisions });
+      }
+    },
+  };
+  const limits = { ...DEFAULT_CLIENT_LIMITS, pendingRequestsMax: 8 };
+  return { data, store, limits, named: undefined, runtime: new VirtualWorld({ seed: 1 }).createRuntime() };
+}
+
+test('the last line for a key wins, although writes overtake each other', async () => {
+  const context = fakeStore();
+  const source = Array.from({ length: 50 }, (_, at) => line(`k${at % 3}`, at)).join('');
+  expect(await importLines(context, source, {})).toEqual({ imported: 50, expired: 0, leased: 0 });
+  expect(Object.fromEntries(context.data)).toEqual({ k0: '48', k1: '49', k2: '47' });
+});
+
+test('a stream is read no more than two batches ahead of the writes', async () => {
+  const context = fakeStore();
+  function* source(): Generator<string> {
+    for (let at = 0; at < 100; at++) {
+      expect(at - context.data.size).toBeLessThanOrEqual(8);
+      yield line(`k${at}`);
+    }
+  }
+  expect(await importLines(context, source(), {})).toMatchObject({ imported: 100 });
+});
+
+test('with a bad line, nothing of a file is written, and all before it of a stream', async () => {
+  const context = fakeStore();
+  const text = [...lines(10), 'oops\n', line('after')].join('');
+  await expect(importLines(context, text, {})).rejects.toMatchObject({
+    message: expect.stringMatching(/line 11: .*Nothing was imported$/) as unknown,
+    outcome: 'definite',
+  });
+  expect(context.data.size).toBe(0);
+  await expect(importLines(context, [text].values(), {})).rejects.toMatchObject({
+    message: expect.stringMatching(/line 11: .*including line 10 was imported \(10 keys\)/) as unknown,
+    details: { imported: 10 },
+    outcome: 'unknown',
+  });
+  expect(context.data.size).toBe(10);
+});
+
+test('a failed write ends the import, and the error names the lines that are in doubt', async () => {
+  const context = fakeStore();
+  const text = lines(30).with(5, line('bad')).join('');
+  await expect(importLines(context, text, {})).rejects.toThrow(
+    /^Timeout: line 6: .*including line 4 was imported \(4 keys\)\. From line 5 to line 8, some keys may/,
+  );
+  expect(context.data.size).toBe(7);
+});
+
+test('the lines of a silent stream are written at once, and a signal ends the wait', async () => {
+  async function* source(): AsyncGenerator<string> {
+    yield line('a');
+    await new Promise(() => undefined);
+  }
+  const controller = new AbortController();
+  const options = { signal: controller.signal, onProgress: () => controller.abort() };
+  await expect(importLines(fakeStore(), source(), options)).rejects.toMatchObject({
+    code: 'Aborted',
+    details: { imported: 1 },
+  });
+});
+
+test('an import into one keyspace refuses a line that names a keyspace', async () => {
+  const source = '{"keyspace":"orders","key":"a","value":1}';
+  await expect(importLines(fakeStore(), source, {})).rejects.toThrow('line 1: the line names the keyspace "orders"');
+});
+
+test('servers that do not know expiry can be exported', async () => {
+  const [from, to] = [fakeStore(), fakeStore()];
+  from.data.set('a', '1').set('b', '2');
+  await importLines(to, exportLines(from, { prefix: '' }, {}), {});
+  expect(to.data).toEqual(from.data);
+});

@@ -1,0 +1,82 @@
+import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { FUNCTION, shown, toFlotillaError } from '@flotilla/errors/internal';
+import { reasonOf } from '../client-errors.js';
+import { KEY_CALL_RULES } from '../data/arguments.js';
+import { callRules, checkCall, PUT_REFUSES, RANGE_REFUSES } from '../data/option-rules.js';
+import { BatchWriter } from './batch-writer.js';
+import { entryOf, type Entry } from './line-format.js';
+import type { ImportCounts, ImportLinesOptions, LinesContext } from './lines-api.js';
+import { badLine, type FoundObject, placeText } from './object-splitter.js';
+import { canBeReadTwice, importAborted, type ImportSource, objectsOf } from './read-source.js';
+
+const RULES = callRules('importLines', { ...KEY_CALL_RULES, onProgress: FUNCTION }, ...PUT_REFUSES, ...RANGE_REFUSES);
+
+/** Writes the entries of a source. One that can be read twice is checked whole first. */
+export async function importLines(
+  context: LinesContext,
+  source: ImportSource,
+  options: ImportLinesOptions,
+): Promise<ImportCounts> {
+  checkCall(options, RULES);
+  const writer = new BatchWriter(context, options);
+  const signal = AbortSignal.any(options.signal === undefined ? [writer.stopped] : [writer.stopped, options.signal]);
+  try {
+    if (canBeReadTwice(source)) {
+      for await (const objects of objectsOf(source, signal)) for (const found of objects) read(found, context, options);
+    }
+    for await (const objects of objectsOf(source, signal)) {
+      for (const found of objects) {
+        const entry = read(found, context, options);
+        const room = entry === undefined ? undefined : writer.add(entry);
+        if (room === undefined) continue;
+        await room;
+        if (signal.aborted) throw importAborted();
+      }
+      writer.send();
+    }
+    await writer.finish();
+    writer.stopped.throwIfAborted();
+    return writer.counts;
+  } catch (error) {
+    await writer.finish();
+    throw stoppedImport(writer.stopped.aborted ? writer.stopped.reason : error, writer);
+  }
+}
+
+function read(found: FoundObject, { runtime, named }: LinesContext, options: ImportLinesOptions): Entry | undefined {
+  const entry = entryOf(found, runtime.wallClock());
+  if (entry?.keyspace === undefined) return entry;
+  if (named === undefined || (options.keyspace ?? 0) !== 0) {
+    throw badLine(found, `the line names the keyspace ${shown(entry.keyspace)}, so the import must not name one`);
+  }
+  try {
+    named.open(entry.keyspace);
+  } catch (error) {
+    throw badLine(found, reasonOf(toFlotillaError(error)));
+  }
+  return entry;
+}
+
+/** The error, with how far the import came. */
+function stoppedImport(cause: unknown, { counts: { imported }, lastDone, failure }: BatchWriter): unknown {
+  const isApplied = imported > 0 || failure?.isPartlyApplied === true;
+  if (!isApplied && !isFlotillaError(cause)) return cause;
+  const error = toFlotillaError(cause);
+  const sentences = [`${failure === undefined ? '' : `${placeText(failure.at)}: `}${reasonOf(error)}`];
+  if (!isApplied) sentences.push('Nothing was imported');
+  else if (lastDone !== undefined) {
+    sentences.push(
+      `All up to and including ${placeText(lastDone)} was imported (${imported} ${imported === 1 ? 'key' : 'keys'})`,
+    );
+  }
+  if (failure?.isPartlyApplied === true) {
+    sentences.push(`From ${placeText(failure.first)} to ${placeText(failure.last)}, some keys may have been written`);
+  }
+  if (isApplied) sentences.push('Nothing after that was written. An import can be repeated');
+  return new FlotillaError(error.code, {
+    message: sentences.join('. '),
+    details: Object.assign({ imported }, error.details),
+    outcome: isApplied ? 'unknown' : 'definite',
+    cause,
+  });
+}

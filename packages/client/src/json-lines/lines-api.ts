@@ -1,0 +1,50 @@
+import type { Consistency } from '@flotilla/kv/protocol';
+import type { Runtime } from '@flotilla/runtime';
+import type { KeyValueClient } from '../client-api.js';
+import type { ClientLimits } from '../client-options.js';
+import type { KeyCallOptions } from '../data/requests.js';
+
+/** Options for `exportLines`. `timeoutMs` applies to each request. */
+export interface ExportLinesOptions extends KeyCallOptions {
+  /** The consistency of the reads (default `linearizable`). */
+  readonly consistency?: Consistency;
+  /** Exports keyspace 0 and then every named keyspace. The lines of those carry its name. */
+  readonly allKeyspaces?: boolean;
+  /** Called after every 1,000 keys, and at the end. */
+  readonly onProgress?: (counts: ExportCounts) => void;
+}
+
+/** How far an export has come. */
+export interface ExportCounts {
+  readonly exported: number;
+  /** Keys with a lease, such as locks. They are left out. */
+  readonly leased: number;
+}
+
+/** Options for `importLines`. `timeoutMs` applies to each request. */
+export interface ImportLinesOptions extends KeyCallOptions {
+  /** Called after each batch of writes. */
+  readonly onProgress?: (counts: ImportCounts) => void;
+}
+
+/** How far an import has come. A key that is on two lines counts twice. */
+export interface ImportCounts {
+  readonly imported: number;
+  /** Keys whose time has passed. They are skipped. */
+  readonly expired: number;
+  /** Keys with a lease, such as locks. They are skipped, or they would never end. */
+  readonly leased: number;
+}
+
+export type KeyStore = Pick<KeyValueClient, 'put' | 'scan'>;
+
+/** What an import or export needs of a client. */
+export interface LinesContext {
+  readonly store: KeyStore;
+  readonly runtime: Runtime;
+  readonly limits: ClientLimits;
+  /** The named keyspaces. Undefined where `store` is one of them. */
+  readonly named:
+    | { open(name: string): KeyStore; list(options: KeyCallOptions): Promise<readonly string[]> }
+    | undefined;
+}

@@ -11,7 +11,7 @@ import type { ClusterView } from '../cluster-view/cluster-view.js';
 import type { AnswerReader } from '../request/pending-request.js';
 import { readNumber, readPut, readTxn } from './answers.js';
 import { type BytesLike, bytesOf, TIME_TO_LIVE } from './arguments.js';
-import { type Caller, type Destination, groupWide, keyDestination } from './call.js';
+import { type Caller, groupWide, keyDestination } from './call.js';
 import { numberOperationOf, putOperationOf, txnOperationOf } from './commands.js';
 import { type KeySelector, rangeOf } from './key-selector.js';
 import { checkCall, DELETE_RULES, EXPIRE_RULES, NUMBER_RULES, PUT_RULES, TXN_RULES } from './option-rules.js';

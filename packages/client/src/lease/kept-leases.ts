@@ -27,11 +27,16 @@ const REPAIR_REVISIONS_PER_MS = 500;
 /** A lease to be granted. */
 export interface LeaseRequest {
   readonly keyspace: number;
-  /** A key that will be attached, or the lease's vShard. */
-  readonly key: Uint8Array | number;
+  /** A key that will be attached. */
+  readonly key: Uint8Array;
   readonly ttlMs: number;
   /** See `HeldLease.isKeptOnLoss`. */
   readonly isKeptOnLoss?: boolean;
+}
+
+/** A lease without keys, which names its vShard instead of a key. */
+interface VshardLeaseRequest extends Omit<LeaseRequest, 'key'> {
+  readonly key: number;
 }
 
 /** A lease, and the transaction that granted it. */
@@ -76,7 +81,7 @@ export class KeptLeases implements HeldLeaseOwner {
    * @param txnOf Puts the grant first in a branch. If the other branch is taken, the result is undefined
    */
   async grant(
-    { keyspace, key, ttlMs, isKeptOnLoss = false }: LeaseRequest,
+    { keyspace, key, ttlMs, isKeptOnLoss = false }: LeaseRequest | VshardLeaseRequest,
     call: CallOptions,
     txnOf: (grant: LeaseGrantOperation) => Omit<TxnOperation, 'kind'>,
   ): Promise<Grant | undefined> {

@@ -119,7 +119,7 @@ export class LockQueue {
       success: [
         grant,
         keys.last(shared, 1, 0),
-        putOperation(keys.own(shared, grant.lease), value, grant),
+        putOperation(keys.own(shared, grant.lease), value, { lease: grant.lease }),
         keys.records(),
       ],
       failure: [],

@@ -148,7 +148,7 @@ async function write(
 ): Promise<Grant> {
   const granted = await kept.grant({ ...request, isKeptOnLoss: true }, call, (grant) => ({
     compares,
-    success: [grant, putOperation(request.key, value, grant)],
+    success: [grant, putOperation(request.key, value, { lease: grant.lease })],
     failure: [grant],
   }));
   // Both branches grant the lease.

@@ -110,7 +110,7 @@ export class FlotillaClient implements KeyValueClient {
     this.#ranges = new RangeReader({ ...parts, caller: this.#caller, long, outage: () => outage(0) });
     this.#locks = new LockQueue(this.#coordination);
     this.#leases = new ClientLeases(this.#coordination.calls);
-    this.#updates = new Updates(this.#coordination, parts);
+    this.#updates = new Updates(this.#coordination, parts, this.#caller);
     links.onClusterReplaced = () => {
       view.refresh();
       // It may have lost any lease, and given any lock to another client.

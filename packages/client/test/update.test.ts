@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import type { KeyValuePair, UpdateOptions } from '../src/index.js';
 import { FakeCluster } from './fake-cluster.js';
 import { outcomeOf, start } from './lock-cluster.js';
+import { RealCluster } from './real-cluster.js';
 
 const increment = (pair: KeyValuePair | undefined): string => String(Number(pair?.text() ?? 0) + 1);
 const never = (): Promise<never> => new Promise(() => undefined);
@@ -109,4 +110,12 @@ test('the key keeps its expiry, unless ttlMs is given', async () => {
   ] as const) {
     expect(await cluster.settle(minutesAfter(options))).toBe(minutes);
   }
+});
+
+test('works on a cluster below level 3, without waiting for that level', async () => {
+  const cluster = await RealCluster.start({ seed: 4, config: { maxClusterLevel: 2 } });
+  const client = await cluster.connect();
+  await cluster.settle(client.put('n', '1'));
+  expect((await cluster.settle(client.update('n', increment), 100))?.text()).toBe('2');
+  await expect(cluster.settle(client.update('n', increment, { ttlMs: 5 }))).rejects.toThrow('cluster level 3');
 });

@@ -33,7 +33,12 @@ export {
 export { encodeClusterMap } from './protocol/cluster-map.js';
 export { checkCommand, checkRange, invalidArgument, limitExceeded } from './protocol/command-check.js';
 export { commandVersion, decodeCommand, writeCommand } from './protocol/command-codec.js';
-export { COMMAND_VERSION, LEASE_COMMAND_VERSION, LEVEL_3_COMMAND_VERSION } from './protocol/command-version.js';
+export {
+  BELOW_LEVEL_3,
+  COMMAND_VERSION,
+  LEASE_COMMAND_VERSION,
+  LEVEL_3_COMMAND_VERSION,
+} from './protocol/command-version.js';
 export { type Cursor, cursorScope, decodeCursor, encodeCursor, type GroupPosition } from './protocol/cursor.js';
 export {
   decodeExportPage,

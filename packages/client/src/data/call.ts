@@ -19,6 +19,8 @@ export interface Destination {
    * For all vShards of a group: how many of its splits are known. After another split, the call fails with WrongOwner.
    */
   readonly splits?: number | undefined;
+  /** The caller can do without cluster level 3, so the command fails at once instead of waiting for that level. */
+  readonly hasFallback?: boolean;
 }
 
 export function groupWide(group: number): Destination {
@@ -88,7 +90,7 @@ export class Caller {
     mode: 'write' | Consistency,
     operation: string,
     command: Command & { readonly operation: { readonly kind: K } },
-    { vshard, group, near = 0, splits }: Destination,
+    { vshard, group, near = 0, splits, hasFallback = false }: Destination,
     options: CallOptions | undefined,
     read: AnswerReader<K, T>,
   ): Promise<T> {
@@ -105,6 +107,7 @@ export class Caller {
         consistency: mode === 'write' ? 'linearizable' : mode,
         near,
         splits,
+        hasFallback,
         expects: command.operation.kind,
         read,
         deadline: this.#deadline ?? this.#runtime.now() + timeoutMs,

@@ -6,7 +6,11 @@ import type { ClientContext } from '../cluster-view/cluster-view.js';
 import { type Backoff, backoffMs } from '../connection/backoff.js';
 import type { Coordination } from '../coordination.js';
 import { untilAborted } from '../request/long-calls.js';
+import { isBelowLevel3 } from '../request/retry-rules.js';
+import { readTxn } from './answers.js';
 import { type BytesLike, bytesOf, losslessText } from './arguments.js';
+import { type Caller, keyDestination } from './call.js';
+import { txnOperationOf } from './commands.js';
 import { detachedPair, KeyValuePair } from './key-value-pair.js';
 import { checkCall, UPDATE_RULES } from './option-rules.js';
 import type { PutOptions, WriteOptions } from './requests.js';
@@ -57,12 +61,14 @@ interface Queue {
 export class Updates {
   readonly #parts: Coordination;
   readonly #context: ClientContext;
+  readonly #caller: Caller;
   readonly #queues = new Map<string, Queue>();
   #pending = 0;
 
-  constructor(parts: Coordination, context: ClientContext) {
+  constructor(parts: Coordination, context: ClientContext, caller: Caller) {
     this.#parts = parts;
     this.#context = context;
+    this.#caller = caller;
   }
 
   async run(given: BytesLike, change: Change, options: UpdateOptions = {}): Promise<KeyValuePair | undefined> {
@@ -126,15 +132,14 @@ export class Updates {
 
   async #attempts(update: Update, queue: Queue): Promise<KeyValuePair | undefined> {
     const { runtime } = this.#context;
-    const { attemptsMax = ATTEMPTS_MAX_DEFAULT, ttlMs: _ttl, keepTtl: _keep, lock: _lock, ...call } = update.options;
-    const { signal } = call;
+    const { attemptsMax = ATTEMPTS_MAX_DEFAULT, signal } = update.options;
     let pair: KeyValuePair | undefined;
     for (let attempt = 1; attempt <= attemptsMax; attempt++) {
       // Every second attempt starts at once, from the pair that the conflict returned. That is quicker than the read
       // and write of the winner's next call, so a client with a long queue does not starve the others.
       if (attempt % 2 === 1) {
         if (attempt > 1) await delay(runtime, backoffMs(runtime, BACKOFF, (attempt - 1) / 2), signal);
-        pair = await this.#parts.client.get(update.key, call);
+        pair = await this.#read(update, false);
       }
       queue.movedAt = runtime.now();
       const value = await untilAborted(runChange(update.change, pair, queue), signal);
@@ -159,34 +164,51 @@ export class Updates {
     value: Uint8Array,
   ): Promise<{ readonly succeeded: boolean; readonly pair: KeyValuePair | undefined }> {
     const { key, options } = update;
-    const { attemptsMax: _, ttlMs, keepTtl = ttlMs === undefined, ...call } = options;
-    const write = (lifetime: PutOptions): Promise<TxnResult> =>
-      this.#parts.client.txn(
-        {
-          compares: [{ key, target: 'mod', relation: '=', operand: before?.modRevision ?? 0 }],
-          success: [{ kind: 'put', key, value, options: lifetime }],
-          failure: [{ kind: 'range', selector: key }],
-        },
-        call,
-      );
-    // Only a key without a lease needs `keepTtl`. A cluster that refuses it is below level 3, so no key expires there.
-    const lease = keepTtl ? (before?.lease ?? 0) : 0;
-    const expiry = { keepTtl: keepTtl && before !== undefined, ...(ttlMs === undefined ? {} : { ttlMs }) };
-    try {
-      const { succeeded, revision, results } = await write(lease === 0 ? expiry : { lease }).catch((error: unknown) => {
-        const isTooOld = isFlotillaError(error, 'IncompatibleVersion') && error.outcome === 'definite';
-        if (isTooOld && lease === 0 && expiry.keepTtl && ttlMs === undefined) return write({});
-        throw error;
+    const { keyspace = 0, ttlMs, keepTtl = ttlMs === undefined } = options;
+    const send = async (lifetime: PutOptions, hasFallback = false): Promise<TxnResult> => {
+      const operation = txnOperationOf({
+        compares: [{ key, target: 'mod', relation: '=', operand: before?.modRevision ?? 0 }],
+        success: [{ kind: 'put', key, value, options: lifetime }],
+        failure: [{ kind: 'range', selector: key }],
       });
-      const [found] = results[0]?.kind === 'range' ? results[0].kvs : [];
-      if (!succeeded) return { succeeded, pair: found && detachedPair(found) };
-      const { createRevision = revision, version = 0 } = before ?? {};
-      const pair = new KeyValuePair({ key, value, createRevision, modRevision: revision, version: version + 1, lease });
-      return { succeeded, pair };
+      const to = { ...keyDestination(keyspace, key), hasFallback };
+      try {
+        return await this.#caller.write('update', { keyspace, operation }, to, options, readTxn);
+      } catch (error) {
+        update.mayBeApplied = isFlotillaError(error) && error.outcome === 'unknown';
+        throw error;
+      }
+    };
+    const lease = keepTtl ? (before?.lease ?? 0) : 0;
+    const keepsExpiry = keepTtl && before !== undefined && lease === 0;
+    const lifetime = lease === 0 ? { keepTtl: keepsExpiry, ...(ttlMs === undefined ? {} : { ttlMs }) } : { lease };
+    // Below cluster level 3, `keepTtl` is refused. A key without an expiry does not need it.
+    const hasFallback = keepsExpiry && ttlMs === undefined;
+    const { succeeded, revision, results } = await send(lifetime, hasFallback).catch(async (error: unknown) => {
+      const isRefused = isBelowLevel3(error) || isFlotillaError(error, 'IncompatibleVersion');
+      if (!hasFallback || !isRefused || update.mayBeApplied) throw error;
+      return send({ keepTtl: await this.#hasExpiry(update) });
+    });
+    const [found] = results[0]?.kind === 'range' ? results[0].kvs : [];
+    if (!succeeded) return { succeeded, pair: found && detachedPair(found) };
+    const { createRevision = revision, version = 0 } = before ?? {};
+    const pair = new KeyValuePair({ key, value, createRevision, modRevision: revision, version: version + 1, lease });
+    return { succeeded, pair };
+  }
+
+  /** The node that refused `keepTtl` may only have been late to learn of level 3. */
+  async #hasExpiry(update: Update): Promise<boolean> {
+    try {
+      return (await this.#read(update, true))?.ttlMs !== undefined;
     } catch (error) {
-      update.mayBeApplied = isFlotillaError(error) && error.outcome === 'unknown';
+      if (isFlotillaError(error, 'IncompatibleVersion')) return false;
       throw error;
     }
+  }
+
+  #read({ key, options }: Update, withTtl: boolean): Promise<KeyValuePair | undefined> {
+    const { keyspace = 0, signal, timeoutMs = this.#context.settings.requestTimeoutMs } = options;
+    return this.#parts.client.get(key, { keyspace, signal, timeoutMs, withTtl });
   }
 }
 

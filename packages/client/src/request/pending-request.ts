@@ -41,6 +41,8 @@ export interface RequestSpec {
   readonly near: number;
   /** See `Destination.splits`. */
   readonly splits: number | undefined;
+  /** See `Destination.hasFallback`. */
+  readonly hasFallback?: boolean;
   /** The kind of answer that `read` takes; undefined for a registration. */
   readonly expects: AnswerKind | undefined;
   readonly read: (answer: never, revision: number, group: number, node: number) => unknown;

@@ -21,7 +21,7 @@ import { attemptLimitMs, backoffMs, leaderlessRounds, RETRY_BACKOFF, skipLateRet
 import type { NodeLink } from '../connection/node-link.js';
 import { ClientSessions, type Session } from '../session/client-sessions.js';
 import { PendingRequest, type RequestOwner, type RequestSpec } from './pending-request.js';
-import { failsBelowLevel3, failureKind, mayRepeat } from './retry-rules.js';
+import { failsBelowLevel3, isBelowLevel3, failureKind, mayRepeat } from './retry-rules.js';
 
 /** Consecutive redirects that are followed at once. Later ones back off, since nodes may redirect in a circle. */
 const PROMPT_REDIRECTS = 3;
@@ -232,6 +232,8 @@ export class RequestEngine implements RequestOwner {
       const refusal = notUpgraded(request.spec.operation, request.targetNode, error);
       return this.#reject(request, withOutcome(refusal, this.#outcome(request)));
     }
+    if (request.spec.hasFallback === true && isBelowLevel3(error) && !request.uncertain)
+      return this.#reject(request, error);
     if (unknown) request.uncertain = true;
     const isBehind = error.code === 'FutureRevision' && request.consistency === 'stale';
     request.consistency = isBehind ? 'linearizable' : request.spec.consistency;

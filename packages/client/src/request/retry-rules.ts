@@ -1,5 +1,5 @@
-import type { ErrorCode, FlotillaError } from '@flotilla/errors';
-import { commandVersion, LEVEL_3_COMMAND_VERSION } from '@flotilla/kv/internal/protocol';
+import { type ErrorCode, type FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { BELOW_LEVEL_3, commandVersion, LEVEL_3_COMMAND_VERSION } from '@flotilla/kv/internal/protocol';
 import type { RequestKind, RequestSpec } from './pending-request.js';
 
 /**
@@ -55,4 +55,9 @@ export function mayRepeat(kind: RequestKind, inSession: boolean): boolean {
 /** Whether one node of an older release proves that a request cannot succeed. Calls of a machine wait for the upgrade. */
 export function failsBelowLevel3({ command, expects }: RequestSpec): boolean {
   return commandVersion(command) === LEVEL_3_COMMAND_VERSION && expects !== 'call' && expects !== 'query';
+}
+
+/** Whether a node of this release has refused a command because the cluster is below level 3. */
+export function isBelowLevel3(error: unknown): boolean {
+  return isFlotillaError(error, 'NotReady') && error.details.reason === BELOW_LEVEL_3;
 }

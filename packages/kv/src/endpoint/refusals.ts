@@ -2,6 +2,7 @@ import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
 import { groupOfVshard } from '@flotilla/routing';
 import { invalidArgument } from '../protocol/command-check.js';
+import { BELOW_LEVEL_3 } from '../protocol/command-version.js';
 import { groupOfKeyspace } from '../protocol/keyspace.js';
 import type { FullNode } from './endpoint-node.js';
 
@@ -56,9 +57,8 @@ export function withCause(node: FullNode, error: FlotillaError): FlotillaError {
 
 /** A new cluster reaches the level within moments, so clients must retry. */
 export function belowLevel3(): FlotillaError<'NotReady'> {
-  const reason = 'expiry, numbers, named keyspaces and writes under a lock need cluster level 3';
-  const message = `${reason}, which a cluster reaches once all its nodes run this release: see flotilla status`;
-  return notReady(reason, { message });
+  const message = `${BELOW_LEVEL_3}, which a cluster reaches once all its nodes run this release: see flotilla status`;
+  return notReady(BELOW_LEVEL_3, { message });
 }
 
 /** This node applies nothing new, so its reads would stay stale. */

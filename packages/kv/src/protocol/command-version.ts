@@ -10,6 +10,8 @@ export const COMMAND_VERSION = 1;
 export const LEASE_COMMAND_VERSION = 2;
 /** Version of commands that need cluster level 3. The others keep their version, so that older nodes can apply them. */
 export const LEVEL_3_COMMAND_VERSION = 3;
+/** The `reason` of the NotReady error for such a command below that level. */
+export const BELOW_LEVEL_3 = 'expiry, numbers, named keyspaces and writes under a lock need cluster level 3';
 
 /** The lowest version that has all parts of a command. */
 export function versionOfCommand({ keyspace, operation, splits = 0, time, guard }: Command): number {

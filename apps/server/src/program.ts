@@ -76,6 +76,7 @@ const LOADERS: ReadonlyMap<string, Loader> = new Map<string, Loader>([
   ['serve', async () => (await import('./commands/serve.js')).serveCommand()],
   ['dev', async () => (await import('./commands/dev.js')).devCommand()],
   ['kv', async () => (await import('./commands/kv.js')).kvCommand()],
+  ['keyspace', async () => (await import('./commands/keyspace.js')).keyspaceGroupCommand()],
   ['lock', async () => (await import('./commands/lock.js')).lockCommand()],
   ['locks', async () => (await import('./commands/locks.js')).locksCommand()],
   ['elect', async () => (await import('./commands/elect.js')).electCommand()],
@@ -113,7 +114,7 @@ export async function commandsFor(word: string | undefined, program: Command): P
 
 /** Commands that only read from a cluster, or that work on local files. */
 const SENDS_NO_CHANGE =
-  /^(?:serve|status|top|health|groups|vshards|locate|locks|cert|backup|restore|completion|kv (?:get|ttl|scan|watch|export)|(?:members|lease) list)(?: |$)/;
+  /^(?:serve|status|top|health|groups|vshards|locate|locks|cert|backup|restore|completion|kv (?:get|ttl|scan|watch|export)|(?:members|lease|keyspace) list)(?: |$)/;
 
 /** Whether a command line may send a change to a cluster, so that the outcome of an error may be unknown. */
 export function sendsChanges(args: readonly string[]): boolean {

@@ -51,6 +51,8 @@ import { exportLines } from './json-lines/export-lines.js';
 import { importLines } from './json-lines/import-lines.js';
 import type { ExportLinesOptions, ImportCounts, ImportLinesOptions, LinesContext } from './json-lines/lines-api.js';
 import type { ImportSource } from './json-lines/read-source.js';
+import { ClientKeyspaces } from './keyspace/client-keyspaces.js';
+import type { Keyspace, Keyspaces } from './keyspace/keyspace-api.js';
 import { ClientLeases, keptLease } from './lease/client-leases.js';
 import type { Lease, LeaseOptions, Leases } from './lease/lease-api.js';
 import { HeldLeadership, HeldLock } from './lock/held-lock.js';
@@ -93,6 +95,7 @@ export class FlotillaClient implements KeyValueClient {
   readonly #locks: LockQueue;
   readonly #leases: Leases;
   readonly #updates: Updates;
+  readonly #keyspaces: ClientKeyspaces;
   readonly #watches = new Set<KeyWatch>();
   #exportWaitsFor: FlotillaError | undefined;
   #closing: Promise<void> | undefined;
@@ -111,6 +114,7 @@ export class FlotillaClient implements KeyValueClient {
     this.#locks = new LockQueue(this.#coordination);
     this.#leases = new ClientLeases(this.#coordination.calls);
     this.#updates = new Updates(this.#coordination, parts, this.#caller);
+    this.#keyspaces = new ClientKeyspaces({ ...parts, client: this, coordination: this.#coordination }, this.#caller);
     links.onClusterReplaced = () => {
       view.refresh();
       // It may have lost any lease, and given any lock to another client.
@@ -278,7 +282,26 @@ export class FlotillaClient implements KeyValueClient {
   }
 
   get #linesContext(): LinesContext {
-    return { store: this, runtime: this.#parts.runtime, limits: this.#parts.settings.limits, named: undefined };
+    const named: LinesContext['named'] = {
+      open: (name) => this.keyspace(name),
+      list: (call) => this.#keyspaces.names(call),
+    };
+    return { store: this, runtime: this.#parts.runtime, limits: this.#parts.settings.limits, named };
+  }
+
+  /**
+   * A client for one named keyspace, whose keys share a group: a transaction can use any of them. The first write, watch
+   * or lock creates it. Until then it reads as empty.
+   *
+   * @throws {FlotillaError} InvalidArgument
+   */
+  keyspace(name: string): Keyspace {
+    return this.#keyspaces.named(name);
+  }
+
+  /** Lists and drops named keyspaces. */
+  get keyspaces(): Keyspaces {
+    return this.#keyspaces;
   }
 
   /** The groups and their vShards, which a backup stores beside the data. */

@@ -31,6 +31,7 @@ export { compare, exists, missing, op, TxnBuilder, unchanged } from './data/txn-
 export type { UpdateOptions } from './data/update.js';
 export type { ExportCounts, ExportLinesOptions, ImportCounts, ImportLinesOptions } from './json-lines/lines-api.js';
 export type { ImportSource } from './json-lines/read-source.js';
+export type { Keyspace, KeyspaceInfo, Keyspaces } from './keyspace/keyspace-api.js';
 export type { Lease, LeaseInfo, LeaseOptions, Leases } from './lease/lease-api.js';
 export type {
   Contender,

@@ -4,3 +4,5 @@ export { groupsOf } from './admin/group-summaries.js';
 export { CLIENT_OPTION_NAMES } from './client-options.js';
 export { bytesOf } from './data/arguments.js';
 export { type Caller, COMMAND_CALLERS, keyDestination } from './data/call.js';
+export { keyspaceNames, keyspaceOf } from './keyspace/client-keyspaces.js';
+export { checkKeyspaceName, isKeyspaceNumber } from './keyspace/keyspace-name.js';

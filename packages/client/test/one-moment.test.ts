@@ -75,7 +75,7 @@ describe('an atomic read of several groups', () => {
     expect([...first.kvs, ...rest.kvs].map((pair) => pair.keyText())).toEqual(keys);
   });
 
-  test('rejects with Contended while a key beyond its page comes and goes; in one group it succeeds', async () => {
+  test('rejects with Conflict while a key beyond its page comes and goes; in one group it succeeds', async () => {
     const { cluster, writer, reader, wait } = await unevenCluster(3);
     await cluster.settle(writer.put('job/a', ''));
     const flicker = async (): Promise<void> => {
@@ -85,10 +85,10 @@ describe('an atomic read of several groups', () => {
     const read = (prefix: string, options: RangeOptions) =>
       cluster.settle(during(reader.range({ prefix }, { ...ATOMIC, limit: 1, ...options }), flicker));
     await read('job/{z}', {});
-    await expect(read('job/', {})).rejects.toMatchObject({ code: 'Contended', details: { attempts: 32 } });
+    await expect(read('job/', {})).rejects.toMatchObject({ code: 'Conflict', details: { attempts: 32 } });
     await expect(read('job/', { timeoutMs: 300 })).rejects.toMatchObject({
       code: 'Timeout',
-      cause: { code: 'Contended' },
+      cause: { code: 'Conflict' },
     });
     await expect(read('job/', { consistency: 'stale' })).rejects.toThrow('for an atomic read');
   });

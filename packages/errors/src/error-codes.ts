@@ -55,7 +55,6 @@ export interface ErrorDetails {
   Conflict: { readonly key: string; readonly attempts: number };
   InvalidValue: { readonly key: string; readonly path: string; readonly reason: string };
   CursorInvalid: { readonly reason: string };
-  Contended: { readonly attempts: number };
   Internal: { readonly reason: string };
 }
 
@@ -142,7 +141,6 @@ export const ERROR_SHAPES: { readonly [C in ErrorCode]: ErrorShape<C> } = {
   Conflict: { outcome: 'definite', details: { key: 'string', attempts: 'number' } },
   InvalidValue: { outcome: 'definite', details: { key: 'string', path: 'string', reason: 'string' } },
   CursorInvalid: { outcome: 'definite', details: { reason: 'string' } },
-  Contended: { outcome: 'definite', details: { attempts: 'number' } },
   Internal: { outcome: 'unknown', details: { reason: 'string' } },
 };
 

@@ -52,10 +52,9 @@ const MEANINGS: Readonly<Record<ErrorCode, string>> = {
   Compacted: 'The revision has been compacted.',
   FutureRevision: 'The revision does not exist yet.',
   TxnSpansVShards: 'The keys of the transaction are in different vShards.',
-  Conflict: 'Others wrote the key during every attempt to update it.',
+  Conflict: 'Others wrote the keys during every attempt of an update or an atomic read.',
   InvalidValue: 'A value is not JSON, or does not match its schema.',
   CursorInvalid: 'The cursor is damaged, or belongs to a different range.',
-  Contended: 'Other writers changed the keys during every attempt.',
   Internal: 'A bug, or an error code from a newer version.',
 };
 

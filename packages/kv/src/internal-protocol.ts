@@ -86,3 +86,4 @@ export {
 export { GROUP_WIDE_VSHARD, vshardOfCommand, vshardOfRange } from './protocol/vshard-of-command.js';
 export { readWatchEvent, WATCH_EVENT_BYTES_MIN, writeWatchEvent } from './protocol/watch-event.js';
 export { encodeWith } from './protocol/command-codec.js';
+export type { KeyspaceOperation } from './protocol/operation.js';

@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import { wholeNumber } from './flag-values.js';
+import { keyspaceNameOrNumber } from './keyspace-values.js';
 
 /** Options of every command that connects to a cluster. */
 export interface ConnectionOptions {
@@ -32,13 +33,14 @@ export function clusterCommand(name: string, description: string): Command {
 
 /** Options of every command that works in one keyspace. */
 export interface KeyspaceOptions extends ConnectionOptions {
-  readonly keyspace: number;
+  /** A name, or the number of a keyspace. */
+  readonly keyspace: string | number;
 }
 
 /** A command with the options of {@link KeyspaceOptions}. */
 export function keyspaceCommand(name: string, description: string): Command {
-  const help = '0: spread over all groups; any other: one group, named by its lowest 20 bits';
-  return clusterCommand(name, description).option('--keyspace <id>', help, wholeNumber(0, 2 ** 44 - 1), 0);
+  const help = 'a name, whose keys share one group; 0: spread over all groups';
+  return clusterCommand(name, description).option('--keyspace <name>', help, keyspaceNameOrNumber, 0);
 }
 
 /** `--timeout-ms`, if given. Without it, a membership change waits while its data moves. */

@@ -1,4 +1,5 @@
-import { type AdminOptions, FlotillaAdmin, FlotillaClient, type NodeAnswer } from '@flotilla/client';
+import { type AdminOptions, FlotillaAdmin, FlotillaClient, type Keyspace, type NodeAnswer } from '@flotilla/client';
+import { keyspaceOf } from '@flotilla/client/internal';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { invalidArgument } from '@flotilla/errors/internal';
 import {
@@ -11,7 +12,7 @@ import {
 } from '@flotilla/node/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { nothingApplied } from '../errors/report-error.js';
-import type { ConnectionOptions } from './command-options.js';
+import type { ConnectionOptions, KeyspaceOptions } from './command-options.js';
 import { endpointsOf } from './endpoints.js';
 
 /** Runs `work` with a connected client, and always closes it. A slow request prints why it waits. */
@@ -27,6 +28,14 @@ export async function withClient<T>(
     });
     return await withWaitNotice(work(client), () => client.waitingFor, notify);
   });
+}
+
+/** Like `withClient`, with the keyspace that `--keyspace` names. */
+export async function withKeyspace<T>(
+  options: KeyspaceOptions,
+  work: (keyspace: Keyspace, client: FlotillaClient) => Promise<T>,
+): Promise<T> {
+  return await withClient(options, (client) => work(keyspaceOf(client, options.keyspace), client));
 }
 
 async function connect(

@@ -1,6 +1,6 @@
 import { isFlotillaError } from '@flotilla/errors';
 import type { Command } from 'commander';
-import { interruption, withClient } from '../cli/connection.js';
+import { interruption, withKeyspace } from '../cli/connection.js';
 import { hold } from '../held-command/hold.js';
 import { holdCommand, type HoldOptions, usage } from '../held-command/hold-options.js';
 import { printResult, stdoutDrained } from '../output/print.js';
@@ -33,9 +33,9 @@ The command runs as under flotilla lock, with the same exit codes.`,
 }
 
 async function observe(name: string, options: ElectOptions): Promise<void> {
-  await withClient(options, async (client) => {
+  await withKeyspace(options, async (client) => {
     try {
-      for await (const leader of client.observe(name, { keyspace: options.keyspace, signal: interruption() })) {
+      for await (const leader of client.observe(name, { signal: interruption() })) {
         printResult(options, { leader: leader ?? null }, [
           leader === undefined ? 'nobody leads' : `${leader.value} leads (token ${leader.token})`,
         ]);

@@ -1,6 +1,6 @@
 import { KEY_TTL_MS_MAX } from '@flotilla/kv/internal/protocol';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { withClient } from '../cli/connection.js';
+import { withKeyspace } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';
 import { unitOf } from '../config/units.js';
 import { printResult } from '../output/print.js';
@@ -49,7 +49,7 @@ export function kvExpireCommand(): Command {
     .argument('<duration>', `from now, such as 30s or 2h; or ${NEVER}`, parseTtl)
     .action(async (key: string, ttlMs: number, options: KvOptions) => {
       const name = bytesArgument(key, options);
-      if (!(await withClient(options, (client) => client.expire(name, ttlMs, { keyspace: options.keyspace })))) {
+      if (!(await withKeyspace(options, (client) => client.expire(name, ttlMs)))) {
         throw keyNotFound(name);
       }
       const isNever = ttlMs === Number.POSITIVE_INFINITY;
@@ -64,10 +64,10 @@ export function kvTtlCommand(): Command {
   return readCommand('ttl', `print the time that a key has left, or ${NEVER}`)
     .argument('<key>')
     .action(async (key: string, options: KvReadOptions) => {
-      const { keyspace, consistency } = options;
+      const { consistency } = options;
       const name = bytesArgument(key, options);
-      const pair = await withClient(options, (client) =>
-        client.get(name, { keyspace, consistency, keysOnly: true, withTtl: true }),
+      const pair = await withKeyspace(options, (client) =>
+        client.get(name, { consistency, keysOnly: true, withTtl: true }),
       );
       if (pair === undefined) throw keyNotFound(name);
       const { ttlMs = null, lease } = pair;

@@ -1,12 +1,16 @@
-import type { ExportCounts } from '@flotilla/client';
+import type { ExportCounts, FlotillaClient } from '@flotilla/client';
+import { keyspaceNames } from '@flotilla/client/internal';
 import { printable, printableJson } from '@flotilla/node/internal';
 import { type Command, Option } from 'commander';
 import { openBackupOutput } from '../backup/backup-output.js';
-import { interruption, withClient } from '../cli/connection.js';
+import { interruption, withKeyspace } from '../cli/connection.js';
 import { keysText } from '../output/numbers.js';
 import { errorLine, printResult, stdoutDrained, warn } from '../output/print.js';
 import { progressCounter } from '../output/progress.js';
 import { type KvReadOptions, readCommand, scanSelectorOf } from './kv-options.js';
+
+/** How long an export waits for the names of the keyspaces that it leaves out, in ms. */
+const HINT_MS = 2_000;
 
 interface ExportOptions extends KvReadOptions {
   readonly prefix?: string;
@@ -66,10 +70,10 @@ async function copy(
   showsProgress: boolean,
   write: (text: string) => Promise<void>,
 ): Promise<Summary> {
-  const { keyspace, consistency, allKeyspaces = false } = options;
+  const { consistency, allKeyspaces = false } = options;
   const selector = scanSelectorOf(options.prefix, options);
-  return await withClient(options, async (client) => {
-    const keyspacesLeftOut = allKeyspaces || keyspace !== 0 ? [] : ([] as string[]);
+  return await withKeyspace(options, async (client, all) => {
+    const keyspacesLeftOut = allKeyspaces || options.keyspace !== 0 ? [] : await namedKeyspaces(all);
     if (keyspacesLeftOut.length > 0 && options.json !== true) {
       warn(`named keyspaces are left out (${keyspacesLeftOut.length}). Add --all-keyspaces to export them too`);
     }
@@ -78,7 +82,6 @@ async function copy(
     const onProgress = (now: ExportCounts): void => counter.show(summaryText((counts = now)));
     let text = '';
     for await (const line of client.exportLines(selector, {
-      keyspace,
       consistency,
       allKeyspaces,
       signal,
@@ -93,6 +96,11 @@ async function copy(
     await write(text);
     return { ...counts, keyspacesLeftOut };
   });
+}
+
+/** A hint must not keep an export from running on older servers, or while another group is down. */
+async function namedKeyspaces(client: FlotillaClient): Promise<string[]> {
+  return await keyspaceNames(client, { timeoutMs: HINT_MS }).catch(() => []);
 }
 
 function summaryText({ exported, leased }: ExportCounts): string {

@@ -1,7 +1,7 @@
 import type { KeyValuePair } from '@flotilla/client';
 import { printable } from '@flotilla/node/internal';
 import { type Command, Option } from 'commander';
-import { withClient } from '../cli/connection.js';
+import { withKeyspace } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';
 import { linesOf, pairJson } from '../output/bytes-text.js';
 import { json } from '../output/print.js';
@@ -30,9 +30,9 @@ export function kvGetCommand(): Command {
     .option('--raw', 'the bytes of the value, also on a terminal, and no newline after them')
     .addOption(new Option('--as-json', 'the value must be JSON: indent it, or with --json embed it').conflicts('raw'))
     .action(async (key: string, options: GetOptions) => {
-      const { keyspace, consistency, revision = 0, raw = false, asJson = false } = options;
+      const { consistency, revision = 0, raw = false, asJson = false } = options;
       const name = bytesArgument(key, options);
-      const pair = await withClient(options, (client) => client.get(name, { keyspace, consistency, revision }));
+      const pair = await withKeyspace(options, (client) => client.get(name, { consistency, revision }));
       if (pair === undefined) throw keyNotFound(name);
       if (options.json === true) json({ ...pairJson(pair), ...(asJson ? { value: exactJson(pair) } : {}) });
       else if (!asJson) printValue(pair.value, raw);

@@ -6,7 +6,7 @@ import { isFlotillaError } from '@flotilla/errors';
 import type { Command } from 'commander';
 import { openError, unusable } from '../backup/file-errors.js';
 import { keyspaceCommand, type KeyspaceOptions } from '../cli/command-options.js';
-import { interruption, withClient } from '../cli/connection.js';
+import { interruption, withKeyspace } from '../cli/connection.js';
 import { ExitCode, WithExitCode } from '../errors/exit-code.js';
 import { keysText } from '../output/numbers.js';
 import { printResult } from '../output/print.js';
@@ -29,10 +29,10 @@ Bytes go into keyBase64 and valueBase64. Existing keys are replaced. Keys that h
     )
     .action(async (path: string | undefined, options: KeyspaceOptions) => {
       const source = await sourceOf(path ?? '-');
-      const counts = await withClient(options, async (client) => {
+      const counts = await withKeyspace(options, async (client) => {
         using counter = progressCounter(options.json !== true);
         const onProgress = (now: ImportCounts): void => counter.show(summaryText(now));
-        return await client.importLines(source, { keyspace: options.keyspace, signal: interruption(), onProgress });
+        return await client.importLines(source, { signal: interruption(), onProgress });
       })
         .catch((error: unknown) => {
           // The code of a bad line would say that nothing was done.

@@ -2,7 +2,7 @@ import { op } from '@flotilla/client';
 import { isFlotillaError } from '@flotilla/errors';
 import { invalidArgument } from '@flotilla/errors/internal';
 import type { Command } from 'commander';
-import { withClient } from '../cli/connection.js';
+import { withKeyspace } from '../cli/connection.js';
 import { line } from '../output/print.js';
 import { ttlOf, type TtlOptions, withTtlOption } from './kv-expiry.js';
 import { bytesArgument, keyCommand, type KvOptions } from './kv-options.js';
@@ -23,11 +23,11 @@ export function kvNumberCommand(action: keyof typeof DESCRIPTIONS): Command {
     .action(async (key: string, text: string, options: KvOptions & TtlOptions) => {
       const name = bytesArgument(key, options);
       parseOperand(text, false);
-      const { group, revision, results } = await withClient(options, (client) =>
+      const { group, revision, results } = await withKeyspace(options, (client) =>
         withExactNumbers((asBigInt) => {
           // The stored text is exact, while the result of the operation is a double.
           const success = [op[action](name, parseOperand(text, asBigInt), ttlOf(options)), op.get(name)];
-          return client.txn({ success }, { keyspace: options.keyspace });
+          return client.txn({ success });
         }),
       );
       const value = (results[1]?.kind === 'range' ? results[1].kvs[0]?.text() : undefined) ?? '';

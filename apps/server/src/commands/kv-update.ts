@@ -4,7 +4,7 @@ import type { KeyValuePair } from '@flotilla/client';
 import { aborted, invalidArgument, limitExceeded } from '@flotilla/errors/internal';
 import { VALUE_BYTES_MAX } from '@flotilla/kv/protocol';
 import type { Command } from 'commander';
-import { interruption, withClient } from '../cli/connection.js';
+import { interruption, withKeyspace } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';
 import { cannotStart } from '../errors/cannot-start.js';
 import { ExitCode, WithExitCode } from '../errors/exit-code.js';
@@ -34,7 +34,7 @@ export function kvUpdateCommand(): Command {
       `\nOptions go before the command. Example: flotilla kv update stats --default {} jq -c '.runs += 1'`,
     )
     .action(async (key: string, command: readonly string[], options: UpdateOptions) => {
-      const { keyspace, attemptsMax, raw = false } = options;
+      const { attemptsMax, raw = false } = options;
       if (command[0] === '') throw invalidArgument('command', 'the command is empty');
       const name = bytesArgument(key, options);
       const initial = options.default === undefined ? undefined : Buffer.from(bytesArgument(options.default, options));
@@ -47,9 +47,7 @@ export function kvUpdateCommand(): Command {
         if (output.length === 0) throw commandFailed(command, 'printed nothing');
         return output.at(-1) === NEWLINE ? output.subarray(0, -1) : output;
       };
-      const pair = await withClient(options, (client) =>
-        client.update(name, change, { keyspace, attemptsMax, signal }),
-      );
+      const pair = await withKeyspace(options, (client) => client.update(name, change, { attemptsMax, signal }));
       if (pair === undefined) return;
       if (options.json === true) json(pairJson(pair));
       else printValue(pair.value, raw);

@@ -1,7 +1,7 @@
 import type { Watch, WatchedEvent } from '@flotilla/client';
 import { isFlotillaError } from '@flotilla/errors';
 import type { Command } from 'commander';
-import { interruption, withClient } from '../cli/connection.js';
+import { interruption, withKeyspace } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';
 import { pairJson, prevJson, textOf } from '../output/bytes-text.js';
 import { json, line, stdoutDrained } from '../output/print.js';
@@ -30,11 +30,10 @@ export function kvWatchCommand(): Command {
     .option('--limit <events>', 'end after this many events, old or new', wholeNumber(1))
     .action(async (key: string | undefined, end: string | undefined, options: WatchOptions) => {
       const selector = selectorOf({ ...options, key, end });
-      await withClient(options, async (client) => {
+      await withKeyspace(options, async (client) => {
         const { startRevision, cursor } = options;
         const past = startRevision !== undefined && cursor === undefined;
         await using watch = client.watch(selector, {
-          keyspace: options.keyspace,
           prevKv: options.prevKv ?? false,
           signal: interruption(),
           progress: past,

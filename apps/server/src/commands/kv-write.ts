@@ -3,7 +3,7 @@ import { buffer } from 'node:stream/consumers';
 import { utf8Decode } from '@flotilla/bytes/internal';
 import { invalidArgument } from '@flotilla/errors/internal';
 import { type Command, Option } from 'commander';
-import { interruption, withClient } from '../cli/connection.js';
+import { interruption, withKeyspace } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';
 import { ConditionFailed } from '../errors/exit-code.js';
 import { pairJson, prevJson, textOf } from '../output/bytes-text.js';
@@ -52,16 +52,15 @@ export function kvPutCommand(): Command {
       const name = bytesArgument(key, options);
       const bytes = await valueOf(value, options);
       if (options.asJson === true) checkJson(bytes);
-      const { keyspace, keepTtl = false, ifMissing = false } = options;
+      const { keepTtl = false, ifMissing = false } = options;
       const how = {
-        keyspace,
         keepTtl,
         ifMissing,
         prevKv: options.prevKv ?? false,
         ...ttlOf(options),
         ...conditionOf(options),
       };
-      const { group, revision, prevKv, succeeded } = await withClient(options, (client) =>
+      const { group, revision, prevKv, succeeded } = await withKeyspace(options, (client) =>
         client.put(name, bytes, how),
       );
       if (succeeded === false) throw conditionFailed(name, options, 'written');
@@ -119,9 +118,9 @@ export function kvDeleteCommand(): Command {
     .addOption(ifUnchangedOption().conflicts(['prefix', 'from']))
     .action(async (key: string | undefined, end: string | undefined, options: KvRangeOptions & ConditionOptions) => {
       const selector = selectorOf({ ...options, key, end });
-      const { deleted, prevKvs, succeeded } = await withClient(options, async (client) => {
-        const { keyspace, prevKv = false } = options;
-        return await client.delete(selector, { keyspace, prevKv, signal: interruption(), ...conditionOf(options) });
+      const { deleted, prevKvs, succeeded } = await withKeyspace(options, async (client) => {
+        const { prevKv = false } = options;
+        return await client.delete(selector, { prevKv, signal: interruption(), ...conditionOf(options) });
       });
       if (succeeded === false) throw conditionFailed(bytesArgument(key ?? '', options), options, 'deleted');
       const previous = prevKvs.map(pairJson);

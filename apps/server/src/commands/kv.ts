@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { commandGroup } from '../cli/command-options.js';
-import { withClient } from '../cli/connection.js';
+import { withKeyspace } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';
 import { pairJson, textOf } from '../output/bytes-text.js';
 import { json, line, printResult, stdoutDrained } from '../output/print.js';
@@ -57,18 +57,17 @@ function kvScanCommand(): Command {
     .option('--reverse', 'from the last key to the first')
     .option('--atomic', 'as the keys were at one moment; without it, each group is read at its own moment')
     .action(async (prefix: string | undefined, options: ScanOptions) => {
-      await withClient(options, async (client) => {
-        const { keyspace, consistency, atomic = false } = options;
+      await withKeyspace(options, async (client) => {
+        const { consistency, atomic = false } = options;
         const selector = scanSelectorOf(prefix, options);
         if (options.countOnly === true) {
-          const { count } = await client.range(selector, { keyspace, consistency, atomic, countOnly: true });
+          const { count } = await client.range(selector, { consistency, atomic, countOnly: true });
           printResult(options, { count }, [String(count)]);
           return;
         }
         let left = options.limit ?? Number.POSITIVE_INFINITY;
         const keysOnly = options.keysOnly ?? false;
         const scan = client.scan(selector, {
-          keyspace,
           consistency,
           atomic,
           keysOnly,

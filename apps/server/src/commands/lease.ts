@@ -1,8 +1,8 @@
-import type { FlotillaClient, LeaseInfo } from '@flotilla/client';
+import type { Keyspace, LeaseInfo } from '@flotilla/client';
 import { isFlotillaError } from '@flotilla/errors';
 import type { Command } from 'commander';
 import { commandGroup, keyspaceCommand, type KeyspaceOptions } from '../cli/command-options.js';
-import { withClient } from '../cli/connection.js';
+import { withKeyspace } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';
 import { NotFound } from '../errors/exit-code.js';
 import { ttlOption } from '../held-command/hold-options.js';
@@ -33,23 +33,23 @@ function grantCommand(): Command {
   return keyspaceCommand('grant', 'grant a lease, which ends after its time to live unless it is kept alive')
     .addOption(ttlOption())
     .option('--key <key>', 'a key that will be attached, in keyspace 0: the lease takes keys with the same {hash tag}')
-    .action(async ({ keyspace, ttlMs, key, ...options }: GrantOptions) => {
-      const wanted = { keyspace, ttlMs, ...(key === undefined ? {} : { key }) };
-      const lease = await withClient(options, (client) => client.leases.grant(wanted));
+    .action(async ({ ttlMs, key, ...options }: GrantOptions) => {
+      const wanted = { ttlMs, ...(key === undefined ? {} : { key }) };
+      const lease = await withKeyspace(options, (client) => client.leases.grant(wanted));
       printResult(options, lease, [`lease ${lease.id} lives for ${lease.ttlMs} ms`]);
     });
 }
 
 function listCommand(): Command {
   return keyspaceCommand('list', 'list leases').action(async (options: KeyspaceOptions) => {
-    const leases = await withClient(options, (client) => client.leases.list({ keyspace: options.keyspace }));
+    const leases = await withKeyspace(options, (client) => client.leases.list());
     printResult(options, { leases }, leases.map(textOfLease));
   });
 }
 
 function showCommand(): Command {
   return commandWithId('show', 'show a lease and its keys').action(async (id: number, options: KeyspaceOptions) => {
-    const lease = await existing(id, options, (client) => client.leases.get(id, { keyspace: options.keyspace }));
+    const lease = await existing(id, options, (client) => client.leases.get(id));
     const keys = (lease.keys ?? []).map(textOf);
     printResult(options, { ...lease, keys }, [textOfLease(lease), ...keys]);
   });
@@ -58,9 +58,8 @@ function showCommand(): Command {
 function keepAliveCommand(): Command {
   return commandWithId('keep-alive', 'start the time to live of a lease again, once').action(
     async (id: number, options: KeyspaceOptions) => {
-      const { keyspace } = options;
       const ttlMs = await existing(id, options, async (client) => {
-        return (await client.leases.keepAlive(id, { keyspace })) || undefined;
+        return (await client.leases.keepAlive(id)) || undefined;
       });
       printResult(options, { id, ttlMs }, [`lease ${id} lives for ${ttlMs} ms more`]);
     },
@@ -71,7 +70,7 @@ function revokeCommand(): Command {
   return commandWithId('revoke', 'end a lease and delete its keys: takes a lock from its holder').action(
     async (id: number, options: KeyspaceOptions) => {
       await existing(id, options, async (client) => {
-        await client.leases.revoke(id, { keyspace: options.keyspace });
+        await client.leases.revoke(id);
         return true;
       });
       printResult(options, { id }, [`lease ${id} has ended`]);
@@ -83,9 +82,9 @@ function revokeCommand(): Command {
 async function existing<T>(
   id: number,
   options: KeyspaceOptions,
-  ask: (client: FlotillaClient) => Promise<T | undefined>,
+  ask: (client: Keyspace) => Promise<T | undefined>,
 ): Promise<T> {
-  const answer = await withClient(options, ask).catch((error: unknown) => {
+  const answer = await withKeyspace(options, ask).catch((error: unknown) => {
     if (isFlotillaError(error, 'LeaseExpired')) return undefined;
     throw error;
   });

@@ -1,4 +1,4 @@
-import type { GroupSummary } from '@flotilla/client';
+import type { FlotillaClient, GroupSummary } from '@flotilla/client';
 import { groupsOf } from '@flotilla/client/internal';
 import { invalidArgument } from '@flotilla/errors/internal';
 import { KEY_BYTES_MAX } from '@flotilla/kv/protocol';
@@ -15,7 +15,7 @@ import { bytesArgument, keyCommand, type KvOptions } from './kv-options.js';
 
 interface Place {
   readonly key: Uint8Array;
-  /** Undefined in a pinned keyspace. */
+  /** Only in keyspace 0. */
   readonly vshard: number | undefined;
   readonly summary: GroupSummary;
 }
@@ -26,14 +26,14 @@ export function locateCommand(): Command {
     .argument('<key...>')
     .action(async (words: readonly string[], options: KvOptions) => {
       const { keyspace } = options;
-      checkKeyspace(keyspace);
+      if (typeof keyspace === 'number') checkKeyspace(keyspace);
       const keys = words.map((word) => keyOf(word, options));
-      const { answers, owners } = await withClient(options, async (client) => ({
+      const { answers, owners, pinned } = await withClient(options, async (client) => ({
         answers: await client.admin.statuses(),
         owners: client.layout.vshards,
+        pinned: typeof keyspace === 'number' ? groupOfKeyspace(keyspace) : await groupOfName(client, keyspace),
       }));
       const groups = groupsOf(answers);
-      const pinned = groupOfKeyspace(keyspace);
       const places = keys.map((key): Place => {
         const vshard = vshardOfKey(key);
         const group = pinned ?? owners[vshard];
@@ -46,13 +46,20 @@ export function locateCommand(): Command {
     });
 }
 
+async function groupOfName(client: FlotillaClient, name: string): Promise<number> {
+  const [found] = (await client.keyspace(name).range('any', { consistency: 'stale', keysOnly: true })).revisions;
+  if (found === undefined)
+    throw new NotFound(`the keyspace "${name}" does not exist; its first write chooses its group`);
+  return found.group;
+}
+
 function keyOf(word: string, options: KvOptions): Uint8Array {
   const key = Buffer.from(bytesArgument(word, options));
   if (key.length > 0 && key.length <= KEY_BYTES_MAX) return key;
   throw invalidArgument('key', `a key must have 1 to ${KEY_BYTES_MAX} bytes, got ${key.length}`);
 }
 
-function placeJson({ key, vshard, summary }: Place, keyspace: number): Readonly<Record<string, unknown>> {
+function placeJson({ key, vshard, summary }: Place, keyspace: string | number): Readonly<Record<string, unknown>> {
   const { group, leader = null, voters, liveVoters, learners } = summary;
   return { ...jsonField('key', key), keyspace, vshard: vshard ?? null, group, leader, voters, liveVoters, learners };
 }

@@ -1,7 +1,7 @@
-import type { FlotillaClient } from '@flotilla/client';
+import type { Keyspace } from '@flotilla/client';
 import type { Command } from 'commander';
 import { keyspaceCommand, type KeyspaceOptions } from '../cli/command-options.js';
-import { withClient } from '../cli/connection.js';
+import { withKeyspace } from '../cli/connection.js';
 import { jsonField, textOf } from '../output/bytes-text.js';
 import { json, line } from '../output/print.js';
 import { type Cell, printTable } from '../output/table.js';
@@ -31,7 +31,7 @@ export function locksCommand(): Command {
     .argument('[name]', 'default: all that are held')
     .option('--election', 'show elections instead of locks')
     .action(async (name: string | undefined, options: LocksOptions) => {
-      const entries = await withClient(options, async (client) => {
+      const entries = await withKeyspace(options, async (client) => {
         const names = name === undefined ? await namesOf(client, options) : [Buffer.from(name)];
         const read: Entry[][] = [];
         for (let at = 0; at < names.length; at += AT_ONCE) {
@@ -52,21 +52,21 @@ export function locksCommand(): Command {
 }
 
 /** The keys of a queue begin with `{lock/NAME}/` or `{elect/NAME}/`, with `%` and `}` in the name percent-encoded. */
-async function namesOf(client: FlotillaClient, { keyspace, election }: LocksOptions): Promise<Uint8Array[]> {
+async function namesOf(client: Keyspace, { election }: LocksOptions): Promise<Uint8Array[]> {
   const prefix = election === true ? '{elect/' : '{lock/';
   const names = new Set<string>();
-  for await (const { key } of client.scan({ prefix }, { keyspace, keysOnly: true })) {
+  for await (const { key } of client.scan({ prefix }, { keysOnly: true })) {
     const name = /^([^}]+)\}\/[rw]\//.exec(Buffer.from(key).toString('latin1', prefix.length))?.[1];
     if (name !== undefined) names.add(name.replaceAll(/%(25|7D)/g, decodeURIComponent));
   }
   return [...names].map((name) => Buffer.from(name, 'latin1'));
 }
 
-async function queueOf(client: FlotillaClient, name: Uint8Array, options: LocksOptions): Promise<Entry[]> {
-  const { keyspace, election = false } = options;
+async function queueOf(client: Keyspace, name: Uint8Array, options: LocksOptions): Promise<Entry[]> {
+  const { election = false } = options;
   const entries: Entry[] = [];
-  for (const { holds, shared, token, lease, bytes } of await client.contenders(name, { keyspace, election })) {
-    const info = lease === 0 ? undefined : await client.leases.get(lease, { keyspace });
+  for (const { holds, shared, token, lease, bytes } of await client.contenders(name, { election })) {
+    const info = lease === 0 ? undefined : await client.leases.get(lease);
     const { ttlMs = 0, remainingMs = 0 } = info ?? {};
     entries.push({ name, holds, shared, token, lease, ttlMs, remainingMs, value: bytes });
   }

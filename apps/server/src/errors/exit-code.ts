@@ -34,7 +34,7 @@ const BY_CODE: Partial<Record<ErrorCode, ExitCode>> = {
   NotReady: ExitCode.unavailable,
   QuorumLost: ExitCode.unavailable,
   Overloaded: ExitCode.unavailable,
-  Contended: ExitCode.unavailable,
+  Conflict: ExitCode.unavailable,
   Timeout: ExitCode.unavailable,
   ConnectionClosed: ExitCode.unavailable,
   Shutdown: ExitCode.unavailable,

@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
-import type { FlotillaClient, Lock } from '@flotilla/client';
+import type { Keyspace, Lock } from '@flotilla/client';
 import type { FlotillaError } from '@flotilla/errors';
 import { timedOut } from '@flotilla/errors/internal';
 import { WithExitCode } from '../errors/exit-code.js';
@@ -23,16 +23,16 @@ export interface Claim {
  * busy. Rejects with the exit code for a conflict if it was busy for the whole wait.
  */
 export async function acquire(
-  client: FlotillaClient,
+  client: Keyspace,
   { name, election, shared, value }: Claim,
   options: HoldOptions,
   interrupted: AbortSignal,
 ): Promise<Lock | undefined> {
-  const { keyspace, ttlMs } = options;
+  const { ttlMs } = options;
   const waitMs = options.try === true ? 0 : (options.wait ?? options.waitMs);
   const over = new AbortController();
   const signal = AbortSignal.any([interrupted, over.signal]);
-  const rules = { keyspace, ttlMs, value, signal };
+  const rules = { ttlMs, value, signal };
   if (waitMs === 0 && !election) return await client.tryLock(name, { ...rules, shared });
   const taking = election ? client.elect(name, rules) : client.lock(name, { ...rules, shared });
   if (waitMs === undefined) return await taking;
@@ -42,7 +42,7 @@ export async function acquire(
     await setTimeout(waitMs, undefined, { signal });
     for (const end = performance.now() + DECISION_MS; performance.now() < end;) {
       const timeoutMs = Math.min(DECISION_MS, options.timeoutMs);
-      const contenders = await client.contenders(name, { keyspace, election, timeoutMs, signal });
+      const contenders = await client.contenders(name, { election, timeoutMs, signal });
       if (contenders.some(({ holds }) => !holds)) return true;
       await setTimeout(PAUSE_MS, undefined, { signal });
     }

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
-import type { FlotillaClient, Lock } from '@flotilla/client';
+import type { Keyspace, Lock } from '@flotilla/client';
 import { isFlotillaError } from '@flotilla/errors';
-import { interruption, withClient } from '../cli/connection.js';
+import { interruption, withKeyspace } from '../cli/connection.js';
 import { ExitCode, exitCodeOf, WithExitCode } from '../errors/exit-code.js';
 import { errorLine, json, line } from '../output/print.js';
 import { acquire, type Claim } from './acquire.js';
@@ -16,7 +16,7 @@ import { claimTick } from './tick.js';
 export async function hold(claim: Claim, words: readonly string[], options: HoldOptions): Promise<void> {
   const command = commandOf(words, options);
   try {
-    process.exitCode = await withClient(options, (client) => holdWith(client, claim, command, options));
+    process.exitCode = await withKeyspace(options, (client) => holdWith(client, claim, command, options));
   } catch (error) {
     const code = exitCodeOf(error);
     const isUnavailable = code === ExitCode.unavailable || code === ExitCode.outcomeUnknown;
@@ -26,14 +26,14 @@ export async function hold(claim: Claim, words: readonly string[], options: Hold
 }
 
 async function holdWith(
-  client: FlotillaClient,
+  client: Keyspace,
   claim: Claim,
   command: readonly string[],
   options: HoldOptions,
 ): Promise<number> {
-  const { oncePer, keyspace, ttlMs } = options;
+  const { oncePer, ttlMs } = options;
   if (oncePer !== undefined) {
-    const tick = { name: claim.name, keyspace, periodMs: oncePer, startedAt: Date.now() - performance.now() };
+    const tick = { name: claim.name, periodMs: oncePer, startedAt: Date.now() - performance.now() };
     if (!(await claimTick(client, tick))) return ExitCode.ok;
   }
   const interrupted = interruption();

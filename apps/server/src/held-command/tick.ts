@@ -8,7 +8,6 @@ const WRONG_CLOCK_MS = 600_000;
 /** One start of a periodic job. */
 export interface Tick {
   readonly name: string;
-  readonly keyspace: number;
   readonly periodMs: number;
   /**
    * By the clock of this machine, in ms since 1970. Its cron goes by the same clock, so machines agree on the tick
@@ -19,16 +18,15 @@ export interface Tick {
 
 /** Records a tick as taken. Of all who ask for one tick, only the first gets true. */
 export async function claimTick(client: Pick<KeyValueClient, 'get' | 'txn'>, tick: Tick): Promise<boolean> {
-  const { keyspace } = tick;
   const key = `{once-per/${tick.name}}`;
   for (;;) {
-    const last = await client.get(key, { keyspace });
+    const last = await client.get(key);
     if (last !== undefined && isTaken(tick, Date.parse(Buffer.from(last.value).toString()))) return false;
     const { succeeded } = await client
       .txn()
       .if(compare(key, 'mod', '=', last?.modRevision ?? 0))
       .do(op.put(key, new Date(tick.startedAt).toISOString()))
-      .commit({ keyspace });
+      .commit();
     if (succeeded) return true;
   }
 }

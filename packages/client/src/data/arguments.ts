@@ -8,7 +8,7 @@ import { checkKeyspace, KEY_TTL_MS_MAX } from '@flotilla/kv/internal/protocol';
 export type BytesLike = string | Uint8Array;
 
 export const KEYSPACE: Rule = {
-  must: 'be 0, or a value below 2^44 whose low 20 bits are a data group id',
+  must: 'be 0, or a value below 2^44 whose low 20 bits are a data group id (for a name, call client.keyspace(name))',
   holds: isKeyspace,
 };
 

@@ -5,6 +5,7 @@ import type { ClientContext } from '../cluster-view/cluster-view.js';
 import { type Backoff, backoffMs } from '../connection/backoff.js';
 import { DONE, linkedAbort, type LongCalls } from '../request/long-calls.js';
 import { GroupWatch } from '../watch/group-watch.js';
+import { losslessText } from './arguments.js';
 import type { Caller, Destination } from './call.js';
 import type { CallOptions } from './requests.js';
 import { acrossSplits, spreadOf } from './spread.js';
@@ -37,7 +38,7 @@ export interface OneMomentParts extends ClientContext {
  * for one round trip only, however long it takes to read.
  *
  * @param read Reads each group at its revision
- * @throws {FlotillaError} Contended if the range never rests
+ * @throws {FlotillaError} Conflict if the range never rests
  */
 export function atOneMoment<T>(
   parts: OneMomentParts,
@@ -59,9 +60,10 @@ export function atOneMoment<T>(
       }
       attempts++;
     }
-    throw neverRests(attempts);
+    throw neverRests(range, attempts);
   };
-  const cause = (): FlotillaError | undefined => parts.outage() ?? (attempts > 0 ? neverRests(attempts) : undefined);
+  const cause = (): FlotillaError | undefined =>
+    parts.outage() ?? (attempts > 0 ? neverRests(range, attempts) : undefined);
   return long.wait('an atomic read', { ...options, timeoutMs }, attempt, cause);
 }
 
@@ -128,11 +130,11 @@ async function hasChanged(
   }
 }
 
-function neverRests(attempts: number): FlotillaError<'Contended'> {
-  return new FlotillaError('Contended', {
+function neverRests({ key }: KeyRange, attempts: number): FlotillaError<'Conflict'> {
+  return new FlotillaError('Conflict', {
     message:
       `the range changed during each of ${attempts} attempts to read it at one moment. Read a smaller range, or keep ` +
       "its keys in one group, where every read is atomic: client.keyspace('name'), or a hash tag such as {jobs}",
-    details: { attempts },
+    details: { key: losslessText(key), attempts },
   });
 }

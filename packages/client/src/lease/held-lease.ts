@@ -11,6 +11,8 @@ const TRUSTED_SHARE = 0.9;
 /** Why a lease is lost, if its key is gone and the cause is not known yet. */
 export const KEY_GONE = 'its key was deleted, or the lease was revoked';
 
+export const KEYSPACE_DROPPED = 'its keyspace was dropped';
+
 export function leaseLost(lease: number, why: string): FlotillaError<'LeaseExpired'> {
   const message = `lease ${lease} is lost: ${why}. What it protected may belong to others now`;
   return new FlotillaError('LeaseExpired', { message, details: { lease } });

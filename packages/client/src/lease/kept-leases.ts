@@ -7,7 +7,15 @@ import type { ClientContext } from '../cluster-view/cluster-view.js';
 import type { GroupAnswer } from '../data/answers.js';
 import type { CallOptions } from '../data/requests.js';
 import { DONE, type LongCalls, pause } from '../request/long-calls.js';
-import { elapsedSince, HeldLease, type HeldLeaseOwner, KEY_GONE, type Moment, momentOf } from './held-lease.js';
+import {
+  elapsedSince,
+  HeldLease,
+  type HeldLeaseOwner,
+  KEY_GONE,
+  KEYSPACE_DROPPED,
+  type Moment,
+  momentOf,
+} from './held-lease.js';
 import type { LeaseCalls } from './lease-calls.js';
 
 /** A share of the time to live. Keep-alives that are due within it are batched, and a failed one is retried after it. */
@@ -127,9 +135,23 @@ export class KeptLeases implements HeldLeaseOwner {
     lease.isKeyGone = true;
     const call = { timeoutMs: CAUSE_MS, signal: lease.ended };
     // The lease is lost either way. Without an answer, only the cause is less exact.
-    const reply = await this.#options.calls.keepAlive(lease.keyspace, [lease.id], call).catch(() => undefined);
+    const reply = await this.#tryKeepAlive([lease], call);
     if (reply === undefined) lease.lose(KEY_GONE);
     else lease.lose(reply.answer.ttlMs[0] === 0 ? this.#whyEnded(lease, reply.revision) : 'its key was deleted');
+  }
+
+  /** Undefined without an answer. */
+  async #tryKeepAlive(
+    leases: readonly HeldLease[],
+    call: CallOptions,
+  ): Promise<GroupAnswer<'leaseKeepAlive'> | undefined> {
+    const ids = leases.map(({ id }) => id);
+    try {
+      return await this.#options.calls.keepAlive((leases[0] as HeldLease).keyspace, ids, call);
+    } catch (error) {
+      if (isFlotillaError(error, 'KeyspaceDropped')) for (const lease of leases) lease.lose(KEYSPACE_DROPPED);
+      return undefined;
+    }
   }
 
   #whyEnded(lease: HeldLease, revision: number): string {
@@ -180,16 +202,13 @@ export class KeptLeases implements HeldLeaseOwner {
 
   /** Keeps leases of one keyspace and group alive. */
   async #renew(leases: readonly HeldLease[], sent: Moment): Promise<void> {
-    const { keyspace } = leases[0] as HeldLease;
-    const ids: number[] = [];
     let timeoutMs = Infinity;
     for (const lease of leases) {
       lease.isRenewing = true;
-      ids.push(lease.id);
       timeoutMs = Math.min(timeoutMs, lease.ttlMs / 3);
     }
     // After a failure, the next attempt looks up the lease's group again.
-    const reply = await this.#options.calls.keepAlive(keyspace, ids, { timeoutMs }).catch(() => undefined);
+    const reply = await this.#tryKeepAlive(leases, { timeoutMs });
     if (reply !== undefined) this.#options.renewed();
     const now = this.runtime.now();
     for (const [at, lease] of leases.entries()) {

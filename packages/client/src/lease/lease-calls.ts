@@ -67,8 +67,11 @@ export class LeaseCalls {
     const read = (consistency: Consistency): Promise<GroupAnswer<'range'>> =>
       this.#caller.send(consistency, 'range', { keyspace, operation }, to, options, groupAnswer);
     if (since === Infinity) return read('linearizable');
-    const local = await read('stale');
-    return local.revision >= since ? local : read('linearizable');
+    // A replica that is behind may not know the keyspace yet.
+    const local = await read('stale').catch((error: unknown) =>
+      isFlotillaError(error, 'KeyspaceDropped') ? undefined : Promise.reject(error),
+    );
+    return local !== undefined && local.revision >= since ? local : read('linearizable');
   }
 
   /** Ends a lease. Rejects with LeaseExpired if it has ended. */

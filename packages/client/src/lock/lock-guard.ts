@@ -4,7 +4,7 @@ import { vshardOfLease } from '@flotilla/kv/internal/protocol';
 import type { Coordination } from '../coordination.js';
 import type { Destination, Guard, WriteGuard } from '../data/call.js';
 import type { CallOptions } from '../data/requests.js';
-import { type HeldLease, KEY_GONE } from '../lease/held-lease.js';
+import { type HeldLease, KEY_GONE, KEYSPACE_DROPPED } from '../lease/held-lease.js';
 import type { Grant } from '../lease/kept-leases.js';
 import { untilAborted } from '../request/long-calls.js';
 import { deleteRecord, type Holder, recordOf } from './permit-records.js';
@@ -30,7 +30,16 @@ export class LockGuard implements WriteGuard {
     this.#own = own;
   }
 
-  async run<T>(keyspace: number, to: Destination, call: CallOptions, send: (guard: Guard) => Promise<T>): Promise<T> {
+  run<T>(keyspace: number, to: Destination, call: CallOptions, send: (guard: Guard) => Promise<T>): Promise<T> {
+    return this.#run(keyspace, to, call, send).catch((error: unknown) => {
+      const isDropped = isFlotillaError(error, 'KeyspaceDropped') && error.outcome === 'definite';
+      throw isDropped && error.details.keyspace === this.holder.lease.keyspace
+        ? this.#notHeld(KEYSPACE_DROPPED)
+        : error;
+    });
+  }
+
+  async #run<T>(keyspace: number, to: Destination, call: CallOptions, send: (guard: Guard) => Promise<T>): Promise<T> {
     const { calls, long, outage } = this.#parts;
     const { lease, keys } = this.holder;
     const vshard = keyspace === 0 ? calls.vshardAt(to) : 0;

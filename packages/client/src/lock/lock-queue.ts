@@ -1,3 +1,4 @@
+import { isFlotillaError } from '@flotilla/errors';
 import { badArgument, check, FUNCTION } from '@flotilla/errors/internal';
 import { type Compare, type KeyValue, putOperation, rangeOperation } from '@flotilla/kv/protocol';
 import type { Coordination } from '../coordination.js';
@@ -5,7 +6,7 @@ import type { GroupAnswer } from '../data/answers.js';
 import { type BytesLike, bytesOf } from '../data/arguments.js';
 import type { CallOptions } from '../data/requests.js';
 import { checkLeaseOptions, TTL_MS_DEFAULT } from '../lease/client-leases.js';
-import { type HeldLease, KEY_GONE, momentOf } from '../lease/held-lease.js';
+import { type HeldLease, KEY_GONE, KEYSPACE_DROPPED, momentOf } from '../lease/held-lease.js';
 import { DONE, linkedAbort, pause } from '../request/long-calls.js';
 import { HeldLock } from './held-lock.js';
 import type { Lock, LockCallback, LockOptions } from './lock-api.js';
@@ -58,18 +59,8 @@ export class LockQueue {
   }
 
   /** Takes a lock. With a callback, holds it only while that runs. */
-  async lock<T>(name: BytesLike, second?: LockOptions | LockCallback<T>, third?: LockCallback<T>): Promise<Lock | T> {
-    const isShort = typeof second === 'function';
-    if (isShort && third !== undefined) throw badArgument('options', 'come before the callback', second);
-    const [options = {}, callback] = isShort ? [undefined, second] : [second, third];
-    if (callback !== undefined) check('callback', callback, FUNCTION);
-    const lock = new HeldLock(await this.wait('lock', name, options));
-    if (callback === undefined) return lock;
-    try {
-      return await callback(lock);
-    } finally {
-      await lock.release();
-    }
+  lock<T>(name: BytesLike, second?: LockOptions | LockCallback<T>, third?: LockCallback<T>): Promise<Lock | T> {
+    return lockWith(async (options) => new HeldLock(await this.wait('lock', name, options)), second, third);
   }
 
   /** Takes the lock if it is free now. */
@@ -149,7 +140,8 @@ export class LockQueue {
       try {
         await deletions.wait({ lease, key, prefix: kindPrefix }, revision, lease.ended);
         return await kept.keyDeleted(lease);
-      } catch {
+      } catch (error) {
+        if (isFlotillaError(error, 'KeyspaceDropped')) return lease.lose(KEYSPACE_DROPPED);
         await pause(kept.runtime, REFUSED_MS, lease.ended);
       }
     }
@@ -215,6 +207,25 @@ export class LockQueue {
     if (own?.createRevision === entry.revision) return { before: answer.kvs[shared ? 0 : 1], revision };
     lease.lose(KEY_GONE);
     return { before: undefined, revision };
+  }
+}
+
+/** Reads the arguments of `lock` that follow the name, takes the lock, and runs the callback if there is one. */
+export async function lockWith<T>(
+  take: (options: LockOptions) => Promise<Lock>,
+  second: LockOptions | LockCallback<T> | undefined,
+  third: LockCallback<T> | undefined,
+): Promise<Lock | T> {
+  const isShort = typeof second === 'function';
+  if (isShort && third !== undefined) throw badArgument('options', 'come before the callback', second);
+  const [options = {}, callback] = isShort ? [undefined, second] : [second, third];
+  if (callback !== undefined) check('callback', callback, FUNCTION);
+  const lock = await take(options);
+  if (callback === undefined) return lock;
+  try {
+    return await callback(lock);
+  } finally {
+    await lock.release();
   }
 }
 

@@ -1,4 +1,4 @@
-import { isFlotillaError } from '@flotilla/errors';
+import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { type Compare, putOperation } from '@flotilla/kv/protocol';
 import { checkCommand } from '@flotilla/kv/internal/protocol';
 import type { Coordination } from '../coordination.js';
@@ -19,7 +19,7 @@ export interface RegisterOptions extends KeyCallOptions {
  * written again.
  */
 export interface Registration extends AsyncDisposable {
-  /** Changes the value. */
+  /** Changes the value. Rejects with KeyspaceDropped if a drop has ended the registration. */
   update(value: BytesLike): Promise<void>;
   /** Deletes the key. Never rejects: a key that cannot be deleted now is gone after its time to live. */
   release(): Promise<void>;
@@ -42,6 +42,7 @@ export class KeptRegistration implements Registration {
   #grant: Grant;
   /** The revision of the last write of the key by this registration. */
   #writtenAt: number;
+  #failure: FlotillaError | undefined;
 
   private constructor(parts: Coordination, request: LeaseRequest, value: Uint8Array, grant: Grant) {
     this.#parts = parts;
@@ -76,10 +77,17 @@ export class KeptRegistration implements Registration {
       try {
         if (isCurrent) await this.#untilLost();
         isCurrent = await this.#writeAgain();
-      } catch {
+      } catch (error) {
+        if (isFlotillaError(error, 'KeyspaceDropped')) return this.#dropped(error);
         await pause(this.#parts.kept.runtime, RETRY_MS, signal);
       }
     }
+  }
+
+  /** Writing the key again would undo the drop. */
+  #dropped(error: FlotillaError): Promise<void> {
+    this.#failure = error;
+    return this.release();
   }
 
   /** Waits until the key is deleted or the lease is lost. */
@@ -110,6 +118,7 @@ export class KeptRegistration implements Registration {
   }
 
   async update(value: BytesLike): Promise<void> {
+    if (this.#failure !== undefined) throw this.#failure;
     const { keyspace, key } = this.#request;
     const { lease } = this.#grant;
     const bytes = bytesOf(value, 'value').slice();

@@ -16,6 +16,8 @@ export interface LiveView extends AsyncIterable<ReadonlyMap<string, KeyValuePair
   close(): void;
 }
 
+type Parts = Pick<Coordination, 'client' | 'long' | 'outage'>;
+
 const OPERATION = 'following the keys';
 
 /**
@@ -55,13 +57,13 @@ class PendingChanges {
 /** Pairs of a range in memory, kept up to date by a watch. */
 export class LivePairs implements LiveView {
   pairs: ReadonlyMap<string, KeyValuePair> = new Map();
-  readonly #parts: Coordination;
+  readonly #parts: Parts;
   readonly #selector: KeySelector;
   readonly #options: KeyCallOptions;
   readonly #closed = new AbortController();
 
   /** @throws {FlotillaError} InvalidArgument */
-  constructor(parts: Coordination, selector: KeySelector, options: KeyCallOptions) {
+  constructor(parts: Parts, selector: KeySelector, options: KeyCallOptions) {
     checkCall(options, FOLLOW_RULES);
     rangeOf(selector);
     this.#parts = parts;

@@ -173,6 +173,8 @@ export class Reads implements ReadSink {
     const store = this.#context.groups.machine(group)?.store;
     if (store === undefined) throw groupNotFound(group);
     checkOwnership(store.splits, command);
+    const refusal = keyspaceRefusal(store, keyspace);
+    if (refusal !== undefined) throw refusal;
     const { revision } = store;
     switch (query.kind) {
       case 'range':
@@ -210,8 +212,6 @@ export class Reads implements ReadSink {
 
   #serveRange(read: Read, store: KvStore, range: RangeOperation): void {
     const { limits, readers } = this.#context;
-    const refusal = keyspaceRefusal(store, read.command.keyspace);
-    if (refusal !== undefined) throw refusal;
     const revision = store.readableRevision(range.revision);
     if (range.revision !== 0 && range.end !== undefined) readers.read(read.group, revision);
     const scan = new RangeScan(store, compositeRange(read.command.keyspace, range), range, revision, RANGE_PAGE_BYTES);

@@ -58,7 +58,7 @@ export function decodeCursor(text: string, scope: number): Cursor {
   const body = bytes.subarray(0, bytes.length - 4);
   if (decode(u32, bytes.subarray(-4)) !== crc32c(body)) throw invalidCursor('its checksum does not match');
   const cursor = decode(CURSOR, body, ({ message }) => invalidCursor(message));
-  if (cursor.scope !== scope) throw invalidCursor('it belongs to another range');
+  if (cursor.scope !== scope) throw invalidCursor('it belongs to another range or keyspace');
   return cursor;
 }
 

@@ -88,7 +88,7 @@ function vshardInTxn(range: KeyRange): number {
   if (vshard !== undefined) return vshard;
   throw invalidArgument(
     'range',
-    'a range in a transaction of keyspace 0 must lie within one hash tag, such as all keys that begin with {user:7}',
+    'a range in a transaction of keyspace 0 must lie within one hash tag, such as all keys that begin with {user:7}; a named keyspace takes any range',
   );
 }
 
@@ -96,8 +96,8 @@ function join(first: number | undefined, second: number): number {
   if (first === undefined || first === second) return second;
   throw new FlotillaError('TxnSpansVShards', {
     message:
-      `the transaction touches vShards ${first} and ${second}; give its keys one hash tag, such as {user:7}, ` +
-      'or keep them in a pinned keyspace; nothing was written',
+      `the transaction touches vShards ${first} and ${second}; nothing was written. Keep its keys in a named ` +
+      "keyspace, such as client.keyspace('orders') or --keyspace orders, or give them one hash tag, such as {user:7}",
     details: { first, second },
   });
 }

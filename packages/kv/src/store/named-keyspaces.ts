@@ -44,7 +44,7 @@ export function keyspaceRefusal(store: KvStore, keyspace: number): FlotillaError
   if (!isNamedKeyspace(keyspace) || keyspace === DIRECTORY_KEYSPACE) return undefined;
   if (store.latest(keyspacePrefix(keyspace)) !== undefined) return undefined;
   return new FlotillaError('KeyspaceDropped', {
-    message: `keyspace ${keyspace} was dropped, or never existed; nothing was done`,
+    message: `the named keyspace with the id ${keyspace} was dropped; nothing was done`,
     details: { keyspace },
   });
 }

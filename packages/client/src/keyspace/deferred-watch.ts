@@ -1,0 +1,72 @@
+import { isFlotillaError } from '@flotilla/errors';
+import { DONE, linkedAbort } from '../request/long-calls.js';
+import type { ConnectedWatch, WatchBatch, WatchedEvent } from '../watch/watch-api.js';
+
+/** A watch that is returned at once, and opened when the id of its keyspace is known. */
+export class DeferredWatch implements ConnectedWatch {
+  readonly started: Promise<void>;
+  readonly #opening: AbortController;
+  #watch: ConnectedWatch | undefined;
+  #wantsProgress = false;
+  #isClosed = false;
+
+  /** @param open Resolves when a watch has started. Calls `use` with each one that it tries */
+  constructor(
+    signal: AbortSignal | undefined,
+    open: (signal: AbortSignal, use: (watch: ConnectedWatch) => Promise<void>) => Promise<void>,
+  ) {
+    this.#opening = linkedAbort(signal);
+    this.started = open(this.#opening.signal, async (watch) => {
+      this.#watch = watch;
+      await watch.started;
+      if (this.#wantsProgress) watch.requestProgress();
+    }).finally(() => this.#opening.abort(DONE));
+    // A caller that ignores `started` gets the error from the iterator.
+    this.started.catch(() => undefined);
+  }
+
+  get connected(): boolean {
+    return this.#watch?.connected ?? false;
+  }
+
+  get cursor(): string | undefined {
+    return this.#watch?.cursor;
+  }
+
+  requestProgress(): void {
+    if (this.cursor === undefined) this.#wantsProgress = true;
+    else this.#watch?.requestProgress();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#opening.abort(DONE);
+    this.#watch?.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    this.close();
+    return Promise.resolve();
+  }
+
+  [Symbol.asyncIterator](): AsyncIterator<WatchBatch, undefined> {
+    const done = { done: true, value: undefined } as const;
+    return {
+      next: async () => {
+        try {
+          await this.started;
+        } catch (error) {
+          if (this.#isClosed || isFlotillaError(error, 'Shutdown')) return done;
+          this.close();
+          throw error;
+        }
+        return (this.#watch as ConnectedWatch)[Symbol.asyncIterator]().next();
+      },
+      return: () => this[Symbol.asyncDispose]().then(() => done),
+    };
+  }
+
+  async *events(): AsyncGenerator<WatchedEvent, void, undefined> {
+    for await (const { events } of this) yield* events;
+  }
+}

@@ -1,0 +1,200 @@
+import { isFlotillaError } from '@flotilla/errors';
+import { toFlotillaError } from '@flotilla/errors/internal';
+import {
+  DIRECTORY_KEYSPACE,
+  groupOfKeyspace,
+  type KeyspaceOperation,
+  NAMED_ORDINAL_MAX,
+  namedKeyspace,
+} from '@flotilla/kv/internal/protocol';
+import type { KeyValueClient } from '../client-api.js';
+import { withOutcome } from '../client-errors.js';
+import type { ClientContext } from '../cluster-view/cluster-view.js';
+import { groupAnswer, type GroupAnswer } from '../data/answers.js';
+import { type Caller, groupWide } from '../data/call.js';
+import type { CallOptions } from '../data/requests.js';
+import { compare, missing, op } from '../data/txn-builder.js';
+import type { KeyspaceInfo } from './keyspace-api.js';
+
+/** `name/NAME` holds an {@link Entry} as JSON. */
+const NAMES = 'name/';
+/** `group/ID` holds the number of named keyspaces in that group. */
+const GROUPS = 'group/';
+const IN_DIRECTORY = { keyspace: DIRECTORY_KEYSPACE };
+/** Keyspaces whose keys `list` counts at a time. */
+const COUNTS_AT_ONCE = 32;
+
+const DROPPED = Symbol('dropped');
+
+/** What a name stands for. No id is used twice, so an entry is never right again once its keyspace is dropped. */
+export interface Entry {
+  readonly id: number;
+  /** The revision of its group at which the keyspace was created. */
+  readonly revision: number;
+}
+
+/**
+ * The names of keyspaces, which the cluster stores in a keyspace of their own. An id is usable before its name is
+ * registered, and unusable before its name is removed. So any client can finish a drop that another has begun.
+ */
+export class Directory {
+  readonly #client: KeyValueClient;
+  readonly #context: ClientContext;
+  readonly #caller: Caller;
+  /** Creations under way, by group. The stored counts do not show them yet. */
+  readonly #creating = new Map<number, number>();
+
+  constructor(client: KeyValueClient, context: ClientContext, caller: Caller) {
+    this.#client = client;
+    this.#context = context;
+    this.#caller = caller;
+  }
+
+  /** The entry as any replica has it. Needs no quorum. */
+  async peek(name: string): Promise<Entry | undefined> {
+    return (await this.#client.get(NAMES + name, { ...IN_DIRECTORY, consistency: 'stale' }))?.json<Entry>();
+  }
+
+  /** The entry of a keyspace that is usable; undefined if there is none. */
+  async find(name: string): Promise<Entry | undefined> {
+    const entry = await this.#read(name, {});
+    if (entry === undefined) return undefined;
+    const probe = this.#client.get(NAMES, { keyspace: entry.id });
+    return (await this.#unlessDropped(name, entry, {}, probe)) === DROPPED ? this.find(name) : entry;
+  }
+
+  /** Finds a keyspace, or creates it. */
+  async open(name: string): Promise<Entry> {
+    for (;;) {
+      const entry = (await this.find(name)) ?? (await this.#create(name));
+      if (entry !== undefined) return entry;
+    }
+  }
+
+  async #read(name: string, call: CallOptions): Promise<Entry | undefined> {
+    return (await this.#client.get(NAMES + name, { ...call, ...IN_DIRECTORY }))?.json<Entry>();
+  }
+
+  /** Undefined if another client was first. */
+  async #create(name: string): Promise<Entry | undefined> {
+    const counts = new Map<string, number>();
+    for await (const pair of this.#client.scan({ prefix: GROUPS }, IN_DIRECTORY))
+      counts.set(pair.keyText(), pair.json());
+    const { view, runtime } = this.#context;
+    // The random part breaks ties, so that clients which create at the same time spread out.
+    const loadOf = (group: number): number =>
+      (counts.get(GROUPS + group) ?? 0) + (this.#creating.get(group) ?? 0) + runtime.random();
+    const { group } = view
+      .dataGroups()
+      .map((each) => ({ group: each, load: loadOf(each) }))
+      .reduce((best, each) => (each.load < best.load ? each : best));
+    this.#creating.set(group, (this.#creating.get(group) ?? 0) + 1);
+    try {
+      return await this.#register(name, namedKeyspace(group, 1 + Math.floor(runtime.random() * NAMED_ORDINAL_MAX)));
+    } finally {
+      this.#creating.set(group, (this.#creating.get(group) ?? 1) - 1);
+    }
+  }
+
+  async #register(name: string, id: number): Promise<Entry | undefined> {
+    const { answer, revision, group } = await this.#send('keyspaceCreate', 'creating a keyspace', id, {});
+    if (!answer.created) return undefined;
+    const entry = { id, revision };
+    const { succeeded } = await this.#client
+      .txn()
+      .if(missing(NAMES + name))
+      .do(op.put(NAMES + name, JSON.stringify(entry)), op.add(GROUPS + group, 1))
+      .commit(IN_DIRECTORY);
+    if (succeeded) return entry;
+    await this.#dropStep(id, {});
+    return undefined;
+  }
+
+  /** Resolves to false if there is no such keyspace. */
+  async drop(name: string, call: CallOptions): Promise<boolean> {
+    const entry = await this.#read(name, call);
+    if (entry === undefined) return false;
+    await this.#dropStep(entry.id, call);
+    await this.#finishDrop(name, entry, call).catch((error: unknown) => {
+      throw withOutcome(toFlotillaError(error), 'unknown');
+    });
+    return true;
+  }
+
+  async #finishDrop(name: string, entry: Entry, call: CallOptions): Promise<void> {
+    for (let more = true; more;) more = await this.#dropStep(entry.id, call);
+    await this.#client
+      .txn()
+      .if(compare(NAMES + name, 'value', '=', JSON.stringify(entry)))
+      .do(op.delete(NAMES + name), op.add(GROUPS + groupOf(entry.id), -1))
+      .commit({ ...call, ...IN_DIRECTORY });
+  }
+
+  /** Resolves to whether keys are left. */
+  async #dropStep(id: number, call: CallOptions): Promise<boolean> {
+    return (await this.#send('keyspaceDrop', 'dropping a keyspace', id, call)).answer.more;
+  }
+
+  async entries(call: CallOptions): Promise<(readonly [name: string, entry: Entry])[]> {
+    const found: (readonly [name: string, entry: Entry])[] = [];
+    for await (const pair of this.#client.scan({ prefix: NAMES }, { ...call, ...IN_DIRECTORY })) {
+      found.push([pair.keyText().slice(NAMES.length), pair.json<Entry>()]);
+    }
+    return found;
+  }
+
+  async list(call: CallOptions): Promise<KeyspaceInfo[]> {
+    const found = await this.entries(call);
+    const infos: KeyspaceInfo[] = [];
+    for (let at = 0; at < found.length; at += COUNTS_AT_ONCE) {
+      const counted = found.slice(at, at + COUNTS_AT_ONCE).map(async ([name, entry]) => {
+        const counting = this.#client.range({ prefix: '' }, { ...call, keyspace: entry.id, countOnly: true });
+        const keys = await this.#unlessDropped(name, entry, call, counting);
+        return keys === DROPPED ? [] : [{ name, group: groupOf(entry.id), keyCount: keys.count }];
+      });
+      infos.push(...(await Promise.all(counted)).flat());
+    }
+    return infos;
+  }
+
+  /**
+   * The result of a read. If the read shows that a drop has begun, finishes that instead.
+   *
+   * @param read Must be linearizable: a replica that is behind the creation refuses the id in the same way
+   */
+  async #unlessDropped<T>(
+    name: string,
+    entry: Entry,
+    call: CallOptions,
+    read: Promise<T>,
+  ): Promise<T | typeof DROPPED> {
+    try {
+      return await read;
+    } catch (error) {
+      if (!isFlotillaError(error, 'KeyspaceDropped')) throw error;
+      await this.#finishDrop(name, entry, call);
+      return DROPPED;
+    }
+  }
+
+  #send<K extends KeyspaceOperation['kind']>(
+    kind: K,
+    operation: string,
+    keyspace: number,
+    call: CallOptions,
+  ): Promise<GroupAnswer<K>> {
+    const command = { keyspace, operation: { kind } as KeyspaceOperation & { readonly kind: K } };
+    return this.#caller.send<K, GroupAnswer<K>>(
+      'write',
+      operation,
+      command,
+      groupWide(groupOf(keyspace)),
+      call,
+      groupAnswer,
+    );
+  }
+}
+
+function groupOf(id: number): number {
+  return groupOfKeyspace(id) as number;
+}

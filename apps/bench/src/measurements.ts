@@ -1,4 +1,5 @@
 import { CORE } from './core/core-command.js';
+import { ADDS, EXPIRY } from './everyday/everyday-command.js';
 import { FAILOVER } from './failover/failover-command.js';
 import type { Measurement } from './figures/measurement.js';
 import { GROUPS } from './groups/groups-command.js';
@@ -13,6 +14,8 @@ import { ONE_GROUP, PUTS } from './puts/puts-command.js';
 export const MEASUREMENTS: readonly Measurement[] = [
   PUTS,
   ONE_GROUP,
+  ADDS,
+  EXPIRY,
   LOCKS,
   MACHINES,
   GROUPS,

@@ -13,8 +13,9 @@ import { EXPORT_REQUEST } from '../src/protocol/group-export.js';
 function format<T>(write: (value: T) => Uint8Array, read: (bytes: Uint8Array) => T) {
   return (name: string, value: NoInfer<T>, hex: string) => ({ name, value, hex, write: () => write(value), read });
 }
+const wholeCommand = format(protocol.encodeCommand, internal.decodeCommand);
 const command = (operation: protocol.Command['operation'], hex: string) =>
-  format(protocol.encodeCommand, internal.decodeCommand)(operation.kind, { keyspace: 1, operation }, hex);
+  wholeCommand(operation.kind, { keyspace: 1, operation }, hex);
 const answer = (value: protocol.CommandAnswer['answer'], hex: string) =>
   format(internal.encodeAnswer, protocol.decodeAnswer)(`answer to ${value.kind}`, { revision: 9, answer: value }, hex);
 const clusterMap = format(internal.encodeClusterMap, protocol.decodeClusterMap);
@@ -37,6 +38,7 @@ const clusterId = 'cd'.repeat(16);
 const map = { nodeId: 3, routing: EMPTY_ROUTING_TABLE, topology: EMPTY_TOPOLOGY, leaders: [{ group: 1, node: 2 }] };
 const vshards = Array.from({ length: VSHARD_COUNT }, () => 2);
 const head = { clusterId, time: 300, software: '0.3.0', replicationFactor: 3, groups: [1, 2], vshards };
+const pair = { key, value: key, createRevision: 2, modRevision: 3, version: 1, lease: 0 };
 const lease = { lease: 7, ttlMs: 5_000, remainingMs: 300, keyCount: 1 };
 
 /** `hex` abbreviates long runs of one byte: `[01*1024]`. */
@@ -54,6 +56,43 @@ const GOLDEN = [
   ),
   command({ kind: 'call', key: Uint8Array.of(7), body: Uint8Array.of(8) }, '030d0101070108'),
   command({ kind: 'query', key: Uint8Array.of(7), body: Uint8Array.of(8) }, '030e0101070108'),
+  command(
+    { kind: 'number', action: 'max', key, operand: Uint8Array.of(49), isBigInt: true, ttlMs: 9 },
+    '0310010509020207080131',
+  ),
+  command({ ...protocol.rangeOperation({ key, end: undefined }), withTtl: true }, '030f0100020708'),
+  command(
+    {
+      kind: 'txn',
+      compares: [{ key, end: undefined, target: 'value', relation: 'atMost', operand: key, isNumeric: true }],
+      success: [],
+      failure: [],
+    },
+    '030301010d060207080207080000',
+  ),
+  wholeCommand(
+    'guarded put with a time to live',
+    {
+      time: { term: 2, timeMs: 9 },
+      guard: { lease: 7, needsKey: true },
+      keyspace: 1,
+      operation: protocol.putOperation(key, key, { ttlMs: 5, keepTtl: true }),
+    },
+    '0340020941070101010c0500020708020708',
+  ),
+  wholeCommand(
+    'keyspaceCreate',
+    { keyspace: internal.namedKeyspace(2, 1), operation: { kind: 'keyspaceCreate' } },
+    '03118280c080808004',
+  ),
+  command({ kind: 'keyspaceDrop' }, '031201'),
+  answer({ kind: 'number', value: Uint8Array.of(49), isBigInt: true }, '1009013101'),
+  answer(
+    { kind: 'range', more: false, count: 2, kvs: [{ ...pair, ttlMs: 0 }, pair] },
+    '0f0900020202070802070802030100020708020708020301000100',
+  ),
+  answer({ kind: 'keyspaceCreate', created: true }, '110901'),
+  answer({ kind: 'keyspaceDrop', deleted: 2, more: true }, '12090201'),
   answer({ kind: 'call', result: Uint8Array.of(8) }, '0d090108'),
   answer({ kind: 'query', result: Uint8Array.of(8) }, '0e090108'),
   answer({ kind: 'compact' }, '0409'),

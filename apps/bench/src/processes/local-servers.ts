@@ -50,3 +50,8 @@ export function cpuMeter(servers: readonly Server[]): () => Promise<number> {
     return seconds.reduce((sum, each) => sum + each);
   };
 }
+
+/** The heap of each server, in bytes. */
+export function heapsOf(servers: readonly Server[]): Promise<number[]> {
+  return Promise.all(servers.map((server) => new Remote<Probe>(server.process).call('heapBytes')));
+}

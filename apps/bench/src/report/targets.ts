@@ -12,6 +12,7 @@ export function targetsOf(figures: Figures): Table {
     ),
     target('p99 of puts, × etcd', p99, '≤', 1),
     target('server CPU per put, × etcd', column('puts', 'CPU ratio', { operation: 'put' }), '≤', 0.6),
+    target('adds to one key, × puts', column('adds', 'ratio'), '≥', 0.8),
     target('lock-unlock pairs per second, × etcd', column('locks', 'ratio'), '≥', 2),
     target('commands with 100,000 instances, × puts', column('machines', 'ratio', { instances: 100_000 }), '≥', 0.5),
     target('core with an array per entry, × etcd/raft', column('core', 'own ratio'), '≥', 1),

@@ -21,8 +21,8 @@ const GRACE_MS = 1_000;
 /** Bounds of the interval between checkpoints while any lease has a deadline, in ms. */
 const CHECKPOINT_MS_MIN = 500;
 const CHECKPOINT_MS_MAX = 60_000;
-/** The most keys that expire in one round of checkpoints. At 50 rounds a second, that outruns a group's writes. */
-const ROUND_KEYS_MAX = 8 * CHECKPOINT_KEYS_MAX;
+/** The most keys that expire in one round of checkpoints. That outruns a group's writes, in short pauses. */
+const ROUND_KEYS_MAX = 4 * CHECKPOINT_KEYS_MAX;
 
 /** The lease commands that the leader proposes on its own. */
 export type LeaseUpkeep = LeaseCheckpointOperation | LeaseExpireOperation;

@@ -3,6 +3,7 @@ import type { PinnedSnapshot } from '@flotilla/cluster';
 import { VSHARD_COUNT, vshardOfKey } from '@flotilla/routing';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { needsTime } from '../expiry/key-expiry.js';
 import { type Command, encodeCommand, putOperation } from '../protocol.js';
 import { deleteRangeOperation } from '../internal-protocol.js';
 import { KvStateMachine } from '../state-machine/kv-state-machine.js';
@@ -18,7 +19,8 @@ const HALF = { child: 2, vshards: Array.from({ length: VSHARD_COUNT / 2 }, (_, a
 
 function apply(machine: KvStateMachine, operation: Command['operation']) {
   const splits = machine.store.splits.splits.length;
-  return machine.apply([{ index: 1, term: 1, data: encodeCommand({ keyspace: 0, operation, splits }) }])[0]!;
+  const time = needsTime(operation) && { time: { term: 1, timeMs: 1 } };
+  return machine.apply([{ index: 1, term: 1, data: encodeCommand({ keyspace: 0, operation, splits, ...time }) }])[0]!;
 }
 
 async function chunksOf(state: PinnedSnapshot) {
@@ -35,7 +37,19 @@ async function restored(state: PinnedSnapshot) {
   return machine;
 }
 
-const KINDS = ['put', 'put', 'leased', 'delete', 'compact', 'grant', 'revoke', 'prepare', 'earlier split'];
+const KINDS = [
+  'put',
+  'put',
+  'leased',
+  'delete',
+  'compact',
+  'grant',
+  'revoke',
+  'expiring',
+  'checkpoint',
+  'prepare',
+  'earlier split',
+];
 const steps = fc.array(fc.tuple(fc.constantFrom(...KINDS), fc.constantFrom(...KEYS)), { maxLength: 60, size: 'max' });
 
 function play(machine: KvStateMachine, played: readonly (readonly [string, Uint8Array])[], prepares = false) {
@@ -47,6 +61,8 @@ function play(machine: KvStateMachine, played: readonly (readonly [string, Uint8
     if (kind === 'compact') apply(machine, { kind: 'compact', revision: Math.max(1, machine.store.revision - 3) });
     if (kind === 'grant') apply(machine, { kind: 'leaseGrant', lease, ttlMs: 5_000 });
     if (kind === 'revoke') apply(machine, { kind: 'leaseRevoke', lease });
+    if (kind === 'expiring') apply(machine, putOperation(key, key, { ttlMs: 1 + (at % 8) }));
+    if (kind === 'checkpoint') apply(machine, { kind: 'leaseCheckpoint', term: 1, timeMs: 1 + (at % 10), leases: [] });
     if (kind === 'prepare' && prepares) machine.prepareFork(SPLIT);
     if (kind === 'earlier split' && prepares && machine.store.splits.isEmpty) machine.fork(EARLIER_SPLIT).release();
   }

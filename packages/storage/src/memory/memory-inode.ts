@@ -1,6 +1,8 @@
 import { SECTOR_BYTES } from '../files.js';
+import { isZero } from '../segmented-log/sectors.js';
 
 const EMPTY = new Uint8Array(0);
+const ZERO_SECTOR = new Uint8Array(SECTOR_BYTES);
 
 /** Earlier contents of a sector, oldest first. Any of them may remain after a crash. */
 interface DirtySector {
@@ -14,14 +16,27 @@ interface DirtySector {
  * with all its contents since it was last durable.
  */
 export class MemoryInode {
+  /** The start of the file, in whole sectors. The rest is zeros, as most of a log's segment is, and takes no memory. */
   #bytes: Uint8Array = EMPTY;
   #size = 0;
-  #dirty = new Map<number, DirtySector>();
+  readonly #listed = new Map<number, DirtySector>();
+  /** The last write, if it added new sectors. Most become durable at once, so they are listed only on demand. */
+  #appended: { readonly position: number; readonly length: number } | undefined;
   /** Sizes since the last durable one, oldest first; empty if the current size is durable. */
   #sizes: number[] = [];
 
   get size(): number {
     return this.#size;
+  }
+
+  get #dirty(): Map<number, DirtySector> {
+    if (this.#appended === undefined) return this.#listed;
+    const { position, length } = this.#appended;
+    this.#appended = undefined;
+    for (let at = position; at < position + length; at += SECTOR_BYTES) {
+      this.#listed.set(at / SECTOR_BYTES, { versions: [ZERO_SECTOR], lost: false });
+    }
+    return this.#listed;
   }
 
   /** Whether a power cut now could leave anything but the current content. */
@@ -31,13 +46,17 @@ export class MemoryInode {
 
   /** A copy of the current bytes, all or those in [start, end). */
   content(start: number = 0, end: number = this.#size): Uint8Array {
-    return this.#bytes.slice(start, Math.min(end, this.#size));
+    const copy = new Uint8Array(Math.max(0, Math.min(end, this.#size) - start));
+    copy.set(this.#bytes.subarray(start, start + copy.length));
+    return copy;
   }
 
   read(position: number, target: Uint8Array): number {
     const end = Math.min(this.#size, position + target.length);
     if (end <= position) return 0;
-    target.set(this.#bytes.subarray(position, end));
+    const held = this.#bytes.subarray(position, end);
+    target.set(held);
+    target.fill(0, held.length, end - position);
     return end - position;
   }
 
@@ -45,10 +64,20 @@ export class MemoryInode {
   write(position: number, bytes: Uint8Array): void {
     if (bytes.length === 0) return;
     const end = position + bytes.length;
-    this.#reserve(end);
+    const addsSectors = position >= this.#size && position % SECTOR_BYTES === 0;
+    if (addsSectors && this.#appended === undefined) this.#appended = { position, length: bytes.length };
+    else this.#markDirty(position, end);
+    this.#put(position, bytes);
+    if (end > this.#size) {
+      this.#sizes.push(this.#size);
+      this.#size = end;
+    }
+  }
+
+  #markDirty(position: number, end: number): void {
     for (let sector = Math.floor(position / SECTOR_BYTES); sector * SECTOR_BYTES < end; sector++) {
       const at = sector * SECTOR_BYTES;
-      const before = this.#bytes.slice(at, at + SECTOR_BYTES);
+      const before = at < this.#bytes.length ? this.#bytes.slice(at, at + SECTOR_BYTES) : ZERO_SECTOR;
       const dirty = this.#dirty.get(sector);
       if (dirty === undefined) this.#dirty.set(sector, { versions: [before], lost: false });
       else {
@@ -56,19 +85,18 @@ export class MemoryInode {
         dirty.lost = false;
       }
     }
-    this.#bytes.set(bytes, position);
-    if (end > this.#size) {
-      this.#sizes.push(this.#size);
-      this.#size = end;
-    }
   }
 
   /** Makes a range durable with its current content, and the file size needed to read it. */
   settleRange(position: number, length: number): void {
+    if (this.#sizes.length > 0) this.#sizes = [];
+    if (this.#appended?.position === position && this.#appended.length === length) {
+      this.#appended = undefined;
+      return;
+    }
     for (let sector = Math.floor(position / SECTOR_BYTES); sector * SECTOR_BYTES < position + length; sector++) {
       this.#dirty.delete(sector);
     }
-    if (this.#sizes.length > 0) this.#sizes = [];
   }
 
   /** Makes everything durable, except sectors lost by a failed sync. */
@@ -104,7 +132,7 @@ export class MemoryInode {
     for (const [sector, dirty] of this.#dirty) {
       const chosen = choose(sector, dirty.versions.length + 1);
       const version = typeof chosen === 'number' ? dirty.versions[chosen] : chosen.subarray(0, SECTOR_BYTES);
-      if (version !== undefined) left.#bytes.set(version, sector * SECTOR_BYTES);
+      if (version !== undefined) left.#put(sector * SECTOR_BYTES, version);
     }
     left.#size = this.#size;
     const chosen = this.#sizes.length > 0 ? choose('size', this.#sizes.length + 1) : undefined;
@@ -127,10 +155,17 @@ export class MemoryInode {
 
   /** Changes bytes in both layers, to simulate bit rot or a misdirected write. */
   tamper(position: number, bytes: Uint8Array): void {
-    this.#reserve(position + bytes.length);
-    this.#bytes.set(bytes, position);
+    this.#put(position, bytes);
     this.#size = Math.max(this.#size, position + bytes.length);
     this.settleRange(position, bytes.length);
+  }
+
+  #put(position: number, bytes: Uint8Array): void {
+    const held = Math.max(0, this.#bytes.length - position);
+    const needed = held < bytes.length && isZero(bytes, held) ? bytes.subarray(0, held) : bytes;
+    if (needed.length === 0) return;
+    this.#reserve(position + needed.length);
+    this.#bytes.set(needed, position);
   }
 
   /** Reserves space for `end` bytes in whole sectors. */

@@ -10,7 +10,7 @@ import {
   unexpectedResponse,
   unreachable,
 } from '@flotilla/errors/internal';
-import { GROUP_WIDE_VSHARD } from '@flotilla/kv/internal/protocol';
+import { GROUP_WIDE_VSHARD, LEVEL_3_COMMAND_VERSION } from '@flotilla/kv/internal/protocol';
 
 /** The deadline passed. `cause` is the error of the previous attempt. */
 export function callTimedOut(operation: string, ms: number, outcome: Outcome, cause?: FlotillaError): FlotillaError {
@@ -65,6 +65,8 @@ export function notUpgraded(
   node: number,
   cause: FlotillaError<'IncompatibleVersion'>,
 ): FlotillaError {
+  // A node of this release names the one that holds the level back.
+  if (cause.details.ours === String(LEVEL_3_COMMAND_VERSION)) return cause;
   const message =
     `this ${operation} needs cluster level 3, as expiry, numbers, named keyspaces and writes under a lock do, ` +
     `and node ${node} runs an older release. Upgrade all nodes; nothing was done`;

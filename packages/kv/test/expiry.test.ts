@@ -37,8 +37,10 @@ test('a key outlives a restart of all nodes with the time that it had left', asy
   expect(lifeMs).toBeLessThan(3_000);
 });
 
-test('below cluster level 3 a time to live is refused, and the error names the level', async () => {
+test('below cluster level 3 a time to live is refused, and the error names a node that holds it back', async () => {
   const group = await LeaseWorld.start(4, 2);
-  await expect(group.write(putOperation(KEY, KEY, { ttlMs: TTL_MS }))).rejects.toThrow('need cluster level 3');
+  await expect(group.write(putOperation(KEY, KEY, { ttlMs: TTL_MS }))).rejects.toThrow(
+    /IncompatibleVersion.*level 3, and node \d stays at level 2/,
+  );
   expect(await group.isThere()).toBe(false);
 });

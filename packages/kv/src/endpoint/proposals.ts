@@ -83,7 +83,7 @@ export class Proposals implements ProposalSink {
     if (commandVersion(envelope.command) === LEVEL_3_COMMAND_VERSION && command.operation.kind !== 'call') {
       if (isLeadersOwn(command))
         throw invalidArgument('operation', 'only the leader writes checkpoints and exact grants');
-      if (!this.#node.mayUse(3)) throw belowLevel3();
+      if (!this.#node.mayUse(3)) throw belowLevel3(this.#node);
     }
     const vshard = vshardOfCommand(command);
     checkOwner(this.#node, group, command.keyspace, vshard);

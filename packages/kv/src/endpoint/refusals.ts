@@ -1,5 +1,6 @@
+import { peersOf } from '@flotilla/cluster/internal';
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
+import { incompatibleVersion, notReady } from '@flotilla/errors/internal';
 import { groupOfVshard } from '@flotilla/routing';
 import { invalidArgument } from '../protocol/command-check.js';
 import { BELOW_LEVEL_3 } from '../protocol/command-version.js';
@@ -55,9 +56,15 @@ export function withCause(node: FullNode, error: FlotillaError): FlotillaError {
   return quorumLost(node, error.details.group) ?? error;
 }
 
-/** A new cluster reaches the level within moments, so clients must retry. */
-export function belowLevel3(): FlotillaError<'NotReady'> {
-  const message = `${BELOW_LEVEL_3}, which a cluster reaches once all its nodes run this release: see flotilla status`;
+/** Clients retry NotReady, since a new cluster reaches the level within moments. With an older member, waiting is futile. */
+export function belowLevel3(node: FullNode): FlotillaError {
+  for (const { id, state } of node.topology().nodes.values()) {
+    const level = peersOf(node)?.understoodLevelOf(id) ?? 3;
+    if (level >= 3 || state === 'decommissioned') continue;
+    const message = `${BELOW_LEVEL_3}, and node ${id} stays at level ${level}. Upgrade all nodes, without maxClusterLevel; nothing was done`;
+    return incompatibleVersion('3', String(level), message);
+  }
+  const message = `${BELOW_LEVEL_3}, which a cluster reaches soon after all its nodes run this release: see flotilla status`;
   return notReady(BELOW_LEVEL_3, { message });
 }
 

@@ -35,5 +35,6 @@ export function retriesIn(lifecycle: NodeLifecycle): Retries {
 export function raiseLevelNow(node: object, level: number): void {
   const member = LIFECYCLES.get(node)?.member;
   if (member?.control.metadata.acting !== true) return;
+  // The next call tries again.
   raiseLevelWithout({ metadata: member.control.metadata, peers: member.peers }, 0, level).catch(() => undefined);
 }

@@ -41,7 +41,7 @@ export interface KeyValueClient extends AsyncDisposable {
   scan(selector: KeySelector, options?: ScanOptions): AsyncIterable<KeyValuePair>;
   /** Begins a transaction. */
   txn(): TxnBuilder;
-  /** Runs a transaction. Rejects with TxnSpansVShards if its keys are in different vShards. */
+  /** Runs a transaction. Rejects with TxnSpansVShards if its keys are in different vShards of keyspace 0. */
   txn(spec: TxnSpec, options?: WriteOptions): Promise<TxnResult>;
   /** Drops history. Older revisions can no longer be read or watched. */
   compact(target: CompactTarget, options?: CallOptions): Promise<readonly WriteResult[]>;

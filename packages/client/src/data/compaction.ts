@@ -32,7 +32,7 @@ function compactions(target: CompactTarget): readonly { readonly group: number; 
   if ('group' in target) return [target];
   const group = groupOfKeyspace(target.keyspace);
   if (group === undefined) {
-    throw badArgument('keyspace', 'be a pinned one: the keys of keyspace 0 are in many groups; give a cursor', 0);
+    throw badArgument('keyspace', 'not be 0: the keys of keyspace 0 are in many groups; give a cursor', 0);
   }
   return [{ group, revision: target.revision }];
 }

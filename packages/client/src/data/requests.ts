@@ -14,7 +14,10 @@ export interface CallOptions {
 
 /** Options for every call on keys. */
 export interface KeyCallOptions extends CallOptions {
-  /** 0 (default): spread over all groups by key. Any other is pinned to one group, named by its lowest 20 bits. */
+  /**
+   * 0 (default): spread over all groups by key. Any other number lives in the group that its lowest 20 bits name.
+   * `client.keyspace(name)` chooses the group for you.
+   */
   readonly keyspace?: number;
 }
 
@@ -95,7 +98,7 @@ export interface RangeOptions extends RangeReadOptions {
   readonly sortOrder?: SortOrder;
   /** Returns only the count. */
   readonly countOnly?: boolean;
-  /** Reads at this revision. The range must be within one hash tag or a pinned keyspace. */
+  /** Reads at this revision. The range must be within one hash tag, or a keyspace other than 0. */
   readonly revision?: number;
   /** Continues after the page that returned this cursor, at the same revisions. */
   readonly cursor?: string;
@@ -117,7 +120,7 @@ export interface ScanOptions extends RangeReadOptions {
 }
 
 /**
- * The target of `compact`: the history of one group, of a pinned keyspace's group, or of all groups up to a cursor's
+ * The target of `compact`: the history of one group, of a numbered keyspace's group, or of all groups up to a cursor's
  * revisions.
  */
 export type CompactTarget =
@@ -165,7 +168,7 @@ export type TxnOpSpec =
     }
   | { readonly kind: 'txn'; readonly txn: TxnSpec };
 
-/** Runs `success` if all conditions hold, and `failure` otherwise. Atomic, within one vShard or one pinned keyspace. */
+/** Runs `success` if all conditions hold, and `failure` otherwise. Atomic, within one named keyspace or one vShard. */
 export interface TxnSpec {
   readonly compares?: readonly CompareSpec[];
   readonly success?: readonly TxnOpSpec[];

@@ -7,7 +7,7 @@ export interface LeaseOptions extends KeyCallOptions {
   readonly ttlMs?: number;
   /**
    * A key that will be attached. In keyspace 0 it decides which other keys can be: those with the same hash tag, such
-   * as `{user:7}`. In a pinned keyspace any key can, and this may be left out.
+   * as `{user:7}`. In another keyspace any key can, and this may be left out.
    */
   readonly key?: BytesLike;
 }

@@ -4,7 +4,7 @@ import type { KeyValuePair } from '../data/key-value-pair.js';
 export interface WatchOptions {
   /** Aborts the watch. The iteration then throws `Aborted`. */
   readonly signal?: AbortSignal | undefined;
-  /** 0 (default): spread over all groups. Any other is pinned to one group. */
+  /** 0 (default): spread over all groups. Any other number lives in one group. */
   readonly keyspace?: number;
   /** The first revision to deliver. The keys must be in one group. Default: only future changes. */
   readonly startRevision?: number;

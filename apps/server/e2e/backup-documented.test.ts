@@ -32,6 +32,7 @@ describe('the commands of the docs, run verbatim', () => {
     await before.client.put('text', 'first');
     await before.client.put('text', 'second');
     await before.client.put('binary', binary, { keyspace: 3 });
+    await before.client.keyspace('orders').put('order/1', 'open');
     const written = await before.client.get('text');
 
     await using load = new CountingLoad(before.client, 'load', 4);
@@ -60,6 +61,8 @@ describe('the commands of the docs, run verbatim', () => {
     expect(await after.client.get('text')).toMatchObject({ modRevision, createRevision, version });
     expect((await after.client.get('text'))?.text()).toBe('second');
     expect((await after.client.get('binary', { keyspace: 3 }))?.value).toEqual(binary);
+    expect(await after.client.keyspaces.list()).toMatchObject([{ name: 'orders', keyCount: 1 }]);
+    expect((await after.client.keyspace('orders').get('order/1'))?.text()).toBe('open');
     const { revision: restoredRevision } = await after.client.put('text', 'third');
     expect(restoredRevision).toBeGreaterThan(modRevision ?? 0);
 

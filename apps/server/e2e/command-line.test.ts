@@ -40,6 +40,22 @@ describe('the command line', () => {
     }).ended;
   };
 
+  test('--keyspace takes a name; keyspace list shows it, and keyspace drop needs --yes', async () => {
+    expect(await flotilla('kv', 'txn', '--keyspace', 'orders', '--then', 'put a 1', '--then', 'put b 2')).toMatchObject(
+      { code: 0 },
+    );
+    expect(await flotilla('kv', 'scan', '--keyspace', 'orders', '--atomic')).toMatchObject({ stdout: 'a\t1\nb\t2\n' });
+    expect(await flotilla('keyspace', 'drop', 'orders')).toMatchObject({ code: 6 });
+    const listed = await flotilla('keyspace', 'list', '--json');
+    expect(JSON.parse(listed.stdout).keyspaces).toContainEqual({
+      name: 'orders',
+      group: expect.any(Number),
+      keyCount: 2,
+    });
+    expect(await flotilla('keyspace', 'drop', 'orders', '--yes')).toMatchObject({ code: 0 });
+    expect(await flotilla('keyspace', 'drop', 'orders', '--yes')).toMatchObject({ code: 3 });
+  });
+
   test('binary values survive a round trip from a file or a pipe to a file', async () => {
     const [from, to] = [join(folder.path, 'from'), join(folder.path, 'to')];
     await writeFile(from, ANY_BYTES);

@@ -93,6 +93,11 @@ describe('a named keyspace', () => {
         [Symbol.asyncIterator]()
         .next();
       expect(value.events[0].kv.keyText()).toBe('early');
+      await orders.compact({
+        selector: ALL,
+        cursor: (await orders.put('late', '').then(() => orders.range(ALL))).cursor as string,
+      });
+      await expect(orders.watch(ALL, { cursor: cursor as string }).started).rejects.toThrow('Compacted');
     }));
 
   test('is created once by racing clients, in the emptiest group; calls keep their order and their bytes', () =>
@@ -116,6 +121,17 @@ describe('a named keyspace', () => {
       expect(db.pending).toBe(before + 1);
       expect(await reading).toBeDefined();
     }));
+
+  test('is not taken for dropped by a replica that is behind its creation', () =>
+    withClients(async (db, _other, cluster) => {
+      const behind = cluster.all.find((node) => node !== cluster.leader(1));
+      for (const { name } of cluster.all.filter((node) => node !== behind)) {
+        cluster.network.setLatency(60_000, name, behind?.name ?? '');
+      }
+      const orders = db.keyspace('orders');
+      await orders.put('a', '1');
+      for (let read = 0; read < 6; read++) expect((await orders.get('a', { consistency: 'stale' }))?.text()).toBe('1');
+    }));
 });
 
 describe('dropping a keyspace', () => {
@@ -131,7 +147,8 @@ describe('dropping a keyspace', () => {
 
       expect([await other.keyspaces.drop('orders'), await other.keyspaces.drop('orders')]).toEqual([true, false]);
       await sleep(cluster, 500);
-      for (const { end } of loops) expect(end.error).toMatchObject({ code: 'KeyspaceDropped' });
+      for (const { end } of loops)
+        expect(String(end.error)).toContain('KeyspaceDropped: the keyspace "orders" was dropped');
       for (const { value } of losses) expect(value).toContain('its keyspace was dropped');
       await expect(registration.update('b')).rejects.toThrow('KeyspaceDropped');
       await expect(orders.put('late', '', { lock })).rejects.toThrow('LeaseExpired');

@@ -9,5 +9,5 @@ export function keyspaceName(text: string): string {
 
 /** The value of `--keyspace`. */
 export function keyspaceNameOrNumber(text: string): string | number {
-  return isKeyspaceNumber(text) ? wholeNumber(0, 2 ** 44 - 1)(text) : keyspaceName(text);
+  return text.trim() !== '' && isKeyspaceNumber(text) ? wholeNumber(0, 2 ** 44 - 1)(text) : keyspaceName(text);
 }

@@ -16,6 +16,9 @@ const RULES: Rules = {
 /** Reaches the keys and values of a transaction's operations. */
 const COPY_DEPTH = 3;
 
+/** Stands in for the keyspace while the arguments of a call are checked. */
+export const DRY_RUN: Entry = { id: DIRECTORY_KEYSPACE, revision: 0 };
+
 /** The options of any call, as far as they matter here. */
 type Options = GetOptions & Pick<PutOptions, 'lease' | 'lock'> & Pick<RangeOptions, 'cursor'>;
 
@@ -49,7 +52,7 @@ export class Binding {
       const isGuarded = lock !== undefined && WRITE_GUARDS.has(lock);
       if (isGuarded) lock.signal.throwIfAborted();
       try {
-        await send(dryRunOf(isGuarded ? unguarded : options), { id: DIRECTORY_KEYSPACE, revision: 0 });
+        await send(dryRunOf(isGuarded ? unguarded : options), DRY_RUN);
       } catch (error) {
         rethrowIfBad(error);
       }
@@ -66,6 +69,13 @@ export class Binding {
       throw new FlotillaError('CursorInvalid', { message: `${why}; start without a cursor`, details: { reason: why } });
     };
   }
+
+  /** The servers know a dropped keyspace only by its id. */
+  readonly rethrowWithName = (error: unknown): never => {
+    if (!isFlotillaError(error, 'KeyspaceDropped')) throw error;
+    const message = `the keyspace ${JSON.stringify(this.#name)} was dropped`;
+    throw new FlotillaError(error.code, { message, details: error.details, cause: error });
+  };
 
   /** Makes a call that must throw at once for a bad argument, with a signal that keeps it from being sent. */
   checkNow(options: Options | undefined, call: (options: Options) => unknown): void {
@@ -118,6 +128,8 @@ export class Binding {
     const [items, first] = begun;
     try {
       for (let step = first; step.done !== true; step = await items.next()) yield step.value;
+    } catch (error) {
+      this.rethrowWithName(error);
     } finally {
       await items.return?.();
     }
@@ -126,7 +138,7 @@ export class Binding {
 
 /** Every call checks its arguments first, and then sends nothing if its signal has aborted. */
 function dryRunOf(options: Options | undefined): Options {
-  return { ...options, keyspace: DIRECTORY_KEYSPACE, signal: AbortSignal.abort(DONE) };
+  return { ...options, keyspace: DRY_RUN.id, signal: AbortSignal.abort(DONE) };
 }
 
 /** Only the real id tells whether a cursor is valid. */

@@ -2,10 +2,19 @@ import { badArgument, record } from '@flotilla/errors/internal';
 import { cursorScope, DIRECTORY_KEYSPACE, encodeCursor } from '@flotilla/kv/internal/protocol';
 import type { ClientContext } from '../cluster-view/cluster-view.js';
 import type { Coordination } from '../coordination.js';
+import type { BytesLike } from '../data/arguments.js';
 import { jsonView } from '../data/json-view.js';
 import { type KeySelector, rangeOf } from '../data/key-selector.js';
-import type { DeleteOptions, RangeOptions, TxnSpec, WriteOptions } from '../data/requests.js';
-import type { DeleteResult, RangeResult, TxnResult } from '../data/results.js';
+import type {
+  CallOptions,
+  CompactTarget,
+  DeleteOptions,
+  KeyCallOptions,
+  RangeOptions,
+  TxnSpec,
+  WriteOptions,
+} from '../data/requests.js';
+import type { DeleteResult, RangeResult, TxnResult, WriteResult } from '../data/results.js';
 import { TxnBuilder } from '../data/txn-builder.js';
 import type { FlotillaClient } from '../flotilla-client.js';
 import { exportLines } from '../json-lines/export-lines.js';
@@ -13,12 +22,13 @@ import { importLines } from '../json-lines/import-lines.js';
 import type { LinesContext } from '../json-lines/lines-api.js';
 import { leaseLost } from '../lease/held-lease.js';
 import type { Leases } from '../lease/lease-api.js';
-import type { LockCallback, LockOptions } from '../lock/lock-api.js';
+import type { Lock, LockCallback, LockOptions } from '../lock/lock-api.js';
 import { lockWith } from '../lock/lock-queue.js';
 import { LivePairs } from '../presence/live-pairs.js';
 import type { ConnectedWatch, WatchOptions } from '../watch/watch-api.js';
-import type { Binding } from './binding.js';
+import { type Binding, DRY_RUN } from './binding.js';
 import { DeferredWatch } from './deferred-watch.js';
+import type { Entry } from './directory.js';
 import type { Keyspace } from './keyspace-api.js';
 
 export interface KeyspaceParts extends ClientContext {
@@ -34,10 +44,13 @@ const NOTHING_IF_MISSING = { ifMissing: (): undefined => undefined };
  * an `ifMissing`. The type checker asks for a line here when the client gets a new method.
  */
 export function boundKeyspace({ client, coordination, runtime, settings }: KeyspaceParts, binding: Binding): Keyspace {
+  const { long, outage } = coordination;
   const runTxn = binding.method('txn', (spec: TxnSpec, options?: WriteOptions) => client.txn(spec, options), 1);
   const txn = (spec?: TxnSpec, options?: WriteOptions): TxnBuilder | Promise<TxnResult> =>
     spec === undefined ? new TxnBuilder(runTxn) : runTxn(spec, options);
-  const takeLock = binding.method('waiting for the lock', client.lock.bind(client), 1, () => WAITS);
+  // Only taking a lock is repeated after a drop, not its callback.
+  const lock = (name: BytesLike, options: LockOptions): Promise<Lock> => client.lock(name, options);
+  const takeLock = binding.method('waiting for the lock', lock, 1, () => WAITS);
   const lines = (): LinesContext => ({ store: keyspace, runtime, limits: settings.limits, named: undefined });
   const keyspace: Keyspace = {
     admin: client.admin,
@@ -58,32 +71,16 @@ export function boundKeyspace({ client, coordination, runtime, settings }: Keysp
     scan: (selector, options) =>
       binding.iterate('scan', options, (bound) => client.scan(selector, bound), NOTHING_IF_MISSING),
     json: (schema) => jsonView(keyspace, schema),
-    exportLines: (selector = { prefix: '' }, options = {}) => exportLines(lines(), selector, options),
-    importLines: (source, options = {}) => importLines(lines(), source, options),
+    exportLines: (selector, options) => exportLines(lines(), selector ?? { prefix: '' }, options ?? {}),
+    importLines: (source, options) => importLines(lines(), source, options ?? {}),
     watch: (selector, options) => watch(client, binding, selector, options),
-    follow: (selector, options = {}) => {
+    follow: (selector, options) => {
       binding.checkNow(options, () => undefined);
-      return new LivePairs(
-        { long: coordination.long, outage: coordination.outage, client: keyspace },
-        selector,
-        options,
-      );
+      return new LivePairs({ long, outage, client: keyspace }, selector, options ?? {});
     },
-    compact: async (target, options) => {
-      const { keyspace: other, cursor } = record('target', target);
-      if (other !== undefined) throw badArgument('target', 'name a group or a cursor, on client.keyspace(name)', other);
-      if (cursor === undefined) return client.compact(target, options);
-      return binding.call(
-        'compact',
-        options,
-        ({ keyspace: _, ...call }, { id }) => client.compact({ ...target, keyspace: id }, call),
-        {
-          ifMissing: () => [],
-        },
-      );
-    },
-    lock: <T>(name: Parameters<typeof takeLock>[0], second?: LockOptions | LockCallback<T>, third?: LockCallback<T>) =>
-      lockWith((options) => (takeLock as FlotillaClient['lock'])(name, options), second, third),
+    compact: (target, options) => compact(client, binding, target, options),
+    lock: <T>(name: BytesLike, second?: LockOptions | LockCallback<T>, third?: LockCallback<T>) =>
+      lockWith((options) => takeLock(name, options), second, third),
     tryLock: binding.method('trying the lock', client.tryLock.bind(client), 1),
     elect: binding.method('waiting for the lock', client.elect.bind(client), 1, () => WAITS),
     observe: (name, options) =>
@@ -114,29 +111,40 @@ function boundLeases(leases: Leases, binding: Binding): Leases {
   };
 }
 
+async function compact(
+  client: FlotillaClient,
+  binding: Binding,
+  target: CompactTarget,
+  options: CallOptions | undefined,
+): Promise<readonly WriteResult[]> {
+  const { keyspace, cursor } = record('target', target);
+  if (keyspace !== undefined) throw badArgument('target', 'have no keyspace on client.keyspace(name)', keyspace);
+  if (cursor === undefined) return client.compact(target, options);
+  const send = ({ keyspace: id = 0, ...call }: KeyCallOptions): Promise<readonly WriteResult[]> =>
+    client.compact({ ...target, keyspace: id }, call);
+  return binding.call('compact', options, send, { ifMissing: () => [] });
+}
+
 function watch(
   client: FlotillaClient,
   binding: Binding,
   selector: KeySelector,
-  given: WatchOptions | undefined,
+  given: WatchOptions = {},
 ): ConnectedWatch {
-  const { signal, ...options } = given ?? {};
-  binding.checkNow(given as RangeOptions | undefined, (dry) => client.watch(selector, dry));
-  const { cursor, ...fromCreation } = options;
-  const own = cursor === cursorBeforeCreation(selector) ? { ...fromCreation, startRevision: 1 } : options;
-  return new DeferredWatch(signal, (opening, use) =>
-    binding.call(
-      'the watch',
-      { ...own, signal: opening },
-      async (bound, { id, revision }) => {
-        // History from before the creation has none of its events, and may be compacted.
-        const start =
-          (own.startRevision ?? 0) === 0 ? {} : { startRevision: Math.max(own.startRevision ?? 0, revision + 1) };
-        if (id !== DIRECTORY_KEYSPACE) await use(client.watch(selector, { ...bound, ...start, signal }));
-      },
-      WAITS,
-    ),
-  );
+  binding.checkNow(given as KeyCallOptions, (dry) => client.watch(selector, dry));
+  const { signal, cursor, ...rest } = given;
+  const isFromCreation = cursor === cursorBeforeCreation(selector);
+  const { startRevision = 0 } = isFromCreation ? { startRevision: 1 } : given;
+  const options = cursor === undefined || isFromCreation ? rest : { ...rest, cursor };
+  return new DeferredWatch(signal, binding.rethrowWithName, (opening, use) => {
+    const open = async (bound: KeyCallOptions, entry: Entry): Promise<void> => {
+      if (entry === DRY_RUN) return;
+      // History from before the creation has none of its events, and may be compacted.
+      const start = startRevision === 0 ? 0 : Math.max(startRevision, entry.revision + 1);
+      await use(client.watch(selector, { ...bound, startRevision: start, signal }));
+    };
+    return binding.call('the watch', { ...options, signal: opening }, open, WAITS);
+  });
 }
 
 /** The cursor of a range that found no keyspace. A watch from it gets all events since the creation. */

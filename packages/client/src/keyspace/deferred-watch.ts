@@ -6,6 +6,7 @@ import type { ConnectedWatch, WatchBatch, WatchedEvent } from '../watch/watch-ap
 export class DeferredWatch implements ConnectedWatch {
   readonly started: Promise<void>;
   readonly #opening: AbortController;
+  readonly #rethrow: (error: unknown) => never;
   #watch: ConnectedWatch | undefined;
   #wantsProgress = false;
   #isClosed = false;
@@ -13,8 +14,10 @@ export class DeferredWatch implements ConnectedWatch {
   /** @param open Resolves when a watch has started. Calls `use` with each one that it tries */
   constructor(
     signal: AbortSignal | undefined,
+    rethrow: (error: unknown) => never,
     open: (signal: AbortSignal, use: (watch: ConnectedWatch) => Promise<void>) => Promise<void>,
   ) {
+    this.#rethrow = rethrow;
     this.#opening = linkedAbort(signal);
     this.started = open(this.#opening.signal, async (watch) => {
       this.#watch = watch;
@@ -60,7 +63,7 @@ export class DeferredWatch implements ConnectedWatch {
           this.close();
           throw error;
         }
-        return (this.#watch as ConnectedWatch)[Symbol.asyncIterator]().next();
+        return (this.#watch as ConnectedWatch)[Symbol.asyncIterator]().next().catch(this.#rethrow);
       },
       return: () => this[Symbol.asyncDispose]().then(() => done),
     };

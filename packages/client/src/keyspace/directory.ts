@@ -1,5 +1,6 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { toFlotillaError } from '@flotilla/errors/internal';
+import { type Consistency, rangeOperation } from '@flotilla/kv/protocol';
 import {
   DIRECTORY_KEYSPACE,
   groupOfKeyspace,
@@ -10,8 +11,9 @@ import {
 import type { KeyValueClient } from '../client-api.js';
 import { withOutcome } from '../client-errors.js';
 import type { ClientContext } from '../cluster-view/cluster-view.js';
-import { groupAnswer, type GroupAnswer } from '../data/answers.js';
+import { groupAnswer, type GroupAnswer, readGet } from '../data/answers.js';
 import { type Caller, groupWide } from '../data/call.js';
+import { rangeOf } from '../data/key-selector.js';
 import type { CallOptions } from '../data/requests.js';
 import { compare, missing, op } from '../data/txn-builder.js';
 import type { KeyspaceInfo } from './keyspace-api.js';
@@ -51,15 +53,16 @@ export class Directory {
   }
 
   /** The entry as any replica has it. Needs no quorum. */
-  async peek(name: string): Promise<Entry | undefined> {
-    return (await this.#client.get(NAMES + name, { ...IN_DIRECTORY, consistency: 'stale' }))?.json<Entry>();
+  peek(name: string): Promise<Entry | undefined> {
+    return this.#read(name, {}, 'stale');
   }
 
   /** The entry of a keyspace that is usable; undefined if there is none. */
   async find(name: string): Promise<Entry | undefined> {
     const entry = await this.#read(name, {});
     if (entry === undefined) return undefined;
-    const probe = this.#client.get(NAMES, { keyspace: entry.id });
+    // Any key shows whether the id is usable.
+    const probe = this.#client.get(name, { keyspace: entry.id });
     return (await this.#unlessDropped(name, entry, {}, probe)) === DROPPED ? this.find(name) : entry;
   }
 
@@ -71,8 +74,10 @@ export class Directory {
     }
   }
 
-  async #read(name: string, call: CallOptions): Promise<Entry | undefined> {
-    return (await this.#client.get(NAMES + name, { ...call, ...IN_DIRECTORY }))?.json<Entry>();
+  async #read(name: string, call: CallOptions, consistency: Consistency = 'linearizable'): Promise<Entry | undefined> {
+    const command = { ...IN_DIRECTORY, operation: rangeOperation(rangeOf(NAMES + name)) };
+    const to = groupWide(groupOf(DIRECTORY_KEYSPACE));
+    return (await this.#caller.send(consistency, 'lookup of a keyspace', command, to, call, readGet))?.json<Entry>();
   }
 
   /** Undefined if another client was first. */

@@ -7,6 +7,9 @@ import type { Coordination } from '../coordination.js';
 import type { GetOptions } from '../data/requests.js';
 import type { Directory, Entry } from './directory.js';
 
+/** Ids that a client remembers. It does not learn of the drop of a keyspace that it no longer uses. */
+const ENTRIES_MAX = 100_000;
+
 /** A call on a keyspace whose id may not be known yet. */
 export interface NamedCall<T> {
   /** Names the call in messages. */
@@ -53,6 +56,12 @@ export class NamedCalls {
     if (clusterId !== this.#clusterId) this.#entries.clear();
     this.#clusterId = clusterId;
     return this.#entries.get(name);
+  }
+
+  #remember(name: string, entry: Entry): void {
+    const [oldest] = this.#entries.keys();
+    if (oldest !== undefined && this.#entries.size >= ENTRIES_MAX) this.#entries.delete(oldest);
+    this.#entries.set(name, entry);
   }
 
   /** Makes a call. If the keyspace turns out to be dropped, repeats it on what the name stands for now. */
@@ -128,7 +137,7 @@ export class NamedCalls {
           round = round.filter((waiter) => queue.has(waiter));
           return this.#lookUp(name, round);
         });
-        if (entry !== undefined) this.#entries.set(name, entry);
+        if (entry !== undefined) this.#remember(name, entry);
         for (const waiter of entry === undefined ? round : queue) waiter.begin(entry);
       } catch (error) {
         // A full group refuses to create the keyspace, but reads can go on.

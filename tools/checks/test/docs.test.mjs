@@ -69,6 +69,17 @@ describe('examples', () => {
   }
 });
 
+test.for([
+  ['signIn', 7],
+  ['isAllowed', 3],
+  ['transfer', 11],
+  ['enqueue', 12],
+])('the recipe with %s takes at most %i lines', ([name, linesMax]) => {
+  const { code } = examples.find((example) => example.page === 'docs/recipes.md' && example.code.includes(name));
+  const [, application] = /^const db = .*\n([^]+)^\/\/ Try it\./m.exec(code);
+  expect(application.split('\n').filter((line) => line !== '').length).toBeLessThanOrEqual(linesMax);
+});
+
 function brokenLinks(page) {
   const text = read(page).replaceAll(/```[\s\S]*?```/g, '');
   const targets = [...text.matchAll(/\]\(([^)\s]+)\)|<img src="([^"]+)"/g)].map(([, link, image]) => link ?? image);

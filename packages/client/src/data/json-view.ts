@@ -4,8 +4,8 @@ import { type BytesLike, bytesOf, losslessText } from './arguments.js';
 import { accepted, checkSchema, decodeJson, encodeJson } from './json-values.js';
 import type { KeySelector } from './key-selector.js';
 import type { KeyValuePair } from './key-value-pair.js';
-import type { GetOptions, PutOptions, ScanOptions } from './requests.js';
-import type { PutResult } from './results.js';
+import type { DeleteOptions, GetOptions, PutOptions, ScanOptions } from './requests.js';
+import type { DeleteResult, PutResult } from './results.js';
 import type { StandardSchema } from './standard-schema.js';
 import type { Change, UpdateOptions } from './update.js';
 
@@ -23,6 +23,7 @@ export interface JsonEntry<T> {
  */
 export interface JsonView<T, Input = T> {
   put(key: BytesLike, value: Input, options?: Omit<PutOptions, 'ignoreValue'>): Promise<PutResult>;
+  delete(selector: KeySelector, options?: DeleteOptions): Promise<DeleteResult>;
   /** Resolves to undefined if the key does not exist. */
   get(key: BytesLike, options?: Omit<GetOptions, 'keysOnly'>): Promise<T | undefined>;
   /** Like the client's `update`, with values instead of pairs. Resolves to the value that is stored. */
@@ -32,7 +33,7 @@ export interface JsonView<T, Input = T> {
 }
 
 /** The calls on bytes that a view is built on. */
-interface Store extends Pick<KeyValueClient, 'put' | 'get' | 'scan'> {
+interface Store extends Pick<KeyValueClient, 'put' | 'delete' | 'get' | 'scan'> {
   update(key: BytesLike, change: Change, options?: UpdateOptions): Promise<KeyValuePair | undefined>;
 }
 
@@ -50,6 +51,7 @@ export function jsonView<T, Input>(store: Store, schema: StandardSchema<Input, T
   };
   return {
     put: async (key, value, options) => store.put(key, await encode(key, value), options),
+    delete: (selector, options) => store.delete(selector, options),
     async get(key, options) {
       const pair = await store.get(key, withValues(options));
       return pair && read(pair);

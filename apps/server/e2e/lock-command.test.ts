@@ -120,6 +120,17 @@ describe.skipIf(process.platform !== 'linux').each(runtimesInUse)('flotilla lock
     expect(stdout).toBe('2\n2\n137\n2\n');
   });
 
+  test('kv --lock writes only while the lock is held, and leaves no keys', async () => {
+    const desk = await Desk.open(runtime);
+    const { stdout } = await desk.run(`
+      flotilla lock $L -c 'flotilla kv add $L 5 --lock; printf %s "$FLOTILLA_LOCK" >held'
+      FLOTILLA_LOCK=$(cat held) flotilla kv put $L 6 --lock; echo $?
+      flotilla kv del $L --lock; echo $?
+      flotilla kv get $L
+      flotilla kv del --prefix "{lock/$L}"`);
+    expect(stdout).toBe('5\n3\n2\n5\ndeleted 0\n');
+  });
+
   test('background processes keep the lock until they end', async () => {
     const desk = await Desk.open(runtime);
     const holder = desk.start(`exec flotilla lock $L -c '(env -i setsid sh work &); exit 7'`);

@@ -6,3 +6,4 @@ export { bytesOf } from './data/arguments.js';
 export { type Caller, COMMAND_CALLERS, keyDestination } from './data/call.js';
 export { keyspaceNames, keyspaceOf } from './keyspace/client-keyspaces.js';
 export { checkKeyspaceName, isKeyspaceNumber } from './keyspace/keyspace-name.js';
+export { borrowLock, describeLock } from './lock/borrowed-lock.js';

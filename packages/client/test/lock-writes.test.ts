@@ -134,7 +134,7 @@ test('a holder keeps writing after a split, the end of a permit, and another rea
   await cluster.settle(run());
 });
 
-test('the next holder ends more permits than one read returns', async () => {
+test('the next holder ends more permits than one read returns, also those of a group that is gone', async () => {
   const cluster = await start(5);
   const client = await cluster.connect();
   for (const ids of [1_000, 2_000]) {
@@ -143,6 +143,22 @@ test('the next holder ends more permits than one read returns', async () => {
   }
   const { id } = await cluster.settle(client.leases.grant({ ...LONG, keyspace: 2 }));
   await cluster.settle(client.put(`{lock/job}+${id}`, 'w 2'));
+  await cluster.settle(client.put('{lock/job}+7', 'w 99'));
   await cluster.settle(client.lock('job', () => undefined));
   expect(await cluster.settle(leftovers(client))).toEqual([]);
+});
+
+test('a dropped keyspace ends the locks in it, but not those that guard its data', async () => {
+  const cluster = await start(6);
+  const client = await cluster.connect();
+  const orders = client.keyspace('orders');
+  const run = async (): Promise<void> => {
+    const [inside, outside] = [await orders.lock('job', LONG), await client.lock('job', LONG)];
+    await client.put('a', '', { lock: inside });
+    await orders.put('a', '', { lock: outside });
+    await client.keyspaces.drop('orders');
+    await expect(client.put('a', '', { lock: inside })).rejects.toMatchObject(REFUSED);
+    expect(await orders.add('a', 1, { lock: outside })).toBe(1);
+  };
+  await cluster.settle(run());
 });

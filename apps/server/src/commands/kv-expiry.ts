@@ -4,6 +4,7 @@ import { withKeyspace } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';
 import { unitOf } from '../config/units.js';
 import { printResult } from '../output/print.js';
+import { withWriter } from './kv-lock.js';
 import {
   bytesArgument,
   keyCommand,
@@ -49,7 +50,7 @@ export function kvExpireCommand(): Command {
     .argument('<duration>', `from now, such as 30s or 2h; or ${NEVER}`, parseTtl)
     .action(async (key: string, ttlMs: number, options: KvOptions) => {
       const name = bytesArgument(key, options);
-      if (!(await withKeyspace(options, (client) => client.expire(name, ttlMs)))) {
+      if (!(await withWriter(options, (client, underLock) => client.expire(name, ttlMs, underLock)))) {
         throw keyNotFound(name);
       }
       const isNever = ttlMs === Number.POSITIVE_INFINITY;

@@ -2,9 +2,9 @@ import { op } from '@flotilla/client';
 import { isFlotillaError } from '@flotilla/errors';
 import { invalidArgument } from '@flotilla/errors/internal';
 import type { Command } from 'commander';
-import { withKeyspace } from '../cli/connection.js';
 import { line } from '../output/print.js';
 import { ttlOf, type TtlOptions, withTtlOption } from './kv-expiry.js';
+import { withWriter } from './kv-lock.js';
 import { bytesArgument, keyCommand, type KvOptions } from './kv-options.js';
 
 /** A double keeps this many decimal digits. */
@@ -23,11 +23,11 @@ export function kvNumberCommand(action: keyof typeof DESCRIPTIONS): Command {
     .action(async (key: string, text: string, options: KvOptions & TtlOptions) => {
       const name = bytesArgument(key, options);
       parseOperand(text, false);
-      const { group, revision, results } = await withKeyspace(options, (client) =>
+      const { group, revision, results } = await withWriter(options, (client, underLock) =>
         withExactNumbers((asBigInt) => {
           // The stored text is exact, while the result of the operation is a double.
           const success = [op[action](name, parseOperand(text, asBigInt), ttlOf(options)), op.get(name)];
-          return client.txn({ success });
+          return client.txn({ success }, underLock);
         }),
       );
       const value = (results[1]?.kind === 'range' ? results[1].kvs[0]?.text() : undefined) ?? '';

@@ -1,10 +1,10 @@
 import type { TxnOpResult, TxnSpec } from '@flotilla/client';
 import { invalidArgument } from '@flotilla/errors/internal';
 import type { Command } from 'commander';
-import { withKeyspace } from '../cli/connection.js';
 import { pairJson, prevJson, textOf } from '../output/bytes-text.js';
 import { printResult } from '../output/print.js';
 import { withExactNumbers } from './kv-numbers.js';
+import { withWriter } from './kv-lock.js';
 import { keyCommand, type KvOptions } from './kv-options.js';
 import { CONDITIONS, OPERATIONS, parseCondition, parseOperation } from './kv-txn-words.js';
 
@@ -37,8 +37,8 @@ export function kvTxnCommand(): Command {
       if (spec.success.length + spec.failure.length === 0) {
         throw invalidArgument('then', 'a transaction needs at least one operation: --then or --else');
       }
-      const result = await withKeyspace(options, (client) =>
-        withExactNumbers((asBigInt) => client.txn(specOf(asBigInt))),
+      const result = await withWriter(options, (client, underLock) =>
+        withExactNumbers((asBigInt) => client.txn(specOf(asBigInt), underLock)),
       );
       const { group, revision, succeeded, results } = result;
       printResult(options, { succeeded, group, revision, results: results.map(resultJson) }, [

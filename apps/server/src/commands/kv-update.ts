@@ -4,13 +4,14 @@ import type { KeyValuePair } from '@flotilla/client';
 import { aborted, invalidArgument, limitExceeded } from '@flotilla/errors/internal';
 import { VALUE_BYTES_MAX } from '@flotilla/kv/protocol';
 import type { Command } from 'commander';
-import { interruption, withKeyspace } from '../cli/connection.js';
+import { interruption } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';
 import { cannotStart } from '../errors/cannot-start.js';
 import { ExitCode, WithExitCode } from '../errors/exit-code.js';
 import { pairJson } from '../output/bytes-text.js';
 import { json } from '../output/print.js';
 import { printValue } from './kv-get.js';
+import { withWriter } from './kv-lock.js';
 import { bytesArgument, keyCommand, keyNotFound, type KvOptions } from './kv-options.js';
 
 interface UpdateOptions extends KvOptions {
@@ -47,7 +48,9 @@ export function kvUpdateCommand(): Command {
         if (output.length === 0) throw commandFailed(command, 'printed nothing');
         return output.at(-1) === NEWLINE ? output.subarray(0, -1) : output;
       };
-      const pair = await withKeyspace(options, (client) => client.update(name, change, { attemptsMax, signal }));
+      const pair = await withWriter(options, (client, underLock) =>
+        client.update(name, change, { attemptsMax, signal, ...underLock }),
+      );
       if (pair === undefined) return;
       if (options.json === true) json(pairJson(pair));
       else printValue(pair.value, raw);

@@ -3,12 +3,13 @@ import { buffer } from 'node:stream/consumers';
 import { utf8Decode } from '@flotilla/bytes/internal';
 import { invalidArgument } from '@flotilla/errors/internal';
 import { type Command, Option } from 'commander';
-import { interruption, withKeyspace } from '../cli/connection.js';
+import { interruption } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';
 import { ConditionFailed } from '../errors/exit-code.js';
 import { pairJson, prevJson, textOf } from '../output/bytes-text.js';
 import { printResult } from '../output/print.js';
 import { ttlOf, type TtlOptions, withTtlOption } from './kv-expiry.js';
+import { withWriter } from './kv-lock.js';
 import {
   bytesArgument,
   keyCommand,
@@ -60,8 +61,8 @@ export function kvPutCommand(): Command {
         ...ttlOf(options),
         ...conditionOf(options),
       };
-      const { group, revision, prevKv, succeeded } = await withKeyspace(options, (client) =>
-        client.put(name, bytes, how),
+      const { group, revision, prevKv, succeeded } = await withWriter(options, (client, underLock) =>
+        client.put(name, bytes, { ...how, ...underLock }),
       );
       if (succeeded === false) throw conditionFailed(name, options, 'written');
       const before = prevKv === undefined ? [] : [`before: ${textOf(prevKv.value)}`];
@@ -118,9 +119,9 @@ export function kvDeleteCommand(): Command {
     .addOption(ifUnchangedOption().conflicts(['prefix', 'from']))
     .action(async (key: string | undefined, end: string | undefined, options: KvRangeOptions & ConditionOptions) => {
       const selector = selectorOf({ ...options, key, end });
-      const { deleted, prevKvs, succeeded } = await withKeyspace(options, async (client) => {
+      const { deleted, prevKvs, succeeded } = await withWriter(options, async (client, underLock) => {
         const { prevKv = false } = options;
-        return await client.delete(selector, { prevKv, signal: interruption(), ...conditionOf(options) });
+        return await client.delete(selector, { prevKv, signal: interruption(), ...conditionOf(options), ...underLock });
       });
       if (succeeded === false) throw conditionFailed(bytesArgument(key ?? '', options), options, 'deleted');
       const previous = prevKvs.map(pairJson);

@@ -8,6 +8,7 @@ import { kvExpireCommand, kvTtlCommand } from './kv-expiry.js';
 import { kvExportCommand } from './kv-export.js';
 import { kvGetCommand } from './kv-get.js';
 import { kvImportCommand } from './kv-import.js';
+import { withLockOption } from './kv-lock.js';
 import { kvNumberCommand } from './kv-numbers.js';
 import { type KvReadOptions, readCommand, scanSelectorOf } from './kv-options.js';
 import { kvTxnCommand } from './kv-txn.js';
@@ -18,17 +19,17 @@ import { kvDeleteCommand, kvPutCommand } from './kv-write.js';
 /** `flotilla kv`: keys and values. */
 export function kvCommand(): Command {
   return commandGroup('kv', 'keys and values', [
-    kvPutCommand(),
+    withLockOption(kvPutCommand()),
     kvGetCommand(),
-    kvDeleteCommand(),
+    withLockOption(kvDeleteCommand()),
     kvScanCommand(),
-    kvExpireCommand(),
+    withLockOption(kvExpireCommand()),
     kvTtlCommand(),
-    kvNumberCommand('add'),
-    kvNumberCommand('min'),
-    kvNumberCommand('max'),
-    kvUpdateCommand(),
-    kvTxnCommand(),
+    withLockOption(kvNumberCommand('add')),
+    withLockOption(kvNumberCommand('min')),
+    withLockOption(kvNumberCommand('max')),
+    withLockOption(kvUpdateCommand()),
+    withLockOption(kvTxnCommand()),
     kvWatchCommand(),
     kvExportCommand(),
     kvImportCommand(),

@@ -32,6 +32,7 @@ export function lockCommand(): Command {
 
 The exit code is the command's; 4 if the lock was busy or lost, or the cluster was unavailable.
 All processes of the command keep the lock, and are stopped before it can expire.
+In the command, flotilla kv put --lock writes only while the lock is held.
 The command finds its fencing token in FLOTILLA_LOCK_TOKEN. Without a command, the lock is held until interrupted.`,
     )
     .action(async (name: string, command: readonly string[], options: LockCommandOptions) => {

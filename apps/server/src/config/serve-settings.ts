@@ -90,6 +90,7 @@ export const SERVE_SETTINGS: readonly Setting[] = [
 export const OTHER_VARIABLES: readonly string[] = [
   'FLOTILLA_ENDPOINTS',
   'FLOTILLA_CONFIG',
+  'FLOTILLA_LOCK',
   'FLOTILLA_LOCK_TOKEN',
   'FLOTILLA_LOCK_MARKS',
   GIVEN_HEAP_VARIABLE,

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import type { Keyspace, Lock } from '@flotilla/client';
+import { describeLock } from '@flotilla/client/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { interruption, withKeyspace } from '../cli/connection.js';
 import { ExitCode, exitCodeOf, WithExitCode } from '../errors/exit-code.js';
@@ -46,7 +47,13 @@ async function holdWith(
     const end =
       command.length === 0
         ? await holdUntilInterrupted(lock, claim, options, interrupted)
-        : await runWhileHeld(command, lock, { ttlMs, waitsForBackground: options.close !== true, interrupted, notify });
+        : await runWhileHeld(command, lock, {
+            ttlMs,
+            waitsForBackground: options.close !== true,
+            interrupted,
+            notify,
+            variables: { FLOTILLA_LOCK: describeLock(lock) },
+          });
     if (end !== 'not started') return end === 'lost' ? options.lostExitCode : end;
   }
 }

@@ -20,6 +20,8 @@ export interface RunOptions {
   readonly waitsForBackground: boolean;
   /** Aborts if the user no longer wants the command to start. */
   readonly interrupted: AbortSignal;
+  /** Added to the command's environment. */
+  readonly variables?: Readonly<Record<string, string>>;
   /** Prints a remark for the user. */
   notify(text: string): void;
 }
@@ -54,7 +56,7 @@ export async function runWhileHeld(
   );
   // Before the start, so that the command never runs unguarded, and again with its process id.
   watchdog.arm();
-  const exited = exitOf(marked, processes, lock.token);
+  const exited = exitOf(marked, processes, { ...options.variables, FLOTILLA_LOCK_TOKEN: String(lock.token) });
   watchdog.arm();
   const { code, signal } = await exited;
   if (canScan && (options.waitsForBackground || stopping.aborted)) {
@@ -69,10 +71,10 @@ export async function runWhileHeld(
 async function exitOf(
   command: readonly string[],
   processes: CommandProcesses,
-  token: number,
+  variables: Readonly<Record<string, string>>,
 ): Promise<{ readonly code: number | null; readonly signal: NodeJS.Signals | null }> {
   try {
-    const child = processes.start(command, { FLOTILLA_LOCK_TOKEN: String(token) });
+    const child = processes.start(command, variables);
     const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals | null];
     return { code, signal };
   } catch (cause) {

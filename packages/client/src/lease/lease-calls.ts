@@ -86,7 +86,10 @@ export class LeaseCalls {
     try {
       await this.revoke(keyspace, lease, options);
     } catch (error) {
-      if (!isFlotillaError(error, 'LeaseExpired') && !isFlotillaError(error, 'KeyspaceDropped')) throw error;
+      // After a restore, the group of its keyspace may not exist.
+      const hasNoGroup = isFlotillaError(error, 'InvalidArgument') && error.details.argument === 'keyspace';
+      const isGone = isFlotillaError(error, 'LeaseExpired') || isFlotillaError(error, 'KeyspaceDropped');
+      if (!isGone && !hasNoGroup) throw error;
     }
   }
 

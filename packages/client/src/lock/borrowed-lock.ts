@@ -1,0 +1,36 @@
+import { badArgument, WHOLE } from '@flotilla/errors/internal';
+import { COORDINATIONS, type Coordination } from '../coordination.js';
+import { WRITE_GUARDS } from '../data/call.js';
+import type { Lock } from './lock-api.js';
+import { LockGuard } from './lock-guard.js';
+import { LockKeys } from './lock-keys.js';
+
+const DESCRIPTION = /^(lock|elect) ([rw]) (\d+) (\d+) (\d+) (\d+) (.+)$/s;
+
+/** Text with which another process can write under this lock. */
+export function describeLock(lock: Lock): string {
+  const { keys, shared, lease, token } = (WRITE_GUARDS.get(lock) as LockGuard).holder;
+  return [keys.kind, shared ? 'r' : 'w', lease.keyspace, lease.id, lease.ttlMs, token, keys.name].join(' ');
+}
+
+/**
+ * A stand-in for a lock that another process holds. It serves only as the option `lock` of this client's writes. Its
+ * permits end when the client closes.
+ *
+ * @param argument Names the text in messages
+ * @throws {FlotillaError} InvalidArgument
+ */
+export function borrowLock(client: object, text: string, argument: string): Lock {
+  const [, kind, mode, ...fields] = DESCRIPTION.exec(text) ?? [];
+  const name = fields.pop();
+  const numbers = fields.map(Number);
+  if (name === undefined || !numbers.every((number) => WHOLE.holds(number))) {
+    throw badArgument(argument, 'be as flotilla lock has set it', text);
+  }
+  const [keyspace = 0, id = 0, ttlMs = 0, token = 0] = numbers;
+  const keys = new LockKeys(kind === 'lock' ? 'lock' : 'elect', name);
+  const holder = { keys, shared: mode === 'r', lease: { keyspace, id, ttlMs }, token };
+  const guard = new LockGuard(COORDINATIONS.get(client) as Coordination, holder);
+  WRITE_GUARDS.set(guard, guard);
+  return guard as object as Lock;
+}

@@ -47,6 +47,8 @@ export {
   exists,
   FlotillaAdmin,
   FlotillaClient,
+  type JsonView,
+  type Keyspace,
   KeyValuePair,
   type Contender,
   type Leader,
@@ -57,6 +59,7 @@ export {
   missing,
   op,
   type Registration,
+  unchanged,
   type Watch,
   type WatchedEvent,
 } from '@flotilla/client';

@@ -34,7 +34,7 @@ export { replayArguments, storyText } from './story/story-text.js';
 export { Story, type StoryLine, type StoryPlace } from './story/story.js';
 export { connectKvClient, kvEntry } from './subjects/kv-access.js';
 export { stateMachineSubject, type StateMachineSubjectOptions } from './subjects/state-machine-subject.js';
-export type { Subject, Workload, WorkloadContext } from './subjects/subject.js';
+export type { ExpiryCounts, Subject, Workload, WorkloadContext } from './subjects/subject.js';
 export type { Application, ApplicationInstance, ApplicationLife } from './world/application.js';
 export { type PlannedStart, SimulatedCluster, type SimulatedClusterOptions } from './world/simulated-cluster.js';
 export { SimulatedDisk, type SimulatedDiskOptions } from './world/simulated-disk.js';

@@ -32,6 +32,15 @@ describe('a simulation', () => {
     expect(run?.operations).toBeGreaterThan(10);
   });
 
+  test('has keys that expire after changes of leader and splits, while clocks drift and jump', async () => {
+    const faults = ['transfer', 'split', 'clock-drift', 'clock-jump'];
+    const workload = { clients: 1, pauseMs: 2_000, expiringKeys: 4 };
+    const options = { nodes: 3, mode: 'safety', faults, faultsMs: 40_000, workload, config: { numGroups: 1 } } as const;
+    const { violations, expired } = await simulate({ seeds: { from: 1, to: 1 }, ...options });
+    expect(violations.map(({ violation }) => violation)).toEqual([]);
+    expect(Math.min(expired.afterLeaderChange, expired.afterSplit)).toBeGreaterThan(0);
+  });
+
   test('ends with a placement that respects zones and a machine with little memory', async () => {
     const layout = { zones: 'aaabc', small: { machine: 'n1', replicas: 1 } };
     const config = { numGroups: 5, replicationFactor: 3 };

@@ -1,4 +1,5 @@
 import type { SimulationResult } from './simulation.js';
+import type { ExpiryCounts } from './subjects/subject.js';
 
 /** The totals of many runs. */
 export interface SimulateResult {
@@ -11,6 +12,7 @@ export interface SimulateResult {
   readonly undecided: number;
   /** How often each kind of fault took effect. */
   readonly counts: ReadonlyMap<string, number>;
+  readonly expired: ExpiryCounts;
   /** Kinds of fault that were planned but never took effect. */
   readonly neverInjected: readonly string[];
   /** The failed runs, each minimised and with its story. */
@@ -25,6 +27,7 @@ export class SimulationTally {
   #undecided = 0;
   readonly #planned = new Set<string>();
   readonly #counts = new Map<string, number>();
+  readonly #expired = { keys: 0, afterLeaderChange: 0, afterSplit: 0 };
   readonly #violations: SimulationResult[] = [];
 
   add(run: SimulationResult): void {
@@ -34,6 +37,8 @@ export class SimulationTally {
     this.#undecided += run.undecided;
     for (const { kind } of run.plan.actions) this.#planned.add(kind);
     for (const [kind, count] of run.counts) this.#counts.set(kind, (this.#counts.get(kind) ?? 0) + count);
+    for (const name of ['keys', 'afterLeaderChange', 'afterSplit'] as const)
+      this.#expired[name] += run.expired?.[name] ?? 0;
     if (run.violation !== undefined) this.#violations.push(run);
   }
 
@@ -45,6 +50,7 @@ export class SimulationTally {
       operations: this.#operations,
       undecided: this.#undecided,
       counts: this.#counts,
+      expired: { ...this.#expired },
       neverInjected: [...this.#planned].filter((kind) => !this.#counts.has(kind)),
       violations: this.#violations,
     };

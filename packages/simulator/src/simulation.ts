@@ -14,7 +14,7 @@ import { delayOf, diskLatencyOf, type SimulationPlan } from './plan/simulation-p
 import type { Violation } from './run/run-checker.js';
 import { ExcusedTimeout, RunDriver, type RunDriverOptions, type Wait } from './run/run-driver.js';
 import type { StoryLine } from './story/story.js';
-import type { Subject } from './subjects/subject.js';
+import type { ExpiryCounts, Subject } from './subjects/subject.js';
 import type { SimulatedCluster } from './world/simulated-cluster.js';
 
 /** Options for `Simulation`. */
@@ -44,6 +44,8 @@ export interface SimulationResult {
   readonly undecided: number;
   /** How often each kind of fault took effect. */
   readonly counts: ReadonlyMap<string, number>;
+  /** Undefined if the run had no keys that expire. */
+  readonly expired?: ExpiryCounts | undefined;
   readonly story: readonly StoryLine[];
 }
 
@@ -119,6 +121,7 @@ export class Simulation {
       operations: workload.operations,
       undecided: workload.undecided,
       counts: this.#cluster.counts,
+      expired: workload.expired,
       story: story.lines,
     };
   }

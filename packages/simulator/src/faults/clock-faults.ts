@@ -32,6 +32,7 @@ export const CLOCK_FAULTS: readonly Fault[] = [
     when: isUp,
     inject: (fault, { runtime }) => {
       runtime?.jumpClock(fault.action.amount);
+      fault.cluster.fastestClock.jumped(fault.action.amount);
       fault.tookEffect();
     },
   }),

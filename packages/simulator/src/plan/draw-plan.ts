@@ -38,7 +38,8 @@ export function drawPlan(seed: number, faults: readonly Fault[], overrides: Plan
     ...overrides.config,
   };
   const named = overrides.faults;
-  const faultsMs = overrides.faultsMs ?? prng.fork('duration').pick([60_000, 120_000, 240_000, 360_000]);
+  const workload = drawWorkload(prng.fork('workload'));
+  const faultsMs = overrides.faultsMs ?? drawDuration(prng.fork('duration'), workload);
   const bursts = drawBursts(prng.fork('bursts'));
   const scope: FaultScope = {
     nodes: Array.from({ length: nodes }, (_, at) => `n${at + 1}`),
@@ -61,7 +62,7 @@ export function drawPlan(seed: number, faults: readonly Fault[], overrides: Plan
     latency: drawLatency(prng.fork('latency')),
     diskLatency: drawDiskLatency(prng.fork('disk')),
     driftPpmMax: prng.fork('drift').pick([0, 0, 100, 1_000, 20_000]),
-    workload: { ...drawWorkload(prng.fork('workload')), ...overrides.workload },
+    workload: { ...workload, ...overrides.workload },
     faultsMs,
     drawn: actions.length,
     actions,
@@ -71,6 +72,11 @@ export function drawPlan(seed: number, faults: readonly Fault[], overrides: Plan
 /** Keeps only the actions with these numbers. */
 export function onlyActions(plan: SimulationPlan, numbers: readonly number[]): SimulationPlan {
   return { ...plan, actions: plan.actions.filter(({ number }) => numbers.includes(number)) };
+}
+
+/** Keys that expire keep their groups busy with checkpoints, so such runs are shorter for the same processor time. */
+function drawDuration(prng: Prng, { expiringKeys }: WorkloadPlan): number {
+  return prng.pick([60_000, 120_000, 240_000, 360_000]) * (expiringKeys === 0 ? 1 : 0.75);
 }
 
 /** The machines of a new cluster start at different times, and may lose their disks before the cluster exists. */
@@ -154,6 +160,7 @@ function drawWorkload(prng: Prng): WorkloadPlan {
     pauseMs: Math.round((clients * 1_000) / drawRate(prng)),
     keys: prng.pick([1, 3, 10]),
     valueBytes: prng.pick([16, 16, 512]),
+    expiringKeys: prng.pick([0, 0, 2, 8]),
   };
 }
 

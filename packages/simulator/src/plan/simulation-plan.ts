@@ -26,6 +26,8 @@ export interface WorkloadPlan {
   readonly keys: number;
   /** Maximum size of a value, in bytes. */
   readonly valueBytes: number;
+  /** The number of further keys, which hold atomic numbers and expire (default 0). */
+  readonly expiringKeys?: number;
 }
 
 /** Parts of the configuration that plans decide. */

@@ -12,7 +12,7 @@ import { violated } from '../invariants/invariant.js';
 import type { Observation } from '../observation/observation.js';
 import { envelopeOf, FirstApplied, sessionCommandKey, splitOf } from '../observation/session-entry.js';
 import { operationOf } from '../workload/operation-mark.js';
-import { isSamePair, ReferenceStore } from './reference-store.js';
+import { type ExpiredKey, isSamePair, ReferenceStore } from './reference-store.js';
 
 /** A client's operation as it was applied from the log. */
 export interface AppliedOperation {
@@ -33,6 +33,8 @@ export interface AppliedOperation {
  * operation and the contents of every revision.
  */
 export class AppliedCommands {
+  /** Called for each key that a checkpoint deletes. */
+  onExpired: ((expired: ExpiredKey) => void) | undefined;
   readonly #now: () => number;
   readonly #stores = new Map<number, ReferenceStore>();
   readonly #firstApplied = new FirstApplied();
@@ -90,7 +92,7 @@ export class AppliedCommands {
   #execute(command: Command, applied: Applied): void {
     const { group, index, answer, revision } = applied;
     const store = this.store(group);
-    const expected = expectedAnswer(store, command.operation);
+    const expected = expectedAnswer(store, command, this.onExpired);
     if (expected === undefined) return;
     if (revision !== store.revision || !isSameAnswer(answer, expected)) {
       const got = `revision ${revision}, ${describe(answer)}`;
@@ -115,28 +117,36 @@ export class AppliedCommands {
 type Answer = CommandAnswer['answer'];
 
 /** The expected answer of a command. Undefined for commands that change no key and have no answer. */
-function expectedAnswer(store: ReferenceStore, operation: Command['operation']): Answer | undefined {
+function expectedAnswer(
+  store: ReferenceStore,
+  { operation, time }: Command,
+  onExpired: AppliedCommands['onExpired'],
+): Answer | undefined {
   switch (operation.kind) {
     case 'call':
     case 'query':
     case 'keyspaceCreate':
     case 'keyspaceDrop':
     case 'compact':
-    case 'leaseCheckpoint':
     case 'leaseKeepAlive':
     case 'leaseList':
       return undefined;
+    case 'leaseCheckpoint': {
+      const expired = store.expireKeys(operation);
+      for (const key of expired) onExpired?.(key);
+      return { kind: 'leaseExpire', deleted: expired.length };
+    }
     case 'leaseRevoke':
       return { kind: 'leaseRevoke', deleted: store.endLeases([operation.lease]) };
     case 'leaseExpire':
       return { kind: 'leaseExpire', deleted: store.endLeases(operation.leases.map(({ lease }) => lease)) };
     default:
-      return store.execute(operation);
+      return store.execute(operation, time);
   }
 }
 
 function isOperationAnswer(answer: Answer): answer is OperationAnswer {
-  return answer.kind === 'txn' || answer.kind === 'put' || answer.kind === 'range' || answer.kind === 'deleteRange';
+  return ['txn', 'put', 'number', 'range', 'deleteRange'].includes(answer.kind);
 }
 
 type Applied = Omit<AppliedOperation, 'answer'> & CommandAnswer;
@@ -185,7 +195,7 @@ function describe(answer: Answer): string {
   switch (answer.kind) {
     case 'leaseRevoke':
     case 'leaseExpire':
-      return `${answer.deleted} keys of leases deleted`;
+      return `${answer.deleted} keys ended`;
     case 'call':
     case 'query':
     case 'keyspaceCreate':

@@ -11,11 +11,12 @@ import { fixedKeys, type Keys } from '../workload/keys.js';
 import { checkLinearizable } from '../workload/linearizable.js';
 import { Watcher } from '../workload/watcher.js';
 import { kvApplication } from '../world/application.js';
+import { KvExpiryClients } from './kv-expiry-clients.js';
 import { KvIdleClient } from './kv-idle-client.js';
 import { KvLockClients, type LockClient } from './kv-lock-clients.js';
 import { KvOracle } from './kv-oracle.js';
 import { ReferenceWatchCheck } from './reference-watch-check.js';
-import type { Subject, Workload, WorkloadContext } from './subject.js';
+import type { ExpiryCounts, Subject, Workload, WorkloadContext } from './subject.js';
 
 /** The key-value store with sessions, and clients that use all of it. */
 export const kvSubject: Subject = {
@@ -47,6 +48,8 @@ const PROBE_TIMEOUT_MS = 60_000;
 const BURSTS = [1, 1, 4, 12];
 /** Number of keys that are tried to find one in each group. */
 const PROBE_KEYS_MAX = 1_000;
+/** Limit of the mean pause between operations on keys that expire, so that slow runs have enough (virtual ms). */
+const EXPIRY_PAUSE_MS_MAX = 700;
 /** Clients that take a lock in turn, in runs that have some. */
 const LOCK_CLIENTS = 3;
 /** Short, so that the lock clients retry during faults (virtual ms). */
@@ -63,6 +66,7 @@ class KvWorkload implements Workload {
   readonly #history = new ClientHistory();
   readonly #oracle: KvOracle;
   readonly #keys: Keys;
+  readonly #expiry: KvExpiryClients | undefined;
   readonly #stop = new AbortController();
   readonly #prng: Prng;
   readonly #burst: number;
@@ -81,10 +85,17 @@ class KvWorkload implements Workload {
     this.#oracle = new KvOracle(this.#history, context.cluster.observer);
     this.#keys = fixedKeys('key ', context.plan.keys);
     this.#burst = this.#prng.fork('pace').pick(BURSTS);
+    const { cluster, plan } = context;
+    const options = { cluster, keys: plan.expiringKeys ?? 0, history: this.#history, applied: this.#oracle.applied };
+    this.#expiry = options.keys === 0 ? undefined : new KvExpiryClients(options);
   }
 
   get operations(): number {
-    return this.#history.operations.length;
+    return this.#history.operations.length + (this.#expiry?.operations ?? 0);
+  }
+
+  get expired(): ExpiryCounts | undefined {
+    return this.#expiry?.counts;
   }
 
   observe(observation: Observation): void {
@@ -114,6 +125,14 @@ class KvWorkload implements Workload {
       ...(prng.chance(0.5) ? { endpoints: [prng.pick(cluster.endpoints)] } : {}),
     });
     const loops = prng.integer(1, 3);
+    const expiring = this.#expiry?.run(client, {
+      runtime,
+      prng: prng.fork('expiry'),
+      process: `client${number}`,
+      pauseMs: Math.min(plan.clients * EXPIRY_PAUSE_MS_MAX, (loops + 1) * plan.pauseMs),
+      signal: this.#stop.signal,
+    });
+    if (expiring !== undefined) this.#loops.push(expiring.catch(this.#report));
     for (let loop = 1; loop <= loops; loop++) {
       const clientLoop = new ClientLoop({
         client,
@@ -124,7 +143,7 @@ class KvWorkload implements Workload {
         keys: this.#keys,
         mix: MIX,
         // The plan's rate is per client, so its loops share it.
-        pauseMs: loops * plan.pauseMs,
+        pauseMs: (expiring === undefined ? loops : loops + 1) * plan.pauseMs,
         burst: this.#burst,
         valueBytes: plan.valueBytes,
         timeoutsMs: TIMEOUTS_MS,
@@ -236,13 +255,15 @@ class KvWorkload implements Workload {
 
   async check(): Promise<void> {
     this.#throwIfViolated();
+    const prober = this.#probeClient;
+    const undecidedNumbers = (prober && (await this.#expiry?.check(prober, { budget: BUDGET }))) ?? 0;
     await Promise.all([this.#idle?.finish(), ...this.#watchers.map((watcher) => watcher.finish())]);
     await Promise.all(this.#watching);
     this.#throwIfViolated();
     const history = this.#history.toHistory(this.#oracle.resolve);
     const { verdict, undecided, violation } = checkLinearizable(keyValue(), history, { budget: BUDGET });
     if (violation !== undefined) throw violation;
-    this.undecided = undecided.length;
+    this.undecided = undecided.length + undecidedNumbers;
     const { ok, definite, unknown } = this.#history.counts;
     this.#context.cluster.story.note(
       `clients: ${ok} answered, ${definite} refused, ${unknown} unknown; ` +

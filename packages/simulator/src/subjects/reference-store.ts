@@ -1,11 +1,13 @@
 import { compare, equals, utf8Encode } from '@flotilla/bytes';
 import { utf8Decode } from '@flotilla/bytes/internal';
 import type {
+  Command,
   Compare,
   KeyRange,
   KeyValue,
   Operation,
   OperationAnswer,
+  PutOperation,
   RangeOperation,
   TxnOperation,
 } from '@flotilla/kv/protocol';
@@ -18,8 +20,24 @@ export interface KeyVersion {
   readonly key: string;
   readonly revision: number;
   /** Undefined for a deletion. */
-  readonly pair: KeyValue | undefined;
+  readonly pair: Pair | undefined;
 }
+
+/** A pair as the model keeps it. */
+interface Pair extends KeyValue {
+  /** When it expires in its group's time, and where that was logged. */
+  readonly deadline: { readonly timeMs: number; readonly group: number; readonly term: number } | undefined;
+}
+
+/** A key that a checkpoint has deleted, and what has happened since it got its deadline. */
+export interface ExpiredKey {
+  readonly key: string;
+  readonly afterLeaderChange: boolean;
+  readonly afterSplit: boolean;
+}
+
+/** The group's time as a leader has logged it. */
+type LoggedTime = NonNullable<Command['time']>;
 
 /** A split moved a vShard to `child` at this revision. */
 export interface Departure {
@@ -28,7 +46,7 @@ export interface Departure {
 }
 
 /** The uncommitted changes of one command. Undefined stands for a deletion. */
-type Changes = Map<string, KeyValue | undefined>;
+type Changes = Map<string, Pair | undefined>;
 
 /**
  * A minimal model of one group's store, which lists every version of every key. It shares no code with the real store.
@@ -38,6 +56,10 @@ export class ReferenceStore {
   readonly #versions = new Map<string, KeyVersion[]>();
   readonly #events: KeyVersion[] = [];
   #revision = 1;
+  /** The time in the command that is being executed. */
+  #time: LoggedTime | undefined;
+  /** The live keys with a deadline. */
+  readonly #expiring = new Map<string, NonNullable<Pair['deadline']>>();
   /** Where each vShard went, and at which revision. Its versions up to then stay here too. */
   readonly #departures = new Map<number, Departure>();
 
@@ -74,7 +96,8 @@ export class ReferenceStore {
   }
 
   /** Executes an operation atomically, and returns the expected answer. */
-  execute(operation: Operation): OperationAnswer {
+  execute(operation: Operation, time?: LoggedTime): OperationAnswer {
+    this.#time = time;
     const changes: Changes = new Map();
     const answer = this.#operation(operation, changes);
     if (changes.size > 0) this.#commit(changes);
@@ -93,8 +116,20 @@ export class ReferenceStore {
     return changes.size;
   }
 
+  /** Deletes the keys that are due at a checkpoint atomically, and returns them. */
+  expireKeys({ term, timeMs }: LoggedTime): ExpiredKey[] {
+    const expired: ExpiredKey[] = [];
+    for (const [key, deadline] of this.#expiring) {
+      if (deadline.timeMs > timeMs || this.departureOf(key) !== undefined) continue;
+      const afterSplit = deadline.group !== this.group;
+      expired.push({ key, afterSplit, afterLeaderChange: !afterSplit && deadline.term !== term });
+    }
+    if (expired.length > 0) this.#commit(new Map(expired.map(({ key }) => [key, undefined])));
+    return expired;
+  }
+
   /** The pair at a revision, or undefined if the key did not exist. */
-  at(key: string, revision: number): KeyValue | undefined {
+  at(key: string, revision: number): Pair | undefined {
     return this.#versions.get(key)?.findLast((version) => version.revision <= revision)?.pair;
   }
 
@@ -120,23 +155,46 @@ export class ReferenceStore {
     if (versions === undefined) this.#versions.set(version.key, [version]);
     else versions.push(version);
     this.#events.push(version);
+    if (version.pair?.deadline === undefined) this.#expiring.delete(version.key);
+    else this.#expiring.set(version.key, version.pair.deadline);
+  }
+
+  #write(write: Pick<PutOperation, 'key' | 'value' | 'lease' | 'ttlMs' | 'keepTtl'>, changes: Changes): void {
+    const { key, value, lease, ttlMs, keepTtl } = write;
+    const before = this.#current(utf8Decode(key), changes);
+    const keeps = keepTtl === true && before !== undefined && (before.lease !== 0 || before.deadline !== undefined);
+    const { term = 0, timeMs = 0 } = this.#time ?? {};
+    // The leader has rounded its time down.
+    const deadline = ttlMs === undefined ? undefined : { timeMs: timeMs + 1 + ttlMs, group: this.group, term };
+    const modRevision = this.#revision + 1;
+    changes.set(utf8Decode(key), {
+      key: key.slice(),
+      value,
+      createRevision: before?.createRevision ?? modRevision,
+      modRevision,
+      version: (before?.version ?? 0) + 1,
+      lease: keeps ? before.lease : lease,
+      deadline: keeps ? before.deadline : deadline,
+    });
   }
 
   #operation(operation: Operation, changes: Changes): OperationAnswer {
     switch (operation.kind) {
       case 'put': {
-        const key = utf8Decode(operation.key);
-        const before = this.#current(key, changes);
-        const modRevision = this.#revision + 1;
-        changes.set(key, {
-          key: operation.key.slice(),
-          value: operation.value.slice(),
-          createRevision: before?.createRevision ?? modRevision,
-          modRevision,
-          version: (before?.version ?? 0) + 1,
-          lease: operation.lease,
-        });
+        const before = this.#current(utf8Decode(operation.key), changes);
+        const value = operation.ignoreValue && before !== undefined ? before.value : operation.value.slice();
+        this.#write({ ...operation, value }, changes);
         return { kind: 'put', prevKv: operation.prevKv ? before : undefined };
+      }
+      case 'number': {
+        const { action, isBigInt } = operation;
+        const before = this.#current(utf8Decode(operation.key), changes);
+        const operand = numberIn(operation.operand);
+        const present = before === undefined ? undefined : numberIn(before.value);
+        const result = action === 'add' ? (present ?? 0) + operand : Math[action](present ?? operand, operand);
+        const value = utf8Encode(String(result));
+        this.#write({ ...operation, value, lease: 0 }, changes);
+        return { kind: 'number', value, isBigInt };
       }
       case 'deleteRange': {
         const found = this.#select(operation, (key) => this.#current(key, changes), changes);
@@ -154,8 +212,6 @@ export class ReferenceStore {
       }
       case 'txn':
         return this.#transaction(operation, changes);
-      case 'number':
-        throw new Error('the reference store has no numbers');
       case 'leaseGrant':
         return { kind: 'leaseGrant', ttlMs: operation.ttlMs };
     }
@@ -170,6 +226,10 @@ export class ReferenceStore {
   #holds(condition: Compare): boolean {
     const found = this.#select(condition, (key) => this.at(key, this.#revision));
     const { operand, target } = condition;
+    if (condition.isNumeric === true && typeof operand !== 'number') {
+      const values = found.length === 0 ? [0] : found.map(({ value }) => numberIn(value));
+      return values.every((value) => relates(condition, value - numberIn(operand)));
+    }
     if (found.length === 0) return typeof operand === 'number' && relates(condition, -operand);
     return found.every((pair) => {
       if (typeof operand !== 'number') return relates(condition, compare(pair.value, operand));
@@ -178,7 +238,7 @@ export class ReferenceStore {
     });
   }
 
-  #current(key: string, changes: Changes): KeyValue | undefined {
+  #current(key: string, changes: Changes): Pair | undefined {
     if (this.departureOf(key) !== undefined) return undefined;
     return changes.has(key) ? changes.get(key) : this.at(key, this.#revision);
   }
@@ -206,9 +266,16 @@ function asAnswered(pair: KeyValue, { keysOnly }: RangeOperation): KeyValue {
   return keysOnly ? { ...pair, value: new Uint8Array(0) } : pair;
 }
 
+/** Workloads use only small integers. */
+function numberIn(bytes: Uint8Array): number {
+  return Number(utf8Decode(bytes));
+}
+
 function relates({ relation }: Compare, difference: number): boolean {
   if (relation === 'equal') return difference === 0;
   if (relation === 'notEqual') return difference !== 0;
+  if (relation === 'atLeast') return difference >= 0;
+  if (relation === 'atMost') return difference <= 0;
   return relation === 'greater' ? difference > 0 : difference < 0;
 }
 

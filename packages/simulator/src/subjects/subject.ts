@@ -22,6 +22,15 @@ export interface WorkloadContext {
   readonly prng: Prng;
 }
 
+/** How many keys expired. */
+export interface ExpiryCounts {
+  readonly keys: number;
+  /** Those that ended under another leader than the one that gave them their time, in the same group. */
+  readonly afterLeaderChange: number;
+  /** Those that a split had moved to another group since they got their time. */
+  readonly afterSplit: number;
+}
+
 /**
  * The clients of one run. Each has its own runtime in the virtual world (`cluster.world.createRuntime()`), which faults
  * do not affect.
@@ -31,6 +40,8 @@ export interface Workload {
   readonly operations: number;
   /** The number of histories that the checker could not decide within its budget. Valid after `check`. */
   readonly undecided: number;
+  /** Undefined if the clients write no keys that expire. */
+  readonly expired?: ExpiryCounts | undefined;
   /** Receives each observation synchronously. It must only compare and record. @throws {InvariantViolation} */
   observe?(observation: Observation): void;
   /** Starts the clients, and resolves once they are connected. */

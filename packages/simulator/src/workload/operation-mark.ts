@@ -30,6 +30,7 @@ export function operationOf({ operation }: Command): number | undefined {
     const last = unpadded(utf8Decode(operation.value)).split(',').at(-1);
     return last !== undefined && /^\d+$/.test(last) ? Number(last) : undefined;
   }
+  if (operation.kind === 'number') return Math.abs(Number(utf8Decode(operation.operand)));
   if (operation.kind !== 'txn') return undefined;
   for (const { operand } of operation.compares) {
     if (typeof operand === 'number' && operand >= MARK_BASE) return operand - MARK_BASE;

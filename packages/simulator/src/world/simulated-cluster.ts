@@ -9,6 +9,7 @@ import type { Observer } from '../observation/observation.js';
 import type { Story } from '../story/story.js';
 import type { Application } from './application.js';
 import { ClusterAdmin } from './cluster-admin.js';
+import { FastestClock } from './fastest-clock.js';
 import { type MachineLayout, rackOf, withMemoryReports } from './machine-layout.js';
 import { Operator } from './operator.js';
 import { SimulatedDisk } from './simulated-disk.js';
@@ -57,6 +58,8 @@ export class SimulatedCluster extends InProcessCluster<SimulatedNode> {
   readonly story: Story;
   /** The runtime of external actors: faults and operators. */
   readonly director: VirtualRuntime;
+  /** Bounds the time that any node can have measured. */
+  readonly fastestClock: FastestClock;
   /** Restarts and replaces failed nodes. */
   readonly operator: Operator<SimulatedCluster>;
   /** Makes admin calls on the cluster. */
@@ -89,6 +92,7 @@ export class SimulatedCluster extends InProcessCluster<SimulatedNode> {
     this.prng = new Prng(`${seed}/cluster`);
     this.network = new MemoryNetwork({ runtime: world.createRuntime(), seed: `${seed}/network`, latency });
     this.director = world.createRuntime();
+    this.fastestClock = new FastestClock(() => world.now());
     this.operator = new Operator<SimulatedCluster>(this);
     this.admin = new ClusterAdmin(this);
     this.#groups = Array.from({ length: 1 + (options.config.numGroups ?? 1) }, (_, group) => group);
@@ -142,6 +146,7 @@ export class SimulatedCluster extends InProcessCluster<SimulatedNode> {
       onFailed: (failed, error) => this.#failed(failed, error),
     });
     this.machines.set(name, node);
+    this.fastestClock.follow(this.machines.values());
     return node;
   }
 

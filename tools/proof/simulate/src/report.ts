@@ -2,14 +2,18 @@ import { replayArguments, type SimulateResult, type SimulationResult, storyText 
 
 const MS_PER_HOUR = 3_600_000;
 
-/** A summary of the runs in one row: seeds, simulated hours, faults by kind, operations, violations. */
+/** A summary of the runs in one row: seeds, simulated hours, faults by kind, operations, expired keys, violations. */
 export function row(result: SimulateResult): string {
   const faults = byKind(result.counts).map(([kind, count]) => `${kind} ${count}`);
+  const { keys, afterLeaderChange, afterSplit } = result.expired;
   return [
     `seeds ${result.seeds}`,
     `simulated hours ${hours(result)}`,
     `faults ${faults.length === 0 ? 'none' : faults.join(', ')}`,
     `operations ${result.operations}`,
+    ...(keys === 0
+      ? []
+      : [`expired keys ${keys}, ${afterLeaderChange} after a leader change, ${afterSplit} after a split`]),
     `violations ${result.violations.length}`,
   ].join(' | ');
 }

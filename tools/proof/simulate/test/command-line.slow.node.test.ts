@@ -39,7 +39,7 @@ describe('simulate', () => {
     expect(first.code).toBe(0);
     expect(first.lines[0]).toMatch(/^seed 3 hash [0-9a-f]{16}$/);
     expect(first.lines.at(-1)).toMatch(
-      /^seeds 1 \| simulated hours \d+\.\d\d \| faults .+ \| operations \d+ \| violations 0$/,
+      /^seeds 1 \| simulated hours \d+\.\d\d \| faults .+ \| operations \d+ (\| expired keys .+ )?\| violations 0$/,
     );
     expect(run('simulate', ...args).lines).toEqual(first.lines);
   });

@@ -48,7 +48,7 @@ class Drifts {
     if (drifts.length === 0) this.#natural.set(machine, node.driftPpm);
     drifts.push({ action, ppm });
     this.#drifts.set(machine, drifts);
-    node.driftPpm = ppm;
+    this.#set(machine, ppm);
   }
 
   remove(action: number): void {
@@ -56,8 +56,13 @@ class Drifts {
       const left = drifts.filter((drift) => drift.action !== action);
       if (left.length === drifts.length) continue;
       this.#drifts.set(machine, left);
-      this.#cluster.node(machine).driftPpm = left.at(-1)?.ppm ?? this.#natural.get(machine) ?? 0;
+      this.#set(machine, left.at(-1)?.ppm ?? this.#natural.get(machine) ?? 0);
     }
+  }
+
+  #set(machine: string, ppm: number): void {
+    this.#cluster.node(machine).driftPpm = ppm;
+    this.#cluster.fastestClock.follow(this.#cluster.nodes.values());
   }
 }
 

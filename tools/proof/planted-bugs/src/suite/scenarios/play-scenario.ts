@@ -2,6 +2,7 @@ import { drawPlan, type Fault, INVARIANTS, Simulation, type SimulationPlan, type
 import { kvSubject } from '@flotilla/simulator/internal';
 import { CLIENT_SCENARIOS } from './client-requests.js';
 import { ELECTION_SCENARIOS } from './elections.js';
+import { EXPIRY_SCENARIOS } from './expiry.js';
 import { MEMBERSHIP_SCENARIOS } from './membership.js';
 import { READ_SCENARIOS } from './reads.js';
 import { REPLICATION_SCENARIOS } from './replication.js';
@@ -13,6 +14,7 @@ import { SPLIT_SCENARIOS } from './splits.js';
 export const SCENARIOS: Scenarios = {
   ...CLIENT_SCENARIOS,
   ...ELECTION_SCENARIOS,
+  ...EXPIRY_SCENARIOS,
   ...MEMBERSHIP_SCENARIOS,
   ...READ_SCENARIOS,
   ...REPLICATION_SCENARIOS,
@@ -21,7 +23,7 @@ export const SCENARIOS: Scenarios = {
 };
 
 const CONFIG = { numGroups: 1, tickMs: 50, heartbeatMs: 50, electionTimeoutMs: 500, preVote: true, checkQuorum: true };
-const WORKLOAD = { clients: 2, pauseMs: 100, keys: 2, valueBytes: 16 };
+const WORKLOAD = { clients: 2, pauseMs: 100, keys: 2, valueBytes: 16, expiringKeys: 0 };
 /** The only action of a plan, which plays the steps. */
 const ACTION = { number: 0, atMs: 0, target: { kind: 'cluster' }, durationMs: 0, amount: 0, choice: 0 } as const;
 

@@ -11,7 +11,7 @@ const LOST = 'ab'.repeat(16);
 /** Restores one cluster onto the disks of the nodes. `voters` lists the voters of each data group. */
 async function restore(
   nodes: readonly ClusterWorldNode[],
-  options: Pick<RestoreClusterOptions, 'nodeId' | 'replaces'> = {},
+  options: Pick<RestoreClusterOptions, 'nodeId' | 'replaces' | 'level'> = {},
   voters: readonly (readonly number[])[] = [[options.nodeId ?? 1]],
 ): Promise<string> {
   const { world } = nodes[0]!;
@@ -61,6 +61,17 @@ test('a restored node starts while its seeds are down, and they join it with emp
   await world.until(() => world.settled(3) && a.machines.get(1)?.texts[0] === 'restored 1');
   expect(nodes.map(({ node }) => node.clusterId)).toEqual([clusterId, clusterId, clusterId]);
   expect(a.node.topology().nodes.get(1)?.addresses).toEqual([c.address]);
+});
+
+test('a cluster whose data needs level 3 has it from its start', async () => {
+  const { world, nodes, seeds } = threeNodes(1);
+  const [a, , c] = nodes as [ClusterWorldNode, ClusterWorldNode, ClusterWorldNode];
+  await restore([c], { level: 3 });
+  await c.start({ seeds });
+  expect(c.node.mayUse(3)).toBe(true);
+  await a.start({ seeds });
+  await world.allReady(a, c);
+  expect(a.node.mayUse(3)).toBe(true);
 });
 
 test('empty seeds that start just before a restored node join it instead of bootstrapping their own cluster', async () => {

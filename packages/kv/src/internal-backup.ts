@@ -2,5 +2,6 @@
 export type { BackupHead } from './backup/backup-format.js';
 export { type BackupPart, readBackup } from './backup/backup-reader.js';
 export { type BackupMark, BackupWriter } from './backup/backup-writer.js';
+export { RestoreFilter } from './backup/restore-filter.js';
 export { type PairCount, restoredMemory, RestoredState } from './backup/restored-state.js';
 export { quotaBounds } from './quota/quota-bounds.js';

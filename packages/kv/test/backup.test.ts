@@ -9,7 +9,7 @@ import { withDefaults } from '../src/endpoint/endpoint-node.js';
 import { GroupExports } from '../src/endpoint/group-exports.js';
 import { KvGroups, type KvStateMachine, type KvStore } from '../src/index.js';
 import { SKIPPED_REVISIONS } from '../src/internal.js';
-import { encodeCommand } from '../src/protocol.js';
+import { encodeCommand, putOperation } from '../src/protocol.js';
 import { decodeExportPage } from '../src/internal-protocol.js';
 import { anyCommand } from './arbitraries.js';
 import { FakeNode } from './fake-node.js';
@@ -23,7 +23,7 @@ async function backupOf(groups: KvGroups, meanwhile: () => void): Promise<Uint8A
   const reads = { checkReplayed: () => undefined };
   const limits = { ...DEFAULT_ENDPOINT_LIMITS, scanStepKeys: 2 };
   const node = withDefaults(new FakeNode(new KvGroups(), runtime, 1));
-  const exports = new GroupExports({ node, groups, runtime, limits }, reads);
+  const exports = new GroupExports({ node, groups, runtime, limits }, reads, { timeOf: () => 0 });
   const writer = new BackupWriter();
   const head = { clusterId: 'ab'.repeat(16), time: 0, software: '', replicationFactor: 1, groups: [1] };
   const bytes = new ByteWriter();
@@ -90,4 +90,23 @@ test('backup and restore preserve the state that any sequence of commands produc
     ),
     { numRuns: 200 },
   );
+});
+
+function groupWithExpiringKey(): { groups: KvGroups; machine: KvStateMachine } {
+  const groups = new KvGroups();
+  const machine = groups.stateMachine(1) as KvStateMachine;
+  const operation = putOperation(Uint8Array.of(1), Uint8Array.of(2), { ttlMs: 1_000 });
+  machine.apply([{ index: 1, term: 1, data: encodeCommand({ keyspace: 0, operation, time: { term: 1, timeMs: 5 } }) }]);
+  return { groups, machine };
+}
+
+test('a reader of release 0.2 is refused a key that expires, which would live for ever in its backup', async () => {
+  const refusal = { code: 'IncompatibleVersion', message: expect.stringContaining('keys that expire') };
+  await expect(backupOf(groupWithExpiringKey().groups, () => undefined)).rejects.toMatchObject(refusal);
+});
+
+test('a repair keeps the deadlines of keys, and the time of their group', () => {
+  const { machine } = groupWithExpiringKey();
+  machine.repaired(Date.UTC(2027, 0));
+  expect([machine.store.leases.time.loggedMs, machine.store.expiring.firstDeadline]).toEqual([5, 1_006]);
 });

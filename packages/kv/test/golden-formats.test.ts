@@ -1,5 +1,5 @@
 // The bytes that earlier releases store and send. Never change them: a new version of a format gets a new row.
-import { toHex, utf8Encode } from '@flotilla/bytes';
+import { ByteWriter, toHex, utf8Encode } from '@flotilla/bytes';
 import { decode, encode, fromHex, utf8Decode } from '@flotilla/bytes/internal';
 import { VSHARD_COUNT } from '@flotilla/routing';
 import { EMPTY_ROUTING_TABLE, EMPTY_TOPOLOGY } from '@flotilla/routing/internal';
@@ -24,6 +24,22 @@ const exportRequest = format(
   (bytes) => decode(EXPORT_REQUEST, bytes),
 );
 const exportPage = format(internal.encodeExportPage, internal.decodeExportPage);
+const storedPair = format(
+  (pair: internal.StoredPair) => {
+    const writer = new ByteWriter();
+    internal.writeStoredPair(writer, pair);
+    return writer.take();
+  },
+  (bytes) => [...internal.readStoredPairs(bytes)][0]!,
+);
+const PAIR = {
+  key: Uint8Array.of(7, 8),
+  value: Uint8Array.of(9),
+  createRevision: 2,
+  modRevision: 3,
+  version: 1,
+  lease: 0,
+};
 const backupHead = format(
   (value: BackupHead) => encode(HEAD, value),
   (bytes) => decode(HEAD, bytes),
@@ -114,6 +130,8 @@ const GOLDEN = [
   ),
   exportRequest('export request', { group: 2, revision: 9, from: key, stale: true, splits: 3 }, '02090207080103'),
   exportPage('export page', { revision: 9, next: key, pairs: Uint8Array.of(1, 2, 3) }, '09020708010203'),
+  storedPair('stored pair', PAIR, '020708020301000109'),
+  storedPair('stored pair that expires', { ...PAIR, expiresAt: 300 }, '00ac02020708020301000109'),
   cursor(
     'cursor of a scan',
     { scope: 7, positions: [{ group: 2, revision: 9 }], after: key },

@@ -1,4 +1,5 @@
-import type { BackupHead, BackupPart, PairCount } from '@flotilla/kv/internal/backup';
+import { type BackupHead, type BackupPart, type PairCount, RestoreFilter } from '@flotilla/kv/internal/backup';
+import type { StoredPair } from '@flotilla/kv/internal/protocol';
 
 /** A group in a backup. */
 export interface GroupSummary {
@@ -23,7 +24,7 @@ export interface GroupContent {
   readonly summary: GroupSummary;
   /** The position among the `group` parts of the backup, from 0. A stream may begin a group more than once. */
   readonly place: number;
-  /** The pairs without a lease. */
+  /** The pairs that a restore keeps. */
   readonly restored: PairCount;
 }
 
@@ -32,41 +33,72 @@ export interface BackupContent {
   readonly head: BackupHead;
   readonly summary: BackupSummary;
   readonly groups: readonly GroupContent[];
-  /** Keys that a restore leaves out. */
+  /** Keys with a lease, which a restore leaves out. */
   readonly keysWithLeases: number;
+  /** Keys with a time to live, including `expiredKeys`. */
+  readonly expiringKeys: number;
+  /** Keys whose time has ended by now, which a restore leaves out. */
+  readonly expiredKeys: number;
+  /** Whether a restore keeps keys that expire, or named keyspaces. */
+  readonly needsLevel3: boolean;
 }
 
-/** Reads, verifies and summarises a whole backup. */
-export async function inspectBackup(parts: AsyncIterable<BackupPart>): Promise<BackupContent> {
+/** Counts the pairs of one group. */
+class GroupTally implements GroupContent {
+  readonly summary: { group: number; revision: number; keys: number; bytes: number };
+  readonly place: number;
+  readonly restored = { keys: 0, keyBytes: 0, valueBytes: 0 };
+  readonly fates = { kept: 0, leased: 0, expired: 0, dropped: 0 };
+  readonly filter: RestoreFilter;
+  expiringKeys = 0;
+
+  constructor({ group, revision }: Pick<GroupSummary, 'group' | 'revision'>, place: number, nowMs: number) {
+    this.summary = { group, revision, keys: 0, bytes: 0 };
+    this.place = place;
+    this.filter = new RestoreFilter(nowMs);
+  }
+
+  add(pair: StoredPair): void {
+    const { key, value, expiresAt } = pair;
+    const fate = this.filter.fateOf(pair);
+    this.fates[fate]++;
+    this.summary.keys++;
+    this.summary.bytes += key.length + value.length;
+    if (expiresAt !== undefined) this.expiringKeys++;
+    if (fate !== 'kept') return;
+    this.restored.keys++;
+    this.restored.keyBytes += key.length;
+    this.restored.valueBytes += value.length;
+  }
+}
+
+/** Reads, verifies and summarises a whole backup. @param nowMs The wall clock */
+export async function inspectBackup(parts: AsyncIterable<BackupPart>, nowMs: number): Promise<BackupContent> {
   let head: BackupHead | undefined;
-  const contents = new Map<number, GroupContent>();
+  const tallies = new Map<number, GroupTally>();
   let place = 0;
-  let summary = { group: 0, revision: 0, keys: 0, bytes: 0 };
-  let restored = { keys: 0, keyBytes: 0, valueBytes: 0 };
+  let tally: GroupTally | undefined;
   for await (const part of parts) {
     if (part.kind === 'head') {
       head = part.head;
-      contents.clear();
+      tallies.clear();
     } else if (part.kind === 'group') {
-      summary = { group: part.group, revision: part.revision, keys: 0, bytes: 0 };
-      restored = { keys: 0, keyBytes: 0, valueBytes: 0 };
-      contents.set(part.group, { summary, restored, place: place++ });
-    } else {
-      for (const { key, value, lease } of part.pairs) {
-        summary.keys++;
-        summary.bytes += key.length + value.length;
-        if (lease !== 0) continue;
-        restored.keys++;
-        restored.keyBytes += key.length;
-        restored.valueBytes += value.length;
-      }
-    }
+      tally = new GroupTally(part, place++, nowMs);
+      tallies.set(part.group, tally);
+    } else for (const pair of part.pairs) tally?.add(pair);
   }
   if (head === undefined) throw new Error('a backup that was read to its end has a head');
-  const groups = [...contents.values()];
-  const keysWithLeases = sum(groups, (group) => group.summary.keys - group.restored.keys);
+  const groups = [...tallies.values()];
   const summaries = groups.map((group) => group.summary);
-  return { head, summary: summaryOf(head, summaries), groups, keysWithLeases };
+  return {
+    head,
+    summary: summaryOf(head, summaries),
+    groups,
+    keysWithLeases: sum(groups, ({ fates }) => fates.leased),
+    expiringKeys: sum(groups, ({ expiringKeys }) => expiringKeys),
+    expiredKeys: sum(groups, ({ fates }) => fates.expired),
+    needsLevel3: groups.some(({ filter }) => filter.needsLevel3),
+  };
 }
 
 /** Sums up the groups of a backup. */

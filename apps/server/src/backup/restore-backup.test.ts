@@ -4,9 +4,10 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { ByteWriter, utf8Encode } from '@flotilla/bytes';
 import { ClusterRecovery } from '@flotilla/cluster/internal';
+import type { KvStore } from '@flotilla/kv';
 import { BackupWriter } from '@flotilla/kv/internal/backup';
 import { groupsWithSessions } from '@flotilla/kv/internal/endpoint';
-import { writeStoredPair } from '@flotilla/kv/internal/protocol';
+import { DIRECTORY_KEYSPACE, keyspacePrefix, namedKeyspace, writeStoredPair } from '@flotilla/kv/internal/protocol';
 import { uniformVshardMap } from '@flotilla/routing/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { isLaterIncarnation } from '@flotilla/wire/internal';
@@ -45,6 +46,19 @@ function backup(count: number = 1): Uint8Array {
   return Buffer.concat([...parts, writer.end()]);
 }
 
+/** A backup of one group with these stored keys, and when each expires. */
+function backupOf(keys: Readonly<Record<string, number | undefined>>): Uint8Array {
+  const writer = new BackupWriter(true);
+  const page = new ByteWriter();
+  for (const [key, expiresAt] of Object.entries(keys)) {
+    const pair = { key: Buffer.from(key, 'latin1'), value: new Uint8Array(0), lease: 0 };
+    writeStoredPair(page, { ...pair, createRevision: 2, modRevision: 2, version: 1, ...(expiresAt && { expiresAt }) });
+  }
+  const head = { clusterId: CLUSTER, time: NOW, software: '0.3.0', replicationFactor: 3, groups: [1] };
+  const start = [writer.head({ ...head, vshards: uniformVshardMap(1) }), writer.group(1, 2)];
+  return Buffer.concat([...start, writer.pairs(page.take()), writer.groupEnd(), writer.end()]);
+}
+
 async function restore(bytes: Uint8Array, options: Partial<RestoreBackupOptions> = {}, now = NOW): Promise<Restored> {
   const file = join(folder, 'backup');
   await writeFile(file, bytes);
@@ -53,12 +67,17 @@ async function restore(bytes: Uint8Array, options: Partial<RestoreBackupOptions>
   return await restoreBackup({ file, dataFolder, replacesCluster: false, quotaBytes: Infinity, runtime, ...options });
 }
 
-/** The revision and the number of keys of group 1 in a data folder. */
-async function stored(dataFolder: string): Promise<unknown> {
+/** Recovers a data folder, and returns the store of group 1. */
+async function recovered(dataFolder: string): Promise<KvStore> {
   await using storage = await openStoppedStorage(dataFolder);
   const groups = groupsWithSessions();
   await (await ClusterRecovery.open({ storage, runtime: systemRuntime, stateMachine: groups.stateMachine })).recover();
-  const { revision, keys } = groups.machine(1)!.store.stats;
+  return groups.machine(1)!.store;
+}
+
+/** The revision and the number of keys of group 1 in a data folder. */
+async function stored(dataFolder: string): Promise<unknown> {
+  const { revision, keys } = (await recovered(dataFolder)).stats;
   return { revision, keys };
 }
 
@@ -101,6 +120,32 @@ describe('restoring', () => {
     await expect(restore(backup(), into('1'))).rejects.toMatchObject({ code: 'InvalidArgument' });
     expect(await stored(join(folder, '1'))).toEqual({ revision: NOW * 1_000, keys: 1 });
     expect(await stored(join(folder, '2'))).toEqual({ revision: NOW * 1_000 + 1_000, keys: 1 });
+  });
+
+  test('keys that have expired are left out, and the others get the time that is left, also after a recovery', async () => {
+    const keys = { '\0ended': NOW + 1_000, '\0later': NOW + 6_000, '\0plain': undefined };
+    const { content, servers } = await restore(backupOf(keys), {}, NOW + 1_000);
+    expect(content).toMatchObject({ expiringKeys: 2, expiredKeys: 1, needsLevel3: true });
+    await recovered(servers[0]!.dataFolder);
+    const store = await recovered(servers[0]!.dataFolder);
+    expect([store.stats.keys, store.expiring.size]).toEqual([2, 1]);
+    expect(store.latest('\0later')!.deadline - store.leases.time.loggedMs).toBe(5_001);
+  });
+
+  test('a backup whose keys have all expired does not need cluster level 3', async () => {
+    const { content } = await restore(backupOf({ '\0ended': NOW }));
+    expect(content).toMatchObject({ expiredKeys: 1, needsLevel3: false });
+  });
+
+  test('named keyspaces are kept, but not the rest of one that was being dropped', async () => {
+    const [directory, kept, dropped] = [DIRECTORY_KEYSPACE, namedKeyspace(1, 1), namedKeyspace(1, 2)].map(
+      keyspacePrefix,
+    );
+    const keys = [`${directory}name`, kept!, `${kept}key`, `${dropped}key`];
+    const { content, servers } = await restore(backupOf(Object.fromEntries(keys.map((key) => [key, undefined]))));
+    const store = await recovered(servers[0]!.dataFolder);
+    expect(content.needsLevel3).toBe(true);
+    expect(Array.from(store.ascending(''), ([key]) => key)).toEqual(keys.slice(0, 3));
   });
 
   test('a copy gets a new cluster id, and a clock that is behind the backup is reported', async () => {

@@ -66,7 +66,8 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
   for (const { nodeId, address, dataFolder: folder } of places) {
     nodes.push({ nodeId, addresses: address === undefined ? [] : [address], storage: await folders.open(folder) });
   }
-  const content = await inspectBackup(input.parts(dataFolder));
+  const now = runtime.wallClock();
+  const content = await inspectBackup(input.parts(dataFolder), now);
   const { head, groups } = content;
   const replicationFactor = options.replicationFactor ?? head.replicationFactor;
   const shares = planShares(new Map(groups.map(({ summary, restored }) => [summary.group, restored])), {
@@ -75,8 +76,8 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
     quotaBytes: options.quotaBytes,
   });
   const servers = places.map((place, at) => ({ ...place, ...(shares[at] as Share) }));
-  const now = runtime.wallClock();
-  const floor = revisionFloor(now);
+  // Reading a stream may have taken long, and the floor must be as late as possible.
+  const floor = revisionFloor(runtime.wallClock());
   const [first, ...others] = nodes;
   const clusterId = await restoreCluster({
     ...(first as NonNullable<typeof first>),
@@ -84,7 +85,8 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
     runtime,
     replicationFactor,
     vshards: head.vshards,
-    groups: groupStates(abortable(input.parts(), options.interruption?.()), { content, servers }, floor),
+    groups: groupStates(abortable(input.parts(), options.interruption?.()), { content, servers }, { floor, now }),
+    level: content.needsLevel3 ? 3 : 1,
     ...(nodeName === undefined ? {} : { nodeName }),
     ...(options.replacesCluster ? { replaces: head.clusterId } : {}),
   });
@@ -110,7 +112,7 @@ async function* abortable(
 async function* groupStates(
   parts: AsyncGenerator<BackupPart, void, undefined>,
   { content, servers }: Pick<Restored, 'content' | 'servers'>,
-  floor: number,
+  { floor, now }: { readonly floor: number; readonly now: number },
 ): RestoreClusterOptions['groups'] {
   const kept = new Set(content.groups.map(({ place }) => place));
   let next = await parts.next();
@@ -123,7 +125,8 @@ async function* groupStates(
     if (next.value.kind === 'group' && kept.has(place++)) {
       const { group, revision } = next.value;
       const voters = servers.filter(({ groups }) => groups.includes(group)).map(({ nodeId }) => nodeId);
-      yield { group, voters, state: new SessionStateMachine(new RestoredState(revision, pairs(), floor)).snapshot() };
+      const state = new RestoredState(revision, pairs(), floor, { nowMs: now, needsLevel3: content.needsLevel3 });
+      yield { group, voters, state: new SessionStateMachine(state).snapshot() };
     } else next = await parts.next();
   }
 }

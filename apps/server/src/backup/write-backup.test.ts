@@ -1,4 +1,5 @@
 import { readBackup } from '@flotilla/kv/internal/backup';
+import type { StoredPair } from '@flotilla/kv/internal/protocol';
 import { vshardOfKey } from '@flotilla/routing';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { LocalCluster, type LocalClusterOptions } from '@flotilla/testing';
@@ -12,6 +13,8 @@ const KEYS = 20;
 class Fixture implements AsyncDisposable {
   readonly world: VirtualWorld;
   readonly cluster: LocalCluster;
+  /** The format version and the pairs of the last backup. */
+  last: { version: number | undefined; pairs: StoredPair[] } = { version: undefined, pairs: [] };
 
   private constructor(world: VirtualWorld, cluster: LocalCluster) {
     this.world = world;
@@ -63,9 +66,11 @@ class Fixture implements AsyncDisposable {
     async function* bytes(): AsyncGenerator<Uint8Array> {
       yield* chunks;
     }
-    expect((await inspectBackup(readBackup(bytes(), 'test'))).summary).toEqual(summary);
+    expect((await inspectBackup(readBackup(bytes(), 'test'), 0)).summary).toEqual(summary);
     let [vshards, group]: [readonly number[], number] = [[], 0];
+    this.last = { version: chunks[0]?.[8], pairs: [] };
     for await (const part of readBackup(bytes(), 'test')) {
+      if (part.kind === 'pairs') this.last.pairs.push(...part.pairs);
       if (part.kind === 'head') vshards = part.head.vshards;
       else if (part.kind === 'group') group = part.group;
       else for (const { key } of part.pairs) expect(vshards[vshardOfKey(key.subarray(1))]).toBe(group);
@@ -137,4 +142,28 @@ test('a backup into a stream starts again if a group splits meanwhile', async ()
     groups: 2,
     unreachable: [],
   });
+});
+
+test('a backup says by the wall clock when each key expires, also after a split, and never too early', async () => {
+  await using fixture = await Fixture.start();
+  const { world, cluster } = fixture;
+  const earliest = world.createRuntime().wallClock() + 60_000;
+  const puts = Array.from({ length: KEYS }, (_, at) => cluster.client.put(`session ${at}`, '', { ttlMs: 60_000 }));
+  await world.settle(Promise.all(puts));
+  await world.advance(10_000);
+  await world.settle(cluster.client.admin.split(1));
+  await world.advance(10_000);
+  for (const consistency of ['linearizable', 'stale'] as const) {
+    expect(await fixture.backup({ consistency })).toMatchObject({ keys: 2 * KEYS, groups: 2 });
+    const lateMs = fixture.last.pairs.flatMap(({ expiresAt }) => (expiresAt === undefined ? [] : expiresAt - earliest));
+    expect([fixture.last.version, lateMs.length]).toEqual([2, KEYS]);
+    expect(Math.min(...lateMs)).toBeGreaterThanOrEqual(0);
+    expect(Math.max(...lateMs)).toBeLessThan(1_000);
+  }
+});
+
+test('a backup of a cluster below level 3 has the format that release 0.2 reads', async () => {
+  await using fixture = await Fixture.start({ maxClusterLevel: 2 });
+  await fixture.backup({ consistency: 'linearizable' });
+  expect(fixture.last.version).toBe(1);
 });

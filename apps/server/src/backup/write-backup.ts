@@ -1,5 +1,5 @@
 import type { ClusterLayout, GroupPage, NodeAnswer } from '@flotilla/client';
-import { isFlotillaError } from '@flotilla/errors';
+import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
 import { type BackupHead, type BackupMark, BackupWriter } from '@flotilla/kv/internal/backup';
 import { readStoredPairs } from '@flotilla/kv/internal/protocol';
@@ -37,9 +37,11 @@ export async function writeBackup(options: WriteBackupOptions): Promise<WrittenB
   const { client, consistency, runtime } = options;
   const isStale = consistency === 'stale';
   const time = runtime.wallClock();
-  const writer = new BackupWriter();
-  const start = writer.mark;
   let source = await sourceOf(options);
+  const writer = new BackupWriter(
+    source.answers.some((each) => each.reachable && (each.report.clusterLevel ?? 1) >= 3),
+  );
+  const start = writer.mark;
   for (;;) {
     await rewind(options, writer, start);
     const { layout, answers } = source;
@@ -92,7 +94,8 @@ async function writeGroups(
         await output.write(writer.group(group, revision));
         summary = { group, revision, keys: 0, bytes: 0 };
       }
-      for (const { key, value } of readStoredPairs(pairs)) {
+      for (const { key, value, expiresAt } of readStoredPairs(pairs)) {
+        if (expiresAt !== undefined && !writer.withExpiry) throw upgradedMeanwhile();
         summary.keys++;
         summary.bytes += key.length + value.length;
       }
@@ -111,6 +114,10 @@ async function rewind({ output }: WriteBackupOptions, writer: BackupWriter, mark
   if (output.cut === undefined) return;
   writer.rewind(mark);
   await output.cut(mark.length);
+}
+
+function upgradedMeanwhile(): FlotillaError {
+  return notReady('the cluster reached level 3 during the backup, whose format has no room for expiry. Run it again');
 }
 
 function replicationFactorOf(answers: readonly NodeAnswer[]): number {

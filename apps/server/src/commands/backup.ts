@@ -88,22 +88,27 @@ function inspectCommand(): Command {
     .option('--json', 'print JSON')
     .action(async (path: string, _: unknown, command: Command) => {
       await using input = await BackupInput.open(path);
-      const content = await inspectBackup(input.parts());
-      const { summary, keysWithLeases } = content;
+      const content = await inspectBackup(input.parts(), systemRuntime.wallClock());
+      const { summary, keysWithLeases, expiringKeys, expiredKeys } = content;
+      const result = { ...summary, keysWithLeases, expiringKeys, expiredKeys };
       // `backup` has the same option, and takes it wherever it stands.
-      if (command.optsWithGlobals<{ readonly json?: boolean }>().json === true) json({ ...summary, keysWithLeases });
+      if (command.optsWithGlobals<{ readonly json?: boolean }>().json === true) json(result);
       else process.stdout.write(summaryText(content));
     });
 }
 
-function summaryText({ summary, keysWithLeases }: BackupContent): string {
+function summaryText({ summary, keysWithLeases, expiringKeys, expiredKeys }: BackupContent): string {
   const { clusterId, time, software, keys, bytes, groups } = summary;
   const rows = groups.map((group) => [group.group, group.revision, group.keys, byteSize(group.bytes)]);
   return [
     `Backup of cluster ${clusterId}\n`,
     `begun at ${time} by Flotilla ${printable(software)}\n`,
     `${keys} keys, ${byteSize(bytes)}; every checksum is right\n`,
-    keysWithLeases === 0 ? '\n' : `keys with a lease, which a restore leaves out: ${keysWithLeases}\n\n`,
+    keysWithLeases === 0 ? '' : `keys with a lease, which a restore leaves out: ${keysWithLeases}\n`,
+    expiringKeys === 0
+      ? ''
+      : `keys that expire: ${expiringKeys}; a restore leaves out the ${expiredKeys} whose time has ended\n`,
+    '\n',
     table(['GROUP', 'REVISION', 'KEYS', 'SIZE'], rows),
   ].join('');
 }

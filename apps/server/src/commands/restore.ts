@@ -82,7 +82,7 @@ function localQuota(name: 'heap' | 'memory'): number {
 
 function report(restored: Restored, dataFolder: string, options: RestoreOptions): void {
   const { clusterId, content, servers, isClockBehind } = restored;
-  const { groups, keysWithLeases } = content;
+  const { groups, keysWithLeases, expiredKeys } = content;
   const keys = sum(groups, (group) => group.restored.keys);
   const bytes = sum(groups, (group) => group.restored.keyBytes + group.restored.valueBytes);
   if (isClockBehind) warn(CLOCK_BEHIND);
@@ -95,7 +95,8 @@ function report(restored: Restored, dataFolder: string, options: RestoreOptions)
     );
   }
   if (options.json === true) {
-    return json({ clusterId, dataFolder, keys, bytes, leftOut: { keysWithLeases }, isClockBehind, servers });
+    const leftOut = { keysWithLeases, expiredKeys };
+    return json({ clusterId, dataFolder, keys, bytes, leftOut, isClockBehind, servers });
   }
   line(`${dataFolder}: ${keys} keys of ${groups.length} groups, ${byteSize(bytes)}`);
   if (keysWithLeases > 0) {
@@ -103,6 +104,8 @@ function report(restored: Restored, dataFolder: string, options: RestoreOptions)
       `Left out: ${keysWithLeases} ${keysWithLeases === 1 ? 'key with a lease' : 'keys with leases'}. Owners of locks and registrations create them again.`,
     );
   }
+  if (expiredKeys > 0)
+    line(`Left out: ${expiredKeys} ${expiredKeys === 1 ? 'key that has' : 'keys that have'} expired.`);
   if (options.servers === undefined) {
     line(
       `Start the first server of cluster ${clusterId} with it, then others with empty folders, existingCluster (--existing-cluster), and this one as seed.`,

@@ -149,6 +149,8 @@ class Replicas {
   readonly #node: number | undefined;
   /** The replica that answered last. */
   #link: NodeLink | undefined;
+  /** Set once a replica has met a key that expires. Until then, requests have the form that release 0.2 reads. */
+  #withExpiry = false;
 
   constructor(parts: GroupExportParts, group: number, options: ExportOptions, source: Source | undefined) {
     this.#parts = parts;
@@ -181,6 +183,10 @@ class Replicas {
             last.code === 'WrongOwner' && (this.#node !== undefined || splitOff(this.#parts.view, request).length > 0);
           if (inner.aborted || isSplit) throw last;
           if (last.code === 'Compacted') return 'compacted';
+          if (last.code === 'IncompatibleVersion' && !this.#withExpiry) {
+            this.#withExpiry = true;
+            continue;
+          }
           if (last.code === 'MalformedFrame') last = tooOld(last);
           waitsFor(last);
           this.#link = undefined;
@@ -205,7 +211,7 @@ class Replicas {
     const { runtime, settings } = this.#parts;
     const ms = attemptLimitMs(settings.attemptTimeoutMs, round);
     const expired = (): FlotillaError => callTimedOut(`a page from ${link.address}`, ms, 'definite');
-    const body = encodeExportRequest(request);
+    const body = encodeExportRequest({ ...request, withExpiry: this.#withExpiry });
     const reply = await withDeadline(runtime, { ms, signal, expired }, (inner) => link.request(body, inner));
     return decodeExportPage(decodeReply(reply));
   }

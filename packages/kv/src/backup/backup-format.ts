@@ -8,8 +8,10 @@ import { VSHARD_COUNT } from '@flotilla/routing';
  * docs/backup.md.
  */
 
-/** The version that this build writes, and the highest that it reads. */
-export const BACKUP_VERSION = 1;
+/** The version that release 0.2 reads. It cannot hold keys that expire. */
+export const FIRST_BACKUP_VERSION = 1;
+/** The highest version that this build reads. */
+export const BACKUP_VERSION = 2;
 /** The first eight bytes of a backup. */
 export const BACKUP_MAGIC = 'FLOTBACK';
 /** Magic, version, and a checksum of both: the same in all versions. */
@@ -41,8 +43,8 @@ export interface BackupHead {
 }
 
 /** The first bytes of a backup. */
-export function encodePreamble(): Uint8Array {
-  const start = concat([utf8Encode(BACKUP_MAGIC), encode(u32, BACKUP_VERSION)]);
+export function encodePreamble(version: number): Uint8Array {
+  const start = concat([utf8Encode(BACKUP_MAGIC), encode(u32, version)]);
   return concat([start, encode(u32, crc32c(start))]);
 }
 

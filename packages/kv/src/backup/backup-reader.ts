@@ -88,7 +88,9 @@ async function* parts(bytes: BackupBytes): AsyncGenerator<BackupPart, void, unde
   }
 }
 
-function isPossible({ createRevision, modRevision, version }: StoredPair, revision: number): boolean {
+function isPossible(pair: StoredPair, revision: number): boolean {
+  const { createRevision, modRevision, version, lease, expiresAt } = pair;
+  if (lease !== 0 && expiresAt !== undefined) return false;
   return createRevision >= 1 && createRevision <= modRevision && modRevision <= revision && version >= 1;
 }
 

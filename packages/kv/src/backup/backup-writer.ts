@@ -1,10 +1,12 @@
 import { ByteWriter, concat, crc32c } from '@flotilla/bytes';
 import { encode } from '@flotilla/bytes/internal';
 import {
+  BACKUP_VERSION,
   type BackupHead,
   BLOCK_HEAD_BYTES,
   BlockKind,
   encodePreamble,
+  FIRST_BACKUP_VERSION,
   GROUP_START,
   HEAD,
   preambleChecksum,
@@ -22,8 +24,14 @@ export interface BackupMark {
  * the backup. It keeps only the running checksum.
  */
 export class BackupWriter {
+  /** Whether pairs may expire. Release 0.2 cannot read such a backup. */
+  readonly withExpiry: boolean;
   #length = 0;
   #checksum = 0;
+
+  constructor(withExpiry: boolean = false) {
+    this.withExpiry = withExpiry;
+  }
 
   /** The current position, for `rewind`. */
   get mark(): BackupMark {
@@ -39,7 +47,7 @@ export class BackupWriter {
   /** A second head makes readers drop all that came before it. */
   head(head: BackupHead): Uint8Array {
     if (this.#length > 0) return this.#block(BlockKind.Cluster, encode(HEAD, head));
-    const preamble = encodePreamble();
+    const preamble = encodePreamble(this.withExpiry ? BACKUP_VERSION : FIRST_BACKUP_VERSION);
     this.#checksum = preambleChecksum(preamble);
     this.#length = preamble.length;
     return concat([preamble, this.#block(BlockKind.Cluster, encode(HEAD, head))]);

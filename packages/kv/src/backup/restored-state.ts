@@ -1,12 +1,26 @@
 import type { PinnedSnapshot, StateMachine } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
 import { internalError } from '@flotilla/errors/internal';
+import { deadlineOf } from '../expiry/key-expiry.js';
 import type { StoredPair } from '../protocol/group-export.js';
+import { NO_DEADLINE } from '../protocol/lease-operation.js';
 import { KEY_BYTES } from '../store/key-index.js';
 import { revisionAfterLoss } from '../store/revisions.js';
 import { SnapshotWriter } from '../store/snapshot-codec.js';
 import type { KvStoreMemory } from '../store/store-contents.js';
 import { VERSION_BYTES } from '../store/version.js';
+import { RestoreFilter } from './restore-filter.js';
+
+/** The time of a restored group with keys that expire. It starts to run when a server opens the group. */
+const FIRST_TIME_MS = 1;
+
+/** What a restore knows about time. All its groups and replicas get the same. */
+interface RestoreTime {
+  /** The wall clock. */
+  readonly nowMs: number;
+  /** Must be true if a key outlives `nowMs`. Only at cluster level 3 does a group keep time. */
+  readonly needsLevel3: boolean;
+}
 
 /** The count and total size of a set of pairs. */
 export interface PairCount {
@@ -23,20 +37,28 @@ export function restoredMemory({ keys, keyBytes, valueBytes }: PairCount): KvSto
 /**
  * The state of a key-value group with these pairs, streamed without a store in between. Keys keep their revisions and
  * versions. The group goes on at a higher revision than clients can have seen since the backup, and has no history
- * below it. Keys that were attached to a lease are left out.
+ * below it. `RestoreFilter` says which keys are left out.
  *
  * It is a state machine only so that it can be wrapped, and accepts no commands.
  */
 export class RestoredState implements StateMachine {
   readonly #revision: number;
   readonly #pairs: AsyncIterable<readonly StoredPair[]>;
+  readonly #time: RestoreTime;
 
   /**
    * @param revision - The group's revision in the backup
    * @param pairs - In the order of stored keys
    * @param floor - See `revisionFloor`
+   * @param time - By default, all keys that expire are left out
    */
-  constructor(revision: number, pairs: AsyncIterable<readonly StoredPair[]>, floor: number = 0) {
+  constructor(
+    revision: number,
+    pairs: AsyncIterable<readonly StoredPair[]>,
+    floor: number = 0,
+    time: RestoreTime = { nowMs: Infinity, needsLevel3: false },
+  ) {
+    this.#time = time;
     this.#revision = revisionAfterLoss(revision, floor);
     this.#pairs = pairs;
   }
@@ -46,13 +68,17 @@ export class RestoredState implements StateMachine {
   }
 
   async *#read(): AsyncGenerator<Uint8Array, void, undefined> {
-    const writer = new SnapshotWriter(this.#revision, this.#revision);
+    const { nowMs, needsLevel3 } = this.#time;
+    const writer = new SnapshotWriter(this.#revision, this.#revision, false, needsLevel3 ? FIRST_TIME_MS : 0);
+    const filter = new RestoreFilter(nowMs);
     for await (const pairs of this.#pairs) {
-      for (const { key, value, createRevision, modRevision, version, lease } of pairs) {
-        // Leased keys are not restored: their owners must lock or register again.
-        if (lease !== 0) continue;
+      for (const pair of pairs) {
+        if (filter.fateOf(pair) !== 'kept') continue;
+        const { key, value, createRevision, modRevision, version, lease, expiresAt } = pair;
+        const deadline =
+          expiresAt === undefined ? NO_DEADLINE : deadlineOf(Math.ceil(expiresAt - nowMs), FIRST_TIME_MS);
         const place = { valueSource: value, valueStart: 0, valueLength: value.length };
-        writer.base(key, { mod: modRevision, create: createRevision, version, lease, ...place });
+        writer.base(key, { mod: modRevision, create: createRevision, version, lease, deadline, ...place });
         if (writer.isFull) yield writer.take();
       }
     }

@@ -1,13 +1,17 @@
 import { ByteWriter } from '@flotilla/bytes';
+import type { FlotillaError } from '@flotilla/errors';
+import { incompatibleVersion } from '@flotilla/errors/internal';
 import { type Timer, turn } from '@flotilla/runtime';
 import { encodeExportPage, type ExportRequest, writeStoredPair } from '../protocol/group-export.js';
 import { fromOneByteString, toOneByteString } from '../protocol/keyspace.js';
+import { NO_DEADLINE } from '../protocol/lease-operation.js';
 import { RANGE_PAGE_BYTES } from '../protocol/limits.js';
 import { spreadRefusal } from '../split/ownership.js';
 import type { KvStore } from '../store/kv-store.js';
 import type { Pin } from '../store/store-contents.js';
 import { versionAt } from '../store/version.js';
 import { type EndpointContext, overloaded } from './endpoint-context.js';
+import type { LeaseKeeper } from './lease-keeper.js';
 import type { Reads } from './reads.js';
 import { diskStuck, withCause, groupNotFound } from './refusals.js';
 
@@ -33,19 +37,22 @@ interface PinnedRevision {
 export class GroupExports {
   readonly #context: ExportContext;
   readonly #reads: Pick<Reads, 'checkReplayed'>;
+  readonly #leases: Pick<LeaseKeeper, 'timeOf'>;
   /** By group and revision. */
   readonly #pinned = new Map<string, PinnedRevision>();
 
-  constructor(context: ExportContext, reads: Pick<Reads, 'checkReplayed'>) {
+  constructor(context: ExportContext, reads: Pick<Reads, 'checkReplayed'>, leases: Pick<LeaseKeeper, 'timeOf'>) {
     this.#context = context;
     this.#reads = reads;
+    this.#leases = leases;
   }
 
   /**
-   * The bytes of a page. Rejects with GroupNotFound, Compacted, FutureRevision, Overloaded, or as a linearizable read
-   * does.
+   * The bytes of a page. Rejects with GroupNotFound, Compacted, FutureRevision, Overloaded, IncompatibleVersion, or as
+   * a linearizable read does.
    */
-  async page({ group, revision, from, stale, splits }: ExportRequest, signal: AbortSignal): Promise<Uint8Array> {
+  async page(request: ExportRequest, signal: AbortSignal): Promise<Uint8Array> {
+    const { group, revision, stale, splits } = request;
     if (revision === 0) {
       if (stale) this.#reads.checkReplayed(group);
       else await this.#readIndex(group);
@@ -55,7 +62,7 @@ export class GroupExports {
     if (store === undefined) throw groupNotFound(group);
     // A pinned revision stays readable after compaction.
     const at = kept === undefined ? store.readableRevision(revision) : revision;
-    const page = await this.#read(store, group, at, toOneByteString(from), signal);
+    const page = await this.#read(store, { ...request, revision: at }, signal);
     // Checked last: the group may split between two steps of a page.
     const refusal = spreadRefusal(store.splits, splits);
     if (refusal !== undefined) throw refusal;
@@ -71,13 +78,14 @@ export class GroupExports {
     });
   }
 
-  async #read(store: KvStore, group: number, revision: number, from: string, signal: AbortSignal): Promise<Uint8Array> {
+  async #read(store: KvStore, request: ExportRequest, signal: AbortSignal): Promise<Uint8Array> {
+    const { group, revision } = request;
     this.#pin(store, group, revision);
     const writer = new ByteWriter(4_096);
-    let next: string | undefined = from;
+    let next: string | undefined = toOneByteString(request.from);
     for (let step = 0; next !== undefined && step < PAGE_STEPS_MAX && writer.length < RANGE_PAGE_BYTES; step++) {
       signal.throwIfAborted();
-      next = this.#step(store, revision, next, writer);
+      next = this.#step(store, request, next, writer);
       // The index may change between two steps: each begins again where the last one stopped.
       if (next !== undefined) await turn(this.#context.runtime);
     }
@@ -87,12 +95,17 @@ export class GroupExports {
   }
 
   /** Appends pairs, starting at a stored key. Returns the next key, or undefined at the end. */
-  #step(store: KvStore, revision: number, from: string, writer: ByteWriter): string | undefined {
+  #step(store: KvStore, { revision, withExpiry }: ExportRequest, from: string, writer: ByteWriter): string | undefined {
+    // A replica's time is never ahead of its group's, so no key gets an earlier end. The wall clock is rounded down.
+    const groupTime = this.#leases.timeOf(store);
+    const wallClockOffset = this.#context.runtime.wallClock() + 1 - groupTime;
     let visits = 0;
     for (const [key, { newest }] of store.ascending(from)) {
       if (visits++ === this.#context.limits.scanStepKeys || writer.length >= RANGE_PAGE_BYTES) return key;
       const version = versionAt(newest, revision);
       if (version === undefined) continue;
+      const expires = version.deadline !== NO_DEADLINE;
+      if (expires && withExpiry !== true) throw readerTooOld();
       writeStoredPair(writer, {
         key: fromOneByteString(key),
         value: version.value,
@@ -100,6 +113,7 @@ export class GroupExports {
         modRevision: version.mod,
         version: version.version,
         lease: version.lease,
+        ...(expires && { expiresAt: Math.max(0, Math.ceil(version.deadline + wallClockOffset)) }),
       });
     }
     return undefined;
@@ -128,6 +142,12 @@ export class GroupExports {
   stop(): void {
     for (const key of this.#pinned.keys()) this.#release(key);
   }
+}
+
+function readerTooOld(): FlotillaError<'IncompatibleVersion'> {
+  const message =
+    'the group has keys that expire, which this program would copy without their expiry. Use release 0.3 or later';
+  return incompatibleVersion('0.3', '0.2', message);
 }
 
 function keyOf(group: number, revision: number): string {

@@ -90,7 +90,7 @@ export class KvEndpoint implements AsyncDisposable {
     const reads = new Reads(context, this.#leases);
     const watches = new Watches(context);
     this.#compactor = new HistoryCompactor(context, watches, { ...DEFAULT_HISTORY_POLICY, ...options.history });
-    this.#exports = new GroupExports(context, reads);
+    this.#exports = new GroupExports(context, reads, this.#leases);
     this.#memory = new MemoryMonitor(context, {
       quotaBytes: options.quotaBytes,
       hearsOtherQuotas: options.node.fullVoterOf !== undefined,

@@ -23,6 +23,8 @@ export interface ExportRequest {
   readonly stale: boolean;
   /** How many splits of the group the client knows. */
   readonly splits: number;
+  /** The reader understands keys that expire. Without it, a page with such a key fails with IncompatibleVersion. */
+  readonly withExpiry?: boolean;
 }
 
 /** A page of a group. */
@@ -38,7 +40,12 @@ export interface ExportPage {
 export interface StoredPair extends KeyValue {
   /** The keyspace's prefix, then the user's key. */
   readonly key: Uint8Array;
+  /** When the key expires, in ms since 1970 by the wall clock of the replica. Absent if it does not expire. */
+  readonly expiresAt?: number;
 }
+
+/** Precedes the time of a pair that expires. No pair begins like that, since a stored key is never empty. */
+const EXPIRY_MARK = 0;
 
 const STORED_KEY = blob(STORED_KEY_BYTES_MAX);
 export const EXPORT_REQUEST: Codec<ExportRequest> = struct({
@@ -62,6 +69,10 @@ export function decodeExportPage(bytes: Uint8Array): ExportPage {
 
 /** Appends a pair. */
 export function writeStoredPair(writer: ByteWriter, pair: StoredPair): void {
+  if (pair.expiresAt !== undefined) {
+    writer.u8(EXPIRY_MARK);
+    writer.varint(pair.expiresAt);
+  }
   writer.bytes(pair.key);
   writer.varint(pair.createRevision);
   writer.varint(pair.modRevision);
@@ -74,13 +85,20 @@ export function writeStoredPair(writer: ByteWriter, pair: StoredPair): void {
 export function* readStoredPairs(bytes: Uint8Array): Generator<StoredPair, void, undefined> {
   const reader = new ByteReader(bytes);
   while (reader.offset < bytes.length) {
-    yield {
-      key: reader.bytes(STORED_KEY_BYTES_MAX),
-      createRevision: reader.varint(),
-      modRevision: reader.varint(),
-      version: reader.varint(),
-      lease: reader.varint(),
-      value: reader.bytes(VALUE_BYTES_MAX),
-    };
+    if (bytes[reader.offset] === EXPIRY_MARK) {
+      reader.u8();
+      yield { expiresAt: reader.varint(), ...readPair(reader) };
+    } else yield readPair(reader);
   }
+}
+
+function readPair(reader: ByteReader): StoredPair {
+  return {
+    key: reader.bytes(STORED_KEY_BYTES_MAX),
+    createRevision: reader.varint(),
+    modRevision: reader.varint(),
+    version: reader.varint(),
+    lease: reader.varint(),
+    value: reader.bytes(VALUE_BYTES_MAX),
+  };
 }

@@ -9,10 +9,11 @@ import { EXPORT_REQUEST, type ExportRequest } from './group-export.js';
 
 /**
  * Requests with one reply, on the request lane of a connection. A request is a byte of kind: `map` or `ping`, with
- * nothing behind it, `admin`, with an {@link AdminRequest} as JSON, or `export`, with an {@link ExportRequest}. A reply
- * is a byte 0 and the map (`decodeClusterMap`), the result as JSON, or nothing; or a byte 1 and an encoded error.
+ * nothing behind it, `admin`, with an {@link AdminRequest} as JSON, or `export` or `exportWithExpiry`, with an
+ * {@link ExportRequest}. A reply is a byte 0 and the map (`decodeClusterMap`), the result as JSON, or nothing; or a
+ * byte 1 and an encoded error.
  */
-const RequestKind = { map: 1, admin: 2, export: 3, ping: 4 } as const;
+const RequestKind = { map: 1, admin: 2, export: 3, ping: 4, exportWithExpiry: 5 } as const;
 const REPLY_OK = 0;
 const REPLY_ERROR = 1;
 const ADMIN_REQUEST_BYTES_MAX = 65_536;
@@ -45,10 +46,11 @@ export function encodeAdminRequest(request: AdminRequest): Uint8Array {
 
 /**
  * The bytes of a request for a page of a group. Nodes of the first release do not know it: they reply with
- * MalformedFrame.
+ * MalformedFrame. So do those of release 0.2, if it has `withExpiry`.
  */
 export function encodeExportRequest(request: ExportRequest): Uint8Array {
-  return tagged(RequestKind.export, encode(EXPORT_REQUEST, request));
+  const kind = request.withExpiry === true ? RequestKind.exportWithExpiry : RequestKind.export;
+  return tagged(kind, encode(EXPORT_REQUEST, request));
 }
 
 /**
@@ -57,9 +59,10 @@ export function encodeExportRequest(request: ExportRequest): Uint8Array {
  */
 export function decodeLaneRequest(bytes: Uint8Array): LaneRequest {
   if (bytes[0] === RequestKind.map && bytes.length === 1) return { kind: 'map' };
-  if (bytes[0] === RequestKind.export) {
+  const withExpiry = bytes[0] === RequestKind.exportWithExpiry;
+  if (bytes[0] === RequestKind.export || withExpiry) {
     const request = decode(EXPORT_REQUEST, bytes.subarray(1), unreadable('request for a page of a group'));
-    return { kind: 'export', request };
+    return { kind: 'export', request: { ...request, withExpiry } };
   }
   if (bytes[0] !== RequestKind.admin) throw malformedFrame(`unknown kind of request ${bytes[0]}`);
   if (bytes.length > ADMIN_REQUEST_BYTES_MAX) {

@@ -49,6 +49,8 @@ export interface RestoreClusterOptions extends RestoredNode {
    * Without it, the cluster gets a new id.
    */
   readonly replaces?: string;
+  /** The cluster level that the data needs (default 1). Nodes of earlier releases can then not join. */
+  readonly level?: number;
 }
 
 /** A node whose storage is being written. */
@@ -93,6 +95,7 @@ export async function restoreCluster(options: RestoreClusterOptions): Promise<st
     ...EMPTY_METADATA,
     index: FIRST.index,
     clusterId,
+    level: options.level ?? EMPTY_METADATA.level,
     replicationFactor,
     topology: writers.reduce((topology, { info }) => withNode(topology, info), EMPTY_TOPOLOGY),
     routing,

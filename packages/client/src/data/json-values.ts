@@ -7,6 +7,8 @@ import type { StandardSchema, Verdict } from './standard-schema.js';
 
 /** How many of a schema's issues an error message lists. Its `cause` has all of them. */
 const ISSUES_SHOWN_MAX = 3;
+/** Deeper values could overflow the stack of a writer or reader. */
+const DEPTH_MAX = 500;
 
 /** @throws {FlotillaError} InvalidArgument */
 export function checkSchema(schema: StandardSchema<unknown, unknown> | undefined): void {
@@ -30,6 +32,9 @@ export function encodeJson(key: BytesLike, root: unknown, takesDates: boolean = 
     // `value` is the result of `toJSON`, which hides a Buffer or a Date.
     const flaw = parents.includes(value) ? 'a cycle' : (flawOf(this[name], takesDates) ?? flawOf(value, takesDates));
     if (flaw !== undefined) throw invalidValue(key, 'was not written', [{ path, message: `JSON cannot hold ${flaw}` }]);
+    if (path.length > DEPTH_MAX) {
+      throw invalidValue(key, 'was not written', [{ message: `it is nested more than ${DEPTH_MAX} deep` }]);
+    }
     parents.push(value);
     return value;
   });

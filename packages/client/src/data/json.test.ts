@@ -102,6 +102,10 @@ describe('JSON values', () => {
     expect(() => op.putJson('k', value)).toThrow(expect.objectContaining({ code: 'InvalidValue', details }));
   });
 
+  test('a value that is nested too deeply is refused', () => {
+    expect(() => op.putJson('k', JSON.parse('['.repeat(600) + ']'.repeat(600)))).toThrow('nested more than 500 deep');
+  });
+
   test('an object may occur twice', () => {
     const shared = { a: 1 };
     expect(op.putJson('k', [shared, { shared }])).toMatchObject({ value: '[{"a":1},{"shared":{"a":1}}]' });

@@ -2,7 +2,7 @@ import { toFlotillaError } from '@flotilla/errors/internal';
 import { toOneByteString } from '@flotilla/kv/internal/protocol';
 import type { KeyCallOptions } from '../data/requests.js';
 import type { Entry } from './line-format.js';
-import type { ImportCounts, ImportLinesOptions, LinesContext } from './lines-api.js';
+import type { ImportCounts, ImportLinesOptions, KeyStore, LinesContext } from './lines-api.js';
 import type { Place } from './object-splitter.js';
 
 const BATCH_ENTRIES_MAX = 2_048;
@@ -34,6 +34,8 @@ export class BatchWriter {
   #running: Promise<void> | undefined;
   #failure: FailedBatch | undefined;
   #lastDone: Place | undefined;
+  /** The lines of one keyspace usually follow each other. */
+  #opened: { readonly name: string; readonly store: KeyStore } | undefined;
 
   constructor(context: LinesContext, options: ImportLinesOptions) {
     // The writes get no signal. A batch runs to its end, so that an error can say how far the import came.
@@ -125,12 +127,14 @@ export class BatchWriter {
   }
 
   #put({ key, value, keyspace, expiresAt }: Entry, now: number): Promise<unknown> {
+    const options = expiresAt === undefined ? this.#call : { ...this.#call, ttlMs: Math.ceil(expiresAt - now) };
+    return this.#storeOf(keyspace).put(key, value, options);
+  }
+
+  #storeOf(name: string | undefined): KeyStore {
     const { store, named } = this.#context;
-    const to = keyspace === undefined || named === undefined ? store : named.open(keyspace);
-    return to.put(
-      key,
-      value,
-      expiresAt === undefined ? this.#call : { ...this.#call, ttlMs: Math.ceil(expiresAt - now) },
-    );
+    if (name === undefined || named === undefined) return store;
+    if (this.#opened?.name !== name) this.#opened = { name, store: named.open(name) };
+    return this.#opened.store;
   }
 }

@@ -3,6 +3,7 @@ import { FUNCTION, shown, toFlotillaError } from '@flotilla/errors/internal';
 import { reasonOf } from '../client-errors.js';
 import { KEY_CALL_RULES } from '../data/arguments.js';
 import { callRules, checkCall, PUT_REFUSES, RANGE_REFUSES } from '../data/option-rules.js';
+import { checkKeyspaceName } from '../keyspace/keyspace-name.js';
 import { BatchWriter } from './batch-writer.js';
 import { entryOf, type Entry } from './line-format.js';
 import type { ImportCounts, ImportLinesOptions, LinesContext } from './lines-api.js';
@@ -50,7 +51,7 @@ function read(found: FoundObject, { runtime, named }: LinesContext, options: Imp
     throw badLine(found, `the line names the keyspace ${shown(entry.keyspace)}, so the import must not name one`);
   }
   try {
-    named.open(entry.keyspace);
+    checkKeyspaceName(entry.keyspace);
   } catch (error) {
     throw badLine(found, reasonOf(toFlotillaError(error)));
   }

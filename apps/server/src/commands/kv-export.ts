@@ -16,6 +16,7 @@ interface ExportOptions extends KvReadOptions {
   readonly prefix?: string;
   readonly from?: string;
   readonly end?: string;
+  readonly atomic?: boolean;
   readonly allKeyspaces?: boolean;
   readonly overwrite?: boolean;
 }
@@ -31,6 +32,7 @@ export function kvExportCommand(): Command {
     .option('--prefix <prefix>', 'only keys with this prefix')
     .option('--from <key>', 'start at this key')
     .option('--end <key>', 'stop before this key')
+    .option('--atomic', 'as the keys were at one moment; without it, each group is read at its own moment')
     .addOption(new Option('--all-keyspaces', 'keyspace 0 and every named keyspace').conflicts('keyspace'))
     .option('--overwrite', 'replace the file if it exists')
     .action(async (path: string | undefined, options: ExportOptions) => {
@@ -70,7 +72,7 @@ async function copy(
   showsProgress: boolean,
   write: (text: string) => Promise<void>,
 ): Promise<Summary> {
-  const { consistency, allKeyspaces = false } = options;
+  const { consistency, atomic = false, allKeyspaces = false } = options;
   const selector = scanSelectorOf(options.prefix, options);
   return await withKeyspace(options, async (client, all) => {
     const keyspacesLeftOut = allKeyspaces || options.keyspace !== 0 ? [] : await namedKeyspaces(all);
@@ -83,6 +85,7 @@ async function copy(
     let text = '';
     for await (const line of client.exportLines(selector, {
       consistency,
+      atomic,
       allKeyspaces,
       signal,
       onProgress,

@@ -6,11 +6,12 @@ import { isFlotillaError } from '@flotilla/errors';
 import type { Command } from 'commander';
 import { openError, unusable } from '../backup/file-errors.js';
 import { keyspaceCommand, type KeyspaceOptions } from '../cli/command-options.js';
-import { interruption, withKeyspace } from '../cli/connection.js';
+import { interruption } from '../cli/connection.js';
 import { ExitCode, WithExitCode } from '../errors/exit-code.js';
 import { keysText } from '../output/numbers.js';
 import { printResult } from '../output/print.js';
 import { progressCounter } from '../output/progress.js';
+import { withWriter } from './kv-lock.js';
 
 const STDIN_PATH = /^(-|\/dev\/stdin)$/;
 
@@ -29,10 +30,10 @@ Bytes go into keyBase64 and valueBase64. Existing keys are replaced. Keys that h
     )
     .action(async (path: string | undefined, options: KeyspaceOptions) => {
       const source = await sourceOf(path ?? '-');
-      const counts = await withKeyspace(options, async (client) => {
+      const counts = await withWriter(options, async (client, underLock) => {
         using counter = progressCounter(options.json !== true);
         const onProgress = (now: ImportCounts): void => counter.show(summaryText(now));
-        return await client.importLines(source, { signal: interruption(), onProgress });
+        return await client.importLines(source, { signal: interruption(), onProgress, ...underLock });
       })
         .catch((error: unknown) => {
           // The code of a bad line would say that nothing was done.

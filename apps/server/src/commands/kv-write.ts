@@ -119,6 +119,8 @@ export function kvDeleteCommand(): Command {
     .addOption(ifUnchangedOption().conflicts(['prefix', 'from']))
     .action(async (key: string | undefined, end: string | undefined, options: KvRangeOptions & ConditionOptions) => {
       const selector = selectorOf({ ...options, key, end });
+      if (options.ifUnchanged !== undefined && end !== undefined)
+        throw invalidArgument('end', '--if-unchanged takes one key, not a range');
       const { deleted, prevKvs, succeeded } = await withWriter(options, async (client, underLock) => {
         const { prevKv = false } = options;
         return await client.delete(selector, { prevKv, signal: interruption(), ...conditionOf(options), ...underLock });

@@ -32,7 +32,7 @@ export function kvCommand(): Command {
     withLockOption(kvTxnCommand()),
     kvWatchCommand(),
     kvExportCommand(),
-    kvImportCommand(),
+    withLockOption(kvImportCommand()),
   ]);
 }
 

@@ -62,7 +62,7 @@ const LOCK: Rule = {
   holds: (value) => WRITE_GUARDS.has(value as object),
 };
 
-const WRITE: Rules = { ...KEY_CALL_RULES, lock: LOCK };
+export const WRITE: Rules = { ...KEY_CALL_RULES, lock: LOCK };
 const NUMBER: Rules = { keyspace: KEYSPACE, ttlMs: TIME_TO_LIVE, keepTtl: FLAG };
 const PUT: Rules = { ...NUMBER, prevKv: FLAG, ignoreValue: FLAG, lease: WHOLE };
 export const PUT_REFUSES: readonly string[] = [PLACE, CONDITION, DRY_RUN, EXPIRY];

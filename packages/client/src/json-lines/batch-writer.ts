@@ -1,6 +1,6 @@
 import { toFlotillaError } from '@flotilla/errors/internal';
 import { toOneByteString } from '@flotilla/kv/internal/protocol';
-import type { KeyCallOptions } from '../data/requests.js';
+import type { WriteOptions } from '../data/requests.js';
 import type { Entry } from './line-format.js';
 import type { ImportCounts, ImportLinesOptions, KeyStore, LinesContext } from './lines-api.js';
 import type { Place } from './object-splitter.js';
@@ -25,7 +25,7 @@ export interface FailedBatch {
  */
 export class BatchWriter {
   readonly #context: LinesContext;
-  readonly #call: KeyCallOptions;
+  readonly #call: WriteOptions;
   readonly #onProgress: ImportLinesOptions['onProgress'];
   readonly #stop = new AbortController();
   #counts: ImportCounts = { imported: 0, expired: 0, leased: 0 };

@@ -13,6 +13,7 @@ const RULES = callRules(
   {
     ...KEY_CALL_RULES,
     consistency: oneOf('linearizable', 'follower', 'stale'),
+    atomic: FLAG,
     allKeyspaces: FLAG,
     onProgress: FUNCTION,
   },
@@ -37,15 +38,13 @@ async function* linesOf(
   selector: KeySelector,
   options: ExportLinesOptions,
 ): Lines {
-  const { allKeyspaces, onProgress, consistency: _, ...call } = options;
+  const { allKeyspaces, onProgress, ...scan } = options;
+  const { consistency: _, atomic: __, ...call } = scan;
   const names = allKeyspaces === true ? ((await named?.list(call)) ?? []) : [];
   let [exported, leased] = [0, 0];
   for (const keyspace of [undefined, ...names]) {
     const from = keyspace === undefined || named === undefined ? store : named.open(keyspace);
-    for await (const pair of scanWithTtl(from, selector, {
-      ...call,
-      consistency: options.consistency ?? 'linearizable',
-    })) {
+    for await (const pair of scanWithTtl(from, selector, scan)) {
       if (pair.lease === 0) {
         yield lineOf(pair, keyspace, pair.ttlMs === undefined ? undefined : runtime.wallClock() + pair.ttlMs);
         exported++;

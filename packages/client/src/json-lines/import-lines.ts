@@ -1,8 +1,7 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { FUNCTION, shown, toFlotillaError } from '@flotilla/errors/internal';
 import { reasonOf } from '../client-errors.js';
-import { KEY_CALL_RULES } from '../data/arguments.js';
-import { callRules, checkCall, PUT_REFUSES, RANGE_REFUSES } from '../data/option-rules.js';
+import { callRules, checkCall, PUT_REFUSES, RANGE_REFUSES, WRITE } from '../data/option-rules.js';
 import { checkKeyspaceName } from '../keyspace/keyspace-name.js';
 import { BatchWriter } from './batch-writer.js';
 import { entryOf, type Entry } from './line-format.js';
@@ -10,7 +9,7 @@ import type { ImportCounts, ImportLinesOptions, LinesContext } from './lines-api
 import { badLine, type FoundObject, placeText } from './object-splitter.js';
 import { canBeReadTwice, importAborted, type ImportSource, objectsOf } from './read-source.js';
 
-const RULES = callRules('importLines', { ...KEY_CALL_RULES, onProgress: FUNCTION }, ...PUT_REFUSES, ...RANGE_REFUSES);
+const RULES = callRules('importLines', { ...WRITE, onProgress: FUNCTION }, ...PUT_REFUSES, ...RANGE_REFUSES);
 
 /** Writes the entries of a source. One that can be read twice is checked whole first. */
 export async function importLines(

@@ -31,7 +31,7 @@ const FIELDS = ['key', 'keyBase64', 'value', 'valueBase64', 'expiresAt', 'ttlMs'
 /** These come with the pairs that the command line and etcd print. An import cannot set revisions. */
 const PRINTED_FIELDS = ['lease', 'version', 'createRevision', 'modRevision', 'create_revision', 'mod_revision'];
 const KNOWN_FIELDS: ReadonlySet<string> = new Set([...FIELDS, ...PRINTED_FIELDS]);
-const TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d))$/;
+const TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(?:Z|([+-]\d\d)(?::?(\d\d))?)$/;
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\],:]|[^\s"{}[\],:]+/g;
 
 /**
@@ -137,8 +137,8 @@ function expiryOf(place: Place, fields: Fields, now: number): number | undefined
 }
 
 function timeOf(place: Place, text: unknown): number {
-  const [, day, rest] = (typeof text === 'string' ? TIME.exec(text) : null) ?? [];
-  const time = day === undefined ? Number.NaN : Date.parse(`${day}T${rest}`);
+  const [, day, clock, hours = '+00', minutes = '00'] = (typeof text === 'string' ? TIME.exec(text) : null) ?? [];
+  const time = day === undefined ? Number.NaN : Date.parse(`${day}T${clock}${hours}:${minutes}`);
   // `Date` takes 30 February for a day in March.
   if (!Number.isNaN(time) && new Date(`${day}`).toISOString().startsWith(`${day}`)) return time;
   throw badLine(place, `"expiresAt" must be a time with a zone, such as "2030-01-31T12:00:00Z", got ${shown(text)}`);

@@ -2,12 +2,14 @@ import type { Consistency } from '@flotilla/kv/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import type { KeyValueClient } from '../client-api.js';
 import type { ClientLimits } from '../client-options.js';
-import type { KeyCallOptions } from '../data/requests.js';
+import type { KeyCallOptions, WriteOptions } from '../data/requests.js';
 
 /** Options for `exportLines`. `timeoutMs` applies to each request. */
 export interface ExportLinesOptions extends KeyCallOptions {
   /** The consistency of the reads (default `linearizable`). */
   readonly consistency?: Consistency;
+  /** Exports each keyspace as it was at one moment, as `scan` does with this option. */
+  readonly atomic?: boolean;
   /** Exports keyspace 0 and then every named keyspace. The lines of those carry its name. */
   readonly allKeyspaces?: boolean;
   /** Called after every 1,000 keys, and at the end. */
@@ -22,7 +24,7 @@ export interface ExportCounts {
 }
 
 /** Options for `importLines`. `timeoutMs` applies to each request. */
-export interface ImportLinesOptions extends KeyCallOptions {
+export interface ImportLinesOptions extends WriteOptions {
   /** Called after each batch of writes. */
   readonly onProgress?: (counts: ImportCounts) => void;
 }

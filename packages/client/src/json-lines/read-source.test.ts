@@ -61,6 +61,14 @@ describe('files as people save them', () => {
     await expect(pairsOf({ key: 'a' } as never)).rejects.toThrow('must be text, bytes');
   });
 
+  test("a source's own failure is not taken for damaged gzip", async () => {
+    async function* source(): AsyncGenerator<Uint8Array> {
+      yield (await gzip(utf8Encode(TEXT))).subarray(0, 20);
+      throw new Error('the disk is gone');
+    }
+    await expect(pairsOf(source())).rejects.toThrow('the disk is gone');
+  });
+
   test('what cannot be read is named', async () => {
     const latin1 = concat([utf8Encode(`${TEXT}{"key":"`), Uint8Array.of(0xfc), utf8Encode('","value":""}')]);
     await expect(pairsOf(latin1)).rejects.toThrow('line 3: the text is not valid UTF-8');
@@ -81,6 +89,13 @@ describe('a line', () => {
     const line = '{"key":"a","valueBase64":"/w==","createRevision":2,"modRevision":2,"version":1,"lease":7,"ttlMs":5}';
     expect(await entriesOf(line)).toMatchObject([{ value: Uint8Array.of(255), hasLease: true, expiresAt: NOW + 5 }]);
   });
+
+  test.each(['2030-01-01T00:00Z', '2030-01-01T05:30:00.000000+0530', '2029-12-31 23:00:00-01'])(
+    'may expire at %s',
+    async (expiresAt) => {
+      expect(await entriesOf(JSON.stringify({ key: 'a', value: '', expiresAt }))).toMatchObject([{ expiresAt: NOW }]);
+    },
+  );
 
   test.each([
     ['a,b', 'expected a JSON object such as {"key":"a","value":"b"}, got "a,b"'],

@@ -143,18 +143,21 @@ function bytesOfChunk(chunk: unknown): Uint8Array {
 async function* gunzip(chunks: AsyncGenerator): AsyncGenerator {
   const { readable, writable } = new DecompressionStream('gzip');
   const writer = writable.getWriter();
-  let sourceError: unknown;
+  const sourceErrors: unknown[] = [];
   const feed = async (): Promise<void> => {
     // A failed write means that the reader has failed or left.
     const failed = (): boolean => false;
     for await (const chunk of chunks) if (!(await writer.write(bytesOfChunk(chunk)).then(() => true, failed))) return;
     await writer.close().catch(failed);
   };
-  void feed().catch((error: unknown) => writer.abort((sourceError = error)).catch(() => undefined));
+  void feed().catch(async (error: unknown) => {
+    sourceErrors.push(error);
+    await writer.abort(error).catch(() => undefined);
+  });
   try {
     yield* chunksOf(readable);
   } catch (cause) {
-    if (cause === sourceError) throw cause;
+    if (sourceErrors.length > 0) throw sourceErrors[0];
     throw invalidArgument('source', 'the gzip data is damaged or cut off', { cause });
   }
 }

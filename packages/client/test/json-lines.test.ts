@@ -1,0 +1,43 @@
+import { expect, test } from 'vitest';
+import type { ExportCounts } from '../src/index.js';
+import { RealCluster } from './real-cluster.js';
+
+async function textOf(lines: AsyncIterable<string>): Promise<string> {
+  let text = '';
+  for await (const line of lines) text += line;
+  return text;
+}
+
+test('an export and its import keep bytes, expiries and keyspaces, and leave out locks', async () => {
+  const cluster = await RealCluster.start();
+  const db = await cluster.connect();
+  const orders = db.keyspace('orders');
+  await cluster.settle(db.put(Uint8Array.of(255), Uint8Array.of(0, 254)));
+  await cluster.settle(db.put('long', 'lives', { ttlMs: 60_000 }));
+  await cluster.settle(db.put('short', 'lives', { ttlMs: 5_000 }));
+  await cluster.settle(orders.put('long', 'order'));
+  const lock = await cluster.settle(db.lock('job'));
+  let counts: ExportCounts | undefined;
+  const onProgress = (now: ExportCounts): void => void (counts = now);
+  const text = await cluster.settle(
+    textOf(db.exportLines({ prefix: '' }, { allKeyspaces: true, atomic: true, onProgress })),
+  );
+  expect(counts).toEqual({ exported: 4, leased: 1 });
+
+  await cluster.settle(lock.release());
+  await cluster.settle(Promise.all([db.delete({ prefix: '' }), db.keyspaces.drop('orders')]));
+  await cluster.virtual.advance(10_000);
+  await expect(cluster.settle(db.importLines(text, { lock }))).rejects.toMatchObject({
+    code: 'LeaseExpired',
+    outcome: 'definite',
+  });
+  const withLease = `${text}{"key":"held","value":"","lease":7}`;
+  expect(await cluster.settle(db.importLines(withLease))).toEqual({ imported: 3, expired: 1, leased: 1 });
+  const { kvs } = await cluster.settle(db.range({ prefix: '' }, { withTtl: true }));
+  expect(kvs.map((pair) => pair.toJSON())).toMatchObject([
+    { key: 'long', value: 'lives', ttlMs: expect.closeTo(50_000, -3) as unknown },
+    { keyBase64: '/w==', valueBase64: 'AP4=' },
+  ]);
+  expect(await cluster.settle(textOf(orders.exportLines()))).toBe('{"key":"long","value":"order"}\n');
+  await cluster.settle(db.close());
+});

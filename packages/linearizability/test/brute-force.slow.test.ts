@@ -114,20 +114,25 @@ function explains<State, Input, Output>(
       const after = model.step(state, operation.input, isIndeterminate(operation) ? undefined : operation.output);
       return after === undefined ? [] : after instanceof PossibleStates ? after.states : [after];
     });
-    expect([seed, states.length > 0]).toEqual([seed, true]);
-    expect([seed, (returnAt[index] ?? 0) >= lastCall]).toEqual([seed, true]);
+    holds(states.length > 0, seed, 'the model accepts the order');
+    holds((returnAt[index] ?? 0) >= lastCall, seed, 'the order keeps to real time');
     lastCall = Math.max(lastCall, operation.callAt);
   }
   const inOrder = new Set(order);
-  expect(inOrder.size).toBe(order.length);
+  holds(inOrder.size === order.length, seed, 'the order has each operation once');
   const missing = returnAt.filter((at, index) => at < end && !inOrder.has(index));
-  expect([seed, missing]).toEqual([seed, []]);
-  expect(culprit === undefined).toBe(verdict === 'linearizable');
+  holds(missing.length === 0, seed, 'the order has all that returned before the culprit');
+  holds((culprit === undefined) === (verdict === 'linearizable'), seed, 'only a refutation has a culprit');
   if (culprit === undefined || !isSmall) return;
   // Nothing explains the history up to the culprit's return, what else is pending then being free to take place or not,
   // as it did.
   const prefix = until(operations, end, culprit);
-  expect([seed, canExplain(model, operations, prefix.optional, prefix.required)]).toEqual([seed, false]);
+  holds(!canExplain(model, operations, prefix.optional, prefix.required), seed, 'the culprit fits nowhere');
+}
+
+/** It is called a million times, for which `expect` is too slow. */
+function holds(condition: boolean, seed: number, rule: string): void {
+  if (!condition) expect.fail(`not true for seed ${seed}: ${rule}`);
 }
 
 function until<Input, Output>(operations: History<Input, Output>, end: number, culprit: number) {

@@ -104,15 +104,19 @@ export function textOf(bytes: Uint8Array): string {
 /** Bytes that depend on their position, so that errors in order or length are detected. */
 export function patternBytes(length: number, seed: number = 0): Uint8Array {
   const bytes = new Uint8Array(length);
-  for (let at = 0; at < length; at++) bytes[at] = (at * 31 + (at >>> 8) * 7 + (at >>> 16) + seed) & 0xff;
+  for (let at = 0; at < length; at++) bytes[at] = patternByte(at, seed);
   return bytes;
+}
+
+function patternByte(at: number, seed: number): number {
+  return (Math.imul(at, 31) + (at >>> 8) * 7 + (at >>> 16) + seed) & 0xff;
 }
 
 /** Fails the test unless these are the bytes of `patternBytes`. */
 export function checkPattern(bytes: Uint8Array, length: number, seed: number, what: string): void {
   check(bytes.length === length, `${what}: ${bytes.length} bytes, expected ${length}`);
-  const expected = patternBytes(length, seed);
   for (let at = 0; at < length; at++) {
-    if (bytes[at] !== expected[at]) throw new Error(`${what}: byte ${at} is ${bytes[at]}, expected ${expected[at]}`);
+    const expected = patternByte(at, seed);
+    if (bytes[at] !== expected) throw new Error(`${what}: byte ${at} is ${bytes[at]}, expected ${expected}`);
   }
 }

@@ -45,6 +45,7 @@ describe('the command line', () => {
       { code: 0 },
     );
     expect(await flotilla('kv', 'scan', '--keyspace', 'orders', '--atomic')).toMatchObject({ stdout: 'a\t1\nb\t2\n' });
+    expect(await shell('"$@" lock job -- "$@" kv put --keyspace orders --lock a 3')).toMatchObject({ code: 0 });
     expect(await flotilla('keyspace', 'drop', 'orders')).toMatchObject({ code: 6 });
     const listed = await flotilla('keyspace', 'list', '--json');
     expect(JSON.parse(listed.stdout).keyspaces).toContainEqual({

@@ -5,6 +5,7 @@ import { CALL_RULES } from '../data/arguments.js';
 import { WRITE_GUARDS } from '../data/call.js';
 import type { GetOptions, PutOptions, RangeOptions } from '../data/requests.js';
 import { leaseLost } from '../lease/held-lease.js';
+import { HeldLock } from '../lock/held-lock.js';
 import { DONE } from '../request/long-calls.js';
 import type { Entry } from './directory.js';
 import type { NamedCall } from './named-calls.js';
@@ -50,7 +51,7 @@ export class Binding {
       // A lock that was lost, perhaps by a drop, must not create the keyspace.
       const { lock, ...unguarded } = options;
       const isGuarded = lock !== undefined && WRITE_GUARDS.has(lock);
-      if (isGuarded) lock.signal.throwIfAborted();
+      if (isGuarded && lock instanceof HeldLock) lock.signal.throwIfAborted();
       try {
         await send(dryRunOf(isGuarded ? unguarded : options), DRY_RUN);
       } catch (error) {

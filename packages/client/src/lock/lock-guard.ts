@@ -77,10 +77,6 @@ export class LockGuard implements WriteGuard {
     const checked = known === undefined ? undefined : this.#checkKey(signal);
     try {
       return (await untilAborted(Promise.all([permit, checked]), signal))[0];
-    } catch (error) {
-      const isDropped =
-        isFlotillaError(error, 'KeyspaceDropped') && error.details.keyspace === this.holder.lease.keyspace;
-      throw isDropped ? this.#notHeld('its keyspace was dropped') : error;
     } finally {
       this.#checkLocally();
     }

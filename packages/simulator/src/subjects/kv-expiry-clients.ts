@@ -56,7 +56,7 @@ interface FailedWrite extends Pick<Request, 'number' | 'input'> {
  * be linearizable. So no key ends early or at a time that was replaced, and each add counts once.
  */
 export class KvExpiryClients {
-  readonly counts = { keys: 0, afterLeaderChange: 0, afterSplit: 0 } satisfies ExpiryCounts;
+  readonly counts: Record<keyof ExpiryCounts, number> = { keys: 0, afterLeaderChange: 0, afterSplit: 0 };
   operations = 0;
   readonly #options: KvExpiryClientsOptions;
   readonly #history: Operation<NumberInput, NumberOutput>[] = [];

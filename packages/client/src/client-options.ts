@@ -12,6 +12,7 @@ import {
 } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { Transport } from '@flotilla/transport';
+import type { TokenSource } from './connection/client-token.js';
 
 /** Limits of a client. A call that would exceed one is not sent, and rejects with a definite `Overloaded`. */
 export interface ClientLimits {
@@ -55,6 +56,11 @@ export interface ClientOptions {
   readonly attemptTimeoutMs?: number;
   /** Timeout of `connect`, in ms (default: `requestTimeoutMs`). */
   readonly connectTimeoutMs?: number;
+  /**
+   * A token from `signToken`, or a function that gets one. The function is called again before the token expires, and
+   * watches and locks go on. The client has the token's rights and no others.
+   */
+  readonly token?: TokenSource;
   /** Aborts `connect`. */
   readonly signal?: AbortSignal;
   readonly limits?: Partial<ClientLimits>;
@@ -87,6 +93,9 @@ export function clientSettings(options: ClientOptions): ClientSettings {
     const value = options[name as keyof ClientOptions];
     if (value !== undefined) checkOption(name, value, rule);
   }
+  // A variable that is not set must not leave the client with more rights than was meant.
+  if ('token' in options && options.token === undefined)
+    throw badOption('token', 'is undefined; leave it out to connect without one');
   checkUnknownOptions(options, { call: 'connect', names: CLIENT_OPTION_NAMES, refused: REFUSED });
   const limits = { ...DEFAULT_CLIENT_LIMITS, ...options.limits };
   for (const [key, value] of Object.entries(limits)) {
@@ -127,6 +136,10 @@ const OPTIONAL_RULES: Rules = {
   connectTimeoutMs: FINITE,
   limits: OBJECT,
   signal: SIGNAL,
+  token: {
+    must: 'be a string or a function',
+    holds: (value) => typeof value === 'string' || typeof value === 'function',
+  },
 };
 
 /** A client has no default keyspace or prefix, and its transports do the encryption. */

@@ -10,6 +10,7 @@ import { type ClientOptions, clientSettings } from './client-options.js';
 import { type ClientContext, ClusterView } from './cluster-view/cluster-view.js';
 import { Coordination } from './coordination.js';
 import { reachCluster } from './cluster-view/reach-cluster.js';
+import { ClientToken } from './connection/client-token.js';
 import { NodeLinks } from './connection/node-links.js';
 import { readGet } from './data/answers.js';
 import { Caller, COMMAND_CALLERS, keyDestination } from './data/call.js';
@@ -130,7 +131,10 @@ export class FlotillaClient implements KeyValueClient {
    */
   static async connect(options: ClientOptions): Promise<FlotillaClient> {
     const settings = clientSettings(options);
-    const { runtime = basicRuntime, transports, closeTransports } = options;
+    const { runtime = basicRuntime, closeTransports } = options;
+    const token =
+      options.token === undefined ? undefined : new ClientToken(options.token, runtime, settings.connectTimeoutMs);
+    const transports = options.transports.map((transport) => token?.presentedBy(transport) ?? transport);
     const endpoints = [...new Set(options.endpoints.map(canonicalAddress))];
     const links = new NodeLinks({
       transports,

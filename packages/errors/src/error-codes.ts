@@ -23,6 +23,7 @@ export interface ErrorDetails {
   SessionExpired: { readonly session: string };
   LeaseExpired: { readonly lease: number };
   KeyspaceDropped: { readonly keyspace: number };
+  PermissionDenied: { readonly action: string };
   StorageFailed: { readonly operation: string; readonly path?: string };
   StorageCorrupt: { readonly path: string; readonly offset: number; readonly reason: string };
   StorageLocked: { readonly path: string };
@@ -106,6 +107,7 @@ export const ERROR_SHAPES: { readonly [C in ErrorCode]: ErrorShape<C> } = {
   SessionExpired: { outcome: 'unknown', details: { session: 'string' } },
   LeaseExpired: { outcome: 'definite', details: { lease: 'number' } },
   KeyspaceDropped: { outcome: 'definite', details: { keyspace: 'number' } },
+  PermissionDenied: { outcome: 'definite', details: { action: 'string' } },
   StorageFailed: { outcome: 'unknown', details: { operation: 'string', path: 'string?' } },
   StorageCorrupt: { outcome: 'definite', details: { path: 'string', offset: 'number', reason: 'string' } },
   StorageLocked: { outcome: 'definite', details: { path: 'string' } },

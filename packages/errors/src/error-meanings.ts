@@ -23,6 +23,7 @@ const MEANINGS: Readonly<Record<ErrorCode, string>> = {
   SessionExpired: 'The client session has expired, so exactly-once can no longer be guaranteed.',
   LeaseExpired: 'The lease has ended, or never existed.',
   KeyspaceDropped: 'The named keyspace was dropped.',
+  PermissionDenied: 'The token or certificate is valid, but does not allow this.',
   StorageFailed: 'A disk operation failed; the node stops.',
   StorageCorrupt: 'Stored bytes differ from what was written.',
   StorageLocked: 'Another process is using the data folder.',

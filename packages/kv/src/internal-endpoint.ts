@@ -4,3 +4,4 @@ export { DEFAULT_HISTORY_POLICY } from './endpoint/history-compactor.js';
 export { groupsWithCalls, groupsWithSessions } from './endpoint/kv-node.js';
 export { gauge, storeMetrics } from './endpoint/store-metrics.js';
 export type { CallHandler, LoggedCall } from './state-machine/call-handler.js';
+export { type AccessRefusal, ENDPOINT_ACCESS, type EndpointAccess } from './access/endpoint-access.js';

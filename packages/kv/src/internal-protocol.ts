@@ -87,3 +87,23 @@ export { GROUP_WIDE_VSHARD, vshardOfCommand, vshardOfRange } from './protocol/vs
 export { readWatchEvent, WATCH_EVENT_BYTES_MIN, writeWatchEvent } from './protocol/watch-event.js';
 export { encodeWith } from './protocol/command-codec.js';
 export type { KeyspaceOperation } from './protocol/operation.js';
+export {
+  encodeKeyspaceRequest,
+  encodeTokenRequest,
+  type KeyspaceEntry,
+  TOKEN_BYTES_MAX,
+} from './protocol/request-lane.js';
+export { NOBODY } from './protocol/lease-operation.js';
+export { escapedLockName } from './protocol/lock-names.js';
+export { asOwner, authorize } from './access/authorize.js';
+export {
+  DEFAULT_SUBJECT_LIMITS,
+  type Grant,
+  type Rights,
+  type SubjectLimits,
+  type TokenRights,
+  type TokenVerifier,
+  type Verb,
+  type VerifiedToken,
+} from './access/rights.js';
+export { type SubjectMeter, SubjectMeters } from './access/subject-meter.js';

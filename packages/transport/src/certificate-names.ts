@@ -40,3 +40,20 @@ export function certificateClaims(names: readonly string[]): CertificateClaims {
   if (nodeIds.length === 0 && !reserved.includes(NODE_CERTIFICATE_NAME)) return { kind: 'other' };
   return { kind: 'node', nodeIds: [...new Set(nodeIds)].toSorted((a, b) => a - b) };
 }
+
+/** What a certificate may do as a client. */
+export type CertificateRole = 'admin' | 'client' | 'read-only';
+
+/** The name that restricts a client's certificate to a role. */
+export function roleCertificateName(role: Exclude<CertificateRole, 'admin'>): string {
+  return `${role}.role.flotilla`;
+}
+
+/** The lowest role that a certificate names. One that names none administers, as all did before there were roles. */
+export function certificateRole(names: readonly string[]): CertificateRole {
+  const roles = names
+    .map((name) => name.toLowerCase().replace(/\.$/, ''))
+    .filter((name) => name.endsWith('.role.flotilla'));
+  if (roles.length === 0) return 'admin';
+  return roles.every((name) => name === roleCertificateName('client')) ? 'client' : 'read-only';
+}

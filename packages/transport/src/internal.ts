@@ -2,6 +2,7 @@
 export { withPort } from './address/address.js';
 export * from './multiplex/acceptor.js';
 export {
+  certificateRole,
   CLIENT_CERTIFICATE_NAME,
   isReservedName,
   NODE_CERTIFICATE_NAME,

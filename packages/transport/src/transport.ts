@@ -16,6 +16,8 @@ export interface RemoteIdentity {
    * then undefined, and pinned keys cannot be checked.
    */
   readonly tlsUnseen?: true;
+  /** It came to a listener for pages without a proof. It can only be a client, and has no rights without a token. */
+  readonly anonymous?: true;
   /** Whether the connection is local to this machine. */
   readonly loopback: boolean;
 }

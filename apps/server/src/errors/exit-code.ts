@@ -53,6 +53,7 @@ const BY_CODE: Partial<Record<ErrorCode, ExitCode>> = {
   ConfChangeInvalid: ExitCode.refused,
   JoinRejected: ExitCode.refused,
   Unauthorized: ExitCode.refused,
+  PermissionDenied: ExitCode.refused,
   WrongCluster: ExitCode.refused,
   UnknownIncarnation: ExitCode.refused,
   NodeIdCollision: ExitCode.refused,

@@ -75,16 +75,20 @@ export class LeaseCalls {
   }
 
   /** Ends a lease. Rejects with LeaseExpired if it has ended. */
-  revoke(keyspace: number, lease: number, options?: CallOptions): Promise<void> {
-    const command = { keyspace, operation: { kind: 'leaseRevoke', lease } } as const;
+  revoke(keyspace: number, lease: number, options?: CallOptions, owner?: string): Promise<void> {
+    const command = {
+      keyspace,
+      operation: { kind: 'leaseRevoke', lease },
+      ...(owner !== undefined && { owner }),
+    } as const;
     const to = destinationOf(keyspace, lease);
     return this.#caller.send('write', 'revoking a lease', command, to, options, () => undefined);
   }
 
   /** Like `revoke`, but also succeeds if the lease has ended already. */
-  async end(keyspace: number, lease: number, options: CallOptions): Promise<void> {
+  async end(keyspace: number, lease: number, options: CallOptions, owner?: string): Promise<void> {
     try {
-      await this.revoke(keyspace, lease, options);
+      await this.revoke(keyspace, lease, options, owner);
     } catch (error) {
       // After a restore, the group of its keyspace may not exist.
       const hasNoGroup = isFlotillaError(error, 'InvalidArgument') && error.details.argument === 'keyspace';

@@ -91,7 +91,7 @@ export class LockGuard implements WriteGuard {
     const granting = long.retry(keyspace, signal, () =>
       kept.grant({ keyspace, key: vshard, ttlMs: lease.ttlMs }, { signal }, (grant) => ({
         compares: [],
-        success: [grant],
+        success: [{ ...grant, isPermit: true }],
         failure: [],
       })),
     );

@@ -1,7 +1,7 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { badArgument } from '@flotilla/errors/internal';
 import { KEY_BYTES_MAX, type KeyRange, type RangeOperation, rangeOperation } from '@flotilla/kv/protocol';
-import { limitExceeded, prefixRange } from '@flotilla/kv/internal/protocol';
+import { escapedLockName, limitExceeded, prefixRange } from '@flotilla/kv/internal/protocol';
 import { type BytesLike, bytesOf, losslessText } from '../data/arguments.js';
 
 /** Locks and elections have separate names. */
@@ -9,8 +9,6 @@ export type QueueKind = 'lock' | 'elect';
 
 /** Leaves room for `{elect/`, `}/w/` and a lease id of 16 digits. */
 const NAME_BYTES_MAX = KEY_BYTES_MAX - 27;
-/** A closing brace would end the hash tag, and the name. Both characters are percent-encoded. */
-const ESCAPES: Readonly<Record<number, readonly number[]>> = { 0x25: [0x25, 0x32, 0x35], 0x7d: [0x25, 0x37, 0x44] };
 const READER = 0x72;
 /** Records in one read. */
 const RECORDS_PAGE = 128;
@@ -31,7 +29,7 @@ export class LockKeys {
   constructor(kind: QueueKind, name: BytesLike) {
     const bytes = bytesOf(name, 'name');
     if (bytes.length === 0) throw badArgument('name', 'not be empty', name);
-    const escaped = bytes.length > NAME_BYTES_MAX ? bytes : [...bytes].flatMap((byte) => ESCAPES[byte] ?? byte);
+    const escaped = bytes.length > NAME_BYTES_MAX ? bytes : escapedLockName(bytes);
     if (escaped.length > NAME_BYTES_MAX) {
       throw limitExceeded('bytes in the name of a lock or election', NAME_BYTES_MAX, escaped.length);
     }

@@ -1,6 +1,6 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { type KeyValue, putOperation, type PutOperation, type RangeAnswer } from '@flotilla/kv/protocol';
-import { deleteRangeOperation } from '@flotilla/kv/internal/protocol';
+import { deleteRangeOperation, NOBODY } from '@flotilla/kv/internal/protocol';
 import { losslessText } from '../data/arguments.js';
 import type { CallOptions } from '../data/requests.js';
 import type { LeaseCalls, LeaseName } from '../lease/lease-calls.js';
@@ -49,7 +49,8 @@ export async function revokeFormerPermits(
   const revoke = async ({ key, value, createRevision }: KeyValue): Promise<void> => {
     const [, id, mode, keyspace] = /\+(\d+) ([rw]) (\d+)$/.exec(`${losslessText(key)} ${losslessText(value)}`) ?? [];
     if (id === undefined || createRevision > revision || (shared && mode === 'r')) return;
-    await calls.end(Number(keyspace), Number(id), call);
+    // Another contender wrote the record, and must not end any other lease with this client's rights.
+    await calls.end(Number(keyspace), Number(id), call, NOBODY);
     await deleteRecord(calls, holder, Number(id), call);
   };
   for (let page = records; page.kvs.length > 0;) {

@@ -1,24 +1,32 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { invalidArgument, malformedFrame } from '@flotilla/errors/internal';
+import { invalidArgument, malformedFrame, toFlotillaError } from '@flotilla/errors/internal';
 import type { Timer } from '@flotilla/runtime';
 import type { Connection } from '@flotilla/transport';
-import { type ClientMessage, readClientFrame, type WatchMessage } from '../protocol/client-frame.js';
+import { ConnectionGate } from '../access/connection-gate.js';
+import type { EndpointAccess } from '../access/endpoint-access.js';
+import {
+  type ClientMessage,
+  type ProposeMessage,
+  readClientFrame,
+  type ReadMessage,
+  type WatchMessage,
+} from '../protocol/client-frame.js';
 import type { CommandAnswer } from '../protocol/operation.js';
-import type { WatchChunk, Watcher } from '../watch/watch-hub.js';
+import { ConnectionWatch } from './connection-watch.js';
 import { type EndpointContext, overloaded } from './endpoint-context.js';
 import { SendBuffer } from './send-buffer.js';
 import type { Proposals } from './proposals.js';
 import type { Reads } from './reads.js';
 import { noKeys } from './refusals.js';
 import type { Requester } from './pending-requests.js';
-import type { Watches, WatchRequester } from './watches.js';
+import type { Watches } from './watches.js';
 
 export interface ClientServices extends EndpointContext {
   readonly proposals: Proposals;
   readonly reads: Reads;
   readonly watches: Watches;
+  readonly access: EndpointAccess;
   /** Answers a request of the request lane. */
-  lane(body: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
+  lane(gate: ConnectionGate, body: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
   /** The connection is gone. */
   closed(connection: ClientConnection): void;
 }
@@ -28,6 +36,7 @@ export class ClientConnection implements Requester {
   readonly #connection: Connection;
   readonly #services: ClientServices;
   readonly #buffer: SendBuffer;
+  readonly #gate: ConnectionGate;
   readonly #watches = new Map<number, ConnectionWatch>();
   readonly #onMessage = (message: ClientMessage): void => this.#dispatch(message);
   /** Requests without an answer. */
@@ -40,9 +49,13 @@ export class ClientConnection implements Requester {
     this.#connection = connection;
     this.#services = services;
     this.#buffer = new SendBuffer(connection, services.limits.unsentBytesMax);
+    this.#gate = new ConnectionGate(services.access, services.runtime, connection.remote, {
+      rightsChanged: () => this.#endRefusedWatches(),
+      shutOut: () => this.#shutOut(),
+    });
     connection.attach({
       frames: (frames) => this.#frames(frames),
-      request: (body, signal) => services.lane(body, signal),
+      request: (body, signal) => services.lane(this.#gate, body, signal),
       stream: (stream) =>
         stream.abort(
           invalidArgument('stream', 'not part of the protocol', { message: 'clients must not open streams' }),
@@ -50,6 +63,10 @@ export class ClientConnection implements Requester {
       drained: () => this.#drained(),
       closed: () => this.#closed(),
     });
+  }
+
+  get owner(): string | undefined {
+    return this.#gate.owner;
   }
 
   /** Watches that have not ended. */
@@ -70,53 +87,64 @@ export class ClientConnection implements Requester {
   }
 
   #dispatch(message: ClientMessage): void {
-    const { proposals, reads } = this.#services;
     const { id } = message;
     switch (message.kind) {
       case 'propose':
-        if (this.#admit(id)) proposals.propose(this, id, message.group, message.envelope);
-        return;
       case 'read':
-        if (this.#admit(id)) reads.read(this, id, message.group, message.consistency, message.command);
-        return;
+        return this.#request(message);
       case 'cancel':
-        return reads.cancel(this, id);
+        return this.#services.reads.cancel(this, id);
       case 'watch':
         return this.#watch(message);
       case 'unwatch':
         this.#watches.get(id)?.cancel();
-        return void this.#watches.delete(id);
+        return this.#forgetWatch(id);
       case 'progress':
         return this.#watches.get(id)?.wantProgress();
     }
   }
 
-  #admit(id: number): boolean {
-    this.#inFlight++;
+  #request(message: ProposeMessage | ReadMessage): void {
     const { adminOnly = false, limits } = this.#services;
     const { requestsInFlightMax } = limits;
-    if (!adminOnly && this.#inFlight <= requestsInFlightMax) return true;
-    this.fail(id, adminOnly ? noKeys() : overloaded('requests in flight on one connection', requestsInFlightMax));
-    return false;
+    if (++this.#inFlight > requestsInFlightMax || adminOnly) {
+      return this.fail(
+        message.id,
+        adminOnly ? noKeys() : overloaded('requests in flight on one connection', requestsInFlightMax),
+      );
+    }
+    this.#gate.admit(message, this.#serve, this.#refuse);
+  }
+
+  readonly #serve = (message: ProposeMessage | ReadMessage): void => {
+    const { proposals, reads } = this.#services;
+    if (message.kind === 'propose') proposals.propose(this, message.id, message.group, message.envelope);
+    else reads.read(this, message.id, message.group, message.consistency, message.command);
+  };
+
+  readonly #refuse = (id: number, error: unknown): void => this.fail(id, error);
+
+  /** Returns whether the client can still get the answer. */
+  #ended(id: number): boolean {
+    this.#inFlight--;
+    this.#gate.ended('requestsInFlight', id);
+    return !this.closed;
   }
 
   answer(id: number, body: Uint8Array): void {
-    this.#inFlight--;
-    if (this.closed) return;
+    if (!this.#ended(id)) return;
     this.#buffer.writer.answer(id, body);
     this.#buffer.written();
   }
 
   readAnswer(id: number, answer: CommandAnswer): void {
-    this.#inFlight--;
-    if (this.closed) return;
+    if (!this.#ended(id)) return;
     this.#buffer.writer.readAnswer(id, answer);
     this.#buffer.written();
   }
 
   fail(id: number, error: unknown): void {
-    this.#inFlight--;
-    if (this.closed) return;
+    if (!this.#ended(id)) return;
     this.#buffer.writer.error(id, error);
     this.#buffer.written();
   }
@@ -137,10 +165,34 @@ export class ClientConnection implements Requester {
     }
     // Copy the keys: they are views of a whole frame, which the watch would keep in memory.
     const message = { ...received, range: { key: range.key.slice(), end: range.end?.slice() } };
-    const watch = new ConnectionWatch(message, this.#buffer, watches, () => this.#watches.delete(id));
+    const watch = new ConnectionWatch(message, this.#buffer, watches, () => this.#forgetWatch(id));
     this.#watches.set(id, watch);
-    watches.begin(message, watch);
+    this.#gate.admit(
+      message,
+      () => watch.cancelled || watches.begin(message, watch),
+      (_, error) => watch.cancelled || watch.ended(toFlotillaError(error)),
+    );
     if (message.progress) this.#armProgress();
+  }
+
+  #forgetWatch(id: number): void {
+    this.#watches.delete(id);
+    this.#gate.ended('watches', id);
+  }
+
+  #endRefusedWatches(): void {
+    for (const watch of this.#watches.values()) {
+      const refusal = this.#gate.refusalOf(watch.message);
+      if (refusal === undefined) continue;
+      watch.cancel();
+      watch.ended(refusal);
+    }
+  }
+
+  /** Events stop at once. The connection lasts another turn, for the reply that says why. */
+  #shutOut(): void {
+    for (const watch of this.#watches.values()) watch.cancel();
+    this.#services.runtime.nextTurn(() => void this.close());
   }
 
   #armProgress(): void {
@@ -161,6 +213,7 @@ export class ClientConnection implements Requester {
 
   #closed(): void {
     this.closed = true;
+    this.#gate.close();
     this.#progressTimer?.cancel();
     for (const watch of this.#watches.values()) watch.cancel();
     this.#watches.clear();
@@ -172,80 +225,5 @@ export class ClientConnection implements Requester {
   close(): Promise<void> {
     this.#buffer.flush();
     return this.#connection.close();
-  }
-}
-
-/** One watch of one connection. */
-class ConnectionWatch implements WatchRequester {
-  readonly #message: WatchMessage;
-  readonly #buffer: SendBuffer;
-  readonly #watches: Watches;
-  readonly #onEnded: () => void;
-  #watcher: Watcher | undefined;
-  #progressWanted = false;
-  cancelled = false;
-
-  constructor(message: WatchMessage, buffer: SendBuffer, watches: Watches, onEnded: () => void) {
-    this.#message = message;
-    this.#buffer = buffer;
-    this.#watches = watches;
-    this.#onEnded = onEnded;
-  }
-
-  started(watcher: Watcher, nextRevision: number): void {
-    this.#watcher = watcher;
-    this.#buffer.writer.watchStarted(this.#message.id, nextRevision);
-    this.#buffer.written();
-    if (this.#progressWanted) this.wantProgress();
-  }
-
-  offer(chunk: WatchChunk): boolean {
-    if (this.#buffer.isCongested) return false;
-    this.#buffer.writer.watchEvents(this.#message.id, chunk.through, chunk.partial, chunk.events);
-    this.#buffer.written();
-    return true;
-  }
-
-  ended(error: FlotillaError): void {
-    this.#onEnded();
-    this.#watcher = undefined;
-    this.#buffer.writer.watchEnded(this.#message.id, error);
-    this.#buffer.written();
-  }
-
-  caughtUp(revision: number): void {
-    if (this.#progressWanted) this.#sendProgress(revision);
-  }
-
-  /** The client asks up to which revision it has received all events. */
-  wantProgress(): void {
-    this.#progressWanted = true;
-    this.progressDue(true);
-  }
-
-  /** Sends a progress message if one was requested and the watch has caught up. */
-  progressDue(asked: boolean = this.#message.progress): void {
-    if (!asked || this.#watcher === undefined || this.#buffer.isCongested) return;
-    const revision = this.#watches.progress(this.#message.group, this.#watcher);
-    if (revision !== undefined) this.#sendProgress(revision);
-  }
-
-  #sendProgress(revision: number): void {
-    this.#progressWanted = false;
-    this.#buffer.writer.watchProgress(this.#message.id, revision);
-    this.#buffer.written();
-  }
-
-  resume(): void {
-    if (this.#watcher !== undefined) this.#watches.resume(this.#message.group, this.#watcher, this);
-    if (this.#progressWanted) this.wantProgress();
-  }
-
-  /** The client cancelled the watch. */
-  cancel(): void {
-    this.cancelled = true;
-    const watcher = this.#watcher;
-    this.#watcher = undefined;
-    if (watcher !== undefined) this.#watches.end(this.#message.group, watcher);
   }
 }

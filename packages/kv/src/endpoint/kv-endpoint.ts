@@ -4,6 +4,7 @@ import type { ClusterNode, MetricFamily } from '@flotilla/cluster';
 import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { Connection } from '@flotilla/transport';
+import { ENDPOINT_ACCESS, EndpointAccess } from '../access/endpoint-access.js';
 import { CALL_HANDLERS } from '../state-machine/call-handler.js';
 import type { KvGroups } from '../state-machine/kv-groups.js';
 import { ClientConnection, type ClientServices } from './client-connection.js';
@@ -96,13 +97,22 @@ export class KvEndpoint implements AsyncDisposable {
       hearsOtherQuotas: options.node.fullVoterOf !== undefined,
       counted: () => this.#compactor.checkAll(),
     });
-    const lane = { ...context, watches, exports: this.#exports, hostStatus: options.hostStatus ?? (() => ({})) };
+    const access = new EndpointAccess(runtime);
+    ENDPOINT_ACCESS.set(this, access);
+    const lane = {
+      ...context,
+      access,
+      watches,
+      exports: this.#exports,
+      hostStatus: options.hostStatus ?? (() => ({})),
+    };
     this.#services = {
       ...context,
       proposals: new Proposals(context, this.#leases),
       reads,
       watches,
-      lane: (body, signal) => serveLane(lane, body, signal),
+      access,
+      lane: (gate, body, signal) => serveLane(lane, gate, body, signal),
       closed: (connection) => this.#connections.delete(connection),
     };
     this.#unobserve = this.#observe();
@@ -150,6 +160,7 @@ export class KvEndpoint implements AsyncDisposable {
     const { connections, proposals, reads, scans, watches } = this.stats;
     return [
       ...this.#services.meter.metrics(),
+      this.#services.access.metric(),
       gauge('flotilla_requests_in_flight', 'Requests of clients without an answer.', proposals + reads + scans),
       gauge('flotilla_clients', 'Connections of clients.', connections),
       gauge('flotilla_watches', 'Watches of clients.', watches),

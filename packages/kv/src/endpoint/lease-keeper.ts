@@ -141,7 +141,7 @@ export class LeaseKeeper {
   keepAlive(
     group: number,
     term: number,
-    keyspace: number,
+    { keyspace, owner }: Command,
     ids: readonly number[],
     done: (ttlMs: number[], error?: FlotillaError) => void,
   ): void {
@@ -149,7 +149,7 @@ export class LeaseKeeper {
     const now = this.#time.now();
     let mustBeLogged = false;
     const ttlMs = ids.map((id) => {
-      const lease = leases.get(keyspace, id);
+      const lease = leases.get(keyspace, id, owner);
       if (lease === undefined || clock.isOver(lease)) return 0;
       mustBeLogged = clock.keepAlive(lease, now) || mustBeLogged;
       return lease.ttlMs;
@@ -159,17 +159,24 @@ export class LeaseKeeper {
     this.#time.scheduleTick(now);
   }
 
-  /** Lists one lease with its keys, or with `id` 0 all of the keyspace. @throws {FlotillaError} NotLeader */
-  list(group: number, term: number, keyspace: number, id: number): LeaseListAnswer {
+  /**
+   * Lists one lease with its keys, or with `id` 0 all of the keyspace. An owner sees only its own, and no keys: its
+   * token may not be allowed to read them.
+   *
+   * @throws {FlotillaError} NotLeader
+   */
+  list(group: number, term: number, { keyspace, owner }: Command, id: number): LeaseListAnswer {
     const { clock, leases } = this.#confirmed(group, term);
     const one = id === 0 ? undefined : leases.get(keyspace, id);
     const found: LeaseState[] = [];
     for (const lease of id === 0 ? leases.all() : one === undefined ? [] : [one]) {
-      if (lease.keyspace !== keyspace) continue;
+      if (lease.keyspace !== keyspace || (owner !== undefined && lease.owner !== owner)) continue;
       if (found.length === LEASES_AT_ONCE_MAX) return { kind: 'leaseList', leases: found, more: true, keys: [] };
       found.push(this.#stateOf(clock, lease));
     }
-    const keys = [...(one?.keys ?? [])].sort().map((key) => fromOneByteString(key, keyspacePrefixLength(key)));
+    const keys = [...((owner === undefined ? one?.keys : undefined) ?? [])]
+      .sort()
+      .map((key) => fromOneByteString(key, keyspacePrefixLength(key)));
     return { kind: 'leaseList', leases: found, more: false, keys };
   }
 

@@ -4,6 +4,8 @@ import type { CommandAnswer } from '../protocol/operation.js';
 export interface Requester {
   /** The connection is closed, so its requests can be dropped. */
   readonly closed: boolean;
+  /** Stands for the subject of its token, if it has one. */
+  readonly owner?: string | undefined;
   /** The result of a proposal, with the leading byte that the session's state machine adds. */
   answer(id: number, body: Uint8Array): void;
   /** The answer of a read. */

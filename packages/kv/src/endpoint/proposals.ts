@@ -102,7 +102,9 @@ export class Proposals implements ProposalSink {
     const { keyspace, operation } = command;
     if (operation.kind !== 'call') {
       const exact = this.#node.mayUse(3) ? withExactTtl(command) : undefined;
-      return needsTime(operation) ? { ...(exact ?? command), time: this.#leases.timeForLog(group) } : exact;
+      return needsTime(operation, command.owner)
+        ? { ...(exact ?? command), time: this.#leases.timeForLog(group) }
+        : exact;
     }
     if (this.#calls === undefined) throw noMachine();
     if (keyspace !== SHARDED_KEYSPACE) throw invalidArgument('keyspace', 'instances are in keyspace 0');

@@ -1,6 +1,6 @@
 import type { ReadSink } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
+import { aborted, notReady } from '@flotilla/errors/internal';
 import type { Consistency } from '../protocol/client-frame.js';
 import { checkCommand, invalidArgument } from '../protocol/command-check.js';
 import { decodeCommand } from '../protocol/command-codec.js';
@@ -40,6 +40,9 @@ interface Scan extends Read {
   readonly revision: number;
   cancelled: boolean;
 }
+
+/** The part of the long scans that the subject of a token may take. */
+const OWNER_SHARE = 1 / 16;
 
 /** A replica that has no leader this long after its start serves stale reads anyway, in ms. The quorum may be lost. */
 const LEADERLESS_MS = 3_000;
@@ -169,11 +172,10 @@ export class Reads implements ReadSink {
 
   #serve(read: Read): void {
     const { group, term, command, query } = read;
-    const { keyspace } = command;
     const store = this.#context.groups.machine(group)?.store;
     if (store === undefined) throw groupNotFound(group);
     checkOwnership(store.splits, command);
-    const refusal = keyspaceRefusal(store, keyspace);
+    const refusal = keyspaceRefusal(store, command.keyspace);
     if (refusal !== undefined) throw refusal;
     const { revision } = store;
     switch (query.kind) {
@@ -182,12 +184,12 @@ export class Reads implements ReadSink {
       case 'query':
         return this.#answer(read, { revision, answer: { kind: 'query', result: this.#query(group, store, query) } });
       case 'leaseKeepAlive':
-        return this.#leases.keepAlive(group, term, keyspace, query.leases, (ttlMs, error) => {
+        return this.#leases.keepAlive(group, term, command, query.leases, (ttlMs, error) => {
           if (error === undefined) this.#confirmKeepAlive(read, store, ttlMs);
           else this.#fail(read, withCause(this.#context.node, error));
         });
       case 'leaseList':
-        return this.#answer(read, { revision, answer: this.#leases.list(group, term, keyspace, query.lease) });
+        return this.#answer(read, { revision, answer: this.#leases.list(group, term, command, query.lease) });
     }
   }
 
@@ -220,6 +222,11 @@ export class Reads implements ReadSink {
       return;
     }
     if (this.#scans.length >= limits.scansMax) throw overloaded('long scans under way', limits.scansMax);
+    const { owner } = read.requester;
+    const ownMax = Math.ceil(limits.scansMax * OWNER_SHARE);
+    if (owner !== undefined && this.#scans.filter((each) => each.requester.owner === owner).length >= ownMax) {
+      throw overloaded('long scans of one subject', ownMax);
+    }
     this.#scans.push({ ...read, scan, store, pin: store.pin(revision), revision: store.revision, cancelled: false });
     this.#scheduleStep();
   }
@@ -247,8 +254,10 @@ export class Reads implements ReadSink {
   /** True once the scan needs no more steps. */
   #stepOne(step: Scan): boolean {
     const { requester, scan, revision } = step;
-    if (step.cancelled || requester.closed) return true;
+    if (requester.closed) return true;
     try {
+      // The client ignores the answer, but its connection counts the request until then.
+      if (step.cancelled) throw aborted('the read was cancelled');
       checkOwnership(step.store.splits, step.command);
       if (!scan.advance(this.#context.limits.scanStepKeys)) return false;
       this.#answer(step, { revision, answer: scan.answer(this.#leases.timeOf(step.store)) });

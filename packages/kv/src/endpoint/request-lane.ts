@@ -1,3 +1,5 @@
+import type { ConnectionGate } from '../access/connection-gate.js';
+import type { EndpointAccess } from '../access/endpoint-access.js';
 import { encodeClusterMap, type GroupLeader } from '../protocol/cluster-map.js';
 import { decodeLaneRequest, encodeErrorReply, encodeJsonReply, encodeReply, isPing } from '../protocol/request-lane.js';
 import { type AdminServices, serveAdmin } from './admin-handlers.js';
@@ -7,17 +9,34 @@ import { noKeys } from './refusals.js';
 
 export interface LaneServices extends AdminServices {
   readonly exports: GroupExports;
+  readonly access: EndpointAccess;
 }
 
 /** Answers a request on the request lane. Never rejects: errors are encoded in the answer. */
-export async function serveLane(services: LaneServices, body: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
+export async function serveLane(
+  services: LaneServices,
+  gate: ConnectionGate,
+  body: Uint8Array,
+  signal: AbortSignal,
+): Promise<Uint8Array> {
   try {
     if (isPing(body)) return encodeReply(new Uint8Array(0));
     const request = decodeLaneRequest(body);
-    if (request.kind === 'map') return encodeReply(clusterMap(services.node));
-    if (request.kind === 'export' && services.adminOnly === true) throw noKeys();
-    if (request.kind === 'export') return encodeReply(await services.exports.page(request.request, signal));
-    return encodeJsonReply(await serveAdmin(services, request.request, signal));
+    if (request.kind === 'token') return encodeJsonReply(await gate.present(request.token));
+    gate.checkLane(request);
+    switch (request.kind) {
+      case 'map':
+        return encodeReply(clusterMap(services.node));
+      case 'export':
+        if (services.adminOnly === true) throw noKeys();
+        return encodeReply(await services.exports.page(request.request, signal));
+      case 'verify':
+        return encodeJsonReply(await services.access.verify(request.token));
+      case 'keyspace':
+        return encodeJsonReply(await services.access.resolve(request.name, request.create));
+      case 'admin':
+        return encodeJsonReply(await serveAdmin(services, request.request, signal));
+    }
   } catch (error) {
     return encodeErrorReply(error);
   }

@@ -13,15 +13,17 @@ import type { KvStore } from '../store/kv-store.js';
 export const CHECKPOINT_KEYS_MAX = 1_000;
 
 /** Whether the leader must add its time to a command. */
-export function needsTime(operation: Command['operation'] | Operation): boolean {
+export function needsTime(operation: Command['operation'] | Operation, owner?: string): boolean {
   switch (operation.kind) {
+    case 'leaseGrant':
+      return owner !== undefined || operation.isPermit === true;
     case 'put':
     case 'number':
       return operation.ttlMs !== undefined;
     case 'range':
       return operation.withTtl === true;
     case 'txn':
-      return operation.success.some(needsTime) || operation.failure.some(needsTime);
+      return [operation.success, operation.failure].some((branch) => branch.some((member) => needsTime(member, owner)));
     default:
       return false;
   }

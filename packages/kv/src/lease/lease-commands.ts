@@ -5,6 +5,7 @@ import {
   type LeaseGrantAnswer,
   type LeaseGrantOperation,
   type LeaseName,
+  NOBODY,
 } from '../protocol/lease-operation.js';
 import type { Command, CommandAnswer } from '../protocol/operation.js';
 import type { KvStore } from '../store/kv-store.js';
@@ -13,16 +14,21 @@ import { type Lease, roundedTtl } from './lease.js';
 /** Adds a lease. @throws {FlotillaError} InvalidArgument if there is one with this id */
 export function grantLease(
   store: KvStore,
-  keyspace: number,
-  { lease, ttlMs, isExact = false }: LeaseGrantOperation,
+  { keyspace, owner: sender }: Command,
+  { lease, ttlMs, isExact = false, isPermit = false }: LeaseGrantOperation,
 ): LeaseGrantAnswer {
   if (store.leases.get(keyspace, lease) !== undefined) throw invalidArgument('lease', 'lease already exists');
-  return { kind: 'leaseGrant', ttlMs: store.leases.grant(keyspace, lease, isExact ? ttlMs : roundedTtl(ttlMs)).ttlMs };
+  const owner = isPermit ? NOBODY : sender;
+  // Only the snapshots of a group with a time have owners.
+  if (owner !== undefined && store.leases.time.loggedMs === 0)
+    throw invalidArgument('lease', "the command lacks the leader's time");
+  const granted = store.leases.grant(keyspace, lease, isExact || isPermit ? ttlMs : roundedTtl(ttlMs), owner);
+  return { kind: 'leaseGrant', ttlMs: granted.ttlMs };
 }
 
 /** Ends a lease and deletes its keys. @throws {FlotillaError} LeaseExpired if there is no such lease */
-export function revokeLease(store: KvStore, keyspace: number, id: number): CommandAnswer {
-  const lease = store.leases.get(keyspace, id);
+export function revokeLease(store: KvStore, { keyspace, owner }: Command, id: number): CommandAnswer {
+  const lease = store.leases.get(keyspace, id, owner);
   if (lease === undefined) throw leaseExpired(id);
   const deleted = endLease(store, lease);
   return { revision: store.commit(), answer: { kind: 'leaseRevoke', deleted } };
@@ -46,9 +52,9 @@ export function endLeasesOf(store: KvStore, keyspace: number): number {
 }
 
 /** Refuses a write whose guard does not hold. @throws {FlotillaError} LeaseExpired */
-export function checkGuard(store: KvStore, { keyspace, guard }: Command): void {
+export function checkGuard(store: KvStore, { keyspace, guard, owner }: Command): void {
   if (guard === undefined) return;
-  const lease = store.leases.get(keyspace, guard.lease);
+  const lease = store.leases.get(keyspace, guard.lease, owner);
   if (lease === undefined || (guard.needsKey && (lease.keys?.size ?? 0) === 0)) throw leaseExpired(guard.lease);
 }
 
@@ -61,9 +67,10 @@ function endLease(store: KvStore, lease: Lease): number {
 }
 
 /** Checks that one more key can be attached to a lease. @throws {FlotillaError} LeaseExpired, LimitExceeded */
-export function checkAttachable(store: KvStore, keyspace: number, id: number): void {
-  const lease = store.leases.get(keyspace, id);
-  if (lease === undefined) throw leaseExpired(id);
+export function checkAttachable(store: KvStore, { keyspace, owner }: Command, id: number): void {
+  const lease = store.leases.get(keyspace, id, owner);
+  // Anybody may revoke a permit, so it must not have keys.
+  if (lease === undefined || lease.owner === NOBODY) throw leaseExpired(id);
   const keys = lease.keys?.size ?? 0;
   if (keys >= LEASE_KEYS_MAX) throw limitExceeded('keys of one lease', LEASE_KEYS_MAX, keys + 1);
 }

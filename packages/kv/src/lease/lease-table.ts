@@ -6,7 +6,9 @@ import { ATTACHMENT_BYTES, type GroupTime, Lease, LEASE_BYTES, roundedTtl } from
 import { RenewalOrder } from './renewal-order.js';
 
 /** A lease in a snapshot. Its keys are derived from the versions that name it. */
-export type PinnedLease = Pick<Lease, 'keyspace' | 'id' | 'ttlMs' | 'deadline'>;
+export type PinnedLease = Pick<Lease, 'keyspace' | 'id' | 'ttlMs' | 'deadline'> & {
+  readonly owner?: string | undefined;
+};
 
 /** A lease that left its group in a split, with the keys that it had then. */
 export type LeavingLease = PinnedLease & Pick<Lease, 'keys'>;
@@ -39,8 +41,10 @@ export class LeaseTable {
     return this.#leases.size * LEASE_BYTES + this.#attachments * ATTACHMENT_BYTES;
   }
 
-  get(keyspace: number, id: number): Lease | undefined {
-    return this.#leases.get(nameOf(keyspace, id));
+  /** For an owner, the lease of another does not exist. */
+  get(keyspace: number, id: number, owner?: string): Lease | undefined {
+    const lease = this.#leases.get(nameOf(keyspace, id));
+    return lease?.isOpenTo(owner) === true ? lease : undefined;
   }
 
   /** All leases, in the order in which they were granted. */
@@ -73,24 +77,25 @@ export class LeaseTable {
 
   /** The leases as they are now, for a reader that outlives later changes. */
   pinned(): readonly PinnedLease[] {
-    return Array.from(this.#leases.values(), ({ keyspace, id, ttlMs, deadline }) => ({
+    return Array.from(this.#leases.values(), ({ keyspace, id, ttlMs, deadline, owner }) => ({
       keyspace,
       id,
       ttlMs,
       deadline,
+      owner,
     }));
   }
 
   /** Adds a lease, which later commands can use. `rollback` removes it. */
-  grant(keyspace: number, id: number, ttlMs: number): Lease {
-    const lease = this.load({ keyspace, id, ttlMs, deadline: NO_DEADLINE });
+  grant(keyspace: number, id: number, ttlMs: number, owner?: string): Lease {
+    const lease = this.load({ keyspace, id, ttlMs, deadline: NO_DEADLINE, owner });
     this.#pending.push(lease);
     return lease;
   }
 
   /** Adds a lease of a snapshot. */
-  load({ keyspace, id, ttlMs, deadline }: PinnedLease): Lease {
-    const lease = new Lease(keyspace, id, ttlMs);
+  load({ keyspace, id, ttlMs, deadline, owner }: PinnedLease): Lease {
+    const lease = new Lease(keyspace, id, ttlMs, owner);
     this.#leases.set(nameOf(keyspace, id), lease);
     this.#list(lease, deadline);
     return lease;
@@ -122,9 +127,9 @@ export class LeaseTable {
   extract(leaving: SplitHistory): LeavingLease[] {
     const extracted: LeavingLease[] = [];
     for (const lease of this.#leases.values()) {
-      const { keyspace, id, ttlMs, deadline, keys } = lease;
+      const { keyspace, id, ttlMs, deadline, owner, keys } = lease;
       if (keyspace !== SHARDED_KEYSPACE || !leaving.hasLeft(vshardOfLease(id))) continue;
-      extracted.push({ keyspace, id, ttlMs, deadline, keys });
+      extracted.push({ keyspace, id, ttlMs, deadline, owner, keys });
       this.remove(lease);
     }
     return extracted;

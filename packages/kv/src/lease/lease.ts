@@ -1,4 +1,4 @@
-import { NO_DEADLINE } from '../protocol/lease-operation.js';
+import { NO_DEADLINE, NOBODY } from '../protocol/lease-operation.js';
 import type { Command, Operation } from '../protocol/operation.js';
 
 /** Memory of a lease without its keys, in bytes; an estimate for Node 24. */
@@ -10,13 +10,15 @@ export const LEASE_BYTES = 280;
 export const ATTACHMENT_BYTES = 115;
 
 /**
- * A lease of a group. Its name, time to live, deadline and keys are replicated. The other fields are known only to the
+ * A lease of a group. Its name, owner, time to live, deadline and keys are replicated. The other fields are known only to the
  * leader, and are never part of the state.
  */
 export class Lease {
   readonly keyspace: number;
   readonly id: number;
   readonly ttlMs: number;
+  /** See `Command.owner`. Undefined if it was granted without a token. */
+  readonly owner: string | undefined;
   /** When it ends, in the group's time. Only `LeaseTable` changes it. */
   deadline: number = NO_DEADLINE;
   /** Composite keys that are attached; undefined: none ever was. */
@@ -32,10 +34,16 @@ export class Lease {
   before: Lease | undefined;
   after: Lease | undefined;
 
-  constructor(keyspace: number, id: number, ttlMs: number) {
+  constructor(keyspace: number, id: number, ttlMs: number, owner?: string) {
+    this.owner = owner;
     this.keyspace = keyspace;
     this.id = id;
     this.ttlMs = ttlMs;
+  }
+
+  /** Whether the commands of an owner can see this lease. Those without an owner see all. */
+  isOpenTo(owner: string | undefined): boolean {
+    return owner === undefined || this.owner === owner || this.owner === NOBODY;
   }
 }
 

@@ -17,7 +17,7 @@ import type {
 export interface Operation<Args, Result, Options = object> {
   /** Names the operation in the client's errors. */
   readonly action: string;
-  /** The lowest role that may call it. Roles are not enforced: every client may call every operation. */
+  /** The lowest role of a certificate that may call it. No token may. */
   readonly role: 'read-only' | 'admin';
   /** Only an operation that is `read` or `idempotent` is sent again after an attempt with an unknown outcome. */
   readonly effect: 'read' | 'idempotent' | 'once';

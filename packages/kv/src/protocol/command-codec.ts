@@ -7,13 +7,15 @@ import {
   LEVEL_3_COMMAND_VERSION,
   versionOfCommand,
 } from './command-version.js';
-import { isNamedKeyspace } from './keyspace.js';
+import { isNamedKeyspace, toOneByteString } from './keyspace.js';
+import { OWNER_LENGTH_MAX } from './lease-operation.js';
 import type { Command } from './operation.js';
 import { kindOf, readOperation, writeOperation } from './operation-codec.js';
 
 /** The tags of the optional parts that precede the kind of operation, in this order. No kind has these numbers. */
 const TIME_TAG = 64;
 const GUARD_TAG = 65;
+const OWNER_TAG = 66;
 
 /** Reused, because copying a small result is cheaper than allocating a writer for it. */
 const scratch = new ByteWriter(1_024);
@@ -26,14 +28,14 @@ export function encodeWith<T>(write: (writer: ByteWriter, value: T) => void, val
   return scratch.length > SCRATCH_BYTES_MAX ? scratch.take() : scratch.copy();
 }
 
-/** Encodes a command: version, time and guard if it has them, kind, keyspace, then the fields of that kind. */
+/** Encodes a command: version, time, guard and owner if it has them, kind, keyspace, then the fields of that kind. */
 export function encodeCommand(command: Command): Uint8Array {
   return encodeWith(writeCommand, command);
 }
 
 /** Appends the bytes of a command. */
 export function writeCommand(writer: ByteWriter, command: Command): void {
-  const { operation, splits = 0, time, guard } = command;
+  const { operation, splits = 0, time, guard, owner } = command;
   writer.u8(versionOfCommand(command));
   if (time !== undefined) {
     writer.u8(TIME_TAG);
@@ -44,6 +46,10 @@ export function writeCommand(writer: ByteWriter, command: Command): void {
     writer.u8(GUARD_TAG);
     writer.varint(guard.lease);
     writer.boolean(guard.needsKey);
+  }
+  if (owner !== undefined) {
+    writer.u8(OWNER_TAG);
+    writer.latin1(owner);
   }
   writer.u8(kindOf(operation));
   writer.varint(command.keyspace);
@@ -76,9 +82,15 @@ function readFromTime(reader: ByteReader, tag: number, version: number): Command
 }
 
 function readFromGuard(reader: ByteReader, tag: number, version: number): Command {
-  if (tag !== GUARD_TAG || version < LEVEL_3_COMMAND_VERSION) return readFromKind(reader, tag, version);
+  if (tag !== GUARD_TAG || version < LEVEL_3_COMMAND_VERSION) return readFromOwner(reader, tag, version);
   const guard = { lease: reader.varint(), needsKey: reader.boolean() };
-  return { guard, ...readFromKind(reader, reader.u8(), version) };
+  return { guard, ...readFromOwner(reader, reader.u8(), version) };
+}
+
+function readFromOwner(reader: ByteReader, tag: number, version: number): Command {
+  if (tag !== OWNER_TAG || version < LEVEL_3_COMMAND_VERSION) return readFromKind(reader, tag, version);
+  const owner = toOneByteString(reader.bytes(OWNER_LENGTH_MAX));
+  return { owner, ...readFromKind(reader, reader.u8(), version) };
 }
 
 function readFromKind(reader: ByteReader, kind: number, version: number): Command {

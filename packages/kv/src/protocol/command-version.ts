@@ -14,8 +14,8 @@ export const LEVEL_3_COMMAND_VERSION = 3;
 export const BELOW_LEVEL_3 = 'expiry, numbers, named keyspaces and writes under a lock need cluster level 3';
 
 /** The lowest version that has all parts of a command. */
-export function versionOfCommand({ keyspace, operation, splits = 0, time, guard }: Command): number {
-  if (time !== undefined || guard !== undefined || isNamedKeyspace(keyspace)) return LEVEL_3_COMMAND_VERSION;
+export function versionOfCommand({ keyspace, operation, splits = 0, time, guard, owner }: Command): number {
+  if ((time ?? guard ?? owner) !== undefined || isNamedKeyspace(keyspace)) return LEVEL_3_COMMAND_VERSION;
   return Math.max(versionOf(operation), splits > 0 ? LEASE_COMMAND_VERSION : COMMAND_VERSION);
 }
 
@@ -38,7 +38,9 @@ function versionOf(operation: Command['operation']): number {
     case 'compact':
       return COMMAND_VERSION;
     case 'leaseGrant':
-      return operation.isExact === true ? LEVEL_3_COMMAND_VERSION : LEASE_COMMAND_VERSION;
+      return operation.isExact === true || operation.isPermit === true
+        ? LEVEL_3_COMMAND_VERSION
+        : LEASE_COMMAND_VERSION;
     case 'leaseRevoke':
     case 'leaseExpire':
     case 'leaseKeepAlive':

@@ -13,7 +13,14 @@ export interface LeaseGrantOperation {
   readonly ttlMs: number;
   /** Keeps `ttlMs` from being rounded up. The leader sets it from cluster level 3 on. */
   readonly isExact?: boolean;
+  /** The lease only guards writes under a lock, and the lock's next holder may revoke it, whoever that is. */
+  readonly isPermit?: boolean;
 }
+
+/** The owner of permits. A command in this name can revoke a permit, and no other lease. */
+export const NOBODY = '';
+/** Characters of an owner. */
+export const OWNER_LENGTH_MAX = 32;
 
 /** Ends a lease and deletes its keys, in one revision. */
 export interface LeaseRevokeOperation {

@@ -17,6 +17,8 @@ export const TXN_TOTAL_MAX = 2048;
 export const COMMAND_KEYS_WRITTEN_MAX = 100_000;
 /** Keys that the reads, compares and deletes of one command may visit. */
 export const COMMAND_KEYS_READ_MAX = 1_000_000;
+/** The same for a command that was sent with a token. */
+export const OWNER_KEYS_READ_MAX = 10_000;
 /** Bytes of keys and values in the answer to one command; a transaction that would answer more is not applied. */
 export const COMMAND_ANSWER_BYTES_MAX = 2_097_152;
 /** Bytes of keys and values after which an answer to a range is cut, with `more`; at least one pair is in it. */

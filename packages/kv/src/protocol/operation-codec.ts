@@ -39,6 +39,7 @@ const OperationKind = {
   number: 16,
   keyspaceCreate: 17,
   keyspaceDrop: 18,
+  permitGrant: 19,
 } as const;
 
 /** Stands for the lease of a put in a format version without leases. Every release refuses such a put. */
@@ -107,6 +108,7 @@ const KEY_BYTES_READ_MAX = REQUEST_BYTES_MAX;
 
 /** The number that precedes the fields of an operation. */
 export function kindOf(operation: Command['operation']): number {
+  if (operation.kind === 'leaseGrant' && operation.isPermit === true) return OperationKind.permitGrant;
   if (operation.kind === 'leaseGrant' && operation.isExact === true) return OperationKind.exactLeaseGrant;
   if (operation.kind === 'range' && operation.withTtl === true) return OperationKind.rangeWithTtl;
   return OperationKind[operation.kind];
@@ -242,6 +244,9 @@ function readMember(reader: ByteReader, kind: number, depthLeft: number, version
     case OperationKind.exactLeaseGrant:
       if (version < LEVEL_3_COMMAND_VERSION) break;
       return { kind: 'leaseGrant', lease: reader.varint(), ttlMs: reader.varint(), isExact: true };
+    case OperationKind.permitGrant:
+      if (version < LEVEL_3_COMMAND_VERSION) break;
+      return { kind: 'leaseGrant', lease: reader.varint(), ttlMs: reader.varint(), isPermit: true };
     case OperationKind.rangeWithTtl:
       if (version < LEVEL_3_COMMAND_VERSION) break;
       return { ...readRange(reader), withTtl: true };

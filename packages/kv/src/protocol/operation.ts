@@ -173,6 +173,8 @@ export interface Command {
   readonly splits?: number;
   /** The write fails with LeaseExpired unless this lease of the keyspace exists, and with `needsKey` has a key. */
   readonly guard?: { readonly lease: number; readonly needsKey: boolean };
+  /** The subject of the token that sent it. Leases that it grants are this owner's, and it can use no others. */
+  readonly owner?: string;
   /** The group's time, by the leader of this term. Only the leader sets it, where a time to live needs it. */
   readonly time?: { readonly term: number; readonly timeMs: number };
 }
@@ -295,4 +297,11 @@ export function deleteRangeOperation(
   options: { readonly prevKv?: boolean } = {},
 ): DeleteRangeOperation {
   return { kind: 'deleteRange', key: range.key, end: range.end, prevKv: options.prevKv ?? false };
+}
+
+/** Whether an operation reads, compares or deletes more than single keys, so that its cost depends on the data. */
+export function hasRange(operation: Command['operation']): boolean {
+  if (operation.kind !== 'txn') return 'end' in operation && operation.end !== undefined;
+  const { compares, success, failure } = operation;
+  return compares.some(({ end }) => end !== undefined) || success.some(hasRange) || failure.some(hasRange);
 }

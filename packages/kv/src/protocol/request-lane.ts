@@ -1,26 +1,55 @@
 import { utf8Encode } from '@flotilla/bytes';
-import { decode, encode, utf8Decode } from '@flotilla/bytes/internal';
+import { decode, encode, flag, struct, utf8, utf8Decode } from '@flotilla/bytes/internal';
 import { decodeError, encodeError } from '@flotilla/errors';
 import { limitExceeded, malformedFrame } from '@flotilla/errors/internal';
 import { type AdminRequest, readAdminRequest } from './admin-operations.js';
 import { tagged } from './answer-codec.js';
 import { unreadable } from './command-codec.js';
 import { EXPORT_REQUEST, type ExportRequest } from './group-export.js';
+import { KEY_BYTES_MAX } from './limits.js';
 
 /**
  * Requests with one reply, on the request lane of a connection. A request is a byte of kind: `map` or `ping`, with
  * nothing behind it, `admin`, with an {@link AdminRequest} as JSON, or `export` or `exportWithExpiry`, with an
  * {@link ExportRequest}. A reply is a byte 0 and the map (`decodeClusterMap`), the result as JSON, or nothing; or a
  * byte 1 and an encoded error.
+ *
+ * Three kinds are for tokens, and answered in JSON. `token` presents one for this connection, and gets the ms that it has
+ * left. `verify` gets the claims of one. `keyspace` has a flag, whether to create it, and a name; it gets a
+ * {@link KeyspaceEntry} or null.
  */
-const RequestKind = { map: 1, admin: 2, export: 3, ping: 4, exportWithExpiry: 5 } as const;
+const RequestKind = {
+  map: 1,
+  admin: 2,
+  export: 3,
+  ping: 4,
+  exportWithExpiry: 5,
+  token: 6,
+  verify: 7,
+  keyspace: 8,
+} as const;
 const REPLY_OK = 0;
 const REPLY_ERROR = 1;
 const ADMIN_REQUEST_BYTES_MAX = 65_536;
 
+/** The longest token, in bytes. HTTP servers and proxies take headers of this size. */
+export const TOKEN_BYTES_MAX = 8_000;
+const TOKEN = utf8(TOKEN_BYTES_MAX);
+const KEYSPACE_REQUEST = struct({ create: flag, name: utf8(KEY_BYTES_MAX) });
+
+/** What the name of a keyspace stands for. No id is used twice, so an entry is never right again after a drop. */
+export interface KeyspaceEntry {
+  readonly id: number;
+  /** The revision of its group at which the keyspace was created. */
+  readonly revision: number;
+}
+
 /** A request on the request lane. */
 export type LaneRequest =
   | { readonly kind: 'map' }
+  | { readonly kind: 'token'; readonly token: string }
+  | { readonly kind: 'verify'; readonly token: string }
+  | { readonly kind: 'keyspace'; readonly name: string; readonly create: boolean }
   | { readonly kind: 'admin'; readonly request: AdminRequest }
   | { readonly kind: 'export'; readonly request: ExportRequest };
 
@@ -37,6 +66,15 @@ export function encodePing(): Uint8Array {
 /** Whether a request is a ping, whose reply is empty. */
 export function isPing(bytes: Uint8Array): boolean {
   return bytes.length === 1 && bytes[0] === RequestKind.ping;
+}
+
+/** The bytes of a request that presents a token, or asks for its claims. */
+export function encodeTokenRequest(token: string, kind: 'token' | 'verify' = 'token'): Uint8Array {
+  return tagged(RequestKind[kind], encode(TOKEN, token));
+}
+
+export function encodeKeyspaceRequest(name: string, create: boolean): Uint8Array {
+  return tagged(RequestKind.keyspace, encode(KEYSPACE_REQUEST, { create, name }));
 }
 
 /** The bytes of an operator's request. */
@@ -63,6 +101,13 @@ export function decodeLaneRequest(bytes: Uint8Array): LaneRequest {
   if (bytes[0] === RequestKind.export || withExpiry) {
     const request = decode(EXPORT_REQUEST, bytes.subarray(1), unreadable('request for a page of a group'));
     return { kind: 'export', request: { ...request, withExpiry } };
+  }
+  if (bytes[0] === RequestKind.token || bytes[0] === RequestKind.verify) {
+    const token = decode(TOKEN, bytes.subarray(1), unreadable('token'));
+    return { kind: bytes[0] === RequestKind.token ? 'token' : 'verify', token };
+  }
+  if (bytes[0] === RequestKind.keyspace) {
+    return { kind: 'keyspace', ...decode(KEYSPACE_REQUEST, bytes.subarray(1), unreadable('request for a keyspace')) };
   }
   if (bytes[0] !== RequestKind.admin) throw malformedFrame(`unknown kind of request ${bytes[0]}`);
   if (bytes.length > ADMIN_REQUEST_BYTES_MAX) {

@@ -6,6 +6,7 @@ import {
   COMMAND_ANSWER_BYTES_MAX,
   COMMAND_KEYS_READ_MAX,
   COMMAND_KEYS_WRITTEN_MAX,
+  OWNER_KEYS_READ_MAX,
   RANGE_PAGE_BYTES,
 } from '../protocol/limits.js';
 import { checkAttachable, checkGuard, expireLeases, grantLease, revokeLease } from '../lease/lease-commands.js';
@@ -53,7 +54,7 @@ export function executeCommand(store: KvStore, command: Command): CommandAnswer 
       store.compact(operation.revision);
       return { revision: store.revision, answer: { kind: 'compact' } };
     case 'leaseRevoke':
-      return revokeLease(store, keyspace, operation.lease);
+      return revokeLease(store, command, operation.lease);
     case 'leaseExpire':
       return expireLeases(store, operation.leases);
     case 'leaseCheckpoint': {
@@ -77,11 +78,11 @@ export function executeCommand(store: KvStore, command: Command): CommandAnswer 
   }
 }
 
-function execute(store: KvStore, { keyspace, time }: Command, operation: Operation): CommandAnswer {
-  const refusal = keyspaceRefusal(store, keyspace);
+function execute(store: KvStore, command: Command, operation: Operation): CommandAnswer {
+  const refusal = keyspaceRefusal(store, command.keyspace);
   if (refusal !== undefined) throw refusal;
   try {
-    const answer = new Execution(store, keyspace, time?.timeMs).run(operation);
+    const answer = new Execution(store, command).run(operation);
     return { revision: store.commit(), answer };
   } catch (error) {
     store.rollback();
@@ -104,14 +105,17 @@ class Execution {
   readonly #store: KvStore;
   readonly #keyspace: number;
   readonly #prefix: string;
-  readonly #timeMs: number | undefined;
+  readonly #command: Command;
+  readonly #readMax: number;
   #read = 0;
   #written = 0;
   #answerBytes = 0;
 
-  constructor(store: KvStore, keyspace: number, timeMs: number | undefined) {
+  constructor(store: KvStore, command: Command) {
+    const { keyspace, owner } = command;
     this.#store = store;
-    this.#timeMs = timeMs;
+    this.#command = command;
+    this.#readMax = owner === undefined ? COMMAND_KEYS_READ_MAX : OWNER_KEYS_READ_MAX;
     this.#keyspace = keyspace;
     this.#prefix = keyspacePrefix(keyspace);
   }
@@ -127,7 +131,7 @@ class Execution {
       case 'number':
         return this.#number(operation);
       case 'leaseGrant':
-        return grantLease(this.#store, this.#keyspace, operation);
+        return grantLease(this.#store, this.#command, operation);
       case 'range':
         return this.#range(operation);
       case 'deleteRange':
@@ -142,7 +146,7 @@ class Execution {
 
   #put(put: PutOperation): PutAnswer {
     const key = this.#prefix + toOneByteString(put.key);
-    if (put.lease !== 0) checkAttachable(this.#store, this.#keyspace, put.lease);
+    if (put.lease !== 0) checkAttachable(this.#store, this.#command, put.lease);
     let { value } = put;
     if (put.ignoreValue) {
       const present = this.#store.latest(key);
@@ -167,7 +171,7 @@ class Execution {
     if (kept !== undefined && (kept.lease !== 0 || kept.deadline !== NO_DEADLINE)) {
       return this.#store.put(key, value, kept.lease, kept.deadline);
     }
-    return this.#store.put(key, value, lease, deadlineOf(ttlMs, this.#timeMs));
+    return this.#store.put(key, value, lease, deadlineOf(ttlMs, this.#command.time?.timeMs));
   }
 
   #range(operation: RangeOperation): RangeAnswer {
@@ -179,9 +183,9 @@ class Execution {
       operation.revision === 0 ? UNCOMMITTED : revision,
       Math.min(RANGE_PAGE_BYTES, COMMAND_ANSWER_BYTES_MAX - this.#answerBytes),
     );
-    scan.advance(Number.MAX_SAFE_INTEGER, COMMAND_KEYS_READ_MAX - this.#read);
+    scan.advance(Number.MAX_SAFE_INTEGER, this.#readMax - this.#read);
     this.#countRead(scan.seen);
-    const answer = scan.answer(this.#timeMs);
+    const answer = scan.answer(this.#command.time?.timeMs);
     this.#countAnswer(scan.answerBytes);
     return answer;
   }
@@ -251,8 +255,7 @@ class Execution {
 
   #countRead(keys: number): void {
     this.#read += keys;
-    if (this.#read > COMMAND_KEYS_READ_MAX)
-      throw limitExceeded('keys read by one command', COMMAND_KEYS_READ_MAX, this.#read);
+    if (this.#read > this.#readMax) throw limitExceeded('keys read by one command', this.#readMax, this.#read);
   }
 
   #countWritten(keys: number): void {

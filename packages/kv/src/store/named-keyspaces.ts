@@ -42,7 +42,10 @@ export function dropsKeyspace({ deleted, key }: Version): boolean {
 /** Why a keyspace cannot be used; undefined if it can. */
 export function keyspaceRefusal(store: KvStore, keyspace: number): FlotillaError<'KeyspaceDropped'> | undefined {
   if (!isNamedKeyspace(keyspace) || keyspace === DIRECTORY_KEYSPACE) return undefined;
-  if (store.latest(keyspacePrefix(keyspace)) !== undefined) return undefined;
+  return store.latest(keyspacePrefix(keyspace)) === undefined ? keyspaceDropped(keyspace) : undefined;
+}
+
+export function keyspaceDropped(keyspace: number): FlotillaError<'KeyspaceDropped'> {
   return new FlotillaError('KeyspaceDropped', {
     message: `the named keyspace with the id ${keyspace} was dropped; nothing was done`,
     details: { keyspace },

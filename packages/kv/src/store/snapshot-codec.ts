@@ -5,7 +5,7 @@ import { SplitHistory } from '@flotilla/routing';
 import { NO_SPLITS } from '@flotilla/routing/internal';
 import type { PinnedLease } from '../lease/lease-table.js';
 import { toOneByteString } from '../protocol/keyspace.js';
-import { NO_DEADLINE } from '../protocol/lease-operation.js';
+import { NO_DEADLINE, OWNER_LENGTH_MAX } from '../protocol/lease-operation.js';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../protocol/limits.js';
 import { KvStore } from './kv-store.js';
 import type { KvStoreMemory, StoreContents } from './store-contents.js';
@@ -26,6 +26,8 @@ const RECORD_PUT = 2;
 const RECORD_DELETE = 3;
 const RECORD_LEASE = 4;
 const RECORD_SPLITS = 5;
+/** A lease that ends with its owner. Only in version 3. */
+const RECORD_OWNED_LEASE = 6;
 /** Added to the record of a live version that expires. Its deadline precedes its value. Only in version 3. */
 const HAS_DEADLINE = 16;
 
@@ -135,13 +137,14 @@ export class SnapshotWriter {
   }
 
   /** A lease; all of them come before the first version. */
-  lease({ keyspace, id, ttlMs, deadline }: PinnedLease): void {
+  lease({ keyspace, id, ttlMs, deadline, owner }: PinnedLease): void {
     this.#records++;
-    this.#writer.u8(RECORD_LEASE);
+    this.#writer.u8(owner === undefined ? RECORD_LEASE : RECORD_OWNED_LEASE);
     this.#writer.varint(keyspace);
     this.#writer.varint(id);
     this.#writer.varint(ttlMs);
     if (this.#hasTime) this.#writer.varint(deadline);
+    if (owner !== undefined) this.#writer.latin1(owner);
   }
 
   /** A live version from before the compaction point. @param key - With its keyspace's prefix */
@@ -275,13 +278,14 @@ export class SnapshotDecoder {
     this.#state = version === SNAPSHOT_VERSION ? 'base' : 'leases';
   }
 
-  #readLease(reader: ByteReader): void {
+  #readLease(reader: ByteReader, hasOwner: boolean): void {
     const lease = { keyspace: reader.varint(), id: reader.varint(), ttlMs: reader.varint() };
     const deadline = this.#store.leases.time.loggedMs > 0 ? reader.varint() : NO_DEADLINE;
+    const owner = hasOwner ? toOneByteString(reader.bytes(OWNER_LENGTH_MAX)) : undefined;
     if (this.#state !== 'leases') throw this.#corrupt('a lease behind a key');
     if (this.#store.leases.get(lease.keyspace, lease.id) !== undefined)
       throw this.#corrupt('a lease that is there twice');
-    this.#store.leases.load({ ...lease, deadline });
+    this.#store.leases.load({ ...lease, deadline, owner });
     this.#records++;
   }
 
@@ -299,7 +303,8 @@ export class SnapshotDecoder {
       return;
     }
     if (record === RECORD_SPLITS && this.#state === 'leases') return this.#readSplits(reader);
-    if (record === RECORD_LEASE) return this.#readLease(reader);
+    const hasOwner = record === RECORD_OWNED_LEASE && this.#store.leases.time.loggedMs > 0;
+    if (record === RECORD_LEASE || hasOwner) return this.#readLease(reader, hasOwner);
     if (this.#state === 'leases') this.#state = 'base';
     const expires = record === RECORD_BASE + HAS_DEADLINE || record === RECORD_PUT + HAS_DEADLINE;
     const isKnown = expires ? this.#store.leases.time.loggedMs > 0 : record <= RECORD_DELETE;

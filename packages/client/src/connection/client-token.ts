@@ -1,0 +1,178 @@
+import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { invalidConfig, toFlotillaError, unauthorized, unreachable } from '@flotilla/errors/internal';
+import { decodeJsonReply, encodeTokenRequest, TOKEN_BYTES_MAX } from '@flotilla/kv/internal/protocol';
+import { type Runtime, type Timer, withDeadline } from '@flotilla/runtime';
+import type { CloseReason, Connection, ConnectionEvents, Transport } from '@flotilla/transport';
+import { noAnswer } from '../client-errors.js';
+import { untilAborted } from '../request/long-calls.js';
+
+/** A token, or a function that gets one. The function is called again before a token expires, and after a refusal. */
+export type TokenSource = string | (() => string | Promise<string>);
+
+/** A token is renewed when this part of its time has passed. A renewal that fails is repeated at this part of the rest. */
+const RENEW_AT = 2 / 3;
+const RENEW_MS_MIN = 100;
+/** Longer timers overflow. */
+const RENEW_MS_MAX = 86_400_000;
+const JWT = /^[\w-]+\.[\w-]+\.[\w-]*$/;
+
+/** The token of one client. It is presented on each connection before anything else, and renewed on all of them. */
+export class ClientToken {
+  readonly #source: TokenSource;
+  readonly #runtime: Runtime;
+  readonly #timeoutMs: number;
+  readonly #connections = new Set<Connection>();
+  #current: Promise<string> | undefined;
+  #timer: Timer | undefined;
+  /** When the token on the open connections expires, on the runtime's clock. Servers say how long it has left. */
+  #expiresAt = Infinity;
+
+  constructor(source: TokenSource, runtime: Runtime, timeoutMs: number) {
+    this.#source = source;
+    this.#runtime = runtime;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  /** The transport, with connections that have presented the token. */
+  presentedBy(transport: Transport): Transport {
+    return {
+      schemes: transport.schemes,
+      listen: (address, options) => transport.listen(address, options),
+      dial: (address, options) => this.#dial(transport, address, options),
+      close: () => transport.close(),
+      [Symbol.asyncDispose]: () => transport.close(),
+    };
+  }
+
+  async #dial(transport: Transport, address: string, options: Parameters<Transport['dial']>[1]): Promise<Connection> {
+    if (/^ws:\/\/(?!(localhost|127\.\d+\.\d+\.\d+|\[::1\])(:|\/|$))/.test(address)) {
+      throw invalidConfig('token', `anybody on the way to ${address} could read the token; use wss:`);
+    }
+    // Without connections, nothing has renewed it.
+    if (this.#connections.size === 0 && this.#expiresAt !== Infinity) this.#forget();
+    const token = await this.#get();
+    const connection = await transport.dial(address, options);
+    const later = attachLater(connection, () => this.#closed(connection));
+    try {
+      await this.#present(connection, token, options.signal);
+    } catch (error) {
+      connection.destroy(toFlotillaError(error));
+      this.#current = undefined;
+      throw error;
+    }
+    this.#connections.add(connection);
+    return later;
+  }
+
+  #get(): Promise<string> {
+    const source = this.#source;
+    const fetched = async (signal: AbortSignal): Promise<unknown> =>
+      untilAborted(Promise.resolve(typeof source === 'string' ? source : source()), signal);
+    const expired = (): FlotillaError => unreachable('token', `no answer within ${this.#timeoutMs} ms`);
+    return (this.#current ??= withDeadline(this.#runtime, { ms: this.#timeoutMs, expired }, fetched)
+      .then(checkedToken, (cause: unknown) => {
+        throw unreachable(
+          'token',
+          `the function that gets the token failed: ${cause instanceof Error ? cause.message : String(cause)}`,
+          { cause },
+        );
+      })
+      .catch((error: unknown) => {
+        this.#current = undefined;
+        throw error;
+      }));
+  }
+
+  async #present(connection: Connection, token: string, outer?: AbortSignal): Promise<void> {
+    const sentAt = this.#runtime.now();
+    const deadline = { ms: this.#timeoutMs, signal: outer, expired: () => noAnswer(connection.remote.address) };
+    const reply = await withDeadline(this.#runtime, deadline, (signal) =>
+      connection.request(encodeTokenRequest(token), { signal }),
+    );
+    const expiresAt = sentAt + leftMsIn(reply, connection.remote.address);
+    if (expiresAt >= this.#expiresAt || typeof this.#source === 'string') return;
+    this.#expiresAt = expiresAt;
+    this.#scheduleRenewal(expiresAt);
+  }
+
+  #scheduleRenewal(expiresAt: number): void {
+    const ms = Math.min(Math.max((expiresAt - this.#runtime.now()) * RENEW_AT, RENEW_MS_MIN), RENEW_MS_MAX);
+    this.#timer?.cancel();
+    this.#timer = this.#runtime.setTimer(ms, () => void this.#renew());
+  }
+
+  /** A server ends a connection whose token it refuses or finds expired, and the next dial reports why. */
+  async #renew(): Promise<void> {
+    const expiresAt = this.#expiresAt;
+    this.#forget();
+    const presented = this.#get().then((token) =>
+      Promise.all([...this.#connections].map((connection) => this.#present(connection, token))),
+    );
+    await presented.catch(() => {
+      if (this.#connections.size > 0) this.#scheduleRenewal((this.#expiresAt = Math.min(this.#expiresAt, expiresAt)));
+    });
+  }
+
+  #forget(): void {
+    this.#current = undefined;
+    this.#expiresAt = Infinity;
+  }
+
+  #closed(connection: Connection): void {
+    this.#connections.delete(connection);
+    if (this.#connections.size === 0) this.#timer?.cancel();
+  }
+}
+
+/** The error never shows the value: it may be another secret. */
+function checkedToken(value: unknown): string {
+  const token = typeof value === 'string' ? value.trim() : '';
+  if (token.length <= TOKEN_BYTES_MAX && JWT.test(token)) return token;
+  throw invalidConfig(
+    'token',
+    `must be a JWT of at most ${TOKEN_BYTES_MAX} characters, or a function that returns one`,
+  );
+}
+
+function leftMsIn(reply: Uint8Array, address: string): number {
+  try {
+    return Number(decodeJsonReply(reply));
+  } catch (error) {
+    throw isFlotillaError(error, 'MalformedFrame') ? unauthorized(`${address} runs a release without tokens`) : error;
+  }
+}
+
+/** A connection must be attached at once, but its owner gets it only after the token. A server sends nothing till then. */
+function attachLater(connection: Connection, closed: () => void): Connection {
+  let owner: ConnectionEvents | undefined;
+  let end: CloseReason | undefined;
+  connection.attach({
+    frames: (frames) => owner?.frames(frames),
+    request: (body, signal) => owner?.request(body, signal) ?? Promise.reject(unauthorized('no requests are served')),
+    stream: (stream) => owner?.stream(stream),
+    drained: () => owner?.drained(),
+    closed: (reason) => {
+      end = reason;
+      closed();
+      owner?.closed(reason);
+    },
+  });
+  return {
+    remote: connection.remote,
+    remoteHello: connection.remoteHello,
+    dialled: connection.dialled,
+    get queued() {
+      return connection.queued;
+    },
+    attach: (events) => {
+      owner = events;
+      const reason = end;
+      if (reason !== undefined) void Promise.resolve().then(() => (closed(), events.closed(reason)));
+    },
+    sendFrame: (frame) => connection.sendFrame(frame),
+    request: (body, options) => connection.request(body, options),
+    openStream: (header, options) => connection.openStream(header, options),
+    close: () => connection.close(),
+    destroy: (error) => connection.destroy(error),
+  };
+}

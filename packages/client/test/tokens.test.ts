@@ -1,0 +1,195 @@
+import { utf8Encode, toHex } from '@flotilla/bytes';
+import { unauthorized } from '@flotilla/errors/internal';
+import { ENDPOINT_ACCESS } from '@flotilla/kv/internal/endpoint';
+import {
+  DEFAULT_SUBJECT_LIMITS,
+  type Grant,
+  type SubjectLimits,
+  type VerifiedToken,
+} from '@flotilla/kv/internal/protocol';
+import { delay } from '@flotilla/runtime';
+import { expect, test } from 'vitest';
+import { type ClientOptions, FlotillaClient } from '../src/index.js';
+import { RealCluster } from './real-cluster.js';
+
+const ALL: Grant[] = [{ prefix: '', allow: ['read', 'write', 'lock'] }];
+
+/** A cluster whose servers know tokens by a table, in the place of signatures. */
+async function withTokens(body: (world: World) => Promise<void>) {
+  const cluster = await RealCluster.start({ seed: 1, config: { numGroups: 2 } });
+  await cluster.settle(body(new World(cluster, await cluster.connect())));
+}
+
+class World {
+  readonly revoked = new Set<string>();
+  readonly logged: string[] = [];
+  readonly cluster;
+  readonly admin;
+  readonly #runtime;
+  readonly #tokens = new Map<string, VerifiedToken>();
+
+  constructor(cluster: RealCluster, admin: FlotillaClient) {
+    this.cluster = cluster;
+    this.admin = admin;
+    this.#runtime = cluster.virtual.createRuntime();
+    const revocation = ({ subject }: VerifiedToken) =>
+      this.revoked.has(subject) ? unauthorized('revoked') : undefined;
+    const verify = async (text: string) => {
+      const token = this.#tokens.get(text);
+      if (token === undefined || token.expiresAtMs <= this.#runtime.wallClock())
+        throw unauthorized('unknown or expired');
+      return revocation(token) === undefined ? token : Promise.reject(revocation(token));
+    };
+    for (const { endpoint } of cluster.all) {
+      const log = (refusal: object) => this.logged.push(JSON.stringify(refusal));
+      Object.assign(ENDPOINT_ACCESS.get(endpoint)!, { tokens: { verify, revocation }, log });
+    }
+  }
+
+  sign(subject: string, grants = ALL, ttlMs = 600_000, limits: Partial<SubjectLimits> = {}) {
+    const text = `a.secret${this.#tokens.size}.c`;
+    const owner = toHex(utf8Encode(subject.padEnd(16)));
+    const now = this.#runtime.wallClock();
+    const times = { issuedAtMs: now, expiresAtMs: now + ttlMs };
+    this.#tokens.set(text, {
+      subject,
+      owner,
+      keyId: 'k',
+      grants,
+      ...times,
+      limits: { ...DEFAULT_SUBJECT_LIMITS, ...limits },
+    });
+    return text;
+  }
+
+  connect(token: NonNullable<ClientOptions['token']>, more: Partial<ClientOptions> = {}) {
+    const transports = [
+      this.cluster.network.transport(`visitor-${this.#runtime.random()}`, { runtime: this.#runtime }),
+    ];
+    return FlotillaClient.connect({
+      endpoints: this.cluster.seeds,
+      runtime: this.#runtime,
+      transports,
+      token,
+      ...more,
+    });
+  }
+
+  pass(ms: number) {
+    return delay(this.#runtime, ms);
+  }
+}
+
+/** The values that a watch delivers, and then the code that ends it. */
+function valuesOf(client: FlotillaClient, key: string) {
+  const seen: string[] = [];
+  const read = async () => {
+    for await (const { kv } of client.watch(key).events()) seen.push(kv.text());
+  };
+  read().catch((error) => seen.push(error.code));
+  return seen;
+}
+
+test('a token has its grants and no other rights; refusals are logged without it', () =>
+  withTokens(async (world) => {
+    const db = await world.connect(world.sign('ada', [{ prefix: 'ada/', allow: ['read', 'write'] }]));
+    await db.put('ada/1', 'v');
+    expect((await db.range({ prefix: 'ada/' })).count).toBe(1);
+    const calls = [
+      db.put('bob/1', ''),
+      db.delete({ prefix: '' }),
+      db.watch({ from: 'ada/' }).started,
+      db.lock('l'),
+      db.admin.members.list(),
+    ];
+    await Promise.all(
+      calls.map((call) => expect(call).rejects.toMatchObject({ code: 'PermissionDenied', outcome: 'definite' })),
+    );
+    await expect(world.connect('a.secret.c')).rejects.toMatchObject({ code: 'Unauthorized' });
+    expect(world.logged.join()).toMatch(/the token may not .*"subject":"ada"/);
+    expect(world.logged.join()).not.toContain('secret');
+  }));
+
+test('watches and locks go on across renewals, also if getting a token fails once', () =>
+  withTokens(async (world) => {
+    let calls = 0;
+    const db = await world.connect(() =>
+      ++calls === 3 ? Promise.reject(new Error('offline')) : world.sign('ada', ALL, 3_000),
+    );
+    const connected: boolean[] = [];
+    const watch = db.watch('k', { onConnection: (isUp) => connected.push(isUp) });
+    const lock = await db.lock('l');
+    await world.pass(10_000);
+    await db.put('k', 'v', { lock });
+    expect((await watch[Symbol.asyncIterator]().next()).value?.events[0]?.kv.text()).toBe('v');
+    expect([connected.includes(false), calls > 4 && calls < 9]).toEqual([false, true]);
+  }));
+
+test('a watch stops when its token expires, is revoked, or is renewed without the grant', () =>
+  withTokens(async (world) => {
+    let grants = ALL;
+    const tokens = [world.sign('ada', ALL, 3_000), () => world.sign('bob'), () => world.sign('eve', grants, 3_000)];
+    const seen = await Promise.all(tokens.map(async (token) => valuesOf(await world.connect(token), 'k')));
+    await world.pass(500);
+    await world.admin.put('k', 'before');
+    world.revoked.add('bob');
+    grants = [];
+    await world.pass(2_500);
+    await world.admin.put('k', 'after');
+    await world.pass(6_000);
+    expect(seen).toEqual([
+      ['before', 'Unauthorized'],
+      ['before', 'Unauthorized'],
+      ['before', 'PermissionDenied'],
+    ]);
+  }));
+
+test('a lease belongs to its subject, and a lock passes from one subject to the next', () =>
+  withTokens(async (world) => {
+    const [ada, eve] = [await world.connect(world.sign('ada')), await world.connect(world.sign('eve'))];
+    const lock = await ada.lock('l');
+    await ada.put('k', 'v', { lock });
+    await expect(eve.leases.revoke(lock.lease)).rejects.toMatchObject({ code: 'LeaseExpired' });
+    expect([await eve.leases.keepAlive(lock.lease), await eve.leases.get(lock.lease), await eve.leases.list()]).toEqual(
+      [0, undefined, []],
+    );
+    expect(await ada.leases.list()).toHaveLength(1);
+    await world.admin.leases.revoke(lock.lease);
+    await eve.lock('l', (own) => eve.put('k', 'w', { lock: own }));
+  }));
+
+test('two subjects with the same client id do not share a session', () =>
+  withTokens(async (world) => {
+    const sums = [];
+    for (const subject of ['ada', 'eve']) {
+      const real = world.cluster.virtual.createRuntime();
+      const runtime = new Proxy(real, {
+        get: (_, name: 'now') =>
+          name === ('randomBytes' as string) ? (length: number) => new Uint8Array(length) : real[name]?.bind(real),
+      });
+      sums.push(await (await world.connect(world.sign(subject), { runtime })).add('n', 1));
+    }
+    expect(sums).toEqual([1, 2]);
+  }));
+
+test('a subject that reaches a limit is refused, and others are not', () =>
+  withTokens(async (world) => {
+    const limited = (limits: Partial<SubjectLimits>, subject = Object.keys(limits).join()) =>
+      world.connect(world.sign(subject, ALL, 600_000, limits), { requestTimeoutMs: 500 });
+    await expect((await limited({ writeBytes: 100 })).put('k', 'v'.repeat(100))).rejects.toThrow('allows 100');
+
+    const writer = await limited({ writeBytesPerHour: 700 });
+    await Promise.all([writer.put('k', ''), writer.put('k', '')]);
+    await expect(writer.put('k', '')).rejects.toThrow('writeBytesPerHour');
+    await writer.delete('k');
+
+    const fast = await limited({ writesPerSecond: 10 });
+    const writes = await Promise.allSettled(Array.from({ length: 50 }, () => fast.put('k', '')));
+    expect(writes.filter(({ status }) => status === 'fulfilled').length).toBeLessThan(16);
+
+    const first = await limited({ connections: 1 });
+    await expect(limited({ connections: 1 })).rejects.toThrow('connections of 1');
+    await first.close();
+    await world.pass(50);
+    await (await limited({ connections: 1 })).put('k', 'v');
+  }));

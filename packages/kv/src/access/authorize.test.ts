@@ -1,0 +1,191 @@
+import { isFlotillaError } from '@flotilla/errors';
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { anyCommand, anyKey, anyWatchedRange } from '../../test/arbitraries.js';
+import { bytes, text } from '../../test/naive-store.js';
+import { deleteRangeOperation, namedKeyspace, prefixRange } from '../internal-protocol.js';
+import {
+  ALL_KEYS,
+  type Command,
+  decodeAnswer,
+  encodeCommand,
+  type KeyValue,
+  putOperation,
+  rangeOperation,
+} from '../protocol.js';
+import { KvStateMachine } from '../state-machine/kv-state-machine.js';
+import { type AccessRequest, asOwner, authorize } from './authorize.js';
+import type { Grant, Rights, Verb } from './rights.js';
+
+const ORDERS = namedKeyspace(1, 1);
+const tokenWith = (grants: readonly Grant[], owner = 'ada') =>
+  ({ role: 'token', owner, grants, nameOf: (id: number) => (id === ORDERS ? 'orders' : undefined) }) as const;
+
+function allows(rights: Rights, request: AccessRequest) {
+  try {
+    authorize(rights, request);
+    return true;
+  } catch (error) {
+    if (isFlotillaError(error, 'PermissionDenied')) return false;
+    throw error;
+  }
+}
+
+function run(machine: KvStateMachine, command: Command) {
+  const data = encodeCommand({ ...command, time: { term: 1, timeMs: 1 } });
+  try {
+    return decodeAnswer(machine.apply([{ index: 1, term: 1, data }])[0]!).answer;
+  } catch (error) {
+    return (error as Error).message;
+  }
+}
+
+function pairsOf(machine: KvStateMachine, keyspace: number, range = ALL_KEYS): readonly KeyValue[] {
+  return (run(machine, { keyspace, operation: rangeOperation(range) }) as { kvs: readonly KeyValue[] }).kvs;
+}
+
+/** Keys of `anyKey`, and some just outside of the prefixes. */
+const KEYS = ['\0', '`', 'a', 'a\0', 'aa', 'aaa', 'ab', 'ac', 'b', 'b\xff', 'c', '\xff', '\xff\xff'];
+
+/** Each key is written once, so all such stores have the same revisions. */
+function storeOf(valueOf: (keyspace: number, key: string) => string | undefined) {
+  const machine = new KvStateMachine();
+  for (const keyspace of [1, 2]) {
+    for (const key of KEYS) {
+      const value = valueOf(keyspace, key);
+      run(machine, {
+        keyspace: value === undefined ? 3 : keyspace,
+        operation: putOperation(bytes(key), bytes(value ?? '')),
+      });
+    }
+  }
+  return machine;
+}
+
+const anyGrants = fc.array(
+  fc.record({
+    keyspace: fc.constantFrom(1, 1, 1, 2),
+    prefix: fc.constantFrom('', 'a', 'a', 'aa', 'a\0', 'b'),
+    allow: fc.subarray<Verb>(['read', 'write', 'lock']),
+  }),
+  { minLength: 1, maxLength: 3 },
+);
+const covers = (grants: readonly Grant[], verb: Verb, keyspace: number, key: string) =>
+  grants.some((grant) => grant.keyspace === keyspace && grant.allow.includes(verb) && key.startsWith(grant.prefix));
+
+const anyOtherCommand: fc.Arbitrary<Command> = fc
+  .oneof(
+    anyKey.map((key) => ({ kind: 'number', action: 'add', key, operand: bytes('1'), isBigInt: false }) as const),
+    anyKey.map((key) => putOperation(key, key, { keepTtl: true, ttlMs: 5 })),
+    fc.constantFrom(
+      { kind: 'leaseRevoke', lease: 7 } as const,
+      { kind: 'leaseExpire', leases: [{ keyspace: 1, lease: 7 }] } as const,
+    ),
+  )
+  .map((operation) => ({ keyspace: 1, operation }));
+
+test('no command, under any token, changes or reveals a key outside its grants', () => {
+  let served = 0;
+  const commands = fc.array(
+    fc.oneof({ weight: 4, arbitrary: anyCommand() }, { weight: 1, arbitrary: anyOtherCommand }),
+    { minLength: 20, maxLength: 40 },
+  );
+  fc.assert(
+    fc.property(anyGrants, commands, fc.nat(2), (grants, sent, missing) => {
+      const token = tokenWith(grants);
+      const may = (verb: Verb, keyspace: number, key: string) => covers(grants, verb, keyspace, key);
+      // The twin differs wherever the token may not read. A delete tells a writer how many keys there were.
+      const real = storeOf(() => '1');
+      const twin = storeOf((keyspace, key) => {
+        if (may('read', keyspace, key)) return '1';
+        return !may('write', keyspace, key) && KEYS.indexOf(key) % 3 === missing ? undefined : 'secret';
+      });
+      for (const machine of [real, twin]) {
+        run(machine, { keyspace: 1, operation: { kind: 'leaseGrant', lease: 7, ttlMs: 5_000 }, owner: 'bob' });
+        run(machine, { keyspace: 1, operation: putOperation(bytes('d'), bytes('1'), { lease: 7 }) });
+      }
+      const others = () =>
+        [1, 2].map((keyspace) => pairsOf(real, keyspace).filter(({ key }) => !may('write', keyspace, text(key))));
+      const before = others();
+      for (const command of sent.filter((each) => allows(token, { kind: 'command', command: each }))) {
+        served++;
+        expect(run(real, asOwner(token, command))).toEqual(run(twin, asOwner(token, command)));
+      }
+      expect(others()).toEqual(before);
+      expect(real.store.compactRevision).toBe(0);
+    }),
+    { seed: 1, numRuns: 300 },
+  );
+  expect(served).toBeGreaterThan(500);
+});
+
+test('no watch, under any token, covers a key outside its grants to read', () => {
+  const machine = storeOf(() => '1');
+  fc.assert(
+    fc.property(anyGrants, anyWatchedRange, (grants, range) => {
+      if (!allows(tokenWith(grants), { kind: 'watch', keyspace: 1, range })) return true;
+      return pairsOf(machine, 1, range).every(({ key }) => covers(grants, 'read', 1, text(key)));
+    }),
+    { seed: 1, numRuns: 1_000 },
+  );
+});
+
+const command = (operation: Command['operation'], keyspace = 0) =>
+  ({ kind: 'command', command: { keyspace, operation } }) as const;
+const put = (key: string, lease = 0) => putOperation(bytes(key), bytes(''), { lease });
+const one = (key: string) => ({ key: bytes(key), end: undefined });
+
+test.each([
+  ['enter the queue', true, command(put('{lock/room/1}/w/7', 7))],
+  ['read the queue', true, command(rangeOperation(prefixRange(bytes('{elect/room/1}/'))))],
+  ['record a permit', true, command(put('{lock/room/1}+9'))],
+  ['enter another queue', false, command(put('{lock/roof}/w/7', 7))],
+  ['enter without a lease', false, command(put('{lock/room/1}/w/0'))],
+  ['overwrite the holder', false, command(put('{lock/room/1}/w/8', 7))],
+  ['remove the holder', false, command(deleteRangeOperation(one('{lock/room/1}/w/8')))],
+  ['write a key of that name', false, command(put('room/1'))],
+])('a grant to lock room/ may %s: %s', (_, isAllowed, request) => {
+  expect(allows(tokenWith([{ prefix: 'room/', allow: ['lock'] }]), request)).toBe(isAllowed);
+});
+
+const everything = tokenWith(
+  [0, 'orders'].map((keyspace) => ({ keyspace, prefix: '', allow: ['read', 'write', 'lock'] })),
+);
+const ROLES = [{ role: 'admin' }, { role: 'client' }, { role: 'read-only' }, everything] as const;
+
+test.each<[string, AccessRequest, string]>([
+  ['read', command(rangeOperation(ALL_KEYS), ORDERS), 'admin client read-only token'],
+  ['write', command({ kind: 'txn', compares: [], success: [], failure: [put('k')] }), 'admin client token'],
+  ['keep a lease alive', command({ kind: 'leaseKeepAlive', leases: [7] }), 'admin client token'],
+  ['use a keyspace without a name', command(rangeOperation(ALL_KEYS), ORDERS + 1), 'admin client read-only'],
+  ['compact', command({ kind: 'compact', revision: 1 }), 'admin client'],
+  ['drop a keyspace', command({ kind: 'keyspaceDrop' }, ORDERS), 'admin client'],
+  ['call a machine', command({ kind: 'call', key: bytes('k'), body: bytes('') }), 'admin client'],
+  ['export', { kind: 'export' }, 'admin client read-only'],
+  ['see the status', { kind: 'admin', request: { op: 'nodeStatus' } }, 'admin client read-only'],
+  ['remove a member', { kind: 'admin', request: { op: 'membersRemove' } }, 'admin'],
+  ['make a request of a later release', { kind: 'other' } as never, 'admin'],
+])('who may %s', (_, request, expected) => {
+  expect(ROLES.flatMap((rights) => (allows(rights, request) ? rights.role : [])).join(' ')).toBe(expected);
+  expect(() => authorize({ role: 'anonymous' }, request)).toThrow('needs a token');
+});
+
+test('a lease keeps its owner in a snapshot; only a permit can be revoked by others', async () => {
+  const first = new KvStateMachine();
+  const grant = { kind: 'leaseGrant', ttlMs: 5_000 } as const;
+  run(first, { keyspace: 1, owner: 'bob', operation: { ...grant, lease: 7 } });
+  run(first, { keyspace: 1, owner: 'bob', operation: { ...grant, lease: 8, isPermit: true } });
+  const machine = new KvStateMachine();
+  await machine.restore(first.snapshot().read());
+  const send = (owner: string, operation: Command['operation'], more = {}) =>
+    run(machine, asOwner({ owner }, { keyspace: 1, operation, ...more }));
+  expect([
+    send('ada', put('k', 7)),
+    send('ada', put('k', 8)),
+    send('ada', put('k'), { guard: { lease: 7, needsKey: false } }),
+    send('ada', { kind: 'leaseRevoke', lease: 7 }, { owner: 'bob' }),
+    send('bob', { kind: 'leaseRevoke', lease: 7 }, { owner: '' }),
+  ]).toEqual(Array.from({ length: 5 }, () => expect.stringContaining('LeaseExpired')));
+  expect(send('ada', { kind: 'leaseRevoke', lease: 8 }, { owner: '' })).toMatchObject({ kind: 'leaseRevoke' });
+  expect(send('bob', { kind: 'leaseRevoke', lease: 7 })).toMatchObject({ kind: 'leaseRevoke' });
+});

@@ -1,0 +1,205 @@
+import { FlotillaError } from '@flotilla/errors';
+import { type OperationName, operationOf } from '../protocol/admin-operations.js';
+import type { KeyRange } from '../protocol/key-range.js';
+import { isNamedKeyspace, toOneByteString } from '../protocol/keyspace.js';
+import { NOBODY } from '../protocol/lease-operation.js';
+import { type Command, hasRange, type Operation } from '../protocol/operation.js';
+import { grantsIn, isGranted } from './granted-keys.js';
+import type { Rights, TokenRights, Verb } from './rights.js';
+
+/** Everything that a client can ask of a server, apart from a ping and presenting a token. */
+export type AccessRequest =
+  | { readonly kind: 'command'; readonly command: Command }
+  | { readonly kind: 'watch'; readonly keyspace: number; readonly range: KeyRange }
+  | { readonly kind: 'admin'; readonly request: { readonly op: OperationName } }
+  | { readonly kind: 'keyspace'; readonly name: string }
+  | { readonly kind: 'map' | 'session' | 'export' | 'verify' };
+
+/** The key of a holder or waiter ends with its lease. */
+const QUEUE_KEY = /^\{[^}]+\}\/[rw]\/(\d+)$/;
+const PERMIT_RECORD = /^\{[^}]+\}\+\d+$/;
+const SHOWN_KEY_BYTES_MAX = 100;
+
+/**
+ * The one check of every request, before it is proposed or served. It reads no data and no clock. What it does not know
+ * is refused. The store checks who owns a lease: see `asOwner`.
+ *
+ * @throws {FlotillaError} PermissionDenied; Unauthorized for a client that has not said who it is
+ */
+export function authorize(rights: Rights, request: AccessRequest): void {
+  const lacking = lackingRight(rights, request);
+  if (lacking === undefined) return;
+  const who = rights.role === 'token' ? 'the token' : `a certificate with the role ${rights.role}`;
+  throw new FlotillaError('PermissionDenied', {
+    message: `${who} may not ${lacking}; nothing was done`,
+    details: { action: lacking },
+  });
+}
+
+/** What the client would have to be allowed to do; undefined if it lacks nothing. */
+function lackingRight(rights: Rights, request: AccessRequest): string | undefined {
+  switch (rights.role) {
+    case 'admin':
+      return undefined;
+    case 'client':
+    case 'read-only':
+      return lackingForCertificate(rights.role, request);
+    case 'token':
+      return lackingForToken(rights, request);
+    default:
+      throw new FlotillaError('Unauthorized', {
+        message: 'this address needs a token, or the proof of a certificate: connect(address, { token })',
+        details: { reason: 'no token' },
+      });
+  }
+}
+
+function lackingForCertificate(role: 'client' | 'read-only', request: AccessRequest): string | undefined {
+  switch (request.kind) {
+    case 'admin':
+      return operationOf(request.request.op).role === 'read-only'
+        ? undefined
+        : `administer the cluster (${request.request.op})`;
+    case 'command':
+      return role === 'client' || onlyReads(request.command.operation) ? undefined : 'write';
+    case 'keyspace':
+      return role === 'client' ? undefined : 'create keyspaces';
+    case 'map':
+    case 'session':
+    case 'watch':
+    case 'export':
+    case 'verify':
+      return undefined;
+    default:
+      return 'make this request';
+  }
+}
+
+function onlyReads(operation: Command['operation']): boolean {
+  if (operation.kind === 'txn') return operation.success.every(onlyReads) && operation.failure.every(onlyReads);
+  return operation.kind === 'range' || operation.kind === 'query' || operation.kind === 'leaseList';
+}
+
+function lackingForToken(rights: TokenRights, request: AccessRequest): string | undefined {
+  switch (request.kind) {
+    case 'map':
+    case 'session':
+      return undefined;
+    case 'keyspace':
+      if (rights.grants.some(({ keyspace }) => keyspace === request.name)) return undefined;
+      return `use the keyspace ${JSON.stringify(request.name)}`;
+    case 'watch':
+      return new KeyRights(rights, request.keyspace).toRead(request.range);
+    case 'command':
+      return new KeyRights(rights, request.command.keyspace).toRun(request.command.operation);
+    default:
+      return 'administer or export the cluster';
+  }
+}
+
+/** The rights of a token in one keyspace. Each method returns what is lacking. */
+class KeyRights {
+  readonly #rights: TokenRights;
+  readonly #keyspace: number;
+
+  constructor(rights: TokenRights, keyspace: number) {
+    this.#rights = rights;
+    this.#keyspace = keyspace;
+  }
+
+  toRun(operation: Command['operation']): string | undefined {
+    switch (operation.kind) {
+      case 'range':
+        return this.toRead(operation);
+      case 'put':
+        // `ignoreValue` fails for a missing key, so it reads.
+        return this.#toWrite(operation, operation.prevKv || operation.ignoreValue);
+      case 'deleteRange':
+        return this.#toWrite(operation, operation.prevKv);
+      case 'number':
+        return this.#toWrite(operation, true);
+      case 'txn':
+        return (
+          firstOf(operation.compares, (compare) => this.toRead(compare)) ??
+          firstOf([...operation.success, ...operation.failure], (member) => this.toRun(member))
+        );
+      case 'leaseGrant':
+      case 'leaseRevoke':
+      case 'leaseKeepAlive':
+      case 'leaseList':
+        return this.#toUseLeases();
+      default:
+        return `run a command of the kind ${operation.kind}`;
+    }
+  }
+
+  toRead(range: KeyRange): string | undefined {
+    return this.#has('read', range) || this.#has('lock', range) ? undefined : this.#lacking('read', range);
+  }
+
+  #toWrite(operation: Operation & { readonly key: Uint8Array }, alsoReads: boolean): string | undefined {
+    const range = { key: operation.key, end: operation.kind === 'deleteRange' ? operation.end : undefined };
+    if (this.#has('write', range)) return alsoReads ? this.toRead(range) : undefined;
+    return this.#has('lock', range) && isStepOfLock(operation) ? undefined : this.#lacking('write', range);
+  }
+
+  #toUseLeases(): string | undefined {
+    const grants = grantsIn(this.#rights, this.#keyspace);
+    if (grants.some(({ allow }) => allow.includes('write') || allow.includes('lock'))) return undefined;
+    return `use leases or locks${this.#place}`;
+  }
+
+  #has(verb: Verb, range: KeyRange): boolean {
+    return isGranted(this.#rights, this.#keyspace, verb, range);
+  }
+
+  #lacking(verb: Verb, { key, end }: KeyRange): string {
+    const text = new TextDecoder().decode(key.subarray(0, SHOWN_KEY_BYTES_MAX));
+    const [, name] = /^\{(?:lock|elect)\/([^}]+)\}/.exec(text) ?? [];
+    if (name !== undefined) return `lock ${JSON.stringify(name)}, or change its queue${this.#place}`;
+    return `${verb} ${end === undefined ? 'the key' : 'all of the range that begins at'} ${JSON.stringify(text)}${this.#place}`;
+  }
+
+  get #place(): string {
+    const keyspace = this.#keyspace;
+    if (keyspace === 0) return '';
+    const name = isNamedKeyspace(keyspace) ? this.#rights.nameOf(keyspace) : undefined;
+    return ` in the keyspace ${JSON.stringify(name ?? keyspace)}`;
+  }
+}
+
+/** Contenders enter a queue with a lease of their own, and leave it by ending that. None can remove another. */
+function isStepOfLock(operation: Operation & { readonly key: Uint8Array }): boolean {
+  const key = toOneByteString(operation.key);
+  if (operation.kind === 'deleteRange') return operation.end === undefined && PERMIT_RECORD.test(key);
+  if (operation.kind !== 'put') return false;
+  return PERMIT_RECORD.test(key) || (operation.lease !== 0 && QUEUE_KEY.exec(key)?.[1] === String(operation.lease));
+}
+
+function firstOf<T>(items: readonly T[], lacking: (item: T) => string | undefined): string | undefined {
+  for (const item of items) {
+    const found = lacking(item);
+    if (found !== undefined) return found;
+  }
+  return undefined;
+}
+
+/**
+ * The command in the name of a token's subject. It can then use no lease of another, and visit fewer keys. Unchanged if
+ * neither matters.
+ */
+export function asOwner({ owner }: Pick<TokenRights, 'owner'>, command: Command): Command {
+  const { operation } = command;
+  const isRevokingPermit = command.owner === NOBODY && operation.kind === 'leaseRevoke';
+  const needsOwner =
+    command.owner !== undefined ||
+    command.guard !== undefined ||
+    usesLease(operation) ||
+    (operation.kind !== 'range' && hasRange(operation));
+  return needsOwner && !isRevokingPermit ? { ...command, owner } : command;
+}
+
+function usesLease(operation: Command['operation']): boolean {
+  if (operation.kind === 'txn') return operation.success.some(usesLease) || operation.failure.some(usesLease);
+  return operation.kind === 'put' ? operation.lease !== 0 : operation.kind.startsWith('lease');
+}

@@ -1,0 +1,70 @@
+import type { FlotillaError } from '@flotilla/errors';
+
+/** `lock` covers locks and elections, by their names. `write` does not include `read`. */
+export type Verb = 'read' | 'write' | 'lock';
+
+/** What a token allows on the keys, or names of locks, that begin with a prefix. */
+export interface Grant {
+  /** A name or a number (default 0). */
+  readonly keyspace?: string | number;
+  /** Empty: all keys of the keyspace. */
+  readonly prefix: string;
+  readonly allow: readonly Verb[];
+}
+
+/** What one subject may use of each server. Beyond a limit it gets `Overloaded`, and nobody else is affected. */
+export interface SubjectLimits {
+  readonly connections: number;
+  /** A watch over several groups counts once for each. */
+  readonly watches: number;
+  readonly requestsInFlight: number;
+  /** In both rates, a request with a range of keys counts as ten. */
+  readonly readsPerSecond: number;
+  readonly writesPerSecond: number;
+  /** Bytes of one write. A larger one gets `LimitExceeded`. */
+  readonly writeBytes: number;
+  /** Each key or lease that is written also counts with the memory that it takes, about 300 bytes. */
+  readonly writeBytesPerHour: number;
+}
+
+export const DEFAULT_SUBJECT_LIMITS: SubjectLimits = {
+  connections: 32,
+  watches: 1_024,
+  requestsInFlight: 512,
+  readsPerSecond: 5_000,
+  writesPerSecond: 500,
+  writeBytes: 262_144,
+  writeBytesPerHour: 33_554_432,
+};
+
+/** The claims of a token whose signature, audience and time were checked. Survives JSON. */
+export interface VerifiedToken {
+  readonly subject: string;
+  /** Stands for the subject in leases and sessions: the first 16 bytes of its SHA-256, in hexadecimal. */
+  readonly owner: string;
+  readonly keyId: string;
+  /** In ms since 1970. */
+  readonly issuedAtMs: number;
+  readonly expiresAtMs: number;
+  readonly grants: readonly Grant[];
+  readonly limits: SubjectLimits;
+}
+
+/** Verifies tokens by the keys and revocations of a cluster. */
+export interface TokenVerifier {
+  /** Rejects with Unauthorized, whose message never contains the token, or with NotReady. */
+  verify(token: string): Promise<VerifiedToken>;
+  /** Why a token that was valid no longer is: its key was removed, or its subject revoked. Must be cheap. */
+  revocation(token: VerifiedToken): FlotillaError | undefined;
+}
+
+/** What a client may do. */
+export type Rights = { readonly role: 'admin' | 'client' | 'read-only' | 'anonymous' } | TokenRights;
+
+export interface TokenRights {
+  readonly role: 'token';
+  readonly owner: string;
+  readonly grants: readonly Grant[];
+  /** The name of a named keyspace; undefined if it is unknown. */
+  readonly nameOf: (keyspace: number) => string | undefined;
+}

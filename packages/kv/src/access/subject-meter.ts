@@ -1,0 +1,132 @@
+import { FlotillaError } from '@flotilla/errors';
+import { limitExceeded } from '@flotilla/errors/internal';
+import type { Runtime } from '@flotilla/runtime';
+import { type Command, hasRange } from '../protocol/operation.js';
+import type { SubjectLimits, VerifiedToken } from './rights.js';
+
+/** The limits on what is open at one time, and those on a rate. */
+type Count = 'connections' | 'watches' | 'requestsInFlight';
+type Rate = keyof typeof PERIODS_MS;
+
+/** A subject may use the whole amount of a period at once. */
+const PERIODS_MS = { readsPerSecond: 1_000, writesPerSecond: 1_000, writeBytesPerHour: 3_600_000 } as const;
+/** The memory of a key or a lease, beside its bytes. */
+const STORED_BYTES = 300;
+/** A request with a range counts as this many. */
+const RANGE_WEIGHT = 10;
+/** Idle subjects are looked for when their number has doubled, from this one on. */
+const SWEEP_FROM = 1_024;
+
+/** What each subject uses of one server. A subject is forgotten once it has nothing open and its rates have recovered. */
+export class SubjectMeters {
+  readonly #runtime: Runtime;
+  readonly #meters = new Map<string, SubjectMeter>();
+  #sweepAt = SWEEP_FROM;
+
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime;
+  }
+
+  /** Keep the meter only while it counts something that is open. */
+  of({ owner }: Pick<VerifiedToken, 'owner'>): SubjectMeter {
+    let meter = this.#meters.get(owner);
+    if (meter !== undefined) return meter;
+    if (this.#meters.size >= this.#sweepAt) {
+      for (const [each, { isIdle }] of this.#meters) if (isIdle) this.#meters.delete(each);
+      this.#sweepAt = Math.max(SWEEP_FROM, 2 * this.#meters.size);
+    }
+    this.#meters.set(owner, (meter = new SubjectMeter(this.#runtime)));
+    return meter;
+  }
+}
+
+/** The limits are those of the token at hand. Each method throws Overloaded, and then counts nothing. */
+export class SubjectMeter {
+  readonly #runtime: Runtime;
+  readonly #open: Record<Count, number> = { connections: 0, watches: 0, requestsInFlight: 0 };
+  /** When each rate has recovered from all use so far (the generic cell rate algorithm). */
+  readonly #recoveredAt: Record<Rate, number> = {
+    readsPerSecond: -Infinity,
+    writesPerSecond: -Infinity,
+    writeBytesPerHour: -Infinity,
+  };
+
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime;
+  }
+
+  get isIdle(): boolean {
+    const now = this.#runtime.now();
+    return (
+      Object.values(this.#open).every((count) => count === 0) &&
+      Object.values(this.#recoveredAt).every((at) => at <= now)
+    );
+  }
+
+  open(limits: SubjectLimits, count: Count): void {
+    if (this.#open[count] >= limits[count]) throw exhausted(limits, count);
+    this.#open[count]++;
+  }
+
+  close(count: Count, amount: number = 1): void {
+    this.#open[count] -= amount;
+  }
+
+  /** @param operation - Undefined for a request that reads no keys */
+  read(limits: SubjectLimits, operation?: Command['operation']): void {
+    this.#recoveredAt.readsPerSecond = this.#after(
+      limits,
+      'readsPerSecond',
+      weightOf(operation, limits.readsPerSecond),
+      this.#runtime.now(),
+    );
+  }
+
+  /** @param operation - Undefined for a change of sessions. @throws {FlotillaError} also LimitExceeded */
+  write(limits: SubjectLimits, bytes: number, operation: Command['operation'] | undefined): void {
+    if (bytes > limits.writeBytes) {
+      const message = `a write of ${bytes} bytes, where the token allows ${limits.writeBytes}; nothing was written`;
+      throw limitExceeded('writeBytes', limits.writeBytes, bytes, message);
+    }
+    const now = this.#runtime.now();
+    const stored = operation === undefined ? 0 : storedItems(operation);
+    const writes = this.#after(limits, 'writesPerSecond', weightOf(operation, limits.writesPerSecond), now);
+    // Deletes stay possible for a subject that has used up its bytes.
+    if (stored > 0)
+      this.#recoveredAt.writeBytesPerHour = this.#after(
+        limits,
+        'writeBytesPerHour',
+        bytes + stored * STORED_BYTES,
+        now,
+      );
+    this.#recoveredAt.writesPerSecond = writes;
+  }
+
+  #after(limits: SubjectLimits, rate: Rate, amount: number, now: number): number {
+    const periodMs = PERIODS_MS[rate];
+    const debtMs = Math.max(this.#recoveredAt[rate] - now, 0) + (amount * periodMs) / limits[rate];
+    if (debtMs > periodMs) throw exhausted(limits, rate);
+    return now + debtMs;
+  }
+}
+
+function weightOf(operation: Command['operation'] | undefined, limit: number): number {
+  return operation !== undefined && hasRange(operation) ? Math.min(RANGE_WEIGHT, limit) : 1;
+}
+
+/** The most keys and leases that an operation stores. */
+function storedItems(operation: Command['operation']): number {
+  if (operation.kind !== 'txn')
+    return Number(operation.kind === 'put' || operation.kind === 'number' || operation.kind === 'leaseGrant');
+  const [success, failure] = [operation.success, operation.failure].map((branch) =>
+    branch.reduce((sum, member) => sum + storedItems(member), 0),
+  );
+  return Math.max(success ?? 0, failure ?? 0);
+}
+
+function exhausted(limits: SubjectLimits, name: Count | Rate): FlotillaError<'Overloaded'> {
+  return new FlotillaError('Overloaded', {
+    message: `the subject of the token has reached its limit ${name} of ${limits[name]}; nothing was done, try again later`,
+    details: { resource: name, limit: limits[name] },
+  });
+}

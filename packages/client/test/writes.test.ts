@@ -14,7 +14,7 @@ test('expire sets, reads and ends the expiry of a key that exists', () =>
     await db.put('k', 'v', { ttlMs: 5_000.5 });
     expect(await secondsLeft()).toBe(5);
     expect(await db.expire('k', 9_000)).toBe(true);
-    const [scanned] = await Array.fromAsync(db.scan({ prefix: '' }, { withTtl: true }));
+    const scanned = (await db.scan({ prefix: '' }, { withTtl: true }).next()).value ?? undefined;
     expect([scanned?.text(), Math.round(scanned!.ttlMs! / 1_000)]).toEqual(['v', 9]);
     await db.expire('k', Infinity);
     expect(await secondsLeft()).toBeNaN();

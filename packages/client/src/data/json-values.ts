@@ -26,6 +26,8 @@ export function encodeJson(key: BytesLike, root: unknown, takesDates: boolean = 
   const parents: unknown[] = [];
   const path: PropertyKey[] = [];
   return JSON.stringify(root, function (this: Readonly<Record<string, unknown>>, name, value: unknown) {
+    // A field that is left out reads as undefined again.
+    if (parents.length > 0 && this[name] === undefined && !Array.isArray(this)) return undefined;
     while (parents.length > 0 && parents.at(-1) !== this) parents.pop();
     path.length = Math.max(0, parents.length - 1);
     if (parents.length > 0) path.push(Array.isArray(this) ? Number(name) : name);

@@ -88,7 +88,7 @@ describe('JSON values', () => {
 
   test.each([
     [undefined, '', 'undefined'],
-    [{ a: { b: 1 }, c: undefined }, 'c', 'undefined'],
+    [{ a: { b: 1, optional: undefined }, c: [undefined] }, 'c[0]', 'undefined'],
     [{ a: [[1], [2, NaN]] }, 'a[1][1]', 'NaN'],
     [{ 'a b': 1n }, '["a b"]', 'a bigint'],
     [{ a: new Map() }, 'a', 'a Map'],

@@ -26,6 +26,7 @@ const CHECKS = 'tools/checks/test/**';
 /** Tests of code whose result depends on the runtime: its clocks, text, cryptography, WebAssembly and ports. */
 const DIFFERS_BY_RUNTIME = [
   'packages/{bytes,runtime,transport-message-port}/**/*.test.ts',
+  'packages/client/src/json-lines/read-source.test.ts',
   'packages/testing/src/local-cluster.test.ts',
   'packages/transport/src/proof/*.test.ts',
   'packages/*/src/golden.test.ts',

@@ -40,7 +40,7 @@ async function* linesOf(
 ): Lines {
   const { allKeyspaces, onProgress, ...scan } = options;
   const { consistency: _, atomic: __, ...call } = scan;
-  const names = allKeyspaces === true ? ((await named?.list(call)) ?? []) : [];
+  const names = allKeyspaces === true ? ((await named?.list(call).catch(noneIfTooOld)) ?? []) : [];
   let [exported, leased] = [0, 0];
   for (const keyspace of [undefined, ...names]) {
     const from = keyspace === undefined || named === undefined ? store : named.open(keyspace);
@@ -53,6 +53,12 @@ async function* linesOf(
     }
   }
   onProgress?.({ exported, leased });
+}
+
+/** Servers that refuse to list named keyspaces have none. */
+function noneIfTooOld(error: unknown): [] {
+  if (isFlotillaError(error, 'IncompatibleVersion')) return [];
+  throw error;
 }
 
 /** Servers that refuse `withTtl` have no keys that expire. */

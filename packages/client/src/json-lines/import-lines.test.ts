@@ -98,9 +98,10 @@ test('an import into one keyspace refuses a line that names a keyspace', async (
   await expect(importLines(fakeStore(), source, {})).rejects.toThrow('line 1: the line names the keyspace "orders"');
 });
 
-test('servers that do not know expiry can be exported', async () => {
+test('servers that know neither expiry nor named keyspaces can be exported', async () => {
   const [from, to] = [fakeStore(), fakeStore()];
   from.data.set('a', '1').set('b', '2');
-  await importLines(to, exportLines(from, { prefix: '' }, {}), {});
+  const named = { open: () => from.store, list: () => Promise.reject(incompatibleVersion('2', '3', 'too new')) };
+  await importLines(to, exportLines({ ...from, named }, { prefix: '' }, { allKeyspaces: true }), {});
   expect(to.data).toEqual(from.data);
 });

@@ -62,7 +62,9 @@ function stoppedImport(cause: unknown, { counts: { imported }, lastDone, failure
   const isApplied = imported > 0 || failure?.isPartlyApplied === true;
   if (!isApplied && !isFlotillaError(cause)) return cause;
   const error = toFlotillaError(cause);
-  const sentences = [`${failure === undefined ? '' : `${placeText(failure.at)}: `}${reasonOf(error)}`];
+  // What the cause says about its one write is not true of the import.
+  const reason = reasonOf(error).replace(/; nothing was \w+/, '');
+  const sentences = [failure === undefined ? reason : `${placeText(failure.at)}: ${reason}`];
   if (!isApplied) sentences.push('Nothing was imported');
   else if (lastDone !== undefined) {
     sentences.push(

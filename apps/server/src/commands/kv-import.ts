@@ -26,7 +26,8 @@ export function kvImportCommand(): Command {
       'after',
       `
 A line reads: {"key":"a","value":"text or any JSON","expiresAt":"2030-01-31T12:00:00Z"}
-Bytes go into keyBase64 and valueBase64. Existing keys are replaced. Keys that have expired or have a lease are skipped.`,
+Bytes go into keyBase64 and valueBase64. Existing keys are replaced.
+Keys that have expired or have a lease are skipped.`,
     )
     .action(async (path: string | undefined, options: KeyspaceOptions) => {
       const source = await sourceOf(path ?? '-');

@@ -52,8 +52,8 @@ export function parseOperand(text: string, asBigInt: boolean): number | bigint {
 }
 
 /**
- * The server refuses a result beyond 2^53 for a number, and one with a fraction for a bigint. A person should not have to
- * choose, so a command that was refused runs again with bigints.
+ * The server refuses a result beyond 2^53 for a number, and one with a fraction for a bigint. A person should not have
+ * to choose, so a command that was refused runs again with bigints.
  */
 export async function withExactNumbers<T>(run: (asBigInt: boolean) => Promise<T>): Promise<T> {
   try {

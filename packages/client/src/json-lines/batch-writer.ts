@@ -20,8 +20,8 @@ export interface FailedBatch {
 }
 
 /**
- * Writes entries in batches. The writes of a batch run together while the next batch fills. Batches take turns, and each
- * writes a key once, so the last entry for a key wins.
+ * Writes entries in batches. The writes of a batch run together while the next batch fills. Batches take turns, and
+ * each writes a key once, so the last entry for a key wins.
  */
 export class BatchWriter {
   readonly #context: LinesContext;

@@ -31,8 +31,8 @@ const BEFORE_KVS = /"kvs"\s*:\s*$/;
 const SEPARATORS = ' \t\r\n,\uFEFF';
 
 /**
- * Cuts text that arrives in chunks into JSON objects: those at the top level, in an array there, or in the list `kvs` of
- * such an object. It only finds their ends and counts lines, and leaves the grammar to `JSON.parse`.
+ * Cuts text that arrives in chunks into JSON objects: those at the top level, in an array there, or in the list `kvs`
+ * of such an object. It only finds their ends and counts lines, and leaves the grammar to `JSON.parse`.
  */
 export class ObjectSplitter {
   #line = 1;

@@ -13,7 +13,7 @@ import { licences } from './inline.mjs';
 const OWN_PACKAGES = /^@flotilla\//;
 const entries = (extension) =>
   Object.fromEntries(
-    ['index', 'browser-index', 'browser', 'client', 'testing'].map((name) => [
+    ['index', 'browser-index', 'browser', 'client', 'testing', 'tokens'].map((name) => [
       name,
       `packages/flotilla/dist/${name}${extension}`,
     ]),
@@ -42,8 +42,8 @@ await Promise.all([
     ...shared,
     format: 'cjs',
     entry: entries('.js'),
-    // uint8arrays and cborg only exist as ES modules, which Jest cannot require.
-    noExternal: [OWN_PACKAGES, /^(uint8arrays|cborg)\b/],
+    // uint8arrays, cborg and jose only exist as ES modules, which Jest cannot require.
+    noExternal: [OWN_PACKAGES, /^(uint8arrays|cborg|jose)\b/],
     // With this, Rollup converts the chunks to CommonJS. tsup's default, Sucrase, also rewrites `?.` and class fields.
     treeshake: true,
   }),

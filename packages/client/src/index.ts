@@ -1,4 +1,12 @@
-export type { AdminClient, GroupSummary, MembersAdmin, NodeAnswer, NodeReport } from './admin/admin-api.js';
+export type {
+  AdminClient,
+  CertificatesAdmin,
+  GroupSummary,
+  MembersAdmin,
+  NodeAnswer,
+  NodeReport,
+  TokensAdmin,
+} from './admin/admin-api.js';
 export { type AdminOptions, FlotillaAdmin } from './admin/flotilla-admin.js';
 export type { GroupReport, MoveReport, OtherGroupReport, PeerReport } from '@flotilla/wire';
 export type { KeyValueClient } from './client-api.js';
@@ -50,6 +58,8 @@ export type {
   AddedMemberReport,
   Consistency,
   MemberReport,
+  PublicTokenKey,
+  TokensReport,
   MigrationReport,
   RebalanceReport,
   RepairReport,

@@ -24,5 +24,12 @@ export { DEFAULT_SNAPSHOT_POLICY } from './host/snapshot/snapshot-policy.js';
 export { decodeSplitCommand, type SplitCommand } from './host/split/split-command.js';
 export { applyChecked, pinChecked, refusalOf } from './host/group/machine-checks.js';
 export type { Peers } from './control-plane/control/peers.js';
-export { peersOf, raiseLevelNow, retriesOf, stopReplica } from './control-plane/node/member-access.js';
+export {
+  accessOf,
+  changeAccess,
+  peersOf,
+  raiseLevelNow,
+  retriesOf,
+  stopReplica,
+} from './control-plane/node/member-access.js';
 export { RequestId, type RequestKind } from './host/peers/peer-requests.js';

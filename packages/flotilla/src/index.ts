@@ -67,5 +67,6 @@ export { type ErrorCode, FlotillaError, isFlotillaError } from '@flotilla/errors
 export * from '@flotilla/machine';
 export type { Split } from '@flotilla/routing';
 export { openNodeStorage } from '@flotilla/storage-node';
+export * from '@flotilla/tokens';
 export { webSocketTransport } from '@flotilla/transport-ws';
 export { encodeSessionEnvelope, type SessionEnvelope } from '@flotilla/wire';

@@ -107,3 +107,4 @@ export {
   type VerifiedToken,
 } from './access/rights.js';
 export { type SubjectMeter, SubjectMeters } from './access/subject-meter.js';
+export { parseKey, readPublicTokenKey, SUBJECT, textOfBytes, TOKEN_KEY_NAME } from './protocol/token-keys.js';

@@ -10,7 +10,7 @@ const LAYERS = [
   ['transport-ws', 'transport-quic', 'transport-message-port', 'storage-node', 'storage-browser'],
   ['cluster'],
   ['kv', 'console'],
-  ['client'],
+  ['client', 'tokens'],
   ['machine'],
   ['testing', 'node'],
   ['simulator'],

@@ -3,10 +3,12 @@ import type {
   AddedMemberReport,
   MemberReport,
   MigrationReport,
+  PublicTokenKey,
   RebalanceReport,
   RepairReport,
   SplitReport,
   StoreReport,
+  TokensReport,
   VshardReport,
 } from '@flotilla/kv/protocol';
 import type { GroupReport, NodeReport as StatusReport } from '@flotilla/wire';
@@ -57,13 +59,34 @@ export interface MembersAdmin {
   keep(node: number, options?: CallOptions): Promise<void>;
   /**
    * Pins and unpins public keys of a node. A pin is the SHA-256 of the SubjectPublicKeyInfo in lower-case hex.
-   * Connections that use an unpinned key are closed. The last pin of a node cannot be removed.
+   * An unpinned key is revoked for good, unless another member has it too. The last pin of a node cannot be removed.
    */
   pin(
     node: number,
     change: { readonly add?: readonly string[]; readonly remove?: readonly string[] },
     options?: CallOptions,
   ): Promise<void>;
+}
+
+/** Manages the keys that sign tokens. When a change resolves, it holds on all servers that can be reached. */
+export interface TokensAdmin {
+  /** Accepts the tokens of a key from `createTokenKey`. A private key is refused before it is sent. */
+  addKey(publicKey: PublicTokenKey | string, options?: CallOptions): Promise<void>;
+  /** Refuses all tokens of a key, also on open connections. Rejects with InvalidArgument for an unknown id. */
+  removeKey(id: string, options?: CallOptions): Promise<void>;
+  /** Refuses the tokens that a subject has got until now, also on open connections. Later ones work. */
+  revoke(subject: string, options?: CallOptions): Promise<void>;
+  list(options?: CallOptions): Promise<TokensReport>;
+}
+
+/** Revokes certificates by their pins. A pin is the SHA-256 of the SubjectPublicKeyInfo in lower-case hex. */
+export interface CertificatesAdmin {
+  /**
+   * Refuses every certificate with one of these keys for good: in every role, and also on open connections. Rejects with
+   * InvalidArgument for the caller's own key, and with UnsafeMembershipChange if a group would lose its majority.
+   */
+  revoke(pins: string | readonly string[], options?: CallOptions): Promise<void>;
+  list(options?: CallOptions): Promise<{ readonly revoked: readonly string[] }>;
 }
 
 /** Options for `repair`. */
@@ -81,6 +104,8 @@ export interface RepairOptions extends CallOptions {
 /** Administrative operations. For membership changes, `timeoutMs` defaults to 10 minutes. */
 export interface AdminClient {
   readonly members: MembersAdmin;
+  readonly tokens: TokensAdmin;
+  readonly certificates: CertificatesAdmin;
   /** The status of the node at one endpoint. Works without a leader or any other node. */
   nodeStatus(endpoint: string, options?: CallOptions): Promise<NodeReport>;
   /** The statuses of all endpoints and members. An unreachable node is listed with its error. */

@@ -2,6 +2,7 @@ import type { FlotillaError } from '@flotilla/errors';
 import { invalidArgument, LIST, record, timedOut, toFlotillaError, WHOLE } from '@flotilla/errors/internal';
 import type {
   MigrationReport,
+  PublicTokenKey,
   RebalanceReport,
   RepairReport,
   SplitReport,
@@ -16,7 +17,16 @@ import { type ClientOptions, clientSettings } from '../client-options.js';
 import { NodeLinks } from '../connection/node-links.js';
 import { callRules, checkCall, DRY_RUN } from '../data/option-rules.js';
 import type { CallOptions } from '../data/requests.js';
-import type { AdminClient, GroupSummary, MembersAdmin, NodeAnswer, NodeReport, RepairOptions } from './admin-api.js';
+import type {
+  AdminClient,
+  GroupSummary,
+  MembersAdmin,
+  CertificatesAdmin,
+  TokensAdmin,
+  NodeAnswer,
+  NodeReport,
+  RepairOptions,
+} from './admin-api.js';
 import { AdminCaller, type AdminParts } from './admin-caller.js';
 import { groupsOf } from './group-summaries.js';
 
@@ -75,6 +85,25 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
       const { add = [], remove = [] } = change;
       return this.#caller.call('membersPin', { node, add, remove }, options ?? {});
     },
+  };
+
+  readonly tokens: TokensAdmin = {
+    addKey: (publicKey, options) =>
+      this.#caller.call('tokensAddKey', { publicKey: publicKey as PublicTokenKey }, options),
+    removeKey: async (id, options) => {
+      // The operation itself ignores an unknown id, so that it can be repeated. A typo must not look like success.
+      const ids = (await this.tokens.list(options)).keys.map((key) => key.id);
+      if (!ids.includes(id))
+        throw invalidArgument('id', `no token key has this id; the cluster has ${ids.join(', ') || 'none'}`);
+      return this.#caller.call('tokensRemoveKey', { id }, options);
+    },
+    revoke: (subject, options) => this.#caller.call('tokensRevoke', { subject }, options),
+    list: (options) => this.#caller.call('tokensList', {}, options),
+  };
+
+  readonly certificates: CertificatesAdmin = {
+    revoke: (pins, options) => this.#caller.call('certificatesRevoke', { pins: [pins].flat() }, options),
+    list: (options) => this.#caller.call('certificatesList', {}, options),
   };
 
   /** Why the oldest pending call is retried; undefined if none is. */

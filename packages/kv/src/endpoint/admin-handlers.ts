@@ -1,4 +1,5 @@
 import type { ClusterNode } from '@flotilla/cluster';
+import { accessOf, changeAccess } from '@flotilla/cluster/internal';
 import { FlotillaError } from '@flotilla/errors';
 import { VSHARD_COUNT } from '@flotilla/routing';
 import { type Runtime, turn } from '@flotilla/runtime';
@@ -12,6 +13,7 @@ import {
 import type { MemberReport, StoreReport, VshardReport } from '../protocol/admin-reports.js';
 import { vshardSizes } from '../split/vshard-sizes.js';
 import type { KvGroups } from '../state-machine/kv-groups.js';
+import { addTokenKey, revokeSubject, tokensReport } from './access-handlers.js';
 import { forAdmin, type FullNode } from './endpoint-node.js';
 import { groupNotFound, quorumLost } from './refusals.js';
 import type { Watches } from './watches.js';
@@ -42,6 +44,12 @@ const HANDLERS: { readonly [Name in OperationName]: Handler<Name> } = {
   membersReplace: ({ node }, { oldNode, newNode, ...wait }) => node.members.replace(oldNode, newNode, wait),
   membersKeep: ({ node }, { node: id, ...wait }) => node.members.keep(id, wait),
   membersPin: ({ node }, { node: id, signal, ...change }) => node.members.pin(id, change, { signal }),
+  tokensList: ({ node }) => tokensReport(node),
+  tokensAddKey: addTokenKey,
+  tokensRemoveKey: ({ node }, { id, ...wait }) => changeAccess(node, { kind: 'remove-key', id }, wait),
+  tokensRevoke: revokeSubject,
+  certificatesList: ({ node }) => ({ revoked: [...(accessOf(node)?.certificates ?? [])] }),
+  certificatesRevoke: ({ node }, { pins, ...wait }) => changeAccess(node, { kind: 'revoke-certificates', pins }, wait),
   transfer: ({ node }, { group, to, ...wait }) => {
     checkGroup(node, group);
     return node.transfer(group, to, wait);

@@ -1,6 +1,7 @@
 // How the arguments and the results of admin operations are checked.
 import type { Rule } from '@flotilla/errors';
-import { FLAG as BOOLEAN, invalidArgument, LIST, WHOLE } from '@flotilla/errors/internal';
+import { check, FLAG as BOOLEAN, invalidArgument, LIST, WHOLE } from '@flotilla/errors/internal';
+import { type PublicTokenKey, readPublicTokenKey } from './token-keys.js';
 
 /** One field of an admin request. */
 export interface Field<T> {
@@ -33,6 +34,20 @@ export const PINS: Field<readonly string[]> = {
       ? value
       : refuse(name, 'not a list of SHA-256 hashes in 64 lower-case hexadecimal digits', 'is '),
 };
+
+/** Only `read` checks it, since the error of a rule would quote a private key. */
+export const PUBLIC_KEY: Field<PublicTokenKey> = {
+  rule: { must: 'be a key', holds: () => true },
+  read: readPublicTokenKey,
+};
+
+export function text(rule: Rule): Field<string> {
+  const read = (value: unknown, name: string): string => {
+    check(name, value, rule);
+    return value as string;
+  };
+  return { rule, read };
+}
 
 /** False by default. */
 export const FLAG: Field<boolean> = { rule: BOOLEAN, read: (value) => value === true };

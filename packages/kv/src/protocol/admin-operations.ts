@@ -1,7 +1,18 @@
 import { malformedFrame } from '@flotilla/errors/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
 import type { NodeReport } from '@flotilla/wire';
-import { type Field, FLAG, ID, IDS, optional, PINS, type Shape, TRUE_OR_ABSENT } from './admin-fields.js';
+import {
+  type Field,
+  FLAG,
+  ID,
+  IDS,
+  optional,
+  PINS,
+  PUBLIC_KEY,
+  type Shape,
+  text,
+  TRUE_OR_ABSENT,
+} from './admin-fields.js';
 import type {
   AddedMemberReport,
   MemberReport,
@@ -12,6 +23,7 @@ import type {
   StoreReport,
   VshardReport,
 } from './admin-reports.js';
+import { type PublicTokenKey, SUBJECT, TOKEN_KEY_NAME, type TokensReport } from './token-keys.js';
 
 /** A row of the table of admin operations. */
 export interface Operation<Args, Result, Options = object> {
@@ -164,6 +176,58 @@ export class AdminOperations {
     role: 'admin',
     effect: 'idempotent',
     args: { node: ID, add: PINS, remove: PINS },
+    decidedBy: group0,
+  };
+
+  /** Token keys and revoked subjects, as the asked node knows them. Since 0.3.0, like the next five. */
+  readonly tokensList: Operation<object, TokensReport> = {
+    action: 'listing token keys',
+    role: 'admin',
+    effect: 'read',
+    result: { keys: [{ id: 'text', addedAtMs: 'number' }], revoked: [{ subject: 'text', revokedAtMs: 'number' }] },
+  };
+
+  /** Accepts the tokens of a key. */
+  readonly tokensAddKey: Operation<{ publicKey: PublicTokenKey }, void> = {
+    action: 'adding a token key',
+    role: 'admin',
+    effect: 'idempotent',
+    args: { publicKey: PUBLIC_KEY },
+    decidedBy: group0,
+  };
+
+  /** Refuses the tokens of a key. An unknown id changes nothing. */
+  readonly tokensRemoveKey: Operation<{ id: string }, void> = {
+    action: 'removing a token key',
+    role: 'admin',
+    effect: 'idempotent',
+    args: { id: text(TOKEN_KEY_NAME) },
+    decidedBy: group0,
+  };
+
+  /** Refuses the tokens of a subject that were issued until now. */
+  readonly tokensRevoke: Operation<{ subject: string }, void> = {
+    action: 'revoking a subject',
+    role: 'admin',
+    effect: 'idempotent',
+    args: { subject: text(SUBJECT) },
+    decidedBy: group0,
+  };
+
+  /** The pins of the revoked keys of certificates, as the asked node knows them. */
+  readonly certificatesList: Operation<object, { revoked: readonly string[] }> = {
+    action: 'listing revoked certificates',
+    role: 'admin',
+    effect: 'read',
+    result: { revoked: 'list' },
+  };
+
+  /** Refuses all certificates with these keys, for good. */
+  readonly certificatesRevoke: Operation<{ pins: readonly string[] }, void> = {
+    action: 'revoking certificates',
+    role: 'admin',
+    effect: 'idempotent',
+    args: { pins: PINS },
     decidedBy: group0,
   };
 

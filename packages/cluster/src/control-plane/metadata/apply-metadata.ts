@@ -2,6 +2,7 @@ import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { invalidArgument, notReady } from '@flotilla/errors/internal';
 import type { GroupPlacement, RoutingTable } from '@flotilla/routing';
 import { wrongCluster } from '../../host/errors.js';
+import { applyAccessChange } from './access-changes.js';
 import { admitEmpty, applyChange, applyDeparture, applyPlacement } from './metadata-changes.js';
 import type { MetadataEntry } from './metadata-entry.js';
 import { APPLIED, type MetadataResult } from './metadata-result.js';
@@ -45,6 +46,8 @@ function applied(state: MetadataState, entry: MetadataEntry, position: LogPositi
       return { state: raised(state, entry), result: APPLIED };
     case 'admit-empty':
       return admitEmpty(state, entry.request);
+    case 'access':
+      return { state: applyAccessChange(state, entry.change), result: APPLIED };
     case 'departure':
       return { state: applyDeparture(state, entry), result: APPLIED };
     case 'placement':

@@ -24,6 +24,7 @@ export function entryRefusal(entry: MetadataEntry): FlotillaError | undefined {
       return factorRefusal(entry.replicationFactor);
     case 'admit-empty':
       return refusalOfChange({ kind: 'topology', change: { kind: 'admit', request: entry.request, learnerOf: [] } });
+    case 'access':
     case 'departure':
     case 'placement':
     case 'repair-begin':

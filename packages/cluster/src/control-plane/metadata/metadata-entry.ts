@@ -2,6 +2,7 @@ import { blob, type Codec, decode, encode, list, struct, union, varint } from '@
 import { malformed, unsupportedVersion } from '@flotilla/errors/internal';
 import type { AdmissionRequest, ClusterTopology, RoutingTable } from '@flotilla/routing';
 import type { GroupTarget } from '@flotilla/routing/internal';
+import { ACCESS_CHANGE, type AccessChange } from './access-state.js';
 import {
   ADMISSION_REQUEST,
   type ClusterChange,
@@ -89,6 +90,8 @@ export type MetadataEntry =
     }
   /** As `admit`, but a new node enters no group. Needs cluster level 3. */
   | { readonly kind: 'admit-empty'; readonly request: AdmissionRequest }
+  /** Changes token keys or revocations. Needs cluster level 3. */
+  | { readonly kind: 'access'; readonly change: AccessChange }
   /** Applies all changes, or none if one is refused. */
   | { readonly kind: 'batch'; readonly changes: readonly ClusterChange[] }
   /** Opaque bytes for the user's state machine in group 0. */
@@ -127,6 +130,7 @@ const STORED_ENTRY = union('kind', {
   'repair-begin': [14, { ...PLAN, lostNodes: IDS, repairs: GROUP_REPAIRS }],
   'repair-end': [15, { group: varint, index: varint }],
   'admit-empty': [16, { request: ADMISSION_REQUEST }],
+  access: [17, { change: ACCESS_CHANGE }],
 });
 
 const ENTRY: Codec<MetadataEntry> = {
@@ -159,7 +163,8 @@ export function decodeMetadataEntry(bytes: Uint8Array): MetadataEntry {
 }
 
 function versionOf({ kind }: MetadataEntry): number {
-  if (kind === 'replication-factor' || kind === 'admit-empty' || kind.startsWith('repair-')) return 3;
+  if (kind === 'replication-factor' || kind === 'admit-empty' || kind === 'access' || kind.startsWith('repair-'))
+    return 3;
   return kind === 'departure' || kind === 'placement' || kind.startsWith('split-') ? 2 : 1;
 }
 

@@ -24,6 +24,7 @@ import {
   encodeTopology,
   SPLIT,
 } from '@flotilla/routing/internal';
+import { ACCESS_STATE, type AccessState, EMPTY_ACCESS, isEmptyAccess } from './access-state.js';
 import { ascends, IDS } from './cluster-change.js';
 
 /** A split that has begun and not ended. It cannot be cancelled. */
@@ -84,6 +85,7 @@ export interface MetadataState {
   readonly splits: readonly PendingSplit[];
   /** Repairs that have begun and not ended, at most one for each group. */
   readonly repairs: readonly GroupRepair[];
+  readonly access: AccessState;
 }
 
 /** The state before the first command. */
@@ -99,6 +101,7 @@ export const EMPTY_METADATA: MetadataState = {
   level: 1,
   splits: [],
   repairs: [],
+  access: EMPTY_ACCESS,
 };
 
 /**
@@ -109,7 +112,9 @@ const FIRST_VERSION = 1;
 /** Version 1, followed by the level and the pending splits. */
 const SECOND_VERSION = 2;
 /** Version 2, followed by the pending repairs. It is written only while there are some. */
-const VERSION = 3;
+const THIRD_VERSION = 3;
+/** Version 3, followed by the access state. It is written only if there is any. */
+const VERSION = 4;
 
 export const CLUSTER_ID: Codec<string> = hex(16);
 export const TOPOLOGY: Codec<ClusterTopology> = embedded(encodeTopology, decodeTopology);
@@ -142,7 +147,8 @@ const STATE: Codec<MetadataState> = {
     writer.u8(version);
     FIRST_FIELDS.write(writer, state);
     if (version >= SECOND_VERSION) SECOND_FIELDS.write(writer, state);
-    if (version === VERSION) GROUP_REPAIRS.write(writer, state.repairs);
+    if (version >= THIRD_VERSION) GROUP_REPAIRS.write(writer, state.repairs);
+    if (version === VERSION) ACCESS_STATE.write(writer, state.access);
   },
   read: (reader) => {
     const version = reader.u8();
@@ -152,7 +158,8 @@ const STATE: Codec<MetadataState> = {
       ...EMPTY_METADATA,
       ...FIRST_FIELDS.read(reader),
       ...(version >= SECOND_VERSION && SECOND_FIELDS.read(reader)),
-      repairs: version === VERSION ? GROUP_REPAIRS.read(reader) : [],
+      repairs: version >= THIRD_VERSION ? GROUP_REPAIRS.read(reader) : [],
+      access: version === VERSION ? ACCESS_STATE.read(reader) : EMPTY_ACCESS,
     };
   },
 };
@@ -165,8 +172,9 @@ export function encodeMetadataState(state: MetadataState): Uint8Array {
   return encode(STATE, state);
 }
 
-function versionOf({ level, splits, repairs }: MetadataState): number {
-  if (repairs.length > 0) return VERSION;
+function versionOf({ level, splits, repairs, access }: MetadataState): number {
+  if (!isEmptyAccess(access)) return VERSION;
+  if (repairs.length > 0) return THIRD_VERSION;
   return level === EMPTY_METADATA.level && splits.length === 0 ? FIRST_VERSION : SECOND_VERSION;
 }
 

@@ -15,6 +15,7 @@ import type { PeerRequests } from '../../host/peers/peer-requests.js';
 import { RaftLoop } from '../../host/raft-loop/raft-loop.js';
 import { SessionExpiry } from '../../host/session/session-expiry.js';
 import type { SnapshotOptions } from '../../host/snapshot/snapshot-options.js';
+import { serveAccessChanges } from '../admin/access-commands.js';
 import { ManualMoves } from '../admin/manual-moves.js';
 import { MemberCommands } from '../admin/member-commands.js';
 import { RepairCommands } from '../admin/repair-commands.js';
@@ -68,7 +69,12 @@ export class ClusterMember {
   readonly data: RaftLoop;
   readonly control: ControlPlane;
   /** The changes of the cluster that an operator can ask this node for. */
-  readonly admin: { readonly members: MemberCommands; readonly moves: ManualMoves; readonly repairs: RepairCommands };
+  readonly admin: {
+    readonly members: MemberCommands;
+    readonly moves: ManualMoves;
+    readonly repairs: RepairCommands;
+    readonly changeAccess: ReturnType<typeof serveAccessChanges>;
+  };
   readonly replicas: ReplicaKeeper;
   readonly liveness: HostLiveness;
   readonly peers: Peers;
@@ -119,7 +125,9 @@ export class ClusterMember {
     this.control = new ControlPlane(context);
     const { metadata, leaders, commands, decisions, rebalancer } = this.control;
     const { loads, sizes } = rebalancer;
+    const changeAccess = serveAccessChanges({ runtime, view, peers, leaders, metadata });
     this.admin = {
+      changeAccess,
       members: new MemberCommands({ view, leaders, decisions }),
       moves: new ManualMoves({ view, metadata, leaders, commands, loads, sizes, stopping }),
       repairs: new RepairCommands({ runtime, metadata, groups, peers, loads, stopping }),

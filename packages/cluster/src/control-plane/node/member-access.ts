@@ -1,8 +1,10 @@
 // What other packages of Flotilla need of a ClusterNode beyond its public methods.
 import { Retries } from '../../host/session/retries.js';
 import { nodeStops } from '../../host/errors.js';
+import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { Peers } from '../control/peers.js';
 import { raiseLevelWithout } from '../members/level-raising.js';
+import type { AccessChange, AccessState } from '../metadata/access-state.js';
 import type { NodeLifecycle } from './node-lifecycle.js';
 
 /** By ClusterNode. */
@@ -11,6 +13,17 @@ export const LIFECYCLES: WeakMap<object, NodeLifecycle> = new WeakMap();
 /** The other members of a node's cluster; undefined until it belongs to one. */
 export function peersOf(node: object): Peers | undefined {
   return LIFECYCLES.get(node)?.member?.peers;
+}
+
+/** Token keys and revocations, as a node knows them; undefined until it belongs to a cluster. */
+export function accessOf(node: object): AccessState | undefined {
+  const state = LIFECYCLES.get(node)?.view.state;
+  return state?.clusterId === undefined ? undefined : state.access;
+}
+
+/** See `serveAccessChanges`. */
+export async function changeAccess(node: object, change: AccessChange, wait: WaitOptions): Promise<void> {
+  await (LIFECYCLES.get(node) as NodeLifecycle).requireMember().admin.changeAccess(change, wait);
 }
 
 /** Stops a node's replica of a group, as if its state machine had thrown. */

@@ -43,6 +43,9 @@ export const RequestId = {
   ChangeMembers: 25,
   CallGroup: 26,
   QueryGroup: 27,
+  ChangeAccess: 28,
+  ForwardChangeAccess: 29,
+  LearnMetadata: 30,
 } as const;
 
 export interface RequestSender {

@@ -1,0 +1,71 @@
+// The rules for the claims of a token. Signing and verifying apply the same ones.
+import type { Rule } from '@flotilla/errors';
+import { check, invalidArgument, oneOf, POSITIVE, shown, WHOLE } from '@flotilla/errors/internal';
+import { DEFAULT_SUBJECT_LIMITS, isNamedKeyspace, textOfBytes } from '@flotilla/kv/internal/protocol';
+import type { Grant, SubjectLimits } from '@flotilla/kv/protocol';
+
+/** Fits into an HTTP header behind common proxies. */
+export const TOKEN_BYTES_MAX = 8_000;
+/** Ten years. */
+export const TTL_MS_MAX: number = 3_653 * 86_400_000;
+const GRANTS_MAX = 64;
+
+const OBJECT: Rule = {
+  must: 'be an object',
+  holds: (value) => typeof value === 'object' && value !== null && !Array.isArray(value),
+};
+const VERB = oneOf('read', 'write', 'lock');
+const PREFIX = textOfBytes(0, 1_024);
+const KEYSPACE_NAME = textOfBytes(1, 256);
+const KEYSPACE: Rule = {
+  must: 'be the name of a keyspace, or the number of one without a name',
+  holds: (value) => KEYSPACE_NAME.holds(value) || (WHOLE.holds(value) && !isNamedKeyspace(value as number)),
+};
+const LIMIT: Rule = {
+  must: 'be an integer ≥ 1, or null for no limit',
+  holds: (value) => POSITIVE.holds(value) || value === null || value === Infinity,
+};
+
+/** @throws {FlotillaError} InvalidArgument */
+export function readGrants(grants: unknown): Grant[] {
+  return itemsOf('grants', grants, GRANTS_MAX).map((grant, index) => {
+    const name = `grants[${index}]`;
+    const { keyspace, prefix, allow } = fieldsOf(name, grant, ['keyspace', 'prefix', 'allow']);
+    if (keyspace !== undefined) check(`${name}.keyspace`, keyspace, KEYSPACE);
+    check(`${name}.prefix`, prefix, PREFIX);
+    const verbs = itemsOf(`${name}.allow`, allow, 3);
+    for (const verb of verbs) check(`${name}.allow`, verb, VERB);
+    return {
+      ...(keyspace !== undefined && { keyspace: keyspace as string | number }),
+      prefix: prefix as string,
+      allow: verbs as Grant['allow'],
+    };
+  });
+}
+
+/** The limits that a token sets. A lifted one is a number that nobody reaches. @throws {FlotillaError} InvalidArgument */
+export function readLimits(limits: unknown = {}): Partial<SubjectLimits> {
+  const given = Object.entries(fieldsOf('limits', limits, Object.keys(DEFAULT_SUBJECT_LIMITS)));
+  return Object.fromEntries(
+    given
+      .filter(([, value]) => value !== undefined)
+      .map(([name, value]) => {
+        check(`limits.${name}`, value, LIMIT);
+        return [name, POSITIVE.holds(value) ? value : Number.MAX_SAFE_INTEGER];
+      }),
+  );
+}
+
+/** An unknown field may be meant as a restriction, so it is refused. */
+export function fieldsOf(name: string, value: unknown, known: readonly string[]): Readonly<Record<string, unknown>> {
+  check(name, value, OBJECT);
+  const unknown = Object.keys(value as object).find((field) => !known.includes(field));
+  if (unknown === undefined) return value as Record<string, unknown>;
+  throw invalidArgument(name, `unknown field ${shown(unknown)}; there are ${known.join(', ')}`);
+}
+
+function itemsOf(name: string, value: unknown, countMax: number): unknown[] {
+  if (Array.isArray(value) && value.length >= 1 && value.length <= countMax) return Array.from(value);
+  const found = Array.isArray(value) ? `${value.length} items` : shown(value);
+  throw invalidArgument(name, `must be an array of 1 to ${countMax} items, got ${found}`);
+}

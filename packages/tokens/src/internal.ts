@@ -1,0 +1,2 @@
+// For the other packages of Flotilla only. These names may change in any release.
+export { tokenVerifier } from './token-verifier.js';

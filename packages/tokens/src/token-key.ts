@@ -1,0 +1,45 @@
+import { toHex } from '@flotilla/bytes';
+import { checkOptionNames, checkOptions, invalidArgument, oneOf } from '@flotilla/errors/internal';
+import { parseKey, readPublicTokenKey, TOKEN_KEY_NAME } from '@flotilla/kv/internal/protocol';
+import type { PublicTokenKey } from '@flotilla/kv/protocol';
+import { basicRuntime } from '@flotilla/runtime/system';
+
+/** A JSON Web Key that signs tokens. Keep it secret. */
+export interface PrivateTokenKey extends PublicTokenKey {
+  readonly d: string;
+}
+
+export interface TokenKeyPair {
+  readonly privateKey: PrivateTokenKey;
+  readonly publicKey: PublicTokenKey;
+}
+
+/** Options for `createTokenKey`. */
+export interface TokenKeyOptions {
+  /** Default ES256. */
+  readonly algorithm?: PublicTokenKey['alg'] | undefined;
+  /** The `aud` of the key's tokens (default: a random value). */
+  readonly audience?: string | undefined;
+}
+
+/** Creates a key for signing tokens. Give its public half to the cluster with `admin.tokens.addKey`. */
+export async function createTokenKey(options: TokenKeyOptions = {}): Promise<TokenKeyPair> {
+  checkOptionNames(options, ['algorithm', 'audience']);
+  checkOptions(options, { algorithm: oneOf('ES256', 'EdDSA'), audience: TOKEN_KEY_NAME });
+  const { algorithm: alg = 'ES256', audience: aud = `flotilla-${randomName()}` } = options;
+  const { exportJWK, generateKeyPair } = await import('jose');
+  const { d = '', ...point } = await exportJWK((await generateKeyPair(alg, { extractable: true })).privateKey);
+  const publicKey = readPublicTokenKey({ ...point, kid: randomName(), alg, aud }, 'key');
+  return { privateKey: { ...publicKey, d }, publicKey };
+}
+
+/** @throws {FlotillaError} InvalidArgument, whose message contains nothing of the key */
+export function readPrivateTokenKey(key: unknown): PrivateTokenKey {
+  const { d, ...publicKey } = parseKey(key, 'privateKey');
+  if (typeof d !== 'string') throw invalidArgument('privateKey', 'this is not a private key: it has no field "d"');
+  return { ...readPublicTokenKey(publicKey, 'privateKey'), d };
+}
+
+function randomName(): string {
+  return toHex(basicRuntime.randomBytes(8));
+}

@@ -1,0 +1,157 @@
+import { toHex, utf8Encode } from '@flotilla/bytes';
+import { utf8Decode } from '@flotilla/bytes/internal';
+import { type FlotillaError, isFlotillaError, type Rule } from '@flotilla/errors';
+import { check, notReady, unauthorized } from '@flotilla/errors/internal';
+import {
+  DEFAULT_SUBJECT_LIMITS,
+  SUBJECT,
+  type TokenVerifier,
+  type VerifiedToken,
+} from '@flotilla/kv/internal/protocol';
+import type { PublicTokenKey } from '@flotilla/kv/protocol';
+import type { Runtime } from '@flotilla/runtime';
+import { readGrants, readLimits, TOKEN_BYTES_MAX, TTL_MS_MAX } from './claims.js';
+
+declare const crypto: { readonly subtle: { digest(algorithm: string, data: Uint8Array): Promise<ArrayBuffer> } };
+
+/** The part of the cluster's access state that decides on tokens. */
+export interface TokenState {
+  readonly keys: ReadonlyMap<string, StoredKey>;
+  /** Tokens of a subject that were issued up to this time are revoked. */
+  readonly subjects: ReadonlyMap<string, number>;
+  /** The same for all subjects. */
+  readonly revokedUpToMs: number;
+}
+
+interface StoredKey {
+  /** A `PublicTokenKey` as JSON. */
+  readonly jwk: string;
+}
+
+/** How far the signer's clock may be ahead, in ms. */
+const CLOCK_ALLOWANCE_MS = 5_000;
+/** The characters of all cached tokens together: about 10,000 ordinary ones. */
+const CACHE_CHARACTERS_MAX = 4_000_000;
+const OWNER_BYTES = 16;
+
+const TIME: Rule = {
+  must: 'be a time in seconds since 1970',
+  holds: (value) => typeof value === 'number' && value > 0 && value < 1e11,
+};
+
+/** @param state Returns undefined while the server belongs to no cluster */
+export function tokenVerifier(state: () => TokenState | undefined, clock: Pick<Runtime, 'wallClock'>): TokenVerifier {
+  const cache = new TokenCache();
+
+  function revocation({ keyId, subject, issuedAtMs }: VerifiedToken): FlotillaError | undefined {
+    const known = state();
+    if (known?.keys.has(keyId) !== true) return unauthorized('the key that signed the token was removed');
+    const isRevoked = issuedAtMs <= Math.max(known.revokedUpToMs, known.subjects.get(subject) ?? 0);
+    return isRevoked ? unauthorized('the token was revoked') : undefined;
+  }
+
+  async function verify(text: string): Promise<VerifiedToken> {
+    const keys = state()?.keys;
+    if (keys === undefined) throw notReady('this node does not belong to a cluster yet');
+    if (text.length > TOKEN_BYTES_MAX) throw unauthorized(`the token has more than ${TOKEN_BYTES_MAX} bytes`);
+    let verified = cache.get(text);
+    if (verified === undefined || keys.get(verified.token.keyId)?.jwk !== verified.jwk) {
+      verified = await verifySigned(text, keys);
+      cache.set(text, verified);
+    }
+    const { token, validFromMs } = verified;
+    const nowMs = clock.wallClock();
+    if (nowMs >= token.expiresAtMs) throw unauthorized('the token has expired');
+    if (nowMs + CLOCK_ALLOWANCE_MS < validFromMs) {
+      const seconds = Math.ceil((validFromMs - nowMs) / 1_000);
+      throw unauthorized(
+        `the token is not valid for another ${seconds} s. Check the clocks of its signer and this server`,
+      );
+    }
+    const revoked = revocation(token);
+    if (revoked !== undefined) throw revoked;
+    return token;
+  }
+
+  return { verify, revocation };
+}
+
+/** What stays true of a token for as long as its key is the same. */
+interface Verified extends StoredKey {
+  readonly token: VerifiedToken;
+  readonly validFromMs: number;
+}
+
+/** Checks signature and claims. The header only selects one of the cluster's keys, and that fixes the algorithm. */
+async function verifySigned(text: string, keys: TokenState['keys']): Promise<Verified> {
+  if (keys.size === 0) throw unauthorized('the cluster has no key for tokens. Add one: flotilla token key create');
+  // A server that never sees a token does not load the library.
+  const { compactVerify, decodeProtectedHeader, importJWK } = await import('jose');
+  const header = await orRefuse('the token is not a JSON Web Token', () => decodeProtectedHeader(text));
+  if (header.crit !== undefined) throw unauthorized('the header of a token must not have "crit"');
+  if (typeof header.kid !== 'string') throw unauthorized('the header of the token lacks "kid", the id of its key');
+  const jwk = keys.get(header.kid)?.jwk;
+  if (jwk === undefined) throw unauthorized('the cluster does not have the key of the token: flotilla token key list');
+  const key = JSON.parse(jwk) as PublicTokenKey;
+  if (header.alg !== key.alg) throw unauthorized(`the token must be signed with ${key.alg}, the algorithm of its key`);
+  const { payload } = await orRefuse('the signature of the token is invalid', async () =>
+    compactVerify(text, await importJWK({ ...key }, key.alg), { algorithms: [key.alg] }),
+  );
+  const claims = await orRefuse('the claims of the token are invalid', () => readClaims(payload, key));
+  const { validFromMs, ...token } = claims;
+  const hash = new Uint8Array(await crypto.subtle.digest('SHA-256', utf8Encode(token.subject)));
+  return { jwk, validFromMs, token: { ...token, keyId: key.kid, owner: toHex(hash.subarray(0, OWNER_BYTES)) } };
+}
+
+function readClaims(
+  payload: Uint8Array,
+  key: PublicTokenKey,
+): Omit<VerifiedToken, 'keyId' | 'owner'> & Pick<Verified, 'validFromMs'> {
+  const { sub, aud, iat, exp, nbf = iat, grants, limits } = JSON.parse(utf8Decode(payload)) as Record<string, unknown>;
+  if (![aud].flat().includes(key.aud)) throw unauthorized('"aud" is not the audience of its key');
+  check('sub', sub, SUBJECT);
+  const [issuedAtMs, expiresAtMs] = [msOf('iat', iat), msOf('exp', exp)];
+  if (expiresAtMs - issuedAtMs > TTL_MS_MAX) throw unauthorized('"exp" is more than ten years after "iat"');
+  return {
+    subject: sub as string,
+    issuedAtMs,
+    expiresAtMs,
+    validFromMs: Math.max(issuedAtMs, msOf('nbf', nbf)),
+    grants: readGrants(grants),
+    limits: { ...DEFAULT_SUBJECT_LIMITS, ...readLimits(limits) },
+  };
+}
+
+function msOf(claim: string, seconds: unknown): number {
+  check(claim, seconds, TIME);
+  return Math.round((seconds as number) * 1_000);
+}
+
+/** Drops the errors of libraries, since they may quote the token. */
+async function orRefuse<T>(reason: string, step: () => T | Promise<T>): Promise<T> {
+  try {
+    return await step();
+  } catch (error) {
+    throw unauthorized(isFlotillaError(error) ? `${reason}: ${error.message.replace(/^\w+: /, '')}` : reason);
+  }
+}
+
+/** A verification costs more than a request, and HTTP presents its token with each one. The oldest is evicted first. */
+class TokenCache {
+  readonly #tokens = new Map<string, Verified>();
+  #characters = 0;
+
+  get(text: string): Verified | undefined {
+    return this.#tokens.get(text);
+  }
+
+  set(text: string, verified: Verified): void {
+    if (!this.#tokens.has(text)) this.#characters += text.length;
+    this.#tokens.set(text, verified);
+    for (const oldest of this.#tokens.keys()) {
+      if (this.#characters <= CACHE_CHARACTERS_MAX) return;
+      this.#tokens.delete(oldest);
+      this.#characters -= oldest.length;
+    }
+  }
+}

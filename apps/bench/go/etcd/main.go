@@ -2,6 +2,7 @@
 //
 //   - "serve" and the flags of etcd;
 //   - "put|get ENDPOINTS CLIENTS SECONDS KEYS VALUE_BYTES" prints a Load as JSON;
+//   - "http etcd|flotilla" and the same arguments does that over HTTP, for Flotilla with the token in FLOTILLA_TOKEN;
 //   - "pairs ENDPOINTS LOCKERS SECONDS own|one" prints lock-unlock pairs per second;
 //   - "hold ENDPOINTS NAME TTL" takes a lock, prints "held", and keeps the lock until it is killed.
 package main
@@ -118,6 +119,8 @@ func main() {
 		pairs(args[1], load.Number(args[2]), load.Duration(args[3]), args[4])
 	case "put", "get":
 		requests(args[0], args[1], load.Number(args[2]), load.Duration(args[3]), load.Number(args[4]), load.Number(args[5]))
+	case "http":
+		httpRequests(args[1], args[2], args[3], load.Number(args[4]), load.Duration(args[5]), load.Number(args[6]), load.Number(args[7]))
 	case "hold":
 		hold(args[1], args[2], load.Number(args[3]))
 	}

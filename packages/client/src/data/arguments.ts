@@ -30,7 +30,8 @@ export function bytesOf(value: BytesLike, argument: string): Uint8Array {
     throw badArgument(argument, 'be well-formed text: half of a surrogate pair cannot be stored', value);
   }
   if (isBytes(value)) return value;
-  throw badArgument(argument, 'be a string or a Uint8Array', value);
+  const advice = argument === 'value' && value !== undefined ? ' (client.json() stores other values)' : '';
+  throw badArgument(argument, `be a string or a Uint8Array${advice}`, value);
 }
 
 /** A number as the store reads it: decimal text. @throws {FlotillaError} InvalidArgument */

@@ -1,6 +1,6 @@
 import { FlotillaError } from '@flotilla/errors';
 import { type OperationName, operationOf } from '../protocol/admin-operations.js';
-import type { KeyRange } from '../protocol/key-range.js';
+import { type KeyRange, shownKey } from '../protocol/key-range.js';
 import { isNamedKeyspace, toOneByteString } from '../protocol/keyspace.js';
 import { NOBODY } from '../protocol/lease-operation.js';
 import { type Command, hasRange, type Operation } from '../protocol/operation.js';
@@ -18,7 +18,6 @@ export type AccessRequest =
 /** The key of a holder or waiter ends with its lease. */
 const QUEUE_KEY = /^\{[^}]+\}\/[rw]\/(\d+)$/;
 const PERMIT_RECORD = /^\{[^}]+\}\+\d+$/;
-const SHOWN_KEY_BYTES_MAX = 100;
 
 /**
  * The one check of every request, before it is proposed or served. It reads no data and no clock. What it does not know
@@ -154,7 +153,7 @@ class KeyRights {
   }
 
   #lacking(verb: Verb, { key, end }: KeyRange): string {
-    const text = new TextDecoder().decode(key.subarray(0, SHOWN_KEY_BYTES_MAX));
+    const text = shownKey(key);
     const [, name] = /^\{(?:lock|elect)\/([^}]+)\}/.exec(text) ?? [];
     if (name !== undefined) return `lock ${JSON.stringify(name)}, or change its queue${this.#place}`;
     return `${verb} ${end === undefined ? 'the key' : 'all of the range that begins at'} ${JSON.stringify(text)}${this.#place}`;

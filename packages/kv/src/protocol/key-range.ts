@@ -35,3 +35,10 @@ export function prefixEnd(prefix: Uint8Array): Uint8Array {
 export function prefixRange(prefix: Uint8Array): KeyRange {
   return prefix.length === 0 ? ALL_KEYS : { key: prefix, end: prefixEnd(prefix) };
 }
+
+const SHOWN_BYTES_MAX = 100;
+
+/** The start of a key as text, for an error message. */
+export function shownKey(key: Uint8Array): string {
+  return new TextDecoder().decode(key.subarray(0, SHOWN_BYTES_MAX));
+}

@@ -274,7 +274,7 @@ class Execution {
 function holdsFor(condition: Compare, found: Version | undefined): boolean {
   const { relation, operand } = condition;
   if (typeof operand === 'number') return relates(relation, numberOf(condition, found) - operand);
-  if (condition.isNumeric === true) return relates(relation, compareNumbers(found?.value, operand));
+  if (condition.isNumeric === true) return relates(relation, compareNumbers(found, operand));
   return found !== undefined && relates(relation, compareBytes(found.value, operand));
 }
 

@@ -4,6 +4,7 @@ import { isFlotillaError } from '@flotilla/errors';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { calculate, compareNumbers } from './decimal.js';
+import { KvStore } from './kv-store.js';
 
 function result(stored: string | undefined, action: 'add' | 'min' | 'max', operand: number | bigint) {
   const operation = {
@@ -33,7 +34,7 @@ test.each([
 });
 
 test.each([
-  ['', 1, 'not a decimal number'],
+  ['', 1, 'the value of "k" is not a decimal number'],
   ['.', 1, 'not a decimal number'],
   ['0x10', 1, 'not a decimal number'],
   ['"5"', 1, 'not a decimal number'],
@@ -48,11 +49,13 @@ test.each([
 });
 
 test('integers of any size add and compare as bigints do', () => {
+  const store = new KvStore();
   const integer = fc.nat(150).chain((bits) => fc.bigInt(-(2n ** BigInt(bits)), 2n ** BigInt(bits)));
   fc.assert(
     fc.property(integer, integer, (a, b) => {
       expect(result(`${a}`, 'add', b)).toBe(`${a + b}`);
-      expect(Math.sign(compareNumbers(utf8Encode(`${a}`), utf8Encode(`${b}`)))).toBe(Math.sign(Number(a - b)));
+      store.put('\0k', utf8Encode(`${a}`), 0);
+      expect(Math.sign(compareNumbers(store.latest('\0k'), utf8Encode(`${b}`)))).toBe(Math.sign(Number(a - b)));
     }),
     { seed: 1, numRuns: 1_000 },
   );

@@ -1,7 +1,9 @@
 import { invalidArgument, limitExceeded } from '../protocol/command-check.js';
+import { shownKey } from '../protocol/key-range.js';
 import { fromOneByteString, toOneByteString } from '../protocol/keyspace.js';
 import { NUMBER_DIGITS_MAX } from '../protocol/limits.js';
 import type { NumberOperation } from '../protocol/operation.js';
+import { keyValueOf, type Version } from './version.js';
 
 /*
  * Numbers are stored as decimal text, which people and JSON can read. The arithmetic is exact: 0.1 + 0.2 is 0.3.
@@ -29,11 +31,14 @@ const ZERO = Uint8Array.of(DIGIT_0);
  * @throws {FlotillaError} InvalidArgument if either is not a number, or the caller could not represent the result;
  * LimitExceeded
  */
-export function calculate({ action, operand, isBigInt }: NumberOperation, stored: Uint8Array | undefined): Uint8Array {
+export function calculate(
+  { action, key, operand, isBigInt }: NumberOperation,
+  stored: Uint8Array | undefined,
+): Uint8Array {
   const present = stored ?? (action === 'add' ? ZERO : operand);
   const sum = action === 'add' ? smallInteger(present) + smallInteger(operand) : NaN;
   if (!Number.isNaN(sum)) return fromOneByteString(String(sum));
-  const [b, a] = [parse(operand, 'operand'), parse(present, 'key')];
+  const [b, a] = [parse(operand), parse(present, key)];
   const result = action === 'add' ? plus(a, b) : difference(a, b) < 0 === (action === 'min') ? a : b;
   const text = format(result);
   if (isBigInt && text.includes('.')) throw invalidArgument('operand', `the result ${text} is no bigint; use a number`);
@@ -48,8 +53,8 @@ export function calculate({ action, operand, isBigInt }: NumberOperation, stored
  *
  * @throws {FlotillaError} InvalidArgument if either is not a number; LimitExceeded
  */
-export function compareNumbers(stored: Uint8Array | undefined, operand: Uint8Array): number {
-  return difference(parse(stored ?? ZERO, 'key'), parse(operand, 'operand'));
+export function compareNumbers(stored: Version | undefined, operand: Uint8Array): number {
+  return difference(stored === undefined ? parse(ZERO) : parse(stored.value, keyValueOf(stored).key), parse(operand));
 }
 
 /** The value of a short integer, which most counters are; otherwise NaN. */
@@ -65,9 +70,13 @@ function smallInteger(bytes: Uint8Array): number {
   return first === 1 ? -value : value;
 }
 
-function parse(bytes: Uint8Array, argument: 'key' | 'operand'): Decimal {
+/** @param key - The key whose value it is; undefined for an operand */
+function parse(bytes: Uint8Array, key?: Uint8Array): Decimal {
   const match = bytes.length > TEXT_BYTES_MAX ? null : NUMBER.exec(toOneByteString(bytes));
-  if (match === null) throw invalidArgument(argument, 'its value is not a decimal number, such as 42 or -0.5');
+  if (match === null) {
+    const what = key === undefined ? 'it' : `the value of ${JSON.stringify(shownKey(key))}`;
+    throw invalidArgument(key === undefined ? 'operand' : 'key', `${what} is not a decimal number, such as 42 or -0.5`);
+  }
   const [, sign = '', whole = '', fraction = '', exponent = '0'] = match;
   const scale = fraction.length - Number(exponent);
   checkDigits(Math.max(scale, whole.length + Number(exponent)));

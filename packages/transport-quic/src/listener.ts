@@ -194,7 +194,11 @@ async function bind(
       port,
       ...(address.mode === 'quic'
         ? { alpn: ALPN }
-        : { allowedOrigins: checked.allowedOrigins, paths: [WEB_TRANSPORT_PATH] }),
+        : {
+            allowedOrigins: ['*'],
+            accept: ({ origin }) => origin === undefined || checked.allowsOrigin(origin),
+            paths: [WEB_TRANSPORT_PATH],
+          }),
       tls: { ca: tls.ca, cert: tls.cert, key: tls.key, clientAuth },
       backend: checked.backend,
       onRefused: ({ remoteAddress, error }) =>

@@ -3,7 +3,7 @@ import type { BackendChoice, SessionLimits } from '@flotilla/quic-transport-pony
 import type { PeerProof, ProofVerifier, Transport, TransportMetrics } from '@flotilla/transport';
 import type { TlsCredentials } from '@flotilla/transport/internal';
 import type { CarrierOptions, KeepAlive, MultiplexOptions } from '@flotilla/transport/multiplex';
-import { canonicalOrigin, invalidConfig, multiplexOptions, STREAMS_MAX } from '@flotilla/transport/internal/multiplex';
+import { invalidConfig, multiplexOptions, originMatcher, STREAMS_MAX } from '@flotilla/transport/internal/multiplex';
 
 /** TLS certificates of this side and trusted authorities, all as PEM text, not as file names. */
 export interface QuicTls extends TlsCredentials {
@@ -63,7 +63,7 @@ const KEEP_ALIVE_DEFAULT: KeepAlive = { intervalMs: 1_000, missedMax: 3 };
 const IDLE_TIMEOUT_MIN_MS = 10_000;
 
 export interface CheckedOptions extends MultiplexOptions {
-  readonly allowedOrigins: readonly string[];
+  readonly allowsOrigin: (origin: string) => boolean;
   readonly proof: PeerProof | undefined;
   readonly proofs: ProofVerifier | undefined;
   readonly certificateHashes: (address: string) => Promise<CertificateHashes | undefined>;
@@ -93,7 +93,7 @@ export function checkedOptions(options: QuicTransportOptions): CheckedOptions {
   const silenceMs = keepAlive === undefined ? 0 : keepAlive.intervalMs * (keepAlive.missedMax + 1);
   return {
     ...multiplex,
-    allowedOrigins: (options.allowedOrigins ?? []).map(canonicalOrigin),
+    allowsOrigin: originMatcher(options.allowedOrigins ?? []),
     proof: options.proof,
     proofs: options.proofs,
     certificateHashes: async (address) => checkedHashes(typeof hashes === 'function' ? await hashes(address) : hashes),

@@ -1,4 +1,4 @@
-import type { IncomingMessage, Server } from 'node:http';
+import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'node:http';
 import type { Server as SecureServer } from 'node:https';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
@@ -35,6 +35,10 @@ const PAGE_HEADER_BYTES_MAX = 64 * 1024;
 const UNPROVEN_BYTES_MAX = HANDSHAKE_BYTES_MAX + 1024;
 /** Additional size if proofs are used: a proof and the framing for it and its challenge. */
 const UNPROVEN_PROOF_BYTES_MAX = PROOF_BYTES_MAX + 64;
+/** For plain HTTP requests, in ms. Proxies commonly keep an idle connection for a minute. */
+const HTTP_TIMEOUTS = { requestTimeout: 30_000, keepAliveTimeout: 65_000, connectionsCheckingInterval: 5_000 };
+/** Headers that proxies add to a request. */
+const PROXY_HEADER = /^(forwarded|via|x-forwarded-.*|x-real-ip|cf-connecting-ip|true-client-ip)$/;
 
 /** Options for `WebSocketListener.listen`. */
 export interface ListenerOptions {
@@ -44,11 +48,13 @@ export interface ListenerOptions {
   /** Diallers need a proof instead of a TLS certificate. */
   readonly challenging: boolean;
   readonly listening: ListenOptions;
+  /** The handler of plain HTTP requests, if there is one now. */
+  http(): RequestListener | undefined;
   /** Called once, when it has stopped. */
   stopped(listener: WebSocketListener): void;
 }
 
-/** An HTTP or HTTPS server that only upgrades to WebSocket. */
+/** An HTTP or HTTPS server that upgrades to WebSocket. */
 export class WebSocketListener implements Listener {
   readonly #address: WebSocketAddress;
   readonly #options: ListenerOptions;
@@ -74,8 +80,8 @@ export class WebSocketListener implements Listener {
       clientTracking: false,
       handleProtocols: () => SUBPROTOCOL,
     });
-    const maxHeaderSize = options.checked.allowedOrigins.size > 0 ? PAGE_HEADER_BYTES_MAX : HEADER_BYTES_MAX;
-    const http = { maxHeaderSize, noDelay: true, requestTimeout: limits.handshakeTimeoutMs };
+    const maxHeaderSize = options.checked.allowsOrigin === undefined ? HEADER_BYTES_MAX : PAGE_HEADER_BYTES_MAX;
+    const http = { maxHeaderSize, noDelay: true, ...HTTP_TIMEOUTS };
     // Importing node:http makes Node load its whole `fetch`, which would cost every client 50 ms at its start.
     const { createServer: createHttpServer } = process.getBuiltinModule('node:http');
     const { createServer: createHttpsServer } = process.getBuiltinModule('node:https');
@@ -87,10 +93,7 @@ export class WebSocketListener implements Listener {
         : createHttpsServer({ ...http, ...options.tls, requestCert: !options.challenging, rejectUnauthorized: false });
     this.#server.maxConnections = limits.connectionsMax + unprovenMax(limits);
     this.#server.on('connection', (socket: Socket) => this.#connected(socket));
-    this.#server.on('request', (_request, response) => {
-      response.writeHead(426, { connection: 'close', upgrade: 'websocket', 'content-type': 'text/plain' });
-      response.end('This port only accepts WebSocket connections from nodes and clients of a Flotilla cluster.\n');
-    });
+    this.#server.on('request', (request, response) => this.#request(request, response));
     this.#server.on('upgrade', (request: IncomingMessage, socket: Duplex) => this.#upgrade(request, socket as Socket));
     this.#server.on('clientError', (error: Error, socket: Duplex) => this.#clientError(error, socket as Socket));
     this.#server.on('tlsClientError', (error: Error, socket: TLSSocket) =>
@@ -159,6 +162,19 @@ export class WebSocketListener implements Listener {
     this.#pending.add(socket);
   }
 
+  #request(request: IncomingMessage, response: ServerResponse): void {
+    const handler = this.#options.http();
+    if (handler === undefined) {
+      response.writeHead(426, { connection: 'close', upgrade: 'websocket', 'content-type': 'text/plain' });
+      response.end('This port only accepts WebSocket connections from nodes and clients of a Flotilla cluster.\n');
+      return;
+    }
+    // A socket is safe from eviction only while the handler works on its answer. A pipelined answer has no socket yet.
+    if (response.socket !== null) this.#pending.remove(request.socket);
+    response.once('prefinish', () => this.#pending.addIdle(request.socket, HTTP_TIMEOUTS.keepAliveTimeout));
+    handler(request, response);
+  }
+
   #clientError(error: NodeJS.ErrnoException, socket: Socket): void {
     if (socket.destroyed) return;
     this.#options.checked.metrics.malformed++;
@@ -190,6 +206,8 @@ export class WebSocketListener implements Listener {
       );
       return;
     }
+    // A proxy may upgrade a connection that it has used for plain requests.
+    this.#pending.add(socket);
     this.#webSockets.handleUpgrade(request, socket, Buffer.alloc(0), (webSocket) => {
       const remote = this.#remote(socket);
       const messages = new WsMessageSocket(webSocket, remote, this.#options.checked.metrics);
@@ -207,7 +225,7 @@ export class WebSocketListener implements Listener {
     request: IncomingMessage,
     socket: Socket,
   ): { readonly status: string; readonly reason: string } | undefined {
-    const { checked, clientCertificatesRequired } = this.#options;
+    const { checked, clientCertificatesRequired, challenging } = this.#options;
     if (this.#closing !== undefined) return { status: '503 Service Unavailable', reason: 'closing' };
     if (this.#address.secure) {
       const { authorized, authorizationError } = socket as TLSSocket;
@@ -220,11 +238,16 @@ export class WebSocketListener implements Listener {
         return { status: '403 Forbidden', reason: 'certificate refused: it belongs to an authority (CA:TRUE)' };
       }
     }
+    // Such a listener takes every connection for a local one, and gives it all rights.
+    if (!this.#address.secure && !challenging && Object.keys(request.headers).some((name) => PROXY_HEADER.test(name))) {
+      return { status: '403 Forbidden', reason: 'a proxy may only forward to a listener for pages (--listen-pages)' };
+    }
     const { origin } = request.headers;
-    if (origin !== undefined && !checked.allowedOrigins.has(origin)) {
+    if (origin !== undefined && checked.allowsOrigin?.(origin) !== true) {
       return { status: '403 Forbidden', reason: 'origin not allowed' };
     }
-    if (request.url !== '/') return { status: '404 Not Found', reason: 'not found' };
+    // A proxy may forward the path at which it has mounted a listener for pages.
+    if (request.url !== '/' && !challenging) return { status: '404 Not Found', reason: 'not found' };
     const protocols = (request.headers['sec-websocket-protocol'] ?? '').split(',').map((name) => name.trim());
     if (!protocols.includes(SUBPROTOCOL))
       return { status: '400 Bad Request', reason: `the subprotocol must be ${SUBPROTOCOL}` };

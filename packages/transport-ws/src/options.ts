@@ -2,7 +2,7 @@ import { checkUnknownOptions } from '@flotilla/errors/internal';
 import type { PeerProof, ProofVerifier, Transport, TransportMetrics } from '@flotilla/transport';
 import type { TlsCredentials } from '@flotilla/transport/internal';
 import type { CarrierOptions, KeepAlive, MultiplexOptions } from '@flotilla/transport/multiplex';
-import { canonicalOrigin, invalidConfig, multiplexOptions } from '@flotilla/transport/internal/multiplex';
+import { invalidConfig, multiplexOptions, originMatcher } from '@flotilla/transport/internal/multiplex';
 
 /** TLS certificates of this side and trusted authorities, all as PEM text, not as file names. */
 export interface WebSocketTls extends TlsCredentials {
@@ -38,7 +38,7 @@ export interface WebSocketTransportOptions extends CarrierOptions {
   /**
    * Origins of the pages that may connect to listeners (default none: any request with an Origin is refused). Write the
    * origins of web views as they send them (`capacitor://localhost`). `null` means pages without an origin, and any
-   * sandboxed page on the web can send that.
+   * sandboxed page on the web can send that. `http://localhost:*` stands for any port.
    */
   readonly allowedOrigins?: readonly string[];
   /**
@@ -98,7 +98,8 @@ const INSECURE = 'i-know-this-is-insecure';
 
 export interface CheckedOptions extends MultiplexOptions {
   readonly plainAllowed: boolean;
-  readonly allowedOrigins: ReadonlySet<string>;
+  /** Undefined: no page may connect. */
+  readonly allowsOrigin: ((origin: string) => boolean) | undefined;
   readonly proof: PeerProof | undefined;
   readonly proofs: ProofVerifier | undefined;
   readonly resolve: ((host: string) => Promise<readonly ResolvedAddress[]>) | undefined;
@@ -108,14 +109,14 @@ export interface CheckedOptions extends MultiplexOptions {
 /** @throws {FlotillaError} InvalidConfig */
 export function checkedOptions(options: WebSocketTransportOptions): CheckedOptions {
   checkUnknownOptions(options, { call: 'a WebSocket transport', names: OPTION_NAMES, refused: /^(ssl|ca|cert|key)$/ });
-  const { plainOffLoopback } = options;
+  const { plainOffLoopback, allowedOrigins = [] } = options;
   if (plainOffLoopback !== undefined && plainOffLoopback !== INSECURE) {
     throw invalidConfig('plainOffLoopback', "must be 'i-know-this-is-insecure' or omitted");
   }
   return {
     ...multiplexOptions(options, KEEP_ALIVE_DEFAULT),
     plainAllowed: plainOffLoopback === INSECURE,
-    allowedOrigins: new Set((options.allowedOrigins ?? []).map(canonicalOrigin)),
+    allowsOrigin: allowedOrigins.length === 0 ? undefined : originMatcher(allowedOrigins),
     proof: options.proof,
     proofs: options.proofs,
     resolve: options.resolve,

@@ -6,6 +6,8 @@ import type { MultiplexOptions } from '@flotilla/transport/multiplex';
 interface PendingSocket {
   readonly socket: Socket;
   readonly deadline: Timer;
+  /** Between two plain HTTP requests. */
+  readonly isIdle: boolean;
 }
 
 /**
@@ -18,19 +20,32 @@ export class PendingSockets {
   readonly #expired: (socket: Socket) => void;
   /** By remote address and port, in order of arrival: TLS uses another object for the same socket. */
   readonly #pending = new Map<string, PendingSocket>();
+  readonly #watched = new WeakSet<Socket>();
 
   constructor(options: MultiplexOptions, expired: (socket: Socket) => void) {
     this.#options = options;
     this.#expired = expired;
   }
 
-  /** Adds an accepted socket. */
+  /** Adds a socket that begins its handshake. One that is in it keeps its deadline. */
   add(socket: Socket): void {
+    if (this.#pending.get(keyOf(socket))?.isIdle !== false)
+      this.#add(socket, this.#options.limits.handshakeTimeoutMs, false);
+  }
+
+  /** Adds a socket whose plain HTTP request was answered. It may wait this long for the next one. */
+  addIdle(socket: Socket, ms: number): void {
+    this.#add(socket, ms, true);
+  }
+
+  #add(socket: Socket, ms: number, isIdle: boolean): void {
+    if (socket.destroyed) return;
     const key = keyOf(socket);
     const { runtime, limits } = this.#options;
-    const deadline = runtime.setTimer(limits.handshakeTimeoutMs, () => this.#drop(key));
-    this.#pending.set(key, { socket, deadline });
-    socket.once('close', () => this.remove(socket, key));
+    this.remove(socket, key);
+    this.#pending.set(key, { socket, isIdle, deadline: runtime.setTimer(ms, () => this.#drop(key)) });
+    if (!this.#watched.has(socket)) socket.once('close', () => this.remove(socket, key));
+    this.#watched.add(socket);
     if (this.#pending.size > unprovenMax(limits)) this.dropOldest();
   }
 
@@ -45,7 +60,7 @@ export class PendingSockets {
     const pending = this.#pending.get(key);
     if (pending === undefined) return;
     this.remove(pending.socket, key);
-    this.#expired(pending.socket);
+    if (!pending.isIdle) this.#expired(pending.socket);
     pending.socket.destroy();
   }
 

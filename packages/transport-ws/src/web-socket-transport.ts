@@ -13,6 +13,7 @@ import {
   type WebSocketTransport,
   type WebSocketTransportOptions,
 } from './options.js';
+import { PAGE_HTTP_HANDLERS } from './page-http.js';
 import { resolveHost } from './resolve.js';
 import { type CheckedTls, tlsMaterial } from './tls.js';
 
@@ -54,6 +55,7 @@ class NodeTransport extends ListeningTransport<WebSocketListener> implements Web
         clientCertificatesRequired: this.#tls?.given.clientCertificates !== 'optional' && !challenging,
         challenging,
         listening: options,
+        http: () => (challenging ? PAGE_HTTP_HANDLERS.get(this) : undefined),
         stopped: (stopped) => this.endpoints.listeners.delete(stopped),
       });
     });

@@ -1,7 +1,9 @@
+import { VirtualWorld } from '@flotilla/runtime/virtual';
 import type { ProofVerifier } from '@flotilla/transport';
 import { certificateProof } from '@flotilla/transport/proof';
 import { decodeProof } from '@flotilla/transport/internal/proof';
 import { certificateIdentity, type WebSocketTls } from '@flotilla/transport-ws';
+import { PAGE_HTTP_HANDLERS } from '@flotilla/transport-ws/internal';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { makeCertificate, type TestCertificate } from './certificates.js';
 import { rawPeer } from './raw-peers.js';
@@ -71,6 +73,32 @@ describe('a listener that sends challenges', () => {
     const raw = await rawPeer(address, { ca: authority.cert, servername: 'node' }).catch((error: Error) => error);
     expect(raw).toBeInstanceOf(Error);
   });
+
+  test('passes plain HTTP requests to a handler, which may outlast the handshake timeout; other listeners do not', async () => {
+    const limits = { handshakeTimeoutMs: 1_000 };
+    const world = new VirtualWorld();
+    const runtime = world.createRuntime();
+    await using server = observed({ challenging: ['ws://127.0.0.1:0'], proofs: believing, limits, runtime });
+    PAGE_HTTP_HANDLERS.set(server.transport, (request, response) => {
+      void world.advance(2_000).then(() => response.end(request.url));
+    });
+    const get = async (listener: string): Promise<Response> =>
+      fetch(`${(await listen(server.transport, listener)).address.replace('ws', 'http')}/v1/x`);
+    expect(await (await get('ws://127.0.0.1:0')).text()).toBe('/v1/x');
+    expect((await get('ws://localhost:0')).status).toBe(426);
+  });
+
+  test.each(['Forwarded', 'X-Forwarded-For', 'X-Real-IP', 'Via'])(
+    'alone takes what a proxy forwards: %s',
+    async (name) => {
+      await using server = observed({ challenging: ['ws://127.0.0.1:0'], proofs: believing });
+      const headers = { [name]: 'somebody' };
+      const pages = await listen(server.transport, 'ws://127.0.0.1:0');
+      (await rawPeer(`${pages.address}/mounted/here`, { headers })).close();
+      const plain = await listen(server.transport, 'ws://localhost:0');
+      await expect(rawPeer(plain.address, { headers })).rejects.toThrow('403');
+    },
+  );
 
   test('needs a proof verifier', () => {
     expect(() => observed({ challenging: ['ws://127.0.0.1:0'] })).toThrow(/challenging/);

@@ -1,5 +1,4 @@
 import { networkInterfaces } from 'node:os';
-import { until } from '@flotilla/fleet';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { isLoopbackAddress } from '@flotilla/transport';
 import { webSocketTransport } from '@flotilla/transport-ws';
@@ -86,9 +85,7 @@ describe('plain WebSocket is for loopback only', () => {
     await using side = observed();
     const listener = await listen(side.transport, 'ws://127.0.0.1:0');
     const headers = { 'x-forwarded-for': '192.0.2.1', forwarded: 'for=192.0.2.1', 'x-real-ip': '192.0.2.1' };
-    const peer = await rawPeer(listener.address, { headers });
-    peer.socket.terminate();
-    await until('an event is emitted', () => side.events.length > 0);
+    await expect(rawPeer(listener.address, { headers })).rejects.toThrow('403');
     const [event] = side.events;
     expect(event !== undefined && 'address' in event && event.address).toMatch(/^ws:\/\/127\.0\.0\.1:\d+$/);
   });

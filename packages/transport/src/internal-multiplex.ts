@@ -1,6 +1,6 @@
 // For the other packages of Flotilla only. These names may change in any release.
 export { formatAddress, parseAddress } from './address/address.js';
-export { canonicalOrigin, invalidConfig, multiplexOptions } from './multiplex/carrier-options.js';
+export { invalidConfig, multiplexOptions } from './multiplex/carrier-options.js';
 export { checkCredentials } from './multiplex/check-credentials.js';
 export { Endpoints } from './multiplex/endpoints.js';
 export {
@@ -14,6 +14,7 @@ export {
   shutdown,
 } from './multiplex/errors.js';
 export { HANDSHAKE_BYTES_MAX } from './multiplex/hello-exchange.js';
+export { canonicalOrigin, LOCAL_ORIGINS, originMatcher } from './multiplex/origins.js';
 export { PageTransport } from './multiplex/page-transport.js';
 export {
   ABORT_TEXT_BYTES_MAX,

@@ -36,29 +36,6 @@ export function multiplexOptions(options: CarrierOptions, keepAliveDefault: Keep
   };
 }
 
-/** Schemes of web views and extensions, such as `capacitor:`. URL reports their origin as `null`. */
-const WEB_VIEW_ORIGIN = /^([a-z][a-z0-9+.-]*):\/\/[^\s/?#@*\\]+$/i;
-/** Pages without an origin, and pages that Android's web view loads from files. */
-const NAMED_ORIGINS: ReadonlySet<string> = new Set(['null', 'file://']);
-
-/**
- * Checks an origin in the form that browsers and web views send (RFC 6454 section 6.2).
- *
- * @throws {FlotillaError} InvalidConfig
- */
-export function canonicalOrigin(origin: string): string {
-  if (NAMED_ORIGINS.has(origin)) return origin;
-  const written = origin.replace(/\/$/, '');
-  const url = URL.canParse(origin) && !origin.includes('*') ? new URL(origin) : undefined;
-  if (url !== undefined && url.origin !== 'null' && url.origin === written.toLowerCase()) return url.origin;
-  const [, scheme] = WEB_VIEW_ORIGIN.exec(written) ?? [];
-  if (url?.origin === 'null' && scheme !== undefined) return scheme.toLowerCase() + written.slice(scheme.length);
-  throw invalidConfig(
-    'allowedOrigins',
-    `must be an origin such as https://host, https://host:port or capacitor://localhost, got ${JSON.stringify(origin)}`,
-  );
-}
-
 /** @returns the error for an invalid configuration value. */
 export function invalidConfig(key: string, reason: string, cause?: unknown): FlotillaError<'InvalidConfig'> {
   return new FlotillaError('InvalidConfig', { message: `${key}: ${reason}`, details: { key, reason }, cause });

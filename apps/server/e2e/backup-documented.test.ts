@@ -5,6 +5,7 @@ import { CountingLoad } from './harness/counters.js';
 import { commandsOf, DocumentedShell } from './harness/documented-shell.js';
 
 const GROUPS = 8;
+const HOUR_MS = 3_600_000;
 /** The starting point of both pages: three servers with their data in data/1 to data/3. */
 const THREE_SERVERS = `for id in 1 2 3; do flotilla serve --data-folder data/$id --listen ws://127.0.0.1:710$id --http http://127.0.0.1:720$id --seeds ws://127.0.0.1:7101,ws://127.0.0.1:7102,ws://127.0.0.1:7103 & done`;
 
@@ -33,6 +34,7 @@ describe('the commands of the docs, run verbatim', () => {
     await before.client.put('text', 'second');
     await before.client.put('binary', binary, { keyspace: 3 });
     await before.client.keyspace('orders').put('order/1', 'open');
+    await before.client.put('session', 'open', { ttlMs: HOUR_MS });
     const written = await before.client.get('text');
 
     await using load = new CountingLoad(before.client, 'load', 4);
@@ -63,6 +65,9 @@ describe('the commands of the docs, run verbatim', () => {
     expect((await after.client.get('binary', { keyspace: 3 }))?.value).toEqual(binary);
     expect(await after.client.keyspaces.list()).toMatchObject([{ name: 'orders', keyCount: 1 }]);
     expect((await after.client.keyspace('orders').get('order/1'))?.text()).toBe('open');
+    const leftMs = (await after.client.get('session', { withTtl: true }))?.ttlMs;
+    expect(leftMs).toBeGreaterThan(HOUR_MS / 2);
+    expect(leftMs).toBeLessThan(HOUR_MS);
     const { revision: restoredRevision } = await after.client.put('text', 'third');
     expect(restoredRevision).toBeGreaterThan(modRevision ?? 0);
 

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import type { FlotillaClient } from '@flotilla/client';
 import { Fleet, program, temporaryFolder, until } from '@flotilla/fleet';
 import { expect, test } from 'vitest';
 import { connect } from './harness/client.js';
@@ -37,6 +38,23 @@ test.for(process.env['FLOTILLA_FULL'] === '1' ? RELEASES : RELEASES.slice(0, 1))
       await load.goesOn();
     };
 
+    const on = { command: process.execPath, args: [earlier] };
+    const endpoints = `--endpoints=${servers.endpoints.join(',')}`;
+    const backup = join(folder.path, 'backup');
+    // Release 0.1.0 has no backups.
+    const hasBackups = level !== undefined;
+    const callsOfLevel3 = (client: FlotillaClient): Promise<unknown>[] => [
+      client.put('session', 'open', { ttlMs: 3_600_000 }),
+      client.add('visits', 1),
+      client.keyspace('orders').put('order/1', 'open'),
+    ];
+
+    await step('the earlier release restores a backup that this one has made of its servers', async () => {
+      if (!hasBackups) return;
+      expect(await run(['backup', backup, endpoints])).toMatchObject({ code: 0 });
+      expect(await run(['restore', backup, `--data-folder=${backup}-copy`], { on })).toMatchObject({ code: 0 });
+    });
+
     await step('both releases serve together, also during a rollback', async () => {
       await load.goesOn();
       await restarted(1, program);
@@ -48,11 +66,14 @@ test.for(process.env['FLOTILLA_FULL'] === '1' ? RELEASES : RELEASES.slice(0, 1))
     });
 
     await step('commands of the earlier release work with upgraded servers', async () => {
-      const on = { command: process.execPath, args: [earlier] };
-      const endpoints = `--endpoints=${servers.endpoints.join(',')}`;
       expect(await run(['kv', 'put', 'greeting', 'hello', endpoints], { on })).toMatchObject({ code: 0 });
       expect(await run(['kv', 'get', 'greeting', endpoints], { on })).toMatchObject({ code: 0, stdout: 'hello\n' });
       expect(await run(['status', endpoints], { on })).toMatchObject({ code: 0 });
+    });
+
+    await step('expiry, numbers and named keyspaces are refused while a server runs the earlier release', async () => {
+      const refused = { status: 'rejected', reason: { code: 'IncompatibleVersion', outcome: 'definite' } };
+      expect(await Promise.allSettled(callsOfLevel3(connected.client))).toMatchObject([refused, refused, refused]);
     });
 
     await step(
@@ -66,6 +87,17 @@ test.for(process.env['FLOTILLA_FULL'] === '1' ? RELEASES : RELEASES.slice(0, 1))
         await using fresh = await connect(servers.endpoints);
         await load.verify(fresh.client);
         expect((await fresh.client.get('greeting'))?.text()).toBe('hello');
+      },
+    );
+
+    await step(
+      'they work after the upgrade, and the earlier release refuses a backup that would lose an expiry',
+      async () => {
+        expect((await Promise.all(callsOfLevel3(connected.client)))[1]).toBe(1);
+        if (!hasBackups) return;
+        const refused = await run(['backup', `${backup}-2`, endpoints, '--timeout-ms=3000'], { on });
+        expect(refused.code).not.toBe(0);
+        expect(refused.stderr).toContain('keys that expire');
       },
     );
   },

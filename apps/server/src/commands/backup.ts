@@ -105,9 +105,8 @@ function summaryText({ summary, keysWithLeases, expiringKeys, expiredKeys }: Bac
     `begun at ${time} by Flotilla ${printable(software)}\n`,
     `${keys} keys, ${byteSize(bytes)}; every checksum is right\n`,
     keysWithLeases === 0 ? '' : `keys with a lease, which a restore leaves out: ${keysWithLeases}\n`,
-    expiringKeys === 0
-      ? ''
-      : `keys that expire: ${expiringKeys}; a restore leaves out the ${expiredKeys} whose time has ended\n`,
+    expiringKeys === 0 ? '' : `keys with a time to live: ${expiringKeys}\n`,
+    expiredKeys === 0 ? '' : `keys that have expired since, which a restore leaves out: ${expiredKeys}\n`,
     '\n',
     table(['GROUP', 'REVISION', 'KEYS', 'SIZE'], rows),
   ].join('');

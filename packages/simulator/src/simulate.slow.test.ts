@@ -36,7 +36,7 @@ describe('a simulation', () => {
     const faults = ['transfer', 'split', 'clock-drift', 'clock-jump'];
     const workload = { clients: 1, pauseMs: 2_000, expiringKeys: 4 };
     const options = { nodes: 3, mode: 'safety', faults, faultsMs: 40_000, workload, config: { numGroups: 1 } } as const;
-    const { violations, expired } = await simulate({ seeds: { from: 1, to: 1 }, ...options });
+    const { violations, expired } = await simulate({ seeds: { from: 1, to: 2 }, ...options });
     expect(violations.map(({ violation }) => violation)).toEqual([]);
     expect(Math.min(expired.afterLeaderChange, expired.afterSplit)).toBeGreaterThan(0);
   });

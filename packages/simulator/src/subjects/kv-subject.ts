@@ -256,12 +256,13 @@ class KvWorkload implements Workload {
   async check(): Promise<void> {
     this.#throwIfViolated();
     const prober = this.#probeClient;
-    const undecidedNumbers = (prober && (await this.#expiry?.check(prober, { budget: BUDGET }))) ?? 0;
+    const options = { budget: BUDGET };
+    const undecidedNumbers = (prober && (await this.#expiry?.check(prober, options))) ?? 0;
     await Promise.all([this.#idle?.finish(), ...this.#watchers.map((watcher) => watcher.finish())]);
     await Promise.all(this.#watching);
     this.#throwIfViolated();
     const history = this.#history.toHistory(this.#oracle.resolve);
-    const { verdict, undecided, violation } = checkLinearizable(keyValue(), history, { budget: BUDGET });
+    const { verdict, undecided, violation } = checkLinearizable(keyValue(), history, options);
     if (violation !== undefined) throw violation;
     this.undecided = undecided.length + undecidedNumbers;
     const { ok, definite, unknown } = this.#history.counts;

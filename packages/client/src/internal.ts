@@ -4,6 +4,6 @@ export { groupsOf } from './admin/group-summaries.js';
 export { CLIENT_OPTION_NAMES } from './client-options.js';
 export { bytesOf } from './data/arguments.js';
 export { type Caller, COMMAND_CALLERS, keyDestination } from './data/call.js';
-export { keyspaceNames, keyspaceOf } from './keyspace/client-keyspaces.js';
+export { keyspaceEntry, keyspaceNames, keyspaceOf } from './keyspace/client-keyspaces.js';
 export { checkKeyspaceName, isKeyspaceNumber } from './keyspace/keyspace-name.js';
 export { borrowLock, describeLock } from './lock/borrowed-lock.js';

@@ -1,4 +1,3 @@
-import { FlotillaClient } from '@flotilla/client';
 import type { FlotillaError } from '@flotilla/errors';
 import {
   check,
@@ -14,7 +13,6 @@ import {
 import type { AnyMachine, Member } from '@flotilla/machine';
 import { checkMachine, groupsOfMachine, memberOf } from '@flotilla/machine/internal';
 import type { ServeOptions } from '@flotilla/node';
-import { systemRuntime } from '@flotilla/runtime/system';
 import { startMember } from './start-member.js';
 
 /** The addresses of a member and its cluster, as a list. */
@@ -47,12 +45,13 @@ export async function replicateTyped<M extends AnyMachine>(options: MemberOption
   const { machine, onFailed, ...rest } = options;
   const serveOptions = 'members' in rest || 'id' in rest ? fromList(rest as MemberList) : (rest as ServeOptions);
   const { open, stop } = await startMember(serveOptions, { groups: groupsOfMachine(machine) }, onFailed);
-  const { node, transports } = open;
-  const connect = (): Promise<FlotillaClient> => {
-    const endpoints = [...new Set([...node.addresses, ...(serveOptions.seeds ?? [])])];
-    return FlotillaClient.connect({ endpoints, transports, closeTransports: false });
-  };
-  return memberOf({ machine, node, runtime: systemRuntime, connect, stop });
+  const { node, gateway } = open;
+  return memberOf({
+    machine,
+    node,
+    client: (call) => gateway.connected ?? gateway.client(call),
+    stop: () => gateway.stop().finally(stop),
+  });
 }
 
 function fromList({ id, members, join, ...rest }: MemberList): ServeOptions {

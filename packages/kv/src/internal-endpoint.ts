@@ -5,3 +5,4 @@ export { groupsWithCalls, groupsWithSessions } from './endpoint/kv-node.js';
 export { gauge, storeMetrics } from './endpoint/store-metrics.js';
 export type { CallHandler, LoggedCall } from './state-machine/call-handler.js';
 export { type AccessRefusal, ENDPOINT_ACCESS, type EndpointAccess } from './access/endpoint-access.js';
+export { ENDPOINT_CLIENTS } from './endpoint/kv-endpoint.js';

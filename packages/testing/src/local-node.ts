@@ -1,7 +1,9 @@
 import { ClusterNode, SessionStateMachine, type StateMachine } from '@flotilla/cluster';
+import { type Gateway, startGateway } from '@flotilla/gateway';
 import { type KvNode, type KvNodeOptions, startKvNode } from '@flotilla/kv/endpoint';
 import type { AnyMachine } from '@flotilla/machine';
 import { groupsOfMachine } from '@flotilla/machine/internal';
+import { systemRuntime } from '@flotilla/runtime/system';
 import { InProcessNode } from './in-process-cluster.js';
 import type { LocalDisk } from './local-disk.js';
 
@@ -9,7 +11,7 @@ import type { LocalDisk } from './local-disk.js';
 export type ByteMachineFactory = (group: number) => StateMachine;
 
 /** A node, and its endpoint for clients if it has the key-value store. */
-type Serving = Pick<KvNode, 'node' | 'stop'> & Partial<Pick<KvNode, 'endpoint'>>;
+type Serving = Pick<KvNode, 'node' | 'stop'> & Partial<Pick<KvNode, 'endpoint'>> & { readonly gateway?: Gateway };
 
 /** A node of a `LocalCluster`, on any runtime. */
 export class LocalNode extends InProcessNode<Serving, LocalDisk> {
@@ -31,7 +33,7 @@ export class LocalNode extends InProcessNode<Serving, LocalDisk> {
     const { serving } = this;
     if (serving === undefined) return;
     this.kill();
-    await Promise.allSettled([serving.endpoint?.stop(), serving.node.stop()]);
+    await Promise.allSettled([serving.gateway?.stop(), serving.endpoint?.stop(), serving.node.stop()]);
   }
 
   protected stopNode(node: Serving): Promise<void> {
@@ -45,11 +47,19 @@ export class LocalNode extends InProcessNode<Serving, LocalDisk> {
 }
 
 async function serve(machine: LocalNode['machine'], options: KvNodeOptions): Promise<Serving> {
-  if (machine === undefined) return startKvNode(options);
-  if (typeof machine === 'object') return startKvNode({ ...options, groups: groupsOfMachine(machine) });
+  if (machine === undefined) return serveKeys(options);
+  if (typeof machine === 'object') return serveKeys({ ...options, groups: groupsOfMachine(machine) });
   const node = await ClusterNode.start({
     ...options,
     stateMachine: (group) => new SessionStateMachine(machine(group)),
   });
   return { node, stop: () => node.stop() };
+}
+
+async function serveKeys(options: KvNodeOptions): Promise<Serving> {
+  const { runtime = systemRuntime, transports } = options;
+  const server = await startKvNode(options);
+  const { node, endpoint } = server;
+  const gateway = startGateway({ node, endpoint, runtime, transports });
+  return { node, endpoint, gateway, stop: () => gateway.stop().finally(() => server.stop()) };
 }

@@ -11,7 +11,7 @@ const LAYERS = [
   ['cluster'],
   ['kv', 'console'],
   ['client', 'tokens'],
-  ['machine'],
+  ['gateway', 'machine'],
   ['testing', 'node'],
   ['simulator'],
   ['flotilla'],

@@ -4,7 +4,7 @@ import { callRules, checkCall, DRY_RUN } from '../data/option-rules.js';
 import type { CallOptions } from '../data/requests.js';
 import { Binding } from './binding.js';
 import { boundKeyspace, type KeyspaceParts } from './bound-keyspace.js';
-import { Directory } from './directory.js';
+import { Directory, type Entry } from './directory.js';
 import type { Keyspace, KeyspaceInfo, Keyspaces } from './keyspace-api.js';
 import { checkKeyspaceName } from './keyspace-name.js';
 import { NamedCalls } from './named-calls.js';
@@ -42,6 +42,12 @@ export class ClientKeyspaces implements Keyspaces {
     return this.#directory.list(options);
   }
 
+  /** What a name stands for now. @throws {FlotillaError} InvalidArgument */
+  entry(name: string, create: boolean): Promise<Entry | undefined> {
+    checkKeyspaceName(name);
+    return create ? this.#directory.open(name) : this.#directory.find(name);
+  }
+
   /** Cheaper than `list`, which counts all keys. */
   async names(call: CallOptions): Promise<string[]> {
     return (await this.#directory.entries(call)).map(([name]) => name);
@@ -62,4 +68,12 @@ export function keyspaceOf(client: KeyspaceParts['client'], keyspace: string | n
 
 export function keyspaceNames(client: KeyspaceParts['client'], call: CallOptions): Promise<string[]> {
   return (client.keyspaces as ClientKeyspaces).names(call);
+}
+
+export function keyspaceEntry(
+  client: KeyspaceParts['client'],
+  name: string,
+  create: boolean,
+): Promise<Entry | undefined> {
+  return (client.keyspaces as ClientKeyspaces).entry(name, create);
 }

@@ -57,6 +57,15 @@ export interface EndpointStats {
   readonly watches: number;
 }
 
+/** How the server around an endpoint reaches its clients' side. */
+export interface EndpointClients {
+  /** Serves a connection that did not come through a listener. */
+  accept(connection: Connection): void;
+}
+
+/** By KvEndpoint. */
+export const ENDPOINT_CLIENTS: WeakMap<object, EndpointClients> = new WeakMap();
+
 /**
  * Serves the key-value protocol on a node: writes, reads and watches. Redirects requests that belong to another node.
  */
@@ -118,6 +127,7 @@ export class KvEndpoint implements AsyncDisposable {
     this.#unobserve = this.#observe();
     // Only Flotilla's own packages set a handler, and they pass a whole node.
     this.#stopCalls = context.calls?.start(options.node as ClusterNode, runtime);
+    ENDPOINT_CLIENTS.set(this, { accept: (connection) => this.#accept(connection) });
     node.serveClients((connection) => this.#accept(connection));
   }
 

@@ -1,4 +1,5 @@
 import type { ClusterEvent, ClusterNode, GroupObserver, StateMachine } from '@flotilla/cluster';
+import { type Gateway, startGateway } from '@flotilla/gateway';
 import type { KvGroups } from '@flotilla/kv';
 import { type KvEndpoint, startKvNode } from '@flotilla/kv/endpoint';
 import { groupsWithSessions } from '@flotilla/kv/internal/endpoint';
@@ -68,6 +69,8 @@ export interface OpenNode extends AsyncDisposable {
   readonly groups: KvGroups;
   readonly folder: FolderWatch;
   readonly endpoint: KvEndpoint;
+  /** Has the server's own client. */
+  readonly gateway: Gateway;
   readonly snapshots: SnapshotStore;
   /** Resolves with the memory of the process once the data outgrows its heap. */
   readonly outgrown: Promise<HostMemory>;
@@ -154,6 +157,15 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
       throw certifiedIdError(error, config.node, identity);
     }),
   );
+  const gateway = stack.use(
+    startGateway({
+      node,
+      endpoint,
+      runtime: systemRuntime,
+      transports,
+      log: (event, fields) => logger.warn(event, fields),
+    }),
+  );
   if (identity !== undefined && config.tls !== undefined) {
     const files = { files: config.tls, pollMs: config.tlsReloadMs, identity };
     reloader = stack.use(
@@ -171,6 +183,7 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
     groups,
     folder,
     endpoint,
+    gateway,
     snapshots,
     outgrown,
     acceptedBy,

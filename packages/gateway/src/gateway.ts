@@ -1,0 +1,42 @@
+import type { CallOptions, FlotillaClient } from '@flotilla/client';
+import { keyspaceEntry } from '@flotilla/client/internal';
+import { invariant } from '@flotilla/errors';
+import { ENDPOINT_ACCESS } from '@flotilla/kv/internal/endpoint';
+import { OwnClient, type OwnClientOptions } from './own-client.js';
+
+/** Options for `startGateway`. */
+export interface GatewayOptions extends OwnClientOptions {
+  /** Gets warnings. Their fields may contain text from visitors. */
+  readonly log?: (event: string, fields: Readonly<Record<string, unknown>>) => void;
+}
+
+/** What a server adds around its endpoint. */
+export interface Gateway extends AsyncDisposable {
+  /**
+   * The server's own client, which has all rights. The first call connects it, once the node is ready. Rejects with
+   * Timeout, Aborted or Shutdown. Do not close it.
+   */
+  client(options?: CallOptions): Promise<FlotillaClient>;
+  /** That client, if it is connected. */
+  readonly connected: FlotillaClient | undefined;
+  /** Closes the client. Call it before the node stops. Idempotent. */
+  stop(): Promise<void>;
+}
+
+/** Gives a server a client of its own cluster, and lets its endpoint use that. Opens no connection until then. */
+export function startGateway(options: GatewayOptions): Gateway {
+  const access = ENDPOINT_ACCESS.get(options.endpoint);
+  invariant(access !== undefined, 'endpoint must be a KvEndpoint');
+  const own = new OwnClient(options);
+  access.log = (refusal) => options.log?.('access.refused', { ...refusal });
+  access.keyspace = async (name, create) => keyspaceEntry(await own.get(), name, create);
+  const stop = (): Promise<void> => own.close();
+  return {
+    client: (call) => own.get(call),
+    get connected() {
+      return own.connected;
+    },
+    stop,
+    [Symbol.asyncDispose]: stop,
+  };
+}

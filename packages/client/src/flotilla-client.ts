@@ -1,5 +1,4 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { canonicalAddress } from '@flotilla/routing/internal';
 import { rangeOperation } from '@flotilla/kv/protocol';
 import { basicRuntime } from '@flotilla/runtime/system';
 import type { AdminClient } from './admin/admin-api.js';
@@ -11,6 +10,7 @@ import { type ClientContext, ClusterView } from './cluster-view/cluster-view.js'
 import { Coordination } from './coordination.js';
 import { reachCluster } from './cluster-view/reach-cluster.js';
 import { ClientToken } from './connection/client-token.js';
+import { endpointAddress } from './connection/endpoint-address.js';
 import { NodeLinks } from './connection/node-links.js';
 import { readGet } from './data/answers.js';
 import { Caller, COMMAND_CALLERS, keyDestination } from './data/call.js';
@@ -135,7 +135,7 @@ export class FlotillaClient implements KeyValueClient {
     const token =
       options.token === undefined ? undefined : new ClientToken(options.token, runtime, settings.connectTimeoutMs);
     const transports = options.transports.map((transport) => token?.presentedBy(transport) ?? transport);
-    const endpoints = [...new Set(options.endpoints.map(canonicalAddress))];
+    const endpoints = [...new Set(options.endpoints.map(endpointAddress))];
     const links = new NodeLinks({
       transports,
       closeTransports,

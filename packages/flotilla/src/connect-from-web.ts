@@ -7,7 +7,7 @@ import { connectBy, type ConnectedClientOptions } from './connect-by.js';
 
 /** Options for `connect` in pages, workers and on edge platforms. */
 export interface ConnectOptions extends ConnectedClientOptions {
-  /** Proves this client's identity to listeners for pages: see `certificateProof`. */
+  /** Instead of a token: proves over `wss:` that this client has a certificate. See `certificateProof`. */
   readonly proof?: PeerProof;
 }
 

@@ -6,8 +6,11 @@ import { type Credentials, readCredentials } from './credentials.js';
 
 /** Options for `connect`. */
 export interface ConnectOptions extends ConnectedClientOptions {
-  /** Needed for `wss:` and `quic:` addresses: the folder that `flotilla cert client` made, or its contents. */
-  readonly tls?: string | Credentials;
+  /**
+   * For `wss:` and `quic:` addresses: the folder that `flotilla cert client` made, or its contents. With a token, `wss:`
+   * needs only `{ ca }`, the cluster's authority, or nothing if the address has a public certificate.
+   */
+  readonly tls?: string | Credentials | Pick<Credentials, 'ca'>;
   /** Allows `ws:` beyond this machine, which anybody on the way can read and forge (default false). */
   readonly allowPlain?: boolean;
 }
@@ -23,7 +26,13 @@ export async function connect(
 ): Promise<FlotillaClient> {
   checkOptions(given, { allowPlain: FLAG });
   const { tls, allowPlain = false, ...options } = given;
-  const credentials = tls === undefined ? undefined : await readCredentials(tls);
-  const newTransports = () => transportsOf({ tls: credentials, allowPlain });
+  const authority = options.token === undefined ? undefined : authorityAlone(tls);
+  const credentials =
+    tls === undefined || authority !== undefined ? undefined : await readCredentials(tls as string | Credentials);
+  const newTransports = () => transportsOf({ tls: credentials, authority, allowPlain });
   return connectBy(newTransports, endpoints, options, ['tls', 'allowPlain']);
+}
+
+function authorityAlone(tls: ConnectOptions['tls']): string | undefined {
+  return typeof tls === 'object' && tls !== null && Object.keys(tls).join() === 'ca' ? tls.ca : undefined;
 }

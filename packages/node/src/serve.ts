@@ -40,7 +40,9 @@ export interface ServeOptions extends Omit<ClusterNodeConfig, 'listen' | 'seeds'
   readonly tls?: string;
   /** Allows `ws:` beyond this machine, which anybody on the way can read and forge (default false). */
   readonly allowPlain?: boolean;
-  /** Origins of the pages that may connect (default none). */
+  /** Addresses for clients with a token, such as pages: `ws:` on loopback behind a proxy, or with `tls` also `wss:` and `wt:`. */
+  readonly listenPages?: string | readonly string[];
+  /** Origins of the pages that may connect (default none). `http://localhost:*` stands for any port. */
   readonly allowedOrigins?: readonly string[];
   /**
    * Address of `/livez`, `/readyz`, `/metrics`, `/status` and `/console`, such as `http://127.0.0.1:7201` (default:
@@ -108,12 +110,18 @@ export async function startEmbedded(options: ServeOptions, parts: ProgramParts =
 
 function embeddedConfig(options: ServeOptions): ServerConfig {
   const { folder, listen, seeds, tls, allowPlain, allowedOrigins, quotaBytes, log: _log, logLevel, ...rest } = options;
-  const { http, allowedHosts, ...node } = rest;
+  const { http, allowedHosts, listenPages = [], ...node } = rest;
   if (http === undefined && allowedHosts !== undefined) throw invalidConfig('allowedHosts', 'needs the option http');
   const addresses = typeof listen === 'string' ? [listen] : listen;
+  const pages = typeof listenPages === 'string' ? [listenPages] : listenPages;
+  check('listenPages', pages, LIST);
   const tlsFolder = tls === undefined ? undefined : parsePath(tls, 'tls');
   return {
-    node: { ...node, listen: addresses, seeds: seeds ?? addresses },
+    node: {
+      ...node,
+      listen: Array.isArray(addresses) ? [...addresses, ...pages] : addresses,
+      seeds: seeds ?? addresses,
+    },
     http: http ?? '',
     allowedHosts: parseAllowedHosts(allowedHosts ?? []),
     dataFolder: resolve(parsePath(folder, 'folder')),
@@ -130,7 +138,7 @@ function embeddedConfig(options: ServeOptions): ServerConfig {
     quotaBytes,
     allowPlain: allowPlain ?? false,
     allowedOrigins: allowedOrigins ?? [],
-    listenPages: [],
+    listenPages: pages,
     logLevel: logLevel ?? 'info',
     logFormat: 'text',
   };

@@ -27,6 +27,13 @@ export function webSocketAddress(text: string): WebSocketAddress {
   };
 }
 
+/** Like `webSocketAddress`, but it may have the path at which a proxy has mounted the listener. */
+export function dialledAddress(text: string): WebSocketAddress {
+  const [, origin = text, path = ''] = /^(\w+:\/\/[^/]+)(\/[\w.~%/-]+)$/.exec(text) ?? [];
+  const address = webSocketAddress(origin);
+  return { ...address, url: address.url + path };
+}
+
 /**
  * Refuses unencrypted connections to other machines unless the option explicitly allows them, and then warns.
  *

@@ -3,7 +3,7 @@ import { toFlotillaError, unreachable } from '@flotilla/errors/internal';
 import { isLoopbackAddress, type Connection } from '@flotilla/transport';
 import { ConnectionSet, DialledConnections, type DialOptions, type MessageSocket } from '@flotilla/transport/multiplex';
 import { abortError, asError, invalidConfig, PageTransport } from '@flotilla/transport/internal/multiplex';
-import { requirePlainAllowed, type WebSocketAddress, webSocketAddress } from './address.js';
+import { dialledAddress, requirePlainAllowed, type WebSocketAddress } from './address.js';
 import {
   type CheckedOptions,
   checkedOptions,
@@ -44,8 +44,11 @@ export function webSocketClientTransport(options: WebSocketTransportOptions = {}
 }
 
 function pageOptions(options: WebSocketTransportOptions): CheckedOptions {
-  if (options.tls !== undefined) {
-    throw invalidConfig('tls', 'must be omitted in pages: the browser manages certificates');
+  if (options.tls !== undefined || options.authority !== undefined) {
+    throw invalidConfig(
+      options.tls === undefined ? 'authority' : 'tls',
+      'must be omitted in pages: the browser manages certificates',
+    );
   }
   return checkedOptions(options);
 }
@@ -60,7 +63,7 @@ class BrowserTransport extends PageTransport implements WebSocketTransport {
   }
 
   async dial(text: string, options: DialOptions): Promise<Connection> {
-    const address = webSocketAddress(text);
+    const address = dialledAddress(text);
     const { host } = address.parsed;
     const loopback = host === 'localhost' || host.endsWith('.localhost') || isLoopbackAddress(host);
     if (!address.secure && !loopback) requirePlainAllowed(this.#options, address.url, `host ${host}`);

@@ -4,7 +4,7 @@ import type { TLSSocket } from 'node:tls';
 import { FlotillaError } from '@flotilla/errors';
 import { toFlotillaError, unauthorized, unreachable } from '@flotilla/errors/internal';
 import { isLoopbackAddress, type RemoteIdentity } from '@flotilla/transport';
-import { requireTls, unauthorizedPeer } from '@flotilla/transport/internal';
+import { unauthorizedPeer } from '@flotilla/transport/internal';
 import type { MessageSocket } from '@flotilla/transport/multiplex';
 import { abortError } from '@flotilla/transport/internal/multiplex';
 import type { Runtime } from '@flotilla/runtime';
@@ -26,7 +26,7 @@ export async function connect(
   tls: CheckedTls | undefined,
   signal: AbortSignal,
 ): Promise<MessageSocket> {
-  const secureOptions = address.secure ? tlsOptions(address, requireTls(address.url, tls)) : {};
+  const secureOptions = address.secure ? tlsOptions(address, tls, checked.authority) : {};
   const resolved = anyFirst(await resolveHost(address, checked), checked.runtime);
   if (signal.aborted) throw abortError(`dialling ${address.url}`, signal);
   return new Promise((resolve, reject) => {
@@ -67,7 +67,9 @@ export async function connect(
   });
 }
 
-function tlsOptions(address: WebSocketAddress, { given: { serverName }, material }: CheckedTls): object {
+function tlsOptions(address: WebSocketAddress, tls: CheckedTls | undefined, ca: string | undefined): object {
+  const { material = { ca } } = tls ?? {};
+  const serverName = tls?.given.serverName;
   const name = serverName ?? address.parsed.host;
   const isName = serverName !== undefined || address.parsed.kind === 'name';
   return { ...material, rejectUnauthorized: true, ...(isName ? { servername: name } : {}) };
@@ -108,9 +110,11 @@ function shownAuthority(url: string): Error {
 
 function refusedBy(url: string, status: number): Error {
   if (status === 401 || status === 403) {
-    const reason = `refused by the listener with HTTP status ${status} because of the certificate or the origin; see its log`;
+    const reason = `refused by the listener with HTTP status ${status} because of the certificate, the origin or a proxy; see its log. Proxies, and clients with only a token, need an address of --listen-pages`;
     return unauthorizedPeer(url, reason);
   }
+  if (status === 502 || status === 504)
+    return unreachable(url, `the proxy at ${url} reaches no server (HTTP status ${status})`);
   if (status === 503) {
     return new FlotillaError('Overloaded', {
       message: `${url} accepts no more connections`,

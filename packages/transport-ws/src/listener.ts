@@ -3,10 +3,11 @@ import type { Server as SecureServer } from 'node:https';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
-import { limitExceeded } from '@flotilla/errors/internal';
-import { isLoopbackAddress, type Listener, type RemoteIdentity } from '@flotilla/transport';
+import { limitExceeded, unauthorized } from '@flotilla/errors/internal';
+import { isLoopbackAddress, type Listener, type ProofVerifier, type RemoteIdentity } from '@flotilla/transport';
 import {
   Acceptor,
+  ANONYMOUS_BYTES_MAX,
   bindFailed,
   type ListenOptions,
   peerAddress,
@@ -14,7 +15,7 @@ import {
   unprovenMax,
   withPort,
 } from '@flotilla/transport/internal';
-import { HANDSHAKE_BYTES_MAX, PROOF_BYTES_MAX } from '@flotilla/transport/internal/multiplex';
+import { HANDSHAKE_BYTES_MAX } from '@flotilla/transport/internal/multiplex';
 import { WebSocketServer } from 'ws';
 import { plainRefused, type WebSocketAddress } from './address.js';
 import { requireNetPermission } from './resolve.js';
@@ -33,19 +34,24 @@ const HEADER_BYTES_MAX = 8 * 1024;
 const PAGE_HEADER_BYTES_MAX = 64 * 1024;
 /** Maximum size of the data before both hellos are verified: a hello, a READY and their framing, twice. */
 const UNPROVEN_BYTES_MAX = HANDSHAKE_BYTES_MAX + 1024;
-/** Additional size if proofs are used: a proof and the framing for it and its challenge. */
-const UNPROVEN_PROOF_BYTES_MAX = PROOF_BYTES_MAX + 64;
+/** Additional size if proofs are used: a proof or a token, and its framing. */
+const UNPROVEN_PROOF_BYTES_MAX = ANONYMOUS_BYTES_MAX + 64;
 /** For plain HTTP requests, in ms. Proxies commonly keep an idle connection for a minute. */
 const HTTP_TIMEOUTS = { requestTimeout: 30_000, keepAliveTimeout: 65_000, connectionsCheckingInterval: 5_000 };
 /** Headers that proxies add to a request. */
 const PROXY_HEADER = /^(forwarded|via|x-forwarded-.*|x-real-ip|cf-connecting-ip|true-client-ip)$/;
+const NO_PROOFS: ProofVerifier = {
+  verify: () => {
+    throw unauthorized('this server has no certificates, so it cannot verify a proof; connect with a token');
+  },
+};
 
 /** Options for `WebSocketListener.listen`. */
 export interface ListenerOptions {
   readonly checked: CheckedOptions;
   readonly tls: TlsMaterial | undefined;
   readonly clientCertificatesRequired: boolean;
-  /** Diallers need a proof instead of a TLS certificate. */
+  /** Diallers need a proof or a token instead of a TLS certificate. */
   readonly challenging: boolean;
   readonly listening: ListenOptions;
   /** The handler of plain HTTP requests, if there is one now. */
@@ -140,6 +146,10 @@ export class WebSocketListener implements Listener {
     return this.#boundAddress;
   }
 
+  get isBehindProxy(): boolean {
+    return this.#options.challenging && !this.#address.secure;
+  }
+
   #connected(socket: Socket): void {
     this.#sockets.add(socket);
     socket.once('close', () => this.#sockets.delete(socket));
@@ -212,7 +222,7 @@ export class WebSocketListener implements Listener {
       const remote = this.#remote(socket);
       const messages = new WsMessageSocket(webSocket, remote, this.#options.checked.metrics);
       const stopCounting = this.#countUnproven(socket, remote.address);
-      const proofs = this.#options.challenging ? this.#options.checked.proofs : undefined;
+      const proofs = this.#options.challenging ? (this.#options.checked.proofs ?? NO_PROOFS) : undefined;
       this.#connections.add(messages, proofs, () => {
         stopCounting();
         this.#pending.remove(socket);

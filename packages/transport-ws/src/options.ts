@@ -31,8 +31,10 @@ export interface WebSocketTransportOptions extends CarrierOptions {
    * How half-open connections are detected (default: probed after 5 s of silence, broken after three more intervals).
    */
   readonly keepAlive?: KeepAlive | 'off';
-  /** Required for `wss:`. */
+  /** Required for `wss:`, except to dial with a token. */
   readonly tls?: WebSocketTls;
+  /** Without `tls`: the only authority that dials trust, in PEM (default: the system's authorities). */
+  readonly authority?: string;
   /** Allows `ws:` to other machines. Anyone on the path can read and forge the data. */
   readonly plainOffLoopback?: PlainOffLoopback;
   /**
@@ -43,11 +45,11 @@ export interface WebSocketTransportOptions extends CarrierOptions {
   readonly allowedOrigins?: readonly string[];
   /**
    * Addresses of listeners that do not ask for a TLS certificate, because browsers would abort the connection. Instead,
-   * diallers must prove that they have one (`proofs`). These listeners may be unencrypted on loopback, behind a proxy
-   * that terminates TLS.
+   * diallers prove that they have one (`proofs`), or are anonymous (see `Connection.admit`). These listeners may be
+   * unencrypted on loopback, behind a proxy that terminates TLS.
    */
   readonly challenging?: readonly string[];
-  /** Verifies the proofs of diallers on challenging listeners. */
+  /** Verifies the proofs of diallers on challenging listeners (default: all proofs are refused). */
   readonly proofs?: ProofVerifier;
   /**
    * Answers challenges of dialled listeners. Default on Node and Deno: uses the certificate in `tls`, unless
@@ -84,6 +86,7 @@ const OPTION_NAMES: readonly (keyof WebSocketTransportOptions)[] = [
   'limits',
   'keepAlive',
   'tls',
+  'authority',
   'plainOffLoopback',
   'allowedOrigins',
   'challenging',
@@ -98,6 +101,7 @@ const INSECURE = 'i-know-this-is-insecure';
 
 export interface CheckedOptions extends MultiplexOptions {
   readonly plainAllowed: boolean;
+  readonly authority: string | undefined;
   /** Undefined: no page may connect. */
   readonly allowsOrigin: ((origin: string) => boolean) | undefined;
   readonly proof: PeerProof | undefined;
@@ -117,6 +121,7 @@ export function checkedOptions(options: WebSocketTransportOptions): CheckedOptio
     ...multiplexOptions(options, KEEP_ALIVE_DEFAULT),
     plainAllowed: plainOffLoopback === INSECURE,
     allowsOrigin: allowedOrigins.length === 0 ? undefined : originMatcher(allowedOrigins),
+    authority: options.authority,
     proof: options.proof,
     proofs: options.proofs,
     resolve: options.resolve,

@@ -31,6 +31,15 @@ export function tlsMaterial(tls: WebSocketTls): TlsMaterial {
   return material;
 }
 
+/** @throws {FlotillaError} InvalidConfig; TLS itself would take an empty text for the system's authorities */
+export function checkAuthority(pem: string): X509Certificate {
+  try {
+    return new X509Certificate(pem);
+  } catch (error) {
+    throw invalidConfig('tls.ca', 'must be a certificate in PEM (-----BEGIN CERTIFICATE-----)', error);
+  }
+}
+
 /** The identity of the other side by its certificate; undefined if it presented none. */
 export function tlsIdentity(socket: TLSSocket): TlsIdentity | undefined {
   const certificate = socket.getPeerCertificate();

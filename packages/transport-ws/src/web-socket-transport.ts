@@ -3,7 +3,7 @@ import { ListeningTransport, type ListenOptions, requireTls } from '@flotilla/tr
 import type { DialOptions } from '@flotilla/transport/multiplex';
 import { invalidConfig } from '@flotilla/transport/internal/multiplex';
 import { certificateProof } from '@flotilla/transport/proof';
-import { type WebSocketAddress, webSocketAddress } from './address.js';
+import { dialledAddress, type WebSocketAddress, webSocketAddress } from './address.js';
 import { connect } from './dial.js';
 import { WebSocketListener } from './listener.js';
 import {
@@ -15,7 +15,7 @@ import {
 } from './options.js';
 import { PAGE_HTTP_HANDLERS } from './page-http.js';
 import { resolveHost } from './resolve.js';
-import { type CheckedTls, tlsMaterial } from './tls.js';
+import { checkAuthority, type CheckedTls, tlsMaterial } from './tls.js';
 
 /**
  * Creates a transport over WebSocket for Node and Deno: `ws:` on loopback, and `wss:` with certificates on both sides
@@ -37,9 +37,8 @@ class NodeTransport extends ListeningTransport<WebSocketListener> implements Web
     super(options);
     this.#options = options;
     this.#challenging = new Set(challenging.map((address) => webSocketAddress(address).url));
-    if (challenging.length > 0 && options.proofs === undefined) {
-      throw invalidConfig('challenging', 'needs the option proofs, which verifies the diallers');
-    }
+    if (tls !== undefined && options.authority !== undefined) throw invalidConfig('authority', 'contradicts tls');
+    if (options.authority !== undefined) checkAuthority(options.authority);
     if (tls !== undefined) this.#tls = { given: tls, material: tlsMaterial(tls) };
   }
 
@@ -62,7 +61,10 @@ class NodeTransport extends ListeningTransport<WebSocketListener> implements Web
   }
 
   async dial(text: string, options: DialOptions): Promise<Connection> {
-    const address = webSocketAddress(text);
+    const address = dialledAddress(text);
+    if (address.secure && this.#tls === undefined && options.handshake.anonymous !== true) {
+      throw invalidConfig('tls', `${address.url} needs ca, cert and key, or a token`);
+    }
     return this.endpoints.dialled.dial(address.url, { ...options, proof: this.#proofFor(address) }, (signal) =>
       connect(address, this.#options, this.#tls, signal),
     );

@@ -1,3 +1,5 @@
+import type { Runtime } from '@flotilla/runtime';
+import { systemRuntime } from '@flotilla/runtime/system';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import type { ProofVerifier } from '@flotilla/transport';
 import { certificateProof } from '@flotilla/transport/proof';
@@ -7,7 +9,7 @@ import { PAGE_HTTP_HANDLERS } from '@flotilla/transport-ws/internal';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { makeCertificate, type TestCertificate } from './certificates.js';
 import { rawPeer } from './raw-peers.js';
-import { codeOf, dial, listen, observed } from './sides.js';
+import { codeOf, dial, dialAnonymously, type Held, listen, observed } from './sides.js';
 
 let authority: TestCertificate;
 let node: TestCertificate;
@@ -100,8 +102,58 @@ describe('a listener that sends challenges', () => {
     },
   );
 
-  test('needs a proof verifier', () => {
-    expect(() => observed({ challenging: ['ws://127.0.0.1:0'] })).toThrow(/challenging/);
+  test('without a proof verifier refuses every proof', async () => {
+    await using server = observed({ challenging: ['ws://127.0.0.1:0'] });
+    await using somebody = observed({ proof: certificateProof({ certificate: node.cert, key: node.key }) });
+    const { address } = await listen(server.transport, 'ws://127.0.0.1:0');
+    await expect(dial(somebody.transport, address)).rejects.toThrow('cannot verify a proof');
     expect(() => observed({ challenging: ['nonsense'], proofs: believing })).toThrow('InvalidArgument');
   });
 });
+
+describe('an anonymous dialler', () => {
+  const pages = 'ws://127.0.0.1:0';
+  const ask = (held: Held, bytes = 1): Promise<string> => codeOf(held.connection.request(new Uint8Array(bytes)));
+
+  test('is not local, and trusts either the given authority or those of the system', async () => {
+    await using server = observed({ tls: tlsOf(node), challenging: ['wss://127.0.0.1:0'], proofs: believing });
+    const { address, accepted } = await listen(server.transport, 'wss://127.0.0.1:0');
+    await using trusting = observed({ authority: authority.cert });
+    await ask(await dialAnonymously(trusting.transport, `${address}/mounted`));
+    expect(accepted[0]?.remote).toMatchObject({ anonymous: true, tls: undefined, loopback: false });
+    await using stranger = observed();
+    expect(await codeOf(dialAnonymously(stranger.transport, address))).toBe('Unauthorized');
+    expect(() => observed({ authority: '' })).toThrow('PEM');
+  });
+
+  test('has little time and few bytes until it is admitted', async () => {
+    const world = new VirtualWorld();
+    await using server = observed({ challenging: [pages], runtime: { ...systemRuntime, setTimer: timersOf(world) } });
+    const { address, accepted } = await listen(server.transport, pages);
+    await using side = observed();
+    const admitted = await dialAnonymously(side.transport, address);
+    expect(await ask(admitted, 8_000)).toBe('none');
+    accepted[0]?.connection.admit?.();
+    expect(await ask(await dialAnonymously(side.transport, address), 17_000)).toBe('ConnectionClosed');
+    const silent = await dialAnonymously(side.transport, address);
+    await ask(silent);
+    await world.advance(5_000);
+    expect((await silent.ended).by).toBe('broken');
+    expect(await ask(admitted, 1_000_000)).toBe('none');
+  });
+
+  test('gives way to newer ones, so that a crowd of them cannot fill the listener', async () => {
+    const runtime = { ...systemRuntime, setTimer: timersOf(new VirtualWorld()) };
+    await using server = observed({ challenging: [pages], limits: { connectionsMax: 70 }, runtime });
+    const { address } = await listen(server.transport, pages);
+    await using side = observed();
+    const first = await dialAnonymously(side.transport, address);
+    for (let count = 0; count < 75; count++) await dialAnonymously(side.transport, address);
+    expect((await first.ended).by).toBe('broken');
+  });
+});
+
+function timersOf(world: VirtualWorld): Runtime['setTimer'] {
+  const runtime = world.createRuntime();
+  return (ms, callback) => runtime.setTimer(ms, callback);
+}

@@ -48,6 +48,12 @@ export async function dial(transport: Transport, address: string): Promise<Held>
   return held(await transport.dial(address, { handshake: new TestHandshake('dialler') }));
 }
 
+/** Dials as a client with a token does. */
+export async function dialAnonymously(transport: Transport, address: string): Promise<Held> {
+  const handshake = Object.assign(new TestHandshake('dialler'), { anonymous: true as const });
+  return held(await transport.dial(address, { handshake }));
+}
+
 function held(connection: Connection): Held {
   const ended = new Promise<CloseReason>((resolve) => {
     connection.attach({

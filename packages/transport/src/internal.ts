@@ -15,3 +15,4 @@ export { unauthorizedPeer } from './multiplex/errors.js';
 export { WAITED_FOR_BYTES } from './multiplex/message-socket.js';
 export { Queue } from './multiplex/queue.js';
 export { transportMetrics } from './observe.js';
+export { ANONYMOUS_BYTES_MAX } from './multiplex/probation.js';

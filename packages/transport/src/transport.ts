@@ -27,8 +27,14 @@ export interface RemoteIdentity {
  * then receives `refusal(error)`.
  */
 export interface Handshake {
-  /** This side's hello, at most 4 KiB. Called once per connection, so that it can contain current data. */
-  hello(): Uint8Array;
+  /** For a dialler that will present a token. It needs no certificate, and answers a challenge without a proof. */
+  readonly anonymous?: true;
+  /**
+   * This side's hello, at most 4 KiB. Called once per connection, so that it can contain current data.
+   *
+   * @param remote The other side, as far as it is known
+   */
+  hello(remote?: RemoteIdentity): Uint8Array;
   /** Throws to refuse the other side. Must not block. */
   verify(hello: Uint8Array, remote: RemoteIdentity): void;
   /** Encodes the reason for a refusal for the other side, at most 4 KiB. */
@@ -131,6 +137,11 @@ export interface Connection {
    * The signal aborts only the wait. Rejects with ConnectionClosed, Aborted or LimitExceeded.
    */
   openStream(header: Uint8Array, options?: { readonly signal?: AbortSignal }): Promise<OutgoingStream>;
+  /**
+   * Tells the transport that an anonymous dialler has shown who it is. Until then it may send 16 KiB, and its connection
+   * is broken after `handshakeTimeoutMs`, or sooner if the listener needs the room.
+   */
+  admit?(): void;
   /** Closes gracefully: queued data is still sent, for up to a second. */
   close(): Promise<void>;
   /** Breaks the connection immediately: queued data is dropped, and the other side sees a broken connection. */
@@ -157,6 +168,8 @@ export interface TransportLimits {
 export interface Listener extends AsyncDisposable {
   /** The canonical URL, with port 0 resolved. */
   readonly address: string;
+  /** Only a proxy can use the address, so it is not advertised. */
+  readonly isBehindProxy?: boolean;
   /** Stops accepting and closes all accepted connections. */
   close(): Promise<void>;
 }

@@ -7,6 +7,7 @@ export interface ConnectionOptions {
   readonly endpoints?: string;
   readonly json?: boolean;
   readonly timeoutMs: number;
+  readonly tokenFile?: string;
   readonly tlsCa?: string;
   readonly tlsCert?: string;
   readonly tlsKey?: string;
@@ -25,6 +26,7 @@ export function clusterCommand(name: string, description: string): Command {
     .option('--endpoints <a,b,…>', 'addresses of some servers (or FLOTILLA_ENDPOINTS; default: the local cluster)')
     .option('--json', 'print JSON')
     .option('--timeout-ms <ms>', 'how long a request may take', wholeNumber(1, 3_600_000), 10_000)
+    .option('--token-file <file>', 'file with a token, whose rights the command then has (or FLOTILLA_TOKEN)')
     .option('--tls-ca <file>', 'CA that signs the servers (PEM), for wss: and quic: addresses')
     .option('--tls-cert <file>', 'certificate to show to servers (PEM)')
     .option('--tls-key <file>', 'its private key (PEM)')

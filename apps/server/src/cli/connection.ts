@@ -1,18 +1,17 @@
 import { type AdminOptions, FlotillaAdmin, FlotillaClient, type Keyspace, type NodeAnswer } from '@flotilla/client';
 import { keyspaceOf } from '@flotilla/client/internal';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
 import {
   CleanupStack,
+  isQuicAddress,
   printable,
-  readPemFile,
   requireCertificates,
-  type TlsFiles,
   webSocketTransportOf,
 } from '@flotilla/node/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { nothingApplied } from '../errors/report-error.js';
 import type { ConnectionOptions, KeyspaceOptions } from './command-options.js';
+import { readCredentials } from './credentials.js';
 import { endpointsOf } from './endpoints.js';
 
 /** Runs `work` with a connected client, and always closes it. A slow request prints why it waits. */
@@ -82,17 +81,23 @@ export async function withAdmin<T>(
 
 async function withTransports<T>(options: ConnectionOptions, work: (how: AdminOptions) => Promise<T>): Promise<T> {
   const endpoints = await endpointsOf(options.endpoints, process.env, process.cwd());
-  const tls = await readTls(options);
-  requireCertificates('endpoints', endpoints, tls);
+  const { token, tls, authority } = await readCredentials(options, process.env);
+  requireCertificates('endpoints', token === undefined ? endpoints : endpoints.filter(isQuicAddress), tls);
   await using stack = new CleanupStack();
-  const settings = { tls, allowPlain: options.allowPlain === true };
+  const settings = { tls, authority, allowPlain: options.allowPlain === true };
   // QUIC needs certificates, so it is not even loaded without them.
   const transports =
     tls === undefined
       ? [webSocketTransportOf(settings)]
       : (await import('@flotilla/node/internal/transports')).transportsOf(settings);
   for (const transport of transports) stack.use(transport);
-  return await work({ endpoints, transports, runtime: systemRuntime, requestTimeoutMs: options.timeoutMs });
+  return await work({
+    endpoints,
+    transports,
+    runtime: systemRuntime,
+    requestTimeoutMs: options.timeoutMs,
+    ...(token === undefined ? {} : { token }),
+  });
 }
 
 /** A signal that Ctrl-C and SIGTERM abort, so that waiting commands end cleanly. */
@@ -100,18 +105,6 @@ export function interruption(): AbortSignal {
   const controller = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => controller.abort());
   return controller.signal;
-}
-
-async function readTls({ tlsCa, tlsCert, tlsKey }: ConnectionOptions): Promise<TlsFiles | undefined> {
-  if (tlsCa === undefined && tlsCert === undefined && tlsKey === undefined) return undefined;
-  if (tlsCa === undefined || tlsCert === undefined || tlsKey === undefined) {
-    throw invalidArgument('tls', '--tls-ca, --tls-cert and --tls-key must be given together');
-  }
-  const read = async (path: string): Promise<string> =>
-    await readPemFile(path).catch((cause: unknown) => {
-      throw invalidArgument('tls', `${path} cannot be read: ${(cause as Error).message}`);
-    });
-  return { ca: await read(tlsCa), cert: await read(tlsCert), key: await read(tlsKey) };
 }
 
 /** A command that waits longer than this prints the reason (ms). */

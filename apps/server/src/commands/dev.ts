@@ -4,12 +4,13 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { NodeAnswer } from '@flotilla/client';
 import { groupsOf } from '@flotilla/client/internal';
-import { denoHere } from '@flotilla/node/internal';
+import { canonicalOrigin, denoHere, LOCAL_ORIGINS } from '@flotilla/node/internal';
 import { clusterHealth, failures, groupList } from '@flotilla/node/internal/health';
 import type { ServerStatus } from '@flotilla/node/internal/server';
 import { Command } from 'commander';
 import { endpointsOf } from '../cli/endpoints.js';
 import { wholeNumber } from '../cli/flag-values.js';
+import { splitList } from '../config/setting.js';
 import { defaultFolder } from '../dev/cluster-file.js';
 import { firstSteps, quoted, typedCommand } from '../dev/first-steps.js';
 import { fetchStatus, LocalServers } from '../dev/local-cluster.js';
@@ -32,6 +33,7 @@ interface DevOptions {
   readonly basePort: number;
   readonly httpBasePort: number;
   readonly timeoutS: number;
+  readonly allowedOrigins?: string;
 }
 
 /** `flotilla dev`: a local cluster of three server processes that stays up until it is interrupted. */
@@ -44,6 +46,10 @@ export function devCommand(): Command {
     .option('--replication-factor <count>', 'voters of each data group', wholeNumber(1, 9), 3)
     .option('--base-port <port>', 'first port for peers and clients', wholeNumber(1, 65_535), 7101)
     .option('--http-base-port <port>', 'first port for HTTP', wholeNumber(1, 65_535), 7201)
+    .option(
+      '--allowed-origins <a,b,…>',
+      'origins of pages that may connect besides those of this machine, with all rights (or FLOTILLA_ALLOWED_ORIGINS)',
+    )
     .option('--timeout-s <seconds>', 'how long to wait until the cluster is ready', wholeNumber(1, 3_600), 60)
     .action(async (options: DevOptions) => {
       process.exitCode = await dev(options);
@@ -52,6 +58,11 @@ export function devCommand(): Command {
 
 async function dev(options: DevOptions): Promise<ExitCode> {
   const folder = resolve(options.folder ?? defaultFolder(process.cwd()));
+  const otherOrigins = splitList(options.allowedOrigins ?? process.env['FLOTILLA_ALLOWED_ORIGINS'] ?? '').map(
+    canonicalOrigin,
+  );
+  // The servers would prefer the variable to their files.
+  delete process.env['FLOTILLA_ALLOWED_ORIGINS'];
   const interrupted = new AbortController();
   const stopped = once(interrupted.signal, 'abort');
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
@@ -61,6 +72,7 @@ async function dev(options: DevOptions): Promise<ExitCode> {
   const servers = await LocalServers.start({
     ...options,
     folder,
+    allowedOrigins: [...LOCAL_ORIGINS, ...otherOrigins],
     // In both packages, the built form of this module lies in a folder beside `bin`.
     program: PROGRAM,
     say: line,
@@ -80,6 +92,9 @@ async function dev(options: DevOptions): Promise<ExitCode> {
     if (await replaceLost(endpoints, line)) states = await ready();
     printReady(states, servers);
     for (const text of failures(clusterHealth(states.map(answerOf)))) line(text);
+    line(
+      `Pages may connect from these origins: ${['localhost, 127.0.0.1 and [::1] on any port', ...otherOrigins].join('; ')}`,
+    );
     // A command that cannot tell which cluster it would find is given the address.
     const found = await endpointsOf(undefined, process.env, process.cwd()).catch(() => []);
     for (const step of firstSteps(typed(), nodes, found).split('\n')) line(step);

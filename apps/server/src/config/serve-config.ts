@@ -24,14 +24,6 @@ export function serveConfig(
   const flag = (name: string): boolean | undefined => values.get(name) as boolean | undefined;
   const listenPages = list('listenPages') ?? [];
   const tls = tlsFiles(text('tlsCa'), text('tlsCert'), text('tlsKey'));
-  if (listenPages.length > 0 && tls === undefined) {
-    throw invalidConfig(
-      'listenPages',
-      'needs tlsCa, tlsCert and tlsKey, because pages must prove that they have a certificate',
-    );
-  }
-  const raw = listenPages.find((address) => /^quic:/i.test(address));
-  if (raw !== undefined) throw invalidConfig('listenPages', `${raw}: pages speak ws:, wss: and wt:, and no raw QUIC`);
   const dataFolder = resolve(text('dataFolder') ?? '');
   const node = nodeConfig(values);
   const rejoinAfterRemoval = flag('rejoinAfterRemoval') ?? false;

@@ -72,15 +72,14 @@ export const SERVE_SETTINGS: readonly Setting[] = [
     name: 'listenPages',
     kind: 'list',
     default: [],
-    description:
-      'extra addresses for web pages on other machines, which authenticate with a signature instead of mutual TLS',
+    description: 'extra addresses for web pages and other clients with a token; a proxy may forward to ws: on loopback',
   },
   {
     name: 'allowedOrigins',
     kind: 'list',
     default: [],
     description:
-      'origins of the pages that may connect, such as https://app.example or capacitor://localhost; none: no page at all',
+      'origins of the pages that may connect, such as https://app.example, or http://localhost:* for any port; none: no page at all',
   },
   { name: 'logLevel', kind: 'string', default: 'info', description: 'debug, info, warn or error' },
   { name: 'logFormat', kind: 'string', default: 'text', description: 'text or json' },
@@ -89,6 +88,7 @@ export const SERVE_SETTINGS: readonly Setting[] = [
 /** FLOTILLA_* variables that other parts of the program read. */
 export const OTHER_VARIABLES: readonly string[] = [
   'FLOTILLA_ENDPOINTS',
+  'FLOTILLA_TOKEN',
   'FLOTILLA_CONFIG',
   'FLOTILLA_LOCK',
   'FLOTILLA_LOCK_TOKEN',

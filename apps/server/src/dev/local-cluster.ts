@@ -19,6 +19,7 @@ export interface LocalClusterOptions {
   readonly basePort: number;
   /** First port for HTTP. */
   readonly httpBasePort: number;
+  readonly allowedOrigins: readonly string[];
   /** Path of the flotilla program. */
   readonly program: string;
   /** Prints a notice for the user. */
@@ -51,7 +52,7 @@ export class LocalServers {
     for (const node of file.nodes) {
       const pid = running.get(node.name);
       if (pid === undefined) {
-        await writeConfiguration(node, seeds, file);
+        await writeConfiguration(node, seeds, file, options.allowedOrigins);
         processes.push(startServer(node, options.program));
       } else {
         options.say(`${node.name} is already running (pid ${pid}); taking it over`);
@@ -231,7 +232,12 @@ function portOf(url: string): number {
   return Number(new URL(url).port);
 }
 
-async function writeConfiguration(node: LocalNode, seeds: readonly string[], file: ClusterFile): Promise<void> {
+async function writeConfiguration(
+  node: LocalNode,
+  seeds: readonly string[],
+  file: ClusterFile,
+  allowedOrigins: readonly string[],
+): Promise<void> {
   const configuration = {
     nodeName: node.name,
     listen: [node.listen],
@@ -241,6 +247,7 @@ async function writeConfiguration(node: LocalNode, seeds: readonly string[], fil
     replicationFactor: file.replicationFactor,
     existingCluster: file.founded ?? false,
     dataFolder: join(node.folder, 'data'),
+    allowedOrigins,
     logFormat: 'json',
   };
   await writeFile(node.config, `${JSON.stringify(configuration, null, 2)}\n`);

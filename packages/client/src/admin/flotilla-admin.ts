@@ -9,11 +9,12 @@ import type {
   StoreReport,
   VshardReport,
 } from '@flotilla/kv/protocol';
-import { canonicalAddress } from '@flotilla/routing/internal';
 import { basicRuntime } from '@flotilla/runtime/system';
 import type { PeerReport } from '@flotilla/wire';
 import { clientClosed } from '../client-errors.js';
 import { type ClientOptions, clientSettings } from '../client-options.js';
+import { ClientToken } from '../connection/client-token.js';
+import { endpointAddress } from '../connection/endpoint-address.js';
 import { NodeLinks } from '../connection/node-links.js';
 import { callRules, checkCall, DRY_RUN } from '../data/option-rules.js';
 import type { CallOptions } from '../data/requests.js';
@@ -36,7 +37,7 @@ const STATUS_MS = 1_500;
 /** Options for `FlotillaAdmin.open`. */
 export type AdminOptions = Pick<
   ClientOptions,
-  'endpoints' | 'transports' | 'closeTransports' | 'runtime' | 'requestTimeoutMs' | 'attemptTimeoutMs'
+  'endpoints' | 'transports' | 'closeTransports' | 'token' | 'runtime' | 'requestTimeoutMs' | 'attemptTimeoutMs'
 >;
 
 const callers = new WeakMap<AdminClient, AdminCaller>();
@@ -63,8 +64,10 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
   /** Creates an admin client, which connects on first use. @throws {FlotillaError} InvalidConfig or InvalidArgument */
   static open(options: AdminOptions): FlotillaAdmin {
     const { limits, requestTimeoutMs, attemptTimeoutMs } = clientSettings(options);
-    const { transports, closeTransports, runtime = basicRuntime } = options;
-    const endpoints = [...new Set(options.endpoints.map(canonicalAddress))];
+    const { closeTransports, runtime = basicRuntime } = options;
+    const token = options.token === undefined ? undefined : new ClientToken(options.token, runtime, requestTimeoutMs);
+    const transports = options.transports.map((transport) => token?.presentedBy(transport) ?? transport);
+    const endpoints = [...new Set(options.endpoints.map(endpointAddress))];
     const { inFlightPerNodeMax } = limits;
     const links = new NodeLinks({ transports, closeTransports, runtime, inFlightPerNodeMax, endpoints });
     return new FlotillaAdmin({ links, runtime, endpoints, addresses: () => [], requestTimeoutMs, attemptTimeoutMs });

@@ -2,7 +2,7 @@ import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { invalidConfig, toFlotillaError, unauthorized, unreachable } from '@flotilla/errors/internal';
 import { decodeJsonReply, encodeTokenRequest, TOKEN_BYTES_MAX } from '@flotilla/kv/internal/protocol';
 import { type Runtime, type Timer, withDeadline } from '@flotilla/runtime';
-import type { CloseReason, Connection, ConnectionEvents, Transport } from '@flotilla/transport';
+import type { CloseReason, Connection, ConnectionEvents, Handshake, Transport } from '@flotilla/transport';
 import { noAnswer } from '../client-errors.js';
 import { untilAborted } from '../request/long-calls.js';
 
@@ -51,7 +51,7 @@ export class ClientToken {
     // Without connections, nothing has renewed it.
     if (this.#connections.size === 0 && this.#expiresAt !== Infinity) this.#forget();
     const token = await this.#get();
-    const connection = await transport.dial(address, options);
+    const connection = await transport.dial(address, { ...options, handshake: anonymous(options.handshake) });
     const later = attachLater(connection, () => this.#closed(connection));
     try {
       await this.#present(connection, token, options.signal);
@@ -124,6 +124,20 @@ export class ClientToken {
   }
 }
 
+/** The token replaces a certificate. */
+function anonymous(handshake: Handshake): Handshake {
+  return {
+    ...handshake,
+    anonymous: true,
+    refused: (bytes, remote) => withoutTokens(handshake.refused(bytes, remote), remote.address),
+  };
+}
+
+/** Releases without tokens understand neither an empty proof nor a token. */
+function withoutTokens<E>(error: E, address: string): E | FlotillaError {
+  return isFlotillaError(error, 'MalformedFrame') ? unauthorized(`${address} runs a release without tokens`) : error;
+}
+
 /** The error never shows the value: it may be another secret. */
 function checkedToken(value: unknown): string {
   const token = typeof value === 'string' ? value.trim() : '';
@@ -138,7 +152,7 @@ function leftMsIn(reply: Uint8Array, address: string): number {
   try {
     return Number(decodeJsonReply(reply));
   } catch (error) {
-    throw isFlotillaError(error, 'MalformedFrame') ? unauthorized(`${address} runs a release without tokens`) : error;
+    throw withoutTokens(error, address);
   }
 }
 

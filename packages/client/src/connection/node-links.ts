@@ -2,8 +2,8 @@ import type { ErrorCode, FlotillaError } from '@flotilla/errors';
 import { connectionClosed, invalidConfig } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { NodeInfo } from '@flotilla/routing';
-import { canonicalAddress } from '@flotilla/routing/internal';
 import type { Handshake, Transport } from '@flotilla/transport';
+import { endpointAddress } from './endpoint-address.js';
 import { clientHandshake } from './client-handshake.js';
 import { NodeLink } from './node-link.js';
 import { SharedEndpoints } from './shared-endpoints.js';
@@ -98,7 +98,7 @@ export class NodeLinks {
    */
   at(address: string): NodeLink {
     if (this.#closedWith !== undefined) throw this.#closedWith;
-    const canonical = canonicalAddress(address);
+    const canonical = endpointAddress(address);
     let link = this.#links.get(canonical);
     if (link === undefined) this.#links.set(canonical, (link = this.#newLink(canonical)));
     return link;

@@ -50,7 +50,10 @@ export class ClientConnection implements Requester {
     this.#services = services;
     this.#buffer = new SendBuffer(connection, services.limits.unsentBytesMax);
     this.#gate = new ConnectionGate(services.access, services.runtime, connection.remote, {
-      rightsChanged: () => this.#endRefusedWatches(),
+      rightsChanged: () => {
+        connection.admit?.();
+        this.#endRefusedWatches();
+      },
       shutOut: () => this.#shutOut(),
     });
     connection.attach({

@@ -3,7 +3,7 @@ import { checkClusterConfig } from '@flotilla/cluster/internal';
 import { invalidConfig } from '@flotilla/errors/internal';
 import { canonicalAddress } from '@flotilla/routing/internal';
 import { isLoopbackAddress } from '@flotilla/transport';
-import { parseAddress } from '@flotilla/transport/internal/multiplex';
+import { originMatcher, parseAddress } from '@flotilla/transport/internal/multiplex';
 import { denoHere } from '../deno/deno.js';
 import { requireServePermissions } from '../deno/serve-permissions.js';
 import type { LogLevel } from '../log/logger.js';
@@ -37,7 +37,7 @@ export interface ServerConfig {
   readonly allowPlain: boolean;
   /** Origins of the pages that may connect. */
   readonly allowedOrigins: readonly string[];
-  /** The addresses of `node.listen` for pages, which authenticate with a signature instead of mutual TLS. */
+  /** The addresses of `node.listen` for pages, which show a token or a signature instead of mutual TLS. */
   readonly listenPages: readonly string[];
   readonly logLevel: LogLevel;
   readonly logFormat: 'text' | 'json';
@@ -48,6 +48,7 @@ export interface ServerConfig {
  */
 export function validateConfig(config: ServerConfig): void {
   checkClusterConfig(config.node, canonicalAddress);
+  originMatcher(config.allowedOrigins);
   checkListenAddresses(config);
   requireCertificates('seeds', config.node.seeds ?? [], config.tls);
   const deno = denoHere();
@@ -68,6 +69,9 @@ export function checkListenAddresses({ node, listenPages, tls, allowPlain }: Ser
     const key = listenPages.includes(address) ? 'listenPages' : 'listen';
     const { scheme, host, kind, port = 0 } = parseAddress(address);
     if (!SCHEMES.has(scheme)) throw invalidConfig(key, `must begin with ws:, wss:, quic: or wt:, got ${address}`);
+    if (key === 'listenPages' && scheme === 'quic:') {
+      throw invalidConfig(key, `${address}: pages speak ws:, wss: and wt:, and no raw QUIC`);
+    }
     requireCertificates(key, [address], tls);
     if (scheme === 'ws:' && kind !== 'name' && !isLoopbackAddress(host) && !allowPlain) {
       throw invalidConfig(
@@ -79,9 +83,12 @@ export function checkListenAddresses({ node, listenPages, tls, allowPlain }: Ser
       throw invalidConfig(key, `${address} cannot be listened on: it is a multicast or reserved address`);
     // QUIC uses UDP, so its ports do not collide with WebSocket's.
     const place = `${scheme.startsWith('ws') ? 'TCP' : 'UDP'} ${host} ${port}`;
-    if (port !== 0 && seen.has(place)) throw invalidConfig(key, `${address} is listened on twice`);
+    // Listeners for pages are told from the others by their address, even with port 0.
+    if ((port !== 0 || key === 'listenPages') && seen.has(place))
+      throw invalidConfig(key, `${address} is listened on twice`);
     seen.add(place);
-    if (isWildcard(host) && node.advertise === undefined) {
+    const isAdvertised = key === 'listen' || scheme !== 'ws:';
+    if (isWildcard(host) && isAdvertised && node.advertise === undefined) {
       throw invalidConfig(
         'advertise',
         `${address} is every address of this machine: advertise the one that other nodes can reach`,

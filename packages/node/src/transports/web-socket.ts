@@ -22,8 +22,10 @@ export function requireCertificates(key: string, addresses: readonly string[], t
 export type TlsFiles = NonNullable<TransportSettings['tls']>;
 
 export interface TransportSettings {
-  /** PEM contents. Without them, only plain connections on loopback are possible. */
+  /** PEM contents. Without them, only plain connections on loopback are possible, and `wss:` with a token. */
   readonly tls: { readonly ca: string; readonly cert: string; readonly key: string } | undefined;
+  /** For a client with a token and without `tls`: the only authority that it trusts (default: those of the system). */
+  readonly authority?: string | undefined;
   readonly allowPlain: boolean;
   readonly allowedOrigins?: readonly string[];
   /** Verifies peers that do not use mutual TLS: on `wt:`, and on the listeners for pages. */
@@ -42,7 +44,7 @@ export interface CertifiedTransport extends Transport {
 
 /** Creates the WebSocket transport. */
 export function webSocketTransportOf(settings: TransportSettings): CertifiedTransport {
-  const { tls, allowPlain, allowedOrigins = [], proofs, listenPages = [], observe, warn } = settings;
+  const { tls, authority, allowPlain, allowedOrigins = [], proofs, listenPages = [], observe, warn } = settings;
   return webSocketTransport({
     runtime: systemRuntime,
     allowedOrigins,
@@ -50,6 +52,8 @@ export function webSocketTransportOf(settings: TransportSettings): CertifiedTran
     ...(observe === undefined ? {} : { observe }),
     ...(allowPlain ? { plainOffLoopback: 'i-know-this-is-insecure' as const } : {}),
     ...(warn === undefined ? {} : { warn }),
-    ...(proofs === undefined ? {} : { proofs, challenging: listenPages.filter((address) => !isQuicAddress(address)) }),
+    ...(proofs === undefined ? {} : { proofs }),
+    ...(authority === undefined ? {} : { authority }),
+    challenging: listenPages.filter((address) => !isQuicAddress(address)),
   });
 }

@@ -8,6 +8,7 @@ import { handshakeTimeout, HelloExchange, type RemoteHello } from './hello-excha
 import type { MessageSocket } from './message-socket.js';
 import type { ConnectionOptions } from './options.js';
 import { Piece, PROOF_BYTES_MAX } from './pieces.js';
+import { Probation } from './probation.js';
 
 /** Options for `AcceptedHello`. */
 export interface Accepting {
@@ -15,6 +16,8 @@ export interface Accepting {
   /** Challenges the dialler, whose identity is otherwise unknown. Undefined: no challenge. */
   readonly proofs?: ProofVerifier | undefined;
   accept(connection: MultiplexedConnection): void;
+  /** Called when the dialler is known: just before `accept`, or for an anonymous one when it is admitted. */
+  readonly verified?: (() => void) | undefined;
   /** Called once, when the handshake has failed or the connection has ended. */
   ended(): void;
 }
@@ -29,19 +32,17 @@ export class AcceptedHello extends HelloExchange {
   /** The nonce sent to the dialler, and its hello, which is verified after the proof. */
   #challenge: { readonly nonce: Uint8Array; readonly hello: Uint8Array } | undefined;
   #remoteHello: RemoteHello | undefined;
+  #connection: MultiplexedConnection | undefined;
 
   constructor(socket: MessageSocket, handshake: Handshake, options: ConnectionOptions, accepting: Accepting) {
     super('accepted', socket, handshake, options);
     this.#accepting = accepting;
     this.#timer = options.runtime.setTimer(accepting.timeoutMs, () => {
-      this.abandon(handshakeTimeout(this.remote.address, options.limits.handshakeTimeoutMs));
+      const error = handshakeTimeout(this.remote.address, options.limits.handshakeTimeoutMs);
+      if (this.#connection === undefined) this.abandon(error);
+      else this.#connection.destroy(error);
     });
     this.start();
-  }
-
-  protected override end(): void {
-    super.end();
-    this.#timer.cancel();
   }
 
   protected override read(kind: number, reader: ByteReader): void {
@@ -70,7 +71,7 @@ export class AcceptedHello extends HelloExchange {
     this.sendPiece(Piece.CHALLENGE, nonce);
   }
 
-  /** Verifies a proof. The identity in it counts like that of a TLS certificate. */
+  /** Verifies a proof. The identity in it counts like that of a TLS certificate. An empty one is that of nobody. */
   #prove(
     proofs: ProofVerifier,
     { nonce, hello }: { readonly nonce: Uint8Array; readonly hello: Uint8Array },
@@ -78,7 +79,10 @@ export class AcceptedHello extends HelloExchange {
   ): void {
     if (proof.length > PROOF_BYTES_MAX) throw limitExceeded('a proof', PROOF_BYTES_MAX, proof.length);
     try {
-      this.remote = { ...this.remote, tls: proofs.verify(proof, nonce) };
+      this.remote =
+        proof.length === 0
+          ? { address: this.remote.address, tls: undefined, anonymous: true, loopback: false }
+          : { ...this.remote, tls: proofs.verify(proof, nonce) };
     } catch (error) {
       return this.refuse(asError(error));
     }
@@ -91,8 +95,14 @@ export class AcceptedHello extends HelloExchange {
   }
 
   #accept(remote: RemoteHello): void {
-    const connection = this.open(remote, () => this.#accepting.ended());
+    const verified = (): void => {
+      this.#timer.cancel();
+      this.#accepting.verified?.();
+    };
+    const probation = this.remote.anonymous === true ? new Probation(verified) : undefined;
+    const connection = (this.#connection = this.open(remote, () => this.#ended(), probation));
     try {
+      if (probation === undefined) verified();
       this.#accepting.accept(connection);
     } catch (error) {
       connection.report(asError(error));
@@ -101,6 +111,11 @@ export class AcceptedHello extends HelloExchange {
   }
 
   protected override failed(): void {
+    this.#ended();
+  }
+
+  #ended(): void {
+    this.#timer.cancel();
     this.#accepting.ended();
   }
 }

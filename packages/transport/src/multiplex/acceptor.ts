@@ -26,21 +26,19 @@ export class Acceptor extends ConnectionSet {
     return false;
   }
 
-  /** Runs the handshake and delivers the connection. `verified` is called just before the delivery. */
+  /** Runs the handshake and delivers the connection. `verified` is called once the dialler is known. */
   add(socket: MessageSocket, proofs?: ProofVerifier, verified?: () => void): void {
     this.accept(socket, {
       handshake: this.#listening.handshake,
       timeoutMs: this.options.limits.handshakeTimeoutMs,
       proofs,
-      accept: (connection) => {
-        verified?.();
-        this.#listening.accept(connection);
-      },
+      verified,
+      accept: (connection) => this.#listening.accept(connection),
     });
   }
 }
 
-/** Maximum number of peers of one listener whose handshake is not finished. */
+/** Maximum number of peers of one listener whose handshake is not finished, or that are not admitted yet. */
 export function unprovenMax({ connectionsMax }: TransportLimits): number {
   return Math.max(64, Math.ceil(connectionsMax / 4));
 }

@@ -17,6 +17,8 @@ export interface AcceptOptions {
   /** Challenges the dialler, whose identity is otherwise unknown. Undefined: no challenge. */
   readonly proofs?: ProofVerifier | undefined;
   accept(connection: Connection): void;
+  /** Called when the dialler is known: just before `accept`, or for an anonymous one when it is admitted. */
+  readonly verified?: (() => void) | undefined;
 }
 
 /** The connections of a listener or a transport, with all lanes, including handshakes in progress. */
@@ -38,6 +40,7 @@ export class ConnectionSet extends DialledConnections {
     const pending = new AcceptedHello(socket, accepting.handshake, this.options, {
       timeoutMs: accepting.timeoutMs,
       proofs: accepting.proofs,
+      verified: accepting.verified,
       accept: (accepted) => {
         connection = accepted;
         this.#pending.delete(pending);

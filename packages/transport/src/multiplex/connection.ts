@@ -22,6 +22,7 @@ import type { ConnectionOptions } from './options.js';
 import type { Inlet, Outlet } from './outlet.js';
 import { Outlets } from './outlets.js';
 import { Piece } from './pieces.js';
+import type { Probation } from './probation.js';
 import { RequestLane } from './request-lane.js';
 import type { StreamChannels, StreamLane } from './stream-lane.js';
 
@@ -37,6 +38,7 @@ export interface Opening {
   readonly remoteLimits: Pick<TransportLimits, 'frameBytesMax' | 'requestsInFlightMax'>;
   /** Called once, when the connection has ended. */
   ended(): void;
+  readonly probation?: Probation | undefined;
 }
 
 /** A missed probe may have been lost; the next one is retransmitted until it arrives. */
@@ -71,6 +73,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
 
   #state: 'open' | 'closing' | 'closed' = 'open';
   #events: ConnectionEvents | undefined;
+  #probation: Probation | undefined;
   /** Starts reading the channels, if there are any. */
   #listen: (() => void) | undefined;
   /** Messages that arrived before `attach`, and the end if it arrived too. */
@@ -87,6 +90,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
     this.#socket = socket;
     this.#options = options;
     this.#opening = opening;
+    this.#probation = opening.probation;
     this.remote = opening.remote;
     this.address = opening.remote.address;
     this.remoteHello = opening.remoteHello;
@@ -115,7 +119,8 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
       this.#listen = () => {
         this.#read(channels.frames, { outlet: frames, lane: PieceLane.FRAMES, stream: undefined });
         this.#read(channels.requests, { outlet: requests, lane: PieceLane.REQUESTS, stream: undefined });
-        channels.accept((channel) => this.#incomingChannels.add(channel));
+        // Anonymous diallers are clients, which open no streams. Each channel could hold a large message.
+        if (opening.probation === undefined) channels.accept((channel) => this.#incomingChannels.add(channel));
       };
     }
     this.#frames = new FrameLane(this);
@@ -180,6 +185,11 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
     if (this.#state === 'open') this.#listen?.();
     if (this.#early.length > 0 || this.#earlyEnd !== undefined) queueMicrotask(() => this.#deliverEarly());
     else if (this.#closeReason !== undefined) this.#reportClosedSoon(this.#closeReason);
+  }
+
+  admit(): void {
+    this.#probation?.passed();
+    this.#probation = undefined;
   }
 
   #requireAttached(): void {
@@ -252,6 +262,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
     this.metrics.messagesReceived++;
     this.metrics.bytesReceived += bytes.length;
     try {
+      this.#probation?.received(bytes.length);
       this.#reader.read(bytes, this.#events, inlet);
     } catch (error) {
       this.#abort(malformedBy(this.address, error));

@@ -8,6 +8,8 @@ import type { MessageSocket } from './message-socket.js';
 import type { ConnectionOptions } from './options.js';
 import { Piece, PROOF_BYTES_MAX } from './pieces.js';
 
+const NO_PROOF: PeerProof = { prove: () => Promise.resolve(new Uint8Array(0)) };
+
 interface Dialling {
   readonly signal: AbortSignal;
   /** Answers a challenge. */
@@ -53,8 +55,8 @@ export class DialledHello extends HelloExchange {
     this.#stage = 'proving';
     const nonce = reader.raw(NONCE_BYTES);
     reader.end();
-    const { proof } = this.#dialling;
-    const reason = 'it asks for a proof of identity, but no certificate is configured';
+    const proof = this.handshake.anonymous === true ? NO_PROOF : this.#dialling.proof;
+    const reason = 'it needs a token, or the proof of a certificate, which is never sent over ws: (use wss:)';
     if (proof === undefined) this.abandon(unauthorizedPeer(this.remote.address, reason));
     else void this.#prove(proof, nonce);
   }

@@ -6,6 +6,7 @@ import { MultiplexedConnection } from './connection.js';
 import { asError, limitExceeded, malformedBy, malformedFrame } from './errors.js';
 import type { MessageSocket } from './message-socket.js';
 import type { ConnectionOptions } from './options.js';
+import type { Probation } from './probation.js';
 import { FORMAT_VERSION_MAX, FORMAT_VERSION_MIN, HELLO_BYTES_MAX, MAGIC, Piece } from './pieces.js';
 
 /** A kind, the magic number, two versions, two limits. */
@@ -100,7 +101,7 @@ export abstract class HelloExchange {
   }
 
   #encodeHello(): Uint8Array {
-    const hello = this.handshake.hello();
+    const hello = this.handshake.hello(this.remote);
     if (hello.length > HELLO_BYTES_MAX) throw limitExceeded('a hello', HELLO_BYTES_MAX, hello.length);
     const writer = new ByteWriter(HELLO_HEADER_BYTES + hello.length);
     writer.u8(Piece.HELLO);
@@ -165,7 +166,7 @@ export abstract class HelloExchange {
   protected abstract failed(error: Error): void;
 
   /** Both hellos are verified: turns the socket into a connection. */
-  protected open(remote: RemoteHello, ended: () => void): MultiplexedConnection {
+  protected open(remote: RemoteHello, ended: () => void, probation?: Probation): MultiplexedConnection {
     this.end();
     return new MultiplexedConnection(this.socket, this.options, {
       dialled: this.#side === 'dialled',
@@ -173,6 +174,7 @@ export abstract class HelloExchange {
       remoteHello: remote.hello,
       remoteLimits: remote.limits,
       ended,
+      probation,
     });
   }
 

@@ -6,7 +6,7 @@
  * |---|---|---|
  * | HELLO | "FLOT", u8 lowest version, u8 highest version, u32 frameBytesMax, u32 requestsInFlightMax, the rest of the message is the hello | both, first |
  * | CHALLENGE | 32 bytes nonce | acceptor, instead of its hello, if the dialler's identity is unknown |
- * | PROOF | the rest of the message is the proof | dialler, after a CHALLENGE; the acceptor's hello or a refusal follows |
+ * | PROOF | the rest of the message is the proof; empty if the dialler is anonymous | dialler, after a CHALLENGE; the acceptor's hello or a refusal follows |
  * | REFUSED | the rest of the message is the refusal | either, last |
  * | READY | none | dialler, after verifying the hello |
  * | FRAME_PART, FRAME | bytes | both: a frame is any number of parts followed by a FRAME with its end |

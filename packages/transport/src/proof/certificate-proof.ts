@@ -46,7 +46,7 @@ export function certificateProof({ certificate, key }: CertificateProofOptions):
   };
   return {
     prove: async (nonce, address) => {
-      const { host } = parseAddress(address);
+      const { host } = parseAddress(address.split('/', 3).join('/'));
       try {
         const signature = await crypto.subtle.sign(SIGNATURE, await signingKey(), provenBytes(nonce, host));
         return encodeProof({ certificate: der, host, signature: new Uint8Array(signature) });

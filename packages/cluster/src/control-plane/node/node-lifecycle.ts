@@ -110,7 +110,7 @@ export class NodeLifecycle extends Lifecycle {
     const listening: string[] = [];
     for (const address of this.config.listen) listening.push(await this.links.listen(address));
     this.listening = listening;
-    this.addresses = this.config.advertise ?? listening;
+    this.addresses = this.config.advertise ?? this.links.dialable;
   }
 
   // Becoming a member
@@ -294,7 +294,8 @@ export class NodeLifecycle extends Lifecycle {
   }
 
   #onClient(connection: Connection): void {
-    this.traffic.connected(decodeHello(connection.remoteHello));
+    // An old client holds splits back, which must not be in a stranger's power.
+    if (connection.remote.anonymous !== true) this.traffic.connected(decodeHello(connection.remoteHello));
     if (this.#acceptClient !== undefined) this.#acceptClient(connection);
     else connection.destroy(this.#notMember());
   }

@@ -85,6 +85,12 @@ export function validateCertificate(hello: Hello, remote: RemoteIdentity): void 
   if (!claims.nodeIds.includes(hello.nodeId)) throw otherNode(remote.address, hello.nodeId, claims.nodeIds);
 }
 
+/** Checks that a dialler without a certificate is a client, whatever else its hello says. @throws Unauthorized */
+export function validateAnonymous(hello: Hello, remote: RemoteIdentity): void {
+  if (remote.anonymous !== true || hello.role === 'client') return;
+  throw unauthorized(`${remote.address} speaks as a node, and has no certificate`);
+}
+
 /**
  * Checks that a node supports the cluster's level.
  *

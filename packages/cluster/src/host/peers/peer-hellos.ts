@@ -6,6 +6,7 @@ import { levelCapabilities } from '@flotilla/wire/internal';
 import {
   isUnknownPeer,
   startedElsewhere,
+  validateAnonymous,
   validateCertificate,
   validateClient,
   validateLevel,
@@ -43,11 +44,13 @@ export class PeerHellos {
 
   #handshake(own: () => Hello, validate: (hello: Hello, remote: RemoteIdentity) => void): Handshake {
     return {
-      hello: () => encodeHello(own()),
+      hello: (remote) => encodeHello(remote?.anonymous === true ? forStrangers(own()) : own()),
       verify: (bytes, remote) => {
         const closed = this.#options.closed();
         if (closed !== undefined) throw closed;
         const hello = decodeHello(bytes);
+        // Not reported, or anybody could fill the log.
+        validateAnonymous(hello, remote);
         this.#reportingRefusal(hello.nodeId, remote.address, () => validateCertificate(hello, remote));
         validate(hello, remote);
       },
@@ -137,4 +140,10 @@ export class PeerHellos {
       throw error;
     }
   }
+}
+
+/** Only what a client needs to begin: no addresses, and nothing that a member is recognised by. */
+function forStrangers({ role, versions, clusterId, nodeId, capabilities }: Hello): Hello {
+  const hidden = { incarnation: undefined, clusterEpoch: 0, hostEpoch: 0, addresses: [] };
+  return { role, versions, clusterId, nodeId, capabilities, ...hidden };
 }

@@ -76,6 +76,11 @@ export class PeerLinks {
     return listener.address;
   }
 
+  /** The addresses of the listeners that others can dial. */
+  get dialable(): readonly string[] {
+    return this.#listeners.flatMap(({ address, isBehindProxy }) => (isBehindProxy === true ? [] : address));
+  }
+
   /** The network as the Raft loop uses it. */
   network(): PeerNetwork {
     return {

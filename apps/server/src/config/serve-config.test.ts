@@ -26,12 +26,6 @@ test('listenPages is added to the listen addresses', () => {
   expect(listenPages).toEqual(['wss://10.0.0.1:7102', 'wt://10.0.0.1:7103']);
 });
 
-test('listenPages refuses quic:, which browsers cannot use', () => {
-  expect(() => configOf({ listenPages: ['quic://10.0.0.1:7103'] })).toThrow(
-    expect.objectContaining({ code: 'InvalidConfig', details: expect.objectContaining({ key: 'listenPages' }) }),
-  );
-});
-
 test.each([['tlsCa'], ['tlsCert'], ['tlsKey']])('TLS settings without %s are refused', (key) => {
   expect(() => configOf({ [key]: undefined as unknown as SettingValue })).toThrow('go together');
 });

@@ -47,6 +47,8 @@ test.each<[string, readonly string[], Partial<ServerConfig>, RegExp]>([
     { listenPages: ['tcp://a:1'] },
     /InvalidConfig: listenPages: .*got tcp:/,
   ],
+  ['quic: for pages', ['quic://a:1'], { listenPages: ['quic://a:1'], tls: TLS }, /listenPages: .*no raw QUIC/],
+  ['one address for peers and pages', ['ws://a:0', 'ws://a:0'], { listenPages: ['ws://a:0'] }, /listenPages: .*twice/],
 ])('%s is refused, and the error names the setting', (_, listen, changes, why) => {
   expect(refusal(listen, changes)).toMatch(why);
 });

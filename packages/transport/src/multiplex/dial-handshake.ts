@@ -56,7 +56,9 @@ export class DialledHello extends HelloExchange {
     const nonce = reader.raw(NONCE_BYTES);
     reader.end();
     const proof = this.handshake.anonymous === true ? NO_PROOF : this.#dialling.proof;
-    const reason = 'it needs a token, or the proof of a certificate, which is never sent over ws: (use wss:)';
+    const reason = this.remote.address.startsWith('ws:')
+      ? 'it asks for a token; a proof of a certificate would do, but needs wss:'
+      : 'it asks for a token or a proof of identity, but no token and no certificate is configured';
     if (proof === undefined) this.abandon(unauthorizedPeer(this.remote.address, reason));
     else void this.#prove(proof, nonce);
   }

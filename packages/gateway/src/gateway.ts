@@ -1,7 +1,9 @@
 import type { CallOptions, FlotillaClient } from '@flotilla/client';
 import { keyspaceEntry } from '@flotilla/client/internal';
+import { accessOf } from '@flotilla/cluster/internal';
 import { invariant } from '@flotilla/errors';
 import { ENDPOINT_ACCESS } from '@flotilla/kv/internal/endpoint';
+import { tokenVerifier } from '@flotilla/tokens/internal';
 import { OwnClient, type OwnClientOptions } from './own-client.js';
 
 /** Options for `startGateway`. */
@@ -28,6 +30,7 @@ export function startGateway(options: GatewayOptions): Gateway {
   const access = ENDPOINT_ACCESS.get(options.endpoint);
   invariant(access !== undefined, 'endpoint must be a KvEndpoint');
   const own = new OwnClient(options);
+  access.tokens = tokenVerifier(() => accessOf(options.node), options.runtime);
   access.log = (refusal) => options.log?.('access.refused', { ...refusal });
   access.keyspace = async (name, create) => keyspaceEntry(await own.get(), name, create);
   const stop = (): Promise<void> => own.close();

@@ -95,6 +95,7 @@ const LOADERS: ReadonlyMap<string, Loader> = new Map<string, Loader>([
   ['replication-factor', async () => (await import('./commands/replication-factor.js')).replicationFactorCommand()],
   ['bench', async () => (await import('./commands/bench.js')).benchCommand()],
   ['cert', async () => (await import('./commands/cert.js')).certCommand()],
+  ['token', async () => (await import('./commands/token.js')).tokenCommand()],
   ['backup', async () => (await import('./commands/backup.js')).backupCommand()],
   ['restore', async () => (await import('./commands/restore.js')).restoreCommand()],
   ['repair', async () => (await import('./commands/repair.js')).repairCommand()],
@@ -114,7 +115,7 @@ export async function commandsFor(word: string | undefined, program: Command): P
 
 /** Commands that only read from a cluster, or that work on local files. */
 const SENDS_NO_CHANGE =
-  /^(?:serve|status|top|health|groups|vshards|locate|locks|cert|backup|restore|completion|kv (?:get|ttl|scan|watch|export)|(?:members|lease|keyspace) list)(?: |$)/;
+  /^(?:serve|status|top|health|groups|vshards|locate|locks|cert(?! revoke$)|token create|backup|restore|completion|kv (?:get|ttl|scan|watch|export)|(?:members|lease|keyspace) list)(?: |$)/;
 
 /** Whether a command line may send a change to a cluster, so that the outcome of an error may be unknown. */
 export function sendsChanges(args: readonly string[]): boolean {

@@ -14,6 +14,7 @@ import { FORWARDED_JOIN, JOIN } from '../src/control-plane/bootstrap/join-reques
 import { NodeCatalog } from '../src/control-plane/bootstrap/node-catalog.js';
 import * as requests from '../src/control-plane/control/member-requests.js';
 import { QUOTA_REPORT } from '../src/control-plane/members/full-members.js';
+import type { AccessChange } from '../src/control-plane/metadata/access-state.js';
 import type { TopologyChange } from '../src/control-plane/metadata/cluster-change.js';
 import { decodeMetadataEntry, encodeMetadataEntry } from '../src/control-plane/metadata/metadata-entry.js';
 import { decodeMetadataResult, encodeMetadataResult } from '../src/control-plane/metadata/metadata-result.js';
@@ -37,6 +38,7 @@ const entry = format(encodeMetadataEntry, decodeMetadataEntry);
 const state = format(encodeMetadataState, decodeMetadataState);
 const result = format(encodeMetadataResult, decodeMetadataResult);
 const splitCommand = format(encodeSplitCommand, decodeSplitCommand);
+const access = (change: AccessChange, hex: string) => entry(`access: ${change.kind}`, { kind: 'access', change }, hex);
 const nodeChange = (change: TopologyChange, hex: string) => entry(change.kind, { kind: 'topology', change }, hex);
 
 const clusterId = 'cd'.repeat(16);
@@ -130,6 +132,26 @@ const GOLDEN = [
     '030901[cd*16]030405040100000091080101020000000101000100000101008008[01*1024]02000001010001000101000300030102' +
       '01030008090102010301080901020103020809',
   ),
+  state(
+    'state of version 4',
+    {
+      ...founded,
+      level: 3,
+      access: {
+        keys: new Map([['k', { jwk: 'j', addedAtMs: 5 }]]),
+        subjects: new Map([['s', 6]]),
+        revokedUpToMs: 4,
+        certificates: new Set([pin]),
+      },
+    },
+    '040901[cd*16]030405040100000091080101020000000101000100000101008008[01*1024]0200000101000100010100030000' +
+      '01016b016a05010173060401[ab*32]',
+  ),
+  access({ kind: 'add-key', id: 'k', jwk: 'j', atMs: 5 }, '031101016b016a05'),
+  access({ kind: 'remove-key', id: 'k' }, '031102016b'),
+  access({ kind: 'revoke-subject', subject: 's', atMs: 6 }, '031103017306'),
+  access({ kind: 'revoke-certificates', pins: [pin] }, '03110401[ab*32]'),
+  access({ kind: 'pin', node: 4, add: [pin], remove: [] }, '0311050401[ab*32]00'),
   splitCommand('fork', { kind: 'fork', split }, '80030200ff07'),
   splitCommand('release', { kind: 'release', child: 3 }, '8103'),
   message('join', JOIN.question, join, '04000123456789abcdef010100020001096d656d3a2f2f613a31000105'),

@@ -16,10 +16,14 @@ const OBJECT: Rule = {
 };
 const VERB = oneOf('read', 'write', 'lock');
 const PREFIX = textOfBytes(0, 1_024);
-const KEYSPACE_NAME = textOfBytes(1, 256);
+const KEYSPACE_NAME = textOfBytes(1, 1_024);
 const KEYSPACE: Rule = {
   must: 'be the name of a keyspace, or the number of one without a name',
-  holds: (value) => KEYSPACE_NAME.holds(value) || (WHOLE.holds(value) && !isNamedKeyspace(value as number)),
+  // No keyspace has a name such as '7', so that grant would never apply.
+  holds: (value) =>
+    typeof value === 'string'
+      ? KEYSPACE_NAME.holds(value) && !/^\d+$/.test(value)
+      : WHOLE.holds(value) && !isNamedKeyspace(value as number),
 };
 const LIMIT: Rule = {
   must: 'be an integer ≥ 1, or null for no limit',
@@ -61,11 +65,11 @@ export function fieldsOf(name: string, value: unknown, known: readonly string[])
   check(name, value, OBJECT);
   const unknown = Object.keys(value as object).find((field) => !known.includes(field));
   if (unknown === undefined) return value as Record<string, unknown>;
-  throw invalidArgument(name, `unknown field ${shown(unknown)}; there are ${known.join(', ')}`);
+  throw invalidArgument(name, `${name} has the unknown field ${shown(unknown)}; there are ${known.join(', ')}`);
 }
 
 function itemsOf(name: string, value: unknown, countMax: number): unknown[] {
   if (Array.isArray(value) && value.length >= 1 && value.length <= countMax) return Array.from(value);
   const found = Array.isArray(value) ? `${value.length} items` : shown(value);
-  throw invalidArgument(name, `must be an array of 1 to ${countMax} items, got ${found}`);
+  throw invalidArgument(name, `${name} must be an array of 1 to ${countMax} items, got ${found}`);
 }

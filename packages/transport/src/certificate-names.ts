@@ -33,6 +33,8 @@ export type CertificateClaims =
 export function certificateClaims(names: readonly string[]): CertificateClaims {
   const reserved = names.filter(isReservedName).map((name) => name.toLowerCase().replace(/\.$/, ''));
   if (reserved.length === 0) return { kind: 'unnamed' };
+  // A node can do everything, so a certificate with a restricted role must not be one.
+  if (certificateRole(reserved) !== 'admin') return { kind: 'other' };
   const bindings = reserved.filter((name) => name.endsWith(`.${NODE_CERTIFICATE_NAME}`));
   const nodeIds = bindings.map((name) => Number(NODE_ID_NAME.exec(name)?.[1]));
   // An invalid node name permits no node, rather than any.

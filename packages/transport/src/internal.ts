@@ -2,7 +2,9 @@
 export { withPort } from './address/address.js';
 export * from './multiplex/acceptor.js';
 export {
+  type CertificateRole,
   certificateRole,
+  roleCertificateName,
   CLIENT_CERTIFICATE_NAME,
   isReservedName,
   NODE_CERTIFICATE_NAME,

@@ -13,12 +13,19 @@ export function certificateJson(facts: CertificateFacts, nowMs: number): Readonl
   };
 }
 
+const ROLES = {
+  admin: 'admin: reads, writes and administers',
+  client: 'client: reads and writes all keys',
+  'read-only': 'read-only: reads all keys',
+} as const;
+
 /** Formats a certificate with one field per line. */
 export function certificateText(facts: CertificateFacts, nowMs: number): string {
   const { role, nodeIds } = facts;
   const bound = nodeIds.length === 0 ? '' : `, bound to node ${nodeIds.join(', ')}`;
   const lines: readonly (readonly [string, string])[] = [
     ['certificate', `${facts.commonName} (${role === 'other' ? 'of no role in a cluster' : role}${bound})`],
+    ...(facts.clientRole === undefined ? [] : [['role', ROLES[facts.clientRole]] as const]),
     ['signed by', facts.issuer],
     ['names', [...facts.names, ...facts.addresses].join(', ') || '-'],
     ['valid', `${day(facts.notBefore)} to ${day(facts.notAfter)}${standing(facts, nowMs)}`],

@@ -2,7 +2,7 @@ import { basename, join } from 'node:path';
 import { certificateFacts, certificateHosts, readCertificates } from '@flotilla/node/internal';
 import type { Authority, LeafRequest } from '@flotilla/node/internal/issue';
 import { systemRuntime } from '@flotilla/runtime/system';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import {
   AUTHORITY_FILES,
   type CertificateFile,
@@ -15,6 +15,7 @@ import { commandGroup } from '../cli/command-options.js';
 import { wholeNumber } from '../cli/flag-values.js';
 import { ignoreInProject } from '../files/ignore-files.js';
 import { json, line } from '../output/print.js';
+import { certRevokeCommand, certRevokedCommand } from './cert-revoke.js';
 
 /** `flotilla cert`: an authority of the cluster's own, and the certificates that it signs. */
 export function certCommand(): Command {
@@ -24,10 +25,13 @@ export function certCommand(): Command {
     certClientCommand(),
     certRenewCommand(),
     certShowCommand(),
+    certRevokeCommand(),
+    certRevokedCommand(),
   ]);
 }
 
 const DAY_MS = 86_400_000;
+const CLIENT_ROLES = ['admin', 'client', 'read-only'] as const;
 const DAYS_MAX = 36_500;
 const AUTHORITY_DAYS = 3_650;
 
@@ -90,8 +94,13 @@ function certClientCommand(): Command {
   return addLeafOptions(new Command('client'))
     .description('create a certificate for an application or a person; it cannot act as a node')
     .option('--name <text>', 'who it is for', 'client')
-    .action(async (options: LeafOptions) => {
-      await issueLeaf(options, { role: 'client', name: options.name ?? '', days: options.days });
+    .addOption(new Option('--role <role>', 'what it may do (default: admin)').choices(CLIENT_ROLES))
+    .action(async ({ role, ...options }: LeafOptions & { readonly role?: (typeof CLIENT_ROLES)[number] }) => {
+      await issueLeaf(options, { role: 'client', clientRole: role, name: options.name ?? '', days: options.days });
+      if (role === undefined && options.json !== true)
+        line(
+          'This certificate can administer the cluster. For an application, give --role client or --role read-only.',
+        );
     });
 }
 
@@ -159,7 +168,7 @@ interface RenewOptions {
 /** `flotilla cert renew`: extends the validity, keeping key and names. */
 function certRenewCommand(): Command {
   return new Command('renew')
-    .description('renew a certificate, keeping its key, names and SPKI pin')
+    .description('renew a certificate, keeping its key, names, role and SPKI pin')
     .argument('<file>', 'the certificate (cert.pem); replaced in one step, unless --out is given')
     .requiredOption('--ca <folder>', 'folder of the signing authority')
     .option('--days <number>', 'validity in days (default: the same as before)', wholeNumber(1, DAYS_MAX))
@@ -188,7 +197,7 @@ function daysOf({ notBefore, notAfter }: { readonly notBefore: Date; readonly no
 
 function certShowCommand(): Command {
   return new Command('show')
-    .description('show what a certificate says: names, node, validity, SPKI pin, and its hash for browsers')
+    .description('show what a certificate says: names, role, node, validity, SPKI pin, and its hash for browsers')
     .argument('<file>', 'certificates in PEM')
     .option('--json', 'print JSON: the first certificate, and the others as "chain"')
     .action(async (file: string, options: { readonly json?: boolean }) => {

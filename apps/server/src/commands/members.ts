@@ -65,10 +65,15 @@ function removeCommand(): Command {
     .argument('<node>', 'id or name')
     .action(async (node: string, options: ConnectionOptions, command: Command) => {
       await withClient(options, async (client) => {
-        const { id } = await memberOf(client, node);
+        const { id, spkiPins } = await memberOf(client, node);
         const work = client.admin.members.remove(id, { signal: interruption(), ...givenTimeout(command) });
         await withRemovalProgress(client, `removing node ${id}`, id, work);
-        printResult(options, { removed: id }, [`node ${id} is out of the cluster; its process may be stopped`]);
+        printResult(options, { removed: id }, [
+          `node ${id} is out of the cluster; its process may be stopped`,
+          ...(spkiPins.length === 0
+            ? []
+            : [`its certificate still works. To shut it out: flotilla cert revoke --node ${id}`]),
+        ]);
       });
     });
 }
@@ -111,7 +116,10 @@ function pinCommand(): Command {
   return clusterCommand('pin', 'pin or unpin a node’s public key; peers accept the node only with a pinned key')
     .argument('<node>', 'id or name')
     .option('--add <pin|file...>', 'SPKI pins as "flotilla cert show" prints them, or certificates (PEM)')
-    .option('--remove <pin|file...>', 'pins or certificates to unpin; connections that use them are closed')
+    .option(
+      '--remove <pin|file...>',
+      'pins or certificates to unpin; this revokes them, unless another member has them too',
+    )
     .action(async (node: string, options: PinOptions) => {
       const add = await Promise.all((options.add ?? []).map(pinOf));
       const remove = await Promise.all((options.remove ?? []).map(pinOf));
@@ -119,19 +127,33 @@ function pinCommand(): Command {
       await withClient(options, async (client) => {
         const { id } = await memberOf(client, node);
         await client.admin.members.pin(id, { add, remove }, { timeoutMs: options.timeoutMs });
+        const revoked = remove.length === 0 ? [] : await revokedAmong(client, remove);
+        const outcome = (pin: string): string =>
+          revoked.includes(pin) ? 'it is revoked' : 'it is NOT revoked: see flotilla cert revoke';
         printResult(options, { node: id, added: add, removed: remove }, [
           ...add.map((pin) => `node ${id} may show the key ${pin}`),
-          ...remove.map((pin) => `node ${id} may no longer show the key ${pin}`),
+          ...remove.map((pin) => `node ${id} may no longer show the key ${pin}; ${outcome(pin)}`),
         ]);
       });
     });
 }
 
+async function revokedAmong({ admin }: FlotillaClient, pins: readonly string[]): Promise<readonly string[]> {
+  // A server before 0.3.0 has no such list.
+  const { revoked } = await admin.certificates.list().catch(() => ({ revoked: [] }));
+  return revoked.filter((pin) => pins.includes(pin));
+}
+
 /** A pin as given, or that of a certificate's file. */
-async function pinOf(text: string): Promise<string> {
+export async function pinOf(text: string): Promise<string> {
   if (/^[0-9a-f]{64}$/i.test(text)) return text.toLowerCase();
   const pem = await readText(text, 'Give a file with a certificate, or 64 hexadecimal digits');
-  return certificateFacts(readCertificates(pem, text)[0]).spkiPin;
+  const { role, spkiPin } = certificateFacts(readCertificates(pem, text)[0]);
+  if (role !== 'authority') return spkiPin;
+  throw invalidArgument(
+    'pin',
+    `${text} is the certificate of an authority. Give that of a node or a client (cert.pem)`,
+  );
 }
 
 /**

@@ -40,6 +40,8 @@ interface Subject {
 
 /** Stands between one connection and the endpoint: knows its rights, checks its requests, and ends it with its token. */
 export class ConnectionGate {
+  /** The certificate of the connection, if it has one. */
+  readonly tls: RemoteIdentity['tls'];
   readonly #access: EndpointAccess;
   readonly #runtime: Runtime;
   readonly #address: string;
@@ -54,6 +56,7 @@ export class ConnectionGate {
   #lastLookup: Promise<unknown> = Promise.resolve();
 
   constructor(access: EndpointAccess, runtime: Runtime, remote: RemoteIdentity, connection: GatedConnection) {
+    this.tls = remote.tls;
     this.#access = access;
     this.#runtime = runtime;
     this.#address = remote.address;

@@ -1,8 +1,11 @@
-// The admin operations for tokens.
+// The admin operations for tokens and revocations.
+import { toHex } from '@flotilla/bytes';
 import type { ClusterNode } from '@flotilla/cluster';
 import { accessOf, changeAccess } from '@flotilla/cluster/internal';
-import { notReady } from '@flotilla/errors/internal';
+import { invalidArgument, notReady } from '@flotilla/errors/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
+import type { TlsIdentity } from '@flotilla/transport';
+import type { AdminRequest } from '../protocol/admin-operations.js';
 import type { PublicTokenKey, TokensReport } from '../protocol/token-keys.js';
 
 interface Services {
@@ -40,4 +43,27 @@ export async function revokeSubject(
   await changeAccess(node, { kind: 'revoke-subject', subject, atMs }, { signal });
   const leftMs = atMs - (atMs % 1_000) + 1_001 - runtime.wallClock();
   if (leftMs > 0) await delay(runtime, Math.min(leftMs, 1_001));
+}
+
+/** Refuses a request that would take the key of its own connection away. @throws {FlotillaError} InvalidArgument */
+export function refuseLockOut(
+  node: Pick<ClusterNode, 'topology'>,
+  request: AdminRequest,
+  tls: TlsIdentity | undefined,
+): void {
+  if (tls === undefined) return;
+  const own = toHex(tls.spkiSha256);
+  const holders = (): number[] =>
+    [...node.topology().nodes.values()]
+      .filter(({ state, spkiPins }) => state !== 'decommissioned' && spkiPins.includes(own))
+      .map(({ id }) => id);
+  const isLockOut =
+    request.op === 'membersPin'
+      ? request.remove.includes(own) && holders().join() === String(request.node)
+      : request.op === 'certificatesRevoke' && request.pins.includes(own);
+  if (!isLockOut) return;
+  throw invalidArgument(
+    'pin',
+    `${own} is the key of this connection, so nothing was changed. Use another administrator's certificate`,
+  );
 }

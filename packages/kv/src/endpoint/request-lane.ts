@@ -2,6 +2,7 @@ import type { ConnectionGate } from '../access/connection-gate.js';
 import type { EndpointAccess } from '../access/endpoint-access.js';
 import { encodeClusterMap, type GroupLeader } from '../protocol/cluster-map.js';
 import { decodeLaneRequest, encodeErrorReply, encodeJsonReply, encodeReply, isPing } from '../protocol/request-lane.js';
+import { refuseLockOut } from './access-handlers.js';
 import { type AdminServices, serveAdmin } from './admin-handlers.js';
 import type { FullNode } from './endpoint-node.js';
 import type { GroupExports } from './group-exports.js';
@@ -35,6 +36,7 @@ export async function serveLane(
       case 'keyspace':
         return encodeJsonReply(await services.access.resolve(request.name, request.create));
       case 'admin':
+        refuseLockOut(services.node, request.request, gate.tls);
         return encodeJsonReply(await serveAdmin(services, request.request, signal));
     }
   } catch (error) {

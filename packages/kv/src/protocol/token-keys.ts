@@ -46,7 +46,7 @@ export function parseKey(key: unknown, name: string): Readonly<Record<string, un
   } catch {
     // Refused below.
   }
-  throw invalidArgument(name, 'must be one JSON Web Key, as an object or as JSON text');
+  throw invalidArgument(name, 'the key must be one JSON Web Key, as an object or as JSON text');
 }
 
 /** Checks a key, and drops unknown fields. @throws {FlotillaError} InvalidArgument, also for a private key */
@@ -55,7 +55,10 @@ export function readPublicTokenKey(key: unknown, name: string): PublicTokenKey {
   if (d !== undefined) throw invalidArgument(name, 'this is a private key. The cluster takes only the public one');
   const isEs256 = alg === 'ES256' && kty === 'EC' && crv === 'P-256' && isCoordinate(y);
   if (!isCoordinate(x) || !(isEs256 || (alg === 'EdDSA' && kty === 'OKP' && crv === 'Ed25519')))
-    throw invalidArgument(name, 'must be a P-256 key with "alg": "ES256", or an Ed25519 key with "alg": "EdDSA"');
+    throw invalidArgument(
+      name,
+      'the key must be a P-256 key with "alg": "ES256", or an Ed25519 key with "alg": "EdDSA"',
+    );
   check(`${name}.kid`, kid, TOKEN_KEY_NAME);
   check(`${name}.aud`, aud, TOKEN_KEY_NAME);
   return { kid, alg, aud, kty, crv, x, ...(isEs256 && { y }) } as PublicTokenKey;

@@ -1,7 +1,11 @@
 import { createHash, X509Certificate } from 'node:crypto';
 import { invalidArgument } from '@flotilla/errors/internal';
 import { type CertificateClaims, certificateClaims } from '@flotilla/transport';
-import { CLIENT_CERTIFICATE_NAME } from '@flotilla/transport/internal';
+import {
+  type CertificateRole as ClientRole,
+  certificateRole,
+  CLIENT_CERTIFICATE_NAME,
+} from '@flotilla/transport/internal';
 import { certificateIdentity } from '@flotilla/transport-ws';
 
 /** The role of a certificate in a cluster. `other`: it has no name under `flotilla`. */
@@ -10,6 +14,8 @@ export type CertificateRole = 'authority' | 'node' | 'client' | 'other';
 /** The parsed contents of a certificate. */
 export interface CertificateFacts {
   readonly role: CertificateRole;
+  /** What it may do as a client; undefined for an authority. */
+  readonly clientRole: ClientRole | undefined;
   readonly claims: CertificateClaims;
   /** The node ids it is bound to, ascending. Empty if it is not bound. */
   readonly nodeIds: readonly number[];
@@ -61,6 +67,7 @@ export function certificateFacts(certificate: X509Certificate): CertificateFacts
   const alternatives = (certificate.subjectAltName ?? '').split(', ');
   return {
     role: roleOf(certificate, claims, names),
+    clientRole: certificate.ca ? undefined : certificateRole(names),
     claims,
     nodeIds: claims.kind === 'node' ? claims.nodeIds : [],
     commonName: nameOf(certificate.subject),

@@ -4,10 +4,12 @@ import { X509Certificate } from 'node:crypto';
 import type { FlotillaError } from '@flotilla/errors';
 import { invalidArgument } from '@flotilla/errors/internal';
 import {
+  type CertificateRole,
   CLIENT_CERTIFICATE_NAME,
   isReservedName,
   NODE_CERTIFICATE_NAME,
   nodeCertificateName,
+  roleCertificateName,
 } from '@flotilla/transport/internal';
 import * as x509 from '@peculiar/x509';
 import { certificateFacts, type CertificateFacts, readCertificates } from './certificate-facts.js';
@@ -57,7 +59,13 @@ export type LeafRequest =
       readonly audience: 'nodes' | 'browsers';
       readonly days: number | undefined;
     }
-  | { readonly role: 'client'; readonly name: string; readonly days: number | undefined };
+  | {
+      readonly role: 'client';
+      readonly name: string;
+      /** Default admin. */
+      readonly clientRole?: CertificateRole | undefined;
+      readonly days: number | undefined;
+    };
 
 /**
  * Makes an authority: a self-signed certificate that may sign leaves, and no other authorities (RFC 5280, 4.2.1.9: path
@@ -84,7 +92,7 @@ export async function createLeaf(
   const keys = await newKeys();
   const names =
     request.role === 'client'
-      ? [dns(CLIENT_CERTIFICATE_NAME)]
+      ? clientNames(request.clientRole ?? 'admin')
       : [
           dns(NODE_CERTIFICATE_NAME),
           ...(request.nodeId === undefined ? [] : [dns(nodeCertificateName(request.nodeId))]),
@@ -98,6 +106,10 @@ export async function createLeaf(
     validity: leafValidity(authority, request, nowMs),
   });
   return { cert, key: await keyPem(keys) };
+}
+
+function clientNames(role: CertificateRole): x509.JsonGeneralName[] {
+  return [dns(CLIENT_CERTIFICATE_NAME), ...(role === 'admin' ? [] : [dns(roleCertificateName(role))])];
 }
 
 /** The fields that a renewal can change. */

@@ -3,6 +3,7 @@ import { aborted, check, checkOptions, invalidArgument, WHOLE } from '@flotilla/
 import { METADATA_GROUP } from '@flotilla/routing';
 import { nodesInState } from '@flotilla/routing/internal';
 import { checkDrainLevel } from '../members/drain-changes.js';
+import { ACCESS_LEVEL, type AccessChange } from '../metadata/access-state.js';
 import type { MetadataView } from '../metadata/metadata-view.js';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { KnownLeaders } from '../leaders/known-leaders.js';
@@ -15,6 +16,7 @@ export interface MemberCommandsOptions {
   readonly view: MetadataView;
   readonly leaders: KnownLeaders;
   readonly decisions: MemberDecisions;
+  readonly changeAccess: (change: AccessChange, wait: WaitOptions) => Promise<unknown>;
 }
 
 /** `node.members`, on any node. */
@@ -68,7 +70,10 @@ export class MemberCommands implements Members {
   async pin(node: number, { add = [], remove = [] }: PinChange, options: WaitOptions = {}): Promise<void> {
     check('node', node, WHOLE);
     for (const key of [...add, ...remove]) checkPin(key);
-    await this.#options.decisions.decide({ kind: 'pin', node, add, remove }, options);
+    const { view, decisions, changeAccess } = this.#options;
+    // Below that level, a removed key cannot be revoked.
+    const decide = view.state.level < ACCESS_LEVEL ? decisions.decide : changeAccess;
+    await decide({ kind: 'pin', node, add, remove }, options);
   }
 
   #untilRemoved(node: number, signal: AbortSignal | undefined): Promise<unknown> {

@@ -10,6 +10,11 @@ export function sameVersions(a: MetadataState, b: MetadataState): boolean {
   );
 }
 
+/** Group 0 never lifts the revocation of a certificate, so a member that offers such a state has made it up. */
+function keepsRevocations({ access: next }: MetadataState, { access: known }: MetadataState): boolean {
+  return next.certificates === known.certificates || [...known.certificates].every((pin) => next.certificates.has(pin));
+}
+
 /** Called after the view has changed. Must not throw. */
 export type ViewListener = (state: MetadataState, previous: MetadataState) => void;
 
@@ -33,6 +38,7 @@ export class MetadataView {
   offer(state: MetadataState): boolean {
     if (state.index <= this.#state.index || state.clusterId === undefined) return false;
     const previous = this.#state;
+    if (!keepsRevocations(state, previous)) return false;
     this.#state = state;
     if (!sameVersions(state, previous)) for (const listener of this.#listeners) listener(state, previous);
     return true;

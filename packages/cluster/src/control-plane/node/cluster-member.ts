@@ -128,7 +128,7 @@ export class ClusterMember {
     const changeAccess = serveAccessChanges({ runtime, view, peers, leaders, metadata });
     this.admin = {
       changeAccess,
-      members: new MemberCommands({ view, leaders, decisions }),
+      members: new MemberCommands({ view, leaders, decisions, changeAccess }),
       moves: new ManualMoves({ view, metadata, leaders, commands, loads, sizes, stopping }),
       repairs: new RepairCommands({ runtime, metadata, groups, peers, loads, stopping }),
     };

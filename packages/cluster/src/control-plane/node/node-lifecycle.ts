@@ -86,6 +86,9 @@ export class NodeLifecycle extends Lifecycle {
       onEvent: this.#emit,
     });
     this.links = this.#newLinks();
+    this.view.watch(({ access }, previous) => {
+      if (access.certificates.size > previous.access.certificates.size) this.links.closeRevoked();
+    });
     this.#requests = new PeerRequests({
       runtime,
       epoch: this.epoch,
@@ -281,6 +284,7 @@ export class NodeLifecycle extends Lifecycle {
       epochSeen: (epoch) => this.epoch.observe(epoch),
       connected: (node, hostEpoch) => this.member?.peerConnected(node, hostEpoch),
       reconnected: (node) => this.member?.control.peerConnected(node),
+      isRevoked: (pin) => this.view.state.access.certificates.has(pin),
       evicted: (error) => void this.#stopAfter(error),
       onEvent: this.#emit,
     });

@@ -1,6 +1,7 @@
 import { toFlotillaError } from '@flotilla/errors/internal';
 import type { Connection } from '@flotilla/transport';
 import { decodeHello, type Hello } from '@flotilla/wire';
+import { GuestConnections } from './guest-connections.js';
 import { unexpected } from './link-errors.js';
 import type { MemberConnection } from './member-connection.js';
 import type { PeerHellos } from './peer-hellos.js';
@@ -21,6 +22,7 @@ export interface AcceptedConnectionsHost extends Pick<PeerLinksOptions, 'serve' 
  */
 export class AcceptedConnections {
   readonly #host: AcceptedConnectionsHost;
+  readonly #guests = new GuestConnections();
 
   constructor(host: AcceptedConnectionsHost) {
     this.#host = host;
@@ -28,10 +30,21 @@ export class AcceptedConnections {
 
   accept(connection: Connection): void {
     const hello = decodeHello(connection.remoteHello);
-    if (hello.role === 'client') this.#host.client(connection);
-    else if (hello.clusterId === undefined) this.#serveJoiner(connection, hello);
+    try {
+      // The key may have been revoked since its hello.
+      this.#host.hellos.validateKey(hello.nodeId, connection.remote);
+    } catch (error) {
+      return connection.destroy(toFlotillaError(error));
+    }
+    if (hello.role === 'client') this.#host.client(this.#guests.track(connection));
+    else if (hello.clusterId === undefined) this.#serveJoiner(this.#guests.track(connection), hello);
     else if (this.#host.hellos.isUnknownPeer(hello)) void this.#admitUnknownPeer(this.#host.attach(connection, hello));
     else this.#admit(connection, hello);
+  }
+
+  /** Breaks the connections of clients and joiners whose key is revoked. */
+  closeRevoked(): void {
+    this.#guests.revalidate((remote) => this.#host.hellos.validateKey(0, remote));
   }
 
   /** Validates the peer again, because the topology may have changed since its hello. */

@@ -1,5 +1,6 @@
+import { toHex } from '@flotilla/bytes';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { toFlotillaError } from '@flotilla/errors/internal';
+import { toFlotillaError, unauthorized } from '@flotilla/errors/internal';
 import type { Handshake, RemoteIdentity } from '@flotilla/transport';
 import { decodeHello, decodeRefusal, encodeHello, encodeRefusal, type Hello, WIRE_VERSIONS } from '@flotilla/wire';
 import { levelCapabilities } from '@flotilla/wire/internal';
@@ -51,6 +52,7 @@ export class PeerHellos {
         const hello = decodeHello(bytes);
         // Not reported, or anybody could fill the log.
         validateAnonymous(hello, remote);
+        this.validateKey(hello.nodeId, remote);
         this.#reportingRefusal(hello.nodeId, remote.address, () => validateCertificate(hello, remote));
         validate(hello, remote);
       },
@@ -81,6 +83,7 @@ export class PeerHellos {
    */
   validate(hello: Hello, remote: RemoteIdentity, expected?: number): void {
     const { identity, directory, latestStart } = this.#options;
+    this.validateKey(hello.nodeId, remote);
     this.#reportingRefusal(hello.nodeId, remote.address, () => {
       validateMember(hello, remote, identity(), directory, expected);
       this.#options.checkMember?.(hello);
@@ -96,11 +99,21 @@ export class PeerHellos {
    */
   revalidate(node: number, understood: number, remote: RemoteIdentity): void {
     const { directory, identity } = this.#options;
+    this.validateKey(node, remote);
     const known = directory(node);
     if (known === undefined) return;
     this.#reportingRefusal(node, remote.address, () => {
       validatePin(known, remote);
       validateLevel(understood, node, identity().clusterLevel);
+    });
+  }
+
+  /** Refuses a revoked key. @param node 0 for a client or a joiner @throws Unauthorized */
+  validateKey(node: number, { tls, address }: RemoteIdentity): void {
+    const pin = tls && toHex(tls.spkiSha256);
+    if (pin === undefined || this.#options.isRevoked?.(pin) !== true) return;
+    this.#reportingRefusal(node, address, () => {
+      throw unauthorized(`the certificate of ${address} was revoked (key ${pin}). It needs one with a new key`);
     });
   }
 

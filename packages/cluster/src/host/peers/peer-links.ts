@@ -110,6 +110,12 @@ export class PeerLinks {
     this.#revalidate();
   }
 
+  /** Breaks all connections whose key is revoked. */
+  closeRevoked(): void {
+    this.#accepted.closeRevoked();
+    this.#revalidate();
+  }
+
   /** Sets the addresses to dial while any link is missing, in case members have moved. */
   setSeeds(addresses: readonly string[]): void {
     this.#dialling.addSeeds(addresses);

@@ -1,0 +1,90 @@
+import { invalidArgument } from '@flotilla/errors/internal';
+import { type Grant, signToken } from '@flotilla/tokens';
+import { Command, InvalidArgumentError } from 'commander';
+import { readText } from '../certificates/certificate-files.js';
+import { clusterCommand, commandGroup, type ConnectionOptions } from '../cli/command-options.js';
+import { withClient } from '../cli/connection.js';
+import { listOf } from '../cli/flag-values.js';
+import { keyspaceNameOrNumber } from '../cli/keyspace-values.js';
+import { parseNumber, unitOf } from '../config/units.js';
+import { printResult } from '../output/print.js';
+import { tokenKeyCommand } from './token-key.js';
+
+const VERBS = ['read', 'write', 'lock'] as const;
+
+type Limit = readonly [name: string, value: number];
+
+interface CreateOptions extends Partial<Record<(typeof VERBS)[number], readonly string[]>> {
+  readonly key: string;
+  readonly subject: string;
+  readonly keyspace?: string | number;
+  readonly ttl?: number;
+  readonly limit?: readonly Limit[];
+  readonly json?: boolean;
+}
+
+/** `flotilla token`: tokens, and the keys that sign them. */
+export function tokenCommand(): Command {
+  const commands = [tokenKeyCommand(), createCommand(), revokeCommand()];
+  return commandGroup('token', 'tokens that grant access to key prefixes, and their keys', commands).addHelpText(
+    'after',
+    '\nExample:\n  flotilla token key create --out token-key.json\n' +
+      '  flotilla token create --key token-key.json --subject ada --read room/ --write room/ada/',
+  );
+}
+
+function createCommand(): Command {
+  return new Command('create')
+    .description('sign a token and print it; needs no cluster')
+    .requiredOption('--key <file>', 'the private key, as "flotilla token key create" wrote it')
+    .requiredOption('--subject <name>', 'who it is for; leases, limits and revocations belong to the subject')
+    .option('--read <prefix...>', 'may read and watch these keys; "" means all')
+    .option('--write <prefix...>', 'may put and delete these keys; does not include reading')
+    .option('--lock <prefix...>', 'may use the locks and elections whose names begin like this')
+    .option('--keyspace <name>', 'the keyspace of all grants (default: 0)', keyspaceNameOrNumber)
+    .option('--ttl <duration>', 'how long it is valid, such as 30s, 12h or 365d (default: 10m)', durationMs)
+    .option('--limit <name=N...>', 'a limit of the subject, such as writesPerSecond=50; "none" lifts it', listOf(limit))
+    .option('--json', 'print JSON')
+    .action(async (options: CreateOptions) => {
+      const { subject, ttl: ttlMs = 600_000 } = options;
+      const grants = grantsOf(options);
+      const limits = options.limit && Object.fromEntries(options.limit);
+      const key = await readText(options.key, 'Make a key first: flotilla token key create');
+      const token = await signToken(key, { subject, grants, ttlMs, limits });
+      printResult(options, { token, subject, grants, ttlMs }, [token]);
+    });
+}
+
+function grantsOf({ keyspace, ...options }: CreateOptions): Grant[] {
+  const prefixes = new Set(VERBS.flatMap((verb) => options[verb] ?? []));
+  if (prefixes.size === 0)
+    throw invalidArgument('grants', 'the token would allow nothing: give --read, --write or --lock');
+  return Array.from(prefixes, (prefix) => ({
+    ...(keyspace !== undefined && { keyspace }),
+    prefix,
+    allow: VERBS.filter((verb) => options[verb]?.includes(prefix)),
+  }));
+}
+
+/** A plain number is refused, since it may mean seconds or milliseconds. */
+function durationMs(text: string): number {
+  const ms = unitOf('ttlMs')?.parse(text) ?? Number.NaN;
+  if (ms >= 1_000) return ms;
+  throw new InvalidArgumentError('It must be at least a second, with a unit: 30s, 10m, 12h or 365d.');
+}
+
+function limit(text: string): Limit {
+  const [, name = '', given = ''] = /^(\w+)=(.+)$/.exec(text) ?? [];
+  const value = given === 'none' ? Infinity : parseNumber(given, unitOf(name));
+  if (!Number.isNaN(value)) return [name, value];
+  throw new InvalidArgumentError('It must look like writesPerSecond=50, writeBytes=1MB or watches=none.');
+}
+
+function revokeCommand(): Command {
+  return clusterCommand('revoke', 'refuse the tokens that a subject has got until now, also on open connections')
+    .argument('<subject>', 'as in its tokens')
+    .action(async (subject: string, options: ConnectionOptions) => {
+      await withClient(options, ({ admin }) => admin.tokens.revoke(subject));
+      printResult(options, { revoked: subject }, [`the tokens of "${subject}" are revoked; new ones will work`]);
+    });
+}

@@ -4,8 +4,6 @@ import { check, invalidArgument, oneOf, POSITIVE, shown, WHOLE } from '@flotilla
 import { DEFAULT_SUBJECT_LIMITS, isNamedKeyspace, textOfBytes } from '@flotilla/kv/internal/protocol';
 import type { Grant, SubjectLimits } from '@flotilla/kv/protocol';
 
-/** Fits into an HTTP header behind common proxies. */
-export const TOKEN_BYTES_MAX = 8_000;
 /** Ten years. */
 export const TTL_MS_MAX: number = 3_653 * 86_400_000;
 const GRANTS_MAX = 64;

@@ -1,11 +1,11 @@
 import { utf8Encode } from '@flotilla/bytes';
 import type { Rule } from '@flotilla/errors';
 import { check, invalidArgument } from '@flotilla/errors/internal';
-import { SUBJECT } from '@flotilla/kv/internal/protocol';
+import { SUBJECT, TOKEN_BYTES_MAX } from '@flotilla/kv/internal/protocol';
 import type { Grant, SubjectLimits } from '@flotilla/kv/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import { basicRuntime } from '@flotilla/runtime/system';
-import { fieldsOf, readGrants, readLimits, TOKEN_BYTES_MAX, TTL_MS_MAX } from './claims.js';
+import { fieldsOf, readGrants, readLimits, TTL_MS_MAX } from './claims.js';
 import { type PrivateTokenKey, readPrivateTokenKey } from './token-key.js';
 
 /** Options for `signToken`. */

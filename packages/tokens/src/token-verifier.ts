@@ -5,12 +5,13 @@ import { check, notReady, unauthorized } from '@flotilla/errors/internal';
 import {
   DEFAULT_SUBJECT_LIMITS,
   SUBJECT,
+  TOKEN_BYTES_MAX,
   type TokenVerifier,
   type VerifiedToken,
 } from '@flotilla/kv/internal/protocol';
 import type { PublicTokenKey } from '@flotilla/kv/protocol';
 import type { Runtime } from '@flotilla/runtime';
-import { readGrants, readLimits, TOKEN_BYTES_MAX, TTL_MS_MAX } from './claims.js';
+import { readGrants, readLimits, TTL_MS_MAX } from './claims.js';
 
 declare const crypto: { readonly subtle: { digest(algorithm: string, data: Uint8Array): Promise<ArrayBuffer> } };
 

@@ -8,14 +8,20 @@ import type { TlsIdentity } from '@flotilla/transport';
 import type { AdminRequest } from '../protocol/admin-operations.js';
 import type { PublicTokenKey, TokensReport } from '../protocol/token-keys.js';
 
-interface Services {
-  readonly node: ClusterNode;
+export interface AccessServices {
+  /** The node itself: its access state cannot be found through a proxy. */
+  readonly member: object;
   readonly runtime: Runtime;
 }
 
-export function tokensReport(node: ClusterNode): TokensReport {
-  const access = accessOf(node);
+export function knownAccess(member: object): NonNullable<ReturnType<typeof accessOf>> {
+  const access = accessOf(member);
   if (access === undefined) throw notReady('this node does not belong to a cluster yet');
+  return access;
+}
+
+export function tokensReport({ member }: AccessServices): TokensReport {
+  const access = knownAccess(member);
   return {
     keys: Array.from(access.keys, ([id, { jwk, addedAtMs }]) => ({
       id,
@@ -27,20 +33,20 @@ export function tokensReport(node: ClusterNode): TokensReport {
 }
 
 export function addTokenKey(
-  { node, runtime }: Services,
+  { member, runtime }: AccessServices,
   { publicKey, signal }: { readonly publicKey: PublicTokenKey; readonly signal: AbortSignal },
 ): Promise<void> {
   const atMs = Math.floor(runtime.wallClock());
-  return changeAccess(node, { kind: 'add-key', id: publicKey.kid, jwk: JSON.stringify(publicKey), atMs }, { signal });
+  return changeAccess(member, { kind: 'add-key', id: publicKey.kid, jwk: JSON.stringify(publicKey), atMs }, { signal });
 }
 
 /** Most libraries round `iat` down to seconds. The answer waits for the next one, so that a token made after it works. */
 export async function revokeSubject(
-  { node, runtime }: Services,
+  { member, runtime }: AccessServices,
   { subject, signal }: { readonly subject: string; readonly signal: AbortSignal },
 ): Promise<void> {
   const atMs = Math.floor(runtime.wallClock());
-  await changeAccess(node, { kind: 'revoke-subject', subject, atMs }, { signal });
+  await changeAccess(member, { kind: 'revoke-subject', subject, atMs }, { signal });
   const leftMs = atMs - (atMs % 1_000) + 1_001 - runtime.wallClock();
   if (leftMs > 0) await delay(runtime, Math.min(leftMs, 1_001));
 }

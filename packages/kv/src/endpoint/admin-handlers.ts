@@ -1,5 +1,5 @@
 import type { ClusterNode } from '@flotilla/cluster';
-import { accessOf, changeAccess } from '@flotilla/cluster/internal';
+import { changeAccess } from '@flotilla/cluster/internal';
 import { FlotillaError } from '@flotilla/errors';
 import { VSHARD_COUNT } from '@flotilla/routing';
 import { type Runtime, turn } from '@flotilla/runtime';
@@ -13,7 +13,7 @@ import {
 import type { MemberReport, StoreReport, VshardReport } from '../protocol/admin-reports.js';
 import { vshardSizes } from '../split/vshard-sizes.js';
 import type { KvGroups } from '../state-machine/kv-groups.js';
-import { addTokenKey, revokeSubject, tokensReport } from './access-handlers.js';
+import { type AccessServices, addTokenKey, knownAccess, revokeSubject, tokensReport } from './access-handlers.js';
 import { forAdmin, type FullNode } from './endpoint-node.js';
 import { groupNotFound, quorumLost } from './refusals.js';
 import type { Watches } from './watches.js';
@@ -29,7 +29,7 @@ export interface AdminServices {
 }
 
 type Handler<Name extends OperationName> = (
-  services: AdminServices & { readonly node: ClusterNode },
+  services: AdminServices & AccessServices & { readonly node: ClusterNode },
   request: FieldsOf<Name> & { readonly signal: AbortSignal },
 ) => TypesOf<Name>['result'] | Promise<TypesOf<Name>['result']>;
 
@@ -44,12 +44,13 @@ const HANDLERS: { readonly [Name in OperationName]: Handler<Name> } = {
   membersReplace: ({ node }, { oldNode, newNode, ...wait }) => node.members.replace(oldNode, newNode, wait),
   membersKeep: ({ node }, { node: id, ...wait }) => node.members.keep(id, wait),
   membersPin: ({ node }, { node: id, signal, ...change }) => node.members.pin(id, change, { signal }),
-  tokensList: ({ node }) => tokensReport(node),
+  tokensList: tokensReport,
   tokensAddKey: addTokenKey,
-  tokensRemoveKey: ({ node }, { id, ...wait }) => changeAccess(node, { kind: 'remove-key', id }, wait),
+  tokensRemoveKey: ({ member }, { id, ...wait }) => changeAccess(member, { kind: 'remove-key', id }, wait),
   tokensRevoke: revokeSubject,
-  certificatesList: ({ node }) => ({ revoked: [...(accessOf(node)?.certificates ?? [])] }),
-  certificatesRevoke: ({ node }, { pins, ...wait }) => changeAccess(node, { kind: 'revoke-certificates', pins }, wait),
+  certificatesList: ({ member }) => ({ revoked: [...knownAccess(member).certificates] }),
+  certificatesRevoke: ({ member }, { pins, ...wait }) =>
+    changeAccess(member, { kind: 'revoke-certificates', pins }, wait),
   transfer: ({ node }, { group, to, ...wait }) => {
     checkGroup(node, group);
     return node.transfer(group, to, wait);
@@ -67,8 +68,8 @@ export function serveAdmin(services: AdminServices, { op, ...fields }: AdminRequ
   const group = operationOf(op).decidedBy?.(fields);
   const lost = group === undefined ? undefined : quorumLost(services.node, group);
   if (lost !== undefined) throw lost;
-  const handler = HANDLERS[op] as (services: AdminServices, request: object) => unknown;
-  return handler({ ...services, node: forAdmin(services.node) }, { ...fields, signal });
+  const handler = HANDLERS[op] as (services: AdminServices & AccessServices, request: object) => unknown;
+  return handler({ ...services, member: services.node, node: forAdmin(services.node) }, { ...fields, signal });
 }
 
 function checkGroup(node: ClusterNode, group: number): void {

@@ -1,4 +1,5 @@
 // What other packages of Flotilla need of a ClusterNode beyond its public methods.
+import { invalidArgument } from '@flotilla/errors/internal';
 import { Retries } from '../../host/session/retries.js';
 import { nodeStops } from '../../host/errors.js';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
@@ -23,7 +24,9 @@ export function accessOf(node: object): AccessState | undefined {
 
 /** See `serveAccessChanges`. */
 export async function changeAccess(node: object, change: AccessChange, wait: WaitOptions): Promise<void> {
-  await (LIFECYCLES.get(node) as NodeLifecycle).requireMember().admin.changeAccess(change, wait);
+  const lifecycle = LIFECYCLES.get(node);
+  if (lifecycle === undefined) throw invalidArgument('op', 'this node does not support tokens and revocations');
+  await lifecycle.requireMember().admin.changeAccess(change, wait);
 }
 
 /** Stops a node's replica of a group, as if its state machine had thrown. */

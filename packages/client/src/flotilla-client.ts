@@ -70,17 +70,24 @@ import type {
 } from './lock/lock-api.js';
 import { LockQueue, lockRequestOf } from './lock/lock-queue.js';
 import { observeLeader, readContenders } from './lock/queue-readers.js';
+import type { ClientGate } from './on-behalf.js';
 import { KeptRegistration, type RegisterOptions, type Registration } from './presence/kept-registration.js';
 import { LivePairs, type LiveView } from './presence/live-pairs.js';
 import { RequestEngine } from './request/request-engine.js';
 import { KeyWatch } from './watch/key-watch.js';
 import type { ConnectedWatch, WatchOptions } from './watch/watch-api.js';
 
-interface ClientParts extends ClientContext {
+export interface ClientParts extends ClientContext {
   readonly links: NodeLinks;
   readonly engine: RequestEngine;
   readonly endpoints: readonly string[];
+  /** Set in a client that borrows all these parts from another. */
+  readonly gate?: ClientGate;
 }
+
+/** The parts of each client, and the way to make another client of them. */
+export const CLIENT_PARTS: WeakMap<object, readonly [ClientParts, (parts: ClientParts) => FlotillaClient]> =
+  new WeakMap();
 
 /**
  * A client of the key-value store. It learns the groups and leaders from any node, routes each request, and retries
@@ -106,7 +113,7 @@ export class FlotillaClient implements KeyValueClient {
     const { engine, runtime, settings, view, links, endpoints } = parts;
     this.#parts = parts;
     this.#admin = new FlotillaAdmin({ ...settings, links, runtime, endpoints, addresses: () => view.addresses() });
-    this.#caller = new Caller(engine, runtime, settings.requestTimeoutMs);
+    this.#caller = new Caller(engine, runtime, settings.requestTimeoutMs, parts.gate);
     COMMAND_CALLERS.set(this, this.#caller);
     this.#writes = new Writes(view, this.#caller);
     this.#coordination = new Coordination(this, parts, this.#caller, engine);
@@ -116,6 +123,8 @@ export class FlotillaClient implements KeyValueClient {
     this.#leases = new ClientLeases(this.#coordination.calls);
     this.#updates = new Updates(this.#coordination, parts, this.#caller);
     this.#keyspaces = new ClientKeyspaces({ ...parts, client: this, coordination: this.#coordination }, this.#caller);
+    if (parts.gate !== undefined) return;
+    CLIENT_PARTS.set(this, [parts, (borrowed) => new FlotillaClient(borrowed)]);
     links.onClusterReplaced = () => {
       view.refresh();
       // It may have lost any lease, and given any lock to another client.
@@ -340,6 +349,7 @@ export class FlotillaClient implements KeyValueClient {
     const { watchesMax } = this.#parts.settings.limits;
     if (this.#closed) throw clientClosed('a watch', 'definite');
     if (this.#watches.size >= watchesMax) throw clientOverloaded('watches of this client', watchesMax);
+    this.#parts.gate?.admitWatch(selector, options);
     const ended = (watch: KeyWatch): boolean => this.#watches.delete(watch);
     const watch = new KeyWatch({ ...this.#parts, ended }, selector, options ?? {});
     this.#watches.add(watch);
@@ -412,8 +422,9 @@ export class FlotillaClient implements KeyValueClient {
     const { engine, links, view } = this.#parts;
     await this.#coordination.close();
     this.#closed = true;
-    view.close();
     for (const watch of this.#watches) watch.shutDown();
+    if (this.#parts.gate !== undefined) return;
+    view.close();
     engine.close();
     await links.close(clientClosed('sending', 'unknown'));
   }

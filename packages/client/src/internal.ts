@@ -6,4 +6,6 @@ export { bytesOf } from './data/arguments.js';
 export { type Caller, COMMAND_CALLERS, keyDestination } from './data/call.js';
 export { keyspaceEntry, keyspaceNames, keyspaceOf } from './keyspace/client-keyspaces.js';
 export { checkKeyspaceName, isKeyspaceNumber } from './keyspace/keyspace-name.js';
-export { borrowLock, describeLock } from './lock/borrowed-lock.js';
+export { borrowLock, describeLock, handOverLock, holderOf } from './lock/borrowed-lock.js';
+export { type Behalf, onBehalfOf, runtimeOf, type SessionClaim, verifyOnServer } from './on-behalf.js';
+export type { SharedSession } from './request/pending-request.js';

@@ -95,6 +95,7 @@ export {
 } from './protocol/request-lane.js';
 export { NOBODY } from './protocol/lease-operation.js';
 export { escapedLockName } from './protocol/lock-names.js';
+export { type AccessRefusal, EndpointAccess } from './access/endpoint-access.js';
 export { asOwner, authorize } from './access/authorize.js';
 export {
   DEFAULT_SUBJECT_LIMITS,

@@ -3,7 +3,7 @@ import { type Command, type Consistency, encodeCommand } from '@flotilla/kv/prot
 import { checkCommand, GROUP_WIDE_VSHARD, groupOfKeyspace } from '@flotilla/kv/internal/protocol';
 import { vshardOfKey } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
-import type { AnswerKind, AnswerReader } from '../request/pending-request.js';
+import type { AnswerKind, AnswerReader, SharedSession } from '../request/pending-request.js';
 import type { RequestEngine } from '../request/request-engine.js';
 import type { CallOptions, WriteOptions } from './requests.js';
 
@@ -43,14 +43,24 @@ export interface WriteGuard {
 /** The guard of each lock and leadership. */
 export const WRITE_GUARDS: WeakMap<object, WriteGuard> = new WeakMap();
 
+/** Sees every command of a client before it is sent. See `onBehalfOf`. */
+export interface CommandGate {
+  /** Returns the command to send instead. @throws {FlotillaError} if it is not allowed */
+  admit(command: Command, isWrite: boolean): Command;
+  /** Chooses the session of a user's write. */
+  readonly sessionOf: ((command: Command, to: Destination) => Promise<SharedSession>) | undefined;
+}
+
 /** Submits commands to the engine, and returns a promise for each. */
 export class Caller {
   readonly #engine: RequestEngine;
   readonly #runtime: Runtime;
   readonly #timeoutMs: number;
+  readonly #gate: CommandGate | undefined;
   readonly #deadline: number | undefined;
 
-  constructor(engine: RequestEngine, runtime: Runtime, timeoutMs: number, deadline?: number) {
+  constructor(engine: RequestEngine, runtime: Runtime, timeoutMs: number, gate?: CommandGate, deadline?: number) {
+    this.#gate = gate;
     this.#engine = engine;
     this.#runtime = runtime;
     this.#timeoutMs = timeoutMs;
@@ -59,7 +69,7 @@ export class Caller {
 
   /** A caller whose commands share one timeout, which starts now. */
   within(timeoutMs: number): Caller {
-    return new Caller(this.#engine, this.#runtime, timeoutMs, this.#runtime.now() + timeoutMs);
+    return new Caller(this.#engine, this.#runtime, timeoutMs, this.#gate, this.#runtime.now() + timeoutMs);
   }
 
   /** Runs a user's write, under the lock that its options name. */
@@ -71,13 +81,25 @@ export class Caller {
     read: AnswerReader<K, T>,
   ): Promise<T> {
     const lock = options?.lock && WRITE_GUARDS.get(options.lock);
-    if (lock === undefined) return this.send('write', operation, command, to, options, read);
+    if (lock === undefined) return this.#write(operation, command, to, options, read);
     const timeoutMs = options?.timeoutMs ?? this.#timeoutMs;
     const caller = this.#deadline === undefined ? this.within(timeoutMs) : this;
     const leftMs = this.#deadline === undefined ? timeoutMs : Math.ceil(this.#deadline - this.#runtime.now());
     return lock.run(command.keyspace, to, { ...options, timeoutMs: Math.max(1, leftMs) }, (guard) =>
-      caller.send('write', operation, { ...command, guard }, to, options, read),
+      caller.#write(operation, { ...command, guard }, to, options, read),
     );
+  }
+
+  #write<K extends AnswerKind, T>(
+    operation: string,
+    command: Command & { readonly operation: { readonly kind: K } },
+    to: Destination,
+    options: WriteOptions | undefined,
+    read: AnswerReader<K, T>,
+  ): Promise<T> {
+    const sessionOf = options?.signal?.aborted === true ? undefined : this.#gate?.sessionOf;
+    if (sessionOf === undefined) return this.send('write', operation, command, to, options, read);
+    return sessionOf(command, to).then((shared) => this.send('write', operation, command, to, options, read, shared));
   }
 
   /**
@@ -93,9 +115,13 @@ export class Caller {
     { vshard, group, near = 0, splits, hasFallback = false }: Destination,
     options: CallOptions | undefined,
     read: AnswerReader<K, T>,
+    shared?: SharedSession,
   ): Promise<T> {
-    const bytes = encodeCommand(splits === undefined ? command : { ...command, splits });
-    checkCommand(command, bytes.length);
+    // The engine sends nothing for an aborted call.
+    const gate = options?.signal?.aborted === true ? undefined : this.#gate;
+    const admitted = gate?.admit(command, mode === 'write') ?? command;
+    const bytes = encodeCommand(splits === undefined ? admitted : { ...admitted, splits });
+    checkCommand(admitted, bytes.length);
     const timeoutMs = options?.timeoutMs ?? this.#timeoutMs;
     return new Promise<T>((resolve, reject: (error: FlotillaError) => void) => {
       this.#engine.submit({
@@ -108,6 +134,7 @@ export class Caller {
         near,
         splits,
         hasFallback,
+        shared,
         expects: command.operation.kind,
         read,
         deadline: this.#deadline ?? this.#runtime.now() + timeoutMs,

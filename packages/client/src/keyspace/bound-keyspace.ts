@@ -24,6 +24,7 @@ import { leaseLost } from '../lease/held-lease.js';
 import type { Leases } from '../lease/lease-api.js';
 import type { Lock, LockCallback, LockOptions } from '../lock/lock-api.js';
 import { lockWith } from '../lock/lock-queue.js';
+import type { ClientGate } from '../on-behalf.js';
 import { LivePairs } from '../presence/live-pairs.js';
 import type { ConnectedWatch, WatchOptions } from '../watch/watch-api.js';
 import { type Binding, DRY_RUN } from './binding.js';
@@ -34,6 +35,7 @@ import type { Keyspace } from './keyspace-api.js';
 export interface KeyspaceParts extends ClientContext {
   readonly client: FlotillaClient;
   readonly coordination: Coordination;
+  readonly gate?: ClientGate;
 }
 
 const WAITS = { waits: true };

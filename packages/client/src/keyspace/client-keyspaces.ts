@@ -7,7 +7,7 @@ import { boundKeyspace, type KeyspaceParts } from './bound-keyspace.js';
 import { Directory, type Entry } from './directory.js';
 import type { Keyspace, KeyspaceInfo, Keyspaces } from './keyspace-api.js';
 import { checkKeyspaceName } from './keyspace-name.js';
-import { NamedCalls } from './named-calls.js';
+import { type NamedCall, NamedCalls } from './named-calls.js';
 
 const LIST_RULES = callRules('keyspaces.list', CALL_RULES, 'prefix|limit|filter.*|match|pattern|group');
 const DROP_RULES = callRules('keyspaces.drop', CALL_RULES, DRY_RUN, 'if.*|only.*|unless.*|keep.*|prefix');
@@ -27,7 +27,11 @@ export class ClientKeyspaces implements Keyspaces {
   /** @throws {FlotillaError} InvalidArgument */
   named(name: string): Keyspace {
     checkKeyspaceName(name);
-    return boundKeyspace(this.#parts, new Binding(name, (call) => this.#calls.run(name, call)));
+    return boundKeyspace(this.#parts, new Binding(name, (call) => (this.#parts.gate ?? this).runNamed(name, call)));
+  }
+
+  runNamed<T>(name: string, call: NamedCall<T>): Promise<T> {
+    return this.#calls.run(name, call);
   }
 
   numbered(id: number): Keyspace {

@@ -38,6 +38,8 @@ export function elapsedSince(runtime: Runtime, { now, wall }: Moment): number {
 export interface HeldLeaseOwner extends Pick<ClientContext, 'runtime' | 'settings'> {
   /** Ends the lease on the servers, however long that takes. Never rejects. */
   end(lease: HeldLease): Promise<void>;
+  /** Stops renewing the lease. */
+  forget(lease: HeldLease): void;
 }
 
 /**
@@ -159,6 +161,14 @@ export class HeldLease implements Lease {
     this.#end.abort(DONE);
     this.#loss.abort(leaseLost(this.id, why));
     if (!this.isKeptOnLoss) void this.release();
+  }
+
+  /** Leaves the lease to another process, which must renew or end it. */
+  handOver(): void {
+    this.#released ??= Promise.resolve();
+    this.#timer?.cancel();
+    this.#end.abort(DONE);
+    this.#owner.forget(this);
   }
 
   /** Waits for the cluster only while the lease is trusted. The owner goes on trying after that. */

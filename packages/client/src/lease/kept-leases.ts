@@ -230,6 +230,10 @@ export class KeptLeases implements HeldLeaseOwner {
     return this.#revoke(lease.keyspace, lease.id, lease);
   }
 
+  forget(lease: HeldLease): void {
+    this.#held.delete(lease);
+  }
+
   /** Ends a lease that may exist. Retries through an outage, since its keys would block others after it. */
   async #revoke(keyspace: number, id: number, held?: HeldLease): Promise<void> {
     const { calls, long } = this.#options;

@@ -4,13 +4,24 @@ import { WRITE_GUARDS } from '../data/call.js';
 import type { Lock } from './lock-api.js';
 import { LockGuard } from './lock-guard.js';
 import { LockKeys } from './lock-keys.js';
+import type { Holder } from './permit-records.js';
 
 const DESCRIPTION = /^(lock|elect) ([rw]) (\d+) (\d+) (\d+) (\d+) (.+)$/s;
 
 /** Text with which another process can write under this lock. */
 export function describeLock(lock: Lock): string {
-  const { keys, shared, lease, token } = (WRITE_GUARDS.get(lock) as LockGuard).holder;
+  const { keys, shared, lease, token } = holderOf(lock);
   return [keys.kind, shared ? 'r' : 'w', lease.keyspace, lease.id, lease.ttlMs, token, keys.name].join(' ');
+}
+
+/** Stops renewing a lock without releasing it. Another process goes on with its description. */
+export function handOverLock(lock: Lock): void {
+  (WRITE_GUARDS.get(lock) as LockGuard).handOver();
+}
+
+/** Who holds a lock, also a borrowed one. */
+export function holderOf(lock: Lock): Holder {
+  return (WRITE_GUARDS.get(lock) as LockGuard).holder;
 }
 
 /**

@@ -30,6 +30,11 @@ export class LockGuard implements WriteGuard {
     this.#own = own;
   }
 
+  /** See `HeldLease.handOver`. */
+  handOver(): void {
+    this.#own?.handOver();
+  }
+
   run<T>(keyspace: number, to: Destination, call: CallOptions, send: (guard: Guard) => Promise<T>): Promise<T> {
     return this.#run(keyspace, to, call, send).catch((error: unknown) => {
       const isDropped = isFlotillaError(error, 'KeyspaceDropped') && error.outcome === 'definite';

@@ -3,7 +3,7 @@ import type { ClientFrameWriter, CommandAnswer, Consistency } from '@flotilla/kv
 import type { Timer } from '@flotilla/runtime';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import type { LinkRequest, NodeLink } from '../connection/node-link.js';
-import type { ClientSession } from '../session/client-session.js';
+import { ClientSession } from '../session/client-session.js';
 
 /** A request writes through a group's log, registers a session, or reads. */
 export type RequestKind = 'write' | 'register' | 'read';
@@ -26,6 +26,14 @@ export interface RequestOwner {
   unanswered(request: PendingRequest): void;
 }
 
+/** A session for one write, which several clients may send. It is applied once, and all get its answer. */
+export interface SharedSession {
+  readonly clientId: Uint8Array;
+  readonly ttlMs: number;
+  /** Another client may have sent the write already. */
+  readonly isRepeat: boolean;
+}
+
 export interface RequestSpec {
   readonly kind: RequestKind;
   /** For messages: `put`, `get`, … */
@@ -43,6 +51,8 @@ export interface RequestSpec {
   readonly splits: number | undefined;
   /** See `Destination.hasFallback`. */
   readonly hasFallback?: boolean;
+  /** Replaces the client's own session. */
+  readonly shared?: SharedSession | undefined;
   /** The kind of answer that `read` takes; undefined for a registration. */
   readonly expects: AnswerKind | undefined;
   readonly read: (answer: never, revision: number, group: number, node: number) => unknown;
@@ -92,6 +102,10 @@ export class PendingRequest implements LinkRequest {
     this.#owner = owner;
     this.spec = spec;
     this.consistency = spec.consistency;
+    if (spec.shared === undefined) return;
+    this.session = new ClientSession(spec.shared.clientId, spec.vshard, spec.shared.ttlMs);
+    this.sequence = this.session.begin();
+    this.uncertain = spec.shared.isRepeat;
   }
 
   /** Its present attempt was handed to a connection. */

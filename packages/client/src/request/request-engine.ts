@@ -297,7 +297,7 @@ export class RequestEngine implements RequestOwner {
   #sessionExpired(request: PendingRequest, error: FlotillaError): void {
     const session = request.session as Session;
     this.#sessions.end(session, request.group);
-    if (request.uncertain || request.spec.kind === 'register') {
+    if (request.uncertain || request.spec.kind === 'register' || request.spec.shared !== undefined) {
       return this.#reject(request, withOutcome(error, this.#outcome(request)));
     }
     session.settle(request.sequence);

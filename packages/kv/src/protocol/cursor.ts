@@ -51,14 +51,14 @@ export function encodeCursor(cursor: Cursor): string {
   return toBase64Url(concat([body, encode(u32, crc32c(body))]));
 }
 
-/** Decodes a cursor. @throws {FlotillaError} CursorInvalid if it is malformed or belongs to another scope */
-export function decodeCursor(text: string, scope: number): Cursor {
+/** Decodes a cursor. @throws {FlotillaError} CursorInvalid if it is malformed or not of a given scope */
+export function decodeCursor(text: string, scope: number | undefined): Cursor {
   const bytes = fromBase64Url(text);
   if (bytes.length < 4) throw invalidCursor('it is too short');
   const body = bytes.subarray(0, bytes.length - 4);
   if (decode(u32, bytes.subarray(-4)) !== crc32c(body)) throw invalidCursor('its checksum does not match');
   const cursor = decode(CURSOR, body, ({ message }) => invalidCursor(message));
-  if (cursor.scope !== scope) throw invalidCursor('it belongs to another range or keyspace');
+  if (cursor.scope !== (scope ?? cursor.scope)) throw invalidCursor('it belongs to another range or keyspace');
   return cursor;
 }
 

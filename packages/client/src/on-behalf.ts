@@ -23,8 +23,6 @@ import type { WatchOptions } from './watch/watch-api.js';
 
 /** A server holds watches for many visitors, so each may buffer less than a program's own. */
 const WATCH_BUFFER = { watchEventsMax: 1_024, watchBytesMax: 262_144 };
-/** The stored size of a claim, which counts as a write of the subject. */
-const CLAIM_BYTES = 128;
 
 /** Sees everything that a client asks of the cluster. */
 export interface ClientGate extends CommandGate {
@@ -111,11 +109,7 @@ class TokenGate implements ClientGate {
 
   /** A write that is not allowed claims nothing. */
   async #claim(claim: SessionClaim, command: Command, to: Destination): Promise<SharedSession> {
-    if (this.#subject !== undefined) {
-      const { token, rights } = this.#subject;
-      authorize(rights, { kind: 'command', command });
-      this.#meters.of(token).write(token.limits, CLAIM_BYTES, undefined);
-    }
+    if (this.#subject !== undefined) authorize(this.#subject.rights, { kind: 'command', command });
     return claim((ttlMs) => this.#register(to, ttlMs));
   }
 

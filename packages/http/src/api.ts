@@ -1,0 +1,165 @@
+import type { FlotillaClient, Keyspace } from '@flotilla/client';
+import { isKeyspaceNumber, keyspaceOf, type SessionClaim } from '@flotilla/client/internal';
+import { FlotillaError } from '@flotilla/errors';
+import { putOperation, VALUE_BYTES_MAX } from '@flotilla/kv/protocol';
+import type { EndpointAccess } from '@flotilla/kv/internal/protocol';
+import { originMatcher } from '@flotilla/transport/internal/multiplex';
+import { RegExpRouter } from 'hono/router/reg-exp-router';
+import { type ApiRequest, jsonReply, type Reply, reply } from './exchange.js';
+import { IDEMPOTENCY_KEY, IdempotentRequest } from './idempotency.js';
+import { badRequest, errorReply, Refusal } from './refusals.js';
+import { bodyOf, BYTES, checked, checkHeaders, inputOf, type Route } from './route.js';
+import { lockOf } from './routes/lock-routes.js';
+import { ROUTES } from './routes/routes.js';
+import { type Visitor, Visitors } from './visitors.js';
+
+const DOCUMENT_PATH = '/v1/openapi.json';
+/** Holds the largest transaction in base64. */
+const JSON_BYTES_MAX = 3_145_728;
+/** What the record of an `Idempotency-Key` counts for the limits of its subject. */
+const RECORD = putOperation(new Uint8Array(128), new Uint8Array(0));
+const NO_BYTES = new Uint8Array(0);
+const NO_OPTIONS = {};
+const CORS_REQUEST_HEADERS = 'authorization, content-type, idempotency-key, if-match, if-none-match, last-event-id';
+
+/** The parameters that mean the same in every route. */
+interface CommonInput {
+  readonly keyspace?: string;
+  readonly lock?: string;
+}
+
+export interface ApiOptions {
+  readonly access: EndpointAccess;
+  readonly allowedOrigins: readonly string[];
+  /** What precedes `/v1/` in the URLs of callers. */
+  readonly basePath: string;
+}
+
+/** Checks requests, in the order origin, route, token, parameters, body, and runs their routes. */
+export class Api {
+  readonly #visitors: Visitors;
+  readonly #isAllowedOrigin: (origin: string) => boolean;
+  readonly #basePath: string;
+  readonly #router = new RegExpRouter<readonly Route[]>();
+
+  /** @throws {FlotillaError} InvalidArgument, InvalidConfig */
+  constructor(client: FlotillaClient, { access, allowedOrigins, basePath }: ApiOptions) {
+    this.#visitors = new Visitors(client, access);
+    this.#isAllowedOrigin = originMatcher(allowedOrigins);
+    this.#basePath = basePath;
+    for (const [path, routes] of Map.groupBy(ROUTES, (route) => route.path)) {
+      this.#router.add('ALL', routes[0]?.rest === undefined ? path : `${path}/*`, routes);
+    }
+  }
+
+  /** Never rejects. The answer to `HEAD` has the body of `GET`, which the caller drops. */
+  async answer(request: ApiRequest): Promise<Reply> {
+    const origin = request.header('origin');
+    const isAllowed = origin === undefined || this.#isAllowedOrigin(origin);
+    let visitor: Visitor | undefined;
+    let leave: (() => void) | undefined;
+    let answer: Reply;
+    try {
+      if (!isAllowed) throw foreignOrigin(origin);
+      const { target } = request;
+      const queryAt = target.includes('?') ? target.indexOf('?') : target.length;
+      const path = target.slice(0, queryAt);
+      const route = this.#routeOf(request, path);
+      if ('run' in route) {
+        visitor = await this.#visitors.of(request);
+        leave = visitor.enter('requestsInFlight');
+        const input = inputOf(route, path.slice(route.path.length + 1), target.slice(queryAt + 1));
+        answer = await this.#serve(route, request, visitor, input);
+      } else answer = await route;
+    } catch (error) {
+      this.#visitors.access.refused(error, request.address, visitor?.token?.subject);
+      answer = errorReply(error);
+    }
+    leave?.();
+    if (origin !== undefined && isAllowed) {
+      answer.headers['access-control-allow-origin'] = origin;
+      answer.headers['access-control-expose-headers'] = 'etag, flotilla-ttl-ms, retry-after';
+      answer.headers['vary'] = 'origin';
+    }
+    return answer;
+  }
+
+  /** The route of a request, or an answer that needs no token. */
+  #routeOf(request: ApiRequest, path: string): Route | Reply | Promise<Reply> {
+    const method = request.method === 'HEAD' ? 'GET' : request.method;
+    if (path === DOCUMENT_PATH) return method === 'GET' ? this.#document() : otherMethod(method, ['GET']);
+    const routes = this.#router.match('ALL', path)[0][0]?.[0];
+    if (routes === undefined) {
+      const paths = [...new Set(ROUTES.map((route) => route.path)), DOCUMENT_PATH];
+      throw new Refusal(404, 'NotFound', `no such route; there are ${paths.join(', ')}`);
+    }
+    const methods = (): string[] => routes.map((route) => route.method);
+    return routes.find((route) => route.method === method) ?? otherMethod(method, methods());
+  }
+
+  async #document(): Promise<Reply> {
+    const { openApiDocument } = await import('./openapi.js');
+    return jsonReply(openApiDocument(ROUTES, this.#basePath));
+  }
+
+  async #serve(route: Route, request: ApiRequest, visitor: Visitor, input: CommonInput): Promise<Reply> {
+    checkHeaders(route, request);
+    const bytes = route.method === 'GET' ? NO_BYTES : await bodyBytes(route, request, visitor);
+    const body = bodyOf(route, bytes);
+    const key = route.writes === undefined ? undefined : request.header('idempotency-key');
+    const usesLocks = input.lock !== undefined || route.usesLocks === true;
+    if (key === undefined && !usesLocks) {
+      return route.run({ request, visitor, input, body, db: keyspaceIn(visitor, input), write: NO_OPTIONS });
+    }
+    const run = async (claim?: SessionClaim): Promise<Reply> => {
+      const own = visitor.withOwnClient(claim);
+      try {
+        const write = input.lock === undefined ? NO_OPTIONS : { lock: lockOf(own.client, input.lock) };
+        if (usesLocks) await own.learnKeyspaces();
+        return await route.run({ request, visitor: own, input, body, db: keyspaceIn(own, input), write });
+      } finally {
+        void own.client.close();
+      }
+    };
+    if (key === undefined) return run();
+    checked(IDEMPOTENCY_KEY, key, 'the header idempotency-key');
+    const { client, access } = this.#visitors;
+    if (visitor.token !== undefined)
+      access.subjects.of(visitor.token).write(visitor.token.limits, RECORD.key.length, RECORD);
+    const once = await IdempotentRequest.of(client, visitor, request, bytes);
+    return route.writes === 'once' ? once.runOnce(run, usesLocks) : once.runSteps(run);
+  }
+}
+
+/** A body is not buffered if the token could not write it, even in base64. */
+function bodyBytes(route: Route, request: ApiRequest, { token }: Visitor): Promise<Uint8Array> {
+  if ((request.header('content-encoding') ?? 'identity') !== 'identity') {
+    throw badRequest('the body must not be compressed: leave out Content-Encoding');
+  }
+  const bytesMax = route.body === BYTES ? VALUE_BYTES_MAX : JSON_BYTES_MAX;
+  return request.body(Math.min(bytesMax, 4_096 + 2 * (token?.limits.writeBytes ?? Infinity)));
+}
+
+function keyspaceIn({ client }: Visitor, { keyspace }: CommonInput): Keyspace {
+  if (keyspace === undefined) return client;
+  return keyspaceOf(client as FlotillaClient, isKeyspaceNumber(keyspace) ? Number(keyspace) : keyspace);
+}
+
+/** Answers the preflight of a browser, and refuses every other method. */
+function otherMethod(method: string, methods: readonly string[]): Reply {
+  const allow = [...methods, ...(methods.includes('GET') ? ['HEAD'] : []), 'OPTIONS'].join(', ');
+  const answer =
+    method === 'OPTIONS'
+      ? reply(204, 'text/plain', undefined)
+      : errorReply(new Refusal(405, 'MethodNotAllowed', `this route takes ${allow}`));
+  answer.headers['allow'] = answer.headers['access-control-allow-methods'] = allow;
+  answer.headers['access-control-allow-headers'] = CORS_REQUEST_HEADERS;
+  answer.headers['access-control-max-age'] = '600';
+  return answer;
+}
+
+function foreignOrigin(origin: string): FlotillaError {
+  const action = `call from the origin ${JSON.stringify(origin.slice(0, 200))}`;
+  const message = `no page may ${action}: add it to allowedOrigins (--allowed-origins); nothing was done`;
+  return new FlotillaError('PermissionDenied', { message, details: { action } });
+}

@@ -1,0 +1,49 @@
+/** A body must arrive within this time, in ms. */
+export const BODY_MS = 10_000;
+/** A reader that takes nothing for this long is disconnected, in ms. */
+export const READER_MS = 30_000;
+
+/** A request, whichever server received it. On Node, a `Request` and a `Response` would cost more than the call. */
+export interface ApiRequest {
+  readonly method: string;
+  /** Path and query, still percent-encoded. */
+  readonly target: string;
+  /** The sender, for the log. */
+  readonly address: string;
+  /** Aborts when the sender has gone. */
+  readonly signal: AbortSignal;
+  /** Whether it has all rights if it shows no token. */
+  isTrusted(): boolean;
+  /** @param name In lower case */
+  header(name: string): string | undefined;
+  /** Rejects with `bodyTooLarge`, or if the sender is too slow. */
+  body(bytesMax: number): Promise<Uint8Array>;
+}
+
+/** A body that is produced only as fast as it is read. */
+export interface EventStream {
+  /** Undefined at the end. Never rejects. */
+  next(): Promise<string | undefined>;
+  close(): void;
+}
+
+export interface Reply {
+  readonly status: number;
+  readonly headers: Record<string, string>;
+  readonly body: Uint8Array | string | EventStream | undefined;
+}
+
+/** No browser may run, frame, or keep what the API sends. */
+export function reply(status: number, type: string, body: Reply['body']): Reply {
+  const headers = {
+    'content-type': type,
+    'cache-control': 'no-store',
+    'x-content-type-options': 'nosniff',
+    'content-security-policy': "default-src 'none'; sandbox",
+  };
+  return { status, headers, body };
+}
+
+export function jsonReply(value: unknown, status: number = 200): Reply {
+  return reply(status, 'application/json', `${JSON.stringify(value)}\n`);
+}

@@ -1,0 +1,1 @@
+export { httpApi, type HttpApiOptions } from './http-api.js';

@@ -1,0 +1,63 @@
+import type { ErrorCode, Outcome } from '@flotilla/errors';
+import { toFlotillaError } from '@flotilla/errors/internal';
+import { jsonReply, type Reply } from './exchange.js';
+
+/** An error with a status of its own. Some have a code that only HTTP needs, since the client returns a value there. */
+export class Refusal extends Error {
+  readonly status: number;
+  readonly code: ErrorCode | 'NotFound' | 'MethodNotAllowed' | 'ConditionFailed' | 'LockHeld' | 'KeyReused';
+  readonly outcome: Outcome;
+
+  constructor(status: number, code: Refusal['code'], message: string, outcome: Outcome = 'definite') {
+    super(message);
+    this.status = status;
+    this.code = code;
+    this.outcome = outcome;
+  }
+}
+
+/** All other codes mean that the cluster cannot answer now: 503. */
+const STATUSES: { readonly [C in ErrorCode]?: number } = {
+  Unauthorized: 401,
+  PermissionDenied: 403,
+  Conflict: 409,
+  LeaseExpired: 409,
+  SessionExpired: 409,
+  Compacted: 410,
+  KeyspaceDropped: 410,
+  LimitExceeded: 413,
+  InvalidArgument: 422,
+  InvalidValue: 422,
+  CursorInvalid: 422,
+  FutureRevision: 422,
+  TxnSpansVShards: 422,
+  GroupNotFound: 422,
+  Overloaded: 429,
+  Internal: 500,
+  Timeout: 504,
+  QuotaExceeded: 507,
+  StorageFull: 507,
+};
+
+/** The request does not match the OpenAPI document. */
+export function badRequest(message: string): Refusal {
+  return new Refusal(400, 'InvalidArgument', message);
+}
+
+export function bodyTooLarge(bytesMax: number): Refusal {
+  return new Refusal(413, 'LimitExceeded', `the body must have at most ${bytesMax} bytes; nothing was done`);
+}
+
+export function errorJson(thrown: unknown): { readonly error: object } {
+  const error = thrown instanceof Refusal ? thrown : toFlotillaError(thrown);
+  const { code, message, outcome } = error;
+  return { error: { code, message, outcome, details: 'details' in error ? error.details : {} } };
+}
+
+export function errorReply(thrown: unknown): Reply {
+  const status = thrown instanceof Refusal ? thrown.status : (STATUSES[toFlotillaError(thrown).code] ?? 503);
+  const answer = jsonReply(errorJson(thrown), status);
+  if (status === 401) answer.headers['www-authenticate'] = 'Bearer';
+  if (status === 429 || status === 503) answer.headers['retry-after'] = '1';
+  return answer;
+}

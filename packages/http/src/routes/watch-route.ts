@@ -1,0 +1,157 @@
+import type { Watch, WatchBatch } from '@flotilla/client';
+import { isFlotillaError } from '@flotilla/errors';
+import { timedOut } from '@flotilla/errors/internal';
+import { decodeCursor, encodeCursor } from '@flotilla/kv/internal/protocol';
+import { onAbort, type Runtime, type Timer } from '@flotilla/runtime';
+import * as v from 'valibot';
+import { type EventStream, READER_MS, reply } from '../exchange.js';
+import { errorJson } from '../refusals.js';
+import { type Route, route } from '../route.js';
+import type { Visitor } from '../visitors.js';
+import { described, flag, given, integer, KEYSPACE, NOT_EMPTY, optional, SELECTOR, selectorInUrl } from './fields.js';
+
+/** Below the idle timeouts of common proxies, in ms. */
+const KEEP_ALIVE_MS = 15_000;
+const START_MS = 10_000;
+
+export const WATCH_ROUTE: Route = route({
+  id: 'watch',
+  method: 'GET',
+  path: '/v1/watch',
+  summary: 'Streams changes as server-sent events: ready, then put and delete, and error before an end.',
+  input: v.strictObject({
+    ...SELECTOR,
+    keyspace: KEYSPACE,
+    cursor: optional(NOT_EMPTY, 'Starts right after the range or event that gave this cursor or id.'),
+    startRevision: optional(integer(1), 'The first revision to deliver. The keys must be in one group.'),
+    prevKv: flag('Includes the previous pair in each event.'),
+  }),
+  headers: { 'last-event-id': described(v.string(), 'Resumes after this event. It overrides the start in the URL.') },
+  answer: 'events',
+  async run({ request, visitor, db, input }) {
+    const selector = selectorInUrl(input);
+    const cursor = request.header('last-event-id') || input.cursor;
+    const start = cursor === undefined ? given({ startRevision: input.startRevision }) : { cursor };
+    const leave = visitor.enter('watches');
+    const stay = visitor.stay(request.signal);
+    if (stay.signal.aborted) leave();
+    else onAbort(stay.signal, leave);
+    const timer = visitor.runtime.setTimer(START_MS, () => stay.abort(timedOut('starting the watch', START_MS)));
+    try {
+      const watch = db.watch(selector, { ...start, ...given({ prevKv: input.prevKv }), signal: stay.signal });
+      await watch.started;
+      const answer = reply(200, 'text/event-stream', new WatchStream(watch, visitor, stay));
+      // Otherwise nginx holds the events back.
+      answer.headers['x-accel-buffering'] = 'no';
+      return answer;
+    } catch (error) {
+      stay.abort(error);
+      throw reasonOf(stay, error);
+    } finally {
+      timer.cancel();
+    }
+  },
+});
+
+/** The watch itself would only say that it was aborted. */
+function reasonOf({ signal }: AbortController, error: unknown): unknown {
+  return isFlotillaError(signal.reason) ? signal.reason : error;
+}
+
+/** A watch as server-sent events. While nothing is read, the watch pauses, and resumes from the history. */
+class WatchStream implements EventStream {
+  readonly #watch: Watch;
+  readonly #batches: AsyncIterator<WatchBatch>;
+  readonly #visitor: Visitor;
+  readonly #runtime: Runtime;
+  readonly #stay: AbortController;
+  /** The position of all that was sent. Undefined before the first event. */
+  #cursor: string | undefined;
+  #pending: Promise<string | undefined> | undefined;
+  #timer: Timer | undefined;
+  #hasEnded = false;
+
+  constructor(watch: Watch, visitor: Visitor, stay: AbortController) {
+    this.#watch = watch;
+    this.#batches = watch[Symbol.asyncIterator]();
+    this.#visitor = visitor;
+    this.#runtime = visitor.runtime;
+    this.#stay = stay;
+    this.#expectReader();
+  }
+
+  async next(): Promise<string | undefined> {
+    if (this.#hasEnded) return undefined;
+    this.#timer?.cancel();
+    const text = this.#cursor === undefined ? this.#ready() : await this.#eventsOrKeepAlive();
+    this.#timer?.cancel();
+    if (!this.#hasEnded) this.#expectReader();
+    return text;
+  }
+
+  close(): void {
+    this.#hasEnded = true;
+    this.#timer?.cancel();
+    this.#stay.abort();
+  }
+
+  #expectReader(): void {
+    this.#timer = this.#runtime.setTimer(READER_MS, () => this.#stay.abort(timedOut('reading the events', READER_MS)));
+  }
+
+  #ready(): string {
+    this.#cursor = this.#watch.cursor as string;
+    return `event: ready\nid: ${this.#cursor}\ndata: {}\n\n`;
+  }
+
+  /** The keep-alive also asks for progress, so that the id of a quiet watch does not fall behind a compaction. */
+  #eventsOrKeepAlive(): Promise<string | undefined> {
+    const { promise, resolve } = Promise.withResolvers<string | undefined>();
+    this.#timer = this.#runtime.setTimer(KEEP_ALIVE_MS, () => {
+      this.#watch.requestProgress();
+      resolve(': keep-alive\n\n');
+    });
+    this.#pending ??= this.#read();
+    const pending = this.#pending;
+    void pending.then(resolve);
+    return promise.then((text) => {
+      if (text?.startsWith(':') !== true) this.#pending = undefined;
+      return text;
+    });
+  }
+
+  async #read(): Promise<string | undefined> {
+    try {
+      const step = await this.#batches.next();
+      // Batches that were buffered must not outlive the token.
+      await this.#visitor.recheck();
+      if (step.done !== true) return this.#eventsOf(step.value);
+      this.close();
+      return undefined;
+    } catch (error) {
+      const reason = reasonOf(this.#stay, error);
+      this.close();
+      return `event: error\ndata: ${JSON.stringify(errorJson(reason))}\n\n`;
+    }
+  }
+
+  /** Only the last event of a revision has an id, so that no reader resumes in the middle of a transaction. */
+  #eventsOf({ group, events }: WatchBatch): string {
+    const before = this.#cursor as string;
+    const after = (this.#cursor = this.#watch.cursor as string);
+    if (events.length === 0) return `id: ${after}\n\n`;
+    const blocks = events.map(({ type, kv, prevKv }, at) => {
+      const following = events[at + 1]?.kv.modRevision;
+      const id = following === undefined ? after : following > kv.modRevision && moved(before, group, kv.modRevision);
+      return `event: ${type}\n${id === false ? '' : `id: ${id}\n`}data: ${JSON.stringify({ ...kv.toJSON(), prevKv })}\n\n`;
+    });
+    return blocks.join('');
+  }
+}
+
+/** A cursor with another position in one group. */
+function moved(text: string, group: number, revision: number): string {
+  const cursor = decodeCursor(text, undefined);
+  const positions = [...cursor.positions.filter((each) => each.group !== group), { group, revision }];
+  return encodeCursor({ ...cursor, positions: positions.sort((a, b) => a.group - b.group) });
+}

@@ -13,7 +13,7 @@ import { licences } from './inline.mjs';
 const OWN_PACKAGES = /^@flotilla\//;
 const entries = (extension) =>
   Object.fromEntries(
-    ['index', 'browser-index', 'browser', 'client', 'testing', 'tokens'].map((name) => [
+    ['index', 'browser-index', 'browser', 'client', 'http', 'testing', 'tokens'].map((name) => [
       name,
       `packages/flotilla/dist/${name}${extension}`,
     ]),

@@ -1,4 +1,4 @@
-import type { FlotillaClient, Keyspace } from '@flotilla/client';
+import type { FlotillaClient } from '@flotilla/client';
 import { isKeyspaceNumber, keyspaceOf, type SessionClaim } from '@flotilla/client/internal';
 import { FlotillaError } from '@flotilla/errors';
 import { putOperation, VALUE_BYTES_MAX } from '@flotilla/kv/protocol';
@@ -8,7 +8,7 @@ import { RegExpRouter } from 'hono/router/reg-exp-router';
 import { type ApiRequest, jsonReply, type Reply, reply } from './exchange.js';
 import { IDEMPOTENCY_KEY, IdempotentRequest } from './idempotency.js';
 import { badRequest, errorReply, Refusal } from './refusals.js';
-import { bodyOf, BYTES, checked, checkHeaders, inputOf, type Route } from './route.js';
+import { bodyOf, BYTES, type Call, checked, checkHeaders, inputOf, type Route } from './route.js';
 import { lockOf } from './routes/lock-routes.js';
 import { ROUTES } from './routes/routes.js';
 import { type Visitor, Visitors } from './visitors.js';
@@ -140,7 +140,7 @@ function bodyBytes(route: Route, request: ApiRequest, { token }: Visitor): Promi
   return request.body(Math.min(bytesMax, 4_096 + 2 * (token?.limits.writeBytes ?? Infinity)));
 }
 
-function keyspaceIn({ client }: Visitor, { keyspace }: CommonInput): Keyspace {
+function keyspaceIn({ client }: Visitor, { keyspace }: CommonInput): Call['db'] {
   if (keyspace === undefined) return client;
   return keyspaceOf(client as FlotillaClient, isKeyspaceNumber(keyspace) ? Number(keyspace) : keyspace);
 }

@@ -6,7 +6,7 @@ import { EndpointAccess } from '@flotilla/kv/internal/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import { Api } from './api.js';
 import { BODY_MS, type EventStream, type Reply } from './exchange.js';
-import { badRequest, bodyTooLarge, errorReply, Refusal } from './refusals.js';
+import { bodyIncomplete, bodyTooLarge, bodyTooSlow, errorReply, Refusal } from './refusals.js';
 
 /** Options for `httpApi`. */
 export interface HttpApiOptions {
@@ -76,8 +76,8 @@ async function readBody(runtime: Runtime, { body, headers }: Request, bytesMax: 
   try {
     const chunks: Uint8Array[] = [];
     for (let length = 0; ;) {
-      const { value } = await reader.read().catch(() => Promise.reject(badRequest('the body is incomplete')));
-      if (isLate) throw new Refusal(408, 'Timeout', `the body did not arrive within ${BODY_MS} ms; nothing was done`);
+      const { value } = await reader.read().catch(() => Promise.reject(bodyIncomplete()));
+      if (isLate) throw bodyTooSlow();
       if (value === undefined) return concat(chunks);
       if ((length += value.length) > bytesMax) throw bodyTooLarge(bytesMax);
       chunks.push(value);

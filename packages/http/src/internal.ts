@@ -1,4 +1,4 @@
 // For the other packages of Flotilla only. These names may change in any release.
 export { Api } from './api.js';
 export { type ApiRequest, BODY_MS, type EventStream, READER_MS, type Reply } from './exchange.js';
-export { bodyTooLarge, errorReply, Refusal } from './refusals.js';
+export { bodyIncomplete, bodyTooLarge, bodyTooSlow, errorReply } from './refusals.js';

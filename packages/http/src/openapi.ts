@@ -48,7 +48,8 @@ export function openApiDocument(routes: readonly Route[], basePath: string): obj
     info: {
       title: 'Flotilla',
       version: '1',
-      description: 'URLs drop the path segments . and .., so a key or name may also be given in the query: /v1/kv?key=..',
+      description:
+        'URLs drop the path segments . and .., so a key or name may also be given in the query: /v1/kv?key=..',
     },
     servers: [{ url: basePath || '/' }],
     security: [{ token: [] }],
@@ -76,9 +77,15 @@ function operationOf({ id, method, summary, input, headers, body, answer, writes
     parameters: [...inUrl, ...inHeaders],
     ...(body && { requestBody: { required: body !== BYTES, content: contentOf(body) } }),
     responses: {
-      200: { description: 'Done.', content: contentOf(answer), ...(hasTags && method !== 'DELETE' && { headers: etag }) },
+      200: {
+        description: 'Done.',
+        content: contentOf(answer),
+        ...(hasTags && method !== 'DELETE' && { headers: etag }),
+      },
       ...(hasTags && method === 'GET' && { 304: { description: 'The key still has this ETag.' } }),
-      ...Object.fromEntries(Object.keys(ERRORS).map((status) => [status, { $ref: `#/components/responses/${status}` }])),
+      ...Object.fromEntries(
+        Object.keys(ERRORS).map((status) => [status, { $ref: `#/components/responses/${status}` }]),
+      ),
     },
   };
 }

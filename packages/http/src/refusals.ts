@@ -1,6 +1,6 @@
 import type { ErrorCode, Outcome } from '@flotilla/errors';
 import { toFlotillaError } from '@flotilla/errors/internal';
-import { jsonReply, type Reply } from './exchange.js';
+import { BODY_MS, jsonReply, type Reply } from './exchange.js';
 
 /** An error with a status of its own. Some have a code that only HTTP needs, since the client returns a value there. */
 export class Refusal extends Error {
@@ -46,6 +46,14 @@ export function badRequest(message: string): Refusal {
 
 export function bodyTooLarge(bytesMax: number): Refusal {
   return new Refusal(413, 'LimitExceeded', `the body must have at most ${bytesMax} bytes; nothing was done`);
+}
+
+export function bodyTooSlow(): Refusal {
+  return new Refusal(408, 'Timeout', `the body did not arrive within ${BODY_MS} ms; nothing was done`);
+}
+
+export function bodyIncomplete(): Refusal {
+  return badRequest('the body is incomplete; nothing was done');
 }
 
 export function errorJson(thrown: unknown): { readonly error: object } {

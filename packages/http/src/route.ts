@@ -15,7 +15,7 @@ export interface Call<Input = unknown, Body = unknown> {
   readonly input: Input;
   readonly body: Body;
   /** The keyspace that the request names, with the rights of the visitor. */
-  readonly db: Keyspace;
+  readonly db: Omit<Keyspace, 'admin'>;
   /** Options for a write: the lock that the request names. */
   readonly write: WriteOptions;
 }

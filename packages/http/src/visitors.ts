@@ -132,7 +132,11 @@ export class Visitor {
       const forget = onAbort(stay.signal, () => timer.cancel());
     };
     if (gone.aborted) stay.abort();
-    else onAbort(stay.signal, onAbort(gone, () => stay.abort()));
+    else
+      onAbort(
+        stay.signal,
+        onAbort(gone, () => stay.abort()),
+      );
     watchToken();
     return stay;
   }

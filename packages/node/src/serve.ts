@@ -49,6 +49,11 @@ export interface ServeOptions extends Omit<ClusterNodeConfig, 'listen' | 'seeds'
    * none). Anybody who can reach it can read them.
    */
   readonly http?: string;
+  /**
+   * Serves the HTTP API below `/v1/`, at `http` and on the listeners for pages (default `off`). With `token`, every
+   * request needs one. With `local`, requests from this machine to `http` need none.
+   */
+  readonly httpApi?: 'off' | 'token' | 'local';
   /** Host names that requests to `http` may use besides addresses and localhost; `*` allows all. */
   readonly allowedHosts?: readonly string[];
   /** Memory that the data may take, in bytes (default: from the memory of the process; 0: no quota). */
@@ -76,6 +81,7 @@ const RULES: Rules = {
   allowPlain: FLAG,
   allowedOrigins: LIST,
   http: TEXT,
+  httpApi: oneOf('off', 'token', 'local'),
   allowedHosts: LIST,
   quotaBytes: WHOLE,
   log: FUNCTION,
@@ -110,7 +116,7 @@ export async function startEmbedded(options: ServeOptions, parts: ProgramParts =
 
 function embeddedConfig(options: ServeOptions): ServerConfig {
   const { folder, listen, seeds, tls, allowPlain, allowedOrigins, quotaBytes, log: _log, logLevel, ...rest } = options;
-  const { http, allowedHosts, listenPages = [], ...node } = rest;
+  const { http, httpApi = 'off', allowedHosts, listenPages = [], ...node } = rest;
   if (http === undefined && allowedHosts !== undefined) throw invalidConfig('allowedHosts', 'needs the option http');
   const addresses = typeof listen === 'string' ? [listen] : listen;
   const pages = typeof listenPages === 'string' ? [listenPages] : listenPages;
@@ -123,6 +129,7 @@ function embeddedConfig(options: ServeOptions): ServerConfig {
       seeds: seeds ?? addresses,
     },
     http: http ?? '',
+    httpApi,
     allowedHosts: parseAllowedHosts(allowedHosts ?? []),
     dataFolder: resolve(parsePath(folder, 'folder')),
     dataMount: undefined,

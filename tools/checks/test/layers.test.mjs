@@ -11,7 +11,7 @@ const LAYERS = [
   ['cluster'],
   ['kv', 'console'],
   ['client', 'tokens'],
-  ['gateway', 'machine'],
+  ['gateway', 'http', 'machine'],
   ['testing', 'node'],
   ['simulator'],
   ['flotilla'],

@@ -33,6 +33,7 @@ export function serveConfig(
   return {
     node: { ...node, listen: [...node.listen, ...listenPages] },
     http: text('http') ?? '',
+    httpApi: oneOf('httpApi', text('httpApi') ?? 'off', ['off', 'token', 'local'] as const),
     allowedHosts: parseAllowedHosts(list('allowedHosts') ?? []),
     dataFolder,
     dataMount: mountOf(dataFolder, text('dataMount')),

@@ -18,6 +18,13 @@ export const SERVE_SETTINGS: readonly Setting[] = [
     description: 'address for health, metrics and status',
   },
   {
+    name: 'httpApi',
+    kind: 'string',
+    default: 'off',
+    description:
+      'the HTTP API below /v1/, also on listeners for pages: off, token (every request needs one) or local (none from this machine)',
+  },
+  {
     name: 'allowedHosts',
     kind: 'list',
     default: [],

@@ -17,7 +17,9 @@ export function firstSteps(
     'The cluster is ready. Try, in another terminal in this folder:',
     `  ${flotilla} kv put greeting hello${endpoints}`,
     `  ${flotilla} kv get greeting${endpoints}`,
-    ...nodes.slice(0, 1).map(({ http }) => `Watch it in a browser: ${http}/console`),
+    ...nodes
+      .slice(0, 1)
+      .flatMap(({ http }) => [`  curl ${http}/v1/kv/greeting`, `Watch it in a browser: ${http}/console`]),
     'Ctrl-C stops the cluster; the data is kept.',
   ].join('\n');
 }

@@ -247,6 +247,7 @@ async function writeConfiguration(
     replicationFactor: file.replicationFactor,
     existingCluster: file.founded ?? false,
     dataFolder: join(node.folder, 'data'),
+    httpApi: 'local',
     allowedOrigins,
     logFormat: 'json',
   };

@@ -1,4 +1,4 @@
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { MetricFamily, ReadinessCheck } from '@flotilla/cluster';
 import { addressInUse, invalidConfig } from '@flotilla/errors/internal';
@@ -25,6 +25,23 @@ export interface HttpEndpoint {
   close(): Promise<void>;
 }
 
+/** Connections at a time, without and with the API, whose callers and watches keep theirs open. */
+const CONNECTIONS_MAX = 256;
+const API_CONNECTIONS_MAX = 16_384;
+/** Proxies commonly keep an idle connection for a minute (ms). */
+const API_KEEP_ALIVE_MS = 65_000;
+/** Holds the longest key, percent-encoded, and the longest token. */
+const HEADER_BYTES_MAX = 65_536;
+
+const API_IS_OFF = `${JSON.stringify({
+  error: {
+    code: 'NotFound',
+    message: 'the HTTP API is off: start the server with --http-api token or local, or with the option httpApi',
+    outcome: 'definite',
+    details: {},
+  },
+})}\n`;
+
 const PLAIN = 'text/plain; charset=utf-8';
 
 /** Its observers cannot be removed, so all servers of a program share them. */
@@ -33,20 +50,25 @@ let sharedProcessMetrics: ProcessMetrics | undefined;
 /**
  * Listens on an `http:` URL. On loopback, and anywhere if there are `allowedHosts`, it refuses foreign host names.
  *
+ * @param api Answers the requests below `/v1/`
  * @throws {FlotillaError} InvalidConfig for an invalid address, AddressInUse if the port is taken
  */
 export async function startHttp(
   address: string,
   allowedHosts: readonly string[],
   source: HttpSource,
+  api?: RequestListener,
 ): Promise<HttpEndpoint> {
   const url = parseHttpAddress(address);
   const processMetrics = (sharedProcessMetrics ??= new ProcessMetrics());
   const allowed = [...allowedHosts, url.hostname];
   let checksHosts = true;
-  const server = createServer({ connectionsCheckingInterval: 1_000 }, (request, response) => {
-    response.setHeader('x-content-type-options', 'nosniff');
+  const limits = { connectionsCheckingInterval: 1_000, maxHeaderSize: HEADER_BYTES_MAX };
+  const server = createServer(limits, (request, response) => {
     const foreign = checksHosts ? hostsOf(request).find((host) => !isAllowedHost(host, allowed)) : undefined;
+    const isForApi = /^\/v1(?:[/?]|$)/.test(request.url ?? '');
+    if (isForApi && foreign === undefined && api !== undefined) return api(request, response);
+    response.setHeader('x-content-type-options', 'nosniff');
     if (foreign !== undefined) {
       response.writeHead(403, { 'content-type': PLAIN });
       response.end(
@@ -55,15 +77,17 @@ export async function startHttp(
       );
       return;
     }
+    if (isForApi) return void response.writeHead(404, { 'content-type': 'application/json' }).end(API_IS_OFF);
     answer(request, response, source, processMetrics).catch((error: unknown) => {
       if (!response.headersSent) response.writeHead(500, { 'content-type': PLAIN });
       response.end(`internal error: ${printable((error as Error).message)}\n`);
     });
   });
-  // These requests are small, so slow clients are disconnected.
-  server.requestTimeout = 10_000;
+  // Slow clients are disconnected. The API has an earlier deadline for bodies, with an answer of its own.
+  server.requestTimeout = api === undefined ? 10_000 : 30_000;
   server.headersTimeout = 10_000;
-  server.maxConnections = 256;
+  server.maxConnections = api === undefined ? CONNECTIONS_MAX : API_CONNECTIONS_MAX;
+  if (api !== undefined) server.keepAliveTimeout = API_KEEP_ALIVE_MS;
   server.on('connection', (socket) => {
     if (hasLastDescriptor(socket)) socket.destroy();
   });
@@ -140,7 +164,11 @@ async function answer(
     case '/console':
       return sendConsole(response, request.method === 'HEAD');
     default:
-      send(404, PLAIN, 'not found; there are /livez, /readyz?verbose, /metrics, /status and /console\n');
+      send(
+        404,
+        PLAIN,
+        'not found; there are /livez, /readyz?verbose, /metrics, /status and /console, and the API below /v1/\n',
+      );
   }
 }
 

@@ -1,3 +1,4 @@
+import type { RequestListener } from 'node:http';
 import type { ClusterNode, MetricFamily, ReadinessCheck } from '@flotilla/cluster';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { memoryCheck } from '../server/data-memory.js';
@@ -6,7 +7,7 @@ import { checkAddress } from '../server/preconditions.js';
 import type { ServerConfig } from '../server/server-config.js';
 import { healthCheck, healthMetric, ownHealth, type ServerStatus } from './host-status.js';
 import { parseHttpAddress } from './http-address.js';
-import { type HttpEndpoint, startHttp } from './http-server.js';
+import { type HttpEndpoint, type HttpSource, startHttp } from './http-server.js';
 import { DiskSpace, nodeMetrics } from './node-metrics.js';
 
 /** How far a server has started. HTTP answers before the node is open. */
@@ -26,12 +27,13 @@ export async function startNodeHttp(
   config: ServerConfig,
   progress: Readonly<StartProgress>,
   moreMetrics: () => readonly MetricFamily[] = () => [],
+  api?: RequestListener,
 ): Promise<HttpEndpoint> {
   const { hostname, port } = parseHttpAddress(config.http);
   const host = hostname.replaceAll(/^\[|\]$/g, '');
   await checkAddress({ key: 'http', address: config.http, host, port: Number(port) });
   const disk = new DiskSpace(config.dataFolder, systemRuntime);
-  return await startHttp(config.http, config.allowedHosts, {
+  const source: HttpSource = {
     livenessProblem: () => progress.open && livenessProblem(progress.open.node, config),
     readiness: () => (progress.open === undefined ? [starting(progress.waitingFor)] : readiness(progress.open)),
     status: () => progress.open && statusOf(progress.open),
@@ -40,7 +42,8 @@ export async function startNodeHttp(
       const own = open === undefined ? [] : [...(await nodeMetrics(open)), healthMetric(statusOf(open).health)];
       return [...own, ...(await disk.metrics()), ...moreMetrics()];
     },
-  });
+  };
+  return await startHttp(config.http, config.allowedHosts, source, api);
 }
 
 function statusOf(open: OpenNode): ServerStatus {

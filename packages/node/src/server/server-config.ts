@@ -6,14 +6,19 @@ import { isLoopbackAddress } from '@flotilla/transport';
 import { originMatcher, parseAddress } from '@flotilla/transport/internal/multiplex';
 import { denoHere } from '../deno/deno.js';
 import { requireServePermissions } from '../deno/serve-permissions.js';
+import { isLoopbackUrl } from '../http/http-address.js';
 import type { LogLevel } from '../log/logger.js';
 import { requireCertificates, type TlsFiles } from '../transports/web-socket.js';
+
+/** Whether a server has the HTTP API. With `local`, requests from its machine need no token. */
+export type HttpApiMode = 'off' | 'token' | 'local';
 
 /** The settings of a server, divided into those of the node and those of the process. */
 export interface ServerConfig {
   readonly node: ClusterNodeConfig;
   /** Address of health checks and metrics; empty if the server has none. */
   readonly http: string;
+  readonly httpApi: HttpApiMode;
   /** Host names that HTTP requests may use besides addresses and localhost. */
   readonly allowedHosts: readonly string[];
   /** Absolute. */
@@ -50,9 +55,19 @@ export function validateConfig(config: ServerConfig): void {
   checkClusterConfig(config.node, canonicalAddress);
   originMatcher(config.allowedOrigins);
   checkListenAddresses(config);
+  checkHttpApi(config);
   requireCertificates('seeds', config.node.seeds ?? [], config.tls);
   const deno = denoHere();
   if (deno !== undefined) requireServePermissions(config, deno);
+}
+
+function checkHttpApi({ httpApi, http, listenPages }: ServerConfig): void {
+  if (httpApi === 'local' && !isLoopbackUrl(http)) {
+    throw invalidConfig('httpApi', `local needs an http address on loopback, got "${http}"; otherwise use token`);
+  }
+  if (httpApi === 'token' && http === '' && !listenPages.some((address) => /^wss?:/i.test(address))) {
+    throw invalidConfig('httpApi', 'needs the option http, or a ws: or wss: address in listenPages');
+  }
 }
 
 const SCHEMES: ReadonlySet<string> = new Set(['ws:', 'wss:', 'quic:', 'wt:']);

@@ -2,6 +2,7 @@ import type { ClusterNode, MetricFamily } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
 import { toFlotillaError } from '@flotilla/errors/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
+import { PAGE_HTTP_HANDLERS } from '@flotilla/transport-ws/internal';
 import { CleanupStack } from '../cleanup-stack.js';
 import { isLoopbackUrl, parseHttpAddress } from '../http/http-address.js';
 import type { StartProgress } from '../http/node-http.js';
@@ -44,18 +45,23 @@ export async function startNode(config: ServerConfig, options: StartOptions): Pr
   const progress: StartProgress = {};
   const waitingFor = (reason: string | undefined): void => void (progress.waitingFor = reason);
   await using stack = new CleanupStack();
+  // A server without the API loads none of its libraries.
+  const apiModule = config.httpApi === 'off' ? undefined : await import('../http/api-listener.js');
+  const api = apiModule?.apiListeners(config, () => progress.open);
   let http = '';
   if (config.http !== '') {
-    const note = 'anybody who can reach it can read status and metrics';
+    const tokens = api === undefined ? '' : '; without a TLS proxy, tokens can be read on the way';
+    const note = `anybody who can reach it can read status and metrics${tokens}`;
     if (!isLoopbackUrl(config.http)) logger.warn('http.not_loopback', { address: config.http, note });
     // A program without HTTP loads neither the metrics library nor the console.
     const { startNodeHttp } = await import('../http/node-http.js');
-    const endpoint = await retry(() => startNodeHttp(config, progress, metrics), waitingFor);
+    const endpoint = await retry(() => startNodeHttp(config, progress, metrics, api?.own), waitingFor);
     stack.defer(() => endpoint.close());
     http = endpoint.address;
   }
   const open = stack.use(await retry(() => openNode(config, { ...parts, logger, startedAt, http }), waitingFor));
   progress.open = open;
+  if (api !== undefined) for (const transport of open.transports) PAGE_HTTP_HANDLERS.set(transport, api.pages);
   const { node } = open;
   if (node.nodeId === 0) await checkOwnSeeds(config.node.seeds ?? [], [...node.listening, ...node.addresses]);
   const { dataFolder } = config;

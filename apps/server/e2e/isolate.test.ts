@@ -1,6 +1,7 @@
 import vm from 'node:vm';
 import { join } from 'node:path';
 import { Fleet, freePort, temporaryFolder, type TemporaryFolder, until } from '@flotilla/fleet';
+import { createTokenKey, signToken } from '@flotilla/tokens';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Certificates, tlsOf } from './harness/certificates.js';
 import { connect, type TestClient } from './harness/client.js';
@@ -100,7 +101,7 @@ describe('a client in an isolate that has only fetch and WebSocket', () => {
     expect((await fetch(lost.url)).status).toBe(200);
   });
 
-  test('authenticates with a certificate, and is refused without one', async () => {
+  test('authenticates with a certificate or a token, and is refused without both', async () => {
     const certificates = await Certificates.make(join(folder.path, 'certificates'));
     const port = await freePort();
     // By host name, since workerd ignores IP addresses in certificates. Authentication needs TLS.
@@ -120,7 +121,12 @@ describe('a client in an isolate that has only fetch and WebSocket', () => {
     });
     const put = await fetch(`${proven.url}/keys/proven`, { method: 'PUT', body: 'x' });
     expect([put.status, await put.text()]).toEqual([200, expect.stringContaining('revision')]);
-    expect(certified.list).toHaveLength(1);
+    const { privateKey, publicKey } = await createTokenKey();
+    await using admin = await connect(certified.endpoints);
+    await admin.client.admin.tokens.addKey(publicKey);
+    const token = await signToken(privateKey, { subject: 'edge', grants: [{ prefix: 'proven', allow: ['read'] }] });
+    await using holder = await Workerd.start(join(folder.path, 'holder'), [`${page}/mounted`], { authority, token });
+    expect(await (await fetch(`${holder.url}/keys/proven`)).text()).toBe('x');
     await using stranger = await Workerd.start(join(folder.path, 'stranger'), [page], { authority, timeoutMs: 1_000 });
     const refused = await fetch(`${stranger.url}/keys/proven`);
     expect(refused.status).toBe(503);

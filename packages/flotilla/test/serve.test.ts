@@ -3,7 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePort } from '@flotilla/fleet';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { connect, serve } from '../src/index.js';
+import { connect as connectFromWeb } from '../src/client.js';
+import { connect, createTokenKey, serve, signToken } from '../src/index.js';
 
 describe('serve and connect', () => {
   let folder: string;
@@ -24,6 +25,22 @@ describe('serve and connect', () => {
     await using again = await connect([listen]);
     expect((await again.get('greeting'))?.text()).toBe('hello');
     expect(second.node.status().clusterId).toBe(again.clusterId);
+  });
+
+  test('a listener for pages takes clients with a token at any path, and is not advertised', async () => {
+    const [listen, listenPages] = [`ws://127.0.0.1:${await freePort()}`, `ws://127.0.0.1:${await freePort()}`];
+    await using server = await serve({ folder, listen, listenPages, numGroups: 1 });
+    await using admin = await connect(listen);
+    const { privateKey, publicKey } = await createTokenKey();
+    await admin.admin.tokens.addKey(publicKey);
+    const token = await signToken(privateKey, { subject: 'ada', grants: [{ prefix: 'ada/', allow: ['write'] }] });
+    for (const connectTo of [connect, connectFromWeb]) {
+      await using ada = await connectTo(`${listenPages}/mounted`, { token });
+      await ada.put('ada/large', new Uint8Array(100_000));
+      await expect(ada.get('ada/large')).rejects.toThrow('PermissionDenied');
+      await expect(connectTo(listenPages)).rejects.toThrow(/Unauthorized.*asks for a token/);
+    }
+    expect(server.node.addresses).toEqual([listen]);
   });
 
   test('three servers in one program found one cluster', async () => {

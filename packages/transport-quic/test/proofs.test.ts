@@ -1,5 +1,6 @@
 import { listen } from '@flotilla/quic-transport-ponyfill';
 import { systemRuntime } from '@flotilla/runtime/system';
+import type { Connection } from '@flotilla/transport';
 import { TestHandshake } from '@flotilla/transport/conformance';
 import { ConnectionSet } from '@flotilla/transport/multiplex';
 import { quicTransport } from '@flotilla/transport-quic';
@@ -52,3 +53,29 @@ test('a quic: dialler answers no challenge, since an intermediary could relay th
   await inTheWay.close();
   await accepting;
 });
+
+test('a wt: listener takes an anonymous dialler, which may send little until it is admitted', async () => {
+  const authority = await makeCertificate({ commonName: 'authority', authority: true });
+  const { cert, key } = await makeCertificate({ commonName: 'n', dnsNames: ['node.flotilla'], issuer: authority });
+  const tls = { ca: authority.cert, cert, key };
+  await using transport = quicTransport({ tls, proofs: { verify: () => expect.unreachable() } });
+  const accepted: Connection[] = [];
+  const { address } = await transport.listen('wt://127.0.0.1:0', {
+    handshake: new TestHandshake('listener'),
+    accept: (connection) => void accepted.push(echoing(connection)),
+  });
+  const handshake = Object.assign(new TestHandshake('dialler'), { anonymous: true as const });
+  const admitted = echoing(await transport.dial(address, { handshake }));
+  await admitted.request(new Uint8Array(8_000));
+  expect(accepted[0]?.remote).toMatchObject({ anonymous: true, loopback: false });
+  accepted[0]?.admit?.();
+  expect(await admitted.request(new Uint8Array(100_000))).toHaveLength(100_000);
+  const stranger = echoing(await transport.dial(address, { handshake }));
+  await expect(stranger.request(new Uint8Array(17_000))).rejects.toThrow('ConnectionClosed');
+});
+
+function echoing(connection: Connection): Connection {
+  const ignore = (): void => {};
+  connection.attach({ frames: ignore, request: async (body) => body, stream: ignore, drained: ignore, closed: ignore });
+  return connection;
+}

@@ -46,10 +46,12 @@ class NodeTransport extends ListeningTransport<WebSocketListener> implements Web
     const address = webSocketAddress(text);
     if (address.secure) requireTls(address.url, this.#tls);
     const challenging = this.#challenging.has(address.url);
+    // Without certificates, the other listeners give all rights to whoever connects. Public pages must not reach them.
+    const barsPages = !challenging && this.#challenging.size > 0 && this.#tls === undefined;
     return this.endpoints.listen(address.url, async () => {
       const [bind] = await resolveHost(address, this.#options);
       return WebSocketListener.listen(address, bind, {
-        checked: this.#options,
+        checked: barsPages ? { ...this.#options, allowsOrigin: undefined } : this.#options,
         tls: address.secure ? this.#tls?.material : undefined,
         clientCertificatesRequired: this.#tls?.given.clientCertificates !== 'optional' && !challenging,
         challenging,

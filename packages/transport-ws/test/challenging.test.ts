@@ -102,6 +102,14 @@ describe('a listener that sends challenges', () => {
     },
   );
 
+  test('alone takes pages, if the transport has no certificates', async () => {
+    const origin = 'https://app.example';
+    await using server = observed({ challenging: ['ws://127.0.0.1:0'], allowedOrigins: [origin] });
+    (await rawPeer((await listen(server.transport, 'ws://127.0.0.1:0')).address, { origin })).close();
+    const plain = await listen(server.transport, 'ws://localhost:0');
+    await expect(rawPeer(plain.address, { origin })).rejects.toThrow('403');
+  });
+
   test('without a proof verifier refuses every proof', async () => {
     await using server = observed({ challenging: ['ws://127.0.0.1:0'] });
     await using somebody = observed({ proof: certificateProof({ certificate: node.cert, key: node.key }) });

@@ -13,6 +13,7 @@ export interface Environment {
   /** The worker's certificate and key in PEM, for servers that require them. */
   readonly CERTIFICATE?: string;
   readonly KEY?: string;
+  readonly TOKEN?: string;
 }
 
 /** A client with its transport, closed together. */
@@ -25,7 +26,7 @@ class Session implements AsyncDisposable {
     this.#close = close;
   }
 
-  static async open({ ENDPOINTS, TIMEOUT_MS, CERTIFICATE, KEY }: Environment): Promise<Session> {
+  static async open({ ENDPOINTS, TIMEOUT_MS, CERTIFICATE, KEY, TOKEN }: Environment): Promise<Session> {
     const transport = webSocketTransport({
       runtime: systemRuntime,
       ...(CERTIFICATE === undefined || KEY === undefined
@@ -38,6 +39,7 @@ class Session implements AsyncDisposable {
         transports: [transport],
         runtime: systemRuntime,
         requestTimeoutMs: Number(TIMEOUT_MS),
+        ...(TOKEN === undefined ? {} : { token: TOKEN }),
       });
       return new Session(client, async () => {
         await client.close();

@@ -31,6 +31,7 @@ export interface WorkerOptions {
   readonly authority?: string;
   readonly certificate?: string;
   readonly key?: string;
+  readonly token?: string;
 }
 
 /** The worker in workerd, the open-source runtime of Cloudflare's Workers. */
@@ -59,6 +60,7 @@ export class Workerd implements AsyncDisposable {
         TIMEOUT_MS: String(timeoutMs),
         CERTIFICATE: secrets.certificate,
         KEY: secrets.key,
+        TOKEN: secrets.token,
       }),
     );
     // The path of the program itself: what npm links is a script that starts it.

@@ -77,6 +77,7 @@ export const DEFAULT_CLIENT_LIMITS: ClientLimits = {
 
 /** Validated options, with all defaults filled in. */
 export interface ClientSettings {
+  readonly hasToken: boolean;
   readonly sessions: 'on' | 'off';
   readonly sessionTtlMs: number;
   readonly requestTimeoutMs: number;
@@ -104,6 +105,7 @@ export function clientSettings(options: ClientOptions): ClientSettings {
   }
   const requestTimeoutMs = options.requestTimeoutMs ?? 10_000;
   return {
+    hasToken: options.token !== undefined,
     sessions: options.sessions ?? 'on',
     requestTimeoutMs,
     sessionTtlMs: Math.ceil(Math.max(options.sessionTtlMs ?? 60_000, 2 * requestTimeoutMs)),

@@ -6,7 +6,7 @@ import { FlotillaAdmin } from './admin/flotilla-admin.js';
 import type { KeyValueClient } from './client-api.js';
 import { clientClosed, clientOverloaded } from './client-errors.js';
 import { type ClientOptions, clientSettings } from './client-options.js';
-import { type ClientContext, ClusterView } from './cluster-view/cluster-view.js';
+import { type ClientContext, CLUSTER_VIEWS, ClusterView } from './cluster-view/cluster-view.js';
 import { Coordination } from './coordination.js';
 import { reachCluster } from './cluster-view/reach-cluster.js';
 import { ClientToken } from './connection/client-token.js';
@@ -115,6 +115,7 @@ export class FlotillaClient implements KeyValueClient {
     this.#admin = new FlotillaAdmin({ ...settings, links, runtime, endpoints, addresses: () => view.addresses() });
     this.#caller = new Caller(engine, runtime, settings.requestTimeoutMs, parts.gate);
     COMMAND_CALLERS.set(this, this.#caller);
+    CLUSTER_VIEWS.set(this, view);
     this.#writes = new Writes(view, this.#caller);
     this.#coordination = new Coordination(this, parts, this.#caller, engine);
     const { long, outage } = this.#coordination;
@@ -151,6 +152,7 @@ export class FlotillaClient implements KeyValueClient {
       runtime,
       inFlightPerNodeMax: settings.limits.inFlightPerNodeMax,
       endpoints,
+      endpointsOnly: settings.hasToken,
       changed: (link) => (link.isOpen ? engine.linkOpened(link) : view.linkLost()),
     });
     const { attemptTimeoutMs } = settings;

@@ -9,3 +9,6 @@ export { checkKeyspaceName, isKeyspaceNumber } from './keyspace/keyspace-name.js
 export { borrowLock, describeLock, handOverLock, holderOf } from './lock/borrowed-lock.js';
 export { type Behalf, onBehalfOf, runtimeOf, type SessionClaim, verifyOnServer } from './on-behalf.js';
 export type { SharedSession } from './request/pending-request.js';
+export { CLUSTER_VIEWS, type ClusterView } from './cluster-view/cluster-view.js';
+export type { LinkRequest, LinkWatch, NodeLink, WatchReply } from './connection/node-link.js';
+export { OWN_ADDRESS } from './connection/node-links.js';

@@ -2,9 +2,10 @@ import type { CallOptions, FlotillaClient } from '@flotilla/client';
 import { keyspaceEntry } from '@flotilla/client/internal';
 import { accessOf } from '@flotilla/cluster/internal';
 import { invariant } from '@flotilla/errors';
-import { ENDPOINT_ACCESS } from '@flotilla/kv/internal/endpoint';
 import { tokenVerifier } from '@flotilla/tokens/internal';
+import { ENDPOINT_ACCESS, ENDPOINT_CLIENTS } from '@flotilla/kv/internal/endpoint';
 import { OwnClient, type OwnClientOptions } from './own-client.js';
+import { ServerRelay } from './server-relay.js';
 
 /** Options for `startGateway`. */
 export interface GatewayOptions extends OwnClientOptions {
@@ -33,7 +34,12 @@ export function startGateway(options: GatewayOptions): Gateway {
   access.tokens = tokenVerifier(() => accessOf(options.node), options.runtime);
   access.log = (refusal) => options.log?.('access.refused', { ...refusal });
   access.keyspace = async (name, create) => keyspaceEntry(await own.get(), name, create);
-  const stop = (): Promise<void> => own.close();
+  const relay = new ServerRelay(own, options.node, options.runtime);
+  ENDPOINT_CLIENTS.get(options.endpoint)?.relayBy(relay);
+  const stop = (): Promise<void> => {
+    relay.stop();
+    return own.close();
+  };
   return {
     client: (call) => own.get(call),
     get connected() {

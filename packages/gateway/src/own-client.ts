@@ -1,10 +1,11 @@
 import { type CallOptions, FlotillaClient } from '@flotilla/client';
+import { OWN_ADDRESS } from '@flotilla/client/internal';
 import type { ClusterNode } from '@flotilla/cluster';
 import { aborted, shutdown, timedOut } from '@flotilla/errors/internal';
 import type { KvEndpoint } from '@flotilla/kv/endpoint';
 import { onAbort, type Runtime, withDeadline } from '@flotilla/runtime';
 import type { Transport } from '@flotilla/transport';
-import { OWN_ADDRESS, ownTransport } from './own-transport.js';
+import { ownTransport } from './own-transport.js';
 
 /** A running server. */
 export interface OwnClientOptions {

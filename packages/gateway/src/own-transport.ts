@@ -1,12 +1,10 @@
+import { OWN_ADDRESS } from '@flotilla/client/internal';
 import type { ClusterNode } from '@flotilla/cluster';
 import { connectionClosed, invalidArgument } from '@flotilla/errors/internal';
 import type { KvEndpoint } from '@flotilla/kv/endpoint';
 import { ENDPOINT_CLIENTS } from '@flotilla/kv/internal/endpoint';
 import type { CloseReason, Connection, ConnectionEvents, RemoteIdentity, Transport } from '@flotilla/transport';
 import { encodeHello, WIRE_VERSIONS } from '@flotilla/wire';
-
-/** The address by which a server's client knows that server. */
-export const OWN_ADDRESS = 'own://this-server:1';
 
 const RESOLVED = Promise.resolve();
 const NEVER = new AbortController().signal;

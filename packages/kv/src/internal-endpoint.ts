@@ -1,8 +1,11 @@
 // For the other packages of Flotilla only. These names may change in any release.
-export { DEFAULT_ENDPOINT_LIMITS } from './endpoint/endpoint-context.js';
+export { DEFAULT_ENDPOINT_LIMITS, overloaded } from './endpoint/endpoint-context.js';
 export { DEFAULT_HISTORY_POLICY } from './endpoint/history-compactor.js';
 export { groupsWithCalls, groupsWithSessions } from './endpoint/kv-node.js';
 export { gauge, storeMetrics } from './endpoint/store-metrics.js';
 export type { CallHandler, LoggedCall } from './state-machine/call-handler.js';
 export { type AccessRefusal, ENDPOINT_ACCESS, type EndpointAccess } from './access/endpoint-access.js';
 export { ENDPOINT_CLIENTS } from './endpoint/kv-endpoint.js';
+export type { Requester } from './endpoint/pending-requests.js';
+export type { ConnectionRelay, Relay, ServedWatch } from './endpoint/relay.js';
+export type { SendBuffer } from './endpoint/send-buffer.js';

@@ -109,3 +109,5 @@ export {
 } from './access/rights.js';
 export { type SubjectMeter, SubjectMeters } from './access/subject-meter.js';
 export { parseKey, readPublicTokenKey, SUBJECT, textOfBytes, TOKEN_KEY_NAME } from './protocol/token-keys.js';
+export { ClientCapability, RELAY_ANNOUNCEMENT_ID } from './protocol/relay.js';
+export { encodeRelayRequest } from './protocol/request-lane.js';

@@ -1,5 +1,5 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { notReady, timedOut } from '@flotilla/errors/internal';
+import { notReady, timedOut, toFlotillaError } from '@flotilla/errors/internal';
 import { type ClusterMap, decodeClusterMap, encodeMapRequest } from '@flotilla/kv/protocol';
 import { decodeReply } from '@flotilla/kv/internal/protocol';
 import { type ClusterTopology, groupOfVshard, type NodeInfo, type RoutingTable } from '@flotilla/routing';
@@ -10,6 +10,7 @@ import type { ClientSettings } from '../client-options.js';
 import { adoptCluster } from '../connection/client-handshake.js';
 import type { NodeLink } from '../connection/node-link.js';
 import type { NodeLinks } from '../connection/node-links.js';
+import { failureKind } from '../request/retry-rules.js';
 
 /** How long other replicas are preferred to one that failed a read, in ms. */
 const AVOID_MS = 5_000;
@@ -52,6 +53,9 @@ export interface ClusterViewOptions {
   learned(): void;
 }
 
+/** By client. */
+export const CLUSTER_VIEWS: WeakMap<object, ClusterView> = new WeakMap();
+
 /**
  * The client's view of the cluster: the newest routing table and topology it has seen, and the last known leaders. The
  * view may be stale; nodes redirect misrouted requests.
@@ -64,6 +68,7 @@ export class ClusterView {
   /** By node, on the runtime's clock. */
   readonly #avoidedUntil = new Map<number, number>();
   #map: ClusterMap | undefined;
+  #hasRelayed = false;
   #refreshing = false;
   #refreshNotBefore = -Infinity;
   #refreshes = 0;
@@ -156,8 +161,20 @@ export class ClusterView {
     const hint = this.#leaders.get(group);
     if (hint === undefined) return undefined;
     const link = this.#linkTo(hint);
-    if (link === undefined) this.#leaders.delete(group);
+    // With a relay the hint stays, or each request would first ask a replica for it again.
+    if (link === undefined && this.#options.links.relays().length === 0) this.#leaders.delete(group);
     return link;
+  }
+
+  /** An open link to a node that forwards requests. If there is none, or all have failed lately, looks for another. */
+  relayLink(): NodeLink | undefined {
+    const { links, runtime } = this.#options;
+    const now = runtime.now();
+    const avoidedUntil = ({ nodeId }: NodeLink): number => Math.max(this.#avoidedUntil.get(nodeId) ?? now, now);
+    const [best] = links.relays().sort((a, b) => avoidedUntil(a) - avoidedUntil(b));
+    this.#hasRelayed ||= best !== undefined;
+    if (this.#hasRelayed && (best === undefined || avoidedUntil(best) > now)) links.dialEndpoints(true);
+    return best;
   }
 
   /** The link to a node; undefined if it is unreachable now. */
@@ -206,7 +223,7 @@ export class ClusterView {
     return found?.link;
   }
 
-  /** A node failed a read that any replica may serve. It may be cut off from the others and still answer this client. */
+  /** A node failed a request that others may serve. It may be cut off from the others and still answer this client. */
   avoid(node: number): void {
     this.#avoidedUntil.set(node, this.#options.runtime.now() + AVOID_MS);
   }
@@ -231,8 +248,12 @@ export class ClusterView {
       topology: known !== undefined && known.topology.version > map.topology.version ? known.topology : map.topology,
       leaders: map.leaders,
     };
+    // No redirect corrects the hint of a leader that is reached through a relay.
+    const reached = this.#hasRelayed ? new Set(links.open().map(({ nodeId }) => nodeId)) : undefined;
     for (const { group, node } of map.leaders) {
-      if (!this.#leaders.has(group)) this.#leaders.set(group, { node, address: undefined });
+      const hint = this.#leaders.get(group);
+      if (hint === undefined || reached?.has(hint.node) === false)
+        this.#leaders.set(group, { node, address: undefined });
     }
     links.retain(new Set(this.addresses()));
     this.#learnedAt = this.#options.runtime.now();
@@ -310,13 +331,27 @@ export class ClusterView {
     return [...ordered];
   }
 
-  /** Fetches one node's map. Rejects with NotReady if the node has not joined a cluster yet. */
-  async fetch(link: NodeLink, signal?: AbortSignal, ms: number = this.#options.attemptTimeoutMs): Promise<ClusterMap> {
+  /** Sends a request of the request lane that any node can answer. Makes one attempt. */
+  async askAny<T>(body: Uint8Array, read: (reply: Uint8Array) => T): Promise<T> {
+    const link = this.relayLink() ?? this.#candidates()[0];
+    if (link === undefined) throw this.refusal() ?? notReady('no server can be reached');
+    try {
+      return read(await this.#request(link, body, undefined, this.#options.attemptTimeoutMs));
+    } catch (error) {
+      if (failureKind(toFlotillaError(error)) === 'broken') this.avoid(link.nodeId);
+      throw error;
+    }
+  }
+
+  #request(link: NodeLink, body: Uint8Array, signal: AbortSignal | undefined, ms: number): Promise<Uint8Array> {
     const message = `${link.address} did not answer within ${ms} ms`;
     const expired = (): FlotillaError => timedOut('map', ms, { message, outcome: 'definite' });
-    const reply = await withDeadline(this.#options.runtime, { ms, signal, expired }, (inner) =>
-      link.request(encodeMapRequest(), inner),
-    );
+    return withDeadline(this.#options.runtime, { ms, signal, expired }, (inner) => link.request(body, inner));
+  }
+
+  /** Fetches one node's map. Rejects with NotReady if the node has not joined a cluster yet. */
+  async fetch(link: NodeLink, signal?: AbortSignal, ms: number = this.#options.attemptTimeoutMs): Promise<ClusterMap> {
+    const reply = await this.#request(link, encodeMapRequest(), signal, ms);
     const map = decodeClusterMap(decodeReply(reply));
     link.identify(map.nodeId);
     if (map.clusterId !== undefined && map.routing.version > 0) return map;

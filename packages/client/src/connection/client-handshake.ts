@@ -1,4 +1,5 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { ClientCapability } from '@flotilla/kv/internal/protocol';
 import type { Handshake } from '@flotilla/transport';
 import { decodeHello, decodeRefusal, encodeHello, encodeRefusal, WIRE_VERSIONS } from '@flotilla/wire';
 import { isLaterIncarnation, levelCapabilities } from '@flotilla/wire/internal';
@@ -12,7 +13,7 @@ export interface ClusterIdentity {
  * The handshake of a client. It has no node id, and adopts the cluster of the first node that it reaches. After a
  * recovery, it follows the new incarnation of that cluster and never returns to the old one.
  */
-export function clientHandshake(client: ClusterIdentity): Handshake {
+export function clientHandshake(client: ClusterIdentity, isHop: boolean = false): Handshake {
   return {
     hello: () =>
       encodeHello({
@@ -25,7 +26,7 @@ export function clientHandshake(client: ClusterIdentity): Handshake {
         hostEpoch: 0,
         addresses: [],
         // Level 2: this client follows splits.
-        capabilities: levelCapabilities(2),
+        capabilities: [...levelCapabilities(2), isHop ? ClientCapability.isHop : ClientCapability.asksForRelay],
       }),
     verify: (bytes, remote) => {
       adoptCluster(client, decodeHello(bytes).clusterId, remote.address);

@@ -156,12 +156,14 @@ function leftMsIn(reply: Uint8Array, address: string): number {
   }
 }
 
-/** A connection must be attached at once, but its owner gets it only after the token. A server sends nothing till then. */
+/** A connection must be attached at once, but its owner gets it only after the token. */
 function attachLater(connection: Connection, closed: () => void): Connection {
   let owner: ConnectionEvents | undefined;
   let end: CloseReason | undefined;
+  /** Until then a server sends one frame at most, which announces its relay. */
+  let early: readonly Uint8Array[] = [];
   connection.attach({
-    frames: (frames) => owner?.frames(frames),
+    frames: (frames) => (owner === undefined ? void (early = frames) : owner.frames(frames)),
     request: (body, signal) => owner?.request(body, signal) ?? Promise.reject(unauthorized('no requests are served')),
     stream: (stream) => owner?.stream(stream),
     drained: () => owner?.drained(),
@@ -180,6 +182,7 @@ function attachLater(connection: Connection, closed: () => void): Connection {
     },
     attach: (events) => {
       owner = events;
+      if (early.length > 0) void Promise.resolve().then(() => events.frames(early));
       const reason = end;
       if (reason !== undefined) void Promise.resolve().then(() => (closed(), events.closed(reason)));
     },

@@ -1,7 +1,7 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { connectionClosed, invalidArgument, toFlotillaError } from '@flotilla/errors/internal';
 import { ClientFrameWriter, readServerFrame, type ServerMessage, type WatchMessage } from '@flotilla/kv/protocol';
-import { CLIENT_FRAME_BYTES_TARGET, encodePing } from '@flotilla/kv/internal/protocol';
+import { CLIENT_FRAME_BYTES_TARGET, encodePing, RELAY_ANNOUNCEMENT_ID } from '@flotilla/kv/internal/protocol';
 import type { CloseReason, Connection } from '@flotilla/transport';
 import { decodeHello } from '@flotilla/wire';
 import { noAnswer } from '../client-errors.js';
@@ -12,6 +12,8 @@ import { LinkMonitor } from './link-monitor.js';
 export interface LinkRequest {
   /** Its id on the link, which the link sets; 0 until it is sent. */
   linkId: number;
+  /** The node may forward it. */
+  readonly mayRelay?: boolean;
   /** Appends the request; called once for each time that it is sent. */
   write(writer: ClientFrameWriter, id: number): void;
   /** The body of the answer. */
@@ -27,6 +29,8 @@ export type WatchReply = Exclude<ServerMessage, { kind: 'answer' }>;
 
 /** A watch on a link. */
 export interface LinkWatch {
+  /** The node may forward it. */
+  readonly mayRelay?: boolean;
   /** The message that starts the watch under this id. */
   begin(id: number): WatchMessage;
   /** Called for each message of this watch. `watchEnded` is the last one. */
@@ -37,7 +41,7 @@ export interface LinkWatch {
 
 export interface NodeLinkOptions extends DialTarget {
   readonly inFlightMax: number;
-  /** The link opened, closed, fell silent or was heard again. */
+  /** The link opened, closed, fell silent, was heard again, or announced a relay. */
   changed(link: NodeLink): void;
 }
 
@@ -51,6 +55,8 @@ export class NodeLink {
   nodeId = 0;
   /** That node's own addresses. An address that is not among them may lead to another node at the next dial. */
   advertised: readonly string[] = [];
+  /** The node of the present connection forwards what it cannot serve. */
+  relays = false;
   readonly #options: NodeLinkOptions;
   readonly #writer = new ClientFrameWriter();
   readonly #queue = new Set<LinkRequest>();
@@ -265,6 +271,7 @@ export class NodeLink {
   #failAll(error: FlotillaError): void {
     this.#monitor.stop();
     this.#connection = undefined;
+    this.relays = false;
     this.#stalled = undefined;
     this.#writer.take();
     this.#options.changed(this);
@@ -296,7 +303,9 @@ export class NodeLink {
       const id = ++this.#lastId;
       this.#watches.set(id, watch);
       this.#watchIds.set(watch, id);
+      this.#writer.mayRelay = this.relays && watch.mayRelay === true;
       this.#writer.watch(watch.begin(id));
+      this.#writer.mayRelay = false;
       this.#monitor.expect('events');
     }
     for (const request of this.#queue) {
@@ -305,7 +314,9 @@ export class NodeLink {
       const id = ++this.#lastId;
       request.linkId = id;
       this.#inFlight.set(id, request);
+      this.#writer.mayRelay = this.relays && request.mayRelay === true;
       request.write(this.#writer, id);
+      this.#writer.mayRelay = false;
       this.#monitor.expect('answers');
       if (this.#writer.length >= CLIENT_FRAME_BYTES_TARGET && !this.#emit(connection)) return;
     }
@@ -350,6 +361,10 @@ export class NodeLink {
 
   #received(message: ServerMessage): void {
     const { id } = message;
+    if (id === RELAY_ANNOUNCEMENT_ID) {
+      this.relays = true;
+      return this.#options.changed(this);
+    }
     if (message.kind === 'answer') {
       const request = this.#inFlight.get(id);
       if (request === undefined) return;

@@ -16,11 +16,16 @@ export interface NodeLinksOptions {
   readonly inFlightPerNodeMax: number;
   /** Canonical addresses that the user gave. */
   readonly endpoints: readonly string[];
+  /** Dials no other addresses, whatever the cluster names: a public page must not probe a private network. */
+  readonly endpointsOnly?: boolean;
   /** The cluster that the client belongs to, if it is known before the first dial. */
   readonly clusterId?: string | undefined;
   /** A link opened (or its node was heard again), or it became unusable. */
   readonly changed?: (link: NodeLink) => void;
 }
+
+/** The endpoint by which a server's own client knows that server. */
+export const OWN_ADDRESS = 'own://this-server:1';
 
 /** Refusals that a retry cannot change. */
 const PERMANENT_REFUSALS: ReadonlySet<ErrorCode> = new Set(['Unauthorized', 'WrongCluster', 'IncompatibleVersion']);
@@ -53,7 +58,7 @@ export class NodeLinks {
     this.#options = options;
     this.#reachedAt = options.runtime.now();
     this.#clusterId = options.clusterId;
-    this.#handshake = clientHandshake(this);
+    this.#handshake = clientHandshake(this, options.endpoints.includes(OWN_ADDRESS));
     this.#shared = new SharedEndpoints(options.runtime, (address) => {
       const link = this.#newLink(address);
       this.#extra.add(link);
@@ -87,9 +92,10 @@ export class NodeLinks {
     return [...this.#links.values(), ...this.#extra];
   }
 
-  /** Whether there is a transport for the address's scheme. */
+  /** Whether the address may be dialled, and there is a transport for its scheme. */
   reaches(address: string): boolean {
-    return this.#transportOf(address) !== undefined;
+    const { endpointsOnly = false, endpoints } = this.#options;
+    return this.#transportOf(address) !== undefined && (!endpointsOnly || endpoints.includes(address));
   }
 
   /**
@@ -137,16 +143,24 @@ export class NodeLinks {
     // Skip addresses at which another node answers now.
     const named = addresses.map((address) => this.at(address)).filter((link) => !link.isOpen || link.nodeId === 0);
     for (const link of named) link.preconnect();
-    this.#dialEndpoints(named.every((link) => link.failure !== undefined || !link.usable));
+    // A page keeps to one connection for each endpoint while that serves it.
+    const isServed = this.#options.endpointsOnly === true && this.relays().length > 0;
+    this.dialEndpoints(!isServed && named.every((link) => link.failure !== undefined || !link.usable));
     return before.length === 0 ? named.find((link) => link.usable) : undefined;
   }
 
-  /** The node may be behind a shared endpoint. Those are dialled again only if its own addresses fail. */
-  #dialEndpoints(isLost: boolean): void {
+  /** The open links whose nodes forward requests. */
+  relays(): NodeLink[] {
+    return [...this.#openByNode.values()].filter((link) => link.relays);
+  }
+
+  /** Dials the endpoints without a connection. `isLost`: also those that may lead to another node at the next dial. */
+  dialEndpoints(isLost: boolean): void {
+    if (this.#closedWith !== undefined) return;
     for (const address of this.#options.endpoints) {
       if (!this.reaches(address)) continue;
       const link = this.at(address);
-      if (!link.isOpen) link.preconnect();
+      if (!link.isOpen && !link.isSilent) link.preconnect();
       else if (isLost && !link.advertised.includes(address)) this.#shared.redial(link);
     }
   }

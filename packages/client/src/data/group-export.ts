@@ -5,6 +5,7 @@ import {
   decodeExportPage,
   decodeReply,
   encodeExportRequest,
+  encodeRelayRequest,
   type ExportPage,
   STORED_KEY_BYTES_MAX,
 } from '@flotilla/kv/internal/protocol';
@@ -181,7 +182,7 @@ class Replicas {
           last = toFlotillaError(error);
           const isSplit =
             last.code === 'WrongOwner' && (this.#node !== undefined || splitOff(this.#parts.view, request).length > 0);
-          if (inner.aborted || isSplit) throw last;
+          if (inner.aborted || isSplit || last.code === 'PermissionDenied') throw last;
           if (last.code === 'Compacted') return 'compacted';
           if (last.code === 'IncompatibleVersion' && !this.#withExpiry) {
             this.#withExpiry = true;
@@ -203,15 +204,17 @@ class Replicas {
 
   #next(): NodeLink | undefined {
     if (this.#node !== undefined) return this.#parts.view.linkOf(this.#node);
-    if (this.#link?.isOpen !== true) this.#link = this.#parts.view.replicaLink(this.#group, this.#isStale);
-    return this.#link;
+    if (this.#link?.isOpen === true) return this.#link;
+    const replica = this.#parts.view.replicaLink(this.#group, this.#isStale);
+    return (this.#link = replica?.isOpen === true ? replica : (this.#parts.view.relayLink() ?? replica));
   }
 
   async #ask(link: NodeLink, request: ExportRequest, round: number, signal: AbortSignal): Promise<ExportPage> {
     const { runtime, settings } = this.#parts;
     const ms = attemptLimitMs(settings.attemptTimeoutMs, round);
     const expired = (): FlotillaError => callTimedOut(`a page from ${link.address}`, ms, 'definite');
-    const body = encodeExportRequest({ ...request, withExpiry: this.#withExpiry });
+    const plain = encodeExportRequest({ ...request, withExpiry: this.#withExpiry });
+    const body = link.relays && this.#node === undefined ? encodeRelayRequest(plain) : plain;
     const reply = await withDeadline(runtime, { ms, signal, expired }, (inner) => link.request(body, inner));
     return decodeExportPage(decodeReply(reply));
   }

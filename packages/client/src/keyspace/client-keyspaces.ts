@@ -2,6 +2,7 @@ import { CALL_RULES } from '../data/arguments.js';
 import type { Caller } from '../data/call.js';
 import { callRules, checkCall, DRY_RUN } from '../data/option-rules.js';
 import type { CallOptions } from '../data/requests.js';
+import { AskedDirectory } from './asked-directory.js';
 import { Binding } from './binding.js';
 import { boundKeyspace, type KeyspaceParts } from './bound-keyspace.js';
 import { Directory, type Entry } from './directory.js';
@@ -15,12 +16,14 @@ const DROP_RULES = callRules('keyspaces.drop', CALL_RULES, DRY_RUN, 'if.*|only.*
 /** The named keyspaces, as one client sees them. */
 export class ClientKeyspaces implements Keyspaces {
   readonly #parts: KeyspaceParts;
-  readonly #directory: Directory;
+  readonly #directory: Directory | AskedDirectory;
   readonly #calls: NamedCalls;
 
   constructor(parts: KeyspaceParts, caller: Caller) {
     this.#parts = parts;
-    this.#directory = new Directory(parts.client, parts, caller);
+    this.#directory = parts.settings.hasToken
+      ? new AskedDirectory(parts.view)
+      : new Directory(parts.client, parts, caller);
     this.#calls = new NamedCalls(this.#directory, parts.coordination, parts);
   }
 

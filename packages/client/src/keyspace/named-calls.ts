@@ -10,6 +10,8 @@ import type { Directory, Entry } from './directory.js';
 /** Ids that a client remembers. It does not learn of the drop of a keyspace that it no longer uses. */
 const ENTRIES_MAX = 100_000;
 
+type Lookups = Pick<Directory, 'peek' | 'find' | 'open'>;
+
 /** A call on a keyspace whose id may not be known yet. */
 export interface NamedCall<T> {
   /** Names the call in messages. */
@@ -37,14 +39,14 @@ interface Waiter {
 
 /** Runs calls on named keyspaces. It remembers their ids; calls that wait for one are sent in the order they came. */
 export class NamedCalls {
-  readonly #directory: Directory;
+  readonly #directory: Lookups;
   readonly #parts: Coordination;
   readonly #context: ClientContext;
   readonly #entries = new Map<string, Entry>();
   readonly #queues = new Map<string, Set<Waiter>>();
   #clusterId: string | undefined;
 
-  constructor(directory: Directory, parts: Coordination, context: ClientContext) {
+  constructor(directory: Lookups, parts: Coordination, context: ClientContext) {
     this.#directory = directory;
     this.#parts = parts;
     this.#context = context;

@@ -77,6 +77,8 @@ export class PendingRequest implements LinkRequest {
   hint = 0;
   /** The node that the present or last attempt went to; 0 if unknown. */
   targetNode = 0;
+  /** That node may forward the attempt. */
+  mayRelay = false;
   /** The consistency of the current attempt. If a replica lacks the wanted revision, the read goes to the leader. */
   consistency: Consistency;
   /** Attempts begun. */

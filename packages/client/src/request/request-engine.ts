@@ -103,6 +103,8 @@ export class RequestEngine implements RequestOwner {
     for (const request of waiting) {
       const leader = this.#view.leaderOf(request.group);
       if (leader === undefined) continue;
+      // A relay has just failed to reach the leader that its map names.
+      if (request.mayRelay && this.#view.leaderLink(request.group)?.isOpen !== true) continue;
       // The leader is still the node that was not ready, so the backoff applies.
       if (leader.node === request.notReadyNode) continue;
       request.retryTimer?.cancel();
@@ -110,12 +112,13 @@ export class RequestEngine implements RequestOwner {
     }
   }
 
-  /** Sends the requests that waited for a node which is now reachable. */
-  linkOpened({ nodeId }: NodeLink): void {
+  /** Sends the requests that waited for a node which is now reachable, directly or through a relay. */
+  linkOpened({ nodeId, relays }: NodeLink): void {
     for (const request of this.#pending) {
       const { link, group } = request;
-      const waits = link === undefined && this.#leaderless.has(request) && this.#view.leaderOf(group)?.node === nodeId;
-      const isQueuedElsewhere = link?.isOpen === false && !request.isSent && request.targetNode === nodeId;
+      const waits =
+        link === undefined && this.#leaderless.has(request) && (relays || this.#view.leaderOf(group)?.node === nodeId);
+      const isQueuedElsewhere = link?.isOpen === false && !request.isSent && (relays || request.targetNode === nodeId);
       if (isQueuedElsewhere) link.cancel(request);
       if (!waits && !isQueuedElsewhere) continue;
       request.retryTimer?.cancel();
@@ -140,8 +143,8 @@ export class RequestEngine implements RequestOwner {
     }
     this.#deadlines.stop();
     for (const [group, end] of this.#sessions.endAll()) {
-      const link = this.#view.leaderLink(group);
-      if (link?.isOpen === true) link.send(end);
+      const leader = this.#view.leaderLink(group);
+      (leader?.isOpen === true ? leader : this.#view.relayLink())?.send({ ...end, mayRelay: true });
     }
   }
 
@@ -179,22 +182,24 @@ export class RequestEngine implements RequestOwner {
     else this.failed(request, noReplica(group), false);
   }
 
+  /** Prefers an open link to a node that can serve the request, then a relay, then a link that is being dialled. */
   #route(request: PendingRequest): NodeLink | undefined {
     const { kind, near } = request.spec;
     const { group, consistency } = request;
+    const view = this.#view;
     const toLeader = kind !== 'read' || consistency === 'linearizable';
-    if (!toLeader && near !== 0 && request.attempts === 0) {
-      const link = this.#view.linkOf(near);
-      if (link !== undefined) return link;
-    }
-    const leader = toLeader ? this.#view.leaderLink(group) : undefined;
-    if (leader !== undefined) {
-      request.targetNode = this.#view.leaderOf(group)?.node ?? leader.nodeId;
-      return leader;
-    }
-    const replica = this.#view.replicaLink(group, !toLeader);
-    request.targetNode = replica?.nodeId ?? 0;
-    return replica;
+    const nearLink = !toLeader && near !== 0 && request.attempts === 0 ? view.linkOf(near) : undefined;
+    const leader = toLeader ? view.leaderLink(group) : undefined;
+    const link = nearLink ?? leader ?? view.replicaLink(group, !toLeader);
+    // A replica that is asked for the leader may be cut off, or name one that this client cannot reach.
+    const isGuess =
+      leader === undefined && (request.failures % 2 === 1 || (toLeader && view.leaderOf(group) !== undefined));
+    const relay = link?.isOpen !== true || isGuess ? view.relayLink() : undefined;
+    request.mayRelay = relay !== undefined || nearLink !== undefined;
+    const chosen = relay ?? link;
+    request.targetNode =
+      (chosen === leader && leader !== undefined ? view.leaderOf(group)?.node : undefined) ?? chosen?.nodeId ?? 0;
+    return chosen;
   }
 
   // Outcomes
@@ -267,7 +272,8 @@ export class RequestEngine implements RequestOwner {
     const { group, targetNode } = request;
     const kind = failureKind(error);
     if (kind === 'busy') return false;
-    if (request.consistency !== 'linearizable') this.#view.avoid(targetNode);
+    const isRelayStuck = request.mayRelay && (kind === 'broken' || request.failures >= PROMPT_REDIRECTS);
+    if (request.consistency !== 'linearizable' || isRelayStuck) this.#view.avoid(targetNode);
     if (isFlotillaError(error, 'NotLeader') && error.details.group === group) {
       const { leader, address } = error.details;
       if (leader !== undefined && leader !== targetNode) {

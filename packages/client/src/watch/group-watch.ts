@@ -49,6 +49,8 @@ export class GroupWatch implements LinkWatch {
   isConnected = false;
   /** Why no node serves the watch; undefined while one does, or nothing failed yet. */
   waitingFor: FlotillaError | undefined;
+  /** It goes through a relay, since no replica was connected. */
+  mayRelay = false;
   readonly #options: GroupWatchOptions;
   /** The first revision that is not fully delivered. 0: the watch has not started, and starts at the present. */
   #nextRevision: number;
@@ -100,7 +102,8 @@ export class GroupWatch implements LinkWatch {
   /** Moves to the leader of the group, if that is known to be another node. */
   followLeader(): void {
     const link = this.#link;
-    if (link === undefined || (this.#options.view.leaderLink(this.group) ?? link) === link) return;
+    const leader = link && this.#options.view.leaderLink(this.group);
+    if (leader === undefined || leader === link || (link?.relays === true && !leader.isOpen)) return;
     this.#leave();
     this.#failures = 0;
     this.#open();
@@ -129,10 +132,15 @@ export class GroupWatch implements LinkWatch {
     if (!view.hasGroup(group) && view.clusterId === this.#clusterId) return void this.#lookForGroup();
     // Every other time another replica is asked: the leader may have lost its disk or its peers, and not know it.
     const leader = this.#failures % 2 === 0 ? view.leaderLink(group) : undefined;
-    const link = leader ?? view.replicaLink(group, true);
+    const direct = leader ?? view.replicaLink(group, true);
+    // The only replica that this client reaches may be cut off.
+    const relay = direct?.isOpen !== true || this.#failures % 3 === 2 ? view.relayLink() : undefined;
+    this.mayRelay = relay !== undefined;
+    const link = relay ?? direct;
     if (link === undefined) return this.#retryLater();
     this.#link = link;
     this.#timer = runtime.setTimer(START_MS, () => {
+      if (link.relays) view.avoid(link.nodeId);
       this.#leave();
       this.#retryLater();
     });
@@ -235,6 +243,7 @@ export class GroupWatch implements LinkWatch {
   #progress(through: number): void {
     if (through >= this.#nextRevision) this.#nextRevision = through + 1;
     this.#options.owner.progress?.(this, this.through);
+    if (this.mayRelay) this.followLeader();
   }
 
   #ended(error: FlotillaError): void {
@@ -243,7 +252,9 @@ export class GroupWatch implements LinkWatch {
   }
 
   lost(error: FlotillaError): void {
-    this.#options.view.forgetLeader(this.group, this.#link?.nodeId ?? 0);
+    const { view } = this.#options;
+    view.forgetLeader(this.group, this.#link?.nodeId ?? 0);
+    if (this.#link?.relays === true && failureKind(error) === 'broken') view.avoid(this.#link.nodeId);
     this.#link = undefined;
     this.#held = [];
     this.waitingFor = error;

@@ -118,6 +118,10 @@ export class ConnectionGate {
     return error;
   }
 
+  get isAdmin(): boolean {
+    return this.#rights.role === 'admin';
+  }
+
   /** Stands for the subject of the token; undefined without one. */
   get owner(): string | undefined {
     return this.#subject?.token.owner;

@@ -1,3 +1,4 @@
+import { FlotillaError } from '@flotilla/errors';
 import { invalidArgument, malformedFrame, toFlotillaError } from '@flotilla/errors/internal';
 import type { Timer } from '@flotilla/runtime';
 import type { Connection } from '@flotilla/transport';
@@ -11,12 +12,14 @@ import {
   type WatchMessage,
 } from '../protocol/client-frame.js';
 import type { CommandAnswer } from '../protocol/operation.js';
+import { hasCapability, RELAY_ANNOUNCEMENT_ID } from '../protocol/relay.js';
 import { ConnectionWatch } from './connection-watch.js';
 import { type EndpointContext, overloaded } from './endpoint-context.js';
 import { SendBuffer } from './send-buffer.js';
 import type { Proposals } from './proposals.js';
 import type { Reads } from './reads.js';
 import { noKeys } from './refusals.js';
+import { belongsElsewhere, type ConnectionRelay, hasWorkingReplica, type Relay, type ServedWatch } from './relay.js';
 import type { Requester } from './pending-requests.js';
 import type { Watches } from './watches.js';
 
@@ -25,11 +28,18 @@ export interface ClientServices extends EndpointContext {
   readonly reads: Reads;
   readonly watches: Watches;
   readonly access: EndpointAccess;
+  /** Undefined on a server that forwards nothing. */
+  relay(): Relay | undefined;
   /** Answers a request of the request lane. */
   lane(gate: ConnectionGate, body: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
   /** The connection is gone. */
   closed(connection: ClientConnection): void;
 }
+
+/** Another server's connection may have as many watches as this many clients. */
+const CLIENTS_OF_HOP = 16;
+/** A longer answer is not queued on such a connection while it is filling, in bytes. */
+const SHORT_ANSWER_BYTES = 4_096;
 
 /** One client's connection. Decodes its requests, and encodes answers and events. */
 export class ClientConnection implements Requester {
@@ -37,8 +47,9 @@ export class ClientConnection implements Requester {
   readonly #services: ClientServices;
   readonly #buffer: SendBuffer;
   readonly #gate: ConnectionGate;
-  readonly #watches = new Map<number, ConnectionWatch>();
-  readonly #onMessage = (message: ClientMessage): void => this.#dispatch(message);
+  readonly #watches = new Map<number, ServedWatch>();
+  readonly #onMessage = (message: ClientMessage, mayRelay: boolean): void => this.#dispatch(message, mayRelay);
+  #relay: ConnectionRelay | undefined;
   /** Requests without an answer. */
   #inFlight = 0;
   #progressTimer: Timer | undefined;
@@ -66,6 +77,23 @@ export class ClientConnection implements Requester {
       drained: () => this.#drained(),
       closed: () => this.#closed(),
     });
+    this.announceRelay();
+  }
+
+  /** Tells a client that asks for it that this server relays, if it does. */
+  announceRelay(): void {
+    if (this.#services.relay() === undefined || !hasCapability(this.#connection.remoteHello, 'asksForRelay')) return;
+    this.#buffer.writer.answer(RELAY_ANNOUNCEMENT_ID, new Uint8Array(0));
+    this.#buffer.flush();
+  }
+
+  #openRelay(): ConnectionRelay | undefined {
+    return (this.#relay ??= this.#services.relay()?.open(this, this.#buffer));
+  }
+
+  /** Whether the client is another server, which carries the requests of many. */
+  get #isHop(): boolean {
+    return this.#gate.isAdmin && hasCapability(this.#connection.remoteHello, 'isHop');
   }
 
   get owner(): string | undefined {
@@ -89,16 +117,17 @@ export class ClientConnection implements Requester {
     }
   }
 
-  #dispatch(message: ClientMessage): void {
+  #dispatch(message: ClientMessage, mayRelay: boolean): void {
     const { id } = message;
     switch (message.kind) {
       case 'propose':
       case 'read':
-        return this.#request(message);
+        return this.#request(message, mayRelay);
       case 'cancel':
+        this.#relay?.cancel(id);
         return this.#services.reads.cancel(this, id);
       case 'watch':
-        return this.#watch(message);
+        return this.#watch(message, mayRelay);
       case 'unwatch':
         this.#watches.get(id)?.cancel();
         return this.#forgetWatch(id);
@@ -107,7 +136,7 @@ export class ClientConnection implements Requester {
     }
   }
 
-  #request(message: ProposeMessage | ReadMessage): void {
+  #request(message: ProposeMessage | ReadMessage, mayRelay: boolean): void {
     const { adminOnly = false, limits } = this.#services;
     const { requestsInFlightMax } = limits;
     if (++this.#inFlight > requestsInFlightMax || adminOnly) {
@@ -116,8 +145,14 @@ export class ClientConnection implements Requester {
         adminOnly ? noKeys() : overloaded('requests in flight on one connection', requestsInFlightMax),
       );
     }
-    this.#gate.admit(message, this.#serve, this.#refuse);
+    this.#gate.admit(message, mayRelay ? this.#serveOrRelay : this.#serve, this.#refuse);
   }
+
+  readonly #serveOrRelay = (message: ProposeMessage | ReadMessage): void => {
+    const relay = belongsElsewhere(this.#services, message) ? this.#openRelay() : undefined;
+    if (relay === undefined) this.#serve(message);
+    else relay.request(message);
+  };
 
   readonly #serve = (message: ProposeMessage | ReadMessage): void => {
     const { proposals, reads } = this.#services;
@@ -136,14 +171,15 @@ export class ClientConnection implements Requester {
 
   answer(id: number, body: Uint8Array): void {
     if (!this.#ended(id)) return;
-    this.#buffer.writer.answer(id, body);
+    // A full buffer ends the connection. One client's long answers must not do that to all who share a hop.
+    const isDropped = body.length > SHORT_ANSWER_BYTES && this.#buffer.isFilling && this.#isHop;
+    if (isDropped) this.#buffer.writer.error(id, answerDropped(this.#services.limits.unsentBytesMax));
+    else this.#buffer.writer.answer(id, body);
     this.#buffer.written();
   }
 
   readAnswer(id: number, answer: CommandAnswer): void {
-    if (!this.#ended(id)) return;
-    this.#buffer.writer.readAnswer(id, answer);
-    this.#buffer.written();
+    this.answer(id, this.#buffer.writer.bodyOf(answer));
   }
 
   fail(id: number, error: unknown): void {
@@ -152,13 +188,14 @@ export class ClientConnection implements Requester {
     this.#buffer.written();
   }
 
-  #watch(received: WatchMessage): void {
+  #watch(received: WatchMessage, mayRelay: boolean): void {
     const { id, range } = received;
     const { watches, limits, adminOnly = false } = this.#services;
     if (this.#watches.has(id)) {
       throw malformedFrame('an id that is taken', { message: `watch id ${id} is already in use on this connection` });
     }
-    if (adminOnly || this.#watches.size >= limits.watchesMax) {
+    const { size } = this.#watches;
+    if (adminOnly || (size >= limits.watchesMax && (!this.#isHop || size >= limits.watchesMax * CLIENTS_OF_HOP))) {
       this.#buffer.writer.watchEnded(
         id,
         adminOnly ? noKeys() : overloaded('watches on one connection', limits.watchesMax),
@@ -168,11 +205,13 @@ export class ClientConnection implements Requester {
     }
     // Copy the keys: they are views of a whole frame, which the watch would keep in memory.
     const message = { ...received, range: { key: range.key.slice(), end: range.end?.slice() } };
-    const watch = new ConnectionWatch(message, this.#buffer, watches, () => this.#forgetWatch(id));
+    const onEnded = (): void => this.#forgetWatch(id);
+    const relay = mayRelay && !hasWorkingReplica(this.#services, message.group) ? this.#openRelay() : undefined;
+    const watch = relay?.watch(message, onEnded) ?? new ConnectionWatch(message, this.#buffer, watches, onEnded);
     this.#watches.set(id, watch);
     this.#gate.admit(
       message,
-      () => watch.cancelled || watches.begin(message, watch),
+      () => watch.cancelled || watch.begin(),
       (_, error) => watch.cancelled || watch.ended(toFlotillaError(error)),
     );
     if (message.progress) this.#armProgress();
@@ -203,7 +242,7 @@ export class ClientConnection implements Requester {
     const { runtime, limits } = this.#services;
     this.#progressTimer = runtime.setTimer(limits.progressIntervalMs, () => {
       this.#progressTimer = undefined;
-      for (const watch of this.#watches.values()) watch.progressDue();
+      for (const watch of this.#watches.values()) watch.progressDue?.();
       this.#armProgress();
     });
   }
@@ -220,6 +259,7 @@ export class ClientConnection implements Requester {
     this.#progressTimer?.cancel();
     for (const watch of this.#watches.values()) watch.cancel();
     this.#watches.clear();
+    this.#relay?.close();
     this.#buffer.drop();
     this.#services.closed(this);
   }
@@ -229,4 +269,14 @@ export class ClientConnection implements Requester {
     this.#buffer.flush();
     return this.#connection.close();
   }
+}
+
+/** The request was served. A write in a session gets its stored answer at the next attempt. */
+function answerDropped(limit: number): FlotillaError {
+  const message = 'too many long answers wait for the server that relays them; try again a little later';
+  return new FlotillaError('Overloaded', {
+    message,
+    details: { resource: 'relayed answers', limit },
+    outcome: 'unknown',
+  });
 }

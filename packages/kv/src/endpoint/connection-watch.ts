@@ -1,11 +1,12 @@
 import type { FlotillaError } from '@flotilla/errors';
 import type { WatchMessage } from '../protocol/client-frame.js';
 import type { WatchChunk, Watcher } from '../watch/watch-hub.js';
+import type { ServedWatch } from './relay.js';
 import type { SendBuffer } from './send-buffer.js';
 import type { Watches, WatchRequester } from './watches.js';
 
 /** One watch of one connection. */
-export class ConnectionWatch implements WatchRequester {
+export class ConnectionWatch implements WatchRequester, ServedWatch {
   readonly message: WatchMessage;
   readonly #buffer: SendBuffer;
   readonly #watches: Watches;
@@ -19,6 +20,10 @@ export class ConnectionWatch implements WatchRequester {
     this.#buffer = buffer;
     this.#watches = watches;
     this.#onEnded = onEnded;
+  }
+
+  begin(): void {
+    this.#watches.begin(this.message, this);
   }
 
   started(watcher: Watcher, nextRevision: number): void {

@@ -19,6 +19,7 @@ import { MemoryMonitor } from './memory-monitor.js';
 import { Proposals } from './proposals.js';
 import { Reads } from './reads.js';
 import { groupNotFound, groupStopped } from './refusals.js';
+import type { Relay } from './relay.js';
 import { serveLane } from './request-lane.js';
 import { RequestMeter } from './request-meter.js';
 import { gauge } from './store-metrics.js';
@@ -61,6 +62,8 @@ export interface EndpointStats {
 export interface EndpointClients {
   /** Serves a connection that did not come through a listener. */
   accept(connection: Connection): void;
+  /** From now on, the endpoint forwards for the clients that ask. */
+  relayBy(relay: Relay): void;
 }
 
 /** By KvEndpoint. */
@@ -78,6 +81,7 @@ export class KvEndpoint implements AsyncDisposable {
   readonly #memory: MemoryMonitor;
   readonly #unobserve: () => void;
   readonly #stopCalls: (() => void) | undefined;
+  #relay: Relay | undefined;
   #stopped = false;
 
   /** Starts serving at once. */
@@ -108,8 +112,10 @@ export class KvEndpoint implements AsyncDisposable {
     });
     const access = new EndpointAccess(runtime);
     ENDPOINT_ACCESS.set(this, access);
+    const relay = (): Relay | undefined => this.#relay;
     const lane = {
       ...context,
+      relay,
       access,
       watches,
       exports: this.#exports,
@@ -121,13 +127,20 @@ export class KvEndpoint implements AsyncDisposable {
       reads,
       watches,
       access,
+      relay,
       lane: (gate, body, signal) => serveLane(lane, gate, body, signal),
       closed: (connection) => this.#connections.delete(connection),
     };
     this.#unobserve = this.#observe();
     // Only Flotilla's own packages set a handler, and they pass a whole node.
     this.#stopCalls = context.calls?.start(options.node as ClusterNode, runtime);
-    ENDPOINT_CLIENTS.set(this, { accept: (connection) => this.#accept(connection) });
+    ENDPOINT_CLIENTS.set(this, {
+      accept: (connection) => this.#accept(connection),
+      relayBy: (given) => {
+        this.#relay = given;
+        for (const connection of this.#connections) connection.announceRelay();
+      },
+    });
     node.serveClients((connection) => this.#accept(connection));
   }
 

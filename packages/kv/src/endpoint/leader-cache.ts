@@ -29,6 +29,11 @@ export class LeaderCache {
     this.#seenLeader.delete(group);
   }
 
+  /** Whether this node has a replica of the group. */
+  has(group: number): boolean {
+    return this.#leaders.has(group);
+  }
+
   /** Whether the group has had a known leader since this node started. */
   hasSeenLeader(group: number): boolean {
     return this.#seenLeader.has(group);

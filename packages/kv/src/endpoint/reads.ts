@@ -222,9 +222,9 @@ export class Reads implements ReadSink {
       return;
     }
     if (this.#scans.length >= limits.scansMax) throw overloaded('long scans under way', limits.scansMax);
-    const { owner } = read.requester;
+    const owner = ownerOf(read);
     const ownMax = Math.ceil(limits.scansMax * OWNER_SHARE);
-    if (owner !== undefined && this.#scans.filter((each) => each.requester.owner === owner).length >= ownMax) {
+    if (owner !== undefined && this.#scans.filter((each) => ownerOf(each) === owner).length >= ownMax) {
       throw overloaded('long scans of one subject', ownMax);
     }
     this.#scans.push({ ...read, scan, store, pin: store.pin(revision), revision: store.revision, cancelled: false });
@@ -266,6 +266,11 @@ export class Reads implements ReadSink {
     }
     return true;
   }
+}
+
+/** A relay names the subject in the command. */
+function ownerOf({ requester, command }: Read): string | undefined {
+  return requester.owner ?? command.owner;
 }
 
 function replaying(group: number, appliedIndex: number): FlotillaError<'NotReady'> {

@@ -1,14 +1,24 @@
 import type { ConnectionGate } from '../access/connection-gate.js';
 import type { EndpointAccess } from '../access/endpoint-access.js';
 import { encodeClusterMap, type GroupLeader } from '../protocol/cluster-map.js';
-import { decodeLaneRequest, encodeErrorReply, encodeJsonReply, encodeReply, isPing } from '../protocol/request-lane.js';
 import { refuseLockOut } from './access-handlers.js';
+import {
+  decodeLaneRequest,
+  encodeErrorReply,
+  encodeJsonReply,
+  encodeReply,
+  isPing,
+  relayedRequestOf,
+} from '../protocol/request-lane.js';
 import { type AdminServices, serveAdmin } from './admin-handlers.js';
 import type { FullNode } from './endpoint-node.js';
 import type { GroupExports } from './group-exports.js';
 import { noKeys } from './refusals.js';
+import type { EndpointContext } from './endpoint-context.js';
+import { hasWorkingReplica, type Relay } from './relay.js';
 
-export interface LaneServices extends AdminServices {
+export interface LaneServices extends AdminServices, EndpointContext {
+  relay(): Relay | undefined;
   readonly exports: GroupExports;
   readonly access: EndpointAccess;
 }
@@ -22,15 +32,20 @@ export async function serveLane(
 ): Promise<Uint8Array> {
   try {
     if (isPing(body)) return encodeReply(new Uint8Array(0));
-    const request = decodeLaneRequest(body);
+    const relayed = relayedRequestOf(body);
+    const request = decodeLaneRequest(relayed ?? body);
     if (request.kind === 'token') return encodeJsonReply(await gate.present(request.token));
     gate.checkLane(request);
     switch (request.kind) {
       case 'map':
         return encodeReply(clusterMap(services.node));
-      case 'export':
+      case 'export': {
         if (services.adminOnly === true) throw noKeys();
+        const { group } = request.request;
+        const relay = hasWorkingReplica(services, group) ? undefined : services.relay();
+        if (relay !== undefined && relayed !== undefined) return await relay.ask(group, relayed, signal);
         return encodeReply(await services.exports.page(request.request, signal));
+      }
       case 'verify':
         return encodeJsonReply(await services.access.verify(request.token));
       case 'keyspace':

@@ -28,6 +28,11 @@ export class SendBuffer {
     return this.#unsent.length > 0;
   }
 
+  /** Whether a quarter of the room for unsent frames is taken. */
+  get isFilling(): boolean {
+    return this.#unsentBytes > this.#unsentBytesMax / 4;
+  }
+
   /** Schedules the written message for the end of this turn, or sends it at once if the frame is full. */
   written(): void {
     if (this.writer.length >= CLIENT_FRAME_BYTES_TARGET) {

@@ -150,6 +150,9 @@ export type ServerMessage =
 const ClientKind = { propose: 1, read: 2, cancel: 3, watch: 4, unwatch: 5, progress: 6 } as const;
 const ServerKind = { answer: 1, watchStarted: 2, watchEvents: 3, watchProgress: 4, watchEnded: 5 } as const;
 
+/** Added to the kind of a message that the server may forward. */
+const MAY_RELAY = 64;
+
 const WATCH_HAS_END = 1;
 const WATCH_PREV_KV = 2;
 const WATCH_NO_PUT = 4;
@@ -191,6 +194,13 @@ class FrameWriter {
 }
 
 export class ClientFrameWriter extends FrameWriter {
+  /** While it is set, the server may forward the messages that are written. Only for a server that announced a relay. */
+  mayRelay = false;
+
+  protected override begin(kind: number, id: number): void {
+    super.begin(this.mayRelay ? kind | MAY_RELAY : kind, id);
+  }
+
   propose(id: number, group: number, envelope: Uint8Array): void {
     this.begin(ClientKind.propose, id);
     this.writer.varint(group);
@@ -247,10 +257,15 @@ export class ServerFrameWriter extends FrameWriter {
 
   /** The answer of a read. */
   readAnswer(id: number, answer: CommandAnswer): void {
+    this.answer(id, this.bodyOf(answer));
+  }
+
+  /** The body of a read's answer. It is valid until the next call. */
+  bodyOf(answer: CommandAnswer): Uint8Array {
     this.#scratch.reset();
     this.#scratch.u8(ANSWER_OK);
     writeAnswer(this.#scratch, answer);
-    this.answer(id, this.#scratch.view());
+    return this.#scratch.view();
   }
 
   error(id: number, error: unknown): void {
@@ -287,8 +302,11 @@ export class ServerFrameWriter extends FrameWriter {
  *
  * @throws {FlotillaError} MalformedFrame, or whatever `take` throws
  */
-export function readClientFrame(frame: Uint8Array, take: (message: ClientMessage) => void): void {
-  readFrame(frame, (reader) => take(readClientMessage(reader)));
+export function readClientFrame(frame: Uint8Array, take: (message: ClientMessage, mayRelay: boolean) => void): void {
+  readFrame(frame, (reader) => {
+    const kind = reader.u8();
+    take(readClientMessage(reader, kind & ~MAY_RELAY), (kind & MAY_RELAY) !== 0);
+  });
 }
 
 /** Calls back with each message of a server's frame, in order. The same rules as for `readClientFrame`. */
@@ -308,8 +326,7 @@ function readFrame(frame: Uint8Array, next: (reader: ByteReader) => void): void 
   }
 }
 
-function readClientMessage(reader: ByteReader): ClientMessage {
-  const kind = reader.u8();
+function readClientMessage(reader: ByteReader, kind: number): ClientMessage {
   const id = reader.varint();
   switch (kind) {
     case ClientKind.propose:

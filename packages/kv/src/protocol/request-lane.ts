@@ -17,6 +17,8 @@ import { KEY_BYTES_MAX } from './limits.js';
  * Three kinds are for tokens, and answered in JSON. `token` presents one for this connection, and gets the ms that it has
  * left. `verify` gets the claims of one. `keyspace` has a flag, whether to create it, and a name; it gets a
  * {@link KeyspaceEntry} or null.
+ *
+ * `relay` has an export request behind it, which a server without a replica forwards.
  */
 const RequestKind = {
   map: 1,
@@ -27,6 +29,7 @@ const RequestKind = {
   token: 6,
   verify: 7,
   keyspace: 8,
+  relay: 9,
 } as const;
 const REPLY_OK = 0;
 const REPLY_ERROR = 1;
@@ -89,6 +92,16 @@ export function encodeAdminRequest(request: AdminRequest): Uint8Array {
 export function encodeExportRequest(request: ExportRequest): Uint8Array {
   const kind = request.withExpiry === true ? RequestKind.exportWithExpiry : RequestKind.export;
   return tagged(kind, encode(EXPORT_REQUEST, request));
+}
+
+/** Wraps a request that the server may forward. Only for a server that announced a relay. */
+export function encodeRelayRequest(request: Uint8Array): Uint8Array {
+  return tagged(RequestKind.relay, request);
+}
+
+/** The request that `encodeRelayRequest` has wrapped; undefined for any other. */
+export function relayedRequestOf(bytes: Uint8Array): Uint8Array | undefined {
+  return bytes[0] === RequestKind.relay ? bytes.subarray(1) : undefined;
 }
 
 /**

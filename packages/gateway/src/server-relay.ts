@@ -1,0 +1,93 @@
+import { CLUSTER_VIEWS, type ClusterView } from '@flotilla/client/internal';
+import type { ClusterNode } from '@flotilla/cluster';
+import type { FlotillaError } from '@flotilla/errors';
+import { toFlotillaError } from '@flotilla/errors/internal';
+import {
+  type ConnectionRelay,
+  overloaded,
+  type Relay,
+  type Requester,
+  type SendBuffer,
+} from '@flotilla/kv/internal/endpoint';
+import type { Runtime } from '@flotilla/runtime';
+import { type Hop, hopFailed, linkFor } from './hop.js';
+import type { OwnClient } from './own-client.js';
+import { RelayedRequest } from './relayed-request.js';
+import { RelayedWatch } from './relayed-watch.js';
+
+/** Bytes of the forwarded requests without an answer: of one connection, and of all. */
+const CONNECTION_BYTES_MAX = 8 * 1_048_576;
+const SERVER_BYTES_MAX = 128 * 1_048_576;
+
+/**
+ * Forwards requests and watches over the links of the server's own client. It makes one attempt. Only the client that
+ * sent a request knows whether another is safe.
+ */
+export class ServerRelay implements Relay, Hop {
+  readonly runtime: Runtime;
+  readonly #own: OwnClient;
+  readonly #requests = new Set<RelayedRequest>();
+  #bytes = 0;
+  readonly stop: () => void;
+
+  constructor(own: OwnClient, node: ClusterNode, runtime: Runtime) {
+    this.#own = own;
+    this.runtime = runtime;
+    this.stop = node.observe({
+      leaderChanged: ({ group, leader }) => {
+        if (leader === 0) return;
+        this.#view?.setLeader(group, { node: leader, address: undefined });
+        for (const request of this.#requests) request.leaderChanged(group, leader);
+      },
+    });
+  }
+
+  get #view(): ClusterView | undefined {
+    return this.#own.connected && CLUSTER_VIEWS.get(this.#own.connected);
+  }
+
+  withView(use: (view: ClusterView) => void, failed: (error: FlotillaError) => void): void {
+    const view = this.#view;
+    if (view !== undefined) return use(view);
+    this.#own.get().then(
+      () => this.withView(use, failed),
+      (error: unknown) => failed(toFlotillaError(error)),
+    );
+  }
+
+  open(requester: Requester, buffer: SendBuffer): ConnectionRelay {
+    const requests = new Map<number, RelayedRequest>();
+    let bytes = 0;
+    return {
+      request: (message) => {
+        const { id } = message;
+        if (bytes >= CONNECTION_BYTES_MAX)
+          return requester.fail(id, overloaded('relayed bytes of one connection', CONNECTION_BYTES_MAX));
+        if (this.#bytes >= SERVER_BYTES_MAX) return requester.fail(id, overloaded('relayed bytes', SERVER_BYTES_MAX));
+        const request: RelayedRequest = new RelayedRequest(this, message, requester, () => {
+          requests.delete(id);
+          this.#requests.delete(request);
+          bytes -= request.bytes;
+          this.#bytes -= request.bytes;
+        });
+        requests.set(id, request);
+        this.#requests.add(request);
+        bytes += request.bytes;
+        this.#bytes += request.bytes;
+        request.send();
+      },
+      cancel: (id) => requests.get(id)?.cancel(),
+      watch: (message, onEnded) => new RelayedWatch(this, message, buffer, onEnded),
+      close: () => {
+        for (const request of requests.values()) request.abandon();
+      },
+    };
+  }
+
+  async ask(group: number, body: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
+    const view = await new Promise<ClusterView>((resolve, reject) => this.withView(resolve, reject));
+    const link = linkFor(view, group, true);
+    if (link === undefined) throw hopFailed(view, group, 0, 'definite');
+    return link.request(body, signal).catch(() => Promise.reject(hopFailed(view, group, link.nodeId, 'definite')));
+  }
+}

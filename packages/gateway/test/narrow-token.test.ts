@@ -45,7 +45,6 @@ test('every method works within the grants of a token, and is refused at once be
     const grants = [0, 'room'].flatMap((keyspace): Grant[] => [
       { keyspace, prefix: 'a/', allow: ['read', 'write'] },
       { keyspace, prefix: 'a/', allow: ['lock'] },
-      { keyspace, prefix: '{lock/a/', allow: ['write'] },
     ]);
     const { db } = await world.visit([world.node('n5')], { token: world.sign('ada', grants) });
     const outcomes: Record<string, unknown> = {};
@@ -76,8 +75,13 @@ test('every method works within the grants of a token, and is refused at once be
         contenders: (at) => store.contenders(`${at}e`),
         tryLock: (at) => store.tryLock(`${at}try`),
         sharedLock: (at) => Promise.all([1, 2].map(() => store.lock(`${at}s`, { shared: true }))),
-        permits: (at) => Promise.all([1, 2, 3].map(() => store.lock(`${at}p`, { shared: 2 }, () => world.pass(50)))),
-        underLock: (at) => store.lock(`${at}l`, (lock) => store.put(`{lock/${at}l}data`, '', { lock })),
+        queue: (at) => Promise.all([1, 2, 3].map(() => store.lock(`${at}p`, () => world.pass(50)))),
+        underLock: (at) =>
+          Promise.all([1, 2].map(() => store.lock(`${at}l`, (lock) => store.put(`${at}data`, '', { lock })))),
+        deleteMany: async (at) => {
+          for (let count = 0; count < 30; count++) await store.put(`${at}many/${count}`, '');
+          await store.delete({ prefix: `${at}many/` }, { prevKv: true });
+        },
         delete: (at) => store.delete({ prefix: at }),
         ...(store === db && {
           importLines: (at: string) => db.importLines(`{"key":"${at}i","value":"1"}\n`),

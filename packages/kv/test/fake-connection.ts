@@ -1,10 +1,21 @@
 import type { CloseReason, Connection, ConnectionEvents, OutgoingStream, RemoteIdentity } from '@flotilla/transport';
+import { encodeHello, WIRE_VERSIONS } from '@flotilla/wire';
 import { ClientFrameWriter, readServerFrame, type ServerMessage } from '../src/protocol.js';
 
 /** The server's end of a connection to the test: frames go in through `send`, and come out in `received`. */
 export class FakeConnection implements Connection {
   readonly remote: RemoteIdentity = { address: 'mem://client', tls: undefined, loopback: true };
-  readonly remoteHello = new Uint8Array(0);
+  readonly remoteHello = encodeHello({
+    role: 'client',
+    versions: WIRE_VERSIONS,
+    clusterId: undefined,
+    nodeId: 0,
+    incarnation: undefined,
+    clusterEpoch: 0,
+    hostEpoch: 0,
+    addresses: [],
+    capabilities: [],
+  });
   readonly dialled = false;
   readonly received: ServerMessage[] = [];
   frames = 0;

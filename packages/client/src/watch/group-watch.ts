@@ -243,7 +243,15 @@ export class GroupWatch implements LinkWatch {
   #progress(through: number): void {
     if (through >= this.#nextRevision) this.#nextRevision = through + 1;
     this.#options.owner.progress?.(this, this.through);
-    if (this.mayRelay) this.followLeader();
+    if (this.mayRelay) this.#leaveRelay();
+  }
+
+  #leaveRelay(): void {
+    const { view } = this.#options;
+    const direct = view.leaderLink(this.group) ?? view.replicaLink(this.group, true);
+    if (this.#link === undefined || direct === this.#link || direct?.isOpen !== true) return;
+    this.#leave();
+    this.#open();
   }
 
   #ended(error: FlotillaError): void {

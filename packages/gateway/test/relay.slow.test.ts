@@ -14,7 +14,8 @@ test('one server answers for all keys at once, through splits and new leaders, w
     for (const consistency of ['linearizable', 'follower', 'stale'] as const) {
       expect((await db.get('k10', { consistency }))?.text()).toBe('k10');
       const scanned = [];
-      for await (const pair of db.scan({ prefix: 'k' }, { consistency, bufferedPairsMax: 3 })) scanned.push(pair.text());
+      for await (const pair of db.scan({ prefix: 'k' }, { consistency, bufferedPairsMax: 3 }))
+        scanned.push(pair.text());
       expect(scanned).toEqual(KEYS);
     }
     await db.txn().do(op.put('{k10}a', ''), op.put('{k10}b', '')).commit();

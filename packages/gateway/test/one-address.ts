@@ -28,7 +28,7 @@ export class OneAddress extends KvWorld {
   readonly #tokens: VerifiedToken[] = [];
 
   static async run(body: (world: OneAddress) => Promise<void>): Promise<void> {
-    const world = new OneAddress({ config: { numGroups: 4, replicationFactor: 3 } });
+    const world = new OneAddress({ config: { numGroups: 4, replicationFactor: 3, rebalanceIntervalMs: 0 } });
     const nodes = ['n1', 'n2', 'n3', 'n4', 'n5'].map((name) => world.node(name));
     for (const node of nodes) await node.start({ seeds: nodes.map(({ address }) => address) });
     await world.until(() => world.settled(3) && nodes.every(({ node }) => node.mayUse(3)));

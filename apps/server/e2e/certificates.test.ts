@@ -114,6 +114,11 @@ describe('identities in a cluster with mutual TLS', () => {
   const isLinked = async (server: Server): Promise<boolean> =>
     (await server.status()).peers.every((peer) => peer.connected);
 
+  const untilRevoked = ({ client }: TestClient): Promise<unknown> =>
+    until('it is refused', async () =>
+      (await client.get('k', { timeoutMs: 300 }).then(String, String)).includes('was revoked'),
+    );
+
   /** Sends a hello to server 1 with a certificate. Returns the error's code and message, or `accepted`. */
   const greet = async (scheme: string, files: TlsSettings, claim: Partial<Hello>): Promise<string> => {
     const options = { runtime: systemRuntime, tls: await tlsOf(files) };
@@ -163,6 +168,21 @@ describe('identities in a cluster with mutual TLS', () => {
       expect(await isLinked(third())).toBe(true);
     });
 
+    test('a role limits a certificate; once revoked it is cut off and refused, also after a renewal', async () => {
+      const files = await certificates.client(`${scheme.slice(0, -1)}-reader`, ['--role', 'read-only']);
+      const endpoints = servers.list.map(({ listen }) => listen.replace('wss:', scheme));
+      await using reader = await connect(endpoints, { tls: await tlsOf(files) });
+      await expect(reader.client.put('role', '1')).rejects.toThrow('PermissionDenied');
+      await expect(reader.client.admin.tokens.revoke('ada')).rejects.toThrow('PermissionDenied');
+      expect(await reader.client.get('role')).toBeUndefined();
+      expect(await greet(scheme, files, await second())).toMatch(/not a node's/);
+      expect(await run(['cert', 'revoke', files.tlsCert, ...flags()])).toMatchObject({ code: 0 });
+      await untilRevoked(reader);
+      const renewed = await cert('renew', files.tlsCert, '--ca', certificates.authority);
+      expect(renewed).toMatchObject({ clientRole: 'read-only' });
+      expect(await greet(scheme, files, { role: 'client' })).toMatch(/Unauthorized: .* was revoked/);
+    });
+
     test('the certificate of one node cannot authenticate another node, even with that node’s disk', async () => {
       const name = scheme.slice(0, -1);
       const nine = await certificates.node(`${name}-9`, { nodeId: 9 });
@@ -177,6 +197,25 @@ describe('identities in a cluster with mutual TLS', () => {
       await load.goesOn();
       expect(await isLinked(third())).toBe(true);
     });
+  });
+
+  test('a revocation of the caller’s own key, or of a majority, is refused', async () => {
+    const { members, certificates: admin } = connected.client.admin;
+    await expect(admin.revoke((await cert('show', person.tlsCert)).spkiPin)).rejects.toThrow('key of this connection');
+    const pins = (await members.list()).slice(0, 2).flatMap(({ spkiPins }) => spkiPins);
+    await expect(admin.revoke(pins)).rejects.toThrow('UnsafeMembershipChange');
+  });
+
+  test('a token from the command line has its grants on every server, until its subject is revoked', async () => {
+    const key = join(folder.path, 'token-key.json');
+    expect(await run(['token', 'key', 'create', '--out', key, ...flags()])).toMatchObject({ code: 0 });
+    expect((await stat(key)).mode & 0o777).toBe(0o600);
+    const { stdout } = await run(['token', 'create', '--key', key, '--subject', 'ada', '--write', 'ada/']);
+    await using ada = await connect(servers.endpoints, { tls: await tlsOf(person), token: stdout.trim() });
+    await Promise.all(Array.from({ length: 8 }, (_, index) => ada.client.put(`ada/${index}`, '1')));
+    await expect(ada.client.get('ada/1')).rejects.toThrow('PermissionDenied');
+    expect(await run(['token', 'revoke', 'ada', ...flags()])).toMatchObject({ code: 0 });
+    await untilRevoked(ada);
   });
 
   test('a server with an invalid certificate explains the problem at startup and writes nothing', async () => {
@@ -330,6 +369,8 @@ describe('identities in a cluster with mutual TLS', () => {
     const change = ['members', 'pin', '3', '--add', spkiPin, '--remove', present, ...flags()];
     expect(await run(change)).toMatchObject({ code: 0 });
     await until('its links are broken', async () => (await server.status()).peers.every((peer) => !peer.connected));
+    for (const claim of [{ role: 'client' }, { clusterId: undefined, incarnation: 'ab'.repeat(8) }] as const)
+      expect(await greet('wss:', filesOf(3), claim)).toMatch(/Unauthorized: .* was revoked/);
     await server.stop();
     ofNode[2] = spare;
     server.start({ ...spare });

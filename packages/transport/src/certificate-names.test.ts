@@ -11,6 +11,7 @@ describe('what the names of a certificate claim', () => {
     ['each node once, ascending', [12, 3, 12].map((id) => nodeCertificateName(id)), { kind: 'node', nodeIds: [3, 12] }],
     ['the same in capitals, and with the root dot', ['NODE-3.Node.Flotilla.'], { kind: 'node', nodeIds: [3] }],
     ['no node for a client', ['client.flotilla'], { kind: 'other' }],
+    ['no node for a restricted role', ['node.flotilla', 'client.role.flotilla'], { kind: 'other' }],
     ['a node that is a client too', ['client.flotilla', 'node.flotilla'], { kind: 'node', nodeIds: [] }],
     ['no node for names that only look like one', ['node-03.node.flotilla', 'node-0.node.flotilla'], { kind: 'other' }],
     ['no node where one binding cannot be read', ['node.flotilla', 'node-03.node.flotilla'], { kind: 'other' }],

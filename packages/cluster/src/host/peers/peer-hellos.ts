@@ -113,7 +113,7 @@ export class PeerHellos {
     const pin = tls && toHex(tls.spkiSha256);
     if (pin === undefined || this.#options.isRevoked?.(pin) !== true) return;
     this.#reportingRefusal(node, address, () => {
-      throw unauthorized(`the certificate of ${address} was revoked (key ${pin}). It needs one with a new key`);
+      throw unauthorized(`the certificate with the key ${pin} was revoked. Issue a new one`);
     });
   }
 

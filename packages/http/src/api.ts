@@ -87,7 +87,7 @@ export class Api {
   /** The route of a request, or an answer that needs no token. */
   #routeOf(request: ApiRequest, path: string): Route | Reply | Promise<Reply> {
     const method = request.method === 'HEAD' ? 'GET' : request.method;
-    if (path === DOCUMENT_PATH) return method === 'GET' ? this.#document() : otherMethod(method, ['GET']);
+    if (path === DOCUMENT_PATH) return method === 'GET' ? this.#document(request) : otherMethod(method, ['GET']);
     const routes = this.#router.match('ALL', path)[0][0]?.[0];
     if (routes === undefined) {
       const paths = [...new Set(ROUTES.map((route) => route.path)), DOCUMENT_PATH];
@@ -97,9 +97,9 @@ export class Api {
     return routes.find((route) => route.method === method) ?? otherMethod(method, methods());
   }
 
-  async #document(): Promise<Reply> {
+  async #document(request: ApiRequest): Promise<Reply> {
     const { openApiDocument } = await import('./openapi.js');
-    return jsonReply(openApiDocument(ROUTES, this.#basePath));
+    return jsonReply(openApiDocument(ROUTES, this.#basePath, !request.isTrusted()));
   }
 
   async #serve(route: Route, request: ApiRequest, visitor: Visitor, input: CommonInput): Promise<Reply> {

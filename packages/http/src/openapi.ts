@@ -33,7 +33,7 @@ const ERRORS = {
 const RAW = { 'application/octet-stream': { schema: { type: 'string', format: 'binary' } } };
 
 /** The OpenAPI document of these routes. */
-export function openApiDocument(routes: readonly Route[], basePath: string): object {
+export function openApiDocument(routes: readonly Route[], basePath: string, needsToken: boolean): object {
   const paths: Record<string, Record<string, object>> = {};
   for (const route of routes) {
     const { path, rest, method } = route;
@@ -52,7 +52,7 @@ export function openApiDocument(routes: readonly Route[], basePath: string): obj
         'URLs drop the path segments . and .., so a key or name may also be given in the query: /v1/kv?key=..',
     },
     servers: [{ url: basePath || '/' }],
-    security: [{ token: [] }],
+    security: needsToken ? [{ token: [] }] : [],
     paths,
     components: {
       securitySchemes: { token: { type: 'http', scheme: 'bearer', bearerFormat: 'JWT' } },

@@ -44,6 +44,11 @@ export function badRequest(message: string): Refusal {
   return new Refusal(400, 'InvalidArgument', message);
 }
 
+/** The request matches the document, but makes no sense. */
+export function unprocessable(message: string): Refusal {
+  return new Refusal(422, 'InvalidArgument', message);
+}
+
 export function bodyTooLarge(bytesMax: number): Refusal {
   return new Refusal(413, 'LimitExceeded', `the body must have at most ${bytesMax} bytes; nothing was done`);
 }
@@ -58,7 +63,8 @@ export function bodyIncomplete(): Refusal {
 
 export function errorJson(thrown: unknown): { readonly error: object } {
   const error = thrown instanceof Refusal ? thrown : toFlotillaError(thrown);
-  const { code, message, outcome } = error;
+  const { code, outcome } = error;
+  const message = error.message.replace(`${code}: `, '');
   return { error: { code, message, outcome, details: 'details' in error ? error.details : {} } };
 }
 

@@ -1,8 +1,7 @@
 import { type BytesLike, compare, type CompareSpec, exists, missing } from '@flotilla/client';
-import { invalidArgument } from '@flotilla/errors/internal';
 import * as v from 'valibot';
 import type { ApiRequest } from '../exchange.js';
-import { Refusal } from '../refusals.js';
+import { Refusal, unprocessable } from '../refusals.js';
 import { described } from './fields.js';
 
 /** A revision may lack its quotes, which shells eat. */
@@ -30,7 +29,7 @@ export function matches(header: string, modRevision: number): boolean {
   return header === '*' || revisionsIn(header).includes(modRevision);
 }
 
-/** The conditions of a write. @throws {FlotillaError | Refusal} */
+/** The conditions of a write. @throws {Refusal} */
 export function comparesOf(request: ApiRequest, key: BytesLike): CompareSpec[] {
   const [match, noneMatch] = [request.header('if-match'), request.header('if-none-match')];
   const compares: CompareSpec[] = [];
@@ -38,7 +37,7 @@ export function comparesOf(request: ApiRequest, key: BytesLike): CompareSpec[] {
   else if (match !== undefined) {
     const [revision, another] = revisionsIn(match);
     if (revision === undefined) throw conditionFailed();
-    if (another !== undefined) throw invalidArgument('If-Match', 'must name one ETag in a write');
+    if (another !== undefined) throw unprocessable('If-Match must name one ETag in a write');
     compares.push(compare(key, 'mod', '=', revision));
   }
   if (noneMatch === '*') compares.push(missing(key));

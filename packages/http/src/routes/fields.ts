@@ -1,7 +1,7 @@
 import type { BytesLike, KeySelector } from '@flotilla/client';
-import { invalidArgument } from '@flotilla/errors/internal';
 import { KEY_TTL_MS_MAX } from '@flotilla/kv/internal/protocol';
 import * as v from 'valibot';
+import { unprocessable } from '../refusals.js';
 import { keyOf } from '../url-text.js';
 
 export type Field<T> = v.GenericSchema<T>;
@@ -77,13 +77,13 @@ export const PAIR: Field<unknown> = v.pipe(
 
 type Bounds<T> = { readonly [Name in keyof typeof SELECTOR]?: T | undefined };
 
-/** @throws {FlotillaError} InvalidArgument */
+/** @throws {Refusal} */
 export function selectorOf({ key, end, prefix, from }: Bounds<BytesLike>): KeySelector {
   const form = given({ key, prefix, from });
   if (Object.keys(form).length === 1 && (end === undefined || key !== undefined)) {
     return { ...form, ...(end !== undefined && { end }) } as KeySelector;
   }
-  throw invalidArgument('keys', 'give either prefix, or key, or key and end, or from; an empty prefix means all keys');
+  throw unprocessable('give either prefix, or key, or key and end, or from; an empty prefix means all keys');
 }
 
 export function selectorInUrl({ key, end, prefix, from }: Bounds<string>): KeySelector {

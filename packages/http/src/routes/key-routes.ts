@@ -1,8 +1,7 @@
 import type { BytesLike, TxnOpSpec, TxnResult, WriteResult } from '@flotilla/client';
-import { invalidArgument } from '@flotilla/errors/internal';
 import * as v from 'valibot';
 import { jsonReply, type Reply, reply } from '../exchange.js';
-import { errorReply, Refusal } from '../refusals.js';
+import { errorReply, Refusal, unprocessable } from '../refusals.js';
 import { BYTES, type Call, type Route, route } from '../route.js';
 import { keyOf } from '../url-text.js';
 import { comparesOf, CONDITION_HEADERS, conditionFailed, etagOf, matches } from './conditions.js';
@@ -102,7 +101,7 @@ const expire = route({
   answer: v.object({ ttlMs: v.nullable(integer(1)) }),
   writes: 'once',
   async run({ db, write, input: { key, ttlMs, never = false } }) {
-    if (never === (ttlMs !== undefined)) throw invalidArgument('ttlMs', 'give either ttlMs or never=true');
+    if (never === (ttlMs !== undefined)) throw unprocessable('give either ttlMs or never=true');
     return (await db.expire(keyOf(key), ttlMs ?? Infinity, write)) ? jsonReply({ ttlMs: ttlMs ?? null }) : notFound();
   },
 });

@@ -3,11 +3,10 @@ import { utf8Decode } from '@flotilla/bytes/internal';
 import type { Lock } from '@flotilla/client';
 import { borrowLock, describeLock, handOverLock, holderOf } from '@flotilla/client/internal';
 import { isFlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
 import { fromOneByteString, LEASE_TTL_MS_MIN, toOneByteString } from '@flotilla/kv/internal/protocol';
 import * as v from 'valibot';
 import { jsonReply } from '../exchange.js';
-import { Refusal } from '../refusals.js';
+import { Refusal, unprocessable } from '../refusals.js';
 import { type Call, type Route, route } from '../route.js';
 import { described, flag, given, integer, KEYSPACE, LOCK_ID, NOT_EMPTY, optional } from './fields.js';
 
@@ -44,8 +43,9 @@ const acquire = route({
     if (lock === undefined) throw new Refusal(409, 'LockHeld', `the lock ${JSON.stringify(name)} is held by another`);
     // A lock that waited was last renewed up to a third of its time ago.
     if (free === undefined) await keepAlive(call, lock);
-    // If nobody is left to get the lock, it is released with the client of this request.
-    if (!call.request.signal.aborted) handOverLock(lock);
+    // Until it is handed over, the lock ends with the client of this request.
+    if (call.request.signal.aborted) throw new Refusal(503, 'Aborted', 'the caller has gone');
+    handOverLock(lock);
     return jsonReply(heldJson(lock));
   },
 });
@@ -139,7 +139,7 @@ function heldJson(lock: Lock): object {
   return { lock: base64.replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', ''), token, ttlMs: lease.ttlMs };
 }
 
-/** The lock that an id stands for, as an option of this client's writes. @throws {FlotillaError} InvalidArgument */
+/** The lock that an id stands for, as an option of this client's writes. @throws {Refusal} */
 export function lockOf(client: object, id: string): Lock {
   try {
     const description = utf8Decode(fromOneByteString(atob(id.replaceAll('-', '+').replaceAll('_', '/'))));
@@ -148,5 +148,5 @@ export function lockOf(client: object, id: string): Lock {
   } catch {
     // Every flaw gets the same advice.
   }
-  throw invalidArgument('lock', 'must be the field "lock" of the answer to POST /v1/lock/NAME');
+  throw unprocessable('lock must be the field "lock" of the answer to POST /v1/lock/NAME');
 }

@@ -1,9 +1,9 @@
 import type { BytesLike, CompareSpec, KeySelector, TxnOpResult, TxnOpSpec } from '@flotilla/client';
-import { invalidArgument } from '@flotilla/errors/internal';
 import { TXN_OPERATIONS_MAX } from '@flotilla/kv/protocol';
 import { fromOneByteString } from '@flotilla/kv/internal/protocol';
 import * as v from 'valibot';
 import { jsonReply } from '../exchange.js';
+import { unprocessable } from '../refusals.js';
 import { type Route, route } from '../route.js';
 import {
   type Field,
@@ -147,17 +147,17 @@ function selectorIn(fields: object): KeySelector {
 
 function required(fields: object, name: string): BytesLike {
   const bytes = bytesIn(fields, name);
-  if (bytes === undefined) throw invalidArgument(name, `give ${name} or ${name}Base64`);
+  if (bytes === undefined) throw unprocessable(`give ${name} or ${name}Base64`);
   return bytes;
 }
 
 function bytesIn(fields: object, name: string): BytesLike | undefined {
   const { [name]: text, [`${name}Base64`]: base64 } = fields as Record<string, string | undefined>;
   if (base64 === undefined) return text;
-  if (text !== undefined) throw invalidArgument(name, `give ${name} or ${name}Base64, not both`);
+  if (text !== undefined) throw unprocessable(`give ${name} or ${name}Base64, not both`);
   try {
     return fromOneByteString(atob(base64));
   } catch {
-    throw invalidArgument(`${name}Base64`, 'has an invalid length for base64');
+    throw unprocessable(`${name}Base64 has an invalid length`);
   }
 }

@@ -13,6 +13,8 @@ import { described, flag, given, integer, KEYSPACE, NOT_EMPTY, optional, SELECTO
 /** Below the idle timeouts of common proxies, in ms. */
 const KEEP_ALIVE_MS = 15_000;
 const START_MS = 10_000;
+/** A day. */
+const DURATION_MS_MAX = 86_400_000;
 
 export const WATCH_ROUTE: Route = route({
   id: 'watch',
@@ -24,6 +26,7 @@ export const WATCH_ROUTE: Route = route({
     keyspace: KEYSPACE,
     cursor: optional(NOT_EMPTY, 'Starts right after the range or event that gave this cursor or id.'),
     startRevision: optional(integer(1), 'The first revision to deliver. The keys must be in one group.'),
+    durationMs: optional(integer(1, DURATION_MS_MAX), 'Ends the stream after this time (default: never).'),
     prevKv: flag('Includes the previous pair in each event.'),
   }),
   headers: { 'last-event-id': described(v.string(), 'Resumes after this event. It overrides the start in the URL.') },
@@ -40,6 +43,8 @@ export const WATCH_ROUTE: Route = route({
     try {
       const watch = db.watch(selector, { ...start, ...given({ prevKv: input.prevKv }), signal: stay.signal });
       await watch.started;
+      const end = input.durationMs && visitor.runtime.setTimer(input.durationMs, () => watch.close());
+      if (end) onAbort(stay.signal, () => end.cancel());
       const answer = reply(200, 'text/event-stream', new WatchStream(watch, visitor, stay));
       // Otherwise nginx holds the events back.
       answer.headers['x-accel-buffering'] = 'no';

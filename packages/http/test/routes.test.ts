@@ -1,0 +1,154 @@
+import type { FlotillaClient } from '@flotilla/client';
+import { delay } from '@flotilla/runtime';
+import { expect, test } from 'vitest';
+import { RealCluster } from '../../client/test/real-cluster.js';
+import { httpApi } from '../src/index.js';
+import { allEvents, Caller, eventsOf } from './caller.js';
+
+interface World {
+  /** Two handlers, each on a client of its own. */
+  readonly a: Caller;
+  readonly b: Caller;
+  readonly db: FlotillaClient;
+  readonly sleep: (ms: number) => Promise<void>;
+}
+
+async function served(body: (world: World) => Promise<void>) {
+  const cluster = await RealCluster.start({ seed: 1, config: { numGroups: 2 } });
+  const [db, other] = [await cluster.connect(), await cluster.connect()];
+  const callerOf = (client: FlotillaClient) =>
+    new Caller(httpApi(client, { auth: 'none', allowedOrigins: ['https://app.example'] }));
+  const runtime = cluster.virtual.createRuntime();
+  await cluster.settle(body({ a: callerOf(db), b: callerOf(other), db, sleep: (ms) => delay(runtime, ms) }));
+}
+
+test('keys and values may have any bytes, and no browser runs a value', () =>
+  served(async ({ a, db }) => {
+    const page = '<script>alert(1)</script>';
+    for (const key of ['/a//b/', '/%ff%00%C3%A4', '?key=..', '/c+d', '/e%2F..%2Ff'])
+      await a.fetch(`PUT /kv${key}`, page);
+    await a.fetch('PUT /kv/bytes', Uint8Array.of(255, 0));
+    expect(await a.json('GET /range?prefix=')).toMatchObject({
+      kvs: [
+        ...['..', 'a//b/'].map((key) => ({ key, value: page })),
+        { key: 'bytes', valueBase64: '/wA=' },
+        ...['c+d', 'e/../f'].map((key) => ({ key })),
+        { keyBase64: '/wDDpA==' },
+      ],
+    });
+    expect(Object.fromEntries((await a.fetch('GET /kv/c+d')).headers)).toMatchObject({
+      'content-type': 'application/octet-stream',
+      'x-content-type-options': 'nosniff',
+      'content-security-policy': "default-src 'none'; sandbox",
+    });
+    const { cursor } = await a.json('GET /range?from=b&limit=2');
+    expect(await a.json(`GET /range?from=b&limit=1&cursor=${cursor}`)).toMatchObject({ kvs: [{ key: 'e/../f' }] });
+    expect(await a.json('DELETE /range?key=a&end=d')).toEqual({ deleted: 3 });
+    expect(await db.get('bytes')).toBeUndefined();
+  }));
+
+test('ETags give compare-and-set; numbers, expiry and transactions work in a named keyspace', () =>
+  served(async ({ a, db, sleep }) => {
+    const create = a.with({ 'if-none-match': '*' });
+    const etag = (await create.fetch('PUT /kv/k', '1')).headers.get('etag') as string;
+    expect(await create.verdict('PUT /kv/k', '2')).toBe('412 ConditionFailed');
+    expect(await a.with({ 'if-none-match': `"x", W/${etag}` }).verdict('GET /kv/k')).toBe('304');
+    expect(await a.with({ 'if-match': etag }).verdict('PUT /kv/k', '3')).toBe('200');
+    expect(await a.with({ 'if-match': etag }).verdict('DELETE /kv/k')).toBe('412 ConditionFailed');
+    expect(await a.with({ 'if-match': '"0"' }).verdict('PUT /kv/new', '')).toBe('412 ConditionFailed');
+    expect(await a.with({ 'if-match': '*' }).json('DELETE /kv/k')).toEqual({ deleted: 1 });
+
+    expect(await a.text('POST /add/ada?keyspace=bank', '"9007199254740993"')).toBe('{"value":"9007199254740993"}');
+    expect(await a.text('POST /max/grace?keyspace=bank&ttlMs=500', '30.5')).toBe('{"value":30.5}');
+    const txn = {
+      if: [{ key: 'grace', target: 'value', relation: '>=', operand: 9 }],
+      do: [
+        { op: 'put', key: 'note', valueBase64: 'aGk=' },
+        { op: 'get', prefix: 'n' },
+      ],
+    };
+    expect(await a.json('POST /txn?keyspace=bank', txn)).toMatchObject({ results: [{}, { kvs: [{ value: 'hi' }] }] });
+    expect(await a.verdict('POST /expire/note?keyspace=bank&ttlMs=500')).toBe('200');
+    await sleep(1_000);
+    expect((await db.keyspace('bank').range({ prefix: '' })).count).toBe(1);
+  }));
+
+test('a bad request, a slow sender and a foreign origin change nothing', () =>
+  served(async ({ a, db }) => {
+    const put = '{"op":"put","key":"a","value":""}';
+    for (const [verdict, line, body] of [
+      ['400 InvalidArgument', 'PUT /kv/a?ttl=5'],
+      ['400 InvalidArgument', 'PUT /kv/a?ttlMs=5s'],
+      ['400 InvalidArgument', 'PUT /kv/a?key=b'],
+      ['400 InvalidArgument', 'PUT /kv/a%'],
+      ['400 InvalidArgument', 'PUT /kv/'],
+      ['400 InvalidArgument', 'POST /lock/a', '{"ttlMs":5000}'],
+      ['400 InvalidArgument', 'POST /txn', `{"then":[${put}]}`],
+      ['400 InvalidArgument', 'POST /txn', '[]'],
+      ['422 InvalidArgument', 'DELETE /range'],
+      ['422 InvalidArgument', 'PUT /kv/a?lock=undefined'],
+      ['422 TxnSpansVShards', 'POST /txn', `{"do":[${put},{"op":"get","key":"b"}]}`],
+      ['413 LimitExceeded', 'PUT /kv/a', new Uint8Array(1_048_577)],
+      ['408 Timeout', 'PUT /kv/a', new ReadableStream()],
+      ['405 MethodNotAllowed', 'POST /kv/a'],
+      ['404 NotFound', 'PUT /kvs/a'],
+    ] as const) {
+      expect(await a.verdict(line, body), line).toBe(verdict);
+    }
+    expect(await a.with({ 'if-match': '*' }).verdict('POST /add/a', '1')).toBe('400 InvalidArgument');
+    expect(await a.with({ origin: 'https://other.example' }).verdict('POST /add/a', '1')).toBe('403 PermissionDenied');
+    const preflight = await a.with({ origin: 'https://app.example' }).fetch('OPTIONS /kv/a');
+    expect(preflight.headers.get('access-control-allow-origin')).toBe('https://app.example');
+    expect((await db.range({ prefix: '' })).count).toBe(0);
+  }));
+
+test('a lock is renewed, used and released on any server, and ends unless it is renewed', () =>
+  served(async ({ a, b, db, sleep }) => {
+    const first = await a.json('POST /lock/job?ttlMs=1000');
+    expect(await b.verdict('POST /lock/job')).toBe('409 LockHeld');
+    expect(await b.verdict('POST /lock/job?waitMs=400')).toBe('409 LockHeld');
+    expect(await b.json(`POST /renew/${first.lock}`)).toEqual(first);
+    await sleep(700);
+    expect(await b.verdict(`PUT /kv/k?lock=${first.lock}`, 'first')).toBe('200');
+    const second = await b.json('POST /lock/job?waitMs=5000');
+    expect(second.token).toBeGreaterThan(first.token);
+    for (const line of ['PUT /kv/k?lock=', 'POST /renew/', 'POST /release/']) {
+      expect(await a.verdict(line + first.lock)).toBe('409 LeaseExpired');
+    }
+    expect(await a.verdict(`POST /release/${second.lock}`)).toBe('200');
+    expect([(await db.get('k'))?.text(), await db.contenders('job'), await db.leases.list()]).toEqual([
+      'first',
+      [],
+      [],
+    ]);
+  }));
+
+test('a watch has ids only at complete revisions, resumes after each, and says when history is compacted', () =>
+  served(async ({ a, b, db }) => {
+    const watch = 'GET /watch?prefix=&keyspace=room&durationMs=500';
+    const [ready] = await allEvents(a.fetch(watch));
+    const puts = (...keys: string[]) => ({ do: keys.map((key) => ({ op: 'put', key, value: '' })) });
+    for (const keys of [['a', 'b'], ['c'], ['d', 'e']]) await a.json('POST /txn?keyspace=room', puts(...keys));
+    const after = (id = '') => b.with({ 'last-event-id': id });
+    const [, ...events] = await allEvents(after(ready?.id).fetch(watch));
+    expect(events.map(({ id }) => id !== undefined)).toEqual([false, true, true, false, true]);
+    expect((await allEvents(after(events[1]?.id).fetch(watch))).slice(1)).toEqual(events.slice(2));
+    await db.compact(
+      await db
+        .keyspace('room')
+        .put('f', '')
+        .then(({ group, revision }) => ({ group, revision })),
+    );
+    expect(await after(ready?.id).verdict(watch)).toBe('410 Compacted');
+  }));
+
+test('a quiet watch sends keep-alives, and one that is not read ends', () =>
+  served(async ({ a, sleep }) => {
+    const unread = await a.fetch('GET /watch?key=a');
+    const quiet = eventsOf(await a.fetch('GET /watch?key=a'));
+    await quiet.next();
+    expect((await quiet.next()).value).toEqual({ '': 'keep-alive' });
+    await quiet.return(undefined);
+    await sleep(16_000);
+    expect((await allEvents(Promise.resolve(unread))).at(-1)?.data).toContain('"code":"Timeout"');
+  }));

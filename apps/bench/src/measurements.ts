@@ -9,6 +9,7 @@ import { SNAPSHOT } from './groups/snapshot-command.js';
 import { LOCKS } from './locks/locks-command.js';
 import { MACHINES } from './machines/machines-command.js';
 import { ONE_GROUP, PUTS } from './puts/puts-command.js';
+import { HTTP, TOKENS } from './web/web-command.js';
 
 /** The benchmarks behind docs/performance.md. */
 export const MEASUREMENTS: readonly Measurement[] = [
@@ -16,6 +17,8 @@ export const MEASUREMENTS: readonly Measurement[] = [
   ONE_GROUP,
   ADDS,
   EXPIRY,
+  HTTP,
+  TOKENS,
   LOCKS,
   MACHINES,
   GROUPS,

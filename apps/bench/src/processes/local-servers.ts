@@ -1,5 +1,5 @@
 import { type ClientOptions, FlotillaClient } from '@flotilla/client';
-import { Fleet, type Server, type ServerStatus, temporaryFolder } from '@flotilla/fleet';
+import { Fleet, type Server, type ServerStatus, type Settings, temporaryFolder } from '@flotilla/fleet';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { webSocketTransport } from '@flotilla/transport-ws';
 import type { Probe } from './probe.js';
@@ -12,14 +12,14 @@ const PROBE = new URL('./processes/probe.js', import.meta.url).href;
  *
  * @param program The `flotilla` command of another build.
  */
-export async function startServers(groups?: number, program?: string): Promise<Fleet> {
+export async function startServers(groups?: number, program?: string, settings: Settings = {}): Promise<Fleet> {
   const servers = await Fleet.start((await temporaryFolder()).path, {
     groups,
     program,
     runtimes: ['node'],
     nodeFlags: ['--import', PROBE],
     ipc: true,
-    settings: { logLevel: 'error' },
+    settings: { logLevel: 'error', ...settings },
   });
   try {
     await servers.until('the cluster is at rest', whyRestless);

@@ -6,7 +6,7 @@ import { type Load, runLoad } from '../figures/load.js';
 import type { Unmeasured } from '../peers/go-program.js';
 import { connect, cpuMeter, startServers } from '../processes/local-servers.js';
 
-const KEYS = 10_000;
+export const KEYS = 10_000;
 
 /** A durable put, or a linearizable get. */
 export type Operation = 'put' | 'get';

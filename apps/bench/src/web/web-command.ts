@@ -45,7 +45,7 @@ async function measureHttp(flags: Flags): Promise<Table> {
       return JSON.parse((await promisify(execFile)(etcd.program, args, { env })).stdout) as Load;
     };
   // Flotilla answers a missing key with an error.
-  await Promise.all(Array.from({ length: KEYS }, (_, number) => admin.put(keyOf(number), VALUE)));
+  await admin.importLines(Array.from({ length: KEYS }, (_, at) => `{"key":"${keyOf(at)}","value":""}`).join('\n'));
   const ours = contender('flotilla', servers.list.map(({ http }) => http).join());
   return { rows: await compare(flags, ours, contender('etcd', etcd.endpoints), 'etcd per s'), notes: [] };
 }

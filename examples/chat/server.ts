@@ -41,6 +41,7 @@ const { outputFiles } = await build({
   write: false,
   // Use the built package, as an application does. tsconfig.json points to the sources.
   tsconfigRaw: {},
+  logLevel: 'error',
 });
 const files = new Map([
   ['/', { type: 'text/html', body: readFileSync(`${import.meta.dirname}/index.html`, 'utf8') }],

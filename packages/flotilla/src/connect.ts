@@ -1,5 +1,5 @@
 import type { FlotillaClient } from '@flotilla/client';
-import { checkOptions, FLAG } from '@flotilla/errors/internal';
+import { checkOptions, FLAG, invalidArgument } from '@flotilla/errors/internal';
 import { transportsOf } from '@flotilla/node';
 import { connectBy, type ConnectedClientOptions } from './connect-by.js';
 import { type Credentials, readCredentials } from './credentials.js';
@@ -26,7 +26,9 @@ export async function connect(
 ): Promise<FlotillaClient> {
   checkOptions(given, { allowPlain: FLAG });
   const { tls, allowPlain = false, ...options } = given;
-  const authority = options.token === undefined ? undefined : authorityAlone(tls);
+  const authority = authorityAlone(tls);
+  if (authority !== undefined && options.token === undefined)
+    throw invalidArgument('tls', 'tls with only ca needs a token, or else cert and key');
   const credentials =
     tls === undefined || authority !== undefined ? undefined : await readCredentials(tls as string | Credentials);
   const newTransports = () => transportsOf({ tls: credentials, authority, allowPlain });

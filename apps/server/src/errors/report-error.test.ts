@@ -34,3 +34,10 @@ test('a bug is printed with a stack trace, and a system error without', () => {
   expect(reported('cert show a', systemError('ENOENT')).text).toBe('flotilla: ENOENT\n');
   expect(reported('cert show a', new TypeError('a bug')).text).toMatch(/\n {4}at /);
 });
+
+test.each(['text', 'json'] as const)('a token among the arguments is not shown in %s', (form) => {
+  let written = '';
+  reportError(new Error("unknown option '--token=eyJhbGci.eyJzdWIi.c2ln-_'"), (text) => (written += text), form);
+  expect(written).toContain("'--token=<token>'");
+  expect(written).not.toContain('eyJ');
+});

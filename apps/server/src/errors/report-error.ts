@@ -22,10 +22,12 @@ interface ErrorReport {
  */
 export function reportError(
   error: unknown,
-  write: (text: string) => void,
+  print: (text: string) => void,
   form: 'text' | 'json' = 'text',
   sendsChanges: boolean = true,
 ): number {
+  // Errors quote wrong arguments, and a token may be among them.
+  const write = (text: string): void => print(text.replaceAll(/eyJ[\w-]*\.[\w-]+\.[\w-]+/g, '<token>'));
   // Help and version were asked for and printed.
   if (error instanceof CommanderError && error.exitCode === 0) return ExitCode.ok;
   // A command group without a subcommand: its help was printed.

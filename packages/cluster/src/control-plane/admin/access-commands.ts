@@ -1,5 +1,5 @@
 import { nothing, varint } from '@flotilla/bytes/internal';
-import { timedOut } from '@flotilla/errors/internal';
+import { notReady, timedOut } from '@flotilla/errors/internal';
 import { withDeadline } from '@flotilla/runtime';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
@@ -7,7 +7,7 @@ import type { ControlContext } from '../control/control-context.js';
 import { METADATA_PULL } from '../control/member-requests.js';
 import type { MetadataGroup } from '../control/metadata-group.js';
 import { type LeaderCall, type LeaderRequest, serveOnLeader } from '../control/through-leader.js';
-import { raiseLevelWithout } from '../members/level-raising.js';
+import { FIRST_EPOCH, raiseLevelWithout } from '../members/level-raising.js';
 import { ACCESS_CHANGE, ACCESS_LEVEL, type AccessChange } from '../metadata/access-state.js';
 import { unsafeChange } from '../metadata/cluster-errors.js';
 import { checkLevel } from '../metadata/cluster-level.js';
@@ -57,8 +57,7 @@ export function serveAccessChanges(context: Context): LeaderCall<AccessChange, u
 async function decide(context: Context, change: AccessChange, wait: WaitOptions): Promise<undefined> {
   const { runtime, metadata, peers } = context;
   metadata.checkActing();
-  // A new cluster would otherwise refuse for its first moments.
-  await raiseLevelWithout(context, 0, ACCESS_LEVEL);
+  await raiseLevel(context);
   checkAccessLevel(metadata);
   if (change.kind === 'revoke-certificates') checkQuorums(context, change.pins);
   const { index } = await metadata.proposeAsLeader({ kind: 'access', change }, wait);
@@ -70,6 +69,19 @@ async function decide(context: Context, change: AccessChange, wait: WaitOptions)
     ),
   );
   return undefined;
+}
+
+/** A new cluster would otherwise refuse for its first moments. While its servers are joining, the caller must retry. */
+async function raiseLevel(context: Context): Promise<void> {
+  const { metadata, peers } = context;
+  const { size } = metadata.state.topology.nodes;
+  const heldBackBy = await raiseLevelWithout(context, 0, ACCESS_LEVEL).catch((error: unknown) => {
+    throw metadata.state.topology.nodes.size === size ? error : notReady('a node has just joined');
+  });
+  const isUnheard = (node: number): boolean => peers.understoodLevelOf(node) === undefined;
+  if (metadata.state.epoch <= FIRST_EPOCH && heldBackBy.length > 0 && heldBackBy.every(isUnheard)) {
+    throw notReady(`node ${heldBackBy.join(', ')} has not connected yet`);
+  }
 }
 
 function checkAccessLevel(metadata: MetadataGroup): void {

@@ -5,7 +5,7 @@ import { levelSupport } from '../metadata/cluster-level.js';
 /** Election timeouts between two checks of the levels that the members understand. */
 const CHECK_ELECTIONS = 30;
 /** The epoch of a cluster's first leader. */
-const FIRST_EPOCH = 1;
+export const FIRST_EPOCH = 1;
 /** The level that a restored cluster needs to serve leases. */
 const RESTORED_LEVEL = 2;
 

@@ -161,6 +161,7 @@ function drawWorkload(prng: Prng): WorkloadPlan {
     keys: prng.pick([1, 3, 10]),
     valueBytes: prng.pick([16, 16, 512]),
     expiringKeys: prng.pick([0, 0, 2, 8]),
+    oneAddress: prng.chance(1 / 3),
   };
 }
 

@@ -28,6 +28,8 @@ export interface WorkloadPlan {
   readonly valueBytes: number;
   /** The number of further keys, which hold atomic numbers and expire (default 0). */
   readonly expiringKeys?: number;
+  /** The servers relay, and some clients reach them only through a load balancer (default false). */
+  readonly oneAddress?: boolean;
 }
 
 /** Parts of the configuration that plans decide. */

@@ -65,7 +65,7 @@ export class RunDriver {
       ...cluster,
       world: this.world,
       seed,
-      application: subject.application,
+      application: { open: (life) => subject.application.open({ ...life, relays: workload.oneAddress === true }) },
       observer: this.checker,
       story: this.story,
       onCrash: (error, place) =>

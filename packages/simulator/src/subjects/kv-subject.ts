@@ -15,6 +15,7 @@ import { KvExpiryClients } from './kv-expiry-clients.js';
 import { KvIdleClient } from './kv-idle-client.js';
 import { KvLockClients, type LockClient } from './kv-lock-clients.js';
 import { KvOracle } from './kv-oracle.js';
+import { behindOneAddress } from './one-address.js';
 import { ReferenceWatchCheck } from './reference-watch-check.js';
 import type { ExpiryCounts, Subject, Workload, WorkloadContext } from './subject.js';
 
@@ -54,6 +55,8 @@ const EXPIRY_PAUSE_MS_MAX = 700;
 const LOCK_CLIENTS = 3;
 /** Short, so that the lock clients retry during faults (virtual ms). */
 const LOCK_TIMEOUT_MS = 2_000;
+/** The clients that reach only a load balancer, in runs that have one. */
+const BEHIND_ONE_ADDRESS: ReadonlySet<string> = new Set(['client1', 'client3', 'watcher', 'locker1']);
 
 /**
  * The key-value clients of a run. They vary in sessions and initial endpoints, and each runs one or two loops of
@@ -211,13 +214,16 @@ class KvWorkload implements Workload {
     runtime: VirtualRuntime,
     options: Partial<Parameters<typeof FlotillaClient.connect>[0]>,
   ): Promise<FlotillaClient> {
-    const { cluster } = this.#context;
+    const { cluster, plan } = this.#context;
+    const transport = cluster.network.transport(name, { runtime });
+    const isBehind = plan.oneAddress === true && BEHIND_ONE_ADDRESS.has(name);
     const client = await FlotillaClient.connect({
       endpoints: cluster.endpoints,
-      transports: [cluster.network.transport(name, { runtime })],
+      transports: [transport],
       runtime,
       connectTimeoutMs: PROBE_TIMEOUT_MS,
       ...options,
+      ...(isBehind && behindOneAddress(transport, cluster.endpoints, runtime)),
     });
     this.#clients.push(client);
     return client;

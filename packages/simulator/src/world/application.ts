@@ -1,4 +1,5 @@
 import type { ClusterNode, ClusterNodeOptions, StateMachine } from '@flotilla/cluster';
+import { type Gateway, startGateway } from '@flotilla/gateway';
 import type { KvGroups } from '@flotilla/kv';
 import { KvEndpoint, startKvNode } from '@flotilla/kv/endpoint';
 import { groupsWithSessions } from '@flotilla/kv/internal/endpoint';
@@ -15,6 +16,8 @@ export interface ApplicationLife {
   /** Name of the machine. */
   readonly node: string;
   readonly runtime: Runtime;
+  /** The node forwards for clients that cannot reach a leader (default false). */
+  readonly relays?: boolean;
 }
 
 /** An application in one process of one node. */
@@ -35,21 +38,26 @@ export const kvApplication: Application = /* @__PURE__ */ kvApplicationWith(grou
 /** The same with other stores, such as those that run a typed machine. */
 export function kvApplicationWith(createGroups: () => KvGroups): Application {
   return {
-    open({ runtime }) {
+    open({ runtime, relays = false }) {
       const groups = createGroups();
       let endpoint: KvEndpoint | undefined;
+      let gateway: Gateway | undefined;
       return {
         stateMachine: groups.stateMachine,
         startNode: async (options) => {
           const started = await startKvNode({ ...options, groups });
           endpoint = started.endpoint;
+          if (relays) gateway = startGateway({ node: started.node, endpoint, runtime, transports: options.transports });
           return started.node;
         },
         // An application that wraps this one may start the node itself.
         started: (node) => {
           endpoint ??= new KvEndpoint({ node, groups, runtime });
         },
-        stop: async () => endpoint?.stop(),
+        stop: async () => {
+          if (gateway !== undefined) await gateway.stop();
+          return endpoint?.stop();
+        },
       };
     },
   };

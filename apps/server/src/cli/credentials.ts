@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { invalidArgument } from '@flotilla/errors/internal';
-import { readPemFile, type TlsFiles } from '@flotilla/node/internal';
+import { denoHere, readPemFile, type TlsFiles } from '@flotilla/node/internal';
 import type { ConnectionOptions } from './command-options.js';
 
 /** What a command shows to servers, and whom it trusts. */
@@ -17,7 +17,7 @@ export async function readCredentials(
   environment: NodeJS.ProcessEnv,
 ): Promise<Credentials> {
   // An empty variable is refused later, as any invalid token. To ignore it could give the command more rights.
-  const token = tokenFile === undefined ? environment['FLOTILLA_TOKEN'] : await readToken(tokenFile);
+  const token = tokenFile === undefined ? tokenIn(environment) : await readToken(tokenFile);
   if (tlsCert === undefined && tlsKey === undefined) {
     if (tlsCa === undefined) return { token, tls: undefined };
     if (token !== undefined) return { token, tls: undefined, authority: await readPem(tlsCa) };
@@ -29,6 +29,12 @@ export async function readCredentials(
     );
   }
   return { token, tls: { ca: await readPem(tlsCa), cert: await readPem(tlsCert), key: await readPem(tlsKey) } };
+}
+
+/** On Deno, a command with `--endpoints` needs no permission for variables. */
+function tokenIn(environment: NodeJS.ProcessEnv): string | undefined {
+  const permission = denoHere()?.permission({ name: 'env', variable: 'FLOTILLA_TOKEN' }) ?? 'granted';
+  return permission === 'granted' ? environment['FLOTILLA_TOKEN'] : undefined;
 }
 
 /** The error does not show the path, since the user may have given the token in its place. */

@@ -21,5 +21,6 @@ export { Counters } from './workload/counters.js';
 export { EventOrderCheck } from './workload/event-order-check.js';
 export { KeyRing } from './workload/keys.js';
 export { checkLinearizable } from './workload/linearizable.js';
+export { unpadded } from './workload/operation-mark.js';
 export { Watcher } from './workload/watcher.js';
 export { kvApplication } from './world/application.js';

@@ -44,6 +44,7 @@ const command = new Command('torture:processes')
     number,
     500,
   )
+  .option('--http', 'add callers that use the HTTP API with tokens')
   .option('--program <path>', 'path of the flotilla program', program)
   .option('--folder <path>', 'parent folder for the data of the run (default: the temporary folder of the system)')
   .option('--keep', 'keep data, logs and histories even if the run passes')
@@ -63,8 +64,14 @@ const report = await torture({
 });
 for (const problem of report.problems) process.stdout.write(`problem: ${problem}\n`);
 if (report.kept !== undefined) process.stdout.write(`data, logs and histories: ${report.kept}\n`);
+if (flags.http === true) process.stdout.write(`${httpLine(report)}\n`);
 process.stdout.write(`${lastLine(report, flags.seed, (performance.now() - begun) / 60_000, flags.nemesis)}\n`);
 process.exitCode = report.problems.length === 0 ? 0 : 1;
+
+function httpLine({ http: { answered, interrupted, repeated, refused, events, resumed } }: TortureReport): string {
+  const writes = `${interrupted} interrupted, ${repeated} repeated, ${refused} refused`;
+  return `over HTTP: ${answered} results; writes: ${writes}; ${events} events, ${resumed} resumed streams`;
+}
 
 /** The last line of the output, which sums up the run. */
 function lastLine(report: TortureReport, seed: string, minutes: number, kinds: readonly NemesisKind[]): string {

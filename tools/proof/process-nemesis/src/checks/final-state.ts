@@ -23,7 +23,7 @@ export async function checkFinalState(
   const { history, keys, counters } = load;
   const final = await readAll(client, keys.all, history);
   await load.finishWatches(final);
-  const problems = await counters.problems(client);
+  const problems = [...(await counters.problems(client)), ...((await load.http?.problems(client, final)) ?? [])];
   const groups = new Map([...history.groups, ...counters.groups]);
   const all = new Map([...final, ...(await readAll(client, [...counters.groups.keys()]))]);
   const replicas = await compareReplicas(fleet, reports, groups, all);

@@ -12,6 +12,7 @@ import {
   type Mix,
   Watcher,
 } from '@flotilla/simulator/internal';
+import { HttpLoad, type HttpRun } from '../http/http-load.js';
 import type { Testbed } from '../processes/testbed.js';
 import { connect, type TestClient } from './test-client.js';
 
@@ -62,6 +63,8 @@ export interface LoadOptions {
   readonly slowdown?: number;
   /** A hash tag, such as `{hot}`, for all counters and every second register, so that one vShard has most of the load. */
   readonly hotTag?: string;
+  /** Adds callers of the HTTP API. */
+  readonly http?: HttpRun;
 }
 
 /** Runs the simulator's workload on real servers for one round. */
@@ -69,6 +72,7 @@ export class Load {
   readonly history: ClientHistory = new ClientHistory(() => runtime.now());
   readonly keys: KeyRing;
   readonly counters: Counters;
+  readonly http: HttpLoad | undefined;
   readonly #options: LoadOptions;
   readonly #watches: Watch[] = [];
   readonly #problems: string[] = [];
@@ -78,6 +82,8 @@ export class Load {
     const { prefix, hotTag = '' } = options;
     this.keys = new KeyRing(`${prefix}register/`, hotTag);
     this.counters = new Counters(`${prefix}counter/${hotTag}`);
+    const shared = { history: this.history, keys: this.keys, reporter: (source: string) => this.#reporter(source) };
+    this.http = options.http && new HttpLoad({ ...options, ...options.http, ...shared });
   }
 
   /** The number of operations by outcome, and of the events that the watches received. */
@@ -105,7 +111,9 @@ export class Load {
   async start(): Promise<{ readonly ended: Promise<unknown>; readonly watched: Promise<unknown> }> {
     const servers = this.#options.fleet.list.filter((server) => server.isTaken);
     const watches = await Promise.all([this.#watch('floating'), this.#watch('pinned', servers[0]?.listen)]);
+    if (this.http !== undefined) watches.push(await this.http.watch());
     const clients = [
+      this.http?.run(),
       this.#count(),
       ...Array.from({ length: FLOATING }, (_, at) => this.#loop(`f${at}`, MIXED)),
       ...servers.map(({ listen, place }) => this.#loop(`p${place}`, MIXED, listen)),

@@ -2,6 +2,7 @@ import { sleep, within } from '@flotilla/fleet';
 import { Prng } from '@flotilla/runtime/virtual';
 import { checkFinalState } from '../checks/final-state.js';
 import { checkHistory } from '../checks/linearizable.js';
+import type { HttpRun } from '../http/http-load.js';
 import { Load } from '../load/load.js';
 import { type FaultTally, runLanes } from '../nemesis/lanes.js';
 import type { Operator } from '../nemesis/operator.js';
@@ -15,6 +16,8 @@ const SETTLE_MS = 120_000;
 const WATCH_MS = 60_000;
 /** Time in which clients must be served after the faults, in ms. */
 const SERVE_MS = 1_000;
+/** The other clients leave the processor to the callers over HTTP. The tag gives their watch an order between keys. */
+const BESIDE_HTTP = { slowdown: 20, hotTag: '{hot}' };
 
 /** Options for `runRound`. */
 export interface RoundOptions {
@@ -28,6 +31,7 @@ export interface RoundOptions {
   /** Whether to end the faults early. */
   readonly isEnough: () => boolean;
   readonly tally: FaultTally;
+  readonly http: HttpRun | undefined;
   readonly electionTimeoutMs: number;
   /** Folder for the history and its drawing. */
   readonly folder: string;
@@ -48,12 +52,13 @@ export interface RoundTotals {
 
 /** Runs one round: clients and faults in parallel, then all checks without faults. */
 export async function runRound(options: RoundOptions): Promise<RoundTotals & { readonly problems: readonly string[] }> {
-  const { fleet, number, seed, folder, say } = options;
+  const { fleet, number, seed, folder, say, http } = options;
   const problems: string[] = [];
   const [working, watching] = [new AbortController(), new AbortController()];
   const prefix = `round-${number}/`;
   const random = new Prng(seed).fork('load');
-  const load = new Load({ fleet, prefix, random, signal: working.signal, watching: watching.signal });
+  const signals = { signal: working.signal, watching: watching.signal };
+  const load = new Load({ fleet, prefix, random, ...signals, ...(http && { http, ...BESIDE_HTTP }) });
   let compared = 0;
   try {
     const { ended, watched } = await within('starting the watches', load.start(), WATCH_MS);

@@ -4,6 +4,8 @@ import { join } from 'node:path';
 import { Prng } from '@flotilla/runtime/virtual';
 import { MemoryWatch } from '../checks/memory.js';
 import { ServerLogs } from '../checks/server-log.js';
+import { type HttpCounts, noHttpCounts } from '../http/caller.js';
+import { addTokenKey } from '../http/http-load.js';
 import { FaultTally } from '../nemesis/lanes.js';
 import { Operator } from '../nemesis/operator.js';
 import type { NemesisKind } from '../plan/plan.js';
@@ -31,6 +33,8 @@ export interface TortureOptions {
   /** A module that redirects the connections of a server. */
   readonly preload: string;
   readonly electionTimeoutMs: number;
+  /** Adds callers of the HTTP API. */
+  readonly http?: boolean;
   /** Parent of the folder for the run, which is kept if the run fails or `keep` is set. */
   readonly folder?: string;
   readonly keep?: boolean;
@@ -41,6 +45,7 @@ export interface TortureOptions {
 export interface TortureReport extends RoundTotals {
   readonly memoryPeak: number;
   readonly faults: FaultTally;
+  readonly http: HttpCounts;
   /** Requested kinds of fault that this machine does not support. */
   readonly skipped: readonly NemesisKind[];
   /** Empty if the run passed. */
@@ -73,6 +78,7 @@ export async function torture(options: TortureOptions): Promise<TortureReport> {
   using memory = new MemoryWatch(fleet);
   const [operator, logs, faults] = [new Operator(fleet), new ServerLogs(), new FaultTally()];
   const totals = { operations: 0, failed: 0, indeterminate: 0, events: 0, compared: 0 };
+  const counts = noHttpCounts();
   const problems: string[] = [];
   const missingKinds = (): NemesisKind[] => kinds.filter((kind) => faults.of(kind) === 0);
   const checkServers = async (): Promise<void> => {
@@ -84,6 +90,7 @@ export async function torture(options: TortureOptions): Promise<TortureReport> {
     fleet.bootstrap();
     await fleet.healthy(BOOTSTRAP_MS);
     say(`${fleet.members} servers are ready`);
+    const http = options.http === true ? { key: await addTokenKey(fleet), counts } : undefined;
     for (let number = 1; number <= rounds + EXTRA_ROUNDS && problems.length === 0; number++) {
       // An extra round only has the kinds that have had no effect yet, and ends as soon as they have had one.
       const isExtra = number > rounds;
@@ -98,6 +105,7 @@ export async function torture(options: TortureOptions): Promise<TortureReport> {
         kinds: isExtra ? missingKinds() : kinds,
         isEnough,
         tally: faults,
+        http,
         electionTimeoutMs: options.electionTimeoutMs,
         folder,
         say,
@@ -122,7 +130,15 @@ export async function torture(options: TortureOptions): Promise<TortureReport> {
   if (isKept) await keepDisks(fleet);
   await fleet[Symbol.asyncDispose]();
   if (!isKept) await rm(folder, { recursive: true, force: true, maxRetries: 5 });
-  return { ...totals, memoryPeak: memory.peak, faults, skipped, problems, kept: isKept ? folder : undefined };
+  return {
+    ...totals,
+    memoryPeak: memory.peak,
+    faults,
+    http: counts,
+    skipped,
+    problems,
+    kept: isKept ? folder : undefined,
+  };
 }
 
 /** Unexpected exits, each reported once. */
@@ -130,7 +146,7 @@ function unexpectedExits(fleet: Testbed): string[] {
   return fleet.list.flatMap((server) => server.unexpectedExits.splice(0));
 }
 
-function settingsOf({ electionTimeoutMs }: TortureOptions): Record<string, unknown> {
+function settingsOf({ electionTimeoutMs, http }: TortureOptions): Record<string, unknown> {
   return {
     electionTimeoutMs,
     // Low, so that snapshots are taken and sent all the time.
@@ -138,6 +154,7 @@ function settingsOf({ electionTimeoutMs }: TortureOptions): Record<string, unkno
     compactionBytes: 4 * 1_048_576,
     snapshotChunkBytes: 65_536,
     joinRetryMaxBackoffMs: 16_000,
+    ...(http === true && { httpApi: 'token' }),
   };
 }
 

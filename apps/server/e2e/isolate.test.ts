@@ -5,6 +5,7 @@ import { createTokenKey, signToken } from '@flotilla/tokens';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Certificates, tlsOf } from './harness/certificates.js';
 import { connect, type TestClient } from './harness/client.js';
+import { countingProxy } from './isolate/counting-proxy.js';
 import { bundleWorker, Workerd } from './isolate/workerd.js';
 import type worker from './isolate/worker.js';
 
@@ -16,7 +17,7 @@ describe('a client in an isolate that has only fetch and WebSocket', () => {
 
   beforeAll(async () => {
     folder = await temporaryFolder();
-    servers = await Fleet.start(join(folder.path, 'cluster'), { groups: 4 });
+    servers = await Fleet.start(join(folder.path, 'cluster'), { groups: 4, settings: { httpApi: 'token' } });
     connected = await connect(servers.endpoints);
     workerd = await Workerd.start(join(folder.path, 'workerd'), servers.endpoints);
   });
@@ -88,6 +89,19 @@ describe('a client in an isolate that has only fetch and WebSocket', () => {
     expect(await ask('GET', '/keys/followed')).toEqual({ status: 200, text: 'after' });
     killed.start();
     await servers.settled();
+  });
+
+  test('with a token, one get is one request, also to a server that does not lead the key', async () => {
+    const { privateKey, publicKey } = await createTokenKey();
+    await connected.client.admin.tokens.addKey(publicKey);
+    const token = await signToken(privateKey, { subject: 'edge', grants: [{ prefix: 'flags/', allow: ['read'] }] });
+    const leader = await servers.leaderOf((await connected.client.put('flags/dark', 'on')).group);
+    await using proxy = await countingProxy(servers.at(leader === servers.at(1) ? 2 : 1).http);
+    await using edge = await Workerd.start(join(folder.path, 'edge'), [proxy.url], { token });
+    const got = await fetch(`${edge.url}/v1/kv/flags/dark`);
+    expect([got.status, await got.text()]).toEqual([200, 'on']);
+    expect(proxy.requests).toEqual(['GET /v1/kv/flags/dark']);
+    expect((await fetch(`${edge.url}/v1/kv/secret`)).status).toBe(403);
   });
 
   test('reports an unreachable cluster without crashing the isolate', async () => {

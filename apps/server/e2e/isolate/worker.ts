@@ -110,6 +110,11 @@ export default {
   ): Promise<Response> {
     const url = new URL(request.url);
     if (url.pathname === '/') return new Response('up');
+    if (url.pathname.startsWith('/v1/')) {
+      // The only endpoint is then a URL of the HTTP API.
+      const headers = { authorization: `Bearer ${environment.TOKEN}` };
+      return await fetch(`${environment.ENDPOINTS}${url.pathname}`, { headers });
+    }
     if (url.pathname.startsWith('/kept/') && environment.KEEPER !== undefined) {
       const kept = new Request(url.href.replace('/kept/', '/'), request);
       return await environment.KEEPER.getByName('one').fetch(kept);

@@ -1,4 +1,4 @@
-import { KeyValuePair } from '@flotilla/client';
+import { KeyValuePair, type WatchedEvent } from '@flotilla/client';
 import { sleep, until } from '@flotilla/fleet';
 import { vshardOfKey } from '@flotilla/routing';
 import type { Prng } from '@flotilla/runtime/virtual';
@@ -45,7 +45,7 @@ export class EventWatch {
         );
         if (response?.body) {
           if (this.#lastId !== undefined) this.#counts.resumed++;
-          for await (const fields of eventsOf(response.body)) this.#take(fields);
+          await this.#read(response.body);
         }
         await sleep(RETRY_MS, signal);
       }
@@ -62,17 +62,26 @@ export class EventWatch {
     if (!this.#hasEnded) this.#check.checkWrites(history);
   }
 
-  #take({ event, id, data = '' }: Readonly<Record<string, string | undefined>>): void {
-    this.#lastId = id ?? this.#lastId;
-    if (event === 'ready') this.#started.resolve();
-    if (event !== 'put' && event !== 'delete') return;
-    const json = JSON.parse(data) as PairJson;
-    const kv = new KeyValuePair({ ...json, key: Buffer.from(json.key), value: Buffer.from(json.value) });
-    this.#counts.events++;
-    // Events do not name their group, but the keys of one vShard share it.
-    const group = vshardOfKey(kv.key);
-    this.#check.check({ group, revision: kv.modRevision, events: [{ type: event, kv, prevKv: undefined }] });
+  /** The events of a revision count when its last one, which has the id, has arrived. */
+  async #read(body: ReadableStream<Uint8Array>): Promise<void> {
+    const held: WatchedEvent[] = [];
+    for await (const { event, id, data = '' } of eventsOf(body)) {
+      if (event === 'ready') this.#started.resolve();
+      if (event === 'put' || event === 'delete') held.push({ type: event, kv: pairOf(data), prevKv: undefined });
+      if (id === undefined) continue;
+      this.#lastId = id;
+      this.#counts.events += held.length;
+      // Events do not name their group, but the keys of one vShard share it.
+      for (const [group, events] of Map.groupBy(held.splice(0), ({ kv }) => vshardOfKey(kv.key))) {
+        this.#check.check({ group, revision: events[0]?.kv.modRevision ?? 0, events });
+      }
+    }
   }
+}
+
+function pairOf(data: string): KeyValuePair {
+  const json = JSON.parse(data) as PairJson;
+  return new KeyValuePair({ ...json, key: Buffer.from(json.key), value: Buffer.from(json.value) });
 }
 
 /** The fields of each complete event, until the stream ends or breaks. */

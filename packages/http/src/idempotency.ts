@@ -31,6 +31,8 @@ interface KeyRecord {
   /** The session that applies the request, if that is one command. */
   readonly session?: string;
   readonly reply?: Reply;
+  /** A digest of the grants with which the reply was obtained. */
+  readonly grants?: string;
 }
 
 /** Runs a request, with the visitor's own client. */
@@ -47,11 +49,13 @@ export class IdempotentRequest {
   readonly #client: FlotillaClient;
   readonly #name: string;
   readonly #digest: string;
+  readonly #grants: string;
 
-  private constructor(client: FlotillaClient, name: string, digest: string) {
+  private constructor(client: FlotillaClient, name: string, digest: string, grants: string) {
     this.#client = client;
     this.#name = name;
     this.#digest = digest;
+    this.#grants = grants;
   }
 
   static async of(
@@ -61,17 +65,18 @@ export class IdempotentRequest {
     body: Uint8Array,
   ): Promise<IdempotentRequest> {
     const head = [request.method, request.target, request.header('if-match'), request.header('if-none-match')];
-    const [key, digest] = await Promise.all([
+    const [key, digest, grants] = await Promise.all([
       digestOf(utf8Encode(request.header('idempotency-key') ?? '')),
       digestOf(concat([utf8Encode(JSON.stringify(head)), body])),
+      digestOf(utf8Encode(JSON.stringify(token?.grants ?? null))),
     ]);
-    return new IdempotentRequest(client, `request/${token?.owner ?? ''}/${key}`, digest);
+    return new IdempotentRequest(client, `request/${token?.owner ?? ''}/${key}`, digest, grants);
   }
 
   /** @param isGuarded A repeat may find the lock gone, and then never reaches the session */
   async runOnce(run: Run, isGuarded: boolean): Promise<Reply> {
     const earlier = this.#checked((await this.#client.get(this.#name, IN_DIRECTORY))?.json<KeyRecord>());
-    if (earlier?.reply !== undefined) return earlier.reply;
+    if (earlier?.reply !== undefined) return this.#allowed(earlier.reply, earlier);
     let record = earlier;
     let isRepeat = earlier !== undefined;
     const claim: SessionClaim = async (open) => {
@@ -88,18 +93,18 @@ export class IdempotentRequest {
       throw isRepeat && isFlotillaError(error, 'LeaseExpired') ? mayBeApplied(error) : error;
     });
     // Without a command, as in a keyspace that does not exist, there is no session to keep the answer.
-    if (record === undefined) await this.#create({ request: this.#digest, reply: answer });
-    else if (isGuarded) await this.#keep({ ...record, reply: answer });
+    if (record === undefined) await this.#create({ request: this.#digest, reply: answer, grants: this.#grants });
+    else if (isGuarded) await this.#keep({ ...record, reply: answer, grants: this.#grants });
     return answer;
   }
 
   async runSteps(run: Run): Promise<Reply> {
     const earlier = await this.#create({ request: this.#digest });
-    if (earlier?.reply !== undefined) return earlier.reply;
+    if (earlier?.reply !== undefined) return this.#allowed(earlier.reply, earlier);
     if (earlier !== undefined) throw stillRunning();
     try {
       const answer = await run();
-      await this.#keep({ request: this.#digest, reply: answer });
+      await this.#keep({ request: this.#digest, reply: answer, grants: this.#grants });
       return answer;
     } catch (error) {
       const { outcome } = error instanceof Refusal ? error : toFlotillaError(error);
@@ -122,6 +127,14 @@ export class IdempotentRequest {
     if (text.length > STORED_BODY_MAX) return;
     const options = { ...IN_DIRECTORY, keepTtl: true, ttlMs: REMEMBERED_MS };
     await this.#client.put(this.#name, text, options).catch(() => undefined);
+  }
+
+  /** A stored reply passes no check of rights, so a narrower token of the same subject must not get it. */
+  #allowed(reply: Reply, { grants }: KeyRecord): Reply {
+    if (grants === this.#grants) return reply;
+    const message =
+      'the first request with this Idempotency-Key is done; its answer needs a token with the same grants';
+    throw new Refusal(403, 'PermissionDenied', message, 'unknown');
   }
 
   #checked(record: KeyRecord | undefined): KeyRecord | undefined {

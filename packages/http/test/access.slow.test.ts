@@ -105,6 +105,19 @@ test('an Idempotency-Key applies a request once on any server, for each subject,
   expect(await twice('DELETE /range?prefix=n')).toEqual({ deleted: 1 });
 });
 
+test('a repeat with a narrower token of the same subject does not get the first answer', async () => {
+  const [[joy], [narrow]] = await Promise.all([
+    visit('joy'),
+    visit('joy', { grants: [{ prefix: 'x', allow: ['read'] }] }),
+  ]);
+  const { lock } = await joy.json('POST /lock/joy');
+  const txn = '{"do":[{"op":"put","key":"joy","value":"","prevKv":true}]}';
+  for (const [line, body] of [[`POST /txn?lock=${lock}`, txn], ['POST /lock/joy2']] as const) {
+    expect(await joy.with({ 'idempotency-key': line }).verdict(line, body)).toBe('200');
+    expect(await narrow.with({ 'idempotency-key': line }).verdict(line, body)).toBe('403 PermissionDenied');
+  }
+});
+
 test('a repeat whose session was evicted is not applied again', async () => {
   const [ivy] = await visit('ivy');
   const once = ivy.with({ 'idempotency-key': 'evicted' });

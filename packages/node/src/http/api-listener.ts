@@ -124,6 +124,8 @@ class NodeRequest implements ApiRequest {
 
 function send(response: ServerResponse, { status, headers, body }: Reply, request: ApiRequest): void | Promise<void> {
   if (typeof body === 'object' && 'next' in body) return stream(response.writeHead(status, headers), body, request);
+  // Deno does not discard a body that was refused unread, so the next request on the connection would wait forever.
+  if (status >= 400) response.req.resume();
   if (body !== undefined) headers['content-length'] = String(Buffer.byteLength(body));
   response.writeHead(status, headers).end(body);
   if (response.writableLength > 0) void drained(response, 'finish', request.signal);

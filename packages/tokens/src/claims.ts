@@ -45,7 +45,7 @@ export function readGrants(grants: unknown): Grant[] {
   });
 }
 
-/** The limits that a token sets. A lifted one is a number that nobody reaches. @throws {FlotillaError} InvalidArgument */
+/** A lifted limit becomes a number that nobody reaches. @throws {FlotillaError} InvalidArgument */
 export function readLimits(limits: unknown = {}): Partial<SubjectLimits> {
   const given = Object.entries(fieldsOf('limits', limits, Object.keys(DEFAULT_SUBJECT_LIMITS)));
   return Object.fromEntries(

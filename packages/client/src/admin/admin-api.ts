@@ -82,8 +82,8 @@ export interface TokensAdmin {
 /** Revokes certificates by their pins. A pin is the SHA-256 of the SubjectPublicKeyInfo in lower-case hex. */
 export interface CertificatesAdmin {
   /**
-   * Refuses every certificate with one of these keys for good: in every role, and also on open connections. Rejects with
-   * InvalidArgument for the caller's own key, and with UnsafeMembershipChange if a group would lose its majority.
+   * Refuses every certificate with one of these keys for good: in every role, and also on open connections. Rejects
+   * with InvalidArgument for the caller's own key, and with UnsafeMembershipChange if a group would lose its majority.
    */
   revoke(pins: string | readonly string[], options?: CallOptions): Promise<void>;
   list(options?: CallOptions): Promise<{ readonly revoked: readonly string[] }>;

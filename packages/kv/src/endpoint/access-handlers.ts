@@ -40,7 +40,7 @@ export function addTokenKey(
   return changeAccess(member, { kind: 'add-key', id: publicKey.kid, jwk: JSON.stringify(publicKey), atMs }, { signal });
 }
 
-/** Most libraries round `iat` down to seconds. The answer waits for the next one, so that a token made after it works. */
+/** Most libraries round `iat` down to seconds. The answer waits for the next one, so that a later token works. */
 export async function revokeSubject(
   { member, runtime }: AccessServices,
   { subject, signal }: { readonly subject: string; readonly signal: AbortSignal },

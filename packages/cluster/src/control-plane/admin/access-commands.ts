@@ -37,7 +37,7 @@ type Context = Pick<ControlContext, 'runtime' | 'view' | 'peers' | 'leaders'> & 
  * Serves changes of access on this node.
  *
  * @returns A call that resolves when the change holds on all servers that group 0's leader reaches. It rejects with
- * IncompatibleVersion below `ACCESS_LEVEL`, with UnsafeMembershipChange, or as `applyAccessChange` and `throughLeader` do
+ * IncompatibleVersion below `ACCESS_LEVEL`, with UnsafeMembershipChange, or as `applyAccessChange` does
  */
 export function serveAccessChanges(context: Context): LeaderCall<AccessChange, undefined> {
   const { view, peers, metadata } = context;

@@ -51,7 +51,7 @@ function withKey(access: AccessState, { id, jwk, atMs }: AccessChange & { kind: 
 
 /**
  * Also drops the revocations that are older than all remaining keys. `revokedUpToMs` rises to cover them, so no token
- * comes back, not even with its key. Beyond those, that only refuses tokens that were signed before their key was added.
+ * comes back, not even with its key. The only other tokens that this refuses were signed before their key was added.
  */
 function withoutKey(access: AccessState, id: string): AccessState {
   const keys = new Map(access.keys);

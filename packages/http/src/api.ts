@@ -1,5 +1,5 @@
 import type { FlotillaClient } from '@flotilla/client';
-import { isKeyspaceNumber, keyspaceOf, type SessionClaim } from '@flotilla/client/internal';
+import { keyspaceOf, type SessionClaim } from '@flotilla/client/internal';
 import { FlotillaError } from '@flotilla/errors';
 import { putOperation, VALUE_BYTES_MAX } from '@flotilla/kv/protocol';
 import type { EndpointAccess } from '@flotilla/kv/internal/protocol';
@@ -142,7 +142,7 @@ function bodyBytes(route: Route, request: ApiRequest, { token }: Visitor): Promi
 
 function keyspaceIn({ client }: Visitor, { keyspace }: CommonInput): Call['db'] {
   if (keyspace === undefined) return client;
-  return keyspaceOf(client as FlotillaClient, isKeyspaceNumber(keyspace) ? Number(keyspace) : keyspace);
+  return keyspaceOf(client as FlotillaClient, /^\d+$/.test(keyspace) ? Number(keyspace) : keyspace);
 }
 
 /** Answers the preflight of a browser, and refuses every other method. */

@@ -92,6 +92,7 @@ function responseOf({ status, headers, body }: Reply, method: string): Response 
   const isStream = typeof body === 'object' && 'next' in body;
   if (method !== 'HEAD') return new Response(isStream ? streamOf(body) : (body as BodyInit), { status, headers });
   if (isStream) body.close();
+  else if (body instanceof Uint8Array) headers['content-length'] = String(body.length);
   return new Response(null, { status, headers });
 }
 

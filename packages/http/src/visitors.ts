@@ -119,7 +119,7 @@ export class Visitor {
   }
 
   /** Aborts when the sender has gone, or with the reason when the token ends. Abort it after use. */
-  stay(gone: AbortSignal): AbortController {
+  stay(gone?: AbortSignal): AbortController {
     const stay = new AbortController();
     const { token, runtime } = this;
     const watchToken = (): void => {
@@ -131,8 +131,8 @@ export class Visitor {
       });
       const forget = onAbort(stay.signal, () => timer.cancel());
     };
-    if (gone.aborted) stay.abort();
-    else
+    if (gone?.aborted === true) stay.abort();
+    else if (gone !== undefined)
       onAbort(
         stay.signal,
         onAbort(gone, () => stay.abort()),

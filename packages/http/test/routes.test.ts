@@ -86,6 +86,7 @@ test('a bad request, a slow sender and a foreign origin change nothing', () =>
       ['400 InvalidArgument', 'POST /txn', `{"then":[${put}]}`],
       ['400 InvalidArgument', 'POST /txn', '[]'],
       ['422 InvalidArgument', 'DELETE /range'],
+      ['422 InvalidArgument', 'PUT /kv/a?keyspace=%20'],
       ['422 InvalidArgument', 'PUT /kv/a?lock=undefined'],
       ['422 TxnSpansVShards', 'POST /txn', `{"do":[${put},{"op":"get","key":"b"}]}`],
       ['413 LimitExceeded', 'PUT /kv/a', new Uint8Array(1_048_577)],

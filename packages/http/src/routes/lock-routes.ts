@@ -43,8 +43,7 @@ const acquire = route({
     if (lock === undefined) throw new Refusal(409, 'LockHeld', `the lock ${JSON.stringify(name)} is held by another`);
     // A lock that waited was last renewed up to a third of its time ago.
     if (free === undefined) await keepAlive(call, lock);
-    // Until it is handed over, the lock ends with the client of this request.
-    if (call.request.signal.aborted) throw new Refusal(503, 'Aborted', 'the caller has gone');
+    // Otherwise the lock would end with the client of this request.
     handOverLock(lock);
     return jsonReply(heldJson(lock));
   },

@@ -36,9 +36,8 @@ export const WATCH_ROUTE: Route = route({
     const cursor = request.header('last-event-id') || input.cursor;
     const start = cursor === undefined ? given({ startRevision: input.startRevision }) : { cursor };
     const leave = visitor.enter('watches');
-    const stay = visitor.stay(request.signal);
-    if (stay.signal.aborted) leave();
-    else onAbort(stay.signal, leave);
+    const stay = visitor.stay();
+    onAbort(stay.signal, leave);
     const timer = visitor.runtime.setTimer(START_MS, () => stay.abort(timedOut('starting the watch', START_MS)));
     try {
       const watch = db.watch(selector, { ...start, ...given({ prevKv: input.prevKv }), signal: stay.signal });

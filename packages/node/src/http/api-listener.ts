@@ -132,6 +132,7 @@ function send(response: ServerResponse, { status, headers, body }: Reply, reques
 }
 
 async function stream(response: ServerResponse, events: EventStream, { method, signal }: ApiRequest): Promise<void> {
+  signal.addEventListener('abort', () => events.close());
   try {
     while (method !== 'HEAD' && !signal.aborted) {
       const text = await events.next();

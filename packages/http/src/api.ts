@@ -126,6 +126,8 @@ export class Api {
     const { client, access } = this.#visitors;
     if (visitor.token !== undefined)
       access.subjects.of(visitor.token).write(visitor.token.limits, RECORD.key.length, RECORD);
+    // A session cannot follow its command to another group, so the id of a dropped keyspace must be forgotten first.
+    if (input.keyspace !== undefined) await keyspaceIn({ client }, input).get('-', { keysOnly: true });
     const once = await IdempotentRequest.of(client, visitor, request, bytes);
     return route.writes === 'once' ? once.runOnce(run, usesLocks) : once.runSteps(run);
   }
@@ -140,7 +142,7 @@ function bodyBytes(route: Route, request: ApiRequest, { token }: Visitor): Promi
   return request.body(Math.min(bytesMax, 4_096 + 2 * (token?.limits.writeBytes ?? Infinity)));
 }
 
-function keyspaceIn({ client }: Visitor, { keyspace }: CommonInput): Call['db'] {
+function keyspaceIn({ client }: Pick<Visitor, 'client'>, { keyspace }: CommonInput): Call['db'] {
   if (keyspace === undefined) return client;
   return keyspaceOf(client as FlotillaClient, /^\d+$/.test(keyspace) ? Number(keyspace) : keyspace);
 }

@@ -43,7 +43,7 @@ export function httpApi(client: FlotillaClient, options: HttpApiOptions = {}): (
   const runtime = runtimeOf(client);
   const access = new EndpointAccess(runtime);
   access.tokens = { verify: (token) => verifyOnServer(client, token), revocation: () => undefined };
-  access.log = ({ address: _, ...refusal }) => log?.(`access.refused ${JSON.stringify(refusal)}`);
+  access.log = (refusal) => log?.(`access.refused ${JSON.stringify({ ...refusal, address: undefined })}`);
   const api = new Api(client, { access, allowedOrigins, basePath });
   return async (request) => {
     const { method, url, headers } = request;

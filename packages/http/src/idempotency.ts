@@ -14,8 +14,8 @@ import type { Visitor } from './visitors.js';
 const REMEMBERED_MS = 600_000;
 /** The session outlives its record. */
 const SESSION_MS = REMEMBERED_MS + 60_000;
-/** Longer answers are kept only by their session. */
-const STORED_BODY_MAX = 16_384;
+/** Longer answers are kept only by their session, since no limit of a subject counts them. */
+const STORED_BODY_MAX = 512;
 const IN_DIRECTORY = { keyspace: DIRECTORY_KEYSPACE };
 
 export const IDEMPOTENCY_KEY: v.GenericSchema<string> = v.pipe(
@@ -94,7 +94,8 @@ export class IdempotentRequest {
     });
     // Without a command, as in a keyspace that does not exist, there is no session to keep the answer.
     if (record === undefined) await this.#create({ request: this.#digest, reply: answer, grants: this.#grants });
-    else if (isGuarded) await this.#keep({ ...record, reply: answer, grants: this.#grants });
+    else if (isGuarded && (answer.body as string).length <= STORED_BODY_MAX)
+      await this.#keep({ ...record, reply: answer, grants: this.#grants });
     return answer;
   }
 
@@ -123,10 +124,8 @@ export class IdempotentRequest {
 
   /** The request is done, so its answer is sent even if it cannot be kept. */
   async #keep(record: KeyRecord): Promise<void> {
-    const text = JSON.stringify(record);
-    if (text.length > STORED_BODY_MAX) return;
     const options = { ...IN_DIRECTORY, keepTtl: true, ttlMs: REMEMBERED_MS };
-    await this.#client.put(this.#name, text, options).catch(() => undefined);
+    await this.#client.put(this.#name, JSON.stringify(record), options).catch(() => undefined);
   }
 
   /** A stored reply passes no check of rights, so a narrower token of the same subject must not get it. */

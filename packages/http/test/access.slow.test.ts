@@ -93,6 +93,8 @@ test('an Idempotency-Key applies a request once on any server, for each subject,
     expect(await keyed(gus[1], line).verdict('PUT /kv/n2', '5')).toBe('422 KeyReused');
     expect(await keyed(hal, line).text(line, '5')).toBe('{"value":10}');
   }
+  await cluster.client.keyspaces.drop('shop');
+  expect(await keyed(gus[0], 'after a drop').text('POST /add/n?keyspace=shop', '5')).toBe('{"value":5}');
   const twice = async (line: string, body?: string) => {
     const first = await keyed(gus[0], line).text(line, body);
     expect(await keyed(gus[1], line).text(line, body)).toBe(first);

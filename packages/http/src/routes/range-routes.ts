@@ -41,7 +41,8 @@ const read = route({
     more: v.boolean(),
     cursor: optional(v.string(), 'With more, it gives the next page. Otherwise a watch can start from it.'),
   }),
-  async run({ db, input: { key, end, prefix, from, keyspace: _, ...options } }) {
+  async run({ db, input }) {
+    const { key, end, prefix, from, keyspace: _, ...options } = input;
     const { kvs, count, more, cursor } = await db.range(selectorInUrl({ key, end, prefix, from }), given(options));
     return jsonReply({ kvs, count, more, cursor });
   },

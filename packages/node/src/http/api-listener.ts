@@ -18,6 +18,8 @@ import type { OpenNode } from '../server/open-node.js';
 import type { ServerConfig } from '../server/server-config.js';
 import { isLocalRequest } from './local-request.js';
 
+const UNREAD_BYTES_MAX = 67_108_864;
+
 /** The HTTP API of a server, for each kind of listener. */
 export interface ApiListeners {
   /** For the address of the setting `http`. */
@@ -128,7 +130,28 @@ function send(response: ServerResponse, { status, headers, body }: Reply, reques
   if (status >= 400) response.req.resume();
   if (body !== undefined) headers['content-length'] = String(Buffer.byteLength(body));
   response.writeHead(status, headers).end(body);
-  if (response.writableLength > 0) void drained(response, 'finish', request.signal);
+  if (response.writableLength > 0) return awaitReader(response, request);
+}
+
+/** Answers that wait for their readers, oldest first, with their sizes. */
+const unread = new Map<ServerResponse, number>();
+let unreadBytes = 0;
+
+/** Slow readers must not fill the memory, so the one that has waited longest is disconnected. */
+async function awaitReader(response: ServerResponse, { signal }: ApiRequest): Promise<void> {
+  const forget = (each: ServerResponse): void => {
+    unreadBytes -= unread.get(each) ?? 0;
+    unread.delete(each);
+  };
+  for (const [oldest] of unread) {
+    if (unreadBytes <= UNREAD_BYTES_MAX) break;
+    oldest.req.socket.destroy();
+    forget(oldest);
+  }
+  unread.set(response, response.writableLength);
+  unreadBytes += response.writableLength;
+  await drained(response, 'finish', signal);
+  forget(response);
 }
 
 async function stream(response: ServerResponse, events: EventStream, { method, signal }: ApiRequest): Promise<void> {

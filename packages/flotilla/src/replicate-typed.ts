@@ -50,7 +50,13 @@ export async function replicateTyped<M extends AnyMachine>(options: MemberOption
     machine,
     node,
     client: (call) => gateway.connected ?? gateway.client(call),
-    stop: () => gateway.stop().finally(stop),
+    stop: async () => {
+      try {
+        await gateway.stop();
+      } finally {
+        await stop();
+      }
+    },
   });
 }
 

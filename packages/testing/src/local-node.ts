@@ -61,5 +61,9 @@ async function serveKeys(options: KvNodeOptions): Promise<Serving> {
   const server = await startKvNode(options);
   const { node, endpoint } = server;
   const gateway = startGateway({ node, endpoint, runtime, transports });
-  return { node, endpoint, gateway, stop: () => gateway.stop().finally(() => server.stop()) };
+  const stop = async (): Promise<void> => {
+    await gateway.stop();
+    await server.stop();
+  };
+  return { node, endpoint, gateway, stop };
 }

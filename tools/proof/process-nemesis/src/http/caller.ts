@@ -8,6 +8,7 @@ import type { Testbed } from '../processes/testbed.js';
 /** Time limit for one request, in ms. A paused server never answers. */
 const ATTEMPT_MS = 3_000;
 const RETRY_MS = 25;
+const OVERLOADED_MS = 1_000;
 /** Statuses that faults and limits explain. */
 const TEMPORARY: ReadonlySet<number> = new Set([429, 503, 504, 507]);
 
@@ -81,7 +82,8 @@ export class Caller {
         if (isWrite && isRepeat) counts.repeated++;
         return result;
       }
-      await sleep(RETRY_MS);
+      // Each attempt counts for the rate, so quick repeats of a write that is over its limit would never get through.
+      await sleep(isRepeat && result?.code === 'Overloaded' ? OVERLOADED_MS : RETRY_MS);
       // A refused repeat says nothing about the attempts before it.
       if (result?.outcome === 'definite' && !isRepeat) {
         if (isWrite) counts.refused++;

@@ -16,8 +16,11 @@ import { type Answer, Caller, type HttpCounts } from './caller.js';
 import { EventWatch } from './event-watch.js';
 import { Sum } from './sum.js';
 
-/** The limits of each caller. The last one often exceeds its own, so that some writes definitely fail. */
-const LIMITS: readonly TokenOptions['limits'][] = [...Array.from({ length: 11 }, () => ({})), { writesPerSecond: 4 }];
+const CALLERS = 12;
+/** The first caller often exceeds this, so that some writes definitely fail. */
+const TIGHT = { writesPerSecond: 4 };
+/** That many adds at once exceed it on a slow machine too. */
+const BURST = 30;
 const OPERATIONS = ['get', 'get', 'get', 'put', 'put', 'replace', 'replace', 'delete', 'add', 'add', 'add'] as const;
 const SUMS = 3;
 const CONNECT_MS = 60_000;
@@ -65,19 +68,22 @@ export class HttpLoad {
     this.#sums = Array.from({ length: SUMS }, (_, at) => new Sum(`${options.prefix}sum/${at}`));
   }
 
-  /** Resolves when the watch has started. */
-  async watch(): Promise<{ readonly ended: Promise<void> }> {
+  /** Starts the watch, and sends the burst. `ended` resolves after the watch. */
+  async start(): Promise<{ readonly ended: Promise<void> }> {
     const { counts, keys, random, watching, reporter } = this.#options;
     this.#watch = new EventWatch(await this.#caller('watch'), counts);
     const ended = this.#watch.run(keys.prefix, random.fork('events'), watching).catch(reporter('watch over HTTP'));
     await Promise.race([this.#watch.started, ended]);
+    const hasty = await this.#caller('burst', TIGHT);
+    await Promise.all(Array.from({ length: BURST }, () => random.pick(this.#sums).add(hasty)));
     return { ended };
   }
 
   /** Runs the callers to their end. */
   async run(): Promise<void> {
     const { reporter } = this.#options;
-    await Promise.all(LIMITS.map((limits, at) => this.#loop(`h${at}`, limits).catch(reporter(`h${at}`))));
+    const names = Array.from({ length: CALLERS }, (_, at) => `h${at}`);
+    await Promise.all(names.map((name, at) => this.#loop(name, at === 0 ? TIGHT : {}).catch(reporter(name))));
   }
 
   /** Checks the watch and the sums against the final state. */

@@ -111,7 +111,7 @@ export class Load {
   async start(): Promise<{ readonly ended: Promise<unknown>; readonly watched: Promise<unknown> }> {
     const servers = this.#options.fleet.list.filter((server) => server.isTaken);
     const watches = await Promise.all([this.#watch('floating'), this.#watch('pinned', servers[0]?.listen)]);
-    if (this.http !== undefined) watches.push(await this.http.watch());
+    if (this.http !== undefined) watches.push(await this.http.start());
     const clients = [
       this.http?.run(),
       this.#count(),

@@ -1,5 +1,5 @@
 import { utf8Encode } from '@flotilla/bytes';
-import { FlotillaClient } from '@flotilla/client';
+import { type ClientOptions, FlotillaClient } from '@flotilla/client';
 import { CLUSTER_LEVEL, type ClusterEvent, type ClusterNode, type ClusterNodeConfig } from '@flotilla/cluster';
 import {
   badArgument,
@@ -135,10 +135,12 @@ export class LocalCluster<M extends AnyMachine = AnyMachine> implements AsyncDis
     );
   }
 
-  /** Connects another client. The caller closes it. */
-  async connect(): Promise<FlotillaClient> {
+  /** Connects another client, which has all rights unless it has a token. The caller closes it. */
+  async connect(options: Pick<ClientOptions, 'token'> = {}): Promise<FlotillaClient> {
     this.#checkServesClients('client');
+    checkOptionNames(options, ['token']);
     return await FlotillaClient.connect({
+      ...options,
       endpoints: this.#seeds,
       transports: [this.network.transport('client', { runtime: this.#runtime })],
       runtime: this.#runtime,

@@ -1,0 +1,16 @@
+import { LocalCluster } from '@flotilla/testing';
+import { expect, test } from 'vitest';
+import { createTokenKey, signToken } from './tokens.js';
+
+test('a signed token has its grants in a LocalCluster, until its key is removed', async () => {
+  await using cluster = await LocalCluster.start({ nodes: 1 });
+  const { privateKey, publicKey } = await createTokenKey();
+  const { tokens } = cluster.client.admin;
+  await tokens.addKey(publicKey);
+  const token = await signToken(privateKey, { subject: 'ada', grants: [{ prefix: 'ada/', allow: ['write'] }] });
+  await using ada = await cluster.connect({ token });
+  await ada.put('ada/name', 'Ada');
+  await expect(ada.get('ada/name')).rejects.toThrow('PermissionDenied');
+  await tokens.removeKey(publicKey.kid);
+  await expect(cluster.connect({ token })).rejects.toThrow('Unauthorized');
+});

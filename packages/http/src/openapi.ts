@@ -12,6 +12,13 @@ const ERROR = v.object({
   }),
 });
 
+/** Before OpenAPI 3.2, the schema of a stream describes each of its events. */
+const EVENT = v.object({
+  event: v.optional(v.string()),
+  id: v.optional(v.string()),
+  data: v.optional(v.pipe(v.string(), v.description('JSON: a pair for put and delete, an Error for error.'))),
+});
+
 const ERRORS = {
   400: 'The request does not match this document.',
   401: 'The token is missing, invalid, expired or revoked.',
@@ -96,7 +103,7 @@ function parameterOf(name: string, place: string, given: v.GenericSchema, requir
 }
 
 function contentOf(schema: Route['answer']): object {
-  if (schema === 'events') return { 'text/event-stream': { schema: { type: 'string' } } };
+  if (schema === 'events') return { 'text/event-stream': { schema: schemaOf(EVENT) } };
   return schema === BYTES ? RAW : { 'application/json': { schema: schemaOf(schema) } };
 }
 

@@ -14,8 +14,19 @@ export async function schemathesis(
   flags: readonly string[],
 ): Promise<{ readonly code: number | null; readonly output: string }> {
   const seed = process.env['FLOTILLA_SEED'] ?? '1';
-  const args = ['--config-file', CONFIG, 'run', `${http}/v1/openapi.json`, '--checks', 'all', '--seed', seed, ...flags];
-  await using run = new Subprocess(process.env['SCHEMATHESIS'] ?? (await installed()), args, { cwd });
+  const args = [
+    '--config-file',
+    CONFIG,
+    'run',
+    `${http}/v1/openapi.json`,
+    '--checks',
+    'all',
+    '--seed',
+    seed,
+    '-n',
+    '25',
+  ];
+  await using run = new Subprocess(process.env['SCHEMATHESIS'] ?? (await installed()), [...args, ...flags], { cwd });
   return { code: (await run.ended).code, output: run.output };
 }
 

@@ -136,7 +136,7 @@ describe('a client in an isolate that has only fetch and WebSocket', () => {
     const put = await fetch(`${proven.url}/keys/proven`, { method: 'PUT', body: 'x' });
     expect([put.status, await put.text()]).toEqual([200, expect.stringContaining('revision')]);
     const { privateKey, publicKey } = await createTokenKey();
-    await using admin = await connect(certified.endpoints);
+    await using admin = await connect(certified.endpoints, { tls: { ca, cert, key } });
     await admin.client.admin.tokens.addKey(publicKey);
     const token = await signToken(privateKey, { subject: 'edge', grants: [{ prefix: 'proven', allow: ['read'] }] });
     await using holder = await Workerd.start(join(folder.path, 'holder'), [`${page}/mounted`], { authority, token });

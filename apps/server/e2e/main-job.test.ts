@@ -1,4 +1,6 @@
+import { once } from 'node:events';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
+import { get, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import {
   freePort,
@@ -59,6 +61,17 @@ test('a user runs flotilla dev, uses the cluster, breaks it and runs it again', 
       expect(dev.process.isRunning).toBe(true);
     },
   );
+
+  await step('pages of this machine may connect, and no others', async () => {
+    const statusFor = async (origin: string): Promise<number | undefined> => {
+      const headers = { origin, connection: 'upgrade', upgrade: 'websocket' };
+      const [answer] = (await once(get(`http://127.0.0.1:${basePort}`, { headers }), 'response')) as [IncomingMessage];
+      return answer.resume().statusCode;
+    };
+    // An allowed origin gets as far as the subprotocol, which this request lacks.
+    const origins = ['http://localhost:5173', 'null', 'http://localhost.example'];
+    expect(await Promise.all(origins.map(statusFor))).toEqual([400, 403, 403]);
+  });
 
   await step('the leaders of the data groups are spread evenly', async () => {
     const counts = await until('leaders are spread', async () => {

@@ -45,6 +45,8 @@ test('the commands of docs/http.md do what the page says', async () => {
 
 test('a listener for pages needs a token, and serves nothing but the API', async () => {
   for (const page of pages) {
+    // The later requests reuse the connection, on which this body was never read.
+    expect((await fetch(`${page}/v1/kv/a`, { method: 'PUT', body: new Uint8Array(300_000) })).status).toBe(401);
     expect((await fetch(`${page}/v1/kv/a`)).status).toBe(401);
     expect((await fetch(`${page}/metrics`)).status).toBe(404);
   }

@@ -61,7 +61,8 @@ test('a watch whose caller has gone no longer counts, and a body without a lengt
       return response.ok;
     });
     const body = new Blob([new Uint8Array(1_100_000)]).stream();
-    expect((await fetch(`${url}/v1/kv/a`, { method: 'PUT', headers, body, duplex: 'half' })).status).toBe(413);
+    const request = { method: 'PUT', headers, body, duplex: 'half' };
+    expect((await fetch(`${url}/v1/kv/a`, request)).status).toBe(413);
   }
 });
 

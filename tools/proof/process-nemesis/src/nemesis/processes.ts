@@ -4,8 +4,11 @@ import { isolate } from '../network/shapes.js';
 import type { Member } from '../processes/member.js';
 import { type NemesisContext, drawLeader, membersUp, type Nemesis, victims } from './nemesis.js';
 
+/** A server that is cut off may not get ready, so the wait for it has a limit, in ms. */
+const RESTART_MS = 10_000;
+
 /** Kills processes with SIGKILL, all at the same moment, and restarts them after a while. */
-export const kill: Nemesis = async ({ fleet, operator, electionTimeoutMs, signal }, random) => {
+export const kill: Nemesis = async ({ fleet, operator, electionTimeoutMs, awaitsRestarts, signal }, random) => {
   const members = membersUp(fleet, operator);
   if (members.length === 0) return undefined;
   const { name, chosen } = await victims(fleet, members, random);
@@ -15,6 +18,7 @@ export const kill: Nemesis = async ({ fleet, operator, electionTimeoutMs, signal
     server.start({ seeds: operator.seeds });
     await sleep(random.integer(0, electionTimeoutMs), signal);
   }
+  if (awaitsRestarts === true) await Promise.allSettled(chosen.map(async (server) => await server.ready(RESTART_MS)));
   return name;
 };
 

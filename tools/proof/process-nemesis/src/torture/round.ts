@@ -93,7 +93,8 @@ async function injectFaults(options: RoundOptions, load: Load): Promise<void> {
   const timer = setTimeout(() => over.abort(), faultsMs);
   try {
     const fillLogs = async (signal: AbortSignal): Promise<void> => await load.fillLogs(signal);
-    await runLanes({ ...options, context: { ...options, signal: over.signal, fillLogs } });
+    const awaitsRestarts = options.http !== undefined;
+    await runLanes({ ...options, context: { ...options, signal: over.signal, fillLogs, awaitsRestarts } });
   } finally {
     clearTimeout(timer);
   }

@@ -134,7 +134,7 @@ test('a holder keeps writing after a split, the end of a permit, and another rea
   await cluster.settle(run());
 });
 
-test('the next holder ends more permits than one read returns, also those of a group that is gone', async () => {
+test('the next holder clears more records than one read returns, also those of a group that is gone', async () => {
   const cluster = await start(5);
   const client = await cluster.connect();
   for (const ids of [1_000, 2_000]) {
@@ -145,7 +145,8 @@ test('the next holder ends more permits than one read returns, also those of a g
   await cluster.settle(client.put(`{lock/job}+${id}`, 'w 2'));
   await cluster.settle(client.put('{lock/job}+7', 'w 99'));
   await cluster.settle(client.lock('job', () => undefined));
-  expect(await cluster.settle(leftovers(client))).toEqual([]);
+  // Any contender can write a record, so one that names an ordinary lease must not end it.
+  expect(await cluster.settle(leftovers(client))).toMatchObject([{ id }]);
 });
 
 test('a dropped keyspace ends the locks in it, but not those that guard its data', async () => {

@@ -1,11 +1,14 @@
 import { execFile } from 'node:child_process';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type { FlotillaClient } from '@flotilla/client';
 import { createTokenKey, signToken } from '@flotilla/tokens';
 import { type Load, median, medianOf, runLoad } from '../figures/load.js';
 import type { Flags, Measurement } from '../figures/measurement.js';
-import type { Row, Table } from '../figures/table.js';
+import { cellText, type Row, type Table } from '../figures/table.js';
 import { EtcdCluster } from '../peers/etcd-cluster.js';
 import { connect, startServers } from '../processes/local-servers.js';
 import { keyOf, KEYS, type Operation } from '../puts/stores.js';
@@ -14,7 +17,7 @@ export const HTTP: Measurement = {
   name: 'http',
   description: `Measures durable puts and linearizable gets over HTTP with a token, in turns with etcd's HTTP gateway. One Go
 program makes both loads. It sends to etcd's leader, and to Flotilla's three servers in rotation.`,
-  flags: { callers: '16,256', groups: '8', seconds: '2', runs: '3', 'warm-up': '10' },
+  flags: { callers: '16,256', groups: '8', seconds: '2', runs: '3', 'warm-up': '20' },
   measure: measureHttp,
 };
 
@@ -47,7 +50,23 @@ async function measureHttp(flags: Flags): Promise<Table> {
   // Flotilla answers a missing key with an error.
   await admin.importLines(Array.from({ length: KEYS }, (_, at) => `{"key":"${keyOf(at)}","value":""}`).join('\n'));
   const ours = contender('flotilla', servers.list.map(({ http }) => http).join());
-  return { rows: await compare(flags, ours, contender('etcd', etcd.endpoints), 'etcd per s'), notes: [] };
+  const rows = await compare(flags, ours, contender('etcd', etcd.endpoints), 'etcd per s');
+  return { rows, notes: [await measureEmptyServer(flags, (url) => contender('flotilla', url))] };
+}
+
+/** What the load and the machine's network allow, whatever the store. */
+async function measureEmptyServer(flags: Flags, contender: (url: string) => Contender): Promise<string> {
+  await using server = createServer((_, response) => response.end(VALUE)).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const load = contender(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
+  await load('get', 64, flags.number('seconds'));
+  const rates: string[] = [];
+  for (const callers of flags.numbers('callers')) {
+    rates.push(
+      `${cellText((await load('get', callers, flags.number('seconds'))).perSecond)}/s with ${callers} callers`,
+    );
+  }
+  return `A server of node:http that does nothing: ${rates.join(', ')}.`;
 }
 
 async function measureTokens(flags: Flags): Promise<Table> {

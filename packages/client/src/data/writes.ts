@@ -1,5 +1,5 @@
 import { equals } from '@flotilla/bytes';
-import { badArgument, check } from '@flotilla/errors/internal';
+import { badArgument, check, invalidArgument } from '@flotilla/errors/internal';
 import { type Compare, type Operation, rangeOperation, type TxnOperation } from '@flotilla/kv/protocol';
 import {
   deleteRangeOperation,
@@ -81,7 +81,8 @@ export class Writes {
     const command = { keyspace, operation: txnOperationOf(spec, keyspace) };
     const pinned = groupOfKeyspace(keyspace);
     const vshard = vshardOfCommand(command);
-    if (pinned === undefined && vshard === undefined) throw badArgument('txn', 'have an operation', spec);
+    if (pinned === undefined && vshard === undefined)
+      throw invalidArgument('txn', 'a transaction needs a condition or an operation');
     const to = pinned === undefined ? { vshard: vshard as number, group: 0 } : groupWide(pinned);
     return this.#caller.write('txn', command, to, options, readTxn).catch(explainLargeTxn);
   }

@@ -4,7 +4,7 @@ import { type KeyRange, shownKey } from '../protocol/key-range.js';
 import { isNamedKeyspace, toOneByteString } from '../protocol/keyspace.js';
 import { NOBODY } from '../protocol/lease-operation.js';
 import { type Command, hasRange, type Operation } from '../protocol/operation.js';
-import { grantsIn, isGranted } from './granted-keys.js';
+import { allows, isGranted } from './granted-keys.js';
 import type { Rights, TokenRights, Verb } from './rights.js';
 
 /** Everything that a client can ask of a server, apart from a ping and presenting a token. */
@@ -143,8 +143,9 @@ class KeyRights {
   }
 
   #toUseLeases(): string | undefined {
-    const grants = grantsIn(this.#rights, this.#keyspace);
-    if (grants.some(({ allow }) => allow.includes('write') || allow.includes('lock'))) return undefined;
+    const has = (verb: Verb): boolean =>
+      this.#rights.grants.some((grant) => allows(this.#rights, grant, this.#keyspace, verb));
+    if (has('write') || has('lock')) return undefined;
     return `use leases or locks${this.#place}`;
   }
 

@@ -20,7 +20,9 @@ const ANONYMOUS_MS = 5_000;
 /** Interval between two looks at the revocations, in ms. */
 const CHECK_MS = 250;
 
-type Gated = ProposeMessage | ReadMessage | WatchMessage;
+/** A read that the gate has decoded is not decoded again. */
+export type GatedRead = ReadMessage & { readonly decoded?: Command };
+type Gated = ProposeMessage | GatedRead | WatchMessage;
 
 /** The connection behind a gate. */
 export interface GatedConnection {
@@ -201,7 +203,9 @@ export class ConnectionGate {
       if (this.#isUnknown(command.keyspace)) return this.#afterLookup(message, command.keyspace, mayLookUp);
       this.#countRead(command.operation);
       const owned = this.#authorized(command);
-      return owned === undefined ? message : { ...message, command: owned };
+      if (owned !== undefined) return { ...message, command: owned };
+      const { kind, id, group, consistency } = message;
+      return { kind, id, group, consistency, command: message.command, decoded: command };
     }
     const envelope = decodeSessionEnvelope(message.envelope);
     const command = 'command' in envelope ? decodeCommand(envelope.command) : undefined;

@@ -5,20 +5,23 @@ import { escapedLockName } from '../protocol/lock-names.js';
 import type { Grant, TokenRights, Verb } from './rights.js';
 
 /** The keys of each grant, computed at its first use. */
-const RANGES = new WeakMap<Grant, { readonly data: readonly KeyRange[]; readonly locks: readonly KeyRange[] }>();
+const RANGES = new WeakMap<Grant, { readonly data: KeyRange; readonly locks: readonly KeyRange[] }>();
 
 /** Whether a range lies wholly within one grant of a verb. For `lock`, the range is one of the keys of queues. */
 export function isGranted(rights: TokenRights, keyspace: number, verb: Verb, range: KeyRange): boolean {
-  return grantsIn(rights, keyspace).some(
-    (grant) =>
-      grant.allow.includes(verb) &&
-      rangesOf(grant)[verb === 'lock' ? 'locks' : 'data'].some((granted) => contains(granted, range)),
-  );
+  for (const grant of rights.grants) {
+    if (!allows(rights, grant, keyspace, verb)) continue;
+    const { data, locks } = rangesOf(grant);
+    if (verb === 'lock' ? locks.some((queues) => contains(queues, range)) : contains(data, range)) return true;
+  }
+  return false;
 }
 
-export function grantsIn({ grants, nameOf }: TokenRights, keyspace: number): readonly Grant[] {
-  const wanted = isNamedKeyspace(keyspace) ? nameOf(keyspace) : keyspace;
-  return grants.filter((grant) => (grant.keyspace ?? 0) === wanted);
+/** Whether a grant allows a verb on any keys of a keyspace. */
+export function allows({ nameOf }: TokenRights, grant: Grant, keyspace: number, verb: Verb): boolean {
+  return (
+    (grant.keyspace ?? 0) === (isNamedKeyspace(keyspace) ? nameOf(keyspace) : keyspace) && grant.allow.includes(verb)
+  );
 }
 
 function rangesOf(grant: Grant): NonNullable<ReturnType<typeof RANGES.get>> {
@@ -26,7 +29,7 @@ function rangesOf(grant: Grant): NonNullable<ReturnType<typeof RANGES.get>> {
   if (ranges === undefined) {
     const prefix = utf8Encode(grant.prefix);
     const queues = (kind: string): KeyRange => prefixRange(concat([utf8Encode(`{${kind}/`), escapedLockName(prefix)]));
-    RANGES.set(grant, (ranges = { data: [prefixRange(prefix)], locks: [queues('lock'), queues('elect')] }));
+    RANGES.set(grant, (ranges = { data: prefixRange(prefix), locks: [queues('lock'), queues('elect')] }));
   }
   return ranges;
 }

@@ -1,6 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
 import { limitExceeded } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
+import { JobClock } from '../endpoint/job-clock.js';
 import { type Command, hasRange } from '../protocol/operation.js';
 import type { SubjectLimits, VerifiedToken } from './rights.js';
 
@@ -19,12 +20,12 @@ const SWEEP_FROM = 1_024;
 
 /** What each subject uses of one server. A subject is forgotten once it has nothing open and its rates have recovered. */
 export class SubjectMeters {
-  readonly #runtime: Runtime;
+  readonly #runtime: Pick<Runtime, 'now'>;
   readonly #meters = new Map<string, SubjectMeter>();
   #sweepAt = SWEEP_FROM;
 
   constructor(runtime: Runtime) {
-    this.#runtime = runtime;
+    this.#runtime = new JobClock(runtime);
   }
 
   /** Keep the meter only while it counts something that is open. */
@@ -42,7 +43,7 @@ export class SubjectMeters {
 
 /** The limits are those of the token at hand. Each method throws Overloaded, and then counts nothing. */
 export class SubjectMeter {
-  readonly #runtime: Runtime;
+  readonly #runtime: Pick<Runtime, 'now'>;
   readonly #open: Record<Count, number> = { connections: 0, watches: 0, requestsInFlight: 0 };
   /** When each rate has recovered from all use so far (the generic cell rate algorithm). */
   readonly #recoveredAt: Record<Rate, number> = {
@@ -51,7 +52,7 @@ export class SubjectMeter {
     writeBytesPerHour: -Infinity,
   };
 
-  constructor(runtime: Runtime) {
+  constructor(runtime: Pick<Runtime, 'now'>) {
     this.#runtime = runtime;
   }
 

@@ -2,7 +2,7 @@ import { FlotillaError } from '@flotilla/errors';
 import { invalidArgument, malformedFrame, toFlotillaError } from '@flotilla/errors/internal';
 import type { Timer } from '@flotilla/runtime';
 import type { Connection } from '@flotilla/transport';
-import { ConnectionGate } from '../access/connection-gate.js';
+import { ConnectionGate, type GatedRead } from '../access/connection-gate.js';
 import type { EndpointAccess } from '../access/endpoint-access.js';
 import {
   type ClientMessage,
@@ -154,10 +154,10 @@ export class ClientConnection implements Requester {
     else relay.request(message);
   };
 
-  readonly #serve = (message: ProposeMessage | ReadMessage): void => {
+  readonly #serve = (message: ProposeMessage | GatedRead): void => {
     const { proposals, reads } = this.#services;
     if (message.kind === 'propose') proposals.propose(this, message.id, message.group, message.envelope);
-    else reads.read(this, message.id, message.group, message.consistency, message.command);
+    else reads.read(this, message);
   };
 
   readonly #refuse = (id: number, error: unknown): void => this.fail(id, error);

@@ -1,7 +1,7 @@
 import type { ReadSink } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
 import { aborted, notReady } from '@flotilla/errors/internal';
-import type { Consistency } from '../protocol/client-frame.js';
+import type { GatedRead } from '../access/connection-gate.js';
 import { checkCommand, invalidArgument } from '../protocol/command-check.js';
 import { decodeCommand } from '../protocol/command-codec.js';
 import { SHARDED_KEYSPACE } from '../protocol/keyspace.js';
@@ -79,11 +79,12 @@ export class Reads implements ReadSink {
   }
 
   /** Checks and serves a read; the answer or the error goes to the requester. */
-  read(requester: Requester, id: number, group: number, consistency: Consistency, command: Uint8Array): void {
+  read(requester: Requester, message: GatedRead): void {
+    const { id, group, consistency } = message;
     const { node, leaders, meter } = this.#context;
     const begun = meter.now();
     try {
-      const read = this.#checked(requester, id, group, begun, command);
+      const read = this.#checked(requester, message, begun);
       const isLeaseRead = read.query.kind === 'leaseKeepAlive' || read.query.kind === 'leaseList';
       if (consistency === 'stale' && !isLeaseRead) {
         this.checkReplayed(group);
@@ -98,8 +99,8 @@ export class Reads implements ReadSink {
     }
   }
 
-  #checked(requester: Requester, id: number, group: number, begun: number, bytes: Uint8Array): Read {
-    const command = decodeCommand(bytes);
+  #checked(requester: Requester, { id, group, command: bytes, decoded }: GatedRead, begun: number): Read {
+    const command = decoded ?? decodeCommand(bytes);
     checkCommand(command, bytes.length);
     const { keyspace, operation: query } = command;
     if (

@@ -3,6 +3,7 @@ import { histogramSamples } from '@flotilla/cluster/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
 import type { Command } from '../protocol/operation.js';
+import { JobClock } from './job-clock.js';
 
 /** Requests as metrics name them; `session` opens or ends a client's session. */
 const OPERATIONS = [
@@ -41,8 +42,6 @@ const UNAVAILABLE: ReadonlySet<string> = new Set([
   'Timeout',
 ]);
 
-const RESOLVED = Promise.resolve();
-
 /** A request in progress. */
 export interface Metered {
   /** Microseconds that wrap at 2^32: a small integer, which costs no memory of its own. */
@@ -52,7 +51,7 @@ export interface Metered {
 
 /** Counts requests and their durations, by operation and outcome. The hot path allocates nothing. */
 export class RequestMeter {
-  readonly #runtime: Runtime;
+  readonly #clock: JobClock;
   readonly #histograms = new Map(
     OPERATIONS.map((operation) => [
       operation,
@@ -60,24 +59,13 @@ export class RequestMeter {
     ]),
   );
 
-  readonly #expire = (): void => {
-    this.#isFresh = false;
-  };
-  #now = 0;
-  #isFresh = false;
-
   constructor(runtime: Runtime) {
-    this.#runtime = runtime;
+    this.#clock = new JobClock(runtime);
   }
 
-  /** The time for `Metered.begun`. The clock is read once per job, since it costs more than the counting. */
+  /** The time for `Metered.begun`. */
   now(): number {
-    if (!this.#isFresh) {
-      this.#now = (this.#runtime.now() * 1_000) | 0;
-      this.#isFresh = true;
-      void RESOLVED.then(this.#expire);
-    }
-    return this.#now;
+    return (this.#clock.now() * 1_000) | 0;
   }
 
   /** A request has its answer. */

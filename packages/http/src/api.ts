@@ -114,8 +114,8 @@ export class Api {
     const run = async (claim?: SessionClaim): Promise<Reply> => {
       const own = visitor.withOwnClient(claim);
       try {
-        const write = input.lock === undefined ? NO_OPTIONS : { lock: lockOf(own.client, input.lock) };
         if (usesLocks) await own.learnKeyspaces();
+        const write = input.lock === undefined ? NO_OPTIONS : { lock: await lockOf(own, input.lock) };
         return await route.run({ request, visitor: own, input, body, db: keyspaceIn(own, input), write });
       } finally {
         void own.client.close();

@@ -53,6 +53,8 @@ test('only its subject can use a lock, also with the same grants', async () => {
   const grants = [0, 'shop'].map((keyspace) => ({ keyspace, prefix: 'job', allow: ['write', 'lock'] as const }));
   const [[bob, bobElsewhere], [eve]] = await Promise.all([visit('bob', { grants }), visit('eve', { grants })]);
   const { lock } = await bob.json('POST /lock/job?keyspace=shop');
+  const { lock: sharded } = await bob.json('POST /lock/job');
+  expect(await eve.verdict(`PUT /kv/job?lock=${sharded}`)).toMatch(/^409/);
   const uses = ['PUT /kv/job?keyspace=shop&lock=', 'POST /renew/', 'POST /release/'];
   for (const line of uses) expect(await eve.verdict(line + lock), line).toMatch(/^40[39]/);
   for (const line of ['PUT /kv/job?lock=', ...uses]) expect(await bobElsewhere.verdict(line + lock), line).toBe('200');

@@ -8,6 +8,7 @@ import * as v from 'valibot';
 import { jsonReply } from '../exchange.js';
 import { Refusal, unprocessable } from '../refusals.js';
 import { type Call, type Route, route } from '../route.js';
+import type { Visitor } from '../visitors.js';
 import { described, flag, given, integer, KEYSPACE, LOCK_ID, NOT_EMPTY, optional } from './fields.js';
 
 const WAIT_MS_MAX = 300_000;
@@ -138,8 +139,16 @@ function heldJson(lock: Lock): object {
   return { lock: base64.replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', ''), token, ttlMs: lease.ttlMs };
 }
 
-/** The lock that an id stands for, as an option of this client's writes. @throws {Refusal} */
-export function lockOf(client: object, id: string): Lock {
+/** The lock that an id stands for, as an option of this visitor's writes. Rejects with a Refusal. */
+export async function lockOf({ client, token }: Visitor, id: string): Promise<Lock> {
+  const lock = borrowed(client, id);
+  const { id: lease, keyspace } = holderOf(lock).lease;
+  // Anybody who can read the queue can make up the id, but only its subject sees the lease.
+  if (token !== undefined && (await client.leases.get(lease, { keyspace })) === undefined) throw notHeld(lock);
+  return lock;
+}
+
+function borrowed(client: object, id: string): Lock {
   try {
     const description = utf8Decode(fromOneByteString(atob(id.replaceAll('-', '+').replaceAll('_', '/'))));
     const lock = borrowLock(client, description, 'lock');

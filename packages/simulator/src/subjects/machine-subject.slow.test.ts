@@ -67,8 +67,11 @@ test('a caller that repeats a command after an unknown outcome is found to apply
     const instances = instancesOf(machine, client);
     const repeating = ([name, method]: [string, unknown]): [string, unknown] => {
       const call = method as (...args: unknown[]) => Promise<unknown>;
-      const again = (args: unknown[], error: unknown): Promise<unknown> =>
-        isFlotillaError(error) && error.outcome === 'unknown' ? call(...args) : Promise.reject(error as Error);
+      // If the repeat fails too, the outcome stays unknown: a definite error would be a second fault.
+      const again = (args: unknown[], error: unknown): Promise<unknown> => {
+        const failed = () => Promise.reject(error as Error);
+        return isFlotillaError(error) && error.outcome === 'unknown' ? call(...args).catch(failed) : failed();
+      };
       return [name, (...args: unknown[]) => call(...args).catch((error: unknown) => again(args, error))];
     };
     return {

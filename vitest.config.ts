@@ -111,7 +111,8 @@ const e2e = processTests({
   ...E2E,
   name: 'e2e',
   include: ['{packages,apps,tools/proof}/*/e2e/**/*.test.ts', 'examples/**/*.test.ts'],
-  exclude: [SMOKE],
+  // In CI, growing-documented.test.ts grows a cluster under load.
+  exclude: isFull ? [SMOKE] : [SMOKE, 'tools/proof/process-nemesis/e2e/growth.test.ts'],
   env: { FLOTILLA_E2E_RUNTIMES: process.env['FLOTILLA_E2E_RUNTIMES'] ?? 'node,node,deno' },
 });
 

@@ -145,7 +145,7 @@ describe('identities in a cluster with mutual TLS', () => {
     }
   };
 
-  describe.each(['wss:', 'quic:'])('over %s', (scheme) => {
+  describe.each(process.env['FLOTILLA_FULL'] === '1' ? ['wss:', 'quic:'] : ['wss:'])('over %s', (scheme) => {
     /** The hello that the second node would send after its next start. */
     const second = async (): Promise<Partial<Hello>> => {
       const two = (await connected.client.admin.members.list()).find(({ id }) => id === 2);

@@ -30,6 +30,8 @@ describe("a client on Node, Deno's own QUIC listening, 5 % lost and some reorder
   suite({ local: 'client', peer: new ProcessPeerHost('deno'), server: 'deno', line: FIVE_PERCENT });
 });
 
-describe("a client of Deno's own QUIC, a listener on Node, 5 % lost and some reordered", () => {
-  suite({ local: 'server', peer: new ProcessPeerHost('deno'), line: FIVE_PERCENT });
-});
+if (process.env['FLOTILLA_FULL'] === '1') {
+  describe("a client of Deno's own QUIC, a listener on Node, 5 % lost and some reordered", () => {
+    suite({ local: 'server', peer: new ProcessPeerHost('deno'), line: FIVE_PERCENT });
+  });
+}

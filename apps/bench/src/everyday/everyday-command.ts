@@ -15,7 +15,7 @@ export const ADDS: Measurement = {
 export const EXPIRY: Measurement = {
   name: 'expiry',
   description: 'Fills new servers with keys that expire, in turns with plain keys. Measures the rate and the memory.',
-  flags: { keys: '1000000', callers: '512', runs: '3' },
+  flags: { keys: '1000000', callers: '1024', runs: '1' },
   measure: measureExpiry,
 };
 

@@ -2,7 +2,6 @@ import type { ExportCounts, FlotillaClient } from '@flotilla/client';
 import { keyspaceNames } from '@flotilla/client/internal';
 import { printable, printableJson } from '@flotilla/node/internal';
 import { type Command, Option } from 'commander';
-import { openBackupOutput } from '../backup/backup-output.js';
 import { interruption, withKeyspace } from '../cli/connection.js';
 import { keysText } from '../output/numbers.js';
 import { errorLine, printResult, stdoutDrained, warn } from '../output/print.js';
@@ -51,6 +50,8 @@ async function exportToStdout(options: ExportOptions): Promise<void> {
 }
 
 async function exportToFile(path: string, options: ExportOptions): Promise<void> {
+  // It loads the storage, which would slow the start of every `kv` command.
+  const { openBackupOutput } = await import('../backup/backup-output.js');
   const opened = await openBackupOutput(path, { overwrite: options.overwrite === true, gzip: /\.gz$/i.test(path) });
   await using output = opened.output;
   // Only a file needs cleaning up. A write to a pipe may block, so there the signal itself ends the process.

@@ -52,7 +52,7 @@ spec:
             matchLabels: { app.kubernetes.io/name: flotilla }
       containers:
         - name: flotilla
-          image: registry.example/flotilla:0.4.0
+          image: registry.example/flotilla:0.5.0
           args: [serve]
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }

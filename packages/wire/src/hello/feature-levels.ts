@@ -44,4 +44,6 @@ export const FeatureLevel = {
   growthChecks: 4,
   /** The HTTP API finds the record of an `Idempotency-Key` in the group of its write, and can do without group 1. */
   recordsInEveryGroup: 4,
+
+  // Level 5 is release 0.5.0.
 } as const;

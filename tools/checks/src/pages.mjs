@@ -46,8 +46,3 @@ export function saveExamples(name) {
   for (const { file, code } of [...examples, ...commentExamples]) writeFileSync(join(folder, file), code);
   return folder;
 }
-
-/** The Node version that a page names for its examples, or else the one that the guide names for all. */
-export function nodeNeededBy(page) {
-  return /That needs Node (\d+(?:\.\d+)?)/.exec(read(page) + read('docs/guide/start.md'))?.[1];
-}

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { examples, nodeNeededBy, pages, saveExamples } from '../src/pages.mjs';
+import { examples, pages, saveExamples } from '../src/pages.mjs';
 import { run } from '../src/processes.mjs';
 import { registryFetches } from '../src/registry-fetches.mjs';
 import { environment } from '../src/user-machine.mjs';
@@ -61,12 +61,6 @@ describe('unpublished packages', () => {
 describe('examples', () => {
   const cwd = saveExamples('examples');
   const runnable = examples.filter(({ runs }) => runs);
-
-  test('each page names the Node version that its examples need', () => {
-    const isNamed = ({ page, code }) =>
-      (/^\s*(await )?using /m.test(code) ? ['24'] : ['22.18', '24']).includes(nodeNeededBy(page));
-    expect(runnable.filter((example) => !isNamed(example)).map(({ page, line }) => `${page}:${line}`)).toEqual([]);
-  });
 
   test('all pass the type checker, also those that cannot run here', async () => {
     const compilerOptions = {

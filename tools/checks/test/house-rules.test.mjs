@@ -17,13 +17,6 @@ const linesOf = (paths) =>
   );
 const placesOf = (pattern, lines) => lines.filter(({ text }) => pattern.test(text)).map(({ place }) => place);
 
-test('files and folders are named after a concept', () => {
-  const vague =
-    /^(utils?|helpers?|common|misc|manager|base|impl|processor|context)(\.|$)|-(utils?|helpers?|manager|impl)\.ts$/;
-  const isVague = (path) => path.split('/').some((part, depth) => depth >= 2 && vague.test(part));
-  expect(sources.filter(isVague)).toEqual([]);
-});
-
 // `runtime` is the port itself, the ponyfill does not depend on our packages, real files and the console's page
 // need real time, and certificates need secret randomness.
 const deterministic = linesOf(

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { freePort } from '@flotilla/fleet';
 import { beforeAll, describe, expect, inject, test } from 'vitest';
 import { fetchNode } from '../src/fetch-tool.mjs';
-import { examples, nodeNeededBy, saveExamples } from '../src/pages.mjs';
+import { examples, saveExamples } from '../src/pages.mjs';
 import { run, start, untilPrinted } from '../src/processes.mjs';
 import { emptyFolder, environment, projectWith } from '../src/user-machine.mjs';
 
@@ -39,10 +39,13 @@ describe.for([
   });
 });
 
-describe('on Node 22.18, which its page names,', () => {
+// Node runs TypeScript from 22.18, and has `using` from 24.
+describe('on Node 22.18', () => {
   const cwd = saveExamples('examples-node-22');
 
-  for (const { page, line, file, output } of examples.filter((one) => one.runs && nodeNeededBy(one.page) === '22.18')) {
+  for (const { page, line, file, output } of examples.filter(
+    (one) => one.runs && !/^\s*(await )?using /m.test(one.code),
+  )) {
     test(`${page}:${line} runs`, async () => {
       expect(await run(fetchNode('22.18.0'), [file], { cwd, env: environment() })).toEqual(
         output ?? expect.any(String),

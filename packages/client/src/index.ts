@@ -59,9 +59,9 @@ export type {
   Instances,
   ListInstancesOptions,
   MachineTypes,
-  ScheduledCommand,
   UntypedMachine,
 } from './machine/instances-api.js';
+export type { ScheduledCommand } from '@flotilla/machine-format';
 export type { RegisterOptions, Registration } from './presence/kept-registration.js';
 export type { LiveView } from './presence/live-pairs.js';
 export type { ConnectedWatch, Watch, WatchBatch, WatchedEvent, WatchOptions } from './watch/watch-api.js';

@@ -1,6 +1,7 @@
 import type { StandardSchema } from '@flotilla/client';
-import { checkSchema, checkState } from '@flotilla/client/internal/machine';
+import { checkSchema } from '@flotilla/client/internal/machine';
 import { badArgument, check, checkOptionNames, FUNCTION, invalidArgument, record } from '@flotilla/errors/internal';
+import { checkState } from '@flotilla/machine-format/internal';
 
 /** `this` in a query. */
 export interface QueryContext {

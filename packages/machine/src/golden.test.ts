@@ -1,22 +1,22 @@
 // The formats of cluster level 4. Released bytes never change.
 import { toHex } from '@flotilla/bytes';
 import { decode as decodeBy } from '@flotilla/bytes/internal';
-import {
-  callOf,
-  decodeTimer,
-  encodeTimer,
-  TIMER_PREFIX,
-  timerIdOf,
-  decodeHead,
-  decodeReply,
-  encodeHead,
-  encodeReply,
-  encodeValue,
-  partSuffix,
-} from '@flotilla/client/internal/machine';
 import { isFlotillaError } from '@flotilla/errors';
 import { malformed } from '@flotilla/errors/internal';
 import { decodeBatch, encodeBatch, encodeWith, headKeyOf } from '@flotilla/kv/internal/protocol';
+import {
+  callOf,
+  decodeHead,
+  decodeReply,
+  decodeTimer,
+  encodeHead,
+  encodeReply,
+  encodeTimer,
+  encodeValue,
+  partSuffix,
+  TIMER_PREFIX,
+  timerIdOf,
+} from '@flotilla/machine-format/internal';
 import { expect, test } from 'vitest';
 import { Draft } from './draft/draft.js';
 import { decodeEntry, encodeEntry } from './instance/change-entry.js';

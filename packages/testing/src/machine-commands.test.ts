@@ -1,7 +1,7 @@
 // The commands of a typed machine, from the caller to the replicas and the followers.
 import { toHex } from '@flotilla/bytes';
-import { decodeValue, encodeValue } from '@flotilla/client/internal/machine';
 import { defineMachine } from '@flotilla/machine';
+import { decodeValue, encodeValue } from '@flotilla/machine-format/internal';
 import { expect, test } from 'vitest';
 import { edit, EDIT_STEPS, initialOf } from '../../machine/test/random-edits.js';
 import { firstOf, withCluster } from '../test/machine-scene.js';

@@ -17,7 +17,7 @@ export const TESTS_BY_PATH = [
   ['packages/{cluster,routing}/**', [SIMULATOR, ...server('members')]],
   ['packages/{storage,storage-node}/**', ['tools/proof/crash-points/**', ...server('disk')]],
   ['packages/{kv,wire,bytes}/**', [SIMULATOR, ...server('data', 'upgrade')]],
-  ['packages/client/src/machine/**', [...server('machine-upgrade'), 'examples/booking/**']],
+  ['packages/{client/src/machine,machine-format}/**', [...server('machine-upgrade'), 'examples/booking/**']],
   ['packages/client/**', server('clients', 'locks')],
   ['packages/{http,tokens,gateway}/**', [...server('http-api'), 'examples/chat/**']],
   [

@@ -10,6 +10,7 @@ const LAYERS = [
   ['transport-ws', 'transport-quic', 'transport-message-port', 'storage-node', 'storage-browser'],
   ['cluster'],
   ['kv', 'console'],
+  ['machine-format'],
   ['client', 'tokens'],
   ['gateway', 'http', 'machine'],
   ['testing', 'node'],

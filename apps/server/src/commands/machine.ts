@@ -1,7 +1,8 @@
 import { inspect } from 'node:util';
 import type { FlotillaClient, InstanceReport } from '@flotilla/client';
-import { jsonFormOf, listInstances } from '@flotilla/client/internal/machine';
+import { listInstances } from '@flotilla/client/internal/machine';
 import { type InstanceName, RESERVED_PREFIX } from '@flotilla/kv/internal/protocol';
+import { jsonFormOf } from '@flotilla/machine-format/internal';
 import { printable } from '@flotilla/node/internal';
 import type { Command } from 'commander';
 import { clusterCommand, commandGroup, type ConnectionOptions } from '../cli/command-options.js';

@@ -1,10 +1,10 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { type Command, type Consistency, encodeCommand } from '@flotilla/kv/protocol';
 import { checkCommand, GROUP_WIDE_VSHARD, groupOfKeyspace, type RequestGate } from '@flotilla/kv/internal/protocol';
+import { copyOf } from '@flotilla/machine-format/internal';
 import { vshardOfKey } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
 import type { Lock } from '../lock/lock.js';
-import { copyOf } from '../machine/values/copy.js';
 import { type AnswerKind, type AnswerReader, REGISTRATION, type SharedSession } from '../request/pending-request.js';
 import type { RequestEngine } from '../request/request-engine.js';
 import type { CallOptions, WriteOptions } from './requests.js';

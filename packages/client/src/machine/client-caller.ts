@@ -1,14 +1,13 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { ANY_VERSION, type Batch, type Call, encodeBatch, STATE_END } from '@flotilla/kv/internal/protocol';
+import { callOf, isRefusal, settle } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { ClientCore } from '../core/client-core.js';
 import { CallOrder, type Send } from './call-order.js';
-import { callOf } from './calls.js';
 import { headAmong, stateDecoder, type StateReader } from './instance-reader.js';
 import type { InstanceOptions } from './instances-api.js';
 import type { MachineCaller } from './instances.js';
 import { type InstanceRequest, needsUpgrade, sendCalls } from './send-calls.js';
-import { isRefusal, settle } from './values/outcome.js';
 
 /**
  * The answer to the question `state`. It has no `state` if the stored one needs no conversion, or if the instance has

@@ -1,13 +1,19 @@
+import {
+  decodeHead,
+  type Head,
+  inSlices,
+  type InstanceState,
+  loadState,
+  NO_HEAD,
+  type ReadKey,
+  type ShapedState,
+} from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { Keyspace } from '../core/scoped-client.js';
 import type { KeyValuePair } from '../data/key-value-pair.js';
 import type { CallOptions, RangeOptions } from '../data/requests.js';
 import type { RangeResult } from '../data/results.js';
 import type { InstanceOptions } from './instances-api.js';
-import { decodeHead, type Head, NO_HEAD } from './stored/head.js';
-import { type InstanceState, loadState, type ShapedState } from './stored/instance-state.js';
-import { inSlices } from './stored/steps.js';
-import type { ReadKey } from './stored/suffixes.js';
 
 /** Keys of one instance at one moment. */
 export type Pairs = ReadonlyMap<string, KeyValuePair>;

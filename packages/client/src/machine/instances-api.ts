@@ -1,3 +1,5 @@
+import type { ScheduledCommand } from '@flotilla/machine-format';
+
 /** What a caller needs of a machine's type. Write `typeof machine` for it. */
 export interface MachineTypes {
   readonly initial: () => object;
@@ -36,16 +38,6 @@ export interface InstanceOptions {
 export interface ListInstancesOptions extends InstanceOptions {
   /** Only the keys that begin with it. */
   readonly prefix?: string;
-}
-
-/** A command that `this.schedule` has set for later. */
-export interface ScheduledCommand {
-  /** What `this.schedule` returned. */
-  readonly id: string;
-  /** When it is due, in ms since 1970. */
-  readonly atMs: number;
-  readonly command: string;
-  readonly args: readonly unknown[];
 }
 
 /** What `show` tells of an instance. */

@@ -1,13 +1,12 @@
 import { checkOptionNames, checkOptions, DURATION, oneOf, type Rules, SIGNAL } from '@flotilla/errors/internal';
 import { type Call, headKeyOf, instancesPrefix, textOfBytes } from '@flotilla/kv/internal/protocol';
+import { callOf, returned, settle } from '@flotilla/machine-format/internal';
 import type { Keyspace } from '../core/scoped-client.js';
 import type { CallOrder, Send } from './call-order.js';
-import { callOf } from './calls.js';
 import { Followers } from './followers.js';
 import type { StateReader } from './instance-reader.js';
 import type { Instance, InstanceOptions, InstanceReport, Instances, MachineTypes } from './instances-api.js';
 import { listInstances, showInstance } from './listing.js';
-import { returned, settle } from './values/outcome.js';
 
 /** What differs between a member, which has the machine's code, and a client, which has not. */
 export interface MachineCaller {

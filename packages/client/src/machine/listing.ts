@@ -1,10 +1,9 @@
 // What the keys of the store tell about machines and their instances.
 import { type InstanceName, instanceOfHead } from '@flotilla/kv/internal/protocol';
+import { decodeTimer, scheduledCommandOf, TIMER_PREFIX } from '@flotilla/machine-format/internal';
 import type { Keyspace } from '../core/scoped-client.js';
 import { fetchPairs, headAmong, readOptionsOf, type StateReader } from './instance-reader.js';
 import type { InstanceOptions, InstanceReport } from './instances-api.js';
-import { TIMER_PREFIX } from './stored/suffixes.js';
-import { decodeTimer, scheduledCommandOf } from './stored/timer-format.js';
 
 const TIMERS_SHOWN_MAX = 100;
 

@@ -1,8 +1,8 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { isFlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
+import { decodeReply, isStaleRun, type Reply } from '@flotilla/machine-format/internal';
 import { type Caller, keyDestination } from '../data/call.js';
-import { decodeReply, isStaleRun, type Reply } from './calls.js';
 import { readOptionsOf } from './instance-reader.js';
 import type { InstanceOptions } from './instances-api.js';
 

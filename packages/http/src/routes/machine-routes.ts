@@ -1,6 +1,7 @@
 import { coreOf } from '@flotilla/client/internal';
-import { callOf, ClientCaller, isError, isThrown, jsonFormOf, settle } from '@flotilla/client/internal/machine';
+import { ClientCaller } from '@flotilla/client/internal/machine';
 import { headKeyOf, MACHINE_NAME_PATTERN } from '@flotilla/kv/internal/protocol';
+import { callOf, isError, isThrown, jsonFormOf, settle } from '@flotilla/machine-format/internal';
 import * as v from 'valibot';
 import { jsonReply, type Reply } from '../exchange.js';
 import { type Route, route } from '../route.js';

@@ -1,5 +1,7 @@
 // During a rolling upgrade, commands run in the version that all members have. A caller with the next version must not
 // get a result whose shape it does not expect.
+import { incompatibleVersion, shown } from '@flotilla/errors/internal';
+import type { Call } from '@flotilla/kv/internal/protocol';
 import {
   copyOf,
   failureOutcome,
@@ -9,9 +11,7 @@ import {
   settle,
   stateOf,
   type Steps,
-} from '@flotilla/client/internal/machine';
-import { incompatibleVersion, shown } from '@flotilla/errors/internal';
-import type { Call } from '@flotilla/kv/internal/protocol';
+} from '@flotilla/machine-format/internal';
 import type { MachineCode } from '../instance/machine-code.js';
 import { PendingChanges } from '../instance/pending-changes.js';
 import type { Circumstances } from '../instance/run-context.js';

@@ -4,18 +4,15 @@ import { type ClientCore, coreOf } from '@flotilla/client/internal';
 import {
   CallOrder,
   fetchPairs,
-  inSlices,
-  type InstanceState,
   type MachineCaller,
   type Pairs,
-  type Reply,
   type Send,
   sendCalls,
   stateDecoder,
   type StateReader,
-  thrownBy,
 } from '@flotilla/client/internal/machine';
 import { type Batch, type Call, instanceOfHead } from '@flotilla/kv/internal/protocol';
+import { inSlices, type InstanceState, type Reply, thrownBy } from '@flotilla/machine-format/internal';
 import type { AnyMachine } from '../define-machine.js';
 import { MachineCode } from '../instance/machine-code.js';
 import { FollowedState } from '../legacy/followed-state.js';

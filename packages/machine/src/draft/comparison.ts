@@ -17,7 +17,7 @@ import {
   REPLACE,
   sizeOf,
   type Splice,
-} from '@flotilla/client/internal/machine';
+} from '@flotilla/machine-format/internal';
 import type { EntriesOverlay } from './entries-overlay.js';
 import { ItemsOverlay } from './items-overlay.js';
 

@@ -8,7 +8,7 @@ import {
   type Patch,
   piecesOf,
   sizeOf,
-} from '@flotilla/client/internal/machine';
+} from '@flotilla/machine-format/internal';
 import { expect, test } from 'vitest';
 import { edit, EDIT_STEPS, initialOf } from '../../test/random-edits.js';
 import { Draft } from './draft.js';

@@ -1,4 +1,4 @@
-import { copyOf, isContainer, isLarge, isObject, kindOf } from '@flotilla/client/internal/machine';
+import { copyOf, isContainer, isLarge, isObject, kindOf } from '@flotilla/machine-format/internal';
 import { type Changes, Comparison, type Overlays } from './comparison.js';
 import { EntriesOverlay } from './entries-overlay.js';
 import { collectionProxy, objectProxy } from './entries-proxies.js';

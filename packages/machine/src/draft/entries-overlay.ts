@@ -1,4 +1,4 @@
-import { type Entries, entriesOf, isObject } from '@flotilla/client/internal/machine';
+import { type Entries, entriesOf, isObject } from '@flotilla/machine-format/internal';
 import type { OverlayHost } from './overlay.js';
 
 /** The changes to a large object, Map or Set, kept beside it. Its entries are those of the base, then the added ones. */

@@ -1,4 +1,4 @@
-import { isObject } from '@flotilla/client/internal/machine';
+import { isObject } from '@flotilla/machine-format/internal';
 import { ordinaryProperty, type OverlayHost, refusingTraps } from './overlay.js';
 
 /** The cells from `from` to below `to`. */

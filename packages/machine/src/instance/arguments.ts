@@ -1,7 +1,8 @@
 import type { StandardSchema } from '@flotilla/client';
-import { asUser, decodeValue, describeIssues } from '@flotilla/client/internal/machine';
+import { describeIssues } from '@flotilla/client/internal/machine';
 import { invalidArgument, shown } from '@flotilla/errors/internal';
 import type { Call } from '@flotilla/kv/internal/protocol';
+import { asUser, decodeValue } from '@flotilla/machine-format/internal';
 import type { AnyMachine } from '../define-machine.js';
 
 /**

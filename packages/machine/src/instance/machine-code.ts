@@ -1,3 +1,6 @@
+import type { FlotillaError } from '@flotilla/errors';
+import { incompatibleVersion, invalidArgument, shown } from '@flotilla/errors/internal';
+import type { Call } from '@flotilla/kv/internal/protocol';
 import {
   absentState,
   asUser,
@@ -11,10 +14,7 @@ import {
   type ShapedState,
   sizeOf,
   thrownBy,
-} from '@flotilla/client/internal/machine';
-import type { FlotillaError } from '@flotilla/errors';
-import { incompatibleVersion, invalidArgument, shown } from '@flotilla/errors/internal';
-import type { Call } from '@flotilla/kv/internal/protocol';
+} from '@flotilla/machine-format/internal';
 import { type AnyMachine, type QueryContext, versionsOf } from '../define-machine.js';
 import type { Changes } from '../draft/comparison.js';
 import { Draft } from '../draft/draft.js';

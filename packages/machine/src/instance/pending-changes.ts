@@ -5,7 +5,7 @@ import {
   type InstanceState,
   sizeOf,
   SMALL_BYTES_MAX,
-} from '@flotilla/client/internal/machine';
+} from '@flotilla/machine-format/internal';
 import { TimerChanges, type Timers } from '../timers/timer-changes.js';
 import type { Run } from './machine-code.js';
 

@@ -1,5 +1,5 @@
-import { callOf, kindOf } from '@flotilla/client/internal/machine';
 import { badArgument } from '@flotilla/errors/internal';
+import { callOf, kindOf } from '@flotilla/machine-format/internal';
 import type { CommandContext } from '../define-machine.js';
 import { TimerChanges, type Timers } from '../timers/timer-changes.js';
 

@@ -1,4 +1,4 @@
-import { type Fields, kindOf } from '@flotilla/client/internal/machine';
+import { type Fields, kindOf } from '@flotilla/machine-format/internal';
 
 /**
  * Whether code that expects `sample` can use `value`: it has the same types and fields. An empty collection in the

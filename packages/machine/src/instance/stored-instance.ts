@@ -1,4 +1,5 @@
 import { concat } from '@flotilla/bytes';
+import type { KvStore } from '@flotilla/kv';
 import {
   decodeHead,
   type Head,
@@ -6,8 +7,7 @@ import {
   REPLY_PREFIX,
   staleRun,
   TIMER_PREFIX,
-} from '@flotilla/client/internal/machine';
-import type { KvStore } from '@flotilla/kv';
+} from '@flotilla/machine-format/internal';
 import type { ChangeEntry } from './change-entry.js';
 
 /** The head of the instance with this key of the store. Throws as `decodeHead` does. */

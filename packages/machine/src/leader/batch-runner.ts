@@ -1,3 +1,5 @@
+import type { FlotillaError } from '@flotilla/errors';
+import { ANY_VERSION, type Call } from '@flotilla/kv/internal/protocol';
 import {
   failureOutcome,
   type Reply,
@@ -6,9 +8,7 @@ import {
   throwIfRefused,
   thrownBy,
   timeOfTimer,
-} from '@flotilla/client/internal/machine';
-import type { FlotillaError } from '@flotilla/errors';
-import { ANY_VERSION, type Call } from '@flotilla/kv/internal/protocol';
+} from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { InstanceAddress } from '../instance/instance-address.js';
 import { type MachineCode, outdatedCode, type Run } from '../instance/machine-code.js';

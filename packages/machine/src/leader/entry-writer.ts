@@ -13,7 +13,7 @@ import {
   SMALL_BYTES_MAX,
   type Steps,
   TIMER_PREFIX,
-} from '@flotilla/client/internal/machine';
+} from '@flotilla/machine-format/internal';
 import { type ChangeEntry, emptyEntry, type Put } from '../instance/change-entry.js';
 import type { PendingChanges } from '../instance/pending-changes.js';
 

@@ -1,5 +1,5 @@
-import { type InstanceState, type Steps, TIMER_PREFIX } from '@flotilla/client/internal/machine';
 import type { KvStore } from '@flotilla/kv';
+import { type InstanceState, type Steps, TIMER_PREFIX } from '@flotilla/machine-format/internal';
 import type { InstanceAddress } from '../instance/instance-address.js';
 import { headIn } from '../instance/stored-instance.js';
 import type { CommittedStates } from '../replica/committed-states.js';

@@ -1,11 +1,11 @@
 import { ByteReader } from '@flotilla/bytes';
-import { encodeReply, isStaleRun, staleRun, type Steps } from '@flotilla/client/internal/machine';
 import type { ClusterNode, ProposalSink } from '@flotilla/cluster';
 import { notReady } from '@flotilla/errors/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
 import { type CallRequest, growthRefusal } from '@flotilla/kv/internal/endpoint';
 import { type Call, type CallOperation, isErrorBody } from '@flotilla/kv/internal/protocol';
 import { encodeCommand } from '@flotilla/kv/protocol';
+import { encodeReply, isStaleRun, staleRun, type Steps } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import { type ChangeEntry, emptyEntry, encodeEntry, NO_STATE } from '../instance/change-entry.js';

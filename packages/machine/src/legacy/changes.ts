@@ -1,4 +1,4 @@
-import { checkPart, checkStorable, type Path } from '@flotilla/client/internal/machine';
+import { checkPart, checkStorable, type Path } from '@flotilla/machine-format/internal';
 
 /**
  * Lists how `after` differs from `before`, and refuses new parts that cannot be stored. Both share their unchanged

@@ -1,5 +1,5 @@
 import { utf8Encode } from '@flotilla/bytes';
-import type { ReadKey } from '@flotilla/client/internal/machine';
+import type { ReadKey } from '@flotilla/machine-format/internal';
 import type { AnyMachine } from '../define-machine.js';
 import { type LegacyHead, partSuffix } from './formats.js';
 import { type Loaded, MachineRunner } from './machine-runner.js';

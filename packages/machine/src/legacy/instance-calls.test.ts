@@ -1,9 +1,9 @@
 import { toHex, utf8Encode } from '@flotilla/bytes';
-import { encodeValue, settle } from '@flotilla/client/internal/machine';
 import { KvStore } from '@flotilla/kv';
 import { hashRange } from '@flotilla/kv/internal';
 import { headKeyOf, instanceOfHead } from '@flotilla/kv/internal/protocol';
 import { encodeCommand } from '@flotilla/kv/protocol';
+import { encodeValue, settle } from '@flotilla/machine-format/internal';
 import { describe, expect, test } from 'vitest';
 import { type AnyMachine, defineMachine, type StateOf } from '../define-machine.js';
 import { ALL_INSTANCES } from '../instance/instance-address.js';

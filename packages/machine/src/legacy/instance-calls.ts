@@ -1,6 +1,6 @@
 import { crc32c, equals } from '@flotilla/bytes';
-import { encodeValue } from '@flotilla/client/internal/machine';
 import type { KvStore } from '@flotilla/kv';
+import { encodeValue } from '@flotilla/machine-format/internal';
 import { BoundedCache } from '@flotilla/runtime/internal';
 import type { AnyMachine } from '../define-machine.js';
 import { changesOf } from './changes.js';

@@ -1,4 +1,7 @@
 import { concat } from '@flotilla/bytes';
+import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { incompatibleVersion, invalidArgument, shown } from '@flotilla/errors/internal';
+import { instanceOfHead } from '@flotilla/kv/internal/protocol';
 import {
   asUser,
   checkState,
@@ -13,10 +16,7 @@ import {
   sizeOf,
   threw,
   Thrown,
-} from '@flotilla/client/internal/machine';
-import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { incompatibleVersion, invalidArgument, shown } from '@flotilla/errors/internal';
-import { instanceOfHead } from '@flotilla/kv/internal/protocol';
+} from '@flotilla/machine-format/internal';
 import { Prng } from '@flotilla/runtime/internal';
 import { current, isDraft } from 'mutative';
 import { type AnyMachine, type CommandContext, versionsOf } from '../define-machine.js';

@@ -1,7 +1,7 @@
 import { crc32c } from '@flotilla/bytes';
-import { checkSize, type ReadKey, staleRun } from '@flotilla/client/internal/machine';
 import type { KvStore } from '@flotilla/kv';
 import type { Version } from '@flotilla/kv/internal';
+import { checkSize, type ReadKey, staleRun } from '@flotilla/machine-format/internal';
 import { storedKeyOf } from '../instance/instance-address.js';
 import { headIn } from '../instance/stored-instance.js';
 import {

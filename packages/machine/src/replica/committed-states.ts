@@ -1,11 +1,11 @@
+import type { KvStore } from '@flotilla/kv';
 import {
   type Head,
   type InstanceState,
   loadState,
   SMALL_BYTES_MAX,
   type Steps,
-} from '@flotilla/client/internal/machine';
-import type { KvStore } from '@flotilla/kv';
+} from '@flotilla/machine-format/internal';
 import { BoundedCache } from '@flotilla/runtime/internal';
 import type { InstanceAddress } from '../instance/instance-address.js';
 import { STATE_BYTES_MAX } from '../instance/pending-changes.js';

@@ -1,4 +1,4 @@
-import type { Steps } from '@flotilla/client/internal/machine';
+import type { Steps } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
 import { JobQueues } from './job-queues.js';

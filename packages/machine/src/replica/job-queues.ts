@@ -1,4 +1,4 @@
-import { SLICE_MS, type Steps } from '@flotilla/client/internal/machine';
+import { SLICE_MS, type Steps } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 
 /** After a step of user code that took much longer than a slice, Raft gets this share of that time to catch up. */

@@ -1,4 +1,3 @@
-import { decodeHead } from '@flotilla/client/internal/machine';
 import type { ClusterNode } from '@flotilla/cluster';
 import { type Peers, peersOf, raiseLevelNow } from '@flotilla/cluster/internal';
 import { incompatibleVersion, notReady } from '@flotilla/errors/internal';
@@ -11,6 +10,7 @@ import {
   type QueryRequest,
 } from '@flotilla/kv/internal/endpoint';
 import { type Batch, type Call, DEFAULT_MACHINE, FeatureLevel, groupOfKeyspace } from '@flotilla/kv/internal/protocol';
+import { decodeHead } from '@flotilla/machine-format/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { AnyMachine } from '../define-machine.js';
 import { decodeEntry } from '../instance/change-entry.js';

@@ -1,18 +1,18 @@
+import type { StateAnswer } from '@flotilla/client/internal/machine';
+import { isFlotillaError } from '@flotilla/errors';
+import { invalidArgument, shown } from '@flotilla/errors/internal';
+import type { KvStore } from '@flotilla/kv';
+import type { QueryRequest } from '@flotilla/kv/internal/endpoint';
+import { ANY_VERSION, type Batch, type Call } from '@flotilla/kv/internal/protocol';
 import {
   encodeReply,
   failureOutcome,
   type Head,
   type InstanceState,
   returned,
-  type StateAnswer,
   type Steps,
   throwIfRefused,
-} from '@flotilla/client/internal/machine';
-import { isFlotillaError } from '@flotilla/errors';
-import { invalidArgument, shown } from '@flotilla/errors/internal';
-import type { KvStore } from '@flotilla/kv';
-import type { QueryRequest } from '@flotilla/kv/internal/endpoint';
-import { ANY_VERSION, type Batch, type Call } from '@flotilla/kv/internal/protocol';
+} from '@flotilla/machine-format/internal';
 import { argumentsOf } from '../instance/arguments.js';
 import type { InstanceAddress } from '../instance/instance-address.js';
 import { type MachineCode, outdatedCode } from '../instance/machine-code.js';

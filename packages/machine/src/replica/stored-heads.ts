@@ -1,6 +1,6 @@
-import { decodeHead, type Head, type Steps } from '@flotilla/client/internal/machine';
 import { isFlotillaError } from '@flotilla/errors';
 import type { KvStore } from '@flotilla/kv';
+import { decodeHead, type Head, type Steps } from '@flotilla/machine-format/internal';
 import { STORED_PREFIX } from '../instance/instance-address.js';
 
 const STEP_KEYS = 1_024;

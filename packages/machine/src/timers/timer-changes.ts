@@ -1,6 +1,6 @@
-import { checkSize, encodeTimer, type Head, timerIdOf } from '@flotilla/client/internal/machine';
 import { limitExceeded } from '@flotilla/errors/internal';
 import type { Call } from '@flotilla/kv/internal/protocol';
+import { checkSize, encodeTimer, type Head, timerIdOf } from '@flotilla/machine-format/internal';
 
 /** With the parts of its state, an instance stays within the keys that one command may delete. */
 const TIMERS_MAX = 90_000;

@@ -1,6 +1,6 @@
-import { decodeTimer, type Steps, timeOfTimer, TIMER_PREFIX } from '@flotilla/client/internal/machine';
 import type { KvStore } from '@flotilla/kv';
 import { BATCH_CALLS_MAX, type Call } from '@flotilla/kv/internal/protocol';
+import { decodeTimer, type Steps, timeOfTimer, TIMER_PREFIX } from '@flotilla/machine-format/internal';
 import { Heap } from '@flotilla/runtime/internal';
 import { STORED_PREFIX } from '../instance/instance-address.js';
 import { visitHeads } from '../replica/stored-heads.js';

@@ -1,5 +1,5 @@
 import { equals } from '@flotilla/bytes';
-import { decodeValue, encodeValue } from '@flotilla/client/internal/machine';
+import { decodeValue, encodeValue } from '@flotilla/machine-format/internal';
 import { valueText } from './value-text.js';
 
 /** The key of an instance; undefined for the one without a key. */

@@ -1,6 +1,6 @@
 import { equals } from '@flotilla/bytes';
-import { decodeValue, encodeValue } from '@flotilla/client/internal/machine';
 import { badArgument } from '@flotilla/errors/internal';
+import { decodeValue, encodeValue } from '@flotilla/machine-format/internal';
 import type { Prng } from '@flotilla/runtime/virtual';
 import { violated } from '../invariants/invariant.js';
 import {

@@ -1,6 +1,6 @@
 // Runs a typed machine without a cluster: from its initial state, and from states of each earlier version.
-import { checkState, decodeValue, encodeValue } from '@flotilla/client/internal/machine';
 import type { AnyMachine } from '@flotilla/machine';
+import { checkState, decodeValue, encodeValue } from '@flotilla/machine-format/internal';
 import { runContext, versionsOf } from '@flotilla/machine/internal';
 import type { Prng } from '@flotilla/runtime/virtual';
 import { InvariantViolation, violated } from '../invariants/invariant.js';

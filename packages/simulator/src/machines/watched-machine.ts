@@ -1,6 +1,6 @@
-import { callOf, decodeValue, encodeValue } from '@flotilla/client/internal/machine';
 import { isFlotillaError } from '@flotilla/errors';
 import { type AnyMachine, type CommandContext, defineMachine } from '@flotilla/machine';
+import { callOf, decodeValue, encodeValue } from '@flotilla/machine-format/internal';
 import { argumentsOf } from '@flotilla/machine/internal';
 import { type DrawnCall, type Outcome, returned, thrown } from './call-outcome.js';
 import { withSeededOutside } from './outside-reads.js';

@@ -1,7 +1,7 @@
-import { decodeReply, settle } from '@flotilla/client/internal/machine';
 import { isFlotillaError } from '@flotilla/errors';
 import { decodeCommand, errorOfAnswer, instanceOfHead } from '@flotilla/kv/internal/protocol';
 import { decodeAnswer } from '@flotilla/kv/protocol';
+import { decodeReply, settle } from '@flotilla/machine-format/internal';
 import { decodeEntry } from '@flotilla/machine/internal';
 import { violated } from '../invariants/invariant.js';
 import { callText, type DrawnCall, isSame, type Key, type Outcome, outcomeText } from '../machines/call-outcome.js';

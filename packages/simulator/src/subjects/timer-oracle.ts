@@ -1,5 +1,5 @@
 // Checks the entries in which a leader has run timers: each timer runs once, not early, and on the present state.
-import { decodeTimer, decodeValue, TIMER_PREFIX } from '@flotilla/client/internal/machine';
+import { decodeTimer, decodeValue, TIMER_PREFIX } from '@flotilla/machine-format/internal';
 import type { ChangeEntry } from '@flotilla/machine/internal';
 import { violated } from '../invariants/invariant.js';
 import { callText, type DrawnCall, type Key } from '../machines/call-outcome.js';

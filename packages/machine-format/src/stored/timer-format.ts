@@ -2,8 +2,17 @@
 import { blob, decode, struct, utf8 } from '@flotilla/bytes/internal';
 import { malformed } from '@flotilla/errors/internal';
 import { type Call, encodeWith } from '@flotilla/kv/internal/protocol';
-import type { ScheduledCommand } from '../instances-api.js';
 import { decodeValue } from '../values/value-codec.js';
+
+/** A command that `this.schedule` has set for later. */
+export interface ScheduledCommand {
+  /** What `this.schedule` returned. */
+  readonly id: string;
+  /** When it is due, in ms since 1970. */
+  readonly atMs: number;
+  readonly command: string;
+  readonly args: readonly unknown[];
+}
 
 /** In base 36, these digits hold the time of any Date, and more timers than an instance can ever set. */
 const TIME_DIGITS = 11;

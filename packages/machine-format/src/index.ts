@@ -1,0 +1,1 @@
+export type { ScheduledCommand } from './stored/timer-format.js';

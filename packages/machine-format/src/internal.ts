@@ -1,0 +1,28 @@
+// For the other packages of Flotilla only. These names may change in any release.
+export { callOf, decodeReply, encodeReply, isStaleRun, type Reply, staleRun } from './calls.js';
+export { decodeHead, encodeHead, type Head, NO_HEAD } from './stored/head.js';
+export { absentState, type InstanceState, loadState, type ShapedState, stateOf } from './stored/instance-state.js';
+export { inSlices, SLICE_MS, type Steps } from './stored/steps.js';
+export { partSuffix, type ReadKey, REPLY_PREFIX, requiredKey, savePrefix, TIMER_PREFIX } from './stored/suffixes.js';
+export { decodeTimer, encodeTimer, scheduledCommandOf, timeOfTimer, timerIdOf } from './stored/timer-format.js';
+export { copyOf } from './values/copy.js';
+export { type Entries, entriesOf } from './values/entries.js';
+export { jsonFormOf } from './values/json-form.js';
+export {
+  DEFERRED_OUTCOME,
+  failureOutcome,
+  isRefusal,
+  isReturned,
+  isThrown,
+  returned,
+  settle,
+  threw,
+  throwIfRefused,
+} from './values/outcome.js';
+export { applyPatch, type Edit, ENTRIES, ITEMS, type Patch, piecesOf, REPLACE, type Splice } from './values/patch.js';
+export { checkSize } from './values/size-limit.js';
+export { checkFieldNames, checkPart, checkState, checkStorable, type Path } from './values/storable.js';
+export { asUser, isError, plainPartsOf, Thrown, thrownBy } from './values/user-errors.js';
+export { decodeValue, encodeChecked, encodeValue } from './values/value-codec.js';
+export { type Fields, isContainer, isObject, kindOf } from './values/value-kind.js';
+export { isLarge, sizeOf, SMALL_BYTES_MAX } from './values/value-size.js';

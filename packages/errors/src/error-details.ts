@@ -164,7 +164,7 @@ export interface ErrorDetails {
    * A write that adds data was refused before it entered the log. Or a removal, replacement, migration or replication
    * factor was refused, because a replica would not fit (docs/reference/placement.md); `used` then includes it. The node's
    * data takes `used` bytes of memory and its quota is `limit`. `quota` names the limit: `heap` (the engine's heap),
-   * `memory` (the container or machine), `data` (the setting `quotaBytes`) or `visitors` (the setting
+   * `memory` (the container or computer), `data` (the setting `quotaBytes`) or `visitors` (the setting
    * `visitorQuotaBytes`, which stops only holders of tokens). `node` is the member without room, if it
    * is not the one that answered. Without the quota the server would run out of memory, and again at each restart.
    *
@@ -184,7 +184,7 @@ export interface ErrorDetails {
    * says so.
    *
    * What to do: Correct the seeds or endpoints. A client refuses endpoints of two clusters, and fails with this error
-   * once all nodes belong to another cluster. A node never changes its cluster: to move a machine, or to bring back a
+   * once all nodes belong to another cluster. A node never changes its cluster: to move a computer, or to bring back a
    * member that a recovery left behind, start it with an empty data folder.
    */
   WrongCluster: { readonly ours: string; readonly theirs: string };

@@ -11,7 +11,7 @@ export interface ConnectOptions extends ConnectedClientOptions {
    * needs only `{ ca }`, the cluster's authority, or nothing if the address has a public certificate.
    */
   readonly tls?: string | Credentials | Pick<Credentials, 'ca'>;
-  /** Allows `ws:` beyond this machine, which anybody on the way can read and forge (default false). */
+  /** Allows `ws:` beyond this computer, which anybody on the way can read and forge (default false). */
   readonly allowPlain?: boolean;
 }
 

@@ -25,7 +25,7 @@ export interface ReplicateOptions extends Omit<
   readonly machine: StateMachine;
   /** Needed for `wss:` and `quic:` addresses: the folder that `flotilla cert node` made, or its contents. */
   readonly tls?: string | Credentials;
-  /** Allows `ws:` beyond this machine, which anybody on the way can read and forge (default false). */
+  /** Allows `ws:` beyond this computer, which anybody on the way can read and forge (default false). */
   readonly allowPlain?: boolean;
 }
 

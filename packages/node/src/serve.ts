@@ -38,7 +38,7 @@ export interface ServeOptions extends Omit<ClusterNodeConfig, 'listen' | 'seeds'
    * again every minute.
    */
   readonly tls?: string;
-  /** Allows `ws:` beyond this machine, which anybody on the way can read and forge (default false). */
+  /** Allows `ws:` beyond this computer, which anybody on the way can read and forge (default false). */
   readonly allowPlain?: boolean;
   /** Addresses for clients with a token, such as pages: `ws:` on loopback behind a proxy, or with `tls` also `wss:` and `wt:`. */
   readonly listenPages?: string | readonly string[];
@@ -51,7 +51,7 @@ export interface ServeOptions extends Omit<ClusterNodeConfig, 'listen' | 'seeds'
   readonly http?: string;
   /**
    * Serves the HTTP API below `/v1/`, at `http` and on the listeners for pages (default `off`). With `token`, every
-   * request needs one. With `local`, requests from this machine to `http` need none.
+   * request needs one. With `local`, requests from this computer to `http` need none.
    */
   readonly httpApi?: 'off' | 'token' | 'local';
   /** Host names that requests to `http` may use besides addresses and localhost; `*` allows all. */

@@ -83,7 +83,7 @@ describe.runIf(hasContainers)('containers that share a volume', () => {
   ])('only one container gets the lock, %s', async (_, flags, deed) => {
     expect((await contend({ flags, deed, container: true })).said).toBe('owner');
     const other = await contend({ flags, container: true });
-    expect(other.said).toContain('in use by process 1 of the machine or container ');
+    expect(other.said).toContain('in use by process 1 of the computer or container ');
     expect(other.said).not.toContain('this process');
   });
 

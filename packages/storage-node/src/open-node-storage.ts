@@ -28,7 +28,7 @@ export interface OpenNodeStorageOptions {
 }
 
 /**
- * Opens the storage of a node in a folder of this machine: log, snapshots and catalog. Only one process can use it at a
+ * Opens the storage of a node in a folder of this computer: log, snapshots and catalog. Only one process can use it at a
  * time.
  *
  * @throws StorageLocked with the folder and, if known, the pid of its owner; StorageCorrupt, IncompatibleVersion,

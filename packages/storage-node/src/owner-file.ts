@@ -67,7 +67,7 @@ async function nameOf(folder: string, owner: Owner | undefined): Promise<string>
   const alive = await isAlive(owner);
   if (alive === false) return 'another process';
   if (alive === true || owner.host === undefined) return `process ${owner.pid}`;
-  return `process ${owner.pid} of the machine or container ${owner.host}`;
+  return `process ${owner.pid} of the computer or container ${owner.host}`;
 }
 
 /** Whether the owner named in the file still uses the folder. */

@@ -16,7 +16,7 @@ export interface Owner {
   readonly started?: string | undefined;
   /** The namespace of the pid, since containers have their own. Undefined if unknown. */
   readonly pidNamespace?: string | undefined;
-  /** Name of the machine or container, for messages. */
+  /** Name of the computer or container, for messages. */
   readonly host?: string | undefined;
   /** Inode of the folder. In a copy of the folder, the file names no owner. */
   readonly folder?: string | undefined;

@@ -12,7 +12,7 @@ const AGAIN_MS = 300;
 const PACKETS_MAX = 10;
 
 /**
- * Reports a closed UDP port if the system does: on this machine, and in most networks without a firewall in between.
+ * Reports a closed UDP port if the system does: on this computer, and in most networks without a firewall in between.
  */
 export type PortProbe = (hostname: string, port: number, signal: AbortSignal, closed: () => void) => void;
 

@@ -35,7 +35,7 @@ export function dialledAddress(text: string): WebSocketAddress {
 }
 
 /**
- * Refuses unencrypted connections to other machines unless the option explicitly allows them, and then warns.
+ * Refuses unencrypted connections to other computers unless the option explicitly allows them, and then warns.
  *
  * @throws {FlotillaError} InvalidConfig
  */
@@ -43,11 +43,11 @@ export function requirePlainAllowed(options: CheckedOptions, address: string, re
   if (!options.plainAllowed) throw plainRefused(address, reason);
   options.observe({ type: 'insecure-plain', address });
   options.warn(
-    `INSECURE: ${address} sends unencrypted data to other machines (${reason}); anyone on the path can read and forge it. Use wss: with certificates.`,
+    `INSECURE: ${address} sends unencrypted data to other computers (${reason}); anyone on the path can read and forge it. Use wss: with certificates.`,
   );
 }
 
-/** @returns the error for an unencrypted connection to another machine. */
+/** @returns the error for an unencrypted connection to another computer. */
 export function plainRefused(address: string, reason: string): FlotillaError<'InvalidConfig'> {
   return invalidConfig(
     'address',

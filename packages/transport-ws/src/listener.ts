@@ -162,7 +162,7 @@ export class WebSocketListener implements Listener {
     socket.on('error', () => socket.destroy());
     const plainBeyond = !this.#address.secure && !isLoopbackAddress(socket.remoteAddress ?? '');
     if (plainBeyond && !this.#options.checked.plainAllowed) {
-      this.#refusedBeforeHello(socket, 'unencrypted connection from another machine');
+      this.#refusedBeforeHello(socket, 'unencrypted connection from another computer');
       socket.destroy();
       return;
     }

@@ -22,7 +22,7 @@ export interface ResolvedAddress {
   readonly family: number;
 }
 
-/** The value that allows unencrypted connections to other machines. */
+/** The value that allows unencrypted connections to other computers. */
 export type PlainOffLoopback = 'i-know-this-is-insecure';
 
 /** Options for `webSocketTransport`. */
@@ -35,7 +35,7 @@ export interface WebSocketTransportOptions extends CarrierOptions {
   readonly tls?: WebSocketTls;
   /** Without `tls`: the only authority that dials trust, in PEM (default: the system's authorities). */
   readonly authority?: string;
-  /** Allows `ws:` to other machines. Anyone on the path can read and forge the data. */
+  /** Allows `ws:` to other computers. Anyone on the path can read and forge the data. */
   readonly plainOffLoopback?: PlainOffLoopback;
   /**
    * Origins of the pages that may connect to listeners (default none: any request with an Origin is refused). Write the
@@ -62,7 +62,7 @@ export interface WebSocketTransportOptions extends CarrierOptions {
    * are connected to. Not used in pages.
    */
   readonly resolve?: (host: string) => Promise<readonly ResolvedAddress[]>;
-  /** Called once per address for unencrypted connections to other machines (default: a console warning). */
+  /** Called once per address for unencrypted connections to other computers (default: a console warning). */
   readonly warn?: (text: string) => void;
 }
 

@@ -1,28 +1,35 @@
-// The README's commands and files, and how a reader types them.
+// The commands and files of the README and the guide's first pages, and how a reader types them.
 import { freePorts } from '@flotilla/fleet';
 import { expect } from 'vitest';
 import { commands, namedFiles } from './examples.mjs';
 import { start, type, untilPrinted } from './processes.mjs';
 import { read } from './workspace.mjs';
 
-const text = read('README.md');
-const [npmStart, tryInClone] = commands(text).map(({ code }) => code);
-const [emptyProject, fromGit, fromTarball, dev, tryInProject] = commands(text, 'Install').map(({ code }) => code);
-const onDeno = commands(text).find(({ code }) => code.includes('"links"')).code;
+const front = read('README.md');
+const install = read('docs/guide/install.md');
+const startPage = read('docs/guide/start.md');
+const blocksOf = (page, heading) => commands(page, heading).map(({ code }) => code);
+const [npmStart, , tryInClone] = blocksOf(front);
+const [newProject] = blocksOf(front, 'Install');
+const [emptyProject, fromTarball, fromGit, dev, tryInProject] = blocksOf(install, 'On Node');
+const [onDeno] = blocksOf(install, 'On Deno');
 
-/** The blocks of commands. `emptyProject` starts in a clone, and makes the folder `my-app` beside it. */
-export const readme = { npmStart, tryInClone, emptyProject, fromGit, fromTarball, dev, tryInProject, onDeno };
+/** The README's blocks of commands. `newProject` starts in a clone, and makes `my-app` beside it. */
+export const readme = { npmStart, tryInClone, newProject };
 
-/** The examples: { name, code, onNode, onDeno, output }. `onNode` and `onDeno` are the commands that run the file. */
-export const readmeFiles = namedFiles(text).map(({ name, code }) => {
-  const block = commands(text).find((one) => one.code.startsWith(`node ${name} `));
+/** The blocks of the page on installing. `emptyProject` makes the same folder as the README. */
+export const installPage = { emptyProject, fromTarball, fromGit, dev, tryInProject, onDeno };
+
+/** The guide's first programs: { name, code, onNode, onDeno, output }. `onNode` and `onDeno` are commands that run it. */
+export const firstPrograms = namedFiles(startPage).map(({ name, code }) => {
+  const block = commands(startPage).find((one) => one.code.startsWith(`node ${name} `));
   const [onNode, onDeno] = block.code.split('# or: ').map((command) => command.trim());
   return { name, code, onNode, onDeno, output: block.output };
 });
 
 /** The example with this file name. */
-export function readmeFile(name) {
-  return readmeFiles.find((file) => file.name === name);
+export function firstProgram(name) {
+  return firstPrograms.find((file) => file.name === name);
 }
 
 /** Commands that copy a finished tarball instead of packing the clone, which would build it again. */

@@ -35,7 +35,7 @@ test.skipIf(process.platform !== 'linux' || !exists(deno))('three empty machines
   let said = '';
   for (const { attributes, code } of commands(
     read('docs/guide/deno.md'),
-    'From an empty machine to a cluster of three',
+    'From an empty computer to a cluster of three',
   )) {
     expect(Object.keys(places), 'a block must say where it runs').toContain(attributes);
     for (const machine of places[attributes]) said += await typeOn(machine, code);

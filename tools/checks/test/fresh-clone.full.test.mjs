@@ -1,10 +1,10 @@
-// The README's commands exactly as typed, each time in a clone of the last commit that was never built.
+// The first commands exactly as typed, each time in a clone of the last commit that was never built.
 import { join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
 import { fetchNode } from '../src/fetch-tool.mjs';
 import { hasHistory } from '../src/git.mjs';
 import { run, type } from '../src/processes.mjs';
-import { expectGreeting, readme, startCluster } from '../src/readme.mjs';
+import { expectGreeting, installPage, readme, startCluster } from '../src/readme.mjs';
 import { emptyFolder, environment } from '../src/user-machine.mjs';
 import { root } from '../src/workspace.mjs';
 
@@ -19,17 +19,17 @@ test('npm start runs a cluster that stores and returns a key', async () => {
 });
 
 test.for([
-  ['a git URL', readme.fromGit],
-  ['a tarball', readme.fromTarball],
+  ['a git URL', installPage.fromGit],
+  ['a tarball', installPage.fromTarball],
 ])('an installation from %s runs a cluster that stores and returns a key', async ([, install]) => {
   const clone = await freshClone('22.12.0');
-  await type(readme.emptyProject + install, clone);
+  await type(installPage.emptyProject + install, clone);
   const place = { ...clone, cwd: join(clone.cwd, '../my-app') };
   expect(await run('node', ['-e', "import('flotilla').then(({ serve }) => console.log(typeof serve))"], place)).toBe(
     'function\n',
   );
-  const cluster = await startCluster(readme.dev, place);
-  await expectGreeting(readme.tryInProject, place);
+  const cluster = await startCluster(installPage.dev, place);
+  await expectGreeting(installPage.tryInProject, place);
   await cluster.stop();
 });
 

@@ -8,7 +8,15 @@ import { beforeAll, describe, expect, inject, test } from 'vitest';
 import { COMMON_JS_EXAMPLE, commands, namedFiles } from '../src/examples.mjs';
 import { fetchNode, fetchTool } from '../src/fetch-tool.mjs';
 import { run, start, type, untilPrinted } from '../src/processes.mjs';
-import { expectGreeting, readme, readmeFile, readmeFiles, startCluster, withTarball } from '../src/readme.mjs';
+import {
+  expectGreeting,
+  firstProgram,
+  firstPrograms,
+  installPage,
+  readme,
+  startCluster,
+  withTarball,
+} from '../src/readme.mjs';
 import { deno, emptyFolder, environment } from '../src/user-machine.mjs';
 import { bundleForWeb, runInIsolate, runInPage } from '../src/web-example.mjs';
 import { exists, read } from '../src/workspace.mjs';
@@ -17,8 +25,8 @@ const { tarball, manifest } = inject('flotilla');
 const oldest = manifest.engines.node.replace('>=', '');
 const chromium = findChromium();
 const lacksDeno = !exists(deno);
-const client = readmeFile('client.mjs');
-const standalone = readmeFiles.filter((file) => file !== client);
+const client = firstProgram('client.mjs');
+const standalone = firstPrograms.filter((file) => file !== client);
 
 let project;
 let env;
@@ -26,42 +34,47 @@ let env;
 beforeAll(() => {
   env = environment(fetchNode(`${oldest}.0`));
   const cwd = standInForClone();
-  const script = withTarball(readme.emptyProject + readme.fromTarball, tarball);
+  const script = withTarball(readme.newProject, tarball);
   execFileSync('bash', ['-ec', script], { cwd, env, stdio: 'pipe' });
   project = join(cwd, '../my-app');
 });
 
-describe(`the README on Node ${oldest}`, () => {
+test('the README installs as the guide does', () => {
+  expect(readme.newProject).toBe(installPage.emptyProject + installPage.fromTarball);
+});
+
+describe(`the first pages on Node ${oldest}`, () => {
   test('flotilla dev starts a cluster for its commands, its console and client.mjs', async () => {
     const place = { cwd: project, env };
-    const cluster = await startCluster(readme.dev, place);
+    const cluster = await startCluster(installPage.dev, place);
     expect(cluster.output).toContain('  npx flotilla kv get greeting\n');
-    await expectGreeting(readme.tryInProject, place);
+    await expectGreeting(installPage.tryInProject, place);
     expect(await (await fetch(cluster.consoleUrl)).text()).toMatch(/<!doctype html>/i);
     expect(await type(client.onNode, await saved(client, cluster.address))).toBe(client.output);
     await cluster.stop();
   });
 
-  test.for(standalone)('$name prints what the README shows', async (file) => {
+  test.for(standalone)('$name prints what its page shows', async (file) => {
     expect(await type(file.onNode, await saved(file))).toBe(file.output);
   });
 
   test('counter.mjs continues from its folder', async () => {
-    const counter = readmeFile('counter.mjs');
+    const counter = firstProgram('counter.mjs');
     expect(await type(`${counter.onNode}\n${counter.onNode}`, await saved(counter))).toBe('42\n84\n');
   });
 });
 
-describe.skipIf(lacksDeno)('the README on Deno, with only the permissions that it names', () => {
+describe.skipIf(lacksDeno)('the first pages on Deno, with only the permissions that they name', () => {
   let denoProject;
 
   beforeAll(() => {
     // With another version, Deno would take the package from the registry.
-    if (!readme.onDeno.includes(`flotilla@${manifest.version}"`)) throw new Error('the README names another version');
+    if (!installPage.onDeno.includes(`flotilla@${manifest.version}"`))
+      throw new Error('the page names another version');
     denoProject = emptyFolder();
     // The installation must survive the user's next dependency.
     copyFileSync(tarball, join(denoProject, basename(tarball)));
-    const script = `${readme.onDeno}deno add npm:ms@2.1.3\ndeno install`;
+    const script = `${installPage.onDeno}deno add npm:ms@2.1.3\ndeno install`;
     execFileSync('bash', ['-ec', script], { cwd: denoProject, env, stdio: 'pipe' });
   });
 
@@ -75,7 +88,7 @@ describe.skipIf(lacksDeno)('the README on Deno, with only the permissions that i
     expect((await server.end('SIGTERM')).output).toContain('server.stopped');
   });
 
-  test.for(standalone)('$name prints what the README shows', async (file) => {
+  test.for(standalone)('$name prints what its page shows', async (file) => {
     expect(await type(file.onDeno, await saved(file, undefined, denoProject))).toBe(file.output);
   });
 
@@ -158,10 +171,10 @@ export const others = [LocalCluster.start, connectFromPage];
 });
 
 describe('a bundle', () => {
-  const crash = readmeFile('crash.mjs');
+  const crash = firstProgram('crash.mjs');
 
   test('for Node runs a server without node_modules', async () => {
-    const server = readmeFile('server.mjs');
+    const server = firstProgram('server.mjs');
     const place = await saved({ ...server, code: `export { LocalCluster } from 'flotilla/testing';\n${server.code}` });
     const cwd = emptyFolder();
     const [entry, outfile] = [join(place.cwd, server.name), join(cwd, 'bundle.mjs')];

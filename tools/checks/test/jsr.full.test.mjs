@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, inject, test } from 'vitest';
 import { withScopedImports } from '../src/examples.mjs';
 import { run, start } from '../src/processes.mjs';
-import { readmeFile } from '../src/readme.mjs';
+import { firstProgram } from '../src/readme.mjs';
 import { stageForJsr } from '../src/stage-jsr.mjs';
 import { deno, environment } from '../src/user-machine.mjs';
 import { exists, root } from '../src/workspace.mjs';
@@ -56,7 +56,7 @@ export const error: Error = new FlotillaError('Timeout', { message: 'm', details
   });
 
   test("run the README's cluster", async () => {
-    const { name, code, output } = readmeFile('crash.mjs');
+    const { name, code, output } = firstProgram('crash.mjs');
     writeFileSync(join(cwd, name), withScopedImports(code).replaceAll(/@flotilla\/[a-z-]+/g, jsrName));
     expect(await run(deno, ['run', '--check', name], { cwd, env })).toBe(output);
   });

@@ -1,4 +1,4 @@
-// The commands of docs/guide/start.md: the command on the PATH, and the scoped packages on every runtime.
+// The commands of docs/guide/install.md: the command on the PATH, and the scoped packages on every runtime.
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
@@ -6,12 +6,12 @@ import { findChromium } from '@flotilla/fleet';
 import { beforeAll, describe, expect, inject, test } from 'vitest';
 import { commands, withScopedImports } from '../src/examples.mjs';
 import { run, type } from '../src/processes.mjs';
-import { readmeFile, withTarball } from '../src/readme.mjs';
+import { firstProgram, withTarball } from '../src/readme.mjs';
 import { deno, emptyFolder, environment } from '../src/user-machine.mjs';
 import { bundleForWeb, runInIsolate, runInPage } from '../src/web-example.mjs';
 import { exists, read, root } from '../src/workspace.mjs';
 
-const page = read('docs/guide/start.md');
+const page = read('docs/guide/install.md');
 
 test('a global installation puts the command on the PATH', async () => {
   const { tarball, manifest } = inject('flotilla');
@@ -23,7 +23,7 @@ test('a global installation puts the command on the PATH', async () => {
 });
 
 describe('the scoped packages run a cluster', () => {
-  const { name, code, output } = readmeFile('crash.mjs');
+  const { name, code, output } = firstProgram('crash.mjs');
   const example = withScopedImports(code);
   const chromium = findChromium();
   const [cwd, env] = [emptyFolder(), { ...environment(), clone: root }];

@@ -127,7 +127,7 @@ function IdentityForm({ member }: { readonly member: Member }): VNode {
   };
   return (
     <details>
-      <summary>Certificate, for servers beyond this machine</summary>
+      <summary>Certificate, for servers beyond this computer</summary>
       <form
         onSubmit={(event) => {
           event.preventDefault();

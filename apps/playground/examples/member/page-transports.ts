@@ -7,7 +7,7 @@ import type { Identity } from './identity.js';
 
 /** How servers are dialled from a page. */
 export interface Dialling {
-  /** Undefined: only servers on this machine, by `ws:`. */
+  /** Undefined: only servers on this computer, by `ws:`. */
   readonly identity: Identity | undefined;
   /**
    * SHA-256 of the servers' certificates, 64 hexadecimal digits each, for `wt:` where no authority that the browser

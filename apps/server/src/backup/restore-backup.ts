@@ -49,7 +49,7 @@ export interface Restored {
   readonly isClockBehind: boolean;
 }
 
-/** Clocks of two machines may differ by this much without a warning (ms). */
+/** Clocks of two computers may differ by this much without a warning (ms). */
 const CLOCK_SKEW_MS = 60_000;
 
 /**

@@ -30,7 +30,7 @@ export function clusterCommand(name: string, description: string): Command {
     .option('--tls-ca <file>', 'CA that signs the servers (PEM), for wss: and quic: addresses')
     .option('--tls-cert <file>', 'certificate to show to servers (PEM)')
     .option('--tls-key <file>', 'its private key (PEM)')
-    .option('--allow-plain', 'allow unencrypted ws: connections to other machines');
+    .option('--allow-plain', 'allow unencrypted ws: connections to other computers');
 }
 
 /** Options of every command that works in one keyspace. */

@@ -48,7 +48,7 @@ export function devCommand(): Command {
     .option('--http-base-port <port>', 'first port for HTTP', wholeNumber(1, 65_535), 7201)
     .option(
       '--allowed-origins <a,b,…>',
-      'origins of pages that may connect besides those of this machine, with all rights (or FLOTILLA_ALLOWED_ORIGINS)',
+      'origins of pages that may connect besides those of this computer, with all rights (or FLOTILLA_ALLOWED_ORIGINS)',
     )
     .option('--timeout-s <seconds>', 'how long to wait until the cluster is ready', wholeNumber(1, 3_600), 60)
     .action(async (options: DevOptions) => {

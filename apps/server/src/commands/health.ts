@@ -36,7 +36,7 @@ export function healthCommand(): Command {
   )
     .option(
       '--http <url>',
-      'check only one server, at its HTTP address; needs no certificate (default where no endpoint is known: this machine)',
+      'check only one server, at its HTTP address; needs no certificate (default where no endpoint is known: this computer)',
     )
     .option('--strict', 'exit with 4 also if the cluster is degraded, as when a server is down')
     .action(async (options: HealthOptions) => {

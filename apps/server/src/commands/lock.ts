@@ -11,7 +11,7 @@ interface LockCommandOptions extends HoldOptions {
   readonly shared?: boolean;
 }
 
-/** `flotilla lock NAME COMMAND`: flock(1) across machines. */
+/** `flotilla lock NAME COMMAND`: flock(1) across computers. */
 export function lockCommand(): Command {
   return holdCommand('lock', 'run a command while holding a lock')
     .option('-s, --shared', 'share the lock with others who ask for it so: readers together, or one writer')
@@ -19,15 +19,15 @@ export function lockCommand(): Command {
     .addOption(new Option('-e').hideHelp().implies({ exclusive: true }))
     .option(
       '--once-per <duration>',
-      'for cron: exit with 0 if any machine has already started the job in this period, such as 1m',
+      'for cron: exit with 0 if any computer has already started the job in this period, such as 1m',
       seconds(1, PERIOD_MAX_S),
     )
     .addHelpText(
       'after',
       `
   flotilla lock backup ./backup.sh --full
-  flotilla lock -n backup ./backup.sh                  does nothing while another machine runs it
-  flotilla lock --once-per 1m backup ./backup.sh       in each crontab: one machine runs it
+  flotilla lock -n backup ./backup.sh                  does nothing while another computer runs it
+  flotilla lock --once-per 1m backup ./backup.sh       in each crontab: one computer runs it
   flotilla locks backup                                shows who holds the lock and who waits
 
 The exit code is the command's; 4 if the lock was busy or lost, or the cluster was unavailable.

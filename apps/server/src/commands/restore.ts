@@ -40,7 +40,7 @@ export function restoreCommand(): Command {
     )
     .option(
       '--quota-bytes <size>',
-      'memory that the data of each server may take (default: by the memory of this machine; 0: no quota)',
+      'memory that the data of each server may take (default: by the memory of this computer; 0: no quota)',
       wholeNumber(0),
     )
     .option('--node-id <id>', 'id of the server (default: 1)', wholeNumber(1))

@@ -22,7 +22,7 @@ export const SERVE_SETTINGS: readonly Setting[] = [
     kind: 'string',
     default: 'off',
     description:
-      'the HTTP API below /v1/, also on listeners for pages: off, token (every request needs one) or local (none from this machine)',
+      'the HTTP API below /v1/, also on listeners for pages: off, token (every request needs one) or local (none from this computer)',
   },
   {
     name: 'allowedHosts',
@@ -79,7 +79,7 @@ export const SERVE_SETTINGS: readonly Setting[] = [
     name: 'allowPlain',
     kind: 'boolean',
     default: false,
-    description: 'allow unencrypted ws: connections to and from other machines',
+    description: 'allow unencrypted ws: connections to and from other computers',
   },
   {
     name: 'listenPages',

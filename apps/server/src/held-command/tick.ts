@@ -10,7 +10,7 @@ export interface Tick {
   readonly name: string;
   readonly periodMs: number;
   /**
-   * By the clock of this machine, in ms since 1970. Its cron goes by the same clock, so machines agree on the tick
+   * By the clock of this computer, in ms since 1970. Its cron goes by the same clock, so computers agree on the tick
    * however their clocks differ.
    */
   readonly startedAt: number;

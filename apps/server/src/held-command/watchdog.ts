@@ -55,7 +55,7 @@ export class Watchdog implements AsyncDisposable {
   readonly #stopping = new AbortController();
   readonly #timer: NodeJS.Timeout;
   #countdown: Countdown | undefined;
-  /** When SIGKILL is due, by the wall clock: timers do not count the time that a machine is suspended. */
+  /** When SIGKILL is due, by the wall clock: timers do not count the time that a computer is suspended. */
   #killAt = 0;
   #hasFinished = false;
 

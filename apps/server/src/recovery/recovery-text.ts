@@ -13,7 +13,7 @@ const ROLES: Readonly<Record<ReplicaRecovery['role'], string>> = {
 
 /** The warning of `restore` and `recover` where the revision floor cannot be relied on. */
 export const CLOCK_BEHIND: string =
-  'the clock of this machine is behind the data. Revisions and fencing tokens are above those in ' +
+  'the clock of this computer is behind the data. Revisions and fencing tokens are above those in ' +
   'the data, but perhaps not above those of an earlier restore or recovery. If the clock is wrong, set it and repeat this';
 
 /** Describes a recovery and its possible data loss, for the operator to confirm. */

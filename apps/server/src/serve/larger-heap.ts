@@ -55,7 +55,7 @@ export async function startWithLargerHeap(
   return new FlotillaError('QuotaExceeded', {
     message:
       `the data does not fit the heap of ${limitMiB} MiB. Start the server with ${setting} and no other heap limit ` +
-      '(on a machine or container that has the memory), then delete what is not needed',
+      '(on a computer or container that has the memory), then delete what is not needed',
     details: { quota: 'heap', used: heapUsedBytes, limit: heapLimitBytes },
   });
 }

@@ -18,7 +18,7 @@ export function leaseLost(lease: number, why: string): FlotillaError<'LeaseExpir
   return new FlotillaError('LeaseExpired', { message, details: { lease } });
 }
 
-/** When something was sent, by both clocks: the monotonic one stands still while a machine is suspended. */
+/** When something was sent, by both clocks: the monotonic one stands still while a computer is suspended. */
 export interface Moment {
   readonly now: number;
   readonly wall: number;
@@ -108,8 +108,8 @@ export class HeldLease implements Lease {
   #clockCheckingSignal(): AbortSignal {
     const { signal } = this.#loss;
     let isAborted = signal.aborted;
-    // The first listener: those that follow must find the signal aborted. `abort` itself must not, or it does nothing
-    // on Deno.
+    // Deno's `abort()` reads `aborted` first, and fires no event if it is true. So the flag cannot be set before that
+    // call. This listener sets it instead, and runs before the user's listeners because it was added first.
     signal.addEventListener('abort', () => (isAborted = true), { once: true });
     const aborted = (): boolean => {
       if (!this.#isLost) this.#check();

@@ -72,7 +72,7 @@ function reachOf(keyspace: number, key: Uint8Array, end: Uint8Array): 'outside' 
   // No one-byte string reaches U+0100.
   const [low, high] = [toOneByteString(key), isOpenEnd(end) ? '\u0100' : toOneByteString(end)];
   for (const { isIn, prefix } of RESERVED_KEYS) {
-    // The digit 0 follows the slash.
+    // `0` is the next byte after `/`, so it ends the range of the prefix.
     const prefixEnd = `${prefix.slice(0, -1)}0`;
     if (isIn(keyspace) && low < prefixEnd && high > prefix)
       return low >= prefix && high <= prefixEnd ? 'within' : 'wide';

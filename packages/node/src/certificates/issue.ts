@@ -25,7 +25,7 @@ const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as con
 const SERIAL_BYTES = 16;
 const NAME_CHARACTERS_MAX = 64;
 const DAY_MS = 86_400_000;
-/** Certificates are backdated, so that machines with a slow clock accept them at once. */
+/** Certificates are backdated, so that computers with a slow clock accept them at once. */
 const BACKDATED_MS = 3_600_000;
 
 /** Browsers accept a hash only for certificates valid for at most 14 days, and ours are backdated by an hour. */

@@ -12,7 +12,7 @@ export function parseHttpAddress(address: string): URL {
 
 const LOOPBACK = new Set(['127.0.0.1', 'localhost', '::1', '[::1]']);
 
-/** Whether an `http:` URL stays on this machine. */
+/** Whether an `http:` URL stays on this computer. */
 export function isLoopbackUrl(address: string): boolean {
   return URL.canParse(address) && LOOPBACK.has(new URL(address).hostname);
 }

@@ -5,7 +5,7 @@ import { isLocalRequest } from './local-request.js';
 const isLocal = (headers: IncomingHttpHeaders, remoteAddress = '127.0.0.1', httpVersion = '1.1'): boolean =>
   isLocalRequest({ socket: { remoteAddress }, headers: { host: 'localhost:7201', ...headers }, httpVersion });
 
-test('programs and pages of this machine are local', () => {
+test('programs and pages of this computer are local', () => {
   expect([isLocal({}), isLocal({ host: '[::1]:7201', origin: 'http://localhost:5173' }, '::1')]).toEqual([true, true]);
 });
 
@@ -17,6 +17,6 @@ test.for<Parameters<typeof isLocal>>([
   [{ origin: 'https://app.example' }],
   [{ origin: 'null' }],
   [{ 'sec-fetch-site': 'cross-site' }],
-])('a request from another machine, a proxy or another site is not: %j %s %s', (request) => {
+])('a request from another computer, a proxy or another site is not: %j %s %s', (request) => {
   expect(isLocal(...request)).toBe(false);
 });

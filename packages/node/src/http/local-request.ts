@@ -4,7 +4,7 @@ const LOOPBACK_PEER = /^(?:::1$|(?:::ffff:)?127\.)/;
 const LOOPBACK_HOST = /^(?:localhost|127\.\d+\.\d+\.\d+|\[::1\])(?::\d+)?$/i;
 const PROXY_HEADER = /^(?:forwarded|via|x-forwarded-.*|x-real-ip|cf-connecting-ip|true-client-ip)$/;
 
-/** Whether a request began on this machine: it came through no proxy, and from no page of another site. */
+/** Whether a request began on this computer: it came through no proxy, and from no page of another site. */
 export function isLocalRequest({
   socket,
   headers,

@@ -39,7 +39,7 @@ export function logQuota(groups: KvGroups, logger: Logger): void {
   });
 }
 
-/** Warns if nothing keeps values from filling the machine, because Deno hides the size of its memory. */
+/** Warns if nothing keeps values from filling the computer, because Deno hides the size of its memory. */
 export function logUnknownMemory(memory: HostMemory | undefined, logger: Logger): void {
   if (memory?.totalBytes !== undefined) return;
   logger.warn('quota.memory_unknown', {

@@ -63,7 +63,7 @@ export interface ListenPlace {
 }
 
 /**
- * Binds an address for a moment, before the data folder is touched: its name must resolve, and this machine must have
+ * Binds an address for a moment, before the data folder is touched: its name must resolve, and this computer must have
  * it. Whether the port is free is left to the listener.
  *
  * @throws {FlotillaError} InvalidConfig
@@ -79,7 +79,7 @@ export function bindError(host: string, port: number): Promise<NodeJS.ErrnoExcep
   return new Promise((resolve) => {
     const server = createServer();
     server.once('error', (error: NodeJS.ErrnoException) => {
-      // Deno reports an address that the machine does not have as an invalid argument.
+      // Deno reports an address that the computer does not have as an invalid argument.
       const isAbsent = error.code === 'EINVAL' && denoHere() !== undefined;
       resolve(isAbsent ? Object.assign(new Error(error.message), { code: 'EADDRNOTAVAIL' }) : error);
     });
@@ -88,7 +88,7 @@ export function bindError(host: string, port: number): Promise<NodeJS.ErrnoExcep
 }
 
 function explained({ code, message }: NodeJS.ErrnoException, host: string): string {
-  if (code === 'EADDRNOTAVAIL') return `this machine does not have the address ${host}`;
+  if (code === 'EADDRNOTAVAIL') return `this computer does not have the address ${host}`;
   if (code === 'ENOTFOUND' || code === 'EAI_AGAIN') return `the name ${host} has no known address`;
   return message;
 }

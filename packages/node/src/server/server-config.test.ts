@@ -57,7 +57,7 @@ test.each(['ws://0.0.0.0:1', 'ws://[::]:1'])(
   'listening on the wildcard %s requires an advertise address',
   (address) => {
     expect(refusal([address], { allowPlain: true })).toMatch(
-      /InvalidConfig: advertise: .*every address of this machine/,
+      /InvalidConfig: advertise: .*every address of this computer/,
     );
   },
 );

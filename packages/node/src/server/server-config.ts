@@ -10,7 +10,7 @@ import { isLoopbackUrl } from '../http/http-address.js';
 import type { LogLevel } from '../log/logger.js';
 import { requireCertificates, type TlsFiles } from '../transports/web-socket.js';
 
-/** Whether a server has the HTTP API. With `local`, requests from its machine need no token. */
+/** Whether a server has the HTTP API. With `local`, requests from its computer need no token. */
 export type HttpApiMode = 'off' | 'token' | 'local';
 
 /** The settings of a server, divided into those of the node and those of the process. */
@@ -114,7 +114,7 @@ export function checkListenAddresses({ node, listenPages, tls, allowPlain }: Ser
     if (isWildcard(host) && isAdvertised && node.advertise === undefined) {
       throw invalidConfig(
         'advertise',
-        `${address} is every address of this machine: advertise the one that other nodes can reach`,
+        `${address} is every address of this computer: advertise the one that other nodes can reach`,
       );
     }
   }
@@ -123,7 +123,7 @@ export function checkListenAddresses({ node, listenPages, tls, allowPlain }: Ser
     if (isWildcard(host) || port === 0) {
       throw invalidConfig(
         'advertise',
-        `${address} cannot be dialled by other nodes: give a host and a port of this machine`,
+        `${address} cannot be dialled by other nodes: give a host and a port of this computer`,
       );
     }
   }

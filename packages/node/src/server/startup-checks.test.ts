@@ -3,7 +3,7 @@ import { networkInterfaces } from 'node:os';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { checkOwnSeeds } from './startup-checks.js';
 
-/** An address of this machine that is not a loopback address; undefined without a network. */
+/** An address of this computer that is not a loopback address; undefined without a network. */
 const outer = Object.values(networkInterfaces())
   .flatMap((each) => each ?? [])
   .find(({ family, internal }) => family === 'IPv4' && !internal)?.address;
@@ -21,7 +21,7 @@ const own = () => [`ws://127.0.0.1:${port}`];
 
 describe('seeds', () => {
   test.skipIf(outer === undefined)(
-    'are refused if they name an address of this machine that the server does not listen on',
+    'are refused if they name an address of this computer that the server does not listen on',
     async () => {
       await expect(checkOwnSeeds([`ws://${outer}:${port}`], own())).rejects.toMatchObject({
         code: 'InvalidConfig',
@@ -34,8 +34,8 @@ describe('seeds', () => {
     ['its own address among them', () => [`ws://${outer ?? '::1'}:${port}`, `ws://127.0.0.1:${port}`]],
     ['an address that has a listener', () => [`ws://localhost:${port}`]],
     ['other servers on loopback addresses', () => [`ws://127.0.0.2:${port}`]],
-    ['other ports of this machine', () => [`ws://${outer ?? '::1'}:1`]],
-    ['addresses that this machine does not have', () => [`ws://192.0.2.1:${port}`]],
+    ['other ports of this computer', () => [`ws://${outer ?? '::1'}:1`]],
+    ['addresses that this computer does not have', () => [`ws://192.0.2.1:${port}`]],
     ['none', () => []],
   ])('are accepted with %s', async (_, seeds) => {
     await checkOwnSeeds(seeds(), own());

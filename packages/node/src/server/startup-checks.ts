@@ -10,8 +10,8 @@ import type { ServerConfig } from './server-config.js';
  * Refuses seeds that mean this server by an address at which it does not listen: it would wait for itself for ever. The
  * node recognises every other spelling of its own address by asking there.
  *
- * An address where a listener can be opened belongs to this machine, and has no listener. Addresses of 127.0.0.0/8
- * are left out: machines that run several servers give each its own.
+ * An address where a listener can be opened belongs to this computer, and has no listener. Addresses of 127.0.0.0/8
+ * are left out: computers that run several servers give each its own.
  *
  * @param own Where the server listens, and what it advertises
  * @throws {FlotillaError} InvalidConfig
@@ -28,7 +28,7 @@ export async function checkOwnSeeds(seeds: readonly string[], own: readonly stri
   const unused = candidates.find((_, at) => errors[at] === undefined);
   if (unused === undefined || errors.some((error) => error?.code === 'EADDRINUSE')) return;
   const reason =
-    `no seed is this server's own address. ${unused.text} is on this machine, but the server listens on ${[...new Set(own)].join(', ')}. ` +
+    `no seed is this server's own address. ${unused.text} is on this computer, but the server listens on ${[...new Set(own)].join(', ')}. ` +
     'Listen on that address, or correct the seeds';
   throw invalidConfig('seeds', reason);
 }

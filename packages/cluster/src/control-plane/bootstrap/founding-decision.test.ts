@@ -41,7 +41,7 @@ describe('the smallest seed founds the cluster', () => {
     expect(decide(findings)).toMatchObject({ reason: expect.stringMatching(new RegExp(`No answer from ${missing}$`)) });
   });
 
-  test('while the other seeds wait, whether it answers or not', () => {
+  test('and every other seed waits for the smallest seed, even if that one does not answer', () => {
     expect(decide([free('a'), self, free('c')])).toMatchObject({
       kind: 'wait',
       reason: expect.stringContaining('mem://0'),

@@ -41,7 +41,7 @@ describe('when steps run', () => {
     expect(step.mock.calls.map(([pass]) => pass.changes)).toEqual([[dead(2)]]);
   });
 
-  test('a requested time runs only the step that asked for it', async () => {
+  test('when the timer of one step is due, the other steps do not run', async () => {
     const { world, run, startMs, elapsed } = setUp();
     const runs: [number, number][] = [];
     const dueAfter =

@@ -33,7 +33,7 @@ test('an idle node does not rest', async () => {
   expect(await elapsedMs({ isServing: false })).toBe(100);
 });
 
-test.each([0.1, 1, 5])('steps of %s ms get an eighth of the time of a node that serves requests', async (stepMs) => {
+test.each([0.1, 1, 5])('on a busy node, background work in %s ms steps takes 1/8 of the time', async (stepMs) => {
   expect((100 * stepMs) / (await elapsedMs({ stepMs }))).toBeCloseTo(1 / 8, 2);
 });
 

@@ -46,7 +46,7 @@ const config: KnipConfig = {
   workspaces: {
     '.': {
       entry: [
-        'tools/build/{build,bundle}.mjs',
+        'tools/build/{build,bundle,sandbox-globals}.mjs',
         'tools/lock/complete-lock.mjs',
         'vitest.config.ts',
         'examples/*/{main,serve,server}.ts',

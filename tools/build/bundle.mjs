@@ -9,6 +9,7 @@ import { rolldown } from 'rolldown';
 import { dts } from 'rolldown-plugin-dts';
 import { build } from 'tsup';
 import { licences } from './inline.mjs';
+import { replaceImportByRequire } from './require-for-import.mjs';
 
 const OWN_PACKAGES = /^@flotilla\//;
 const entries = (extension) =>
@@ -46,7 +47,8 @@ await Promise.all([
     noExternal: [OWN_PACKAGES, /^(uint8arrays|multiformats|cborg|jose)\b/],
     // With this, Rollup converts the chunks to CommonJS. tsup's default, Sucrase, also rewrites `?.` and class fields.
     treeshake: true,
-  }),
+    inject: ['tools/build/sandbox-globals.mjs'],
+  }).then(() => replaceImportByRequire('dist')),
   bundleDeclarations(),
 ]);
 

@@ -5,3 +5,4 @@ export { prefixedLength, VARINT_BYTES_MAX, varintLength } from './byte-writer.js
 export { addressParts, isLocalScheme } from './address-parts.js';
 export { formatIpv6, parseIpv4, parseIpv6 } from './ip-address.js';
 export { fromHex, utf8Decode } from './text.js';
+export { inThisRealm } from './this-realm.js';

@@ -1,4 +1,5 @@
 import { MalformedBytes } from './malformed-bytes.js';
+import { inThisRealm } from './this-realm.js';
 
 /** Up to this length, copying ASCII is several times faster than calling the encoder. */
 const SHORT_TEXT_MAX = 64;
@@ -8,11 +9,11 @@ const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /** Encodes text as UTF-8; a lone surrogate becomes U+FFFD. */
 export function utf8Encode(text: string): Uint8Array {
-  if (typeof text !== 'string' || text.length > SHORT_TEXT_MAX) return encoder.encode(text);
+  if (typeof text !== 'string' || text.length > SHORT_TEXT_MAX) return inThisRealm(encoder.encode(text));
   const bytes = new Uint8Array(text.length);
   for (let at = 0; at < text.length; at++) {
     const code = text.charCodeAt(at);
-    if (code > 0x7f) return encoder.encode(text);
+    if (code > 0x7f) return inThisRealm(encoder.encode(text));
     bytes[at] = code;
   }
   return bytes;

@@ -2,16 +2,12 @@ import { hostMemory } from './host-memory.js';
 import { hostTurn } from './host-turn.js';
 import { type Host, requireSupportedNode } from './node-version.js';
 import { promptTimers } from './prompt-timers.js';
+import { realTimers } from './real-timers.js';
 import { checkedDelay, type Runtime, type Timer } from './runtime.js';
 
-declare const performance: {
-  now(): number;
-  /** Node only. */
-  eventLoopUtilization?(): { readonly active: number };
-};
 declare const crypto: { getRandomValues(bytes: Uint8Array): Uint8Array };
-declare function setTimeout(callback: () => void, delayMs: number): unknown;
-declare function clearTimeout(handle: unknown): void;
+
+const { performance, setTimeout, clearTimeout } = realTimers;
 
 // Every program that uses real time or a real network loads this module.
 requireSupportedNode(globalThis as Host);

@@ -1,5 +1,6 @@
 import { toHex } from '@flotilla/bytes';
 import type { Runtime } from '@flotilla/runtime';
+import { microtask } from '@flotilla/runtime/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { abortError, shutdown } from '@flotilla/transport/internal/multiplex';
 import { type BroadcastMessage, broadcastMessage } from './broadcast-message.js';
@@ -229,7 +230,7 @@ class BroadcastPort implements PortLike {
 
   set onmessage(listener: ((event: PortMessage) => void) | null) {
     this.#listener = listener;
-    queueMicrotask(() => {
+    microtask(() => {
       while (this.#kept.length > 0 && this.#listener !== null) this.#listener({ data: this.#kept.shift() });
     });
   }
@@ -249,7 +250,7 @@ class BroadcastPort implements PortLike {
     if (!this.#open) return;
     this.#open = false;
     this.#forget();
-    for (const listener of this.#closeListeners) queueMicrotask(listener);
+    for (const listener of this.#closeListeners) microtask(listener);
   }
 
   close(): void {

@@ -1,4 +1,5 @@
 import { connectionClosed, isArrayBuffer } from '@flotilla/errors/internal';
+import { microtask } from '@flotilla/runtime/internal';
 import type { CloseReason, RemoteIdentity, TransportMetrics } from '@flotilla/transport';
 import { WAITED_FOR_BYTES } from '@flotilla/transport/internal';
 import type { MessageSocket, MessageSocketEvents } from '@flotilla/transport/multiplex';
@@ -42,7 +43,7 @@ export class PortMessageSocket implements MessageSocket {
     this.#port.onmessage ??= ({ data }: PortMessage) => this.#receive(data);
     const unreported = this.#unreported;
     this.#unreported = undefined;
-    if (unreported !== undefined) queueMicrotask(() => this.#events?.closed(unreported));
+    if (unreported !== undefined) microtask(() => this.#events?.closed(unreported));
   }
 
   send(message: Uint8Array): void {
@@ -81,7 +82,7 @@ export class PortMessageSocket implements MessageSocket {
   }
 
   #message(message: Uint8Array): void {
-    if (this.#takenBytes === 0) queueMicrotask(() => this.#acknowledge());
+    if (this.#takenBytes === 0) microtask(() => this.#acknowledge());
     this.#takenBytes += message.length;
     if (this.#state === 'open') this.#events?.message(message);
   }
@@ -114,7 +115,7 @@ export class PortMessageSocket implements MessageSocket {
     this.#state = 'closed';
     // Deferred, because a port may drop messages posted just before it is closed, and callbacks must not happen during
     // a call.
-    queueMicrotask(() => {
+    microtask(() => {
       this.#port.close();
       if (this.#events === undefined) this.#unreported = reason;
       else this.#events.closed(reason);

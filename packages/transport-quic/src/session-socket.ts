@@ -1,5 +1,6 @@
 import type { QuicSession } from '@flotilla/quic-transport-ponyfill';
 import type { Runtime, Timer } from '@flotilla/runtime';
+import { microtask } from '@flotilla/runtime/internal';
 import type { CloseReason, RemoteIdentity, TransportMetrics } from '@flotilla/transport';
 import type {
   MessageChannel,
@@ -108,7 +109,7 @@ export class SessionSocket implements MessageSocket {
     this.#control.attach(events);
     const reason = this.#unreported;
     this.#unreported = undefined;
-    if (reason !== undefined) queueMicrotask(() => events.closed(reason));
+    if (reason !== undefined) microtask(() => events.closed(reason));
   }
 
   send(message: Uint8Array): void {
@@ -266,7 +267,7 @@ export class SessionSocket implements MessageSocket {
     this.#portProbe?.abort();
     for (const channel of this.#channelsOpen) channel.stop();
     this.#channelsOpen.clear();
-    queueMicrotask(() => {
+    microtask(() => {
       if (this.#events === undefined) this.#unreported = reason;
       else this.#events.closed(reason);
     });

@@ -4,6 +4,7 @@ import { isLoopbackAddress, type Connection } from '@flotilla/transport';
 import { ConnectionSet, DialledConnections, type DialOptions, type MessageSocket } from '@flotilla/transport/multiplex';
 import { abortError, asError, invalidConfig, PageTransport } from '@flotilla/transport/internal/multiplex';
 import { dialledAddress, requirePlainAllowed, type WebSocketAddress } from './address.js';
+import { acceptingForeignEvents } from './foreign-events.js';
 import {
   type CheckedOptions,
   checkedOptions,
@@ -101,8 +102,11 @@ class BrowserTransport extends PageTransport implements WebSocketTransport {
 
 /** @throws {FlotillaError} InvalidConfig if the page may not open this socket */
 function opened(url: string): WebSocketLike {
+  if (typeof WebSocket !== 'function') {
+    throw invalidConfig('runtime', "this runtime has no WebSocket; on Node, import connect from 'flotilla'");
+  }
   try {
-    return new WebSocket(url, [SUBPROTOCOL]);
+    return acceptingForeignEvents(new WebSocket(url, [SUBPROTOCOL]));
   } catch (error) {
     if (asError(error).name === 'NotCapable') throw toFlotillaError(error);
     // HTTPS pages, and pages with a security policy, may not open every socket (SecurityError).

@@ -1,5 +1,6 @@
 import { isArrayBuffer } from '@flotilla/errors/internal';
 import type { Runtime, Timer } from '@flotilla/runtime';
+import { microtask } from '@flotilla/runtime/internal';
 import type { CloseReason, RemoteIdentity, TransportMetrics } from '@flotilla/transport';
 import { WAITED_FOR_BYTES } from '@flotilla/transport/internal';
 import type { MessageSocket, MessageSocketEvents } from '@flotilla/transport/multiplex';
@@ -46,7 +47,7 @@ export class WebSocketMessageSocket implements MessageSocket {
 
   attach(events: MessageSocketEvents): void {
     this.#events = events;
-    for (const early of this.#early.splice(0)) queueMicrotask(early);
+    for (const early of this.#early.splice(0)) microtask(early);
   }
 
   get unsentBytes(): number {
@@ -76,7 +77,7 @@ export class WebSocketMessageSocket implements MessageSocket {
   destroy(error: Error): void {
     if (this.#over) return;
     this.#socket.close(CLOSE_BROKEN, 'broken');
-    queueMicrotask(() => this.#closed({ by: 'broken', error }));
+    microtask(() => this.#closed({ by: 'broken', error }));
   }
 
   #message(data: unknown): void {

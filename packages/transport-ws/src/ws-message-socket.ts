@@ -1,5 +1,6 @@
 import { ByteWriter } from '@flotilla/bytes';
 import { isBytes } from '@flotilla/errors/internal';
+import { microtask } from '@flotilla/runtime/internal';
 import type { CloseReason, RemoteIdentity, TransportMetrics } from '@flotilla/transport';
 import { Queue, WAITED_FOR_BYTES } from '@flotilla/transport/internal';
 import type { MessageSocket, MessageSocketEvents } from '@flotilla/transport/multiplex';
@@ -75,7 +76,7 @@ export class WsMessageSocket implements MessageSocket {
 
   attach(events: MessageSocketEvents): void {
     this.#events = events;
-    for (const early of this.#early.splice(0)) queueMicrotask(early);
+    for (const early of this.#early.splice(0)) microtask(early);
   }
 
   get unsentBytes(): number {

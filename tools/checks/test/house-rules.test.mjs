@@ -36,6 +36,7 @@ test.each([
   ['runtime.random()', /\bMath\.random\(/],
   ['runtime.setTimer()', /\b(setTimeout|setInterval|AbortSignal\.timeout)\(/],
   ['runtime.nextTurn()', /\bsetImmediate\(/],
+  ['microtask()', /\bqueueMicrotask\(/],
   ['runtime.randomBytes()', /\bcrypto\.(randomUUID|getRandomValues)\(/],
   ['a comparison by code unit', /\.localeCompare\(/],
   ['an explicit release', /\bWeakRef\b|\bFinalizationRegistry\b/],

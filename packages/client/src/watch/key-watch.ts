@@ -2,6 +2,7 @@ import type { FlotillaError } from '@flotilla/errors';
 import { badArgument } from '@flotilla/errors/internal';
 import type { KeyRange, WatchEvent } from '@flotilla/kv/protocol';
 import { cursorScope, decodeCursor, encodeCursor } from '@flotilla/kv/internal/protocol';
+import { microtask } from '@flotilla/runtime/internal';
 import { callAborted, clientClosed } from '../client-errors.js';
 import type { ClientContext, ClusterView } from '../cluster-view/cluster-view.js';
 import type { Destination } from '../data/call.js';
@@ -163,8 +164,7 @@ export class KeyWatch implements ConnectedWatch {
     if (connected === this.connected) return;
     this.connected = connected;
     // A microtask, so that an exception in the application's callback cannot end a connection.
-    if (this.#watchOptions.onConnection !== undefined)
-      queueMicrotask(() => this.#watchOptions.onConnection?.(connected));
+    if (this.#watchOptions.onConnection !== undefined) microtask(() => this.#watchOptions.onConnection?.(connected));
   }
 
   #received(watch: GroupWatch, through: number, events: readonly WatchEvent[]): void {

@@ -53,8 +53,9 @@ export const WATCH_ROUTE: Route = route({
       const end = input.durationMs && visitor.runtime.setTimer(input.durationMs, () => watch.close());
       if (end) onAbort(stay.signal, () => end.cancel());
       const answer = reply(200, 'text/event-stream; charset=utf-8', new WatchStream(watch, visitor, stay));
-      // Otherwise nginx holds the events back.
+      // Otherwise nginx, and middleware that compresses, hold the events back.
       answer.headers['x-accel-buffering'] = 'no';
+      answer.headers['cache-control'] = 'no-store, no-transform';
       return answer;
     } catch (error) {
       stay.abort(error);

@@ -57,8 +57,9 @@ const SECOND_ATTEMPT_MS = 1_000;
 
 /** @returns the backend. Loads the library on first use through `load`. @throws QuicError `NativeLibraryMissing` */
 export async function libraryBackend(
-  // Bundlers tolerate a missing package only if the import itself handles the error.
-  load: () => Promise<Library> = () => import('@currentspace/http3').catch((cause: unknown) => Promise.reject(cause)),
+  // Most bundlers tolerate a missing package if the import itself handles the error. Turbopack needs the comment.
+  load: () => Promise<Library> = () =>
+    import(/* webpackIgnore: true */ '@currentspace/http3').catch((cause: unknown) => Promise.reject(cause)),
 ): Promise<NativeBackend> {
   let library: Library;
   try {

@@ -1,6 +1,7 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { internalError, InvariantViolation } from '@flotilla/errors/internal';
 import type { Timer } from '@flotilla/runtime';
+import { microtask } from '@flotilla/runtime/internal';
 import type { TransportMetrics } from '../observe.js';
 import type {
   CloseReason,
@@ -183,7 +184,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
       throw new InvariantViolation(`attach was called twice on the connection with ${this.address}`);
     this.#events = events;
     if (this.#state === 'open') this.#listen?.();
-    if (this.#early.length > 0 || this.#earlyEnd !== undefined) queueMicrotask(() => this.#deliverEarly());
+    if (this.#early.length > 0 || this.#earlyEnd !== undefined) microtask(() => this.#deliverEarly());
     else if (this.#closeReason !== undefined) this.#reportClosedSoon(this.#closeReason);
   }
 
@@ -370,7 +371,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
 
   /** Reports the end once, after the current call. */
   #reportClosedSoon(reason: CloseReason): void {
-    queueMicrotask(() => {
+    microtask(() => {
       try {
         this.#events?.closed(reason);
       } catch (error) {

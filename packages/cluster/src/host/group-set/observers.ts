@@ -1,4 +1,5 @@
 import type { Message } from '@flotilla/raft-core';
+import { microtask } from '@flotilla/runtime/internal';
 import type { AppliedConfChange, GroupObserver } from '../group/group-observer.js';
 import type { LeaderChange } from '../group/group-status.js';
 
@@ -68,7 +69,7 @@ function callObserver(call: () => void): void {
   try {
     call();
   } catch (error) {
-    queueMicrotask(() => {
+    microtask(() => {
       throw error;
     });
   }

@@ -123,7 +123,7 @@ export class FlotillaClient extends ScopedClient {
     check('name', name, MACHINE_NAME);
     const instances =
       this.#machines.get(name) ??
-      instancesFrom({ machine: name, client: () => this, callerOf: () => new ClientCaller(this.core) });
+      instancesFrom({ machine: name, client: () => this, callerOf: (parts) => new ClientCaller(parts) });
     this.#machines.set(name, instances);
     return instances as Instances<M>;
   }

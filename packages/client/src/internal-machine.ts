@@ -1,6 +1,7 @@
 // For the other packages of Flotilla only. These names may change in any release.
 export { checkSchema, describeIssues } from './data/json-values.js';
 export { CallOrder, type Send } from './machine/call-order.js';
+export { type CallerParts, callerPartsOf } from './machine/caller-parts.js';
 export { ClientCaller, type StateAnswer } from './machine/client-caller.js';
 export { fetchPairs, type Pairs, stateDecoder, type StateReader } from './machine/instance-reader.js';
 export { type ClientSource, instancesFrom, type MachineCaller } from './machine/instances.js';

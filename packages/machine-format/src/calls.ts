@@ -9,7 +9,7 @@ import { encodeValue } from './values/value-codec.js';
 
 /**
  * `outcomes` has those of the first calls of a batch; the caller sends the others again. `otherVersion` says that
- * nothing was done, because the call would run in that version. `bare` is the outcome of a single call.
+ * the member lacks the query, or, from release 0.4, that commands run in that version. `bare` is the outcome of a single call.
  */
 export type Reply =
   | { readonly kind: 'outcomes'; readonly outcomes: readonly Uint8Array[] }

@@ -5,8 +5,9 @@ export { absentState, type InstanceState, loadState, type ShapedState, stateOf }
 export { inSlices, SLICE_MS, type Steps } from './stored/steps.js';
 export { partSuffix, type ReadKey, REPLY_PREFIX, requiredKey, savePrefix, TIMER_PREFIX } from './stored/suffixes.js';
 export { decodeTimer, encodeTimer, scheduledCommandOf, timeOfTimer, timerIdOf } from './stored/timer-format.js';
-export { copyOf } from './values/copy.js';
+export { copyOf, copyInSteps } from './values/copy.js';
 export { type Entries, entriesOf } from './values/entries.js';
+export { isEqual } from './values/equality.js';
 export { jsonFormOf } from './values/json-form.js';
 export {
   DEFERRED_OUTCOME,

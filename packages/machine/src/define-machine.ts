@@ -5,16 +5,16 @@ import { checkState } from '@flotilla/machine-format/internal';
 
 /** `this` in a query. */
 export interface QueryContext {
+  /** The instance's key; undefined for the instance without one. */
+  readonly key: string | undefined;
+  /** The time in ms since 1970. It goes back only when a clock that was wrong by over 30 s is corrected. */
+  readonly now: number;
   /** The subject of the caller's token. Undefined for a caller without a token, and in a timer. */
   readonly caller: string | undefined;
 }
 
 /** `this` in a command. Its time and random numbers are those of the member's runtime, so tests can control them. */
 export interface CommandContext extends QueryContext {
-  /** The instance's key; undefined for the instance without one. */
-  readonly key: string | undefined;
-  /** The leader's time, in ms since 1970. It is never before that of the instance's last change. */
-  readonly now: number;
   /** A number from 0 to below 1. Not for secrets. */
   random(): number;
   /**

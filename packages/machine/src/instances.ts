@@ -3,6 +3,7 @@ import { type ClientSource, instancesFrom } from '@flotilla/client/internal/mach
 import { DEFAULT_MACHINE } from '@flotilla/kv/internal/protocol';
 import { MemberCaller } from './caller/member-caller.js';
 import type { AnyMachine } from './define-machine.js';
+import { level3Formats } from './legacy/caller-formats.js';
 
 /**
  * The instances of a machine, for a caller that has its code.
@@ -19,6 +20,6 @@ export function instancesOf<M extends AnyMachine>(
     machine: name,
     names: [...Object.keys(machine.commands), ...Object.keys(machine.queries)],
     client: typeof client === 'function' ? client : () => client,
-    callerOf: (connected) => new MemberCaller(machine, connected, localNode),
+    callerOf: (parts) => new MemberCaller(machine, parts, level3Formats(machine), localNode),
   });
 }

@@ -9,3 +9,4 @@ export type { Commands, Queries } from './define-machine.js';
 export { argumentsOf } from './instance/arguments.js';
 export { type ChangeEntry, decodeEntry } from './instance/change-entry.js';
 export { runContext } from './instance/run-context.js';
+export { isEqual } from '@flotilla/machine-format/internal';

@@ -21,6 +21,14 @@ const set = defineMachine({
 });
 const counter = defineMachine({ initial: () => ({ total: 0 }), commands: { add: (state) => ++state.total } });
 
+const rows = defineMachine({
+  initial: () => ({ rows: [] as { votes: number; text: string }[] }),
+  commands: {
+    fill: (state, bytes: number) => state.rows.push(...['a', 'b'].map((x) => ({ votes: 0, text: x.repeat(bytes) }))),
+    vote: (state) => state.rows[0]!.votes++,
+  },
+});
+
 async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
   const found = [];
   for await (const item of items) found.push(item);
@@ -60,6 +68,76 @@ test('a client follows an instance from before its creation to after its removal
     }
     expect(seen).toEqual([[], [700_000], [700_000, 1], []]);
   }));
+
+test.each([1, 10_000, 100_000])('what a follower does to a state of %i bytes reaches no other state', (bytes) =>
+  withCluster(
+    rows,
+    async ({ cluster }) => {
+      const instances = cluster.client.machine<typeof rows>();
+      await instances.of().fill(bytes);
+      const [one, other] = [0, 1].map(() => instances.follow()[Symbol.asyncIterator]());
+      const first = (await one!.next()).value as ReturnType<typeof rows.initial>;
+      first.rows.reverse();
+      first.rows[0]!.text = 'edited';
+      await instances.of().vote();
+      const { state } = (await instances.show())!;
+      expect(state.rows.map(({ votes }) => votes)).toEqual([1, 0]);
+      expect([(await one!.next()).value, (await other!.next()).value]).toEqual([state, state]);
+    },
+    { nodes: 1 },
+  ),
+);
+
+test('a follower gets nothing for a command that changes only timers', () =>
+  withCluster(
+    list,
+    async ({ cluster, wait }) => {
+      await cluster.of('a').push('x');
+      const states = cluster.follow('a')[Symbol.asyncIterator]();
+      await states.next();
+      const next = states.next();
+      await cluster.of('a').remind(1);
+      await wait(100);
+      await cluster.of('a').push('y');
+      expect((await next).value).toEqual({ items: ['x', 'y'] });
+    },
+    { nodes: 1 },
+  ));
+
+test('a client reaches functions named like the methods of Object, and can still print an instance', () =>
+  withCluster(
+    defineMachine({ initial: () => ({}), commands: { valueOf: () => 1 }, queries: { toString: () => 'text' } }),
+    async ({ cluster }) => {
+      const one = cluster.client.machine().of('a');
+      expect([await one['valueOf']!(), await one['toString']!()]).toEqual([1, 'text']);
+      expect([String(one as unknown), JSON.stringify(one)]).toEqual(['[object Object]', '{}']);
+    },
+    { nodes: 1 },
+  ));
+
+test('a query knows its key and the time', () =>
+  withCluster(
+    defineMachine({
+      initial: () => ({}),
+      commands: {
+        now() {
+          return this.now;
+        },
+      },
+      queries: {
+        about() {
+          return [this.key, this.now] as const;
+        },
+      },
+    }),
+    async ({ cluster, wait }) => {
+      const begun = await cluster.of('a').now();
+      await wait(1_000);
+      const [key, now] = await cluster.of('a').about();
+      expect([key, Math.round((now - begun) / 1_000)]).toEqual(['a', 1]);
+    },
+    { nodes: 1 },
+  ));
 
 test('a client gets the version in which commands run, also for an instance that is not migrated yet', () =>
   withCluster(list, async ({ cluster, lead, wait }) => {

@@ -40,14 +40,14 @@ test('a restart with other code runs no command, so acknowledged state stays and
 });
 
 test.each(['n1', 'n2'])(
-  'during an upgrade led by %s, commands go on, and no caller gets the shape of another version',
+  'during an upgrade led by %s, commands run in the version that all members have, and queries get a migrated copy',
   (leader) =>
     withCluster(v1, async ({ cluster, lead }) => {
       const upgraded = await cluster.restart('n1', { machine: v2 });
       await lead(leader);
       expect(await cluster.of().add(1)).toBe(1);
       expect(await Promise.all([1, 2, 3].map((amount) => upgraded.of().add(amount)))).toEqual([2, 4, 7]);
-      await expect(upgraded.of().report()).rejects.toMatchObject(INCOMPATIBLE);
+      expect(await upgraded.of('other').report()).toBe(100);
       expect([
         await cluster.of().sum(),
         await upgraded.of().sum(),
@@ -58,8 +58,7 @@ test.each(['n1', 'n2'])(
       for (const name of ['n2', 'n3']) await cluster.restart(name, { machine: v2 });
       expect(await upgraded.of().report()).toEqual({ count: 2 });
       expect(await cluster.of().add(1)).toBe(108);
-      await expect(cluster.of().report()).rejects.toMatchObject(INCOMPATIBLE);
-      await expect(cluster.of().sum()).rejects.toMatchObject(INCOMPATIBLE);
+      expect([await cluster.of('other').report(), await cluster.of().sum()]).toEqual([{ count: 2 }, [7, 100, 1]]);
       await expect(firstOf(cluster.follow())).rejects.toMatchObject(INCOMPATIBLE);
       expect(await upgraded.of().sum()).toEqual([7, 100, 1]);
     }),

@@ -123,7 +123,7 @@ test('a change that takes many entries applies whole or not at all, and leaves n
     expect([await cluster.of('a').text(), await keys()]).toEqual(['!', 1]);
   }));
 
-test('followers of one key share their states, which later changes and saves leave as they were', () =>
+test('followers of one key get equal states, which later changes and saves leave as they were', () =>
   withCluster(
     editor,
     async ({ cluster }) => {
@@ -132,7 +132,7 @@ test('followers of one key share their states, which later changes and saves lea
       const states = [];
       for (let letters = 0; letters < 60; letters++) {
         const [one, other] = await Promise.all(followers.map((follower) => follower.next()));
-        expect(one!.value).toBe(other!.value);
+        expect(one!.value).toEqual(other!.value);
         states.push(one!.value as { text: string });
         await cluster.of().type('a');
       }

@@ -2,8 +2,9 @@ import { isFlotillaError } from '@flotilla/errors';
 import { ANY_VERSION, type Batch, type Call, encodeBatch, STATE_END } from '@flotilla/kv/internal/protocol';
 import { callOf, isRefusal, settle } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
-import type { ClientCore } from '../core/client-core.js';
+import type { Caller } from '../data/call.js';
 import { CallOrder, type Send } from './call-order.js';
+import type { CallerParts } from './caller-parts.js';
 import { headAmong, stateDecoder, type StateReader } from './instance-reader.js';
 import type { InstanceOptions } from './instances-api.js';
 import type { MachineCaller } from './instances.js';
@@ -25,13 +26,14 @@ const IS_QUERY = new Uint8Array(0);
 /** Calls one machine without its code. It asks the members for all that it cannot know. */
 export class ClientCaller implements MachineCaller {
   readonly order: CallOrder;
-  readonly #core: ClientCore;
+  readonly #sender: Caller;
+  readonly #timeoutMs: number;
   readonly #runtime: Runtime;
   readonly #kinds = new Map<string, 'command' | 'query'>();
 
-  constructor(core: ClientCore) {
-    const { runtime, settings } = core.services.parts;
-    this.#core = core;
+  constructor({ sender, runtime, settings }: CallerParts) {
+    this.#sender = sender;
+    this.#timeoutMs = settings.requestTimeoutMs;
     this.#runtime = runtime;
     this.order = new CallOrder(runtime, settings);
     this.order.mayBatch = true;
@@ -91,12 +93,12 @@ export class ClientCaller implements MachineCaller {
   ): Promise<readonly Uint8Array[]> {
     const { name } = batch.calls[0] as Call;
     const body = encodeBatch({ ...batch, version: ANY_VERSION });
-    const reply = await sendCalls(this.#core.caller, { kind, headKey, name, body, near: 0 }, options);
+    const reply = await sendCalls(this.#sender, { kind, headKey, name, body, near: 0 }, options);
     return reply.kind === 'bare' ? [reply.outcome] : reply.kind === 'outcomes' ? reply.outcomes : [];
   }
 
   #timeLeft(options: InstanceOptions, begun: number): InstanceOptions {
-    const { timeoutMs = this.#core.services.parts.settings.requestTimeoutMs } = options;
+    const { timeoutMs = this.#timeoutMs } = options;
     return { ...options, timeoutMs: Math.max(1, Math.ceil(begun + timeoutMs - this.#runtime.now())) };
   }
 

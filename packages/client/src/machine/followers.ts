@@ -1,5 +1,6 @@
 import { isFlotillaError } from '@flotilla/errors';
-import { onAbort } from '@flotilla/runtime';
+import { copyInSteps, copyOf, inSlices, isEqual, isLarge } from '@flotilla/machine-format/internal';
+import { onAbort, type Runtime, turn } from '@flotilla/runtime';
 import { callAborted } from '../client-errors.js';
 import type { Keyspace } from '../core/scoped-client.js';
 import type { Pairs, StateReader } from './instance-reader.js';
@@ -9,24 +10,29 @@ interface Feed {
   readonly closed: AbortController;
   /** Wakes each follower. */
   readonly followers: Set<() => void>;
+  /** Later states are patched from it, so followers get only copies. */
   state?: object;
   /** The revision of that state's head; 0 if the instance does not exist. */
   revision?: number;
   end?: { readonly error?: unknown };
 }
 
-/** The followers of instances in one process. Those of one key share a watch and the decoded states. */
+/** The followers of instances in one process. Those of one key share a watch, and each state is decoded once. */
 export class Followers {
   readonly #client: Keyspace;
+  readonly #runtime: Runtime;
   readonly #readerOf: (headKey: string) => StateReader;
   readonly #feeds = new Map<string, Feed>();
+  /** The last copy of a large state that was started. */
+  #copying: Promise<unknown> = Promise.resolve();
 
-  constructor(client: Keyspace, readerOf: (headKey: string) => StateReader) {
+  constructor(client: Keyspace, runtime: Runtime, readerOf: (headKey: string) => StateReader) {
     this.#client = client;
+    this.#runtime = runtime;
     this.#readerOf = readerOf;
   }
 
-  /** Yields the state, and again after each change. The first one has every command that was answered before. */
+  /** Yields a copy of the state, and again when it differs. The first one has every command that was answered before. */
   async *statesOf(headKey: string, signal: AbortSignal | undefined): AsyncGenerator<object, void, undefined> {
     const running = this.#feeds.get(headKey);
     const feed = running ?? this.#open(headKey);
@@ -46,12 +52,21 @@ export class Followers {
         if (feed.end !== undefined && 'error' in feed.end) throw feed.end.error;
         if (feed.end !== undefined) return;
         if (feed.state === last || (last === undefined && (await isCurrent?.()) === false)) continue;
-        yield (last = feed.state as object);
+        const isNew = last === undefined || !isEqual(last, feed.state);
+        last = feed.state as object;
+        if (isNew) yield isLarge(last) ? await this.#copyOfLarge(last) : copyOf(last);
       }
     } finally {
       forgetSignal?.();
       leave();
     }
+  }
+
+  /** One copy at a time and with pauses, so that many followers do not stall their process. */
+  #copyOfLarge(state: object): Promise<object> {
+    const copy = this.#copying.then(() => turn(this.#runtime)).then(() => inSlices(this.#runtime, copyInSteps(state)));
+    this.#copying = copy.then(() => undefined);
+    return copy;
   }
 
   /** A watch that runs already may lag. The check says whether it has reached the moment of its first use. */

@@ -63,7 +63,7 @@ export interface Instances<M extends MachineTypes> {
    * be applied.
    */
   of(key?: string, options?: InstanceOptions): Instance<M>;
-  /** Yields the state of an instance, and again after each change. A slow reader skips states. Do not change them. */
+  /** Yields a copy of an instance's state, and another whenever the state has changed. A slow reader skips states. */
   follow(key?: string, options?: Pick<InstanceOptions, 'signal'>): AsyncIterable<Readonly<ReturnType<M['initial']>>>;
   /** Deletes an instance with its timers; its next command starts from the initial state. Resolves to whether it existed. */
   remove(key?: string, options?: Omit<InstanceOptions, 'consistency'>): Promise<boolean>;

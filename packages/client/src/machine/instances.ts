@@ -3,6 +3,7 @@ import { type Call, headKeyOf, instancesPrefix, textOfBytes } from '@flotilla/kv
 import { callOf, returned, settle } from '@flotilla/machine-format/internal';
 import type { Keyspace } from '../core/scoped-client.js';
 import type { CallOrder, Send } from './call-order.js';
+import { type CallerParts, callerPartsOf } from './caller-parts.js';
 import { Followers } from './followers.js';
 import type { StateReader } from './instance-reader.js';
 import type { Instance, InstanceOptions, InstanceReport, Instances, MachineTypes } from './instances-api.js';
@@ -24,7 +25,7 @@ interface InstancesParts {
   /** The names of its commands and queries, if they are known. */
   readonly names?: readonly string[];
   readonly client: ClientSource;
-  readonly callerOf: (client: Keyspace) => MachineCaller;
+  readonly callerOf: (parts: CallerParts) => MachineCaller;
 }
 
 interface Connected {
@@ -104,14 +105,24 @@ export function instancesFrom<M extends MachineTypes>(parts: InstancesParts): In
   };
 }
 
-/** Without `names`, every property is a method, except those that the language itself looks for. */
+/** Without `names`, every property is a method, except `then`, which no machine may have. */
 function methodsOf(names: readonly string[] | undefined, methodOf: (name: string) => Method): object {
   if (names !== undefined) return Object.fromEntries(names.map((name) => [name, methodOf(name)]));
-  const get = (plain: object, name: string | symbol): unknown =>
-    typeof name === 'symbol' || name in plain || name === 'then' || name === 'toJSON'
-      ? Reflect.get(plain, name)
-      : methodOf(name);
-  return new Proxy({}, { get });
+  const get = (plain: object, name: string | symbol): unknown => {
+    if (typeof name === 'symbol' || name === 'then') return Reflect.get(plain, name);
+    return name in plain || name === 'toJSON' ? withoutUnhandledRejection(methodOf(name)) : methodOf(name);
+  };
+  // Conversion to text would otherwise call the machine's `toString`.
+  return new Proxy({ [Symbol.toPrimitive]: () => '[object Object]' }, { get });
+}
+
+/** Libraries call methods such as `toJSON` on any object, and ignore the promise. */
+function withoutUnhandledRejection(method: Method): Method {
+  return (...args) => {
+    const result = method(...args);
+    result.catch(() => undefined);
+    return result;
+  };
 }
 
 function removalBy(client: Keyspace): Send {
@@ -132,8 +143,10 @@ function connectingInOrder({ client: clientFor, callerOf }: InstancesParts): Con
   let earlier: Promise<unknown> | undefined;
   const partsFor = (client: Keyspace): Connected => {
     if (known?.client === client) return known;
-    const caller = callerOf(client);
-    return (known = { client, caller, followers: new Followers(client, (headKey) => caller.readerOf(headKey)) });
+    const parts = callerPartsOf(client);
+    const caller = callerOf(parts);
+    const followers = new Followers(client, parts.runtime, (headKey) => caller.readerOf(headKey));
+    return (known = { client, caller, followers });
   };
   return (options, use) => {
     const client = clientFor(options);

@@ -9,7 +9,7 @@ import type {
   ListInstancesOptions,
   StateOf,
 } from '@flotilla/machine';
-import { instancesOf } from '@flotilla/machine/internal';
+import { instancesOf, isEqual } from '@flotilla/machine/internal';
 import type { Service } from './tab-connection.js';
 import type { TabHost } from './tab-host.js';
 
@@ -98,14 +98,18 @@ export class TabInstances<M extends AnyMachine> implements Instances<M> {
 
   /** Ends without an error if the page asks for it, as the clean-up of a component does. */
   async *#statesOf(key: string | undefined, signal: AbortSignal | undefined): AsyncGenerator<Readonly<StateOf<M>>> {
+    let last: unknown;
     while (!this.#stopped.aborted && signal?.aborted !== true) {
       const { instances, ended } = this.#current();
       const interrupted = either(ended, signal);
       this.#host.activity.wakeAll();
       try {
+        // The first state from another tab's replica may be the last one from the former's.
+        let mayRepeat = true;
         for await (const state of instances.follow(key, { signal: interrupted })) {
           if (interrupted.aborted) break;
-          yield state;
+          if (!mayRepeat || !isEqual(state, last)) yield (last = state);
+          mayRepeat = false;
         }
         if (!interrupted.aborted) return;
       } catch (error) {

@@ -1,5 +1,4 @@
-import { coreOf } from '@flotilla/client/internal';
-import { ClientCaller } from '@flotilla/client/internal/machine';
+import { callerPartsOf, ClientCaller } from '@flotilla/client/internal/machine';
 import { headKeyOf, MACHINE_NAME_PATTERN } from '@flotilla/kv/internal/protocol';
 import { callOf, isError, isThrown, jsonFormOf, settle } from '@flotilla/machine-format/internal';
 import * as v from 'valibot';
@@ -38,7 +37,7 @@ export const MACHINE_ROUTES: readonly Route[] = [
     writes: 'once',
     keys: (_, { machine, key }) => headKeyOf(key, machine),
     async run({ visitor, body: { machine, key, name, args = [] } }) {
-      const caller = new ClientCaller(coreOf(visitor.client));
+      const caller = new ClientCaller(callerPartsOf(visitor.client));
       return replyOf(await caller.command(headKeyOf(key, machine), callOf(name, args), {}));
     },
   }),
@@ -51,7 +50,7 @@ export const MACHINE_ROUTES: readonly Route[] = [
     body: v.strictObject({ ...CALL, consistency: v.optional(v.picklist(['linearizable', 'local'])) }),
     answer: ANSWER,
     async run({ visitor, body: { machine, key, name, args = [], consistency = 'linearizable' } }) {
-      const caller = new ClientCaller(coreOf(visitor.client));
+      const caller = new ClientCaller(callerPartsOf(visitor.client));
       return replyOf(await caller.query(headKeyOf(key, machine), callOf(name, args), { consistency }));
     },
   }),

@@ -19,9 +19,9 @@ const QUESTIONS = [undefined, 'kind', 'state'] as const;
 
 /** Calls to one instance, which run in their order. A query has one. */
 export interface Batch {
-  /** The version of the machine whose results the caller expects. */
+  /** The version of the machine in which the caller wants a query to run. Commands run in that of the members. */
   readonly version: number;
-  /** The caller also has a later version, so the calls must run in this one or not at all. */
+  /** Set by members of release 0.4 that also have a later version. Leaders ignore it. */
   readonly isExact?: boolean;
   /**
    * What a caller without the code asks in place of a query. `kind`: whether the call's name is a command or a query.

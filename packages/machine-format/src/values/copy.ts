@@ -1,3 +1,5 @@
+import type { Steps } from '../stored/steps.js';
+import { applyPatch, piecesOf } from './patch.js';
 import { type Fields, isObject, kindOf, setField } from './value-kind.js';
 
 /**
@@ -11,6 +13,16 @@ export function copyOf<T>(value: T, copies?: Map<unknown, unknown>): T {
   if (known !== undefined) return known as T;
   const copy = copyOfObject(value, copies);
   copies?.set(value, copy);
+  return copy as T;
+}
+
+/** Like `copyOf`, for a large value that does not change meanwhile. */
+export function* copyInSteps<T>(value: T): Steps<T> {
+  let copy: unknown;
+  for (const piece of piecesOf(value)) {
+    copy = applyPatch(copy, copyOf(piece));
+    yield;
+  }
   return copy as T;
 }
 

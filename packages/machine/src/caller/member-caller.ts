@@ -1,7 +1,7 @@
 import { utf8Encode } from '@flotilla/bytes';
-import type { CallOptions, InstanceOptions, Keyspace } from '@flotilla/client';
-import { type ClientCore, coreOf } from '@flotilla/client/internal';
+import type { InstanceOptions } from '@flotilla/client';
 import {
+  type CallerParts,
   CallOrder,
   fetchPairs,
   type MachineCaller,
@@ -11,37 +11,49 @@ import {
   stateDecoder,
   type StateReader,
 } from '@flotilla/client/internal/machine';
-import { type Batch, type Call, instanceOfHead } from '@flotilla/kv/internal/protocol';
-import { inSlices, type InstanceState, type Reply, thrownBy } from '@flotilla/machine-format/internal';
+import { ANY_VERSION, type Batch, type Call, instanceOfHead } from '@flotilla/kv/internal/protocol';
+import {
+  type InstanceState,
+  type ReadKey,
+  type Reply,
+  type ShapedState,
+  thrownBy,
+} from '@flotilla/machine-format/internal';
 import type { AnyMachine } from '../define-machine.js';
 import { MachineCode } from '../instance/machine-code.js';
-import { FollowedState } from '../legacy/followed-state.js';
-import { decodeLegacyHead } from '../legacy/formats.js';
-import { shapedCopyOf } from '../legacy/machine-runner.js';
-import { encodeMemberBatch } from '../legacy/member-batch.js';
-import { adaptersFor, otherShape } from './earlier-version.js';
+import { timeAfter } from '../instance/instance-time.js';
 
 /** After the key of a head, it ends the keys before the timers. They include the state of cluster level 3. */
 const STATE_KEYS_END = '/t';
 
-/** Calls one machine with its code at hand, which it uses where the serving member has another version. */
+/** What a caller needs for a cluster that may still have members or instances of level 3. */
+export interface EarlierFormats {
+  /** Encodes a batch so that the oldest possible leader can read it. */
+  encode(batch: Batch): Uint8Array;
+  /** Makes the function that computes one instance's state from the keys of level 3. */
+  stateReaderOf(headKey: string): (head: Uint8Array, read: ReadKey) => ShapedState;
+}
+
+/**
+ * Calls one machine with its code at hand. Commands run in the version that the members use, as those of clients do.
+ * Queries and followers use the code for a migrated copy of the state.
+ */
 export class MemberCaller implements MachineCaller {
   readonly order: CallOrder;
   readonly #machine: AnyMachine;
   readonly #code: MachineCode;
-  readonly #client: Keyspace;
-  readonly #core: ClientCore;
+  readonly #parts: CallerParts;
+  readonly #formats: EarlierFormats;
   readonly #localNode: () => number;
 
   /** @param localNode The node that serves local queries; 0 for any */
-  constructor(machine: AnyMachine, client: Keyspace, localNode: () => number) {
+  constructor(machine: AnyMachine, parts: CallerParts, formats: EarlierFormats, localNode: () => number) {
     this.#machine = machine;
     this.#code = new MachineCode(machine);
-    this.#client = client;
-    this.#core = coreOf(client);
+    this.#parts = parts;
+    this.#formats = formats;
     this.#localNode = localNode;
-    const { runtime, settings } = this.#core.services.parts;
-    this.order = new CallOrder(runtime, settings);
+    this.order = new CallOrder(parts.runtime, parts.settings);
   }
 
   call(headKey: string, call: Call, options: InstanceOptions): Promise<Uint8Array> {
@@ -53,46 +65,28 @@ export class MemberCaller implements MachineCaller {
   async #query(headKey: string, call: Call, options: InstanceOptions): Promise<Uint8Array> {
     const { version } = this.#machine;
     const reply = await this.#send('query', headKey, { version, calls: [call] }, options);
-    // Otherwise the serving member lacks this query.
-    return reply.kind === 'bare' ? reply.outcome : this.#code.query(await this.#fetch(headKey, options), version, call);
+    if (reply.kind === 'bare') return reply.outcome;
+    // The serving member lacks this query.
+    const { client, runtime } = this.#parts;
+    const state = await this.#decoderOf(headKey)(await fetchPairs(client, stateKeysOf(headKey), options));
+    const key = instanceOfHead(utf8Encode(headKey))?.key;
+    const now = timeAfter(state.head.timeMs, runtime.wallClock());
+    return this.#code.query(state, version, call, { key, now, caller: undefined });
   }
 
   readonly #sendCommands: Send = async (headKey, calls, options) => {
-    const reply = await this.#send('call', headKey, { version: this.#machine.version, calls }, options);
+    // Level 3 has no `ANY_VERSION`. Any reply but a bare one shows that the cluster is past that level.
+    const version = this.order.mayBatch ? ANY_VERSION : this.#machine.version;
+    const reply = await this.#send('call', headKey, { version, calls }, options);
     if (reply.kind === 'bare') return [reply.outcome];
     this.order.mayBatch = true;
-    return reply.kind === 'outcomes'
-      ? reply.outcomes
-      : this.#sendAsEarlier(headKey, { version: reply.version, calls }, options);
+    return reply.kind === 'outcomes' ? reply.outcomes : [];
   };
-
-  async #sendAsEarlier(
-    headKey: string,
-    { version, calls }: Batch,
-    options: CallOptions,
-  ): Promise<readonly Uint8Array[]> {
-    const { runtime } = this.#core.services.parts;
-    const state = await this.#fetch(headKey, options);
-    const context = {
-      key: instanceOfHead(utf8Encode(headKey))?.key,
-      caller: undefined,
-      now: Math.floor(runtime.wallClock()),
-      random: () => runtime.random(),
-    };
-    const adapters = await inSlices(runtime, adaptersFor(this.#code, version, state, calls, context));
-    if (adapters.length === 0) return [otherShape(calls[0] as Call, this.#machine.version, version)];
-    const batch = { version, calls: calls.slice(0, adapters.length), isExact: true };
-    const reply = await this.#send('call', headKey, batch, options);
-    return reply.kind === 'outcomes' ? reply.outcomes.map((outcome, at) => adapters[at]?.(outcome) ?? outcome) : [];
-  }
 
   #send(kind: 'call' | 'query', headKey: string, batch: Batch, options: InstanceOptions): Promise<Reply> {
     const { name } = batch.calls[0] as Call;
-    return sendCalls(
-      this.#core.caller,
-      { kind, headKey, name, body: encodeMemberBatch(batch), near: this.#localNode() },
-      options,
-    );
+    const request = { kind, headKey, name, body: this.#formats.encode(batch), near: this.#localNode() };
+    return sendCalls(this.#parts.sender, request, options);
   }
 
   readerOf(headKey: string): StateReader {
@@ -107,15 +101,8 @@ export class MemberCaller implements MachineCaller {
     return { range: stateKeysOf(headKey), stateOf };
   }
 
-  async #fetch(headKey: string, options: InstanceOptions): Promise<InstanceState> {
-    return this.#decoderOf(headKey)(await fetchPairs(this.#client, stateKeysOf(headKey), options));
-  }
-
   #decoderOf(headKey: string): (pairs: Pairs) => Promise<InstanceState> {
-    const legacy = new FollowedState(this.#machine, headKey);
-    return stateDecoder(this.#core.services.parts.runtime, headKey, (head, read) =>
-      shapedCopyOf(legacy.stateOf(decodeLegacyHead(head), read)),
-    );
+    return stateDecoder(this.#parts.runtime, headKey, this.#formats.stateReaderOf(headKey));
   }
 }
 

@@ -2,15 +2,12 @@ import type { FlotillaError } from '@flotilla/errors';
 import { incompatibleVersion, invalidArgument, shown } from '@flotilla/errors/internal';
 import type { Call } from '@flotilla/kv/internal/protocol';
 import {
-  absentState,
   asUser,
   checkState,
   copyOf,
   failureOutcome,
   type InstanceState,
-  isReturned,
   returned,
-  settle,
   type ShapedState,
   sizeOf,
   thrownBy,
@@ -20,7 +17,6 @@ import type { Changes } from '../draft/comparison.js';
 import { Draft } from '../draft/draft.js';
 import { argumentsOf } from './arguments.js';
 import { type Circumstances, type Effects, runContext } from './run-context.js';
-import { hasShapeOf } from './same-shape.js';
 
 type UserFunction = (this: unknown, ...args: unknown[]) => unknown;
 export type CallKind = 'commands' | 'queries';
@@ -73,6 +69,12 @@ export class MachineCode {
     });
   }
 
+  /** Throws what would keep a command from starting: this code lacks it, or cannot migrate the state for it. */
+  checkCanStart(state: InstanceState, version: number, name: string): void {
+    this.#function('commands', version, name);
+    this.stateIn(version, state);
+  }
+
   /** The run of a command that does nothing. */
   migration(state: InstanceState, version: number): Run {
     const base = this.stateIn(version, state);
@@ -87,15 +89,15 @@ export class MachineCode {
   }
 
   /** Returns the outcome, also that of a failure. Whatever the query changes is dropped. */
-  query(state: InstanceState, version: number, call: Call, caller?: string): Uint8Array {
+  query(state: InstanceState, version: number, call: Call, context: QueryContext): Uint8Array {
     try {
       const query = this.#function('queries', version, call.name);
       const { schemas } = this.#machine(version);
       return new Draft(this.stateIn(version, state).value).run((value) =>
-        outcomeOf(query, { caller }, value, argumentsOf(call, schemas)),
+        outcomeOf(query, context, value, argumentsOf(call, schemas)),
       );
     } catch (error) {
-      return failureOutcome(error, caller);
+      return failureOutcome(error, context.caller);
     }
   }
 
@@ -123,38 +125,6 @@ export class MachineCode {
         );
     }
     return value;
-  }
-
-  /**
-   * Whether a caller with an earlier version can use an outcome. It can if nothing was changed that the function
-   * depends on, or if its own version of the function gives a result of that shape for a new instance.
-   *
-   * @param circumstances Given for a command
-   */
-  fitsEarlier(
-    earlier: number,
-    version: number,
-    call: Call,
-    outcome: Uint8Array,
-    circumstances?: Circumstances,
-  ): boolean {
-    if (!isReturned(outcome)) return true;
-    const kind = circumstances === undefined ? 'queries' : 'commands';
-    if (!this.has(kind, earlier, call.name)) return false;
-    const own = this.#function(kind, earlier, call.name);
-    const isMigrated = this.#versions.slice(earlier, version).some(({ migrate }) => migrate !== undefined);
-    if (!isMigrated && own === this.#function(kind, version, call.name)) return true;
-    const result = settle(outcome);
-    try {
-      const trial =
-        circumstances === undefined
-          ? this.query(absentState(), earlier, call)
-          : this.command(absentState(), earlier, call, circumstances).outcome;
-      return hasShapeOf(settle(trial), result);
-    } catch {
-      // Nothing is known about the expected shape.
-      return result === undefined;
-    }
   }
 
   #function(kind: CallKind, version: number, name: string): UserFunction {

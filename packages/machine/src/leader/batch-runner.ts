@@ -1,5 +1,5 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { ANY_VERSION, type Call } from '@flotilla/kv/internal/protocol';
+import type { Call } from '@flotilla/kv/internal/protocol';
 import {
   failureOutcome,
   type Reply,
@@ -50,8 +50,6 @@ export class BatchRunner {
     if (batch.isLegacyCaller === true) {
       return { kind: 'bare', outcome: throwIfRefused(this.#outcome(plan, batch, batch.calls[0] as Call)) };
     }
-    if (batch.isExact === true ? batch.version !== version : batch.version > version)
-      return { kind: 'otherVersion', version };
     const begun = this.#runtime.now();
     const outcomes = [];
     let bytes = 0;
@@ -74,10 +72,6 @@ export class BatchRunner {
     try {
       choice.checkCommand(version, call.name);
       const run = code.command(changes.state, version, call, circumstances);
-      const isEarlier = batch.version !== ANY_VERSION && batch.version < version;
-      if (isEarlier && !code.fitsEarlier(batch.version, version, call, run.outcome, circumstances)) {
-        throw outdatedCode(batch.version, version);
-      }
       if (needsRoom(plan, run)) return failureOutcome(plan.quotaRefusal);
       changes.accept(run, circumstances.now);
       return run.outcome;

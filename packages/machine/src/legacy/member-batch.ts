@@ -11,8 +11,8 @@ export interface ReceivedBatch extends Batch {
 /** Marks a single call of this release, in a field that a leader of release 0.3 overwrites. */
 const UNDERSTANDS_REPLIES = 1;
 
-export function needsLevel4({ calls, isExact, version }: Batch): boolean {
-  return calls.length > 1 || isExact === true || version === ANY_VERSION;
+export function needsLevel4({ calls, version }: Batch): boolean {
+  return calls.length > 1 || version === ANY_VERSION;
 }
 
 export function encodeMemberBatch(batch: Batch): Uint8Array {

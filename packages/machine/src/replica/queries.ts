@@ -13,9 +13,12 @@ import {
   type Steps,
   throwIfRefused,
 } from '@flotilla/machine-format/internal';
+import type { Runtime } from '@flotilla/runtime';
+import type { QueryContext } from '../define-machine.js';
 import { argumentsOf } from '../instance/arguments.js';
 import type { InstanceAddress } from '../instance/instance-address.js';
-import { type MachineCode, outdatedCode } from '../instance/machine-code.js';
+import { timeAfter } from '../instance/instance-time.js';
+import type { MachineCode } from '../instance/machine-code.js';
 import { headIn } from '../instance/stored-instance.js';
 import type { Leadership } from '../leader/leadership.js';
 import type { ReceivedBatch } from '../legacy/member-batch.js';
@@ -26,6 +29,7 @@ import type { MachineTable } from './machine-table.js';
 import type { MemberCode } from './member-code.js';
 
 export interface QueryParts {
+  readonly runtime: Runtime;
   readonly machines: MachineTable;
   readonly leadership: Leadership;
   readonly members: MemberCode;
@@ -49,7 +53,7 @@ export class Queries {
     this.#parts.jobs.add(`queries${address.stored}`, steps, request.fail);
   }
 
-  /** A member is answered in its own version. */
+  /** A member is answered in its own version, unless the instance has a later one. */
   *#forMember(request: QueryRequest, address: InstanceAddress, batch: ReceivedBatch): Steps {
     const { machines, members } = this.#parts;
     const store = request.store();
@@ -60,7 +64,10 @@ export class Queries {
     if (!hasQuery && batch.isLegacyCaller !== true)
       return request.answer(encodeReply({ kind: 'otherVersion', version: ANY_VERSION }));
     const code = machines.require(request.group, store, address);
-    const outcome = yield* this.#withState(store, address, (state) => outcomeForMember(code, state, batch));
+    const outcome = yield* this.#withState(store, address, (state) => {
+      const version = Math.max(state.current.version, Math.min(batch.version, code.version));
+      return code.query(state, version, batch.calls[0] as Call, this.#contextOf(address, state, undefined));
+    });
     request.answer(batch.isLegacyCaller === true ? throwIfRefused(outcome) : outcome);
   }
 
@@ -85,7 +92,9 @@ export class Queries {
     const version = Math.max(choice.version, head.version);
     if (question === undefined)
       return request.answer(
-        yield* this.#withState(store, address, (state) => code.query(state, version, call, caller)),
+        yield* this.#withState(store, address, (state) =>
+          code.query(state, version, call, this.#contextOf(address, state, caller)),
+        ),
       );
     if (needsConversion(head, version, call)) {
       const outcome = yield* this.#withState(store, address, (state) => convertedState(code, state, version, caller));
@@ -93,6 +102,10 @@ export class Queries {
       yield this.#parts.migrate(request.group, store, address, version);
     }
     request.answer(returned({ version } satisfies StateAnswer));
+  }
+
+  #contextOf({ userKey }: InstanceAddress, { head }: InstanceState, caller: string | undefined): QueryContext {
+    return { key: userKey, now: timeAfter(head.timeMs, this.#parts.runtime.wallClock()), caller };
   }
 
   *#withState<T>(store: KvStore, address: InstanceAddress, outcomeOf: (state: InstanceState) => T): Steps<T> {
@@ -104,14 +117,6 @@ export class Queries {
     if (idle === undefined) committed.keep('queries', address, state);
     return outcome;
   }
-}
-
-function outcomeForMember(code: MachineCode, state: InstanceState, batch: Batch): Uint8Array {
-  const call = batch.calls[0] as Call;
-  const version = Math.max(state.current.version, Math.min(batch.version, code.version));
-  const outcome = code.query(state, version, call);
-  if (version <= batch.version || code.fitsEarlier(batch.version, version, call, outcome)) return outcome;
-  return failureOutcome(outdatedCode(batch.version, version));
 }
 
 function kindOfName(code: MachineCode, choice: CodeChoice, { machine }: InstanceAddress, name: string): string {

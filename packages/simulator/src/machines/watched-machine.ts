@@ -50,7 +50,9 @@ function invoke({ commands, queries, schemas }: Code, context: object, state: un
 }
 
 export function runQuery(code: Code, state: unknown, call: DrawnCall): unknown {
-  return withSeededOutside(FIXED_OUTSIDE, () => invoke(code, { caller: call.caller }, state, call));
+  return withSeededOutside(FIXED_OUTSIDE, () =>
+    invoke(code, { key: call.key, now: FIXED_OUTSIDE.now, caller: call.caller }, state, call),
+  );
 }
 
 /**

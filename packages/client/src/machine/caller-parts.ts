@@ -1,0 +1,21 @@
+import type { Runtime } from '@flotilla/runtime';
+import { coreOf, type Keyspace } from '../core/scoped-client.js';
+import type { Caller } from '../data/call.js';
+import type { OrderSettings } from './call-order.js';
+
+/** What the calls to machines use of a client. */
+export interface CallerParts {
+  /** Reads and watches the keys of instances. */
+  readonly client: Keyspace;
+  /** Sends calls and queries. */
+  readonly sender: Caller;
+  readonly runtime: Runtime;
+  readonly settings: OrderSettings;
+}
+
+/** The one place where machines take a client apart. */
+export function callerPartsOf(client: Keyspace): CallerParts {
+  const { caller, services } = coreOf(client);
+  const { runtime, settings } = services.parts;
+  return { client, sender: caller, runtime, settings };
+}

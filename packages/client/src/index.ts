@@ -8,7 +8,7 @@ export type {
   TokensAdmin,
 } from './admin/admin-api.js';
 export { type AdminOptions, FlotillaAdmin } from './admin/flotilla-admin.js';
-export type { GroupReport, MoveReport, OtherGroupReport, PeerReport } from '@flotilla/wire';
+export type { GroupReport, MoveReport, OtherGroupReport, PeerReport, TrailingVoterReport } from '@flotilla/wire';
 export type { KeyValueClient } from './client-api.js';
 export { type ClientLimits, type ClientOptions, DEFAULT_CLIENT_LIMITS } from './client-options.js';
 export { FlotillaClient } from './flotilla-client.js';

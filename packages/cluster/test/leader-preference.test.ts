@@ -60,3 +60,13 @@ test('leaders follow the labels of a node that is restarted with others', async 
   await world.virtual.advance(10_000);
   expect(counts()).toEqual([0, 4, 0]);
 });
+
+test.each([
+  ['host=a', [4, 0, 0]],
+  ['host=b', [0, 4, 0]],
+])('a node that stops hands over to the next preference, %s', async (next, wanted) => {
+  const { world, counts, untilLed } = await preferring('host=c', next);
+  await untilLed(0, 0, 4);
+  await world.settle(world.node('c').node.handOver());
+  expect(counts()).toEqual(wanted);
+});

@@ -219,4 +219,4 @@ export type {
   WebSocketTransportOptions,
 } from '@flotilla/transport-ws';
 export type { KeepAlive } from '@flotilla/transport/multiplex';
-export type { GroupReport, MoveReport, OtherGroupReport, PeerReport } from '@flotilla/wire';
+export type { GroupReport, MoveReport, OtherGroupReport, PeerReport, TrailingVoterReport } from '@flotilla/wire';

@@ -14,3 +14,4 @@ export {
 } from './health/known-nodes.js';
 export { releaseOf } from './health/node-problems.js';
 export { groupList, numberRanges, type Problem, type ProblemKind } from './health/problem.js';
+export { needsSecondLook, type TrailingReplica, trailingReplicas, trailsBy } from './health/trailing-replicas.js';

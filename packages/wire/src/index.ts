@@ -30,7 +30,14 @@ export {
   type SnapshotStreamAnswer,
   type SnapshotStreamHeader,
 } from './snapshot-stream/snapshot-stream.js';
-export type { GroupReport, MoveReport, NodeReport, OtherGroupReport, PeerReport } from './status/node-report.js';
+export type {
+  GroupReport,
+  MoveReport,
+  NodeReport,
+  OtherGroupReport,
+  PeerReport,
+  TrailingVoterReport,
+} from './status/node-report.js';
 
 export {
   /** @deprecated Internal to Flotilla. */ BATCH_BYTES_TARGET,

@@ -1,4 +1,6 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import type { FlotillaAdmin, NodeReport } from '@flotilla/client';
+import { groupsOf } from '@flotilla/client/internal';
 import { toFlotillaError, unreachable } from '@flotilla/errors/internal';
 import { isMissingPermission, parseHttpAddress, printable } from '@flotilla/node/internal';
 import type { Command } from 'commander';
@@ -6,9 +8,12 @@ import { clusterCommand, type ConnectionOptions } from '../cli/command-options.j
 import { withAdmin } from '../cli/connection.js';
 import { findLocalCluster } from '../dev/cluster-file.js';
 import { ExitCode } from '../errors/exit-code.js';
-import { clusterHealth, type ClusterHealth, failures } from '@flotilla/node/internal/health';
+import { clusterHealth, type ClusterHealth, failures, needsSecondLook } from '@flotilla/node/internal/health';
 import type { ServerStatus } from '@flotilla/node/internal/server';
 import { json, line, toned } from '../output/print.js';
+
+/** A voter that takes longer than this to get a committed entry is behind (ms). */
+const SECOND_LOOK_MS = 1_000;
 
 interface HealthOptions extends ConnectionOptions {
   readonly http?: string;
@@ -38,13 +43,13 @@ export function healthCommand(): Command {
       '--http <url>',
       'check only one server, at its HTTP address; needs no certificate (default where no endpoint is known: this computer)',
     )
-    .option('--strict', 'exit with 4 also if the cluster is degraded, as when a server is down')
+    .option('--strict', 'exit with 4 also if the cluster is degraded, as when a server is down or has not caught up')
     .action(async (options: HealthOptions) => {
       const { timeoutMs, strict = false } = options;
       const http = options.http ?? (await serverOfThisMachine(options));
       const { servers, cluster } =
         http === undefined
-          ? await withAdmin(options, async (admin, endpoints) => await askEndpoints(admin, endpoints, timeoutMs))
+          ? await withAdmin(options, async (admin, endpoints) => await askEndpoints(admin, endpoints, options))
           : await askOverHttp(http, timeoutMs);
       // A probe of one server must not fail because of another.
       const isGoodEnough = strict
@@ -66,12 +71,22 @@ function print({ servers, cluster }: Findings): void {
   for (const reason of reasons) line(`cluster ${reason}`);
 }
 
-async function askEndpoints(admin: FlotillaAdmin, endpoints: readonly string[], timeoutMs: number): Promise<Findings> {
+async function askEndpoints(
+  admin: FlotillaAdmin,
+  endpoints: readonly string[],
+  { timeoutMs, strict }: HealthOptions,
+): Promise<Findings> {
   const servers = await Promise.all(endpoints.map((endpoint) => healthAt(admin, endpoint, timeoutMs)));
+  let answers = await admin.statuses();
   // A slow cluster is not a failed one: if the short wait for all nodes finds it unavailable, wait the whole time.
-  const cluster = clusterHealth(await admin.statuses());
-  const isCertain = cluster.state !== 'unavailable' || servers.some(({ healthy }) => !healthy);
-  return { servers, cluster: isCertain ? cluster : clusterHealth(await admin.statuses({ timeoutMs })) };
+  if (clusterHealth(answers).state === 'unavailable' && servers.every(({ healthy }) => healthy)) {
+    answers = await admin.statuses({ timeoutMs });
+  }
+  const cluster = clusterHealth(answers);
+  if (strict !== true || cluster.state !== 'healthy' || !needsSecondLook(groupsOf(answers)))
+    return { servers, cluster };
+  await delay(SECOND_LOOK_MS);
+  return { servers, cluster: clusterHealth(await admin.statuses(), answers) };
 }
 
 async function askOverHttp(address: string, timeoutMs: number): Promise<Findings> {
@@ -115,7 +130,9 @@ function problemOf({ lifecycle, lifecycleDetail, storageProblem, groups }: NodeR
   const stopped = groups.filter((group) => group.stopped !== null);
   if (stopped.length > 0) return `stopped by an error: group ${list(stopped)}`;
   const leaderless = groups.filter((group) => group.leader === 0);
-  return leaderless.length === 0 ? undefined : `no leader is known for group ${list(leaderless)}`;
+  if (leaderless.length > 0) return `no leader is known for group ${list(leaderless)}`;
+  const behind = groups.filter((group) => group.catchingUp === true);
+  return behind.length === 0 ? undefined : `catching up: group ${list(behind)}`;
 }
 
 async function healthOverHttp(address: string, url: URL, signal: AbortSignal): Promise<ServerHealth> {

@@ -4,16 +4,21 @@ import {
   type ClusterHealth,
   clusterHealth,
   currentNodes,
+  idAndName,
   latestReport,
   nodeNames,
   problemText,
   releaseOf,
   reportsOf,
+  type TrailingReplica,
+  trailingReplicas,
+  trailsBy,
 } from '@flotilla/node/internal/health';
 import type { Command } from 'commander';
 import { clusterCommand, type ConnectionOptions } from '../cli/command-options.js';
 import { statusesOf } from '../cli/connection.js';
 import { ExitCode } from '../errors/exit-code.js';
+import { byteSize } from '../output/numbers.js';
 import { json, line } from '../output/print.js';
 import { type Cell, table } from '../output/table.js';
 
@@ -41,6 +46,8 @@ export function statusCommand(): Command {
     } else {
       process.stdout.write(nodeTable(nodes, groups, names));
       line('');
+      const trailing = trailingReplicas(groups);
+      if (trailing.length > 0) process.stdout.write(`${trailingTable(trailing, names)}\n`);
       if (replicationFactor !== undefined) line(`replication factor ${replicationFactor}`);
       for (const problem of health.problems) line(problemText(problem));
       line(`${reachText(nodes)}; ${leadersText(groups, leaderless, health)}`);
@@ -68,7 +75,8 @@ function nodeJson(node: NodeAnswer, names: ReadonlyMap<number, string>): Readonl
 
 /** A group for JSON. */
 export function groupJson(group: GroupSummary): Readonly<Record<string, unknown>> {
-  return { ...group, leader: group.leader ?? null };
+  const replicas = group.replicas.map((replica) => ({ ...replica, trailsBy: trailsBy(group, replica) }));
+  return { ...group, leader: group.leader ?? null, replicas };
 }
 
 function nodeTable(
@@ -100,6 +108,14 @@ function nodeTable(
     ];
   });
   return table(['ID', 'NAME', 'ADDRESS', 'PID', 'LIFECYCLE', 'LEADS/HOLDS', 'TRAILS BY', 'RELEASE', 'LABELS'], rows);
+}
+
+function trailingTable(replicas: readonly TrailingReplica[], names: ReadonlyMap<number, string>): string {
+  const rows = replicas.map(({ node, group, entries, bytes }): Cell[] => {
+    const toReceive = bytes === null ? 'a snapshot' : bytes === undefined ? '?' : byteSize(bytes);
+    return [{ text: idAndName(node, names) }, group, entries, toReceive];
+  });
+  return table(['BEHIND', 'GROUP', 'TRAILS BY', 'TO RECEIVE'], rows);
 }
 
 function reachText(nodes: readonly NodeAnswer[]): string {

@@ -81,7 +81,9 @@ export class LocalServers {
       const total = Math.max(groups.length, this.#file.groups + 1);
       const settled = settledGroups(known, groups, Math.min(member?.replicationFactor ?? nodes, nodes));
       progress(settled, total);
-      const isReady = known.length === nodes && known.every((state) => state.lifecycle === 'ready');
+      const isReady =
+        known.length === nodes &&
+        known.every((state) => state.lifecycle === 'ready' && !state.groups.some(({ catchingUp }) => catchingUp));
       if (isReady && settled === total && isEven(known)) {
         await writeClusterFile(this.#folder, { ...this.#file, founded: true });
         return known;

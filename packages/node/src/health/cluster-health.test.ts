@@ -4,6 +4,7 @@ import { FlotillaError } from '@flotilla/errors';
 import { describe, expect, test } from 'vitest';
 import { healthCheck, healthMetric, ownHealth } from '../http/host-status.js';
 import { clusterHealth } from './cluster-health.js';
+import { needsSecondLook } from './trailing-replicas.js';
 
 interface Scene {
   /** The voters of each group from 0. The first is its leader, as all nodes remember. */
@@ -35,7 +36,15 @@ function answersOf({ groups = [THREE, THREE], down = [], changes = {} }: Scene =
       labels: [],
       groups: placed
         .filter(({ voters }) => voters.includes(id))
-        .map((group) => ({ ...group, role: group.leader === id ? 'leader' : 'follower', term: 1, stopped: null })),
+        .map((group) => ({
+          ...group,
+          role: group.leader === id ? 'leader' : 'follower',
+          term: 1,
+          commitIndex: 1,
+          appliedIndex: 1,
+          lastIndex: 1,
+          stopped: null,
+        })),
       otherGroups: placed.filter(({ voters }) => !voters.includes(id)),
       peers: ids
         .filter((peer) => peer !== id)
@@ -65,6 +74,32 @@ const inGroup1 = (change: object) => (report: NodeReport) => ({
 test('a cluster without problems is healthy, and one where no node answers is not', () => {
   expect(verdict({})).toEqual(['healthy']);
   expect(verdict({ down: THREE })[0]).toBe('unavailable');
+});
+
+describe('a voter that is behind degrades the cluster', () => {
+  const at = (index: number, more = {}) =>
+    inGroup1({ commitIndex: index, appliedIndex: index, lastIndex: index, ...more });
+
+  test('if it has not caught up since its start', () => {
+    const changes = { 1: at(90), 2: at(90), 3: at(50, { catchingUp: true }) };
+    expect(verdict({ changes })).toEqual(['degraded', 'replica_behind']);
+    expect(messages({ changes })[0]).toMatch(/^n3 has not caught up in group 1 \(missing: 40 entries\)/);
+  });
+
+  test('if its leader says so, unless it is down anyway', () => {
+    const trailing = [{ node: 3, entries: 40, bytes: null }];
+    const changes = { 1: at(90, { trailing }), 2: at(90), 3: at(50) };
+    expect(messages({ changes })).toEqual([expect.stringContaining('(missing: 40 entries, 1 snapshot)')]);
+    expect(verdict({ changes, down: [3] })).not.toContain('replica_behind');
+  });
+
+  test('under a leader of 0.4, if it still lacks what was committed at an earlier look', () => {
+    const look = (commit: number, third: number) =>
+      answersOf({ changes: { 1: at(commit), 2: at(commit), 3: at(third) } });
+    expect([look(90, 50), look(90, 90)].map((answers) => needsSecondLook(groupsOf(answers)))).toEqual([true, false]);
+    expect(clusterHealth(look(99, 89), look(90, 50)).state).toBe('degraded');
+    expect(clusterHealth(look(99, 90), look(90, 50)).state).toBe('healthy');
+  });
 });
 
 describe('a group has no leader', () => {

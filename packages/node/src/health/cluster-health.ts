@@ -5,6 +5,7 @@ import { nodeNames, reportsOf, withoutRemoved } from './known-nodes.js';
 import { labelProblems } from './label-problems.js';
 import { nodeProblems, releaseProblems } from './node-problems.js';
 import type { Problem } from './problem.js';
+import { trailingProblems, trailingReplicas } from './trailing-replicas.js';
 
 /** The health of a cluster. All commands, pages and metrics get it from `clusterHealth`. */
 export interface ClusterHealth {
@@ -19,8 +20,10 @@ const WORST_FIRST = ['unavailable', 'degraded', 'warning'] as const;
 /**
  * Computes the health of a cluster from the answers of its nodes. With the answer of one node, this is that node's
  * view.
+ *
+ * @param earlier Answers from some time ago, which show voters that are behind a leader of an earlier release
  */
-export function clusterHealth(answers: readonly NodeAnswer[]): ClusterHealth {
+export function clusterHealth(answers: readonly NodeAnswer[], earlier: readonly NodeAnswer[] = []): ClusterHealth {
   const reports = reportsOf(withoutRemoved(answers));
   const groups = groupsOf(answers);
   const names = nodeNames(answers);
@@ -34,6 +37,7 @@ export function clusterHealth(answers: readonly NodeAnswer[]): ClusterHealth {
   const problems = [
     ...groupProblems(groups, reports, nameOf),
     ...nodeProblems(answers, groups, nameOf),
+    ...trailingProblems(trailingReplicas(groups, groupsOf(earlier)), nameOf),
     ...releaseProblems(reports, nameOf),
     ...labelProblems(groups, reports, nameOf),
   ].sort((a, b) => WORST_FIRST.indexOf(a.severity) - WORST_FIRST.indexOf(b.severity));

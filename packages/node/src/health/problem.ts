@@ -14,6 +14,7 @@ export const SEVERITIES = {
   node_not_ready: 'degraded',
   storage: 'degraded',
   replica_stopped: 'degraded',
+  replica_behind: 'degraded',
   certificate_expired: 'degraded',
   voters_missing: 'degraded',
   too_few_replicas: 'degraded',

@@ -21,6 +21,19 @@ export interface GroupReport {
   readonly stopped: string | null;
   /** Linearizable reads that this replica was asked for since it was opened. Missing in reports of the first release. */
   readonly readsTotal?: number | undefined;
+  /** Whether this replica has yet to catch up after the start of its node. Missing before 0.5.0. */
+  readonly catchingUp?: boolean | undefined;
+  /** The voters that are behind. Only a leader reports them, from 0.5.0 on. */
+  readonly trailing?: readonly TrailingVoterReport[] | undefined;
+}
+
+/** A voter that still lacks an entry that was committed two election timeouts ago, as its leader sees it. */
+export interface TrailingVoterReport {
+  readonly node: number;
+  /** Committed entries that it has not acknowledged. */
+  readonly entries: number;
+  /** The size of the log that it has not acknowledged; null if it needs a snapshot. */
+  readonly bytes: number | null;
 }
 
 /** A group that the reporting node does not hold, as the node last heard of it. */

@@ -71,6 +71,16 @@ export class LeaderPreference {
     }
   }
 
+  /** Asks the nodes for their labels now. Never rejects: a node that does not answer keeps those that it had. */
+  async refresh(nodes: readonly number[], nowMs: number): Promise<void> {
+    await Promise.all(nodes.map((node) => this.#ask(node, nowMs)));
+  }
+
+  /** The most preferred of these nodes, by the labels that are known. */
+  best(nodes: readonly number[]): readonly number[] {
+    return mostPreferred(nodes, this.#options.preference, this.#labels);
+  }
+
   /** The balancer moves this group's leader, so the present one is not at fault. */
   moved(group: number): void {
     this.#leaders.delete(group);
@@ -82,7 +92,7 @@ export class LeaderPreference {
     const isTrusted = (node: number): boolean => (this.#probations.get(node)?.untilMs ?? nowMs) <= nowMs;
     return groups.map((led) => {
       const able = led.voters.filter((node) => eligible.has(node) && (node === led.leader || isTrusted(node)));
-      return able.length === 0 ? led : { ...led, voters: mostPreferred(able, this.#options.preference, this.#labels) };
+      return able.length === 0 ? led : { ...led, voters: this.best(able) };
     });
   }
 

@@ -1,13 +1,20 @@
 import { METADATA_GROUP } from '@flotilla/routing';
-import { delay, type Runtime } from '@flotilla/runtime';
-import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
-import type { Peers } from '../control/peers.js';
+import { delay } from '@flotilla/runtime';
+import type { ControlContext } from '../control/control-context.js';
+import type { TrailingVoters } from '../observability/trailing-voters.js';
+import type { LeaderPreference } from './leader-preference.js';
 
 /** Outcome of a handover: group ids, ascending. */
 export interface Handover {
   readonly handedOver: readonly number[];
   /** Groups that this node still leads: no other voter could take them, or time ran out. */
   readonly kept: readonly number[];
+}
+
+interface HandoverOptions extends Pick<ControlContext, 'runtime' | 'config' | 'groups' | 'peers'> {
+  readonly trailing: TrailingVoters;
+  /** Undefined: any voter may lead. */
+  readonly preference: LeaderPreference | undefined;
 }
 
 /** Transfers in flight at a time: enough to hide the round trips, few enough not to starve the groups' own traffic. */
@@ -19,25 +26,21 @@ const TRANSFERS_MAX = 16;
  * together and hand groups to each other.
  */
 export class LeadershipHandover {
-  readonly #runtime: Runtime;
-  readonly #groups: HostedGroups;
-  readonly #peers: Peers;
+  readonly #options: HandoverOptions;
   readonly #asked = new Map<number, Set<number>>();
   /** The number of groups handed to each node, to spread them. */
   readonly #given = new Map<number, number>();
 
-  constructor(runtime: Runtime, groups: HostedGroups, peers: Peers) {
-    this.#runtime = runtime;
-    this.#groups = groups;
-    this.#peers = peers;
+  constructor(options: HandoverOptions) {
+    this.#options = options;
   }
 
   /** Never rejects, and takes no longer than `timeoutMs`. */
   async run(timeoutMs: number): Promise<Handover> {
     const before = this.#led();
     const end = new AbortController();
-    const work = this.#moveAll(end.signal);
-    await Promise.race([work, delay(this.#runtime, timeoutMs, end.signal).catch(() => undefined)]);
+    const work = this.#moveAll(timeoutMs, end.signal);
+    await Promise.race([work, delay(this.#options.runtime, timeoutMs, end.signal).catch(() => undefined)]);
     end.abort();
     await work;
     const kept = this.#led();
@@ -45,10 +48,21 @@ export class LeadershipHandover {
   }
 
   #led(): readonly number[] {
-    return this.#groups.led().map(({ group }) => group);
+    return this.#options.groups.led().map(({ group }) => group);
   }
 
-  async #moveAll(signal: AbortSignal): Promise<void> {
+  async #moveAll(timeoutMs: number, signal: AbortSignal): Promise<void> {
+    const { runtime, config, peers, preference } = this.#options;
+    if (preference !== undefined) {
+      // Only the leader of group 0 keeps track of labels. A node that is slow to tell them must not use up the time.
+      const voters = new Set(this.#options.groups.led().flatMap(({ members }) => members));
+      const asked = preference.refresh(
+        [...voters].filter((node) => peers.isAlive(node)),
+        runtime.now(),
+      );
+      const waitMs = Math.min(config.electionTimeoutMs, timeoutMs / 2);
+      await Promise.race([asked, delay(runtime, waitMs, signal).catch(() => undefined)]);
+    }
     while (!signal.aborted) {
       const movable = this.#led().filter((group) => this.#successor(group) !== undefined);
       if (movable.length === 0) return;
@@ -75,24 +89,28 @@ export class LeadershipHandover {
     this.#asked.set(group, (this.#asked.get(group) ?? new Set()).add(to));
     this.#given.set(to, (this.#given.get(to) ?? 0) + 1);
     try {
-      await this.#groups.transferLeadership(group, to, { signal });
+      await this.#options.groups.transferLeadership(group, to, { signal });
     } catch {
       // Another voter is asked in the next round.
     }
   }
 
   /**
-   * The voter to ask next: one that keeps up with the log, with the fewest groups given to it. Undefined if there is
-   * none, or no quorum.
+   * The voter to ask next: one that keeps up with the log, then the most preferred, then the one with the fewest groups
+   * given to it. Undefined if there is none, or no quorum.
    */
   #successor(group: number): number | undefined {
-    const voters = this.#groups.status(group).members;
-    const alive = voters.filter((node) => node !== this.#peers.nodeId && this.#peers.isAlive(node));
+    const { groups, peers, trailing, preference } = this.#options;
+    const voters = groups.status(group).members;
+    const alive = voters.filter((node) => node !== peers.nodeId && peers.isAlive(node));
     // This node still votes. Without a quorum no election can succeed, and waiting would only delay the stop.
     if (2 * (alive.length + 1) <= voters.length) return undefined;
-    const progress = this.#groups.progress(group);
-    const cost = (node: number): number =>
-      (progress?.get(node)?.state === 'replicate' ? 0 : Number.MAX_SAFE_INTEGER / 2) + (this.#given.get(node) ?? 0);
-    return alive.filter((node) => this.#asked.get(group)?.has(node) !== true).sort((a, b) => cost(a) - cost(b))[0];
+    const unasked = alive.filter((node) => this.#asked.get(group)?.has(node) !== true);
+    const progress = groups.progress(group);
+    const behind = new Set(trailing.of(group)?.map(({ node }) => node));
+    const current = unasked.filter((node) => progress?.get(node)?.state === 'replicate' && !behind.has(node));
+    const able = current.length > 0 ? current : unasked;
+    const given = (node: number): number => this.#given.get(node) ?? 0;
+    return (preference?.best(able) ?? able).toSorted((a, b) => given(a) - given(b))[0];
   }
 }

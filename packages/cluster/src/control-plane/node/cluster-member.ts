@@ -29,6 +29,7 @@ import type { Pass } from '../control/reconcile-loop.js';
 import type { ClusterEvent } from '../events/cluster-event.js';
 import { CLUSTER_LEVEL, levelSupport } from '../metadata/cluster-level.js';
 import { MetadataStateMachine } from '../metadata/metadata-state-machine.js';
+import { LeaderlessGroups } from '../observability/leaderless-groups.js';
 import { PromotionPolicy } from '../placement/promotion-policy.js';
 import { mayVote, ReplicaKeeper } from '../placement/replica-keeper.js';
 import { RestartFence } from '../repair/restart-fence.js';
@@ -77,6 +78,7 @@ export class ClusterMember {
   };
   readonly replicas: ReplicaKeeper;
   readonly liveness: HostLiveness;
+  readonly leaderless: LeaderlessGroups;
   readonly peers: Peers;
   readonly vshards: VshardRequests;
   readonly #options: ClusterMemberOptions;
@@ -133,6 +135,11 @@ export class ClusterMember {
       repairs: new RepairCommands({ runtime, metadata, groups, peers, loads, stopping }),
     };
     this.vshards = new VshardRequests({ ...context, leaders });
+    this.leaderless = new LeaderlessGroups({
+      ...context,
+      hasLeader: (group) => this.servingLeader(group) !== undefined,
+      hasQuorum: (group) => this.hasQuorum(group),
+    });
     this.peers = peers;
     this.data = data;
     this.replicas = replicas;
@@ -203,7 +210,11 @@ export class ClusterMember {
       if (hostEpoch !== undefined) this.peerConnected(id, hostEpoch);
     }
     this.liveness.start();
-    this.control.start([(pass) => this.#metadataSaves.reconcile(pass), (pass) => this.#followMetadata(pass)]);
+    this.control.start([
+      (pass) => this.#metadataSaves.reconcile(pass),
+      (pass) => this.#followMetadata(pass),
+      (pass) => this.leaderless.reconcile(pass),
+    ]);
     this.#isStarted = true;
     // A restored snapshot counts as applied: no entry may follow it for a long time.
     const mustWait = groups.hasGroup(METADATA_GROUP) && groups.status(METADATA_GROUP).appliedIndex === 0;

@@ -20,6 +20,8 @@ import { MemberDecisions } from '../members/member-decisions.js';
 import { registerNode, type Registration } from '../members/registration.js';
 import { StrayRemoval } from '../members/stray-removal.js';
 import type { MetadataStateMachine } from '../metadata/metadata-state-machine.js';
+import { StartCatchUp } from '../observability/start-catch-up.js';
+import { TrailingVoters } from '../observability/trailing-voters.js';
 import { reportMemberships } from '../placement/membership-reports.js';
 import { PlacementDriver } from '../placement/placement-driver.js';
 import { ReplicaCommands } from '../placement/replica-commands.js';
@@ -53,7 +55,10 @@ export class ControlPlane implements GroupObserver {
   readonly rebalancer: Rebalancer;
   /** Members without memory for more data. */
   readonly fullMembers: FullMembers;
+  readonly catchUp: StartCatchUp;
+  readonly trailing: TrailingVoters;
   readonly #options: ControlPlaneOptions;
+  readonly #preference: LeaderPreference | undefined;
   readonly #leadership: MetadataLeadership;
   readonly #steps: readonly Step[];
   #handingOver = false;
@@ -75,11 +80,12 @@ export class ControlPlane implements GroupObserver {
     const context = { ...options, metadata, leaders, commands };
 
     const placement = new PlacementDriver(context);
+    const preference = leaderPreferenceOf(options);
     const balancer = new LeaderBalancer({
       ...context,
       nodeId,
       electionTimeoutMs: config.electionTimeoutMs,
-      preference: leaderPreferenceOf(options),
+      preference,
       mayLead: (node) => (node === nodeId ? !this.#handingOver : peers.isAlive(node)),
     });
     const decisions = new MemberDecisions({
@@ -94,6 +100,8 @@ export class ControlPlane implements GroupObserver {
     const rebalancer = new Rebalancer({ ...context, balancer: { weigh }, strays: () => strays });
     const splits = new SplitDriver(context);
     const repairs = new GroupRebuilder(context);
+    this.catchUp = new StartCatchUp(options);
+    this.trailing = new TrailingVoters(options);
 
     this.#steps = [
       // On every node
@@ -103,6 +111,8 @@ export class ControlPlane implements GroupObserver {
       demoteVoters(context),
       (pass) => splits.reconcile(pass),
       (pass) => repairs.reconcile(pass),
+      (pass) => this.catchUp.reconcile(pass),
+      (pass) => this.trailing.reconcile(pass),
       // On the leader of group 0
       (pass) => leadership.reconcile(pass),
       (pass) => placement.reconcile(pass),
@@ -112,6 +122,7 @@ export class ControlPlane implements GroupObserver {
       raiseClusterLevel(context, options.isRestored),
     ];
     this.#options = options;
+    this.#preference = preference;
     this.#leadership = leadership;
     this.loop = loop;
     this.leaders = leaders;
@@ -130,9 +141,13 @@ export class ControlPlane implements GroupObserver {
 
   /** Moves all leadership off this node, which is about to stop. Never rejects; takes at most `timeoutMs`. */
   async handOver(timeoutMs: number): Promise<Handover> {
-    const { runtime, groups, peers } = this.#options;
+    const handover = new LeadershipHandover({
+      ...this.#options,
+      trailing: this.trailing,
+      preference: this.#preference,
+    });
     this.#handingOver = true;
-    return new LeadershipHandover(runtime, groups, peers).run(timeoutMs).finally(() => {
+    return handover.run(timeoutMs).finally(() => {
       this.#handingOver = false;
     });
   }

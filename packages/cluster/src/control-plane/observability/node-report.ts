@@ -49,7 +49,15 @@ export function nodeStatusOf(node: NodeLifecycle): NodeStatus {
     replicationFactor: metadata.replicationFactor,
     clusterLevel: metadata.level,
     levelHeldBackBy: member?.levelHeldBackBy() ?? [],
-    groups: groups.map((status) => ({ ...groupReport(status), readsTotal: reads.get(status.group) ?? 0 })),
+    groups: groups.map((status) => {
+      const trailing = member?.control.trailing.of(status.group);
+      return {
+        ...groupReport(status),
+        readsTotal: reads.get(status.group) ?? 0,
+        catchingUp: member?.control.catchUp.isPending(status.group) ?? true,
+        ...(trailing === undefined ? {} : { trailing }),
+      };
+    }),
     peers: peerReports(node),
     otherGroups: otherGroupReports(node, groups),
     moves: moveReports(metadata),

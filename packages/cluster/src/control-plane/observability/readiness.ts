@@ -1,11 +1,24 @@
 import type { GroupStatus } from '../../host/group/group-status.js';
 import { lifecycleDetail } from '../events/lifecycle.js';
+import type { ClusterMember } from '../node/cluster-member.js';
 import type { NodeLifecycle } from '../node/node-lifecycle.js';
 import { storageProblemOf } from './node-report.js';
 
+/** Groups whose progress a check spells out. */
+const LISTED_MAX = 10;
+
 /** One named check of readiness, for `/readyz?verbose`. */
 export interface ReadinessCheck {
-  readonly name: 'lifecycle' | 'storage' | 'metadata' | 'leaders' | 'groups' | 'memory' | 'folder' | 'cluster';
+  readonly name:
+    | 'lifecycle'
+    | 'storage'
+    | 'metadata'
+    | 'leaders'
+    | 'groups'
+    | 'replicas'
+    | 'memory'
+    | 'folder'
+    | 'cluster';
   readonly ok: boolean;
   /** The node can serve, but needs an operator's attention. */
   readonly warning?: boolean;
@@ -21,6 +34,9 @@ export function readinessChecks(node: NodeLifecycle): ReadinessCheck[] {
   const groups = node.member?.data.groups.statuses() ?? [];
   const stopped = groups.filter((status) => status.stopped !== undefined);
   const leaderless = groups.filter(({ group }) => node.member?.servingLeader(group) === undefined);
+  // Until it has caught up, a node is not in service, and has no reason to sit out an election.
+  const isDown = ({ group }: GroupStatus): boolean =>
+    node.member?.control.catchUp.isDone !== true || node.member.leaderless.isDown(group);
   return [
     {
       name: 'lifecycle',
@@ -36,10 +52,28 @@ export function readinessChecks(node: NodeLifecycle): ReadinessCheck[] {
     },
     {
       name: 'leaders',
-      ok: leaderless.length === 0,
+      ok: !leaderless.some(isDown),
       detail: leaderless.length === 0 ? 'all groups on this node have one' : `none known for: ${groupList(leaderless)}`,
     },
+    replicasCheck(node.member, groups),
   ];
+}
+
+function replicasCheck(member: ClusterMember | undefined, groups: readonly GroupStatus[]): ReadinessCheck {
+  if (member === undefined) return { name: 'replicas', ok: false, detail: 'not open yet' };
+  const { catchUp } = member.control;
+  if (catchUp.isDone) return { name: 'replicas', ok: true, detail: 'caught up after the start' };
+  const pending = groups.filter(({ group }) => catchUp.isPending(group));
+  const listed = pending.slice(0, LISTED_MAX).map(({ group, appliedIndex }) => {
+    const target = member.data.groups.set.get(group)?.requests.reads.awaitedIndex;
+    return `group ${group} ${target === undefined ? 'waits for its leader' : `at entry ${appliedIndex} of ${target}`}`;
+  });
+  if (pending.length > LISTED_MAX) listed.push(`and ${pending.length - LISTED_MAX} more`);
+  return {
+    name: 'replicas',
+    ok: false,
+    detail: listed.length === 0 ? 'catching up' : `catching up: ${listed.join(', ')}`,
+  };
 }
 
 function groupList(groups: readonly GroupStatus[]): string {

@@ -155,6 +155,14 @@ export class GroupLog implements Storage {
     return this.#bytes;
   }
 
+  /** Bytes of the commands after `index`; undefined if the log no longer has them all. */
+  bytesAfter(index: number): number | undefined {
+    if (index < this.#baseIndex) return undefined;
+    let bytes = 0;
+    for (let at = index - this.#baseIndex; at < this.#entries.length; at++) bytes += this.#entries.bytesAt(at);
+    return bytes;
+  }
+
   /** Entries held in memory. */
   get length(): number {
     return this.#entries.length;

@@ -43,6 +43,11 @@ export class ReadQueue {
     return this.#pending;
   }
 
+  /** The highest confirmed index that a read waits for; undefined if none does. */
+  get awaitedIndex(): number | undefined {
+    return this.#confirmed.at(-1)?.index;
+  }
+
   /** Whether reads were added since the last `ask`. */
   get hasNew(): boolean {
     return this.#sinks.length > 0;

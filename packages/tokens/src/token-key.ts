@@ -25,7 +25,7 @@ export interface TokenKeyOptions {
 /** Creates a key for signing tokens. Give its public half to the cluster with `admin.tokens.addKey`. */
 export async function createTokenKey(options: TokenKeyOptions = {}): Promise<TokenKeyPair> {
   checkOptionNames(options, ['algorithm', 'audience']);
-  checkOptions(options, { algorithm: oneOf('ES256', 'EdDSA'), audience: TOKEN_KEY_NAME });
+  checkOptions(options, { algorithm: oneOf('ES256', 'EdDSA', 'Ed25519'), audience: TOKEN_KEY_NAME });
   const { algorithm: alg = 'ES256', audience: aud = `flotilla-${randomName()}` } = options;
   const { exportJWK, generateKeyPair } = await import('jose');
   const { d = '', ...point } = await exportJWK((await generateKeyPair(alg, { extractable: true })).privateKey);

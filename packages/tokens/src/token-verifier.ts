@@ -99,9 +99,11 @@ async function verifySigned(text: string, keys: TokenState['keys']): Promise<Ver
   const jwk = keys.get(header.kid)?.jwk;
   if (jwk === undefined) throw unauthorized('the cluster does not have the key of the token: flotilla token key list');
   const key = JSON.parse(jwk) as PublicTokenKey;
-  if (header.alg !== key.alg) throw unauthorized(`the token must be signed with ${key.alg}, the algorithm of its key`);
+  const algorithms = key.alg === 'ES256' ? ['ES256'] : ['EdDSA', 'Ed25519'];
+  if (!algorithms.includes(header.alg as string))
+    throw unauthorized(`the token must be signed with ${key.alg}, the algorithm of its key`);
   const { payload } = await orRefuse('the signature of the token is invalid', async () =>
-    compactVerify(text, await importJWK({ ...key }, key.alg), { algorithms: [key.alg] }),
+    compactVerify(text, await importJWK({ ...key }, key.alg), { algorithms }),
   );
   const claims = await orRefuse('the claims of the token are invalid', () => readClaims(payload, key));
   const { validFromMs, ...token } = claims;

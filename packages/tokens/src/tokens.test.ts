@@ -52,6 +52,16 @@ test('another library may add claims, list audiences, lift a limit, and have a c
   expect(limits.watches).toBe(Number.MAX_SAFE_INTEGER);
 });
 
+test('Ed25519 is another name for EdDSA, in keys and in tokens (RFC 9864)', async () => {
+  const { sign, verifier } = server();
+  const key = { ...edDsa.privateKey, alg: 'Ed25519' } as const;
+  for (const token of [await foreign({ aud: 'shop' }, { kid: key.kid }, key), await sign({}, key)]) {
+    expect(await verifier.verify(token)).toMatchObject({ subject: 'ada' });
+  }
+  await expect(verifier.verify(await foreign({}, {}, key))).rejects.toThrow('signed with ES256');
+  expect((await createTokenKey({ algorithm: 'Ed25519' })).publicKey.alg).toBe('EdDSA');
+});
+
 test.each<[string, () => string | Promise<string>, string]>([
   ['the algorithm none', () => `${encoded({ alg: 'none', kid })}.${encoded(CLAIMS)}.`, 'signed with ES256'],
   [

@@ -24,7 +24,9 @@ export function tokenKeyCommand(): Command {
 function createCommand(): Command {
   return clusterCommand('create', 'create a key, and add its public half to the cluster')
     .option('--out <file>', 'the private key; the public one is written beside it', 'token-key.json')
-    .addOption(new Option('--algorithm <name>', 'of its signatures').choices(['ES256', 'EdDSA']).default('ES256'))
+    .addOption(
+      new Option('--algorithm <name>', 'of its signatures').choices(['ES256', 'EdDSA', 'Ed25519']).default('ES256'),
+    )
     .option('--audience <text>', 'the "aud" of its tokens (default: a random value)')
     .option('--no-add', 'only write the files; needs no cluster')
     .option('--overwrite', 'replace existing files')

@@ -6,7 +6,8 @@ import { check, invalidArgument } from '@flotilla/errors/internal';
 /** A JSON Web Key that verifies tokens. It fixes their algorithm and their audience. */
 export interface PublicTokenKey {
   readonly kid: string;
-  readonly alg: 'ES256' | 'EdDSA';
+  /** `Ed25519` is the newer name of `EdDSA` (RFC 9864). Flotilla takes both, and returns `EdDSA`. */
+  readonly alg: 'ES256' | 'EdDSA' | 'Ed25519';
   readonly aud: string;
   readonly kty: string;
   readonly crv: string;
@@ -51,13 +52,15 @@ export function parseKey(key: unknown, name: string): Readonly<Record<string, un
 
 /** Checks a key, and drops unknown fields. @throws {FlotillaError} InvalidArgument, also for a private key */
 export function readPublicTokenKey(key: unknown, name: string): PublicTokenKey {
-  const { kid, alg, aud, kty, crv, x, y, d } = parseKey(key, name);
+  const { kid, alg: named, aud, kty, crv, x, y, d } = parseKey(key, name);
+  // Releases before 0.5 know only the older name.
+  const alg = named === 'Ed25519' ? 'EdDSA' : named;
   if (d !== undefined) throw invalidArgument(name, 'this is a private key. The cluster takes only the public one');
   const isEs256 = alg === 'ES256' && kty === 'EC' && crv === 'P-256' && isCoordinate(y);
   if (!isCoordinate(x) || !(isEs256 || (alg === 'EdDSA' && kty === 'OKP' && crv === 'Ed25519')))
     throw invalidArgument(
       name,
-      'the key must be a P-256 key with "alg": "ES256", or an Ed25519 key with "alg": "EdDSA"',
+      'the key must be a P-256 key with "alg": "ES256", or an Ed25519 key with "alg": "Ed25519" or "EdDSA"',
     );
   check(`${name}.kid`, kid, TOKEN_KEY_NAME);
   check(`${name}.aud`, aud, TOKEN_KEY_NAME);

@@ -6,6 +6,8 @@ if (major < 22 || (major === 22 && minor < 12)) {
   process.stderr.write(`flotilla needs Node 22.12 or newer; this is Node ${process.versions.node}.\n`);
   process.exit(1);
 }
+// A reload may come while the program loads. Without a listener it would end the server.
+if (process.argv[2] === 'serve') process.on('SIGHUP', () => {});
 try {
   // Named by a literal: so Deno knows the program before it starts, and needs no permission to read it.
   await import('../dist/main.js');

@@ -36,7 +36,11 @@ export async function runServer(config: ServerConfig, serviceVariables: readonly
   let server: Server | undefined;
   // Without a listener this signal ends a process: a terminal that closes sends it, and so do people who want files to
   // be read again.
-  process.on('SIGHUP', () => void server?.reloadCertificates());
+  let isReloadDue = false;
+  process.on('SIGHUP', () => {
+    isReloadDue = server === undefined;
+    void server?.reloadCertificates();
+  });
   const run = async (current: ServerConfig): Promise<void> => {
     server = await startServer(current, {
       logger,
@@ -44,6 +48,8 @@ export async function runServer(config: ServerConfig, serviceVariables: readonly
       metrics: () => log.metrics(),
       flush: () => log.flush(LAST_LINES_MS),
     });
+    // The start may have read the files before they were renewed.
+    if (isReloadDue) void server.reloadCertificates();
     const failure = await Promise.race([server.failed, stopped]);
     await server.stop();
     if (failure === 'rejoin') await run(await archiveDataFolder(current, logger));

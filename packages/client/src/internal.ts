@@ -2,7 +2,7 @@
 export { callerOf } from './admin/flotilla-admin.js';
 export { groupsOf } from './admin/group-summaries.js';
 export { CLIENT_OPTION_NAMES } from './client-options.js';
-export { roundedNumbersIn } from './data/json-numbers.js';
+export { exactNumber, roundedNumbersIn } from './data/json-numbers.js';
 export { scanWithTtl } from './json-lines/export-lines.js';
 export { bytesOf } from './data/arguments.js';
 export { type Caller, keyDestination, type SessionClaim } from './data/call.js';

@@ -4,8 +4,10 @@ import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { VALUE_BYTES_MAX } from '@flotilla/kv/protocol';
 import type { EndpointAccess } from '@flotilla/kv/internal/protocol';
 import { originMatcher } from '@flotilla/transport/internal/multiplex';
+import { forEventSource } from './event-source.js';
 import { type ApiRequest, jsonReply, type Reply, reply } from './exchange.js';
 import { type Failure, failureOf, OTHER_ROUTE } from './failures.js';
+import { ClusterLevel } from './idempotency/cluster-level.js';
 import { DirectoryCopies } from './idempotency/directory-copies.js';
 import { groupOfKeys, groupOfWrite } from './idempotency/home-group.js';
 import { IDEMPOTENCY_KEY, IdempotentRequest } from './idempotency/idempotent-request.js';
@@ -54,6 +56,7 @@ export interface ApiOptions {
 /** Checks requests, in the order origin, route, token, parameters, body, and runs their routes. */
 export class Api {
   readonly #visitors: Visitors;
+  readonly #level: ClusterLevel;
   readonly #copies: DirectoryCopies;
   readonly #isAllowedOrigin: (origin: string) => boolean;
   readonly #answered: ApiOptions['answered'];
@@ -62,7 +65,8 @@ export class Api {
   /** @throws {FlotillaError} InvalidArgument, InvalidConfig */
   constructor(client: FlotillaClient, { access, allowedOrigins, answered, failed }: ApiOptions) {
     this.#visitors = new Visitors(client, access);
-    this.#copies = new DirectoryCopies(client);
+    this.#level = new ClusterLevel(client);
+    this.#copies = new DirectoryCopies(client, this.#level);
     this.#isAllowedOrigin = originMatcher(allowedOrigins);
     this.#answered = answered;
     this.#failed = failed;
@@ -102,6 +106,7 @@ export class Api {
     }
     leave?.();
     this.#answered?.(routeId, answer.status, runtime.now() - begunAt);
+    answer = forEventSource(request, answer);
     if (origin !== undefined && isAllowed) {
       answer.headers['access-control-allow-origin'] = origin;
       answer.headers['access-control-expose-headers'] = 'etag, flotilla-ttl-ms, retry-after';
@@ -155,7 +160,11 @@ export class Api {
     const { gate } = visitor;
     gate?.chargeRead();
     const home = await this.#homeOf(route, visitor, input, body);
-    const once = await IdempotentRequest.of({ client, copies: this.#copies, gate, home }, request, bytes);
+    const once = await IdempotentRequest.of(
+      { client, copies: this.#copies, level: this.#level, gate, home },
+      request,
+      bytes,
+    );
     try {
       if (route.writes === 'once') return await once.runOnce(run, usesLocks);
       return await once.runSteps(run, (first) => route.confirm?.(visitor, first));

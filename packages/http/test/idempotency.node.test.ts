@@ -105,6 +105,19 @@ test('the records of release 0.3 count, and below level 4 none is made that it w
     expect((await keyed(a, 'later').json(add, 1)).error).toMatchObject({ code: 'Timeout', outcome: 'unknown' });
   }));
 
+test.each([4, 5])('at level %i, a key in quotes is the same key, and the records of release 0.4 count', (level) =>
+  served({ config: { numGroups: 1, maxClusterLevel: level } }, async ({ a, b, db, sleep }) => {
+    await sleep(2_000);
+    const [quoted, bare] = [String.raw`"a\"b"`, 'a"b'];
+    await keyed(a, quoted).json('POST /add/n', 1);
+    expect(await keyed(b, bare).json('POST /add/n', 1)).toEqual({ value: 1 });
+    const recordOf = async (key: string) => (await db.get(`request//${digestOf(key)}`, IN_DIRECTORY))?.text();
+    expect(await recordOf(quoted)).toBe(level === 4 ? await recordOf(bare) : undefined);
+    await db.json().put(`request//${digestOf('"old"')}`, { request: 'of release 0.4' }, IN_DIRECTORY);
+    expect(await keyed(a, '"old"').verdict('POST /add/n', '1')).toBe('422 KeyReused');
+  }),
+);
+
 test('an answer from before a restore is not repeated', () =>
   served(ONE_GROUP, async ({ a, db }) => {
     const request = digestOf('["DELETE","/v1/range?prefix=",null,null]');

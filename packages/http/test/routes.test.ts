@@ -56,6 +56,52 @@ test('a number that JSON would round is refused, and not stored or compared as a
     expect(await db.get('n')).toBeUndefined();
   }));
 
+test('an order compares a string that spells a number exactly, and other text by its bytes', () =>
+  served(async ({ a, db }) => {
+    const holds = async (stored: string, relation: string, operand: object): Promise<unknown> => {
+      await db.put('n', stored);
+      const answer = await a.json('POST /txn', { if: [{ key: 'n', target: 'value', relation, ...operand }] });
+      return 'succeeded' in answer ? answer.succeeded : answer.error.code;
+    };
+    for (const [stored, relation, operand, expected] of [
+      ['5', '>=', '10000000000000000', false],
+      ['10000000000000000', '>=', '10000000000000001', false],
+      ['10000000000000001', '>', '10000000000000000', true],
+      ['5', '>=', '30', false],
+      ['-5', '<', '-0.5', true],
+      ['5', '<', '1E+16', true],
+      ['5', '>=', '10.00000000000000001', 'InvalidArgument'],
+      ['5', '>=', '1'.repeat(61), 'InvalidArgument'],
+      ['5', '>=', 1_152_921_504_606_847_000, 'InvalidArgument'],
+      ['5', '>=', 1e18, false],
+      ['000f', '<', '0010', true],
+      ['abc', '!=', '10000000000000000', true],
+    ] as const) {
+      expect(await holds(stored, relation, { operand }), `${stored} ${relation} ${operand}`).toBe(expected);
+    }
+    expect(await holds('5', '>=', { operandBase64: 'MzA=' })).toBe(true);
+  }));
+
+test('a list of ETags may have tabs, empty elements and commas in tags, but needs a tag (RFC 9110, 5.6.1)', () =>
+  served(async ({ a, db }) => {
+    const { revision } = await db.put('k', '');
+    const verdict = (list: string) => a.with({ 'if-none-match': list }).verdict('GET /kv/k');
+    expect(await verdict(`, "a,b"\t,,\t"${revision}" ,`)).toBe('304');
+    expect(await verdict(`"a,${revision},b", "0${revision}"`)).toBe('200');
+    for (const list of ['', ',', '"a" "b"', '"a']) expect(await verdict(list)).toBe('400 InvalidArgument');
+  }));
+
+test('an EventSource gets an outage as a stream that ends, so that it reconnects', () =>
+  served(async ({ a, cluster }) => {
+    const source = a.with({ accept: 'text/event-stream' });
+    expect(await source.verdict('GET /watch')).toBe('422 InvalidArgument');
+    for (const node of cluster.all) node.crash();
+    expect(await a.verdict('GET /watch?key=a')).toBe('504 Timeout');
+    const response = await source.fetch('GET /watch?key=a');
+    expect([response.status, response.headers.get('content-type')]).toEqual([200, 'text/event-stream; charset=utf-8']);
+    expect(await response.text()).toMatch(/^event: error\ndata: {"error":{"code":"Timeout".*}\n\n$/);
+  }));
+
 test('ETags give compare-and-set; numbers, expiry and transactions work in a named keyspace', () =>
   served(async ({ a, db, sleep }) => {
     const create = a.with({ 'if-none-match': '*' });

@@ -1,3 +1,4 @@
+import { exactNumber } from '@flotilla/client/internal';
 import { parsePath, type PathHost } from '@flotilla/node/internal';
 import { type Argument, type Command, InvalidArgumentError, type Option } from 'commander';
 import { parseNumber, unitOf } from '../config/units.js';
@@ -72,8 +73,8 @@ function warnIfReplaced(command: Command, option: Option, warn: (values: string)
 /** Parses a flag or argument as an integer within bounds. */
 export function wholeNumber(least: number, most: number = Number.MAX_SAFE_INTEGER): (text: string) => number {
   return (text) => {
-    const number = Number(text);
-    if (text.trim() === '' || !Number.isInteger(number) || number < least || number > most) {
+    const number = exactNumber(text);
+    if (!Number.isInteger(number) || number < least || number > most) {
       throw new InvalidArgumentError(`It must be a whole number from ${least} to ${most}.`);
     }
     return number;

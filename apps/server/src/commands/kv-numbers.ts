@@ -1,4 +1,5 @@
 import { op } from '@flotilla/client';
+import { exactNumber } from '@flotilla/client/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { invalidArgument } from '@flotilla/errors/internal';
 import type { Command } from 'commander';
@@ -44,10 +45,10 @@ export function kvNumberCommand(action: keyof typeof DESCRIPTIONS): Command {
 export function parseOperand(text: string, asBigInt: boolean): number | bigint {
   const [, whole, fraction = ''] = /^([+-]?\d*)(?:\.(?=\d)(\d*?)0*)?$/.exec(/\d/.test(text) ? text : '?') ?? [];
   if (whole === undefined) throw invalidArgument('number', `"${text}" is not a number such as 1, -5 or 0.25`);
-  const number = Number(text);
+  const number = exactNumber(text);
   if (fraction === '')
     return asBigInt || !Number.isSafeInteger(number) ? BigInt(whole.replace(/^[+-]?$/, '0')) : number;
-  if ((whole + fraction).replace(/^[+-]?0*/, '').length <= FRACTION_DIGITS_MAX) return number;
+  if ((whole + fraction).replace(/^[+-]?0*/, '').length <= FRACTION_DIGITS_MAX && !Number.isNaN(number)) return number;
   throw invalidArgument('number', `a number with a fraction may have ${FRACTION_DIGITS_MAX} digits, got ${text}`);
 }
 

@@ -26,6 +26,15 @@ describe('transactions as text', () => {
     expect(parseCondition('a value <= 9')).toEqual(compare('a', 'value', '<=', '9'));
   });
 
+  test.each([
+    'a mod = 7.00000000000000001',
+    'a mod = 9007199254740993',
+    'a version = ""',
+    `a number > 0.${'0'.repeat(400)}1`,
+  ])('a number that would be rounded is refused (%#)', (text) =>
+    expect(() => parseCondition(text)).toThrow(expect.objectContaining({ code: 'InvalidArgument' })),
+  );
+
   test('a write takes a time to live', () => {
     expect(parseOperation('put a ttl ttl 1m keep-ttl')).toEqual(op.put('a', 'ttl', { ttlMs: 60_000, keepTtl: true }));
     expect(parseOperation('add a -1 ttl 2s')).toEqual(op.add('a', -1, { ttlMs: 2_000 }));

@@ -1,4 +1,5 @@
 import { compare, type CompareSpec, exists, missing, op, type Relation, type TxnOpSpec } from '@flotilla/client';
+import { exactNumber } from '@flotilla/client/internal';
 import type { FlotillaError } from '@flotilla/errors';
 import { invalidArgument } from '@flotilla/errors/internal';
 import { parseTtl } from './kv-expiry.js';
@@ -31,7 +32,7 @@ export function parseCondition(text: string, how: BytesOptions = {}): CompareSpe
   }
   if (target === 'value') return compare(key, target, relation, bytesArgument(operand, how));
   if (target === 'number') return compare(key, 'value', relation, parseOperand(operand, false));
-  const number = Number(operand);
+  const number = exactNumber(operand);
   if (!Number.isSafeInteger(number) || number < 0) {
     throw syntaxError(text, `${target} is compared with a whole number, not "${operand}"`);
   }

@@ -20,7 +20,7 @@ export function kvTxnCommand(): Command {
     'txn',
     'compare and write in one step; the keys must share a vShard: give them one hash tag, such as {user:7}/name',
   )
-    .option('--if <conditions...>', `${CONDITIONS}; value compares bytes`)
+    .option('--if <conditions...>', `${CONDITIONS}; value compares bytes, so use number for amounts`)
     .option('--then <operations...>', `done if all conditions hold: ${OPERATIONS}`)
     .option('--else <operations...>', 'done otherwise')
     .addHelpText(

@@ -1,3 +1,5 @@
+import { exactNumber } from '@flotilla/client/internal';
+
 /** A unit of measure, and its notation. */
 export interface Unit {
   /** Completes "must be a number …". */
@@ -41,7 +43,7 @@ export function unitOf(name: string): Unit | undefined {
 
 /** A plain number, or one with a unit that fits; NaN for anything else. */
 export function parseNumber(text: string, unit: Unit | undefined): number {
-  const plain = text.trim() === '' ? Number.NaN : Number(text);
+  const plain = exactNumber(text);
   return Number.isFinite(plain) ? plain : (unit?.parse(text.trim()) ?? Number.NaN);
 }
 

@@ -1,7 +1,7 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { utf8Decode } from '@flotilla/bytes/internal';
 import type { Rule } from '@flotilla/errors';
-import { badArgument, DURATION, isBytes, type Rules, SIGNAL } from '@flotilla/errors/internal';
+import { badArgument, DURATION, invalidArgument, isBytes, type Rules, SIGNAL } from '@flotilla/errors/internal';
 import { checkKeyspace, KEY_TTL_MS_MAX } from '@flotilla/kv/internal/protocol';
 
 /** A key or a value: bytes, or text that is taken as UTF-8. */
@@ -42,8 +42,18 @@ export function copiedBytesOf(value: BytesLike, argument: string): Uint8Array {
 
 /** A number as the store reads it: decimal text. @throws {FlotillaError} InvalidArgument */
 export function decimalOf(value: number | bigint, argument: string): Uint8Array {
-  if (typeof value === 'bigint' || Number.isFinite(value)) return utf8Encode(String(value));
-  throw badArgument(argument, 'be a finite number or a bigint', value);
+  if (typeof value !== 'bigint' && !Number.isFinite(value)) {
+    throw badArgument(argument, 'be a finite number or a bigint', value);
+  }
+  if (typeof value === 'number' && hasLostDigits(value)) {
+    throw invalidArgument(argument, `${value} is too large for a number to hold exactly; use a bigint`);
+  }
+  return utf8Encode(String(value));
+}
+
+/** Beyond 2^53 a number stands for many integers. Only a round one, such as 1e18, shows which was meant. */
+function hasLostDigits(value: number): boolean {
+  return Math.abs(value) > Number.MAX_SAFE_INTEGER && Number(value.toPrecision(15)) !== value;
 }
 
 function isKeyspace(value: unknown): boolean {

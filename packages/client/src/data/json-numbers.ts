@@ -1,7 +1,7 @@
 /** A double keeps 15 digits, so a text without a longer number or a huge exponent needs no closer look. */
 const MAY_BE_ROUNDED = /\d[\d.]{15}|\de[+-]?\d{3}/i;
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.e+-]*/gi;
-const PARTS = /^-?(\d+)(?:\.(\d+))?(?:e([+-]?\d+))?$/i;
+const PARTS = /^[+-]?(?=\.?\d)(\d*)(?:\.(\d*))?(?:e([+-]?\d+))?$/i;
 
 /** The numbers in valid JSON, as they are written. */
 export function* numbersIn(json: string): Generator<string, void, undefined> {
@@ -11,10 +11,15 @@ export function* numbersIn(json: string): Generator<string, void, undefined> {
 /** The numbers in valid JSON that would have another value after `JSON.parse` and `JSON.stringify`. */
 export function roundedNumbersIn(json: string): string[] {
   if (!MAY_BE_ROUNDED.test(json)) return [];
-  return [...numbersIn(json)].filter((text) => {
-    const written = String(Number(text));
-    return written !== text && magnitudeOf(written) !== magnitudeOf(text);
-  });
+  return [...numbersIn(json)].filter((text) => Number.isNaN(exactNumber(text)));
+}
+
+/** Like `Number`, but NaN for blank text, and for a decimal that would be rounded. */
+export function exactNumber(text: string): number {
+  const [number, trimmed] = [Number(text), text.trim()];
+  const magnitude = magnitudeOf(trimmed);
+  const isExact = magnitude === undefined ? trimmed !== '' : magnitude === magnitudeOf(String(number));
+  return isExact ? number : Number.NaN;
 }
 
 /** The same text for all notations of a magnitude, such as 1500, 1500.0 and 1.5e3. Undefined for Infinity. */

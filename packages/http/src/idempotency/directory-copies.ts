@@ -1,9 +1,10 @@
 import type { FlotillaClient } from '@flotilla/client';
-import { callerOf, coreOf } from '@flotilla/client/internal';
+import { coreOf } from '@flotilla/client/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { timedOut } from '@flotilla/errors/internal';
 import { DIRECTORY_KEYSPACE, FeatureLevel } from '@flotilla/kv/internal/protocol';
 import { withDeadline } from '@flotilla/runtime';
+import type { ClusterLevel } from './cluster-level.js';
 import { type RecordName, StoredRecord } from './stored-record.js';
 
 /** How long a request waits for group 1 before it does without, in ms. */
@@ -16,13 +17,14 @@ const DEADLINE = { ms: PATIENCE_MS, expired: () => timedOut('asking group 1', PA
  */
 export class DirectoryCopies {
   readonly #client: FlotillaClient;
-  #isOptional = false;
+  readonly #level: ClusterLevel;
   /** Until group 1 answers again, no request waits for it. */
   #isDown = false;
   #isRetrying = false;
 
-  constructor(client: FlotillaClient) {
+  constructor(client: FlotillaClient, level: ClusterLevel) {
     this.#client = client;
+    this.#level = level;
   }
 
   /** Runs a step on the copy of a record. Resolves to undefined if the request must do without. */
@@ -33,7 +35,8 @@ export class DirectoryCopies {
     try {
       return await withDeadline(coreOf(this.#client).services.parts.runtime, DEADLINE, () => result);
     } catch (error) {
-      if (!(await this.#mayBeSkipped())) return result;
+      // A server of release 0.3 may get the repeat.
+      if (!(await this.#level.isAtLeast(FeatureLevel.recordsInEveryGroup))) return result;
       return isFlotillaError(error, 'Timeout') ? this.#skip(copy) : undefined;
     }
   }
@@ -47,12 +50,5 @@ export class DirectoryCopies {
     this.#isDown = true;
     if (!this.#isRetrying) void copy.read().then(ended(false), ended(true));
     this.#isRetrying = true;
-  }
-
-  /** Not while a server of release 0.3 may get the repeat. */
-  async #mayBeSkipped(): Promise<boolean> {
-    if (this.#isOptional) return true;
-    const { clusterLevel = 1 } = await callerOf(this.#client.admin).call('nodeStatus', {});
-    return (this.#isOptional = clusterLevel >= FeatureLevel.recordsInEveryGroup);
   }
 }

@@ -4,12 +4,14 @@ import type { FlotillaClient } from '@flotilla/client';
 import { coreOf, type SessionClaim } from '@flotilla/client/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { toFlotillaError } from '@flotilla/errors/internal';
-import { onlyReads, type TokenGate } from '@flotilla/kv/internal/protocol';
+import { FeatureLevel, onlyReads, type TokenGate } from '@flotilla/kv/internal/protocol';
 import * as v from 'valibot';
 import type { ApiRequest, Reply } from '../exchange.js';
 import { Refusal } from '../refusals.js';
+import type { ClusterLevel } from './cluster-level.js';
 import type { DirectoryCopies } from './directory-copies.js';
 import { KeyRecords } from './key-records.js';
+import { quotedKeyRecords, type Records, unquoted } from './quoted-key.js';
 import { type KeyRecord, REMEMBERED_MS } from './stored-record.js';
 
 /** The session outlives its record. */
@@ -33,12 +35,13 @@ type Run = (claim?: SessionClaim) => Promise<Reply>;
 interface RequestParts {
   readonly client: FlotillaClient;
   readonly copies: DirectoryCopies;
+  readonly level: ClusterLevel;
   readonly gate: TokenGate | undefined;
   /** The group that holds the record. */
   readonly home: number;
 }
 
-type Digests = Readonly<Record<'key' | 'request' | 'grants' | 'session', string>>;
+type Digests = Readonly<Record<'request' | 'grants' | 'session', string>>;
 
 /**
  * One request with an `Idempotency-Key`. The first server opens a session, and then records it under the key. Every
@@ -55,27 +58,36 @@ export class IdempotentRequest {
   mayBeApplied: boolean = true;
   readonly #parts: RequestParts;
   readonly #digests: Digests;
-  readonly #records: KeyRecords;
+  readonly #records: Records;
 
-  private constructor(parts: RequestParts, digests: Digests) {
-    const { client, copies, gate, home } = parts;
+  private constructor(parts: RequestParts, digests: Digests, records: Records) {
     this.#parts = parts;
     this.#digests = digests;
-    this.#records = new KeyRecords(client, copies, { owner: gate?.token.owner, key: digests.key }, home);
+    this.#records = records;
   }
 
   static async of(parts: RequestParts, sent: ApiRequest, body: Uint8Array): Promise<IdempotentRequest> {
-    const token = parts.gate?.token;
+    const { client, copies, level, gate, home } = parts;
+    const token = gate?.token;
+    const header = sent.header('idempotency-key') ?? '';
+    const name = unquoted(header);
     const head = [sent.method, sent.target, sent.header('if-match'), sent.header('if-none-match')];
     const [key, request, grants] = await Promise.all([
-      digestOf(utf8Encode(sent.header('idempotency-key') ?? '')),
+      digestOf(utf8Encode(name)),
       digestOf(concat([utf8Encode(JSON.stringify(head)), body])),
       digestOf(utf8Encode(JSON.stringify(token?.grants ?? null))),
     ]);
     // Sessions are counted by the first half of their ids. The subject's connections use the other half of `owner`.
     const both = await digestOf(utf8Encode(key + request));
     const session = token === undefined ? both : token.owner.slice(HALF_ID) + both.slice(HALF_ID);
-    return new IdempotentRequest(parts, { key, request, grants, session });
+    const recordsOf = (digest: string): Records =>
+      new KeyRecords(client, copies, { owner: token?.owner, key: digest }, home);
+    let records = recordsOf(key);
+    if (name !== header) {
+      const isMixed = !(await level.isAtLeast(FeatureLevel.quotedIdempotencyKeys));
+      records = quotedKeyRecords(records, recordsOf(await digestOf(utf8Encode(header))), isMixed);
+    }
+    return new IdempotentRequest(parts, { request, grants, session }, records);
   }
 
   /** @param isGuarded A repeat may find the lock gone, and then never reaches the session */

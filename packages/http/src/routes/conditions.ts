@@ -4,10 +4,14 @@ import { Refusal } from '../refusals.js';
 import type { Call } from '../route.js';
 import { described } from './fields.js';
 
-/** A revision may lack its quotes, which shells eat. */
+const TAG = String.raw`(W/)?"[!#-~\x80-\xff]*"`;
+/** A list as in RFC 9110, section 5.6.1, but not an empty one. A single revision may lack its quotes, which shells eat. */
 const TAGS = v.pipe(
   v.string(),
-  v.regex(/^(\*|[0-9]+|(W\/)?"[!#-+.-~-]*"( *, *(W\/)?"[!#-+.-~-]*")*)$/, 'must be * or an ETag such as "12"'),
+  v.regex(
+    new RegExp(String.raw`^(\*|[0-9]+|[ \t,]*${TAG}([ \t]*,[ \t,]*${TAG})*[ \t,]*)$`),
+    'must be * or an ETag such as "12"',
+  ),
 );
 
 export const CONDITION_HEADERS: v.ObjectEntries = {
@@ -21,8 +25,11 @@ export function etagOf(modRevision: number): string {
 
 /** The revisions that a header names. Other tags match nothing. Proxies that compress make tags weak. */
 function revisionsIn(header: string): number[] {
-  const tags = header.split(',').map((tag) => /^ *(?:W\/)?"?([1-9]\d{0,14})"? *$/.exec(tag)?.[1]);
-  return tags.filter((digits) => digits !== undefined).map(Number);
+  const tags = header.includes('"') ? header.split('"').filter((_, at) => at % 2 === 1) : [header];
+  return tags
+    .filter((tag) => /^[1-9]\d*$/.test(tag))
+    .map(Number)
+    .filter(Number.isSafeInteger);
 }
 
 export function matches(header: string, modRevision: number): boolean {

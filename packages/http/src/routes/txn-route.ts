@@ -24,6 +24,7 @@ import {
   UNDER_LOCK,
   WITH_TTL,
 } from './fields.js';
+import { valueOperandOf } from './operands.js';
 
 const BASE64 = v.optional(v.pipe(v.string(), v.regex(/^[A-Za-z0-9+/]*={0,2}$/, 'must be base64')));
 
@@ -43,7 +44,10 @@ const COMPARE = v.strictObject({
   ...bytesFields('key', 'end'),
   target: v.picklist(['value', 'version', 'create', 'mod']),
   relation: v.picklist(['=', '!=', '>', '<', '>=', '<=']),
-  operand: optional(v.union([v.string(), v.number()]), 'For value, text compares by bytes and a number by size.'),
+  operand: optional(
+    v.union([v.string(), v.number()]),
+    'For value, a number compares by size and text by bytes. With <, <=, > and >=, text such as "30" is a number.',
+  ),
   operandBase64: BASE64,
 });
 
@@ -116,7 +120,8 @@ export const TXN_ROUTE: Route = route({
 
 function compareOf(fields: v.InferOutput<typeof COMPARE>): CompareSpec {
   const { target, relation } = fields;
-  const operand = required(fields, 'operand');
+  const sent = required(fields, 'operand');
+  const operand = target === 'value' && typeof sent === 'string' ? valueOperandOf(relation, sent) : sent;
   return { key: required(fields, 'key'), ...given({ end: bytesIn(fields, 'end') }), target, relation, operand };
 }
 

@@ -1,7 +1,15 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { MetricFamily } from '@flotilla/cluster';
 import { notReady } from '@flotilla/errors/internal';
-import { Api, basePathIn, errorReply, failureOf, OTHER_ROUTE, type Reply } from '@flotilla/http/internal';
+import {
+  Api,
+  basePathIn,
+  errorReply,
+  failureOf,
+  forEventSource,
+  OTHER_ROUTE,
+  type Reply,
+} from '@flotilla/http/internal';
 import { internalsOf } from '@flotilla/kv/internal/endpoint';
 import { withDeadline } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
@@ -73,7 +81,7 @@ export class ApiListener {
       const reply = errorReply(error, request.header('idempotency-key') !== undefined);
       if (reply.status === 500) this.#logger.error('http.failed', failureOf(error, OTHER_ROUTE));
       this.#metrics.answered(OTHER_ROUTE, reply.status, systemRuntime.now() - begunAt);
-      return reply;
+      return forEventSource(request, reply);
     }
   }
 

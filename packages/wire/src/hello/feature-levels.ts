@@ -46,4 +46,6 @@ export const FeatureLevel = {
   recordsInEveryGroup: 4,
 
   // Level 5 is release 0.5.0.
+  /** The record of an `Idempotency-Key` that was sent in quotes is stored only under the key without them. */
+  quotedIdempotencyKeys: 5,
 } as const;

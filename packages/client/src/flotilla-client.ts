@@ -1,5 +1,5 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { check } from '@flotilla/errors/internal';
+import { check, keepFromProxies } from '@flotilla/errors/internal';
 import { DEFAULT_MACHINE, MACHINE_NAME } from '@flotilla/kv/internal/protocol';
 import { FlotillaAdmin } from './admin/flotilla-admin.js';
 import { clientClosed } from './client-errors.js';
@@ -38,6 +38,10 @@ export class FlotillaClient extends ScopedClient {
   readonly #machines = new Map<string, Instances<MachineTypes>>();
   #exportWaitsFor: FlotillaError | undefined;
   #closing: Promise<void> | undefined;
+
+  static {
+    keepFromProxies(this, 'FlotillaClient');
+  }
 
   private constructor(services: ClientServices) {
     super(new ClientCore(services, {}));

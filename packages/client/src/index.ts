@@ -16,7 +16,7 @@ export type { BytesLike } from './data/arguments.js';
 export type { ClusterLayout, ExportOptions, GroupPage, GroupReplica } from './data/group-export.js';
 export type { JsonEntry, JsonView } from './data/json-view.js';
 export type { KeySelector } from './data/key-selector.js';
-export { KeyValuePair } from './data/key-value-pair.js';
+export { type Bytes, KeyValuePair } from './data/key-value-pair.js';
 export type {
   CallOptions,
   CompactTarget,
@@ -42,6 +42,9 @@ export type { ImportSource } from './json-lines/read-source.js';
 export type { Keyspace } from './core/scoped-client.js';
 export type { KeyspaceInfo, Keyspaces } from './keyspace/keyspace-api.js';
 export type { Lease, LeaseInfo, LeaseOptions, Leases } from './lease/lease-api.js';
+export { lazyStore } from './live/lazy-store.js';
+export type { FollowOptions, Live, LiveSnapshot, LiveStore } from './live/live-api.js';
+export type { FollowKeysOptions, LiveView } from './live/live-pairs.js';
 export type {
   Contender,
   ContendersOptions,
@@ -63,7 +66,6 @@ export type {
 } from './machine/instances-api.js';
 export type { ScheduledCommand } from '@flotilla/machine-format';
 export type { RegisterOptions, Registration } from './presence/kept-registration.js';
-export type { LiveView } from './presence/live-pairs.js';
 export type { ConnectedWatch, Watch, WatchBatch, WatchedEvent, WatchOptions } from './watch/watch-api.js';
 export type {
   AddedMemberReport,

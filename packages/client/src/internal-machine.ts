@@ -7,3 +7,5 @@ export { fetchPairs, type Pairs, stateDecoder, type StateReader } from './machin
 export { type ClientSource, instancesFrom, type MachineCaller } from './machine/instances.js';
 export { listInstances } from './machine/listing.js';
 export { sendCalls } from './machine/send-calls.js';
+export { verdictNow } from './data/schema-verdict.js';
+export { liveOf } from './live/follow-store.js';

@@ -26,3 +26,4 @@ export { InvariantViolation } from './flotilla-error.js';
 export { checkUnknownOptions, type KnownOptions } from './unknown-options.js';
 export { ENCODED_ERROR_BYTES_MAX, reasonOf, toFlotillaError } from './wire-form.js';
 export { shareAmongCopies } from './shared-class.js';
+export { keepFromProxies } from './opaque-class.js';

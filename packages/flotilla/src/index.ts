@@ -51,6 +51,7 @@ export {
   type Keyspace,
   KeyValuePair,
   type Contender,
+  lazyStore,
   type Leader,
   type Leadership,
   type Lease,

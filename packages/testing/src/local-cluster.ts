@@ -1,5 +1,5 @@
 import { utf8Encode } from '@flotilla/bytes';
-import { type ClientOptions, FlotillaClient } from '@flotilla/client';
+import { type ClientOptions, FlotillaClient, type FollowOptions, type Live } from '@flotilla/client';
 import { CLUSTER_LEVEL, type ClusterEvent, type ClusterNode, type ClusterNodeConfig } from '@flotilla/cluster';
 import {
   badArgument,
@@ -8,6 +8,7 @@ import {
   FUNCTION,
   invalidArgument,
   isBytes,
+  keepFromProxies,
   notReady,
   timedOut,
 } from '@flotilla/errors/internal';
@@ -77,6 +78,10 @@ export class LocalCluster<M extends AnyMachine = AnyMachine> implements AsyncDis
   /** One for all calls, which keeps them in order. */
   #ownInstances: Instances<M> | undefined;
 
+  static {
+    keepFromProxies(this, 'LocalCluster');
+  }
+
   private constructor(options: LocalClusterOptions<M>) {
     checkOptionNames(options, [
       'machine',
@@ -141,8 +146,8 @@ export class LocalCluster<M extends AnyMachine = AnyMachine> implements AsyncDis
     return this.#instances().of(key, options);
   }
 
-  /** Yields the state of an instance, and again after each change. */
-  follow(key?: string, options?: Pick<InstanceOptions, 'signal'>): AsyncIterable<Readonly<StateOf<M>>> {
+  /** Yields the state of an instance, and again after each change. The result is also a store. */
+  follow(key?: string, options?: FollowOptions): Live<Readonly<StateOf<M>>> {
     return this.#instances().follow(key, options);
   }
 

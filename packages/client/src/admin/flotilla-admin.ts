@@ -1,5 +1,13 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { invalidArgument, LIST, record, timedOut, toFlotillaError, WHOLE } from '@flotilla/errors/internal';
+import {
+  invalidArgument,
+  keepFromProxies,
+  LIST,
+  record,
+  timedOut,
+  toFlotillaError,
+  WHOLE,
+} from '@flotilla/errors/internal';
 import type {
   MigrationReport,
   PublicTokenKey,
@@ -48,6 +56,10 @@ export function callerOf(admin: AdminClient): AdminCaller {
 export class FlotillaAdmin implements AdminClient, AsyncDisposable {
   readonly #parts: AdminParts;
   readonly #caller: AdminCaller;
+
+  static {
+    keepFromProxies(this, 'FlotillaAdmin');
+  }
 
   /** For a client's `admin`; use `open` otherwise. */
   constructor(parts: AdminParts) {

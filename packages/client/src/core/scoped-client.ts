@@ -32,6 +32,7 @@ import type { ExportLinesOptions, ImportCounts, ImportLinesOptions, LinesContext
 import type { ImportSource } from '../json-lines/read-source.js';
 import { keptLease, leasesIn } from '../lease/client-leases.js';
 import type { Lease, LeaseOptions, Leases } from '../lease/lease-api.js';
+import { type FollowKeysOptions, LivePairs, type LiveView } from '../live/live-pairs.js';
 import { HeldLeadership, HeldLock } from '../lock/held-lock.js';
 import type {
   Contender,
@@ -47,7 +48,6 @@ import { lockRequestOf } from '../lock/lock-queue.js';
 import type { Lock } from '../lock/lock.js';
 import { observeLeader, OBSERVING, readContenders } from '../lock/queue-readers.js';
 import { KeptRegistration, type RegisterOptions, type Registration } from '../presence/kept-registration.js';
-import { LivePairs, type LiveView } from '../presence/live-pairs.js';
 import { watch } from '../watch/open-watch.js';
 import type { ConnectedWatch, WatchOptions } from '../watch/watch-api.js';
 import type { ClientCore } from './client-core.js';
@@ -317,12 +317,13 @@ export class ScopedClient implements KeyValueClient {
 
   /**
    * Follows a range of keys, such as registered services. Yields all its pairs, and again after each change. The groups
-   * report their changes independently, so pairs of several groups may be from different moments.
+   * report their changes independently, so pairs of several groups may be from different moments. The result is
+   * also a store for components, with `subscribe`.
    *
    * @example
    * for await (const workers of db.follow({ prefix: 'worker/' })) console.log([...workers.keys()]);
    */
-  follow(selector: KeySelector, options: KeyCallOptions = {}): LiveView {
+  follow(selector: KeySelector, options: FollowKeysOptions = {}): LiveView {
     const { long, outage } = this.#core.services.coordination;
     const pairs = new LivePairs({ long, outage, client: this }, selector, options);
     this.#core.checkKeyspaceOption(options);

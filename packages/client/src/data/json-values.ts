@@ -103,7 +103,7 @@ function wouldBeRounded(key: Uint8Array, problem: string, number: string): Floti
 
 /** The value that a schema has accepted. @throws {FlotillaError} InvalidValue */
 export function accepted<T>(key: BytesLike, verdict: Verdict<T>, problem: string = 'does not match the schema'): T {
-  if (verdict.issues === undefined) return verdict.value;
+  if (!verdict.issues) return verdict.value;
   throw invalidValue(key, problem, verdict.issues, verdict.issues);
 }
 
@@ -128,8 +128,8 @@ export function describeIssues(issues: NonNullable<Verdict<never>['issues']>): {
   readonly text: string;
 } {
   // The lists of some libraries are subclasses of Array, whose own `map` fails.
-  const found = Array.from(issues, ({ path = [], message }) => ({
-    path: Array.from(path, (step) => stepText(typeof step === 'object' ? step.key : step))
+  const found = Array.from(issues, ({ path, message }) => ({
+    path: Array.from(path ?? [], (step) => stepText(typeof step === 'object' ? step?.key : step))
       .join('')
       .replace(/^\./, ''),
     reason: message,

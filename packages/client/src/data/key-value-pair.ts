@@ -2,16 +2,20 @@ import { toBase64, utf8Decode } from '@flotilla/bytes/internal';
 import { invalidArgument, shareAmongCopies } from '@flotilla/errors/internal';
 import type { KeyValue } from '@flotilla/kv/protocol';
 import { accepted, checkSchema, decodeJson } from './json-values.js';
+import { verdictNow } from './schema-verdict.js';
 import type { StandardSchema } from './standard-schema.js';
 
 type Inspect = (value: unknown, options: unknown) => string;
 
+/** `Uint8Array<ArrayBuffer>`, which web APIs ask for, in a form that TypeScript before 5.7 knows too. */
+export type Bytes = ReturnType<Uint8Array['slice']>;
+
 /** A key with its value and revisions. */
 export class KeyValuePair implements KeyValue {
   /** The user's key. */
-  readonly key: Uint8Array;
+  readonly key: Bytes;
   /** Empty if only keys were asked for. */
-  readonly value: Uint8Array;
+  readonly value: Bytes;
   /** Revision of the write that created the key, since it was last absent. */
   readonly createRevision: number;
   /** Revision of the last write. Each group has its own revision counter. */
@@ -24,8 +28,9 @@ export class KeyValuePair implements KeyValue {
   declare readonly ttlMs?: number;
 
   constructor(kv: KeyValue) {
-    this.key = kv.key;
-    this.value = kv.value;
+    // No frame is received into shared memory.
+    this.key = kv.key as Bytes;
+    this.value = kv.value as Bytes;
     this.createRevision = kv.createRevision;
     this.modRevision = kv.modRevision;
     this.version = kv.version;
@@ -52,9 +57,8 @@ export class KeyValuePair implements KeyValue {
     checkSchema(schema);
     const value = decodeJson(this);
     if (schema === undefined) return value as T;
-    const verdict = schema['~standard'].validate(value);
-    if (!('then' in verdict)) return accepted(this.key, verdict);
-    verdict.catch(() => undefined);
+    const verdict = verdictNow(schema, value);
+    if (verdict !== undefined) return accepted(this.key, verdict);
     throw invalidArgument('schema', 'pair.json cannot wait for an asynchronous schema; use client.json(schema)');
   }
 

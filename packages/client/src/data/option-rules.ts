@@ -4,6 +4,7 @@ import {
   checkOptions,
   checkUnknownOptions,
   FLAG,
+  FUNCTION,
   type KnownOptions,
   LIST,
   oneOf,
@@ -137,7 +138,7 @@ export const WATCH_RULES: CallRules = callRules(
     cursor: TEXT,
     prevKv: FLAG,
     progress: FLAG,
-    onConnection: { must: 'be a function', holds: (value) => typeof value === 'function' },
+    onConnection: FUNCTION,
     filters: {
       must: "be an array of 'put' and 'delete'",
       holds: (value) => Array.isArray(value) && value.every((kind) => kind === 'put' || kind === 'delete'),
@@ -148,7 +149,11 @@ export const WATCH_RULES: CallRules = callRules(
   HISTORY,
   'no(put|delete)|only.*|events?|types?|match|pattern|.*initial.*|once|limit',
 );
-export const FOLLOW_RULES: CallRules = callRules('follow', KEY_CALL_RULES, ...RANGE_REFUSES);
+export const FOLLOW_RULES: CallRules = callRules(
+  'follow',
+  { ...KEY_CALL_RULES, onConnection: FUNCTION },
+  ...RANGE_REFUSES,
+);
 /** Calls that name a lease by its id, or list leases. */
 export const LEASE_CALL_RULES: CallRules = callRules('a call on leases', KEY_CALL_RULES, PLACE, DRY_RUN);
 

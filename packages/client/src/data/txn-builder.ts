@@ -1,4 +1,4 @@
-import { badArgument } from '@flotilla/errors/internal';
+import { badArgument, keepFromProxies } from '@flotilla/errors/internal';
 import { type BytesLike, bytesOf } from './arguments.js';
 import { encodeJson } from './json-values.js';
 import type { KeySelector } from './key-selector.js';
@@ -89,6 +89,10 @@ export class TxnBuilder {
   readonly #compares: CompareSpec[] = [];
   readonly #success: TxnOpSpec[] = [];
   readonly #failure: TxnOpSpec[] = [];
+
+  static {
+    keepFromProxies(this, 'TxnBuilder');
+  }
 
   /** Made by `client.txn()`. */
   constructor(commit: (spec: TxnSpec, options: WriteOptions | undefined) => Promise<TxnResult>) {

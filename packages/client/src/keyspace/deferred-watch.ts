@@ -1,4 +1,5 @@
 import { isFlotillaError } from '@flotilla/errors';
+import { keepFromProxies } from '@flotilla/errors/internal';
 import { DONE, linkedAbort } from '../request/long-calls.js';
 import type { ConnectedWatch, WatchBatch, WatchedEvent } from '../watch/watch-api.js';
 import { withKeyspaceName } from './keyspace-name.js';
@@ -11,6 +12,10 @@ export class DeferredWatch implements ConnectedWatch {
   #watch: ConnectedWatch | undefined;
   #wantsProgress = false;
   #isClosed = false;
+
+  static {
+    keepFromProxies(this, 'Watch');
+  }
 
   /** @param open Resolves when a watch has started. Calls `use` with each one that it tries */
   constructor(

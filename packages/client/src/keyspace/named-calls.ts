@@ -1,5 +1,5 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { toFlotillaError } from '@flotilla/errors/internal';
+import { keepFromProxies, toFlotillaError } from '@flotilla/errors/internal';
 import type { RequestGate } from '@flotilla/kv/internal/protocol';
 import { onAbort } from '@flotilla/runtime';
 import { BoundedCache } from '@flotilla/runtime/internal';
@@ -36,6 +36,10 @@ export class NamedCalls implements Keyspaces {
   readonly #entries = new BoundedCache<string, Entry>(ENTRIES_MAX);
   readonly #queues = new Map<string, Set<Waiter>>();
   #clusterId: string | undefined;
+
+  static {
+    keepFromProxies(this, 'Keyspaces');
+  }
 
   constructor(parts: Coordination) {
     this.#directory = parts.settings.hasToken ? new AskedDirectory(parts.view) : new Directory(parts);

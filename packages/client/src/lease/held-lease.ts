@@ -1,4 +1,5 @@
 import { FlotillaError } from '@flotilla/errors';
+import { keepFromProxies } from '@flotilla/errors/internal';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import type { ClientContext } from '../cluster-view/cluster-view.js';
 import type { CallOptions } from '../data/requests.js';
@@ -73,6 +74,10 @@ export class HeldLease implements Lease {
   #timer: Timer | undefined;
   #isLost = false;
   #released: Promise<void> | undefined;
+
+  static {
+    keepFromProxies(this, 'Lease');
+  }
 
   /** @param since - When the grant was sent */
   constructor(owner: HeldLeaseOwner, keyspace: number, id: number, ttlMs: number, since: Moment) {

@@ -1,3 +1,4 @@
+import { keepFromProxies } from '@flotilla/errors/internal';
 import type { KeyValue } from '@flotilla/kv/protocol';
 import type { BytesLike } from '../data/arguments.js';
 import type { KeyValueClient } from '../client-api.js';
@@ -22,6 +23,10 @@ export interface QueueEntry {
 export class HeldLock implements Lock {
   readonly name: string;
   readonly #entry: QueueEntry;
+
+  static {
+    keepFromProxies(this, 'Lock');
+  }
 
   constructor(entry: QueueEntry) {
     this.name = entry.name;

@@ -1,3 +1,4 @@
+import type { Bytes } from '../data/key-value-pair.js';
 import type { BytesLike } from '../data/arguments.js';
 import type { KeyCallOptions } from '../data/requests.js';
 import type { Lock } from './lock.js';
@@ -23,7 +24,7 @@ export interface Leader {
   /** The value that the leader published, as text. If that is not UTF-8, use `bytes`. */
   readonly value: string;
   /** The value as it is stored. Not enumerable. */
-  readonly bytes: Uint8Array;
+  readonly bytes: Bytes;
   /** The fencing token: higher than that of every earlier leader. */
   readonly token: number;
 }

@@ -5,7 +5,7 @@ import type { KeyValueClient } from '../client-api.js';
 import { clientClosed } from '../client-errors.js';
 import type { Coordination } from '../coordination.js';
 import { type BytesLike, KEY_CALL_RULES, losslessText } from '../data/arguments.js';
-import type { KeyValuePair } from '../data/key-value-pair.js';
+import type { Bytes, KeyValuePair } from '../data/key-value-pair.js';
 import type { KeyCallOptions } from '../data/requests.js';
 import type { Contender, ContendersOptions, Leader } from './lock-api.js';
 import { LockKeys } from './lock-keys.js';
@@ -82,6 +82,6 @@ export async function readContenders(
 
 /** `bytes` is not enumerable, so that a leader prints and compares as its text and token. */
 function leaderOf({ value, createRevision }: KeyValuePair): Leader {
-  const leader = { value: losslessText(value), token: createRevision, bytes: value };
+  const leader = { value: losslessText(value), token: createRevision, bytes: value as Bytes };
   return Object.defineProperty(leader, 'bytes', { enumerable: false });
 }

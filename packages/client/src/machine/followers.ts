@@ -1,8 +1,10 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { copyInSteps, copyOf, inSlices, isEqual, isLarge } from '@flotilla/machine-format/internal';
 import { onAbort, type Runtime, turn } from '@flotilla/runtime';
+import { microtask } from '@flotilla/runtime/internal';
 import { callAborted } from '../client-errors.js';
 import type { Keyspace } from '../core/scoped-client.js';
+import type { FollowOptions } from '../live/live-api.js';
 import type { Pairs, StateReader } from './instance-reader.js';
 
 /** One watch of an instance, and its newest state. */
@@ -14,6 +16,7 @@ interface Feed {
   state?: object;
   /** The revision of that state's head; 0 if the instance does not exist. */
   revision?: number;
+  isConnected?: boolean;
   end?: { readonly error?: unknown };
 }
 
@@ -33,16 +36,23 @@ export class Followers {
   }
 
   /** Yields a copy of the state, and again when it differs. The first one has every command that was answered before. */
-  async *statesOf(headKey: string, signal: AbortSignal | undefined): AsyncGenerator<object, void, undefined> {
+  async *statesOf(headKey: string, { signal, onConnection }: FollowOptions): AsyncGenerator<object, void, undefined> {
     const running = this.#feeds.get(headKey);
     const feed = running ?? this.#open(headKey);
     let woken = Promise.withResolvers<void>();
-    const wake = (): void => woken.resolve();
+    let wasConnected = false;
+    const wake = (): void => {
+      woken.resolve();
+      const isConnected = feed.isConnected === true && feed.followers.has(wake);
+      if (isConnected !== wasConnected && onConnection !== undefined) microtask(() => onConnection(isConnected));
+      wasConnected = isConnected;
+    };
     const leave = (): void => {
-      wake();
       if (feed.followers.delete(wake) && feed.followers.size === 0) this.#close(headKey, feed);
+      wake();
     };
     feed.followers.add(wake);
+    wake();
     const forgetSignal = signal && onAbort(signal, leave);
     try {
       const isCurrent = running && this.#currencyCheck(headKey, feed, signal);
@@ -96,8 +106,12 @@ export class Followers {
   async #receive(headKey: string, feed: Feed): Promise<void> {
     const reader = this.#readerOf(headKey);
     const { signal } = feed.closed;
+    const onConnection = (isConnected: boolean): void => {
+      feed.isConnected = isConnected;
+      for (const wake of feed.followers) wake();
+    };
     try {
-      for await (const pairs of this.#client.follow(reader.range, { signal })) {
+      for await (const pairs of this.#client.follow(reader.range, { signal, onConnection })) {
         const revision = pairs.get(headKey)?.modRevision ?? 0;
         // Staged parts change no state.
         const state = revision === feed.revision ? undefined : await patientStateOf(reader, pairs, signal);

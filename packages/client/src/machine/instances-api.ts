@@ -1,4 +1,5 @@
 import type { ScheduledCommand } from '@flotilla/machine-format';
+import type { FollowOptions, Live } from '../live/live-api.js';
 
 /** What a caller needs of a machine's type. Write `typeof machine` for it. */
 export interface MachineTypes {
@@ -64,7 +65,7 @@ export interface Instances<M extends MachineTypes> {
    */
   of(key?: string, options?: InstanceOptions): Instance<M>;
   /** Yields a copy of an instance's state, and another whenever the state has changed. A slow reader skips states. */
-  follow(key?: string, options?: Pick<InstanceOptions, 'signal'>): AsyncIterable<Readonly<ReturnType<M['initial']>>>;
+  follow(key?: string, options?: FollowOptions): Live<Readonly<ReturnType<M['initial']>>>;
   /** Deletes an instance with its timers; its next command starts from the initial state. Resolves to whether it existed. */
   remove(key?: string, options?: Omit<InstanceOptions, 'consistency'>): Promise<boolean>;
   /** Yields the keys of the instances that exist, in pages. The instance without a key is `undefined`. */

@@ -1,7 +1,16 @@
-import { checkOptionNames, checkOptions, DURATION, oneOf, type Rules, SIGNAL } from '@flotilla/errors/internal';
+import {
+  checkOptionNames,
+  checkOptions,
+  DURATION,
+  FUNCTION,
+  oneOf,
+  type Rules,
+  SIGNAL,
+} from '@flotilla/errors/internal';
 import { type Call, headKeyOf, instancesPrefix, textOfBytes } from '@flotilla/kv/internal/protocol';
 import { callOf, returned, settle } from '@flotilla/machine-format/internal';
 import type { Keyspace } from '../core/scoped-client.js';
+import { liveOf } from '../live/follow-store.js';
 import type { CallOrder, Send } from './call-order.js';
 import { type CallerParts, callerPartsOf } from './caller-parts.js';
 import { Followers } from './followers.js';
@@ -38,8 +47,8 @@ type Method = (...args: unknown[]) => Promise<unknown>;
 
 const REMOVAL: Call = { name: 'remove', args: new Uint8Array(0) };
 const NO_OPTIONS: InstanceOptions = {};
-const FOLLOW_RULES: Rules = { signal: SIGNAL };
-const REMOVE_RULES: Rules = { ...FOLLOW_RULES, timeoutMs: DURATION };
+const FOLLOW_RULES: Rules = { signal: SIGNAL, onConnection: FUNCTION };
+const REMOVE_RULES: Rules = { signal: SIGNAL, timeoutMs: DURATION };
 const CALL_RULES: Rules = { ...REMOVE_RULES, consistency: oneOf('linearizable', 'local') };
 const LIST_RULES: Rules = { ...CALL_RULES, prefix: /* @__PURE__ */ textOfBytes(0, 1_024) };
 
@@ -68,12 +77,11 @@ export function instancesFrom<M extends MachineTypes>(parts: InstancesParts): In
     follow(key, options = {}) {
       const headKey = headKeyOf(key, machine);
       checkRules(options, FOLLOW_RULES);
-      return {
-        async *[Symbol.asyncIterator]() {
-          const { followers } = await connect(options, async (connected) => connected);
-          yield* followers.statesOf(headKey, options.signal) as AsyncIterable<State>;
-        },
-      };
+      return liveOf(async function* (given) {
+        const { signal } = given;
+        const { followers } = await connect(signal ? { signal } : NO_OPTIONS, async (connected) => connected);
+        yield* followers.statesOf(headKey, given) as AsyncIterable<State>;
+      }, options);
     },
     async remove(key, options = {}) {
       const headKey = headKeyOf(key, machine);
@@ -112,8 +120,8 @@ function methodsOf(names: readonly string[] | undefined, methodOf: (name: string
     if (typeof name === 'symbol' || name === 'then') return Reflect.get(plain, name);
     return name in plain || name === 'toJSON' ? withoutUnhandledRejection(methodOf(name)) : methodOf(name);
   };
-  // Conversion to text would otherwise call the machine's `toString`.
-  return new Proxy({ [Symbol.toPrimitive]: () => '[object Object]' }, { get });
+  // Conversion to text would otherwise call the machine's `toString`. Svelte and MobX would copy a plain object, as empty.
+  return new Proxy(Object.create({ [Symbol.toPrimitive]: () => '[object Object]' }) as object, { get });
 }
 
 /** Libraries call methods such as `toJSON` on any object, and ignore the promise. */

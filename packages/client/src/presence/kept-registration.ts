@@ -1,4 +1,5 @@
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { keepFromProxies } from '@flotilla/errors/internal';
 import { type Compare, putOperation } from '@flotilla/kv/protocol';
 import { checkCommand } from '@flotilla/kv/internal/protocol';
 import type { Coordination } from '../coordination.js';
@@ -44,6 +45,10 @@ export class KeptRegistration implements Registration {
   /** The revision of the last write of the key by this registration. */
   #writtenAt: number;
   #failure: FlotillaError | undefined;
+
+  static {
+    keepFromProxies(this, 'Registration');
+  }
 
   private constructor(parts: Coordination, request: LeaseRequest, value: Uint8Array, grant: Grant) {
     this.#parts = parts;

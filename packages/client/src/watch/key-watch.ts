@@ -1,5 +1,5 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { badArgument } from '@flotilla/errors/internal';
+import { badArgument, keepFromProxies } from '@flotilla/errors/internal';
 import type { KeyRange, WatchEvent } from '@flotilla/kv/protocol';
 import { cursorScope, decodeCursor, encodeCursor } from '@flotilla/kv/internal/protocol';
 import { microtask } from '@flotilla/runtime/internal';
@@ -47,6 +47,10 @@ export class KeyWatch implements ConnectedWatch {
   #paused = false;
   #progressWanted = 0;
   #end: { readonly error: FlotillaError | undefined } | undefined;
+
+  static {
+    keepFromProxies(this, 'Watch');
+  }
 
   /** Begins at once. @throws {FlotillaError} InvalidArgument, CursorInvalid, Aborted */
   constructor(options: KeyWatchOptions, range: KeyRange, given: WatchOptions) {

@@ -5,6 +5,7 @@ import {
   checkOptions,
   FLAG,
   invalidArgument,
+  keepFromProxies,
   LIST,
   SIGNAL,
   unexpectedResponse,
@@ -77,6 +78,10 @@ export class ClusterNode implements AsyncDisposable {
   readonly #lifecycle: NodeLifecycle;
   readonly #calls: KeyCalls;
   readonly #metrics = new MetricsRegistry();
+
+  static {
+    keepFromProxies(this, 'ClusterNode');
+  }
 
   private constructor(lifecycle: NodeLifecycle) {
     this.#lifecycle = lifecycle;

@@ -1,3 +1,5 @@
+import type { FollowOptions, Live } from '@flotilla/client';
+import { liveOf } from '@flotilla/client/internal/machine';
 import { FlotillaError, isFlotillaError, type Outcome } from '@flotilla/errors';
 import { check, SIGNAL, toFlotillaError } from '@flotilla/errors/internal';
 import type {
@@ -49,10 +51,10 @@ export class TabInstances<M extends AnyMachine> implements Instances<M> {
     return Object.fromEntries(methods) as Instance<M>;
   }
 
-  follow(key?: string, options?: Pick<InstanceOptions, 'signal'>): AsyncIterable<Readonly<StateOf<M>>> {
+  follow(key?: string, options: FollowOptions = {}): Live<Readonly<StateOf<M>>> {
     // Only checks the arguments, since nothing iterates it.
     this.#current().instances.follow(key, options);
-    return { [Symbol.asyncIterator]: () => this.#statesOf(key, options?.signal) };
+    return liveOf((given) => this.#statesOf(key, given), options);
   }
 
   remove(key?: string, options?: Omit<InstanceOptions, 'consistency'>): Promise<boolean> {
@@ -97,7 +99,8 @@ export class TabInstances<M extends AnyMachine> implements Instances<M> {
   }
 
   /** Ends without an error if the page asks for it, as the clean-up of a component does. */
-  async *#statesOf(key: string | undefined, signal: AbortSignal | undefined): AsyncGenerator<Readonly<StateOf<M>>> {
+  async *#statesOf(key: string | undefined, options: FollowOptions): AsyncGenerator<Readonly<StateOf<M>>> {
+    const { signal } = options;
     let last: unknown;
     while (!this.#stopped.aborted && signal?.aborted !== true) {
       const { instances, ended } = this.#current();
@@ -106,7 +109,7 @@ export class TabInstances<M extends AnyMachine> implements Instances<M> {
       try {
         // The first state from another tab's replica may be the last one from the former's.
         let mayRepeat = true;
-        for await (const state of instances.follow(key, { signal: interrupted })) {
+        for await (const state of instances.follow(key, { ...options, signal: interrupted })) {
           if (interrupted.aborted) break;
           if (!mayRepeat || !isEqual(state, last)) yield (last = state);
           mayRepeat = false;

@@ -43,7 +43,9 @@ export function checkStorable(value: unknown, path: Path): void {
 
 /** @throws {FlotillaError} InvalidArgument if a field is named by a symbol */
 export function checkFieldNames(fields: object, path: Path): void {
-  if (Object.getOwnPropertySymbols(fields).length > 0) throw unstorable(path, 'an object with a symbol as a key');
+  // One that is not enumerable is a library's bookkeeping, such as that of MobX.
+  const isField = (name: symbol): boolean => Object.prototype.propertyIsEnumerable.call(fields, name);
+  if (Object.getOwnPropertySymbols(fields).some(isField)) throw unstorable(path, 'an object with a symbol as a key');
 }
 
 /** Checks one entry of a container: its key and its value. */

@@ -72,3 +72,14 @@ test('any bytes are a value or a MalformedFrame', () => {
     { numRuns: 1_000 },
   );
 });
+
+test("the bookkeeping of reactive libraries is left out, and their collections are taken as the language's", () => {
+  class ReactiveMap extends Map<string, number> {
+    override [Symbol.iterator]() {
+      return super.entries();
+    }
+  }
+  const observed = Object.defineProperty({ counts: new ReactiveMap([['a', 1]]) }, Symbol('bookkeeping'), { value: {} });
+  expect(again(observed)).toStrictEqual({ counts: new Map([['a', 1]]) });
+  expect(() => encodeValue(new (class Registry extends Map {})())).toThrow('an instance of Registry');
+});

@@ -1,6 +1,6 @@
 // Values are CBOR (RFC 8949), with the registered tags for Map, Set, Date and bigint.
 import { toHex } from '@flotilla/bytes';
-import { fromHex } from '@flotilla/bytes/internal';
+import { fromHex, inThisRealm } from '@flotilla/bytes/internal';
 import { malformedFrame } from '@flotilla/errors/internal';
 import {
   decode,
@@ -76,7 +76,7 @@ export function encodeChecked(value: unknown): Uint8Array {
 /** The value, which shares no memory with the bytes. @throws {FlotillaError} MalformedFrame */
 export function decodeValue(bytes: Uint8Array): unknown {
   try {
-    return decode(bytes, DECODING);
+    return decode(inThisRealm(bytes), DECODING);
   } catch (cause) {
     throw malformedFrame('not a stored value', { cause });
   }
@@ -85,7 +85,7 @@ export function decodeValue(bytes: Uint8Array): unknown {
 /** The first of several values in a row (RFC 8742), and the bytes after it. Throws as `decodeValue` does. */
 export function decodeFirstValue(bytes: Uint8Array): readonly [value: unknown, rest: Uint8Array] {
   try {
-    return decodeFirst(bytes, DECODING);
+    return decodeFirst(inThisRealm(bytes), DECODING);
   } catch (cause) {
     throw malformedFrame('not a stored value', { cause });
   }

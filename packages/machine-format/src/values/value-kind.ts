@@ -22,8 +22,14 @@ export function kindOf(value: unknown): Kind {
   if (prototype === Map.prototype) return 'map';
   const parent: unknown = Object.getPrototypeOf(prototype);
   if (parent === null) return 'object';
-  if (Object.getPrototypeOf(parent) !== null) return isBytes(value) ? 'bytes' : 'other';
-  return KINDS_BY_TAG[Object.prototype.toString.call(value)] ?? 'other';
+  if (isBytes(value)) return 'bytes';
+  const kind = KINDS_BY_TAG[Object.prototype.toString.call(value)] ?? 'other';
+  return Object.getPrototypeOf(parent) === null || isReactive(kind, prototype as object) ? kind : 'other';
+}
+
+/** Whether a subclass tracks the reads of its content, as SvelteMap, SvelteSet and SvelteDate do. It stands for that. */
+function isReactive(kind: Kind, prototype: object): boolean {
+  return kind !== 'array' && Object.hasOwn(prototype, kind === 'date' ? 'getTime' : Symbol.iterator);
 }
 
 export function isContainer(kind: Kind): boolean {

@@ -1,5 +1,5 @@
 import type { StandardSchema } from '@flotilla/client';
-import { describeIssues } from '@flotilla/client/internal/machine';
+import { describeIssues, verdictNow } from '@flotilla/client/internal/machine';
 import { invalidArgument, shown } from '@flotilla/errors/internal';
 import type { Call } from '@flotilla/kv/internal/protocol';
 import { asUser, decodeValue } from '@flotilla/machine-format/internal';
@@ -19,13 +19,9 @@ export function argumentsOf({ name, args }: Call, schemas: AnyMachine['schemas']
 }
 
 function acceptedBy(schema: StandardSchema<unknown, unknown>, name: string, given: unknown): unknown {
-  const verdict = asUser(() => schema['~standard'].validate(given));
-  if ('then' in verdict) {
-    // Its rejection would end the process.
-    verdict.then(undefined, () => undefined);
-    throw invalidArgument('schemas', `the schema of ${shown(name)} must be synchronous`);
-  }
-  if (verdict.issues === undefined) return verdict.value;
+  const verdict = asUser(() => verdictNow(schema, given));
+  if (verdict === undefined) throw invalidArgument('schemas', `the schema of ${shown(name)} must be synchronous`);
+  if (!verdict.issues) return verdict.value;
   const { first, text } = describeIssues(verdict.issues);
   throw invalidArgument(`arguments${first?.path ?? ''}`, first?.reason ?? 'refused by the schema', {
     message: `the arguments of ${shown(name)} do not match its schema: ${text}; nothing was changed`,

@@ -1,4 +1,5 @@
 import { isFlotillaError } from '@flotilla/errors';
+import { keepFromProxies } from '@flotilla/errors/internal';
 import { onAbort } from '@flotilla/runtime';
 import { callAborted, clientClosed } from '../client-errors.js';
 import type { Coordination } from '../coordination.js';
@@ -8,11 +9,23 @@ import { detachedPair, type KeyValuePair } from '../data/key-value-pair.js';
 import { checkCall, FOLLOW_RULES } from '../data/option-rules.js';
 import type { KeyCallOptions } from '../data/requests.js';
 import { DONE, linkedAbort } from '../request/long-calls.js';
+import { followStore } from './follow-store.js';
+import type { FollowOptions, Live } from './live-api.js';
+import { MapVersions } from './map-versions.js';
 
-/** A live copy of a range. Iterating yields its pairs by key: first the current ones, then again after each change. */
-export interface LiveView extends AsyncIterable<ReadonlyMap<string, KeyValuePair>>, AsyncDisposable {
+type Pairs = ReadonlyMap<string, KeyValuePair>;
+
+/** Options for the `follow` of keys. */
+export interface FollowKeysOptions extends KeyCallOptions, FollowOptions {}
+
+/**
+ * A live copy of a range. It gives its pairs by key: first the current ones, then a new map after each change. Earlier
+ * maps stay as they are. Above 1,000 keys they share their pairs, and `structuredClone` needs `new Map(pairs)`.
+ */
+export interface LiveView extends Live<ReadonlyMap<string, KeyValuePair>>, AsyncDisposable {
   /** The pairs by key, ascending when first read. Empty until the first iteration has yielded them. */
   readonly pairs: ReadonlyMap<string, KeyValuePair>;
+  /** Ends the iteration and the store. */
   close(): void;
 }
 
@@ -25,7 +38,7 @@ const OPERATION = 'following the keys';
  * change of each key is kept, so a slow reader skips states.
  */
 class PendingChanges {
-  readonly pairs = new Map<string, KeyValuePair>();
+  readonly #versions = new MapVersions<KeyValuePair>();
   /** Resolves when there is something to take. */
   ready: PromiseWithResolvers<void> = Promise.withResolvers();
   /** Undefined: the key was deleted. */
@@ -33,79 +46,101 @@ class PendingChanges {
 
   set(key: Uint8Array, pair: KeyValuePair | undefined): void {
     const text = losslessText(key);
-    if (pair === undefined && !this.pairs.has(text)) this.#changes.delete(text);
+    if (pair === undefined && !this.#versions.latest.has(text)) this.#changes.delete(text);
     else this.#changes.set(text, pair);
   }
 
   replaceAll(pairs: readonly KeyValuePair[]): void {
     this.#changes.clear();
-    for (const key of this.pairs.keys()) this.#changes.set(key, undefined);
+    for (const key of this.#versions.latest.keys()) this.#changes.set(key, undefined);
     for (const pair of pairs) this.set(pair.key, pair);
   }
 
-  take(): ReadonlyMap<string, KeyValuePair> {
-    for (const [key, pair] of this.#changes) {
-      if (pair === undefined) this.pairs.delete(key);
-      else this.pairs.set(key, pair);
-    }
+  take(): Pairs {
+    const pairs = this.#versions.apply(this.#changes);
     this.#changes.clear();
     this.ready = Promise.withResolvers();
-    return this.pairs;
+    return pairs;
   }
 }
 
 /** Pairs of a range in memory, kept up to date by a watch. */
 export class LivePairs implements LiveView {
-  pairs: ReadonlyMap<string, KeyValuePair> = new Map();
+  readonly subscribe: LiveView['subscribe'];
+  readonly getSnapshot: LiveView['getSnapshot'];
+  readonly getServerSnapshot: LiveView['getServerSnapshot'];
   readonly #parts: Parts;
   readonly #selector: KeySelector;
-  readonly #options: KeyCallOptions;
+  readonly #options: FollowKeysOptions;
   readonly #closed = new AbortController();
+  /** The end of a loop ends all loops over this view, but not its store. */
+  readonly #iterated = new AbortController();
+  #pairs: Pairs = new Map();
+
+  static {
+    keepFromProxies(this, 'LiveView');
+  }
 
   /** @throws {FlotillaError} InvalidArgument */
-  constructor(parts: Parts, selector: KeySelector, options: KeyCallOptions) {
+  constructor(parts: Parts, selector: KeySelector, options: FollowKeysOptions) {
     checkCall(options, FOLLOW_RULES);
     const { key, end } = rangeOf(selector);
     this.#parts = parts;
     this.#selector = end === undefined ? key : { key, end };
     this.#options = options;
+    const store = followStore((given) => this.#follow(given, this.#closed.signal), options);
+    this.subscribe = store.subscribe;
+    this.getSnapshot = store.getSnapshot;
+    this.getServerSnapshot = store.getServerSnapshot;
   }
 
-  async *[Symbol.asyncIterator](): AsyncGenerator<ReadonlyMap<string, KeyValuePair>, void, undefined> {
+  get pairs(): Pairs {
+    return this.#pairs;
+  }
+
+  async *[Symbol.asyncIterator](): AsyncGenerator<Pairs, void, undefined> {
+    try {
+      yield* this.#follow(this.#options, this.#iterated.signal);
+    } finally {
+      this.#iterated.abort(DONE);
+    }
+  }
+
+  async *#follow(options: FollowKeysOptions, closed: AbortSignal): AsyncGenerator<Pairs, void, undefined> {
     const { closing } = this.#parts.long;
-    const { signal: given } = this.#options;
-    if (closing.aborted && !this.#closed.signal.aborted) throw clientClosed(OPERATION, 'definite');
-    const end = linkedAbort(this.#closed.signal, closing, given);
+    const { signal: given } = options;
+    if (closing.aborted && !closed.aborted) throw clientClosed(OPERATION, 'definite');
+    const end = linkedAbort(closed, closing, given);
     const { signal } = end;
     const changes = new PendingChanges();
     onAbort(signal, () => changes.ready.resolve());
-    this.#receive(changes, signal).catch((error: unknown) => end.abort(error));
+    this.#receive(changes, { ...options, signal }).catch((error: unknown) => end.abort(error));
     try {
       while (!signal.aborted) {
         await changes.ready.promise;
-        if (!signal.aborted) yield (this.pairs = changes.take());
+        if (!signal.aborted) yield (this.#pairs = changes.take());
       }
       if (signal.reason === DONE) return;
       throw given?.aborted === true ? callAborted(OPERATION, given.reason, 'definite') : signal.reason;
     } finally {
-      this.close();
+      end.abort(DONE);
     }
   }
 
   /** Receives changes at the pace of the cluster, whatever the reader does. Ends by rejecting. */
-  async #receive(changes: PendingChanges, signal: AbortSignal): Promise<never> {
+  async #receive(changes: PendingChanges, { onConnection, ...call }: FollowKeysOptions): Promise<never> {
     const { client, long, outage } = this.#parts;
-    const { keyspace = 0 } = this.#options;
-    const call = { ...this.#options, signal };
+    const { keyspace = 0 } = call;
     for (;;) {
       const cursor = await long.wait(
         OPERATION,
         call,
-        (inner) => long.retry(keyspace, inner, () => this.#read(changes, inner)),
+        (signal) => long.retry(keyspace, signal, () => this.#read(changes, { ...call, signal })),
         () => outage(keyspace),
       );
+      const watched = { ...call, cursor, ...(onConnection && { onConnection }) };
       try {
-        for await (const { events } of client.watch(this.#selector, { ...call, cursor })) {
+        for await (const { events } of client.watch(this.#selector, watched)) {
           for (const { type, kv } of events) changes.set(kv.key, type === 'put' ? detachedPair(kv) : undefined);
           changes.ready.resolve();
         }
@@ -117,9 +152,8 @@ export class LivePairs implements LiveView {
   }
 
   /** Reads the whole range, and returns the cursor from which a watch misses nothing. */
-  async #read(changes: PendingChanges, signal: AbortSignal): Promise<string> {
+  async #read(changes: PendingChanges, call: KeyCallOptions): Promise<string> {
     const pairs: KeyValuePair[] = [];
-    const call = { ...this.#options, signal };
     let cursor: string | undefined;
     for (let more = true; more;) {
       const page = await this.#parts.client.range(this.#selector, cursor === undefined ? call : { ...call, cursor });
@@ -133,6 +167,7 @@ export class LivePairs implements LiveView {
 
   close(): void {
     this.#closed.abort(DONE);
+    this.#iterated.abort(DONE);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

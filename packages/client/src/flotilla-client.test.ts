@@ -54,6 +54,14 @@ describe('a client', () => {
     expect(dial.mock.calls.length).toBeGreaterThan(1);
   });
 
+  test('reports at once what the host threw, and does not blame the servers', async () => {
+    const cluster = await FakeCluster.start();
+    const [transport] = cluster.clientParts().transports;
+    vi.spyOn(transport!, 'dial').mockRejectedValue(new Error('this runtime has no sockets'));
+    const error = await cluster.failure(cluster.connecting({ transports: [transport!] }));
+    expect(error.message).toBe('Internal: this runtime has no sockets');
+  });
+
   test('fails at once if every endpoint refuses permanently', async () => {
     const cluster = await FakeCluster.start(1);
     const client = await cluster.connect();

@@ -1,3 +1,5 @@
+import { globSync, readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { built, COMMAND, outputOf } from './built-package.js';
 
@@ -60,4 +62,30 @@ test.each(['js', 'cjs'])('the library loads nothing that only the command needs 
   const commandOnly =
     /node_modules\/(commander|cli-|fastest-|@humanwhocodes|@peculiar|reflect-metadata)|^ProcessMetrics$/;
   expect(loaded.filter((line) => commandOnly.test(line))).toEqual([]);
+});
+
+const codeOf = (pattern: string): string =>
+  globSync(`${fileURLToPath(built(''))}**/${pattern}`)
+    .map((path) => readFileSync(path, 'utf8'))
+    .join('');
+
+test('the CommonJS build has no import(), which Jest refuses', () => {
+  expect(codeOf('*.cjs').match(/(?<![`.\w])import\(.*/g)).toBeNull();
+});
+
+test.each(['*.js', '*.cjs'])('bundlers are told to skip the optional peer (%s)', (pattern) => {
+  expect(codeOf(pattern).match(/\(\s*(\/\*.*\*\/)?\s*['"]@currentspace\/http3['"]\s*\)/g)).toEqual([
+    expect.stringContaining('webpackIgnore: true'),
+  ]);
+});
+
+test("the package is required, and signs tokens, with the condition and the few globals of Jest's jsdom", async () => {
+  const code = `
+    for (const name of ['TextEncoder', 'TextDecoder', 'setImmediate', 'MessageChannel', 'structuredClone']) delete globalThis[name];
+    Object.defineProperty(globalThis, 'crypto', { value: { getRandomValues: crypto.getRandomValues.bind(crypto) } });
+    console.log(require.resolve('flotilla').split(/[\\\\/]/).at(-1), typeof require('flotilla').defineMachine);
+    require('flotilla/tokens').createTokenKey().then(({ publicKey }) => console.log(publicKey.alg));
+  `;
+  const output = await outputOf(process.execPath, ['--conditions=browser', '--eval', code], fileURLToPath(built('..')));
+  expect(output).toBe('browser-index.cjs function\nES256\n');
 });

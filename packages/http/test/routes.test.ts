@@ -234,6 +234,7 @@ test("Python's line readers get each event whole, and its booleans are understoo
     const stream = await a.fetch('GET /watch?key=a&durationMs=500&prevKv=True');
     await db.put('a', 'Zoë\u0085\u2028\u2029');
     expect(stream.headers.get('content-type')).toBe('text/event-stream; charset=utf-8');
+    expect(stream.headers.get('cache-control')).toBe('no-store, no-transform');
     expect(await stream.text()).toContain('"value":"Zoë\\u0085\\u2028\\u2029"');
   }));
 

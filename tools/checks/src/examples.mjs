@@ -50,11 +50,11 @@ function outputInComments(code) {
   return comments.length === 0 || comments.includes(undefined) ? undefined : `${comments.join('\n')}\n`;
 }
 
-/** The blocks whose first line is a comment with a file name: { name, code, line }. */
-export function namedFiles(text) {
+/** The blocks whose first line is a comment with the name of such a file: { name, code, line }. */
+export function namedFiles(text, extensions = ['mjs']) {
   return codeBlocks(text).flatMap(({ code, line }) => {
-    const name = /^\/\/ (\S+\.mjs)\n/.exec(code)?.[1];
-    return name === undefined ? [] : [{ name, code, line }];
+    const [, name, extension] = /^(?:\/\/|<!--) (\S+\.(\w+))(?: -->)?\n/.exec(code) ?? [];
+    return extensions.includes(extension) ? [{ name, code, line }] : [];
   });
 }
 

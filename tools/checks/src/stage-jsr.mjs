@@ -7,6 +7,9 @@ import { exists, filesBelow, projects, read, root } from './workspace.mjs';
 /** Where to find the types of packages that do not contain their own. */
 const TYPES = { ws: '@types/ws' };
 
+/** Files to import instead of a package's entry. That of mutative reads NODE_ENV, which needs a permission on Deno. */
+const FILES = { mutative: 'mutative/dist/mutative.cjs.development.js' };
+
 /**
  * Prepares all published packages in `packages/` as one Deno workspace in `target`. They find each other by name; `deno
  * publish` replaces these names by `jsr:` imports. Returns { name, folder, exports } for each.
@@ -89,6 +92,9 @@ function withTrueNames(text) {
   return text
     .replace("from '../package.json'", "from '../deno.json'")
     .replaceAll(/((?:from|import)\s*\(?\s*')(\.{1,2}\/[^']+)\.js'/g, "$1$2.ts'")
+    .replaceAll(/^(import [^;]*from )'(\w+)';$/gm, (statement, start, name) =>
+      FILES[name] === undefined ? statement : `// @ts-types="${name}"\n${start}'${FILES[name]}';`,
+    )
     .replaceAll(/^(?=(?:import|export) [^;]*from '(\w+)';$)/gm, (_, name) =>
       TYPES[name] === undefined ? '' : `// @ts-types="npm:${TYPES[name]}@${typesVersion(TYPES[name])}"\n`,
     );

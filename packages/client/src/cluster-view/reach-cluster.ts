@@ -11,9 +11,9 @@ const ROUND_BACKOFF: Backoff = { firstMs: 50, maxMs: 1_000 };
 /** After the first answer, how long to wait for other endpoints that may belong to another cluster, in ms. */
 const OTHERS_MS = 250;
 
-/** Errors that a retry cannot fix. */
+/** Errors that a retry cannot fix. Internal is what the host threw, which must not be blamed on the servers. */
 function isPermanent(error: FlotillaError): boolean {
-  return refusesClient(error) || error.code === 'InvalidConfig' || error.code === 'InvalidArgument';
+  return refusesClient(error) || ['InvalidConfig', 'InvalidArgument', 'Internal'].includes(error.code);
 }
 
 export interface ReachOptions extends ClientContext {

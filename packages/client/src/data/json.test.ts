@@ -135,3 +135,7 @@ describe('JSON values', () => {
     );
   });
 });
+
+test('the bytes of a pair have the type that web APIs take', () => {
+  expectTypeOf<KeyValuePair['key' | 'value']>().toEqualTypeOf<Uint8Array<ArrayBuffer>>();
+});

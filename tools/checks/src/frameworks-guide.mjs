@@ -1,0 +1,25 @@
+// A user's project with the files of docs/guide/frameworks.md, and a server for it.
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { Fleet } from '@flotilla/fleet';
+import { inject } from 'vitest';
+import { namedFiles } from './examples.mjs';
+import { emptyFolder, projectWith } from './user-machine.mjs';
+import { read, root } from './workspace.mjs';
+
+/** One server that lets in local pages, as `flotilla dev` does. */
+export function startServer() {
+  const allowedOrigins = ['http://127.0.0.1:*', 'http://localhost', 'http://localhost:*'];
+  return Fleet.start(emptyFolder(), { count: 1, groups: 2, settings: { allowedOrigins } });
+}
+
+/** Installs the tarball and packages, adds the page's files and those of a folder in testdata, and returns the project. */
+export function guideProject({ address, testdata, packages = [] }) {
+  const cwd = projectWith(inject('flotilla').tarball, ...packages);
+  for (const { name, code } of namedFiles(read('docs/guide/frameworks.md'), ['js', 'jsx', 'svelte', 'vue'])) {
+    mkdirSync(dirname(join(cwd, name)), { recursive: true });
+    writeFileSync(join(cwd, name), code.replace('ws://127.0.0.1:7101', address));
+  }
+  if (testdata !== undefined) cpSync(join(root, 'tools/checks/testdata', testdata), cwd, { recursive: true });
+  return cwd;
+}

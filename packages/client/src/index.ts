@@ -51,6 +51,7 @@ export type {
   ElectOptions,
   Leader,
   Leadership,
+  LockNamesOptions,
   LockOptions,
   TryLockOptions,
 } from './lock/lock-api.js';

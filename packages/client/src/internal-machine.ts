@@ -5,7 +5,7 @@ export { type CallerParts, callerPartsOf } from './machine/caller-parts.js';
 export { ClientCaller, type StateAnswer } from './machine/client-caller.js';
 export { fetchPairs, type Pairs, stateDecoder, type StateReader } from './machine/instance-reader.js';
 export { type ClientSource, instancesFrom, type MachineCaller } from './machine/instances.js';
-export { listInstances } from './machine/listing.js';
+export { listInstances, showInstance } from './machine/listing.js';
 export { sendCalls } from './machine/send-calls.js';
 export { verdictNow } from './data/schema-verdict.js';
 export { liveOf } from './live/follow-store.js';

@@ -1,7 +1,7 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import type { FlotillaClient, Lock } from '../src/index.js';
+import type { FlotillaClient, Lock, LockNamesOptions } from '../src/index.js';
 import { GroupWatch } from '../src/watch/group-watch.js';
-import { clientProcess, start } from './lock-cluster.js';
+import { allOf, clientProcess, start } from './lock-cluster.js';
 
 const TTL_MS = 5_000;
 
@@ -30,6 +30,19 @@ describe('locks', () => {
     expect(order).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8]);
     expect(tokens).toEqual(tokens.toSorted((a, b) => a - b));
     expect(new Set(tokens).size).toBe(9);
+  });
+
+  test('are listed by name, once each, without elections, permits or data under their hash tag', async () => {
+    const cluster = await start(1);
+    const db = await cluster.connect();
+    const namesOf = (options: LockNamesOptions) => cluster.settle(allOf(db.lockNames(options)));
+    for (const name of ['job/a', 'job/a', 'job/%7D}', 'other']) await cluster.settle(db.lock(name, { shared: true }));
+    await cluster.settle(db.put('far', 'away', { lock: await cluster.settle(db.lock('job/b')) }));
+    await cluster.settle(Promise.all([db.put('{lock/job/c}/data', ''), db.elect('job/d')]));
+    expect(await namesOf({ prefix: 'job/' })).toEqual(['job/%7D}', 'job/a', 'job/b']);
+    expect(await namesOf({ prefix: 'job/%' })).toEqual(['job/%7D}']);
+    expect(await namesOf({ election: true })).toEqual(['job/d']);
+    await expect(namesOf({ prefix: 7 as never })).rejects.toThrow('InvalidArgument');
   });
 
   test('support tryLock, a timeout and cancellation', async () => {

@@ -38,6 +38,7 @@ export type {
   Live,
   LiveSnapshot,
   LiveStore,
+  LockNamesOptions,
   LockOptions,
   MachineTypes,
   MembersAdmin,

@@ -101,7 +101,7 @@ export {
   type ReservedKind,
   reservedKindOf,
 } from './protocol/reserved-keys.js';
-export { escapedLockName } from './protocol/lock-names.js';
+export { escapedLockName, lockNameOf, lockNamesPrefix } from './protocol/lock-names.js';
 export { type AccessSources, EndpointAccess } from './access/endpoint-access.js';
 export { RequestGate } from './access/request-gate.js';
 export type { TokenGate } from './access/token-gate.js';

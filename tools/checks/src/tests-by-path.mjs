@@ -28,7 +28,7 @@ export const TESTS_BY_PATH = [
   ['packages/{runtime,transport,transport-ws}/**', server('network', 'tls', 'runtimes')],
   ['packages/*quic*/**', server('quic')],
   ['packages/node/**', server('startup', 'process', 'http')],
-  ['packages/console/**', playground('console')],
+  ['packages/console/**', [...playground('console'), ...library('console-data')]],
   ['apps/server/src/**', server('command-line', 'keys-documented')],
   ['apps/playground/src/**', playground('playground', 'simulation')],
   ['tools/proof/process-nemesis/**', ['tools/proof/process-nemesis/e2e/nemesis.test.ts']],

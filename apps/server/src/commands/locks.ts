@@ -1,5 +1,5 @@
 import type { Keyspace } from '@flotilla/client';
-import { RESERVED_PREFIX } from '@flotilla/kv/internal/protocol';
+import { readLockNames } from '@flotilla/client/internal';
 import type { Command } from 'commander';
 import { keyspaceCommand, type KeyspaceOptions } from '../cli/command-options.js';
 import { withKeyspace } from '../cli/connection.js';
@@ -52,15 +52,10 @@ export function locksCommand(): Command {
     });
 }
 
-/** The keys of a queue begin with `{lock/NAME}/` or `{elect/NAME}/`, with `%` and `}` in the name percent-encoded. */
-async function namesOf(client: Keyspace, { election }: LocksOptions): Promise<Uint8Array[]> {
-  const prefix = election === true ? RESERVED_PREFIX.elect : RESERVED_PREFIX.lock;
-  const names = new Set<string>();
-  for await (const { key } of client.scan({ prefix }, { keysOnly: true })) {
-    const name = /^([^}]+)\}\/[rw]\//.exec(Buffer.from(key).toString('latin1', prefix.length))?.[1];
-    if (name !== undefined) names.add(name.replaceAll(/%(25|7D)/g, decodeURIComponent));
-  }
-  return [...names].map((name) => Buffer.from(name, 'latin1'));
+async function namesOf(client: Keyspace, { election = false }: LocksOptions): Promise<Uint8Array[]> {
+  const names: Uint8Array[] = [];
+  for await (const name of readLockNames(client, { election })) names.push(name);
+  return names;
 }
 
 async function queueOf(client: Keyspace, name: Uint8Array, options: LocksOptions): Promise<Entry[]> {

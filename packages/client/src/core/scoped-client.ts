@@ -2,7 +2,7 @@ import { badArgument } from '@flotilla/errors/internal';
 import type { AdminClient } from '../admin/admin-api.js';
 import type { KeyValueClient } from '../client-api.js';
 import { compact } from '../data/compaction.js';
-import type { BytesLike } from '../data/arguments.js';
+import { type BytesLike, losslessText } from '../data/arguments.js';
 import { type JsonView, jsonView } from '../data/json-view.js';
 import { KeyCalls } from '../data/key-calls.js';
 import type { KeySelector } from '../data/key-selector.js';
@@ -41,12 +41,13 @@ import type {
   Leader,
   Leadership,
   LockCallback,
+  LockNamesOptions,
   LockOptions,
   TryLockOptions,
 } from '../lock/lock-api.js';
 import { lockRequestOf } from '../lock/lock-queue.js';
 import type { Lock } from '../lock/lock.js';
-import { observeLeader, OBSERVING, readContenders } from '../lock/queue-readers.js';
+import { observeLeader, OBSERVING, readContenders, readLockNames } from '../lock/queue-readers.js';
 import { KeptRegistration, type RegisterOptions, type Registration } from '../presence/kept-registration.js';
 import { watch } from '../watch/open-watch.js';
 import type { ConnectedWatch, WatchOptions } from '../watch/watch-api.js';
@@ -308,6 +309,16 @@ export class ScopedClient implements KeyValueClient {
   /** Reads who holds a lock or leads an election, and who waits, in order of arrival. */
   contenders(name: BytesLike, options: ContendersOptions = {}): Promise<readonly Contender[]> {
     return readContenders(this, name, options);
+  }
+
+  /**
+   * Yields the names of the locks that are held. Like `scan`, it may read the groups at different moments.
+   *
+   * @example
+   * for await (const name of db.lockNames({ prefix: 'job/' })) console.log(name, await db.contenders(name));
+   */
+  async *lockNames(options: LockNamesOptions = {}): AsyncGenerator<string, void, undefined> {
+    for await (const name of readLockNames(this, options)) yield losslessText(name);
   }
 
   /** Writes a key that exists as long as this client is alive and connected, such as the address of a service. */

@@ -79,7 +79,8 @@ export class KeyValuePair implements KeyValue {
   }
 }
 
-function textField(name: string, bytes: Uint8Array): Record<string, string> {
+/** A field of JSON: `name` with text, or `nameBase64` if the bytes are not UTF-8. */
+export function textField(name: string, bytes: Uint8Array): Record<string, string> {
   try {
     return { [name]: utf8Decode(bytes) };
   } catch {

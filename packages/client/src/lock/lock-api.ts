@@ -45,6 +45,14 @@ export interface ContendersOptions extends KeyCallOptions {
   readonly election?: boolean;
 }
 
+/** Options for `lockNames`. The timeout is for each page. */
+export interface LockNamesOptions extends KeyCallOptions {
+  /** Only the names that begin with it. */
+  readonly prefix?: BytesLike;
+  /** Lists elections instead of locks (default false). */
+  readonly election?: boolean;
+}
+
 /** Options for `elect`. `timeoutMs` is how long to campaign; by default there is no limit. */
 export interface ElectOptions extends Omit<LockOptions, 'shared' | 'value'> {
   /** The value that this candidate publishes, such as its address. */

@@ -1,13 +1,14 @@
 import { equals } from '@flotilla/bytes';
 import { isFlotillaError } from '@flotilla/errors';
 import { checkOptionNames, checkOptions, FLAG, type Rules } from '@flotilla/errors/internal';
+import { lockNameOf, lockNamesPrefix } from '@flotilla/kv/internal/protocol';
 import type { KeyValueClient } from '../client-api.js';
 import { clientClosed } from '../client-errors.js';
 import type { Coordination } from '../coordination.js';
-import { type BytesLike, KEY_CALL_RULES, losslessText } from '../data/arguments.js';
+import { type BytesLike, bytesOf, KEY_CALL_RULES, losslessText } from '../data/arguments.js';
 import type { Bytes, KeyValuePair } from '../data/key-value-pair.js';
 import type { KeyCallOptions } from '../data/requests.js';
-import type { Contender, ContendersOptions, Leader } from './lock-api.js';
+import type { Contender, ContendersOptions, Leader, LockNamesOptions } from './lock-api.js';
 import { LockKeys } from './lock-keys.js';
 
 export const OBSERVING = 'observing the election';
@@ -78,6 +79,23 @@ export async function readContenders(
     onlyReaders &&= shared;
     return Object.assign(leaderOf(pair), { lease: pair.lease, shared, holds: at === 0 || onlyReaders });
   });
+}
+
+/** Yields the name of each lock or election that has a holder, once. */
+export async function* readLockNames(
+  client: KeyValueClient,
+  options: LockNamesOptions,
+): AsyncGenerator<Uint8Array, void, undefined> {
+  checkOptionNames(options, [...Object.keys(CONTENDERS_RULES), 'prefix']);
+  checkOptions(options, CONTENDERS_RULES);
+  const { election, prefix = '', ...call } = options;
+  const kind = election === true ? 'elect' : 'lock';
+  const selector = { prefix: lockNamesPrefix(kind, bytesOf(prefix, 'prefix')) };
+  let last: Uint8Array | undefined;
+  for await (const { key } of client.scan(selector, { ...call, keysOnly: true })) {
+    const name = lockNameOf(kind, key);
+    if (name !== undefined && (last === undefined || !equals(name, last))) yield (last = name);
+  }
 }
 
 /** `bytes` is not enumerable, so that a leader prints and compares as its text and token. */

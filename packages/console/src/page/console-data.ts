@@ -16,6 +16,10 @@ export type ConsoleStatus = Pick<
 > & {
   readonly version: string;
   readonly uptimeMs: number;
+  readonly memory?: {
+    readonly state: 'room' | 'low' | 'exceeded';
+    readonly quotas: readonly { readonly quota: string; readonly used: number; readonly limit: number }[];
+  };
   readonly health: {
     readonly state: 'healthy' | 'degraded' | 'unavailable';
     readonly problems: readonly {

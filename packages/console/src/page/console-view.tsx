@@ -1,5 +1,7 @@
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
+import { DataView } from '../data/data-view.js';
+import { MemoryView } from '../data/memory-view.js';
 import { type Choice, Ring } from '../view/ring.js';
 import { TimeLine } from '../view/time-line.js';
 import {
@@ -13,6 +15,7 @@ import {
 import { FinishedMoves } from './finished-moves.js';
 import { latencies } from './latency.js';
 import { namesOf, StatusRecorder } from './status-recorder.js';
+import { Tabs, useTab } from './tabs.js';
 
 /** How often the server is asked (ms). */
 const EVERY_MS = 1_000;
@@ -29,11 +32,14 @@ interface Shown {
 const recorder = new StatusRecorder();
 const finished = new FinishedMoves();
 
-/** A read-only view of the cluster as one server sees it, now and in the last minutes. */
+/** A read-only view of the cluster as one server sees it, now and in the last minutes, and of its data. */
 export function ConsoleView(): VNode {
   const { data, failure, timeMs, earlier } = useServer();
   const [group, showGroup] = useState(1);
   const [choice, choose] = useState<Choice>(undefined);
+  const tab = useTab();
+  // It stays in the page's memory, and is gone after a reload.
+  const [token, setToken] = useState('');
   const status = data?.status;
   return (
     <>
@@ -44,12 +50,19 @@ export function ConsoleView(): VNode {
             ? 'Console'
             : `The cluster as ${namesOf(status).get(status.id) ?? 'this server'} sees it`}
         </p>
+        <Tabs shown={tab} />
       </header>
       <main class="console">
         <section class="card" role="status" data-testid="standing">
           <Availability status={status} waitsFor={data?.waitsFor ?? ''} failure={failure} />
         </section>
-        {status === undefined ? null : (
+        {tab === 'cluster' ? null : (
+          <>
+            <DataView {...{ tab, token, setToken }} />
+            {status?.memory === undefined ? null : <MemoryView memory={status.memory} />}
+          </>
+        )}
+        {status === undefined || tab !== 'cluster' ? null : (
           <>
             <div class="stage">
               <div class="card picture">

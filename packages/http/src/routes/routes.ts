@@ -1,5 +1,6 @@
 import type { Route } from '../route.js';
 import { KEY_ROUTES } from './key-routes.js';
+import { LISTING_ROUTES } from './listing-routes.js';
 import { LOCK_ROUTES } from './lock-routes.js';
 import { MACHINE_ROUTES } from './machine-routes.js';
 import { RANGE_ROUTES } from './range-routes.js';
@@ -13,4 +14,5 @@ export const ROUTES: readonly Route[] = [
   ...LOCK_ROUTES,
   WATCH_ROUTE,
   ...MACHINE_ROUTES,
+  ...LISTING_ROUTES,
 ];

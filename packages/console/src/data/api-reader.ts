@@ -1,0 +1,49 @@
+/** The server's own limit is 10 s; its answer says more than ours would (ms). */
+const TIMEOUT_MS = 15_000;
+
+/** The parameters of a request. Empty ones are sent too; undefined ones are not. */
+export type Query = Readonly<Record<string, string | number | boolean | Uint8Array | undefined>>;
+
+/** An error that the HTTP API has answered with. */
+export class ApiError extends Error {
+  readonly status: number;
+
+  constructor(status: number, message: string) {
+    super(message);
+    this.status = status;
+  }
+}
+
+/** Reads from the HTTP API of the server that sent this page, with the rights of a token or of this computer. */
+export class ApiReader {
+  readonly #headers: Readonly<Record<string, string>>;
+
+  /** @param token - Empty for none */
+  constructor(token: string) {
+    this.#headers = token === '' ? {} : { authorization: `Bearer ${token}` };
+  }
+
+  /** Rejects with an ApiError, or with what `fetch` throws. */
+  async get<Answer>(route: string, parameters: Query, signal: AbortSignal): Promise<Answer> {
+    const query = Object.entries(parameters).flatMap(([name, value]) =>
+      value === undefined ? [] : [`${name}=${percentEncoded(value)}`],
+    );
+    const response = await fetch(`/v1/${route}?${query.join('&')}`, {
+      headers: this.#headers,
+      signal: AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]),
+    });
+    if (response.ok) return (await response.json()) as Answer;
+    const text = await response.text();
+    const isJson = response.headers.get('content-type')?.startsWith('application/json') === true;
+    throw new ApiError(response.status, isJson ? (JSON.parse(text) as ErrorAnswer).error.message : text);
+  }
+}
+
+interface ErrorAnswer {
+  readonly error: { readonly message: string };
+}
+
+function percentEncoded(value: string | number | boolean | Uint8Array): string {
+  const bytes = typeof value === 'object' ? value : new TextEncoder().encode(String(value));
+  return Array.from(bytes, (byte) => `%${byte.toString(16).padStart(2, '0')}`).join('');
+}

@@ -1,0 +1,80 @@
+import type { VNode } from 'preact';
+import type { ApiReader } from './api-reader.js';
+import { Field, Listing, type Page, Rows, type Search } from './listing.js';
+import { StoredText } from './stored-text.js';
+
+/** A lock as the HTTP API lists it. */
+interface Queue {
+  readonly name?: string;
+  readonly nameBase64?: string;
+  readonly contenderCount: number;
+  readonly contenders: readonly Contender[];
+}
+
+interface Contender {
+  readonly token: number;
+  readonly value?: string;
+  readonly valueBase64?: string;
+  readonly shared: boolean;
+  readonly holds: boolean;
+}
+
+/** Locks and elections, with who holds them and who waits. */
+export function LocksView({
+  api,
+  keyspaces,
+}: {
+  readonly api: ApiReader;
+  readonly keyspaces: readonly string[];
+}): VNode {
+  const read = async (search: Search, start: string | undefined, signal: AbortSignal): Promise<Page<Queue, string>> => {
+    const { prefix, keyspace, kind } = search;
+    const parameters = { prefix, keyspace: keyspace || undefined, election: kind === 'Elections', cursor: start };
+    const { locks, cursor } = await api.get<{ locks: Queue[]; cursor?: string }>('locks', parameters, signal);
+    return { entries: locks, next: cursor };
+  };
+  return (
+    <Listing
+      read={read}
+      show={(queues) => <Rows titles={['Name', 'Held by', 'Waiting']} rows={queues.map(cellsOf)} />}
+      ifEmpty="None is held."
+    >
+      <Field label="Prefix" name="prefix" placeholder="all names" />
+      <Field label="Keyspace" name="keyspace" placeholder="default" suggestions={keyspaces} />
+      <label>
+        Kind
+        <select name="kind">
+          <option>Locks</option>
+          <option>Elections</option>
+        </select>
+      </label>
+    </Listing>
+  );
+}
+
+function cellsOf({ name, nameBase64, contenders, contenderCount }: Queue): VNode[] {
+  return [
+    <StoredText text={name} base64={nameBase64} />,
+    <Contenders shown={contenders.filter(({ holds }) => holds)} further={0} />,
+    <Contenders shown={contenders.filter(({ holds }) => !holds)} further={contenderCount - contenders.length} />,
+  ];
+}
+
+/** @param props.further - How many the API has left out. With a shared lock, these may be holders too */
+function Contenders({ shown, further }: { readonly shown: readonly Contender[]; readonly further: number }): VNode {
+  return (
+    <ul>
+      {shown.map(({ token, value, valueBase64, shared }) => (
+        <li key={token}>
+          {value === '' ? null : <StoredText text={value} base64={valueBase64} />}
+          <span class="note">
+            token {token}
+            {shared ? ', shared' : ''}
+          </span>
+        </li>
+      ))}
+      {further > 0 ? <li class="note">{further} more in the queue</li> : null}
+      {shown.length + further === 0 ? <li class="note">nobody</li> : null}
+    </ul>
+  );
+}

@@ -1,0 +1,45 @@
+// How stored bytes, sizes and times read on the page.
+
+/** Characters that are invisible, or that would reorder the text around them. Tabs and line feeds stay. */
+const UNPRINTABLE = /(?![\t\n])[\p{Cc}\p{Bidi_Control}]/gu;
+const SIZE_UNITS = ['bytes', 'KiB', 'MiB', 'GiB', 'TiB'];
+const TIME_UNITS = [
+  ['d', 86_400_000],
+  ['h', 3_600_000],
+  ['min', 60_000],
+  ['s', 1_000],
+] as const;
+
+export function printable(text: string): string {
+  return text.replaceAll(UNPRINTABLE, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
+}
+
+/** The bytes of a field of the HTTP API, which sends text, or base64 if they are not UTF-8. */
+export function bytesOf(text: string | undefined, base64: string = ''): Uint8Array {
+  return text === undefined
+    ? Uint8Array.from(atob(base64), (byte) => byte.charCodeAt(0))
+    : new TextEncoder().encode(text);
+}
+
+export function sizeText(bytes: number): string {
+  const power = Math.min(SIZE_UNITS.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
+  return `${Number((bytes / 1_024 ** power).toFixed(1))} ${SIZE_UNITS[power]}`;
+}
+
+/** Such as `3 h 5 min`: the two largest units. */
+export function durationText(ms: number): string {
+  const largest = TIME_UNITS.findIndex(([, unitMs]) => ms >= unitMs);
+  if (largest < 0) return `${Math.round(ms)} ms`;
+  let rest = ms;
+  return TIME_UNITS.slice(largest, largest + 2)
+    .flatMap(([unit, unitMs]) => {
+      const count = Math.floor(rest / unitMs);
+      rest %= unitMs;
+      return count === 0 ? [] : [`${count} ${unit}`];
+    })
+    .join(' ');
+}
+
+export function countText(count: number, thing: string): string {
+  return `${count.toLocaleString('en')} ${thing}${count === 1 ? '' : 's'}`;
+}

@@ -102,7 +102,8 @@ test("behind the manual's nginx, a rolling restart fails no request and loses no
     cursor = text.match(/(?<=^id: ).*/gm)?.at(-1) ?? cursor;
   };
   const { lock } = (await (await call('POST', '/lock/proxied?ttlMs=300000')).json()) as { lock: string };
-  const waiter = call('POST', '/lock/proxied?waitMs=300000');
+  // So many that one of them is sent on from server to server in the order of the restart.
+  const waiters = Array.from({ length: 9 }, () => call('POST', '/lock/proxied?waitMs=300000&shared=true'));
   const endlessStream = follow(300_000);
   const answers: string[] = [];
   const done = new AbortController();
@@ -121,7 +122,7 @@ test("behind the manual's nginx, a rolling restart fails no request and loses no
     answers.filter((answer) => !answer.startsWith('{"value":')),
     nginx.output.slice(-2_000),
   ).toEqual([]);
-  expect((await waiter).status).toBe(200);
+  expect((await Promise.all(waiters)).map(({ status }) => status)).toEqual(waiters.map(() => 200));
   await until('all events', () => follow(300).then(() => events >= answers.length));
   expect(events).toBe(answers.length);
 });
@@ -142,7 +143,8 @@ test('a watch whose caller has gone no longer counts, and a body without a lengt
 
 test('requests with an Idempotency-Key are applied once while their server is killed', async () => {
   const add = async (server: number, key: number): Promise<string> => {
-    const request = { method: 'POST', body: '1', headers: { 'idempotency-key': String(key) } };
+    // Schemathesis may have used short keys such as 0 on this cluster, for other requests.
+    const request = { method: 'POST', body: '1', headers: { 'idempotency-key': `killed-${key}` } };
     const response = await fetch(`${servers.list[server]?.http}/v1/add/once`, request).catch(() => undefined);
     return response?.ok === true ? response.text().catch(() => '') : '';
   };

@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePort } from '@flotilla/fleet';
+import { freePort, until } from '@flotilla/fleet';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { connect as connectFromWeb } from '../src/client.js';
 import { connect, createTokenKey, serve, signToken } from '../src/index.js';
@@ -25,6 +25,27 @@ describe('serve and connect', () => {
     await using again = await connect([listen]);
     expect((await again.get('greeting'))?.text()).toBe('hello');
     expect(second.node.status().clusterId).toBe(again.clusterId);
+  });
+
+  test('the rebalancer takes the settings and the parts that the program gives', async () => {
+    const listen = `ws://127.0.0.1:${await freePort()}`;
+    const read = async () => [{ node: 1, labels: [], hears: [], cpu: 0.6, groups: [] }];
+    await using server = await serve({
+      folder,
+      listen,
+      numGroups: 1,
+      rebalanceBusyPercent: 50,
+      rebalanceBusyMovesMax: 0,
+      rebalancerParts: (parts) => ({ ...parts, loads: { read } }),
+    });
+    await until('the level of a new cluster', () => server.node.status().clusterLevel !== 1);
+    expect((await server.node.rebalance()).remark).toBe(
+      'node 1 uses more than 50 % of its processor, so nothing moves',
+    );
+    const family = [...server.node.metrics].find(
+      ({ name }) => name === 'flotilla_rebalancer_back_pressure_sweeps_total',
+    );
+    expect(family?.samples[0]?.value).toBeGreaterThan(0);
   });
 
   test('a listener for pages takes clients with a token at any path, and is not advertised', async () => {

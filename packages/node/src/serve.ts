@@ -1,5 +1,5 @@
 import { join, resolve } from 'node:path';
-import type { ClusterNode, ClusterNodeConfig } from '@flotilla/cluster';
+import type { ClusterNode, ClusterNodeConfig, ReplaceRebalancerParts } from '@flotilla/cluster';
 import {
   check,
   checkOptions,
@@ -63,6 +63,8 @@ export interface ServeOptions extends Omit<ClusterNodeConfig, 'listen' | 'seeds'
    * for clients without a token (default and 0: no such limit).
    */
   readonly visitorQuotaBytes?: number;
+  /** Replaces parts of the rebalancer. Give all servers the same: it runs on the leader of group 0. */
+  readonly rebalancerParts?: ReplaceRebalancerParts;
   /** Receives the log, line by line (default: no log). */
   readonly log?: (line: string) => void;
   /** `debug`, `info` (default), `warn` or `error`. */
@@ -90,6 +92,7 @@ const RULES: Rules = {
   allowedHosts: LIST,
   quotaBytes: WHOLE,
   visitorQuotaBytes: WHOLE,
+  rebalancerParts: FUNCTION,
   log: FUNCTION,
   logLevel: oneOf(...LOG_LEVELS),
 };
@@ -114,14 +117,15 @@ export async function serve(options: ServeOptions): Promise<EmbeddedServer> {
 export async function startEmbedded(options: ServeOptions, parts: ProgramParts = {}): Promise<StartedNode> {
   check('folder', record('options', options)['folder'], PATH);
   checkOptions(options, RULES);
-  const config = embeddedConfig(options);
+  const { rebalancerParts, ...settings } = options;
+  const config = embeddedConfig(settings);
   const logger = createLogger({
     level: config.logLevel,
     format: config.logFormat,
     write: options.log ?? (() => undefined),
     wallClock: () => systemRuntime.wallClock(),
   });
-  return await startNode(config, { ...parts, logger });
+  return await startNode(config, { ...parts, rebalancerParts, logger });
 }
 
 function embeddedConfig(options: ServeOptions): ServerConfig {

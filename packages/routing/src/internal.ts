@@ -33,7 +33,7 @@ export {
   votersAtRest,
   votersMax,
 } from './placement/join-placement.js';
-export { type LoadPiece, type PieceMove, planLoadExchange } from './placement/load-exchange.js';
+export { type LoadPiece, type LoadThresholds, type PieceMove, planLoadExchange } from './placement/load-exchange.js';
 export { targetAfterStep } from './placement/membership-plan.js';
 export { isShortOfMemory } from './placement/memory-ledger.js';
 export { type GroupTarget, targetsAfter } from './placement/replica-move.js';

@@ -1,4 +1,4 @@
-import type { ClusterEvent, ClusterNode, GroupObserver, StateMachine } from '@flotilla/cluster';
+import type { ClusterEvent, ClusterNode, GroupObserver, ReplaceRebalancerParts, StateMachine } from '@flotilla/cluster';
 import { type Gateway, startGateway } from '@flotilla/gateway';
 import type { KvGroups } from '@flotilla/kv';
 import { type KvEndpoint, startKvNode } from '@flotilla/kv/endpoint';
@@ -49,6 +49,7 @@ export interface ProgramParts {
   /** Makes a state machine over bytes for each group, in the place of a store. */
   readonly stateMachine?: () => StateMachine;
   readonly observers?: readonly GroupObserver[];
+  readonly rebalancerParts?: ReplaceRebalancerParts | undefined;
 }
 
 /** The process around a node. */
@@ -150,6 +151,7 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
       groups,
       ...(stateMachine && { stateMachine, adminOnly: true }),
       observers,
+      ...(around.rebalancerParts && { rebalancerParts: around.rebalancerParts }),
       onEvent: (event) => {
         if (event.name === 'peer.connected') acceptedBy.add(event.peer);
         logEvent(logger, event);

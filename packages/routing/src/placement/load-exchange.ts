@@ -15,28 +15,36 @@ export interface PieceMove {
   readonly to: number;
 }
 
-/** A node with fewer requests per second than this is never hot. */
-const HOT_MIN = 100;
-/**
- * A node is hot if its load exceeds the mean by this much. The margin keeps small changes of load from moving anything.
- */
-const TOLERANCE = 0.2;
-/** A move must narrow the gap between two nodes by at least this fraction of the mean. */
-const GAIN_MIN = 0.1;
+/** When a node is hot. */
+export interface LoadThresholds {
+  /** A node with no more requests per second than this is never hot. */
+  readonly loadMin: number;
+  /**
+   * A node is hot if its load exceeds the mean by this fraction. The margin keeps small changes of load from moving
+   * anything. A move must narrow the gap between two nodes by half of it.
+   */
+  readonly tolerance: number;
+}
+
+const DEFAULT_LOAD_THRESHOLDS: LoadThresholds = { loadMin: 100, tolerance: 0.2 };
 
 /**
  * Relieves the hottest node by one move or one swap, whichever best narrows its gap to a colder node. Piece counts that
  * were within one of each other stay so. Empty if no node is hot, or nothing helps. Deterministic.
  */
-export function planLoadExchange(pieces: readonly LoadPiece[], nodes: Iterable<number>): PieceMove[] {
+export function planLoadExchange(
+  pieces: readonly LoadPiece[],
+  nodes: Iterable<number>,
+  { loadMin, tolerance }: LoadThresholds = DEFAULT_LOAD_THRESHOLDS,
+): PieceMove[] {
   const carried = new Map([...nodes].toSorted((a, b) => a - b).map((node) => [node, [] as LoadPiece[]]));
   for (const piece of pieces) carried.get(piece.node)?.push(piece);
   const loads = [...carried].map(([node, own]) => ({ node, own, load: own.reduce((sum, { load }) => sum + load, 0) }));
   const mean = loads.reduce((sum, { load }) => sum + load, 0) / loads.length;
   const [hot, ...others] = loads.toSorted((a, b) => b.load - a.load || a.node - b.node);
-  if (hot === undefined || hot.load <= Math.max(HOT_MIN, mean * (1 + TOLERANCE))) return [];
+  if (hot === undefined || hot.load <= Math.max(loadMin, mean * (1 + tolerance))) return [];
   for (const cold of others.toReversed()) {
-    const moves = bestBetween(hot, cold, mean * GAIN_MIN);
+    const moves = bestBetween(hot, cold, (mean * tolerance) / 2);
     if (moves.length > 0) return moves;
   }
   return [];

@@ -1,7 +1,7 @@
 import { type GroupPlacement, METADATA_GROUP } from '../routing-table/routing-table.js';
 import { nodesInState } from '../topology/topology.js';
 import { hasQuorum, isOnItsWay, isHealthy } from './group-progress.js';
-import { type LoadPiece, planLoadExchange } from './load-exchange.js';
+import { type LoadPiece, type LoadThresholds, planLoadExchange } from './load-exchange.js';
 import { FILL, shareOf } from './memory-ledger.js';
 import { least, type PlacementInput, PlacementRule } from './placement-rule.js';
 import type { ReplicaMove } from './replica-move.js';
@@ -200,7 +200,7 @@ export interface ReplicaLoadPlanInput extends ReplicaPlanInput {
  * One move or one exchange of followers that takes writes off the node that has the most; empty while any group moves.
  * Nodes keep holding equally many replicas, and the placement rule holds.
  */
-export function planReplicaLoad(input: ReplicaLoadPlanInput): PlannedMove[] {
+export function planReplicaLoad(input: ReplicaLoadPlanInput, thresholds?: LoadThresholds): PlannedMove[] {
   const { targets, leaders, writes, cooling } = input;
   if ([...targets.values()].some((target) => isOnItsWay(input, target))) return [];
   const rule = new PlacementRule(input);
@@ -215,5 +215,5 @@ export function planReplicaLoad(input: ReplicaLoadPlanInput): PlannedMove[] {
       mayGoTo: (to) => mayMove && leaders?.get(group) !== node && rule.isHarmless({ group, from: node, to }),
     }));
   });
-  return planLoadExchange(pieces, rule.stableCandidates).map((move) => ({ ...move, reason: 'load' }));
+  return planLoadExchange(pieces, rule.stableCandidates, thresholds).map((move) => ({ ...move, reason: 'load' }));
 }

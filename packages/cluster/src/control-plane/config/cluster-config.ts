@@ -94,6 +94,16 @@ export interface ClusterNodeConfig {
   readonly replaceDeadAfterMs?: number;
   /** Time between two sweeps of the rebalancer (default 30,000 ms); 0: replicas move only if `rebalance` is called. */
   readonly rebalanceIntervalMs?: number;
+  /** The most groups that the rebalancer moves at a time (default 4). */
+  readonly rebalanceMovesMax?: number;
+  /** A node is busy if it uses more than this percentage of its processor (default 80); 100: never. */
+  readonly rebalanceBusyPercent?: number;
+  /** The most groups that the rebalancer moves at a time while a node is busy (default 1); 0: it skips the sweep. */
+  readonly rebalanceBusyMovesMax?: number;
+  /** Leaders and replicas move by load if a node's requests exceed the mean by this percentage (default 20). */
+  readonly rebalanceImbalancePercent?: number;
+  /** Nothing moves by load off a node with no more requests than this (default 100). */
+  readonly rebalanceRequestsPerSecond?: number;
   /** The rebalancer splits a group that takes more memory than this (default 256 MiB); 0: never. */
   readonly splitBytes?: number;
   /**
@@ -174,6 +184,26 @@ export const CLUSTER_SETTINGS: SettingsFor<ClusterNodeConfig> = {
   rebalanceIntervalMs: integer('between looks at how data and load are spread; 0: nothing moves by itself', {
     min: 0,
     default: 30_000,
+  }),
+  rebalanceMovesMax: integer('groups that move at a time', { min: 1, max: GROUPS_MAX, default: 4 }),
+  rebalanceBusyPercent: integer('a node that uses more of its processor is busy; 100: never', {
+    min: 1,
+    max: 100,
+    default: 80,
+  }),
+  rebalanceBusyMovesMax: integer('groups that move at a time while a node is busy; 0: the sweep is skipped', {
+    min: 0,
+    max: GROUPS_MAX,
+    default: 1,
+  }),
+  rebalanceImbalancePercent: integer('move load off a node whose requests exceed the mean by this much', {
+    min: 1,
+    max: 10_000,
+    default: 20,
+  }),
+  rebalanceRequestsPerSecond: integer('move load only off a node with more requests than this', {
+    min: 0,
+    default: 100,
   }),
   splitBytes: integer('split a group that takes more memory than this; 0: never', { min: 0, default: 268_435_456 }),
   splitRequestsPerSecond: integer('split a group with more requests than this, if that relieves its leader; 0: never', {

@@ -25,7 +25,12 @@ function stateOf(dataGroups: number, states: readonly NodeState[]): MetadataStat
 }
 
 /** A running balancer whose transfers change `leaders` at once; 0: the group has no leader. */
-function startBalancer(world: VirtualWorld, state: MetadataState, leaders: Map<number, number>) {
+function startBalancer(
+  world: VirtualWorld,
+  state: MetadataState,
+  leaders: Map<number, number>,
+  thresholds = { loadMin: 100, tolerance: 0.2 },
+) {
   const runtime = world.createRuntime();
   const loop = new ReconcileLoop(runtime);
   const balancer = new LeaderBalancer({
@@ -35,6 +40,7 @@ function startBalancer(world: VirtualWorld, state: MetadataState, leaders: Map<n
     metadata: { state, acting: true, propose: () => Promise.reject(new Error('nothing is proposed')) },
     leaders: { leaderOf: (group) => (leaders.get(group) === 0 ? undefined : leaders.get(group)) },
     mayLead: () => true,
+    thresholds,
     commands: {
       transferLeadership: async (_from, group, to) => {
         leaders.set(group, to);
@@ -84,6 +90,19 @@ test('with even counts, a busy and a quiet group swap leaders, once for each loa
   balancer.weigh(new Map([...loads].map(([group, load]) => [group, 1_000 - load])));
   await world.advance(5_000);
   expect([...leaders.values()]).toEqual([2, 1, 2, 1]);
+});
+
+test.each([
+  [{ loadMin: 100, tolerance: 0.2 }, 2],
+  [{ loadMin: 1_000, tolerance: 0.2 }, 1],
+  [{ loadMin: 100, tolerance: 1 }, 1],
+])('the thresholds %o decide whether a leader moves by load', async (thresholds, leader) => {
+  const world = new VirtualWorld();
+  const leaders = new Map([1, 1, 1, 2, 2].entries());
+  const { balancer } = startBalancer(world, stateOf(4, ['active', 'active']), leaders, thresholds);
+  balancer.weigh(new Map([0, 500, 400, 10, 10].entries()));
+  await world.advance(5_000);
+  expect(leaders.get(1)).toBe(leader);
 });
 
 test('a leader that was chosen by load hands over at once when it must leave its group', async () => {

@@ -1,5 +1,5 @@
 import { type LeaderTransfer, type LedGroup, METADATA_GROUP, planLeaderTransfers } from '@flotilla/routing';
-import { nodesInState, planLoadExchange } from '@flotilla/routing/internal';
+import { type LoadThresholds, nodesInState, planLoadExchange } from '@flotilla/routing/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { MetadataAuthority } from '../control/metadata-group.js';
 import type { Change, Pass } from '../control/reconcile-loop.js';
@@ -19,6 +19,7 @@ export interface LeaderBalancerOptions {
   /** Whether a node, this one included, is alive and not about to stop. */
   readonly mayLead: (node: number) => boolean;
   readonly commands: Pick<ReplicaCommands, 'transferLeadership'>;
+  readonly thresholds: LoadThresholds;
   /** Undefined: any voter may lead. */
   readonly preference?: LeaderPreference | undefined;
 }
@@ -110,7 +111,7 @@ export class LeaderBalancer {
       load: loads.get(group) ?? 0,
       mayGoTo: (node: number) => this.#isMovable({ group, leader, voters }) && voters.includes(node),
     }));
-    const transfers = planLoadExchange(pieces, eligible);
+    const transfers = planLoadExchange(pieces, eligible, this.#options.thresholds);
     const untilMs = this.#options.runtime.now() + LOAD_COOLDOWN_MS;
     for (const { group } of transfers) this.#cooldownUntilMs.set(group, untilMs);
     return transfers;

@@ -29,6 +29,7 @@ import type { ReplicaKeeper } from '../placement/replica-keeper.js';
 import { demoteVoters } from '../placement/voter-demotion.js';
 import { factsOf } from '../rebalancer/node-facts.js';
 import { NODE_LOAD } from '../rebalancer/node-load.js';
+import { loadThresholdsOf } from '../rebalancer/rebalance-settings.js';
 import { Rebalancer, type RebalancerOptions } from '../rebalancer/rebalancer.js';
 import { GroupRebuilder } from '../repair/group-rebuilder.js';
 import { SplitDriver } from '../split/split-driver.js';
@@ -85,6 +86,7 @@ export class ControlPlane implements GroupObserver {
       ...context,
       nodeId,
       electionTimeoutMs: config.electionTimeoutMs,
+      thresholds: loadThresholdsOf(config),
       preference,
       mayLead: (node) => (node === nodeId ? !this.#handingOver : peers.isAlive(node)),
     });

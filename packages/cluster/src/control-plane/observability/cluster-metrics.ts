@@ -112,6 +112,12 @@ const REBALANCER = [
   ['counter', 'splits', 'flotilla_rebalancer_splits_total', 'Splits that the rebalancer began.'],
   ['counter', 'failures', 'flotilla_rebalancer_failures_total', 'Sweeps that failed.'],
   [
+    'counter',
+    'backPressureSweeps',
+    'flotilla_rebalancer_back_pressure_sweeps_total',
+    'Sweeps that found a node busy, and so could move less or nothing.',
+  ],
+  [
     'gauge',
     'lastSweepDurationSeconds',
     'flotilla_rebalancer_last_sweep_duration_seconds',
@@ -123,6 +129,16 @@ function registerRebalancer(registry: MetricsRegistry, node: NodeLifecycle): voi
   for (const [type, field, name, help] of REBALANCER) {
     registry.single(type, name, help, () => node.member?.control.rebalancer.metrics[field] ?? 0);
   }
+  registry.register(
+    'counter',
+    'flotilla_rebalancer_errors_total',
+    'Sweeps that failed, by their step: load, plan, move or split.',
+    () =>
+      Object.entries(node.member?.control.rebalancer.metrics.errors ?? {}).map(([kind, value]) => ({
+        labels: { kind },
+        value,
+      })),
+  );
 }
 
 /** One series for each other node, however many groups there are. */

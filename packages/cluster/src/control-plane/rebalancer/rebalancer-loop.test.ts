@@ -2,10 +2,12 @@ import { initialRoutingTable, type PlannedMove } from '@flotilla/routing';
 import { EMPTY_TOPOLOGY, vshardsOfGroup, withChild, withNode, withSplitRouted } from '@flotilla/routing/internal';
 import { type VirtualRuntime, VirtualWorld } from '@flotilla/runtime/virtual';
 import { describe, expect, test } from 'vitest';
+import { DEFAULT_CLUSTER_CONFIG } from '../config/cluster-config.js';
 import { targetsOf } from '../metadata/apply-metadata.js';
 import { applyPlacement } from '../metadata/metadata-changes.js';
 import { EMPTY_METADATA, type MetadataState } from '../metadata/metadata-state.js';
 import type { NodeLoad } from './node-load.js';
+import type { RebalanceSettings } from './rebalance-settings.js';
 import { RebalancerLoop } from './rebalancer-loop.js';
 import { planSplit } from './split-plan.js';
 import type { SweepReport } from './sweep-report.js';
@@ -261,7 +263,62 @@ describe('a sweep', () => {
       { outcome: 'failed', remark: expect.stringContaining('group 0 is full') },
       { outcome: 'failed' },
     ]);
-    expect(sweeps.loop.metrics.failures).toBe(2);
+    expect(sweeps.loop.metrics).toMatchObject({ failures: 2, errors: { load: 0, move: 2 } });
+  });
+
+  test('that cannot read the loads counts as another kind of error', async () => {
+    const sweeps = new Sweeps({ loads: { read: () => Promise.reject(new Error('no figures')) } });
+    await sweeps.sweep();
+    expect(sweeps.loop.metrics.errors).toEqual({ load: 1, plan: 0, move: 0, split: 0 });
+  });
+});
+
+describe('the settings of the rebalancer', () => {
+  const settingsOf = (some: Partial<RebalanceSettings>) => ({ settings: { ...DEFAULT_CLUSTER_CONFIG, ...some } });
+
+  test.each<[Partial<RebalanceSettings>, cpu: number, outcome: string, moves: number, busySweeps: number]>([
+    [{}, 0.6, 'moved', 4, 0],
+    [{ rebalanceMovesMax: 2 }, 0.6, 'moved', 2, 0],
+    [{ rebalanceBusyPercent: 50 }, 0.6, 'moved', 1, 1],
+    [{ rebalanceBusyPercent: 100 }, 1, 'moved', 4, 0],
+    [{ rebalanceBusyMovesMax: 3 }, 0.9, 'moved', 3, 1],
+    [{ rebalanceBusyMovesMax: 3, rebalanceMovesMax: 2 }, 0.9, 'moved', 2, 1],
+    [{ rebalanceBusyMovesMax: 0 }, 0.9, 'skipped', 0, 1],
+    [{ rebalanceBusyMovesMax: 0 }, 0.6, 'moved', 4, 0],
+  ])('%o decide how many groups move at a processor use of %d', async (some, cpu, outcome, moves, busySweeps) => {
+    const sweeps = new Sweeps(settingsOf(some));
+    sweeps.nodes.set(2, cpu);
+    expect(await sweeps.sweep()).toMatchObject({ outcome, moves: { length: moves } });
+    expect(sweeps.loop.metrics.backPressureSweeps).toBe(busySweeps);
+  });
+
+  test.each<[Partial<RebalanceSettings>, writesPerSecond: number, isMoved: boolean]>([
+    [{}, 200, true],
+    [{ rebalanceRequestsPerSecond: 500 }, 200, false],
+    [{ rebalanceImbalancePercent: 150 }, 200, false],
+    [{}, 20, false],
+    [{ rebalanceRequestsPerSecond: 10 }, 20, true],
+  ])('%o decide whether two groups with %d writes a second part', async (some, rate, isMoved) => {
+    const routing = initialRoutingTable({ nodes: [1, 2], dataGroups: 4, replicationFactor: 1 });
+    const read = async (): Promise<NodeLoad[]> =>
+      [1, 2].map((node) => {
+        const held = [...routing.groups.values()].filter(({ group, voters }) => group > 0 && voters.includes(node));
+        const writes = node === 1 ? (rate * sweeps.runtime.now()) / 1_000 : 0;
+        return {
+          node,
+          labels: [],
+          hears: [],
+          cpu: 0,
+          groups: held.map(({ group }) => ({ group, writes, reads: 0, bytes: 0 })),
+        };
+      });
+    const sweeps: Sweeps = new Sweeps({ ...settingsOf(some), loads: { read }, leaders: { leaderOf: () => undefined } });
+    const targets = targetsOf(routing);
+    targets.delete(0);
+    sweeps.state = { ...sweeps.state, replicationFactor: 1, routing, targets };
+    await sweeps.sweep();
+    await sweeps.world.advance(INTERVAL_MS);
+    expect((await sweeps.sweep()).moves.some(({ reason }) => reason === 'load')).toBe(isMoved);
   });
 });
 

@@ -54,6 +54,7 @@ export class Rebalancer {
       ...options,
       ...(options.rebalancerParts?.(parts) ?? parts),
       sizes: this.sizes,
+      settings: config,
       intervalMs: config.rebalanceIntervalMs,
       kickDelayMs: 2 * config.electionTimeoutMs,
       joinDelayMs: 6 * config.electionTimeoutMs,

@@ -11,6 +11,7 @@ import { dataGroups } from '../placement/placement-plan.js';
 import type { GroupRates } from './load-rates.js';
 import { inputOfLoads } from './node-facts.js';
 import type { NodeLoad } from './node-load.js';
+import { backPressureOf, loadThresholdsOf, type RebalanceSettings } from './rebalance-settings.js';
 import type { SweepReport } from './sweep-report.js';
 
 /** The input of `planSweep`. */
@@ -38,30 +39,19 @@ export interface SweepPlan {
   readonly placement: NonNullable<SweepReport['placement']>;
 }
 
-/** The maximum number of groups that move at a time, since moves compete with client requests. */
-const MOVING_GROUPS_MAX = 4;
-/**
- * A node is busy above this CPU use. Then one group moves at a time: a move adds load, but may also relieve the node.
- */
-const CPU_MAX = 0.8;
-
 /**
  * Plans the next moves: those of `planReplicaMoves` or, if all groups are at rest, moves of busy groups off the node
  * that writes the most. Deterministic.
  */
-export function planSweep(findings: SweepFindings): SweepPlan {
+export function planSweep(findings: SweepFindings, settings: RebalanceSettings): SweepPlan {
   const { loads, rates, cooling } = findings;
-  const busy = loads.filter(({ cpu }) => cpu > CPU_MAX).map(({ node }) => node);
-  const input = replicaPlanInput(findings, busy.length > 0 ? 1 : MOVING_GROUPS_MAX);
+  const pressure = backPressureOf(loads, settings);
+  const input = replicaPlanInput(findings, pressure?.movingMax ?? settings.rebalanceMovesMax);
   const writes = new Map([...rates].map(([group, rate]) => [group, rate.writes]));
   const needed = planReplicaMoves(input);
-  const moves = needed.length > 0 ? needed : planReplicaLoad({ ...input, writes, cooling });
+  const moves = needed.length > 0 ? needed : planReplicaLoad({ ...input, writes, cooling }, loadThresholdsOf(settings));
   if (moves.length === 0) return withoutMoves(findings, input);
-  const remark =
-    busy.length === 0
-      ? ''
-      : `node ${busy.join(', ')} uses more than ${CPU_MAX * 100} % of its processor, so one group moves at a time`;
-  return { moves, remark, placement: 'moving' };
+  return { moves, remark: pressure?.remark ?? '', placement: 'moving' };
 }
 
 /** Plans only the replicas that groups lack. */

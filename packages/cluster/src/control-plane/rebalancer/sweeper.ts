@@ -2,6 +2,7 @@ import type { FlotillaError } from '@flotilla/errors';
 import { toFlotillaError } from '@flotilla/errors/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
 import { FeatureLevel } from '@flotilla/wire/internal';
+import { DEFAULT_CLUSTER_CONFIG } from '../config/cluster-config.js';
 import type { MetadataAuthority } from '../control/metadata-group.js';
 import type { LeaderFinder } from '../control/through-leader.js';
 import type { LeaderBalancer } from '../leaders/leader-balancer.js';
@@ -11,6 +12,7 @@ import { isStalePlan } from '../metadata/metadata-changes.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { LoadRates, VshardRates } from './load-rates.js';
 import type { NodeLoad } from './node-load.js';
+import { backPressureOf, type RebalanceSettings } from './rebalance-settings.js';
 import type { ElectionGate, LoadProvider, MoveDispatcher } from './rebalancer-parts.js';
 import { planSplit, type SplitThresholds } from './split-plan.js';
 import { leaderLoads, planSweep, planVacancies, type SweepFindings } from './sweep-plan.js';
@@ -29,6 +31,8 @@ export interface RebalancerLoopOptions extends Partial<SplitThresholds> {
   readonly dispatcher: MoveDispatcher;
   readonly sizes: Pick<VshardSizes, 'of'>;
   readonly strays: () => Pick<StrayRemoval, 'due' | 'provisional'>;
+  /** Default: those of a node. */
+  readonly settings?: RebalanceSettings;
   /** From the end of a sweep to the next one (ms). */
   readonly intervalMs: number;
   /** The delay of a requested sweep (ms). Requests within it share one sweep. */
@@ -47,12 +51,19 @@ export interface SweepOptions {
   readonly dryRun?: boolean;
 }
 
+/** A sweep reads the loads, plans, and then starts moves or a split. */
+type SweepStep = 'load' | 'plan' | 'move' | 'split';
+
 /** Counters of the loop. */
 export interface RebalancerMetrics {
   sweeps: number;
   moves: number;
   splits: number;
   failures: number;
+  /** The failures, by the step of the sweep that failed. */
+  readonly errors: Record<SweepStep, number>;
+  /** Sweeps that found a node busy. */
+  backPressureSweeps: number;
   /** 1 while the loop runs, else 0. */
   up: 0 | 1;
   lastSweepDurationSeconds: number;
@@ -77,6 +88,8 @@ export class Sweeper {
     moves: 0,
     splits: 0,
     failures: 0,
+    errors: { load: 0, plan: 0, move: 0, split: 0 },
+    backPressureSweeps: 0,
     up: 0,
     lastSweepDurationSeconds: 0,
   };
@@ -90,6 +103,8 @@ export class Sweeper {
   /** The last measurement of each large group, with its size then. */
   readonly #sizes = new Map<number, { readonly bytes: number; readonly sizes: readonly number[] }>();
   #epoch = 0;
+  /** Where the running sweep is. */
+  #step: SweepStep = 'plan';
   #tail: Promise<unknown> = Promise.resolve();
 
   constructor(options: RebalancerLoopOptions) {
@@ -124,7 +139,10 @@ export class Sweeper {
     const { metrics } = this;
     metrics.lastSweepDurationSeconds = (runtime.now() - startMs) / 1000;
     metrics.sweeps += 1;
-    if (report.outcome === 'failed') metrics.failures += 1;
+    if (report.outcome === 'failed') {
+      metrics.failures += 1;
+      metrics.errors[this.#step] += 1;
+    }
     if (report.outcome === 'moved') metrics.moves += report.moves.length;
     if (report.outcome === 'moved' && report.split !== undefined) metrics.splits += 1;
     if (mode !== 'dry-run') swept(report);
@@ -133,10 +151,21 @@ export class Sweeper {
 
   async #sweep(mode: SweepMode): Promise<SweepReport> {
     const dryRun = mode === 'dry-run';
-    const { runtime, metadata, leaders, balancer, loads, dispatcher } = this.#options;
+    const {
+      runtime,
+      metadata,
+      leaders,
+      balancer,
+      loads,
+      dispatcher,
+      settings = DEFAULT_CLUSTER_CONFIG,
+    } = this.#options;
+    this.#step = 'plan';
     const early = this.#skipReason();
     if (early !== undefined) return this.#report('skipped', early);
+    this.#step = 'load';
     const answers = await loads.read();
+    this.#step = 'plan';
     // The cluster may have changed while the nodes were asked.
     const late = this.#skipReason();
     if (late !== undefined) return this.#report('skipped', late);
@@ -149,6 +178,10 @@ export class Sweeper {
     for (const node of state.topology.nodes.keys()) {
       if (heard.has(node) || !this.#heardAtMs.has(node)) this.#heardAtMs.set(node, nowMs);
     }
+    // A join is completed even under load: with automatic moves off, nothing would try again.
+    const pressure = mode === 'vacancies' ? undefined : backPressureOf(answers, settings);
+    if (pressure !== undefined) this.metrics.backPressureSweeps += 1;
+    if (pressure?.movingMax === 0) return this.#report('skipped', pressure.remark);
     const dead = this.#deadAt(nowMs);
     const dying = [...this.#deadAt(nowMs + SOON_MS)].filter((node) => !dead.has(node) && !heard.has(node));
     const strays = this.#options.strays();
@@ -162,13 +195,14 @@ export class Sweeper {
       provisional: new Set(strays.provisional),
       cooling: new Set([...this.#coolingUntilMs].filter(([, untilMs]) => untilMs > nowMs).map(([group]) => group)),
     };
-    const { moves, remark, placement } = mode === 'vacancies' ? planVacancies(findings) : planSweep(findings);
+    const { moves, remark, placement } = mode === 'vacancies' ? planVacancies(findings) : planSweep(findings, settings);
     if (!dryRun) balancer.weigh(leaderLoads(this.#rates.rates));
     if (moves.length === 0) {
       const idle = { ...this.#report('nothing', remark), placement };
       return mode === 'vacancies' ? idle : this.#split(findings, idle, dryRun);
     }
     if (dryRun) return { ...this.#report('planned', remark, moves), placement };
+    this.#step = 'move';
     await dispatcher.dispatch(moves, state);
     for (const { group, reason } of moves) if (reason === 'load') this.#startCooldown(group, nowMs);
     return { ...this.#report('moved', remark, moves), placement };
@@ -192,6 +226,7 @@ export class Sweeper {
       return { ...idle, remark };
     }
     if (dryRun) return { ...this.#report('planned', ''), placement: 'moving', split };
+    this.#step = 'split';
     await dispatcher.split(split);
     this.#sizes.delete(split.group);
     this.#startCooldown(split.group, runtime.now());

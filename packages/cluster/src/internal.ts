@@ -27,6 +27,7 @@ export { applyChecked, pinChecked, refusalOf } from './host/group/machine-checks
 export type { Peers } from './control-plane/control/peers.js';
 export {
   accessOf,
+  spiffeIdsOf,
   changeAccess,
   peersOf,
   raiseLevelNow,

@@ -14,7 +14,7 @@ import { FORWARDED_JOIN, JOIN } from '../src/control-plane/bootstrap/join-reques
 import { NodeCatalog } from '../src/control-plane/bootstrap/node-catalog.js';
 import * as requests from '../src/control-plane/control/member-requests.js';
 import { QUOTA_REPORT } from '../src/control-plane/members/full-members.js';
-import type { AccessChange } from '../src/control-plane/metadata/access-state.js';
+import { type AccessChange, EMPTY_ACCESS } from '../src/control-plane/metadata/access-state.js';
 import type { TopologyChange } from '../src/control-plane/metadata/cluster-change.js';
 import { decodeMetadataEntry, encodeMetadataEntry } from '../src/control-plane/metadata/metadata-entry.js';
 import { decodeMetadataResult, encodeMetadataResult } from '../src/control-plane/metadata/metadata-result.js';
@@ -44,6 +44,8 @@ const nodeChange = (change: TopologyChange, hex: string) => entry(change.kind, {
 const clusterId = 'cd'.repeat(16);
 const incarnation = '0123456789abcdef';
 const pin = 'ab'.repeat(32);
+const spiffeId = 'spiffe://a/b';
+const spiffeHex = '0c7370696666653a2f2f612f62';
 const roster = { founders: [1, 2], hasSessions: true, index: 5, addresses: new Map([[3, 'a']]), removed: [1] };
 const bytes = Uint8Array.of(7, 8);
 const versions = { min: 1, max: 2 };
@@ -152,6 +154,18 @@ const GOLDEN = [
   access({ kind: 'revoke-subject', subject: 's', atMs: 6 }, '031103017306'),
   access({ kind: 'revoke-certificates', pins: [pin] }, '03110401[ab*32]'),
   access({ kind: 'pin', node: 4, add: [pin], remove: [] }, '0311050401[ab*32]00'),
+  access({ kind: 'revoke-ids', ids: [spiffeId], pins: [pin] }, `05110601${spiffeHex}01[ab*32]`),
+  access({ kind: 'record-id', node: 4, id: spiffeId }, `05110704${spiffeHex}`),
+  access({ kind: 'pin-ids', node: 4, add: [spiffeId], remove: [] }, `0511080401${spiffeHex}00`),
+  state(
+    'state with SPIFFE ids',
+    {
+      ...EMPTY_METADATA,
+      spiffeIds: new Map([[4, [spiffeId]]]),
+      access: { ...EMPTY_ACCESS, certificates: new Set([pin, spiffeId]) },
+    },
+    `05000000000004010000008508010000800800[00*1024]010000010401${spiffeHex}00000001[ab*32]01${spiffeHex}`,
+  ),
   splitCommand('fork', { kind: 'fork', split }, '80030200ff07'),
   splitCommand('release', { kind: 'release', child: 3 }, '8103'),
   message('join', JOIN.question, join, '04000123456789abcdef010100020001096d656d3a2f2f613a31000105'),

@@ -1,6 +1,7 @@
 import type { FlotillaClient } from '@flotilla/client';
-import { checkOptions, FLAG, invalidArgument } from '@flotilla/errors/internal';
+import { checkOptions, FLAG, invalidArgument, invalidConfig } from '@flotilla/errors/internal';
 import { transportsOf } from '@flotilla/node';
+import { bundleTransport, SpiffePolicy, svidTransport } from '@flotilla/node/internal';
 import { connectBy, type ConnectedClientOptions } from './connect-by.js';
 import { type Credentials, readCredentials } from './credentials.js';
 
@@ -11,9 +12,16 @@ export interface ConnectOptions extends ConnectedClientOptions {
    * needs only `{ ca }`, the cluster's authority, or nothing if the address has a public certificate.
    */
   readonly tls?: string | Credentials | Pick<Credentials, 'ca'>;
+  /**
+   * The SPIFFE id that servers must have, or all below a path: `spiffe://example.org/db/*`. It replaces the check of the
+   * host, and needs `wss:`. A folder in `tls` is then read again for each new connection.
+   */
+  readonly spiffeServers?: string | readonly string[];
   /** Allows `ws:` beyond this computer, which anybody on the way can read and forge (default false). */
   readonly allowPlain?: boolean;
 }
+
+const OWN_OPTIONS = ['tls', 'spiffeServers', 'allowPlain'];
 
 /**
  * Connects to a cluster through any of its nodes. Give several addresses if you can: one that answers is enough. One
@@ -31,14 +39,24 @@ export async function connect(
   given: ConnectOptions = {},
 ): Promise<FlotillaClient> {
   checkOptions(given, { allowPlain: FLAG });
-  const { tls, allowPlain = false, ...options } = given;
+  const { tls, spiffeServers, allowPlain = false, ...options } = given;
   const authority = authorityAlone(tls);
   if (authority !== undefined && options.token === undefined)
     throw invalidArgument('tls', 'tls with only ca needs a token, or else cert and key');
+  const spiffe = SpiffePolicy.ofClient(spiffeServers);
+  if (spiffe !== undefined) {
+    if (options.transports !== undefined) throw invalidConfig('spiffeServers', 'has no effect on the given transports');
+    spiffe.requireWss('endpoints', [endpoints].flat());
+    const transport =
+      tls === undefined || authority !== undefined
+        ? bundleTransport(spiffe, authority)
+        : await svidTransport(spiffe, 'client', () => readCredentials(tls as string | Credentials));
+    return connectBy(() => [transport], endpoints, options, OWN_OPTIONS);
+  }
   const credentials =
     tls === undefined || authority !== undefined ? undefined : await readCredentials(tls as string | Credentials);
   const newTransports = () => transportsOf({ tls: credentials, authority, allowPlain });
-  return connectBy(newTransports, endpoints, options, ['tls', 'allowPlain']);
+  return connectBy(newTransports, endpoints, options, OWN_OPTIONS);
 }
 
 function authorityAlone(tls: ConnectOptions['tls']): string | undefined {

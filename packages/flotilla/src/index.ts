@@ -1,6 +1,6 @@
 export { connect, type ConnectOptions } from './connect.js';
 export type { Credentials } from './credentials.js';
-export { type EmbeddedServer, serve, type ServeOptions } from '@flotilla/node';
+export { type EmbeddedServer, serve, type ServeOptions, type SpiffeOptions } from '@flotilla/node';
 export { replicate } from './replicate.js';
 export type { ReplicateOptions } from './replicate-bytes.js';
 export type { BytesMember, BytesMemberOptions } from './replicate-groups.js';

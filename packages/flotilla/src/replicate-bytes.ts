@@ -1,10 +1,20 @@
 import { resolve } from 'node:path';
 import { RaftNode, type RaftNodeOptions, type StateMachine } from '@flotilla/cluster';
-import { check, checkOptions, FLAG, invalidArgument, isMap, PATH, record } from '@flotilla/errors/internal';
+import {
+  check,
+  checkOptions,
+  FLAG,
+  invalidArgument,
+  invalidConfig,
+  isMap,
+  PATH,
+  record,
+} from '@flotilla/errors/internal';
 import { transportsOf } from '@flotilla/node';
-import { denoHere, parsePath, requireServePermissions } from '@flotilla/node/internal';
+import { denoHere, parsePath, requireServePermissions, SpiffePolicy, svidTransport } from '@flotilla/node/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { openNodeStorage } from '@flotilla/storage-node';
+import type { Transport } from '@flotilla/transport';
 import { type Credentials, readCredentials } from './credentials.js';
 
 /** Options for `replicate`. */
@@ -25,6 +35,11 @@ export interface ReplicateOptions extends Omit<
   readonly machine: StateMachine;
   /** Needed for `wss:` and `quic:` addresses: the folder that `flotilla cert node` made, or its contents. */
   readonly tls?: string | Credentials;
+  /**
+   * The SPIFFE ids of the members, or all below a path: `spiffe://example.org/db/*`. Every other certificate is refused.
+   * It needs `wss:`. A folder in `tls` is then read again every second.
+   */
+  readonly spiffeMembers?: string | readonly string[];
   /** Allows `ws:` beyond this computer, which anybody on the way can read and forge (default false). */
   readonly allowPlain?: boolean;
 }
@@ -40,20 +55,22 @@ export async function replicateBytes(options: ReplicateOptions): Promise<RaftNod
     );
   record('members', options.members);
   record('machine', options.machine);
-  const { members, folder: givenFolder, machine, tls, allowPlain = false, ...rest } = options;
+  const { members, folder: givenFolder, machine, tls, spiffeMembers, allowPlain = false, ...rest } = options;
   const folder = parsePath(givenFolder, 'folder');
   const addresses: ReadonlyMap<number, string> = isMap(members)
     ? members
     : new Map(Object.entries(members).map(([id, url]) => [Number(id), url]));
   requirePermissions(addresses, folder);
-  const credentials = tls === undefined ? undefined : await readCredentials(tls);
+  const spiffe = SpiffePolicy.ofServer({ spiffeMembers });
+  spiffe?.requireWss('members', [...addresses.values()]);
+  const transports = await newTransports(tls, spiffe, allowPlain);
   const storage = await openNodeStorage({ folder, runtime: rest.runtime ?? systemRuntime });
   try {
     const node = new RaftNode({
       ...rest,
       members: addresses,
       storage,
-      transports: transportsOf({ tls: credentials, allowPlain }),
+      transports,
       stateMachine: machine,
     });
     await node.start();
@@ -62,6 +79,17 @@ export async function replicateBytes(options: ReplicateOptions): Promise<RaftNod
     await storage.close();
     throw error;
   }
+}
+
+async function newTransports(
+  tls: ReplicateOptions['tls'],
+  spiffe: SpiffePolicy | undefined,
+  allowPlain: boolean,
+): Promise<readonly Transport[]> {
+  if (spiffe === undefined)
+    return transportsOf({ tls: tls === undefined ? undefined : await readCredentials(tls), allowPlain });
+  if (tls === undefined) throw invalidConfig('spiffeMembers', 'needs the option tls');
+  return [await svidTransport(spiffe, 'member', () => readCredentials(tls))];
 }
 
 /** A member that Deno does not allow to dial the others would wait for a leader forever. */

@@ -1,3 +1,4 @@
 export { type EmbeddedServer, serve, type ServeOptions } from './serve.js';
+export type { SpiffeOptions } from './spiffe/spiffe-policy.js';
 export { transportsOf } from './transports/transports.js';
 export type { TransportSettings } from './transports/web-socket.js';

@@ -1,5 +1,6 @@
 // For the other packages of Flotilla only. These names may change in any release.
 // Every command loads this entry point, so it must import neither the server, nor QUIC, nor the X.509 library.
+export { isSpiffeId } from '@flotilla/transport/internal';
 export { canonicalOrigin, LOCAL_ORIGINS } from '@flotilla/transport/internal/multiplex';
 export { certificateFacts, type CertificateFacts, readCertificates } from './certificates/certificate-facts.js';
 export { certificateHosts } from './certificates/certificate-hosts.js';
@@ -21,6 +22,9 @@ export { createLogger, LOG_LEVELS, type Logger } from './log/logger.js';
 export { printable, printableJson } from './log/printable.js';
 export { requireStores } from './server/folder-kind.js';
 export { bindError } from './server/preconditions.js';
+export { SVID_RELOAD_MS } from './spiffe/renewing-transport.js';
+export { SpiffePolicy } from './spiffe/spiffe-policy.js';
+export { bundleTransport, svidTransport } from './spiffe/svid-transport.js';
 export { isQuicAddress, requireCertificates, type TlsFiles, webSocketTransportOf } from './transports/web-socket.js';
 export { VERSION } from './version.js';
 export type { LogLevel } from './log/logger.js';

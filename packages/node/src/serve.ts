@@ -21,9 +21,11 @@ import { createLogger, LOG_LEVELS, type LogLevel } from './log/logger.js';
 import type { ProgramParts } from './server/open-node.js';
 import type { ServerConfig } from './server/server-config.js';
 import { type StartedNode, startNode } from './server/start-node.js';
+import { SVID_RELOAD_MS } from './spiffe/renewing-transport.js';
+import { type SpiffeOptions, SpiffePolicy } from './spiffe/spiffe-policy.js';
 
 /** Options for `serve`: those of the node, and what its process needs. */
-export interface ServeOptions extends Omit<ClusterNodeConfig, 'listen' | 'seeds'> {
+export interface ServeOptions extends Omit<ClusterNodeConfig, 'listen' | 'seeds'>, SpiffeOptions {
   /** Folder for the data of this server alone; made if missing. */
   readonly folder: string;
   /** Addresses for peers and clients, such as `ws://127.0.0.1:7101`. */
@@ -35,7 +37,7 @@ export interface ServeOptions extends Omit<ClusterNodeConfig, 'listen' | 'seeds'
   readonly seeds?: readonly string[];
   /**
    * Needed for `wss:` and `quic:` addresses: the folder that `flotilla cert node` made. Renewed certificates are read
-   * again every minute.
+   * again every minute, or with `spiffeMembers` every second.
    */
   readonly tls?: string;
   /** Allows `ws:` beyond this computer, which anybody on the way can read and forge (default false). */
@@ -130,7 +132,9 @@ export async function startEmbedded(options: ServeOptions, parts: ProgramParts =
 
 function embeddedConfig(options: ServeOptions): ServerConfig {
   const { folder, listen, seeds, tls, allowPlain, allowedOrigins, quotaBytes, log: _log, logLevel, ...rest } = options;
-  const { http, httpApi = 'off', allowedHosts, listenPages = [], visitorQuotaBytes, ...node } = rest;
+  const { http, httpApi = 'off', allowedHosts, listenPages = [], visitorQuotaBytes, ...others } = rest;
+  const { spiffeMembers, spiffeAdmins, spiffeClients, spiffeReaders, ...node } = others;
+  const spiffe = SpiffePolicy.ofServer({ spiffeMembers, spiffeAdmins, spiffeClients, spiffeReaders });
   if (http === undefined && allowedHosts !== undefined) throw invalidConfig('allowedHosts', 'needs the option http');
   const addresses = typeof listen === 'string' ? [listen] : listen;
   const pages = typeof listenPages === 'string' ? [listenPages] : listenPages;
@@ -155,7 +159,8 @@ function embeddedConfig(options: ServeOptions): ServerConfig {
       tlsFolder === undefined
         ? undefined
         : { ca: join(tlsFolder, 'ca.pem'), cert: join(tlsFolder, 'cert.pem'), key: join(tlsFolder, 'key.pem') },
-    tlsReloadMs: TLS_RELOAD_MS,
+    spiffe,
+    tlsReloadMs: spiffe === undefined ? TLS_RELOAD_MS : SVID_RELOAD_MS,
     quotaBytes,
     visitorQuotaBytes,
     allowPlain: allowPlain ?? false,

@@ -10,7 +10,7 @@ import { abortError } from '@flotilla/transport/internal/multiplex';
 import type { Runtime } from '@flotilla/runtime';
 import { WebSocket } from 'ws';
 import { plainRefused, type WebSocketAddress } from './address.js';
-import { type CheckedOptions, type ResolvedAddress, SUBPROTOCOL } from './options.js';
+import { type CheckedOptions, REFUSAL_HEADER, type ResolvedAddress, SUBPROTOCOL } from './options.js';
 import { resolveHost } from './resolve.js';
 import { showedAuthority, tlsIdentity, type CheckedTls } from './tls.js';
 import { WsMessageSocket, wsOptions } from './ws-message-socket.js';
@@ -26,7 +26,7 @@ export async function connect(
   tls: CheckedTls | undefined,
   signal: AbortSignal,
 ): Promise<MessageSocket> {
-  const secureOptions = address.secure ? tlsOptions(address, tls, checked.authority) : {};
+  const secureOptions = address.secure ? tlsOptions(address, tls, checked) : {};
   const resolved = anyFirst(await resolveHost(address, checked), checked.runtime);
   if (signal.aborted) throw abortError(`dialling ${address.url}`, signal);
   return new Promise((resolve, reject) => {
@@ -47,11 +47,17 @@ export async function connect(
     signal.addEventListener('abort', onAbort, { once: true });
     webSocket.on('upgrade', (response) => {
       if (address.secure && showedAuthority(response.socket as TLSSocket)) return fail(shownAuthority(address.url));
-      remote = remoteIdentity(address, response.socket);
+      try {
+        remote = remoteIdentity(address, response.socket, checked);
+      } catch (error) {
+        fail(unauthorizedPeer(address.url, toFlotillaError(error).message));
+      }
     });
     webSocket.on('unexpected-response', (_request, response: IncomingMessage) => {
       response.resume();
-      fail(refusedBy(address.url, response.statusCode ?? 0));
+      const reason = response.headers[REFUSAL_HEADER];
+      if (typeof reason === 'string') fail(unauthorizedPeer(address.url, `refused this side: ${reason}`));
+      else fail(refusedBy(address.url, response.statusCode ?? 0));
     });
     webSocket.on('error', (error: NodeJS.ErrnoException) => fail(connectError(address.url, error)));
     webSocket.on('open', () => {
@@ -67,12 +73,17 @@ export async function connect(
   });
 }
 
-function tlsOptions(address: WebSocketAddress, tls: CheckedTls | undefined, ca: string | undefined): object {
+function tlsOptions(
+  address: WebSocketAddress,
+  tls: CheckedTls | undefined,
+  { authority: ca, identify }: CheckedOptions,
+): object {
   const { material = { ca } } = tls ?? {};
   const serverName = tls?.given.serverName;
   const name = serverName ?? address.parsed.host;
   const isName = serverName !== undefined || address.parsed.kind === 'name';
-  return { ...material, rejectUnauthorized: true, ...(isName ? { servername: name } : {}) };
+  const anyHost = identify && { checkServerIdentity: () => undefined };
+  return { ...material, ...anyHost, rejectUnauthorized: true, ...(isName ? { servername: name } : {}) };
 }
 
 /**
@@ -96,10 +107,10 @@ function lookupOf(resolved: readonly [ResolvedAddress, ...ResolvedAddress[]]): L
   };
 }
 
-function remoteIdentity(address: WebSocketAddress, socket: Socket): RemoteIdentity {
+function remoteIdentity(address: WebSocketAddress, socket: Socket, { identify }: CheckedOptions): RemoteIdentity {
   return {
     address: address.url,
-    tls: address.secure ? tlsIdentity(socket as TLSSocket) : undefined,
+    tls: address.secure ? tlsIdentity(socket as TLSSocket, 'dialled', identify) : undefined,
     loopback: isLoopbackAddress(socket.remoteAddress ?? ''),
   };
 }

@@ -3,7 +3,7 @@ import type { Server as SecureServer } from 'node:https';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
-import { limitExceeded, unauthorized } from '@flotilla/errors/internal';
+import { limitExceeded, toFlotillaError, unauthorized } from '@flotilla/errors/internal';
 import { isLoopbackAddress, type Listener, type ProofVerifier, type RemoteIdentity } from '@flotilla/transport';
 import {
   Acceptor,
@@ -20,7 +20,7 @@ import { WebSocketServer } from 'ws';
 import { plainRefused, type WebSocketAddress } from './address.js';
 import { requireNetPermission } from './resolve.js';
 import { hasLastDescriptor } from './descriptors.js';
-import { type CheckedOptions, type ResolvedAddress, SUBPROTOCOL } from './options.js';
+import { type CheckedOptions, REFUSAL_HEADER, type ResolvedAddress, SUBPROTOCOL } from './options.js';
 import { demandUpgrade, type PageHttp, upgradingOnlyToWebSocket } from './page-http.js';
 import { PendingSockets } from './pending-sockets.js';
 import { showedAuthority, showedCertificate, tlsIdentity, type TlsMaterial } from './tls.js';
@@ -58,6 +58,11 @@ export interface ListenerOptions {
   readonly http: PageHttp | undefined;
   /** Called once, when it has stopped. */
   stopped(listener: WebSocketListener): void;
+}
+
+interface Refusal {
+  readonly status: string;
+  readonly reason: string;
 }
 
 /** An HTTP or HTTPS server that upgrades to WebSocket. */
@@ -212,17 +217,18 @@ export class WebSocketListener implements Listener {
 
   #upgrade(request: IncomingMessage, socket: Socket): void {
     const refusal = this.#refusalOf(request, socket);
-    if (refusal !== undefined) {
-      this.#refusedBeforeHello(socket, refusal.reason);
-      socket.end(
-        `HTTP/1.1 ${refusal.status}\r\nConnection: close\r\nContent-Type: text/plain\r\nContent-Length: ${refusal.reason.length + 1}\r\n\r\n${refusal.reason}\n`,
-      );
-      return;
+    if (refusal !== undefined) return this.#refuse(socket, refusal);
+    let remote: RemoteIdentity;
+    try {
+      remote = this.#remote(socket);
+    } catch (error) {
+      // It may quote the certificate.
+      const reason = toFlotillaError(error).message.replaceAll(/[^ -~]/g, '?');
+      return this.#refuse(socket, { status: '403 Forbidden', reason }, `${REFUSAL_HEADER}: ${reason}\r\n`);
     }
     // A proxy may upgrade a connection that it has used for plain requests.
     this.#pending.add(socket);
     this.#webSockets.handleUpgrade(request, socket, Buffer.alloc(0), (webSocket) => {
-      const remote = this.#remote(socket);
       const messages = new WsMessageSocket(webSocket, remote, this.#options.checked.metrics);
       const stopCounting = this.#countUnproven(socket, remote.address);
       const proofs = this.#options.challenging ? (this.#options.checked.proofs ?? NO_PROOFS) : undefined;
@@ -233,11 +239,15 @@ export class WebSocketListener implements Listener {
     });
   }
 
+  #refuse(socket: Socket, { status, reason }: Refusal, headers = ''): void {
+    this.#refusedBeforeHello(socket, reason);
+    socket.end(
+      `HTTP/1.1 ${status}\r\n${headers}Connection: close\r\nContent-Type: text/plain\r\nContent-Length: ${reason.length + 1}\r\n\r\n${reason}\n`,
+    );
+  }
+
   /** Why an upgrade request is refused. The answer must not reveal anything to outsiders. */
-  #refusalOf(
-    request: IncomingMessage,
-    socket: Socket,
-  ): { readonly status: string; readonly reason: string } | undefined {
+  #refusalOf(request: IncomingMessage, socket: Socket): Refusal | undefined {
     const { checked, clientCertificatesRequired, challenging } = this.#options;
     if (this.#closing !== undefined) return { status: '503 Service Unavailable', reason: 'closing' };
     if (this.#address.secure) {
@@ -270,7 +280,9 @@ export class WebSocketListener implements Listener {
   #remote(socket: Socket): RemoteIdentity {
     return {
       address: this.#addressOf(socket),
-      tls: this.#address.secure ? tlsIdentity(socket as TLSSocket) : undefined,
+      tls: this.#address.secure
+        ? tlsIdentity(socket as TLSSocket, 'accepted', this.#options.checked.identify)
+        : undefined,
       loopback: isLoopbackAddress(socket.remoteAddress ?? ''),
     };
   }

@@ -1,5 +1,5 @@
 import { checkUnknownOptions } from '@flotilla/errors/internal';
-import type { PeerProof, ProofVerifier, Transport, TransportMetrics } from '@flotilla/transport';
+import type { PeerProof, ProofVerifier, TlsIdentity, Transport, TransportMetrics } from '@flotilla/transport';
 import type { TlsCredentials } from '@flotilla/transport/internal';
 import type { CarrierOptions, KeepAlive, MultiplexOptions } from '@flotilla/transport/multiplex';
 import { invalidConfig, multiplexOptions } from '@flotilla/transport/internal/multiplex';
@@ -99,7 +99,17 @@ const OPTION_NAMES: readonly (keyof WebSocketTransportOptions)[] = [
 const KEEP_ALIVE_DEFAULT: KeepAlive = { intervalMs: 5_000, missedMax: 3 };
 const INSECURE = 'i-know-this-is-insecure';
 
+/**
+ * Decides who the other side is, by a certificate (DER) whose chain TLS has verified. It replaces the check of the
+ * dialled host, and rules out dials without TLS. It throws to refuse.
+ */
+export type IdentifyPeer = (certificate: Uint8Array, side: 'dialled' | 'accepted') => TlsIdentity;
+
+/** The header in which a listener says why `IdentifyPeer` refused the dialler. */
+export const REFUSAL_HEADER = 'flotilla-refusal';
+
 export interface CheckedOptions extends MultiplexOptions {
+  readonly identify?: IdentifyPeer | undefined;
   readonly plainAllowed: boolean;
   readonly authority: string | undefined;
   /** Only a transport that listens sets it. Undefined: no page may connect. */

@@ -3,7 +3,7 @@ import { createSecureContext, type PeerCertificate, type TLSSocket } from 'node:
 import type { TlsIdentity } from '@flotilla/transport';
 import { asError, checkCredentials, invalidConfig } from '@flotilla/transport/internal/multiplex';
 import { certificateIdentity } from './certificate-identity.js';
-import type { WebSocketTls } from './options.js';
+import type { IdentifyPeer, WebSocketTls } from './options.js';
 
 /** TLS options for both sides of a connection. */
 export interface TlsMaterial {
@@ -40,10 +40,14 @@ export function checkAuthority(pem: string): X509Certificate {
   }
 }
 
-/** The identity of the other side by its certificate; undefined if it presented none. */
-export function tlsIdentity(socket: TLSSocket): TlsIdentity | undefined {
+/** The identity of the other side by its certificate; undefined if it presented none. @throws as `identify` */
+export function tlsIdentity(
+  socket: TLSSocket,
+  side: 'dialled' | 'accepted',
+  identify: IdentifyPeer = certificateIdentity,
+): TlsIdentity | undefined {
   const certificate = socket.getPeerCertificate();
-  return hasCertificate(certificate) ? certificateIdentity(certificate.raw) : undefined;
+  return hasCertificate(certificate) ? identify(certificate.raw, side) : undefined;
 }
 
 /**

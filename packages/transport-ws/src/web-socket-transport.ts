@@ -9,6 +9,7 @@ import { WebSocketListener } from './listener.js';
 import {
   type CheckedOptions,
   checkedOptions,
+  type IdentifyPeer,
   type WebSocketTls,
   type WebSocketTransport,
   type WebSocketTransportOptions,
@@ -27,15 +28,16 @@ export function webSocketTransport(options: WebSocketTransportOptions = {}): Web
   return webSocketTransportWithHttp(options, undefined);
 }
 
-/** The same, with listeners for pages that also serve plain HTTP. */
+/** The same, with listeners for pages that also serve plain HTTP, and with another way to identify peers. */
 export function webSocketTransportWithHttp(
   options: WebSocketTransportOptions,
   http: PageHttp | undefined,
+  identify?: IdentifyPeer,
 ): WebSocketTransport {
   const checked = checkedOptions(options);
   const { allowedOrigins = [] } = options;
   const allowsOrigin = allowedOrigins.length === 0 ? undefined : originMatcher(allowedOrigins);
-  return new NodeTransport({ ...checked, allowsOrigin }, options, http);
+  return new NodeTransport({ ...checked, allowsOrigin, identify }, options, http);
 }
 
 class NodeTransport extends ListeningTransport<WebSocketListener> implements WebSocketTransport {
@@ -84,6 +86,8 @@ class NodeTransport extends ListeningTransport<WebSocketListener> implements Web
     if (address.secure && this.#tls === undefined && options.handshake.anonymous !== true) {
       throw invalidConfig('tls', `${address.url} needs ca, cert and key, or a token`);
     }
+    if (!address.secure && this.#options.identify !== undefined)
+      throw invalidConfig('tls', `${address.url} cannot show the identity that is expected of it; use wss:`);
     return this.endpoints.dialled.dial(address.url, { ...options, proof: this.#proofFor(address) }, (signal) =>
       connect(address, this.#options, this.#tls, signal),
     );
@@ -91,7 +95,7 @@ class NodeTransport extends ListeningTransport<WebSocketListener> implements Web
 
   /**
    * Answers challenges with the TLS certificate of this side. Only over TLS: without it, anyone could be listening at
-   * the address. And only if the listener's certificate was checked against the host: otherwise any holder of a
+   * the address. And only if the listener's certificate was checked against the host, or by `identify`: otherwise any holder of a
    * certificate with the other name could forward the proof to the real host.
    */
   #proofFor({ secure }: WebSocketAddress): PeerProof | undefined {

@@ -4,6 +4,11 @@ export interface TlsIdentity {
   readonly spkiSha256: Uint8Array;
   /** The subject's common name and the DNS alternative names, as in the certificate. */
   readonly names: readonly string[];
+  /**
+   * Its SPIFFE id, if this side identifies others by these. `names` then are not those of the certificate, but those
+   * that stand for the role that this side's settings give the id.
+   */
+  readonly spiffeId?: string;
 }
 
 /** What is known about the other side before its hello is verified. */

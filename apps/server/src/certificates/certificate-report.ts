@@ -23,9 +23,11 @@ const ROLES = {
 export function certificateText(facts: CertificateFacts, nowMs: number): string {
   const { role, nodeIds } = facts;
   const bound = nodeIds.length === 0 ? '' : `, bound to node ${nodeIds.join(', ')}`;
+  const unlessSpiffe = facts.spiffeId === undefined ? '' : ', unless the servers have SPIFFE settings';
   const lines: readonly (readonly [string, string])[] = [
     ['certificate', `${facts.commonName} (${role === 'other' ? 'of no role in a cluster' : role}${bound})`],
-    ...(facts.clientRole === undefined ? [] : [['role', ROLES[facts.clientRole]] as const]),
+    ...(facts.spiffeId === undefined ? [] : [['SPIFFE id', facts.spiffeId] as const]),
+    ...(facts.clientRole === undefined ? [] : [['role', `${ROLES[facts.clientRole]}${unlessSpiffe}`] as const]),
     ['signed by', facts.issuer],
     ['names', [...facts.names, ...facts.addresses].join(', ') || '-'],
     ['valid', `${day(facts.notBefore)} to ${day(facts.notAfter)}${standing(facts, nowMs)}`],

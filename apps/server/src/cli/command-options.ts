@@ -11,6 +11,7 @@ export interface ConnectionOptions {
   readonly tlsCa?: string;
   readonly tlsCert?: string;
   readonly tlsKey?: string;
+  readonly spiffeServers?: string;
   readonly allowPlain?: boolean;
 }
 
@@ -30,6 +31,10 @@ export function clusterCommand(name: string, description: string): Command {
     .option('--tls-ca <file>', 'CA that signs the servers (PEM), for wss: and quic: addresses')
     .option('--tls-cert <file>', 'certificate to show to servers (PEM)')
     .option('--tls-key <file>', 'its private key (PEM)')
+    .option(
+      '--spiffe-servers <a,b,…>',
+      'SPIFFE ids that servers must have; /* for all below a path (or FLOTILLA_SPIFFE_SERVERS)',
+    )
     .option('--allow-plain', 'allow unencrypted ws: connections to other computers');
 }
 

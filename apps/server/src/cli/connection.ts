@@ -2,16 +2,18 @@ import { type AdminOptions, FlotillaAdmin, FlotillaClient, type Keyspace, type N
 import { inScope } from '@flotilla/client/internal';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import {
+  bundleTransport,
   CleanupStack,
   isQuicAddress,
   printable,
   requireCertificates,
+  svidTransport,
   webSocketTransportOf,
 } from '@flotilla/node/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { nothingApplied } from '../errors/report-error.js';
 import type { ConnectionOptions, KeyspaceOptions } from './command-options.js';
-import { readCredentials } from './credentials.js';
+import { type Credentials, expectedServers, readCredentials } from './credentials.js';
 import { endpointsOf } from './endpoints.js';
 
 /** Runs `work` with a connected client, and always closes it. A slow request prints why it waits. */
@@ -83,15 +85,10 @@ export async function withAdmin<T>(
 
 async function withTransports<T>(options: ConnectionOptions, work: (how: AdminOptions) => Promise<T>): Promise<T> {
   const endpoints = await endpointsOf(options.endpoints, process.env, process.cwd());
-  const { token, tls, authority } = await readCredentials(options, process.env);
-  requireCertificates('endpoints', token === undefined ? endpoints : endpoints.filter(isQuicAddress), tls);
+  const credentials = await readCredentials(options, process.env);
+  const { token } = credentials;
   await using stack = new CleanupStack();
-  const settings = { tls, authority, allowPlain: options.allowPlain === true };
-  // QUIC needs certificates, so it is not even loaded without them.
-  const transports =
-    tls === undefined
-      ? [webSocketTransportOf(settings)]
-      : (await import('@flotilla/node/internal/transports')).transportsOf(settings);
+  const transports = await newTransports(options, endpoints, credentials);
   for (const transport of transports) stack.use(transport);
   return await work({
     endpoints,
@@ -100,6 +97,26 @@ async function withTransports<T>(options: ConnectionOptions, work: (how: AdminOp
     requestTimeoutMs: options.timeoutMs,
     ...(token === undefined ? {} : { token }),
   });
+}
+
+async function newTransports(
+  options: ConnectionOptions,
+  endpoints: readonly string[],
+  { token, tls, authority }: Credentials,
+): Promise<AdminOptions['transports']> {
+  const spiffe = expectedServers(options, process.env);
+  if (spiffe !== undefined) {
+    spiffe.requireWss('endpoints', endpoints);
+    if (tls === undefined) return [bundleTransport(spiffe, authority)];
+    return [
+      await svidTransport(spiffe, 'client', async () => (await readCredentials(options, process.env)).tls ?? tls),
+    ];
+  }
+  requireCertificates('endpoints', token === undefined ? endpoints : endpoints.filter(isQuicAddress), tls);
+  const settings = { tls, authority, allowPlain: options.allowPlain === true };
+  // QUIC needs certificates, so it is not even loaded without them.
+  if (tls === undefined) return [webSocketTransportOf(settings)];
+  return (await import('@flotilla/node/internal/transports')).transportsOf(settings);
 }
 
 /** A signal that Ctrl-C and SIGTERM abort, so that waiting commands end cleanly. */

@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { invalidArgument } from '@flotilla/errors/internal';
-import { denoHere, readPemFile, type TlsFiles } from '@flotilla/node/internal';
+import { denoHere, readPemFile, SpiffePolicy, type TlsFiles } from '@flotilla/node/internal';
+import { splitList } from '../config/setting.js';
 import type { ConnectionOptions } from './command-options.js';
 
 /** What a command shows to servers, and whom it trusts. */
@@ -17,7 +18,7 @@ export async function readCredentials(
   environment: NodeJS.ProcessEnv,
 ): Promise<Credentials> {
   // An empty variable is refused later, as any invalid token. To ignore it could give the command more rights.
-  const token = tokenFile === undefined ? tokenIn(environment) : await readToken(tokenFile);
+  const token = tokenFile === undefined ? variableIn(environment, 'FLOTILLA_TOKEN') : await readToken(tokenFile);
   if (tlsCert === undefined && tlsKey === undefined) {
     if (tlsCa === undefined) return { token, tls: undefined };
     if (token !== undefined) return { token, tls: undefined, authority: await readPem(tlsCa) };
@@ -31,10 +32,19 @@ export async function readCredentials(
   return { token, tls: { ca: await readPem(tlsCa), cert: await readPem(tlsCert), key: await readPem(tlsKey) } };
 }
 
+/** The SPIFFE ids that a command expects of servers, if any. @throws {FlotillaError} InvalidConfig */
+export function expectedServers(
+  { spiffeServers }: Pick<ConnectionOptions, 'spiffeServers'>,
+  environment: NodeJS.ProcessEnv,
+): SpiffePolicy | undefined {
+  const ids = spiffeServers ?? variableIn(environment, 'FLOTILLA_SPIFFE_SERVERS');
+  return SpiffePolicy.ofClient(ids === undefined ? undefined : splitList(ids));
+}
+
 /** On Deno, a command with `--endpoints` needs no permission for variables. */
-function tokenIn(environment: NodeJS.ProcessEnv): string | undefined {
-  const permission = denoHere()?.permission({ name: 'env', variable: 'FLOTILLA_TOKEN' }) ?? 'granted';
-  return permission === 'granted' ? environment['FLOTILLA_TOKEN'] : undefined;
+function variableIn(environment: NodeJS.ProcessEnv, variable: string): string | undefined {
+  const permission = denoHere()?.permission({ name: 'env', variable }) ?? 'granted';
+  return permission === 'granted' ? environment[variable] : undefined;
 }
 
 /** The error does not show the path, since the user may have given the token in its place. */

@@ -83,10 +83,15 @@ function certNodeCommand(): Command {
     .option('--browser', 'limit the validity to 13 days, so that browsers accept it by its hash')
     .action(async ({ nodeId, host = [], browser = false, ...options }: NodeOptions) => {
       const hosts = certificateHosts(host);
-      const name = options.name ?? (nodeId === undefined ? hosts[0]?.value : `node ${nodeId}`) ?? 'node';
+      const name = options.name ?? (nodeId === undefined ? nameAfter(hosts[0]?.value) : `node ${nodeId}`);
       const audience = browser ? 'browsers' : 'nodes';
       await issueLeaf(options, { role: 'node', name, nodeId, hosts, audience, days: options.days });
     });
+}
+
+/** A name has at most 64 characters, and cannot begin as the hosts `::1` and `*.example` do. */
+function nameAfter(host = 'node'): string {
+  return (/^[a-z\d]/.test(host) ? host : `node ${host.replace('*', 'any')}`).slice(0, 64);
 }
 
 /** `flotilla cert client`: the certificate of an application or a person. */

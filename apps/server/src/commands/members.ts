@@ -1,6 +1,6 @@
 import type { FlotillaClient, MemberReport } from '@flotilla/client';
 import { invalidArgument, toFlotillaError } from '@flotilla/errors/internal';
-import { certificateFacts, readCertificates } from '@flotilla/node/internal';
+import { certificateFacts, isSpiffeId, readCertificates } from '@flotilla/node/internal';
 import { numberRanges, withLiveness } from '@flotilla/node/internal/health';
 import type { Command } from 'commander';
 import { readText } from '../certificates/certificate-files.js';
@@ -34,7 +34,9 @@ function listCommand(): Command {
       const members = options.all === true ? known : known.filter(({ state }) => state !== 'decommissioned');
       if (options.json === true) return json(members);
       const head = ['ID', 'NAME', 'STATE', 'ADDRESS', 'VOTER OF', 'LEARNER OF', 'LEADER OF'];
-      printTable(head, members.map(memberRow));
+      if (members.every(({ spiffeIds }) => spiffeIds === undefined)) return printTable(head, members.map(memberRow));
+      const rows = members.map((member) => [...memberRow(member), { text: member.spiffeIds?.join(', ') ?? '-' }]);
+      printTable([...head, 'SPIFFE ID'], rows);
     });
 }
 
@@ -65,14 +67,16 @@ function removeCommand(): Command {
     .argument('<node>', 'id or name')
     .action(async (node: string, options: ConnectionOptions, command: Command) => {
       await withClient(options, async (client) => {
-        const { id, spkiPins } = await memberOf(client, node);
+        const { id, spkiPins, spiffeIds } = await memberOf(client, node);
         const work = client.admin.members.remove(id, { signal: interruption(), ...givenTimeout(command) });
         await withRemovalProgress(client, `removing node ${id}`, id, work);
+        const revoke = `flotilla cert revoke --node ${id}`;
         printResult(options, { removed: id }, [
           `node ${id} is out of the cluster; its process may be stopped`,
-          ...(spkiPins.length === 0
-            ? []
-            : [`its certificate still works. To shut it out: flotilla cert revoke --node ${id}`]),
+          ...(spiffeIds === undefined ? [] : [`its id can still join. Unless others share it, shut it out: ${revoke}`]),
+          ...(spiffeIds === undefined && spkiPins.length > 0
+            ? [`its certificate still works. To shut it out: ${revoke}`]
+            : []),
         ]);
       });
     });
@@ -113,12 +117,15 @@ interface PinOptions extends ConnectionOptions {
 }
 
 function pinCommand(): Command {
-  return clusterCommand('pin', 'pin or unpin a node’s public key; peers accept the node only with a pinned key')
+  return clusterCommand(
+    'pin',
+    'pin or unpin a node’s public key or SPIFFE id; peers accept the node only with a pinned one',
+  )
     .argument('<node>', 'id or name')
-    .option('--add <pin|file...>', 'SPKI pins as "flotilla cert show" prints them, or certificates (PEM)')
+    .option('--add <pin|file...>', 'SPKI pins as "flotilla cert show" prints them, certificates (PEM), or SPIFFE ids')
     .option(
       '--remove <pin|file...>',
-      'pins or certificates to unpin; this revokes them, unless another member has them too',
+      'pins, certificates or SPIFFE ids to unpin; this revokes a key, unless another member has it too',
     )
     .action(async (node: string, options: PinOptions) => {
       const add = await Promise.all((options.add ?? []).map(pinOf));
@@ -129,8 +136,8 @@ function pinCommand(): Command {
         await client.admin.members.pin(id, { add, remove }, { timeoutMs: options.timeoutMs });
         const outcome = remove.length === 0 ? undefined : await revocationsOf(client);
         printResult(options, { node: id, added: add, removed: remove }, [
-          ...add.map((pin) => `node ${id} may show the key ${pin}`),
-          ...remove.map((pin) => `node ${id} may no longer show the key ${pin}; ${outcome?.(pin)}`),
+          ...add.map((pin) => `node ${id} may show ${pinText(pin)}`),
+          ...remove.map((pin) => `node ${id} may no longer show ${pinText(pin)}; ${outcome?.(pin)}`),
         ]);
       });
     });
@@ -150,9 +157,16 @@ async function revocationsOf({ admin }: FlotillaClient): Promise<(pin: string) =
   }
 }
 
-/** A pin as given, or that of a certificate's file. */
+export function pinText(pin: string): string {
+  return `the ${isSpiffeId(pin) ? 'id' : 'key'} ${pin}`;
+}
+
+/** A pin or a SPIFFE id as given, or the pin of a certificate's file. */
 export async function pinOf(text: string): Promise<string> {
   if (/^[0-9a-f]{64}$/i.test(text)) return text.toLowerCase();
+  if (isSpiffeId(text)) return text;
+  if (/^spiffe:/i.test(text))
+    throw invalidArgument('pin', `must be one exact SPIFFE id, such as spiffe://example.org/db, got ${text}`);
   const pem = await readText(text, 'Give a file with a certificate, or 64 hexadecimal digits');
   const { role, spkiPin } = certificateFacts(readCertificates(pem, text)[0]);
   if (role !== 'authority') return spkiPin;

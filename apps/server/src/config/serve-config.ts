@@ -1,6 +1,6 @@
 import { relative, resolve } from 'node:path';
 import { invalidConfig } from '@flotilla/errors/internal';
-import { LOG_LEVELS, parseAllowedHosts } from '@flotilla/node/internal';
+import { LOG_LEVELS, parseAllowedHosts, SpiffePolicy, SVID_RELOAD_MS } from '@flotilla/node/internal';
 import type { ServerConfig } from '@flotilla/node/internal/server';
 import type { SettingSource } from './load-settings.js';
 import { nodeConfig } from './node-settings.js';
@@ -24,6 +24,14 @@ export function serveConfig(
   const flag = (name: string): boolean | undefined => values.get(name) as boolean | undefined;
   const listenPages = list('listenPages') ?? [];
   const tls = tlsFiles(text('tlsCa'), text('tlsCert'), text('tlsKey'));
+  const spiffe = SpiffePolicy.ofServer({
+    spiffeMembers: list('spiffeMembers'),
+    spiffeAdmins: list('spiffeAdmins'),
+    spiffeClients: list('spiffeClients'),
+    spiffeReaders: list('spiffeReaders'),
+  });
+  const reloadMs =
+    spiffe !== undefined && sources.get('tlsReloadMs') === 'default' ? SVID_RELOAD_MS : number('tlsReloadMs');
   const dataFolder = resolve(text('dataFolder') ?? '');
   // The node treats a limit of compaction that was given differently from its default.
   const isLeftToNode = (name: string): boolean => name.startsWith('compaction') && sources.get(name) === 'default';
@@ -43,8 +51,9 @@ export function serveConfig(
     blockingWrites: flag('blockingWrites') ?? false,
     given: new Set([...sources].filter(([, source]) => source !== 'default').map(([name]) => name)),
     tls,
+    spiffe,
     listenPages,
-    tlsReloadMs: milliseconds('tlsReloadMs', number('tlsReloadMs')),
+    tlsReloadMs: milliseconds('tlsReloadMs', reloadMs),
     quotaBytes: bytes('quotaBytes', number('quotaBytes')),
     visitorQuotaBytes: bytes('visitorQuotaBytes', number('visitorQuotaBytes')),
     allowPlain: flag('allowPlain') ?? false,

@@ -73,8 +73,18 @@ export const SERVE_SETTINGS: readonly Setting[] = [
     name: 'tlsReloadMs',
     kind: 'number',
     default: 60_000,
-    description: 'how often to check these files for renewed certificates; 0: only on SIGHUP',
+    description:
+      'how often to check these files for renewed certificates (with spiffeMembers, the default is 1000); 0: only on SIGHUP',
   },
+  {
+    name: 'spiffeMembers',
+    kind: 'list',
+    description:
+      'SPIFFE ids of the servers, each exact or ending in /* for all below a path; certificates that no spiffe setting names are then refused',
+  },
+  { name: 'spiffeAdmins', kind: 'list', description: 'SPIFFE ids of clients that read, write and administer' },
+  { name: 'spiffeClients', kind: 'list', description: 'SPIFFE ids of clients that read and write' },
+  { name: 'spiffeReaders', kind: 'list', description: 'SPIFFE ids of clients that only read' },
   {
     name: 'allowPlain',
     kind: 'boolean',
@@ -102,6 +112,7 @@ export const SERVE_SETTINGS: readonly Setting[] = [
 export const OTHER_VARIABLES: readonly string[] = [
   'FLOTILLA_ENDPOINTS',
   'FLOTILLA_TOKEN',
+  'FLOTILLA_SPIFFE_SERVERS',
   'FLOTILLA_CONFIG',
   'FLOTILLA_LOCK',
   'FLOTILLA_LOCK_TOKEN',

@@ -60,6 +60,7 @@ export interface MembersAdmin {
   /**
    * Pins and unpins public keys of a node. A pin is the SHA-256 of the SubjectPublicKeyInfo in lower-case hex.
    * An unpinned key is revoked for good, unless another member has it too. The last pin of a node cannot be removed.
+   * With SPIFFE settings, give ids instead; unpinning one does not revoke it.
    */
   pin(
     node: number,
@@ -82,8 +83,8 @@ export interface TokensAdmin {
 /** Revokes certificates by their pins. A pin is the SHA-256 of the SubjectPublicKeyInfo in lower-case hex. */
 export interface CertificatesAdmin {
   /**
-   * Refuses every certificate with one of these keys for good: in every role, and also on open connections. Rejects
-   * with InvalidArgument for the caller's own key, and with UnsafeMembershipChange if a group would lose its majority.
+   * Refuses every certificate with one of these keys or SPIFFE ids for good: in every role, and also on open connections.
+   * Rejects with InvalidArgument for the caller's own, and with UnsafeMembershipChange if a group would lose its majority.
    */
   revoke(pins: string | readonly string[], options?: CallOptions): Promise<void>;
   list(options?: CallOptions): Promise<{ readonly revoked: readonly string[] }>;

@@ -18,6 +18,11 @@ export function accessOf(node: ClusterNode): AccessState | undefined {
   return state?.clusterId === undefined ? undefined : state.access;
 }
 
+/** The SPIFFE ids on record for a member, as a node knows them; undefined if there are none. */
+export function spiffeIdsOf(node: ClusterNode, member: number): readonly string[] | undefined {
+  return node.internals().view.state.spiffeIds.get(member);
+}
+
 /** See `serveAccessChanges`. */
 export async function changeAccess(node: ClusterNode, change: AccessChange, wait: WaitOptions): Promise<void> {
   await node.internals().requireMember().admin.changeAccess(change, wait);

@@ -6,6 +6,7 @@ import { ACCESS_STATE, accessOf, changeAccess } from '@flotilla/cluster/internal
 import { invalidArgument, notReady } from '@flotilla/errors/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { TlsIdentity } from '@flotilla/transport';
+import { isSpiffeId } from '@flotilla/transport/internal';
 import type { AdminRequest } from '../protocol/admin-operations.js';
 import type { PublicTokenKey, TokensReport } from '../protocol/token-keys.js';
 
@@ -55,13 +56,22 @@ export async function revokeSubject(
   if (leftMs > 0) await delay(runtime, Math.min(leftMs, 1_001));
 }
 
-/** Refuses a request that would take the key of its own connection away. @throws {FlotillaError} InvalidArgument */
+/** @param revoked Pins of keys, and SPIFFE ids */
+export function revocationOf(revoked: readonly string[]): Parameters<typeof changeAccess>[1] {
+  const ids = revoked.filter(isSpiffeId);
+  const pins = revoked.filter((pin) => !isSpiffeId(pin));
+  return ids.length === 0 ? { kind: 'revoke-certificates', pins } : { kind: 'revoke-ids', ids, pins };
+}
+
+/** Refuses a request that would take the key or id of its own connection away. @throws {FlotillaError} InvalidArgument */
 export function refuseLockOut(
   node: Pick<ClusterNode, 'topology'>,
   request: AdminRequest,
   tls: TlsIdentity | undefined,
 ): void {
   if (tls === undefined) return;
+  if (request.op === 'certificatesRevoke' && tls.spiffeId !== undefined && request.pins.includes(tls.spiffeId))
+    throw lockOut('id', tls.spiffeId);
   const own = toHex(tls.spkiSha256);
   const holders = (): number[] =>
     [...node.topology().nodes.values()]
@@ -71,9 +81,12 @@ export function refuseLockOut(
     request.op === 'membersPin'
       ? request.remove.includes(own) && holders().join() === String(request.node)
       : request.op === 'certificatesRevoke' && request.pins.includes(own);
-  if (!isLockOut) return;
-  throw invalidArgument(
+  if (isLockOut) throw lockOut('key', own);
+}
+
+function lockOut(what: 'key' | 'id', own: string): Error {
+  return invalidArgument(
     'pin',
-    `${own} is the key of this connection, so nothing was changed. Use another administrator's certificate`,
+    `${own} is the ${what} of this connection, so nothing was changed. Use another administrator's certificate`,
   );
 }

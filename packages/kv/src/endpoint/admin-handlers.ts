@@ -1,5 +1,5 @@
 import type { ClusterNode } from '@flotilla/cluster';
-import { changeAccess } from '@flotilla/cluster/internal';
+import { changeAccess, spiffeIdsOf } from '@flotilla/cluster/internal';
 import { FlotillaError } from '@flotilla/errors';
 import { VSHARD_COUNT } from '@flotilla/routing';
 import { type Runtime, turn } from '@flotilla/runtime';
@@ -13,7 +13,14 @@ import {
 import type { MemberReport, StoreReport, VshardReport } from '../protocol/admin-reports.js';
 import { vshardSizes } from '../split/vshard-sizes.js';
 import type { KvGroups } from '../state-machine/kv-groups.js';
-import { addTokenKey, exportedAccess, knownAccess, revokeSubject, tokensReport } from './access-handlers.js';
+import {
+  addTokenKey,
+  exportedAccess,
+  knownAccess,
+  revocationOf,
+  revokeSubject,
+  tokensReport,
+} from './access-handlers.js';
 import { forAdmin, type FullNode } from './endpoint-node.js';
 import { groupNotFound, quorumLost } from './refusals.js';
 import type { Watches } from './watches.js';
@@ -50,7 +57,7 @@ const HANDLERS: { readonly [Name in OperationName]: Handler<Name> } = {
   tokensRevoke: revokeSubject,
   accessExport: (services) => ({ version: services.node.topology().version, state: exportedAccess(services) }),
   certificatesList: ({ node }) => ({ revoked: [...knownAccess(node).certificates] }),
-  certificatesRevoke: ({ node }, { pins, ...wait }) => changeAccess(node, { kind: 'revoke-certificates', pins }, wait),
+  certificatesRevoke: ({ node }, { pins, ...wait }) => changeAccess(node, revocationOf(pins), wait),
   transfer: ({ node }, { group, to, ...wait }) => {
     checkGroup(node, group);
     return node.transfer(group, to, wait);
@@ -89,10 +96,16 @@ function memberReports(node: ClusterNode): MemberReport[] {
     incarnation: info.incarnation,
     voter: info.voter,
     spkiPins: info.spkiPins,
+    ...recordedIds(node, info.id),
     voterOf,
     learnerOf,
     leaderOf,
   }));
+}
+
+function recordedIds(node: ClusterNode, member: number): Pick<MemberReport, 'spiffeIds'> {
+  const spiffeIds = spiffeIdsOf(node, member);
+  return spiffeIds === undefined ? {} : { spiffeIds };
 }
 
 function storeReports({ groups, watches }: AdminServices): StoreReport[] {

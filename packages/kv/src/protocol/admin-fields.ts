@@ -1,6 +1,7 @@
 // How the arguments and the results of admin operations are checked.
 import type { Rule } from '@flotilla/errors';
 import { check, FLAG as BOOLEAN, invalidArgument, LIST, WHOLE } from '@flotilla/errors/internal';
+import { isSpiffeId } from '@flotilla/transport/internal';
 import { type PublicTokenKey, readPublicTokenKey } from './token-keys.js';
 
 /** One field of an admin request. */
@@ -32,7 +33,7 @@ export const PINS: Field<readonly string[]> = {
   read: (value, name) =>
     Array.isArray(value) && value.length <= PINS_MAX && value.every(isPin)
       ? value
-      : refuse(name, 'not a list of SHA-256 hashes in 64 lower-case hexadecimal digits', 'is '),
+      : refuse(name, 'not a list of SHA-256 hashes in 64 lower-case hexadecimal digits, or of exact SPIFFE ids', 'is '),
 };
 
 /** Only `read` checks it, since the error of a rule would quote a private key. */
@@ -62,7 +63,7 @@ export function optional<T>(field: Field<T>): Field<T | undefined> {
 }
 
 function isPin(value: unknown): boolean {
-  return typeof value === 'string' && /^[0-9a-f]{64}$/.test(value);
+  return isSpiffeId(value) || (typeof value === 'string' && /^[0-9a-f]{64}$/.test(value));
 }
 
 function refuse(name: string, reason: string, verb = ''): never {

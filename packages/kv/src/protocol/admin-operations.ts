@@ -170,7 +170,7 @@ export class AdminOperations {
     decidedBy: group0,
   };
 
-  /** Pins and unpins keys of a node. A pin is the SHA-256 of the SubjectPublicKeyInfo in lower-case hex. */
+  /** Pins and unpins keys or SPIFFE ids of a node. The pin of a key is its SHA-256 in lower-case hex. */
   readonly membersPin: Operation<{ node: number; add: readonly string[]; remove: readonly string[] }, void> = {
     action: 'changing keys on record',
     role: 'admin',
@@ -222,7 +222,7 @@ export class AdminOperations {
     result: { revoked: 'list' },
   };
 
-  /** Refuses all certificates with these keys, for good. */
+  /** Refuses all certificates with these keys or SPIFFE ids, for good. */
   readonly certificatesRevoke: Operation<{ pins: readonly string[] }, void> = {
     action: 'revoking certificates',
     role: 'admin',

@@ -13,6 +13,8 @@ export interface MemberReport {
   readonly voter: boolean;
   /** Its pinned keys, as SHA-256 of the SubjectPublicKeyInfo: 64 hexadecimal digits each. Empty: not pinned. */
   readonly spkiPins: readonly string[];
+  /** The SPIFFE ids on record for it, if any. Servers with SPIFFE settings check these instead of its keys. */
+  readonly spiffeIds?: readonly string[];
   /** Groups in which it votes, ascending. */
   readonly voterOf: readonly number[];
   /** Groups that it follows as learner, ascending. */

@@ -1,5 +1,6 @@
 import { createHash, X509Certificate } from 'node:crypto';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { isFlotillaError } from '@flotilla/errors';
+import { invalidArgument, invalidConfig } from '@flotilla/errors/internal';
 import { type CertificateClaims, certificateClaims } from '@flotilla/transport';
 import {
   type CertificateRole as ClientRole,
@@ -7,6 +8,7 @@ import {
   CLIENT_CERTIFICATE_NAME,
 } from '@flotilla/transport/internal';
 import { certificateIdentity } from '@flotilla/transport-ws';
+import { namedSpiffeId } from '../spiffe/svid.js';
 
 /** The role of a certificate in a cluster. `other`: it has no name under `flotilla`. */
 export type CertificateRole = 'authority' | 'node' | 'client' | 'other';
@@ -19,7 +21,9 @@ export interface CertificateFacts {
   readonly claims: CertificateClaims;
   /** The node ids it is bound to, ascending. Empty if it is not bound. */
   readonly nodeIds: readonly number[];
+  /** The SPIFFE id stands in for a missing subject. */
   readonly commonName: string;
+  readonly spiffeId?: string;
   readonly issuer: string;
   /** Hexadecimal digits. */
   readonly serialNumber: string;
@@ -61,16 +65,28 @@ export function readCertificates(pem: string, what: string): [X509Certificate, .
   return [first, ...others];
 }
 
+/** The same for the file of a setting. @throws {FlotillaError} InvalidConfig */
+export function certificatesOf(key: string, pem: string): [X509Certificate, ...X509Certificate[]] {
+  try {
+    return readCertificates(pem, 'the file');
+  } catch (error) {
+    if (!isFlotillaError(error, 'InvalidArgument')) throw error;
+    throw invalidConfig(key, error.details.reason, { cause: error });
+  }
+}
+
 export function certificateFacts(certificate: X509Certificate): CertificateFacts {
   const { spkiSha256, names } = certificateIdentity(certificate.toString());
   const claims = certificateClaims(names);
   const alternatives = (certificate.subjectAltName ?? '').split(', ');
+  const spiffeId = namedSpiffeId(certificate.raw);
   return {
     role: roleOf(certificate, claims, names),
     clientRole: certificate.ca ? undefined : certificateRole(names),
     claims,
     nodeIds: claims.kind === 'node' ? claims.nodeIds : [],
-    commonName: nameOf(certificate.subject),
+    commonName: nameOf(certificate.subject) || (spiffeId ?? ''),
+    ...(spiffeId !== undefined && { spiffeId }),
     issuer: nameOf(certificate.issuer),
     serialNumber: certificate.serialNumber.toLowerCase(),
     names: alternatives.flatMap((each) => valueOf(each, 'DNS:')),
@@ -89,8 +105,8 @@ function roleOf(certificate: X509Certificate, claims: CertificateClaims, names: 
   return names.includes(CLIENT_CERTIFICATE_NAME) ? 'client' : 'other';
 }
 
-/** The common name, or the whole distinguished name if it has no common name. */
-function nameOf(distinguished: string): string {
+/** The common name, or the whole distinguished name if it has no common name. An empty name is undefined. */
+function nameOf(distinguished: string | undefined = ''): string {
   const common = distinguished.split('\n').find((line) => line.startsWith('CN='));
   return common === undefined ? distinguished.replaceAll('\n', ', ') : common.slice('CN='.length);
 }

@@ -1,10 +1,13 @@
 import type { MetricFamily } from '@flotilla/cluster';
 import { invalidConfig, toFlotillaError } from '@flotilla/errors/internal';
 import type { Runtime, Timer } from '@flotilla/runtime';
+import { isSpiffeId } from '@flotilla/transport/internal';
 import type { Logger } from '../log/logger.js';
-import type { TlsFiles } from '../transports/web-socket.js';
+import type { SpiffePolicy } from '../spiffe/spiffe-policy.js';
+import { isSameTls, type TlsFiles } from '../transports/web-socket.js';
 import type { CertificateFacts } from './certificate-facts.js';
 import { type IdentityContext, type ServerIdentity, validateIdentity } from './server-identity.js';
+import { whenSettled } from './settled-files.js';
 
 /** This node's entry in the topology. */
 export interface NodeRecord {
@@ -12,6 +15,8 @@ export interface NodeRecord {
   readonly nodeId: number;
   /** The keys pinned for this node. */
   readonly spkiPins: readonly string[];
+  /** The SPIFFE ids on record for it. With SPIFFE settings, they count instead of the keys. */
+  readonly spiffeIds?: readonly string[] | undefined;
 }
 
 export interface CertificateReloaderOptions {
@@ -28,19 +33,22 @@ export interface CertificateReloaderOptions {
   readonly pollMs: number;
   /** The listen and advertise addresses. */
   readonly addresses: readonly string[];
+  readonly spiffe?: SpiffePolicy | undefined;
 }
 
 /** The certificate as `/status` shows it; times are ISO 8601. */
 export interface CertificateStatus {
   readonly commonName: string;
+  readonly spiffeId?: string;
   readonly nodeIds: readonly number[];
   readonly spkiPin: string;
   /** SHA-256 of the certificate, in hexadecimal digits. */
   readonly sha256: string;
+  readonly notBefore: string;
   readonly notAfter: string;
   /** Below 0 once it has expired. */
   readonly expiresInSeconds: number;
-  /** The earliest expiry among the trusted authorities. */
+  /** The earliest expiry among the trusted authorities; with SPIFFE settings, the latest. */
   readonly authorityNotAfter: string;
 }
 
@@ -84,30 +92,31 @@ export class CertificateReloader implements Disposable {
 
   /** Warns once per record if this node's key is not pinned, as peers will refuse the node. */
   recordChanged(): void {
-    const { nodeId, spkiPins } = this.#options.record();
-    const { spkiPin } = this.#identity.certificate;
-    const isKnown = spkiPins.length === 0 || spkiPins.includes(spkiPin);
-    const unpinned = isKnown ? '' : [spkiPin, ...spkiPins].join();
+    const { nodeId, shown, pins } = this.#pinning(this.#identity.certificate);
+    const isKnown = pins.length === 0 || pins.includes(shown);
+    const unpinned = isKnown ? '' : [shown, ...pins].join();
     if (unpinned === this.#unpinned) return;
     this.#unpinned = unpinned;
-    if (!isKnown) this.#options.logger.error('certificate.key_not_on_record', { error: notPinned(nodeId, spkiPin) });
+    if (!isKnown) this.#options.logger.error('certificate.key_not_on_record', { error: notPinned(nodeId, shown) });
   }
 
   status(): CertificateStatus {
-    const { certificate, authorities } = this.#identity;
+    const { certificate } = this.#identity;
     return {
       commonName: certificate.commonName,
+      ...(certificate.spiffeId !== undefined && { spiffeId: certificate.spiffeId }),
       nodeIds: certificate.nodeIds,
       spkiPin: certificate.spkiPin,
       sha256: certificate.sha256,
+      notBefore: certificate.notBefore.toISOString(),
       notAfter: certificate.notAfter.toISOString(),
       expiresInSeconds: this.#secondsLeft(certificate),
-      authorityNotAfter: firstToExpire(authorities).notAfter.toISOString(),
+      authorityNotAfter: firstToExpire(this.#watchedAuthorities()).notAfter.toISOString(),
     };
   }
 
   metrics(): readonly MetricFamily[] {
-    const { certificate, authorities } = this.#identity;
+    const { certificate } = this.#identity;
     return [
       {
         name: 'flotilla_certificate_expiry_seconds',
@@ -115,7 +124,7 @@ export class CertificateReloader implements Disposable {
         type: 'gauge',
         samples: [
           { labels: { certificate: 'node' }, value: this.#secondsLeft(certificate) },
-          { labels: { certificate: 'authority' }, value: this.#secondsLeft(firstToExpire(authorities)) },
+          { labels: { certificate: 'authority' }, value: this.#secondsLeft(firstToExpire(this.#watchedAuthorities())) },
         ],
       },
       {
@@ -135,6 +144,22 @@ export class CertificateReloader implements Disposable {
     this.#timer?.cancel();
   }
 
+  /** What peers know this node by, and what they have on record. */
+  #pinning({ spkiPin, spiffeId = '' }: CertificateFacts): { nodeId: number; shown: string; pins: readonly string[] } {
+    const { nodeId, spkiPins, spiffeIds = [] } = this.#options.record();
+    if (this.#options.spiffe === undefined) return { nodeId, shown: spkiPin, pins: spkiPins };
+    // The id that the node started with is about to be recorded.
+    const pins = spiffeIds.length > 0 ? spiffeIds : [this.#options.identity.certificate.spiffeId ?? ''];
+    return { nodeId, shown: spiffeId, pins };
+  }
+
+  /** The old authorities of a SPIFFE bundle are meant to expire, and stay in it for a while after that. */
+  #watchedAuthorities(): readonly CertificateFacts[] {
+    const { authorities } = this.#identity;
+    if (this.#options.spiffe === undefined) return authorities;
+    return authorities.toSorted((a, b) => +a.notAfter - +b.notAfter).slice(-1);
+  }
+
   #secondsLeft({ notAfter }: CertificateFacts): number {
     return Math.floor((notAfter.getTime() - this.#options.runtime.wallClock()) / 1_000);
   }
@@ -150,11 +175,15 @@ export class CertificateReloader implements Disposable {
 
   async #check(): Promise<void> {
     let texts: TlsFiles | undefined;
-    try {
-      texts = await this.#options.read();
+    const { read, runtime, spiffe } = this.#options;
+    const load = async (): Promise<void> => {
       if (this.#stopped) return;
+      texts = await read();
       // Check a refused certificate again: it may have become valid, or its key may have been pinned.
-      if (!isSame(texts, this.#identity.tls)) this.#install(texts);
+      if (!this.#stopped && !isSameTls(texts, this.#identity.texts)) this.#install(texts);
+    };
+    try {
+      await (spiffe === undefined ? load() : whenSettled(runtime, load));
       this.#refused = '';
     } catch (error) {
       const reason = toFlotillaError(error).message;
@@ -171,21 +200,23 @@ export class CertificateReloader implements Disposable {
 
   /** @throws {FlotillaError} if the certificates are invalid; the previous ones stay in use */
   #install(texts: TlsFiles): void {
-    const { runtime, record, apply, logger } = this.#options;
-    const { nodeId, spkiPins } = record();
+    const { runtime, apply, logger, spiffe } = this.#options;
+    const { nodeId } = this.#options.record();
     const context: IdentityContext = {
       nowMs: runtime.wallClock(),
       nodeId: nodeId === 0 ? undefined : nodeId,
       addresses: this.#options.addresses,
+      spiffe,
     };
     const identity = validateIdentity(texts, context);
     const { spkiPin, commonName, notAfter } = identity.certificate;
-    if (spkiPins.length > 0 && !spkiPins.includes(spkiPin)) {
-      const reason = notPinned(nodeId, spkiPin);
+    const { shown, pins } = this.#pinning(identity.certificate);
+    if (pins.length > 0 && !pins.includes(shown)) {
+      const reason = notPinned(nodeId, shown);
       throw invalidConfig('tlsCert', reason, { message: reason });
     }
     try {
-      apply(texts);
+      apply(identity.tls);
     } catch (error) {
       apply(this.#identity.tls);
       throw error;
@@ -199,9 +230,8 @@ export class CertificateReloader implements Disposable {
   }
 
   #warnOfExpiry(): void {
-    const { certificate, authorities } = this.#identity;
-    this.#warnOf('certificate', certificate);
-    for (const authority of authorities) this.#warnOf('authority', authority);
+    this.#warnOf('certificate', this.#identity.certificate);
+    for (const authority of this.#watchedAuthorities()) this.#warnOf('authority', authority);
   }
 
   /** Once a day. */
@@ -227,13 +257,9 @@ function firstToExpire(authorities: readonly CertificateFacts[]): CertificateFac
   return authorities.reduce((first, each) => (each.notAfter < first.notAfter ? each : first));
 }
 
-function isSame(a: TlsFiles, b: TlsFiles): boolean {
-  return a.ca === b.ca && a.cert === b.cert && a.key === b.key;
-}
-
-function notPinned(nodeId: number, spkiPin: string): string {
+function notPinned(nodeId: number, pin: string): string {
   return (
-    `the key ${spkiPin} of this certificate is not pinned for node ${nodeId}, so peers refuse the node. ` +
-    `Restore the previous certificate, or run: flotilla members pin ${nodeId} --add ${spkiPin}`
+    `the ${isSpiffeId(pin) ? 'id' : 'key'} ${pin} of this certificate is not pinned for node ${nodeId}, so peers refuse the node. ` +
+    `Restore the previous certificate, or run: flotilla members pin ${nodeId} --add ${pin}`
   );
 }

@@ -4,6 +4,7 @@ import type { ProofVerifier, TlsIdentity } from '@flotilla/transport';
 import { certificateIdentity } from '@flotilla/transport-ws';
 import { parseAddress } from '@flotilla/transport/internal/multiplex';
 import { decodeProof, provenBytes } from '@flotilla/transport/internal/proof';
+import type { SpiffePolicy } from '../spiffe/spiffe-policy.js';
 import type { TlsFiles } from '../transports/web-socket.js';
 import { certificateFacts, readCertificates } from './certificate-facts.js';
 import { isValidAt, namesHost } from './server-identity.js';
@@ -15,6 +16,7 @@ export interface ProofVerifierOptions {
   readonly addresses: () => readonly string[];
   /** ms since 1970. */
   readonly wallClock: () => number;
+  readonly spiffe?: SpiffePolicy | undefined;
 }
 
 interface Trusted {
@@ -61,7 +63,7 @@ export class CertificateProofVerifier implements ProofVerifier {
         `the proof is for ${host}, which is not a name of this server: dial a host from its certificate or its advertise setting`,
       );
     }
-    return certificateIdentity(certificate.toString());
+    return this.#options.spiffe?.identify(certificate.raw, 'accepted') ?? certificateIdentity(certificate.toString());
   }
 
   #validateCertificate(certificate: X509Certificate): void {

@@ -1,14 +1,17 @@
 import { createPrivateKey, type KeyObject, type X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import { isFlotillaError } from '@flotilla/errors';
-import { invalidConfig } from '@flotilla/errors/internal';
+import { invalidConfig, toFlotillaError } from '@flotilla/errors/internal';
 import { NODE_CERTIFICATE_NAME } from '@flotilla/transport/internal';
 import { readPemFile } from '../files/read-text.js';
+import type { SpiffePolicy } from '../spiffe/spiffe-policy.js';
 import type { TlsFiles } from '../transports/web-socket.js';
-import { type CertificateFacts, certificateFacts, readCertificates } from './certificate-facts.js';
+import { type CertificateFacts, certificateFacts, certificatesOf } from './certificate-facts.js';
 
 /** A server's TLS identity and trusted authorities. */
 export interface ServerIdentity {
+  /** The files as they were read. */
+  readonly texts: TlsFiles;
+  /** What TLS gets. With SPIFFE ids, `ca` has only the authorities of the trust domain. */
   readonly tls: TlsFiles;
   readonly certificate: CertificateFacts;
   readonly authorities: readonly CertificateFacts[];
@@ -22,6 +25,7 @@ export interface IdentityContext {
   readonly nodeId: number | undefined;
   /** The listen and advertise addresses. Default: none. */
   readonly addresses?: readonly string[];
+  readonly spiffe?: SpiffePolicy | undefined;
 }
 
 type IdentitySetting = 'tlsCa' | 'tlsCert' | 'tlsKey';
@@ -46,6 +50,24 @@ export async function readIdentityTexts(files: TlsFiles): Promise<TlsFiles> {
  * @throws {FlotillaError} InvalidConfig naming the setting
  */
 export function validateIdentity(tls: TlsFiles, context: IdentityContext): ServerIdentity {
+  const { spiffe } = context;
+  if (spiffe === undefined) return validated(tls, context, (facts) => validateRole(facts, context));
+  const identity = validated(tls, context, (_facts, leaf) => validateMemberId(leaf, spiffe));
+  // The id alone decides, so the names of a node mean nothing.
+  return { ...identity, certificate: { ...identity.certificate, nodeIds: [] } };
+}
+
+/** The same for a client, whose role is for the servers to decide. @throws {FlotillaError} InvalidConfig */
+export function validateClientIdentity(tls: TlsFiles, context: IdentityContext): ServerIdentity {
+  return validated(tls, context, () => undefined);
+}
+
+function validated(
+  texts: TlsFiles,
+  { nowMs, spiffe }: IdentityContext,
+  validateLeaf: (facts: CertificateFacts, leaf: X509Certificate) => void,
+): ServerIdentity {
+  const tls = spiffe === undefined ? texts : { ...texts, ca: spiffe.trusted(texts.ca) };
   const trusted = certificatesOf('tlsCa', tls.ca);
   const authorities = trusted.map(certificateFacts);
   for (const facts of authorities) {
@@ -57,9 +79,9 @@ export function validateIdentity(tls: TlsFiles, context: IdentityContext): Serve
   if (!leaf.checkPrivateKey(privateKeyOf(tls.key))) {
     throw invalidConfig('tlsKey', `not the key of the certificate in tlsCert ("${facts.commonName}")`);
   }
-  validateRole(facts, context);
-  validateDates('tlsCert', facts, context.nowMs);
-  const issuer = issuerOf(leaf, chain, trusted, context.nowMs);
+  validateLeaf(facts, leaf);
+  validateDates('tlsCert', facts, nowMs);
+  const issuer = issuerOf(leaf, chain, trusted, nowMs);
   if (issuer === undefined) {
     const names = authorities.map(({ commonName }) => `"${commonName}"`).join(', ');
     throw invalidConfig(
@@ -67,8 +89,8 @@ export function validateIdentity(tls: TlsFiles, context: IdentityContext): Serve
       `"${facts.commonName}" is signed by "${facts.issuer}", which is not in tlsCa (${names})`,
     );
   }
-  validateDates('tlsCa', certificateFacts(issuer), context.nowMs);
-  return { tls, certificate: facts, authorities };
+  validateDates('tlsCa', certificateFacts(issuer), nowMs);
+  return { texts, tls, certificate: facts, authorities };
 }
 
 /**
@@ -95,6 +117,14 @@ export function namesHost(facts: CertificateFacts, host: string): boolean {
   const [, ...rest] = host.split('.');
   const names = facts.names.map((name) => name.toLowerCase());
   return names.includes(host) || (rest.length > 0 && names.includes(`*.${rest.join('.')}`));
+}
+
+function validateMemberId({ raw }: X509Certificate, spiffe: SpiffePolicy): void {
+  try {
+    spiffe.identify(raw, 'dialled');
+  } catch (cause) {
+    throw invalidConfig('tlsCert', toFlotillaError(cause).message, { cause });
+  }
 }
 
 function validateRole(facts: CertificateFacts, { nodeId, addresses = [] }: IdentityContext): void {
@@ -124,7 +154,7 @@ function validateRole(facts: CertificateFacts, { nodeId, addresses = [] }: Ident
 
 function validateDates(
   key: IdentitySetting,
-  { commonName, notBefore, notAfter }: CertificateFacts,
+  { commonName, notBefore, notAfter, spiffeId }: CertificateFacts,
   nowMs: number,
 ): void {
   const now = `now is ${new Date(nowMs).toISOString()}`;
@@ -135,7 +165,9 @@ function validateDates(
     throw invalidConfig(key, `"${commonName}" is not valid before ${notBefore.toISOString()}; ${now}`, { cause });
   }
   if (nowMs > notAfter.getTime()) {
-    const act = key === 'tlsCert' ? 'renew it with "flotilla cert renew", which keeps the key' : 'renew the authority';
+    const renew =
+      key === 'tlsCert' ? 'renew it with "flotilla cert renew", which keeps the key' : 'renew the authority';
+    const act = spiffeId === undefined ? renew : 'check the agent that renews it';
     throw invalidConfig(key, `"${commonName}" expired at ${notAfter.toISOString()}; ${now}: ${act}`);
   }
 }
@@ -166,15 +198,6 @@ function issuerOf(
 
 export function isValidAt({ validFrom, validTo }: X509Certificate, nowMs: number): boolean {
   return nowMs >= Date.parse(validFrom) && nowMs <= Date.parse(validTo);
-}
-
-function certificatesOf(key: IdentitySetting, pem: string): [X509Certificate, ...X509Certificate[]] {
-  try {
-    return readCertificates(pem, 'the file');
-  } catch (error) {
-    if (!isFlotillaError(error, 'InvalidArgument')) throw error;
-    throw invalidConfig(key, error.details.reason, { cause: error });
-  }
 }
 
 function privateKeyOf(pem: string): KeyObject {

@@ -68,6 +68,20 @@ test('QUIC needs --unstable-net, and permission for the port that it dials from'
   );
 });
 
+test.each([
+  ['quic://10.0.0.2:7101', '0.0.0.0:0'],
+  ['quic://[2001:db8::2]:7101', '[::]:0'],
+  ['quic://[::1]:7101', '[::1]:0'],
+  ['quic://127.0.0.1:7101', '127.0.0.1:0'],
+])('the seed %s is dialled from %s', (seed, from) => {
+  const permission = (needed: DenoPermission) =>
+    needed.name === 'net' && needed.host.endsWith(':0') ? 'prompt' : 'granted';
+  const node = { ...config.node, seeds: [seed] };
+  expect(() => requireServePermissions({ ...config, node }, { permission, hasQuic: true }, () => true)).toThrow(
+    `add --allow-net=${from} to`,
+  );
+});
+
 test('a missing data folder needs read permission for its parents, and none is read without it', () => {
   const looked: string[] = [];
   const exists = (path: string): boolean => {

@@ -38,8 +38,19 @@ function usesQuic({ node: { listen, seeds = [] } }: Pick<Resources, 'node'>): bo
   return listen.some(isQuicAddress) || (seeds.length > 0 && seeds.every(isQuicAddress));
 }
 
-/** The address that Deno's QUIC binds for outgoing connections. */
-const QUIC_DIALS_FROM: DenoPermission = { name: 'net', host: '0.0.0.0:0' };
+/** Deno checks the addresses that its QUIC binds for outgoing connections. Peers are like the seeds, or like this server. */
+function neededToDialQuic({ listen, seeds = [] }: Resources['node']): DenoPermission[] {
+  const hostsOf = (addresses: readonly string[]): string[] =>
+    addresses.filter(isQuicAddress).map((address) => new URL(address).hostname);
+  const wildcardFor = (host: string): string => (host.startsWith('[') ? '[::]' : '0.0.0.0');
+  const isLoopback = (host: string): boolean => host === '[::1]' || /^127(\.\d+){3}$/.test(host);
+  const peers = hostsOf(seeds.filter((seed) => !listen.includes(seed)));
+  const bound =
+    peers.length === 0
+      ? hostsOf(listen).map(wildcardFor)
+      : peers.map((host) => (isLoopback(host) ? host : wildcardFor(host)));
+  return bound.map((host) => ({ name: 'net', host: `${host}:0` }));
+}
 
 function neededBy({ node, http, dataFolder, dataMount, tls }: Resources): DenoPermission[] {
   const files = tls === undefined ? [] : [tls.ca, tls.cert, tls.key];
@@ -47,7 +58,7 @@ function neededBy({ node, http, dataFolder, dataMount, tls }: Resources): DenoPe
   const mount = dataMount === undefined ? [] : [dataMount, dirname(dataMount)];
   return [
     ...[...node.listen, ...(node.seeds ?? []), ...(http === '' ? [] : [http])].map((address) => netOf(address)),
-    ...(usesQuic({ node }) ? [QUIC_DIALS_FROM] : []),
+    ...(usesQuic({ node }) ? neededToDialQuic(node) : []),
     ...[dataFolder, ...mount, ...files].map((path) => ({ name: 'read', path }) as const),
     { name: 'write', path: dataFolder },
     // The metrics report the free space.

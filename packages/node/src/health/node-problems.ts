@@ -86,10 +86,16 @@ function ownProblems(report: NodeReport, name: string): readonly Problem[] {
     add('quota_exceeded', `${use.quota} quota EXCEEDED: its groups take only deletes`);
   if (use !== undefined && state === 'low')
     add('quota_low', `${Math.round((100 * use.used) / use.limit)} % of ${use.quota} quota`);
-  const { expiresInSeconds: seconds = Infinity } = (report['certificate'] ?? {}) as Partial<CertificateStatus>;
+  const certificate = (report['certificate'] ?? {}) as Partial<CertificateStatus>;
+  const { expiresInSeconds: seconds = Infinity, notBefore = '', notAfter = '' } = certificate;
+  // An SVID lasts about an hour. Servers before 0.5 do not report the start.
+  const lastQuarterSeconds = (Date.parse(notAfter) - Date.parse(notBefore)) / 4_000 || Infinity;
   if (seconds <= 0) add('certificate_expired', 'certificate EXPIRED');
-  else if (seconds <= CERTIFICATE_WARNING_SECONDS)
-    add('certificate', `certificate expires in ${Math.ceil(seconds / DAY_SECONDS)} d`);
+  else if (seconds <= Math.min(CERTIFICATE_WARNING_SECONDS, lastQuarterSeconds))
+    add(
+      'certificate',
+      `certificate expires in ${seconds < 3_600 ? `${Math.ceil(seconds / 60)} min` : `${Math.ceil(seconds / DAY_SECONDS)} d`}`,
+    );
   return problems;
 }
 

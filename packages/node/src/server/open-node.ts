@@ -16,6 +16,7 @@ import { CleanupStack } from '../cleanup-stack.js';
 import { denoHere } from '../deno/deno.js';
 import { type Logger, logTransportEvent } from '../log/logger.js';
 import { transportsOf } from '../transports/transports.js';
+import { type TransportSettings, webSocketTransportOf } from '../transports/web-socket.js';
 import { VERSION } from '../version.js';
 import { givenMemory, logQuota, logUnknownMemory, memoryStatus, type MemoryStatus } from './data-memory.js';
 import { claimForBytes, requireStores } from './folder-kind.js';
@@ -96,6 +97,7 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
   const identity = await readServerIdentity(config);
   // On Deno this check would need more permissions than the server, so opening the storage reports the problem.
   if (denoHere() === undefined) await checkDataFolder(config.dataFolder);
+  const { spiffe } = config;
   const { advertise, listen } = config.node;
   for (const address of listen) {
     const { host, port = 0 } = parseAddress(address);
@@ -109,8 +111,9 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
           tls: identity.tls,
           addresses: () => advertise ?? listen,
           wallClock: () => systemRuntime.wallClock(),
+          spiffe,
         });
-  const transports = transportsOf({
+  const settings: TransportSettings = {
     tls: identity?.tls,
     proofs,
     listenPages: config.listenPages,
@@ -119,7 +122,8 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
     allowedOrigins: config.allowedOrigins,
     observe: (event) => logTransportEvent(logger, event),
     warn: (text) => logger.warn('transport.insecure', { note: text }),
-  });
+  };
+  const transports = spiffe === undefined ? transportsOf(settings) : [webSocketTransportOf(settings, spiffe)];
   for (const transport of transports) stack.use(transport);
   const storage = stack.use(
     await openNodeStorage({ folder: config.dataFolder, runtime: systemRuntime, blockingWrites: config.blockingWrites }),
@@ -145,7 +149,7 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
     await startKvNode({
       config: withCertifiedId(config.node, identity),
       transports,
-      ...pinOption(config.node, identity),
+      ...pinOption(config, identity),
       storage,
       runtime: { ...systemRuntime, memory: givenHostMemory },
       groups,
@@ -173,7 +177,7 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
     }),
   );
   if (identity !== undefined && config.tls !== undefined) {
-    const files = { files: config.tls, pollMs: config.tlsReloadMs, identity };
+    const files = { files: config.tls, pollMs: config.tlsReloadMs, identity, spiffe };
     reloader = stack.use(
       startCertificateReloader(files, node, [...transports, ...(proofs === undefined ? [] : [proofs])], logger),
     );

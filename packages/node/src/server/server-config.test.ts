@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { checkListenAddresses, type ServerConfig } from './server-config.js';
+import { SpiffePolicy } from '../spiffe/spiffe-policy.js';
+import { checkListenAddresses, type ServerConfig, validateConfig } from './server-config.js';
 
 const TLS = { ca: 'ca.pem', cert: 'cert.pem', key: 'key.pem' };
 
@@ -64,4 +65,20 @@ test.each(['ws://0.0.0.0:1', 'ws://[::]:1'])(
 
 test.each(['ws://0.0.0.0:1', 'ws://[::]:1', 'ws://10.0.0.1:0'])('%s cannot be advertised', (address) => {
   expect(refusal([], {}, [address])).toMatch(/InvalidConfig: advertise: .*cannot be dialled by other nodes/);
+});
+
+test.each<[RegExp, Partial<ServerConfig['node']>, Partial<ServerConfig>]>([
+  [/spiffeMembers: needs certificates/, {}, { tls: undefined }],
+  [/listen: ws:.* authenticates nobody/, { listen: ['ws://127.0.0.1:1'] }, {}],
+  [/listen: quic:.* QUIC checks a DNS name/, { listen: ['quic://127.0.0.1:1'] }, {}],
+  [/listenPages: wt:/, {}, { listenPages: ['wt://127.0.0.1:2'] }],
+  [/seeds: quic:/, { seeds: ['quic://127.0.0.1:1'] }, {}],
+  [/maxClusterLevel: must be at least 5/, { maxClusterLevel: 4 }, {}],
+])('SPIFFE settings are refused where they cannot hold: %s', (reason, node, changes) => {
+  const spiffe = SpiffePolicy.ofServer({ spiffeMembers: 'spiffe://example.org/db' });
+  const config = { tls: TLS, spiffe, listenPages: [], allowedOrigins: [], ...changes };
+  const addresses = ['wss://127.0.0.1:1'];
+  expect(() =>
+    validateConfig({ ...config, node: { listen: addresses, seeds: addresses, ...node } } as ServerConfig),
+  ).toThrow(reason);
 });

@@ -1,6 +1,7 @@
 import type { ClusterNodeConfig } from '@flotilla/cluster';
 import { checkClusterConfig } from '@flotilla/cluster/internal';
 import { invalidConfig } from '@flotilla/errors/internal';
+import { FeatureLevel } from '@flotilla/kv/internal/protocol';
 import { canonicalAddress } from '@flotilla/routing/internal';
 import { isLoopbackAddress } from '@flotilla/transport';
 import { originMatcher, parseAddress } from '@flotilla/transport/internal/multiplex';
@@ -8,7 +9,8 @@ import { denoHere } from '../deno/deno.js';
 import { requireServePermissions } from '../deno/serve-permissions.js';
 import { isLoopbackUrl } from '../http/http-address.js';
 import type { LogLevel } from '../log/logger.js';
-import { requireCertificates, type TlsFiles } from '../transports/web-socket.js';
+import type { SpiffePolicy } from '../spiffe/spiffe-policy.js';
+import { isQuicAddress, requireCertificates, type TlsFiles } from '../transports/web-socket.js';
 
 /** Whether a server has the HTTP API. With `local`, requests from its computer need no token. */
 export type HttpApiMode = 'off' | 'token' | 'local';
@@ -33,6 +35,8 @@ export interface ServerConfig {
   readonly given: ReadonlySet<string>;
   /** Files in PEM; all three or none. */
   readonly tls: TlsFiles | undefined;
+  /** Who may connect, if certificates are judged by their SPIFFE ids. */
+  readonly spiffe?: SpiffePolicy | undefined;
   /** How often these files are checked for renewal, in ms. 0: only on request. */
   readonly tlsReloadMs: number;
   /**
@@ -56,12 +60,32 @@ export interface ServerConfig {
 export function validateConfig(config: ServerConfig): void {
   checkClusterConfig(config.node, canonicalAddress);
   originMatcher(config.allowedOrigins);
+  checkSpiffe(config);
   checkListenAddresses(config);
   checkHttpApi(config);
   checkVisitorQuota(config);
   requireCertificates('seeds', config.node.seeds ?? [], config.tls);
   const deno = denoHere();
   if (deno !== undefined) requireServePermissions(config, deno);
+}
+
+function checkSpiffe({ spiffe, tls, node, listenPages }: ServerConfig): void {
+  if (spiffe === undefined) return;
+  if (tls === undefined)
+    throw invalidConfig('spiffeMembers', 'needs certificates: set tlsCa, tlsCert and tlsKey, or tls in a program');
+  spiffe.requireWss(
+    'listen',
+    node.listen.filter((address) => !listenPages.includes(address)),
+  );
+  // A plain listener for pages gives no rights without a token.
+  spiffe.requireWss('listenPages', listenPages.filter(isQuicAddress));
+  spiffe.requireWss('advertise', node.advertise ?? []);
+  spiffe.requireWss('seeds', node.seeds ?? []);
+  if ((node.maxClusterLevel ?? Infinity) < FeatureLevel.spiffeIds)
+    throw invalidConfig(
+      'maxClusterLevel',
+      `must be at least ${FeatureLevel.spiffeIds} to record and revoke SPIFFE ids`,
+    );
 }
 
 function checkVisitorQuota({ quotaBytes = 0, visitorQuotaBytes = 0 }: ServerConfig): void {

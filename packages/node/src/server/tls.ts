@@ -1,14 +1,20 @@
-import type { ClusterNode, ClusterNodeConfig } from '@flotilla/cluster';
+import type { ClusterNode, ClusterNodeConfig, ClusterNodeOptions } from '@flotilla/cluster';
+import { spiffeIdsOf } from '@flotilla/cluster/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { invalidConfig } from '@flotilla/errors/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
-import { CertificateReloader, type NodeRecord } from '../certificates/certificate-reloader.js';
+import {
+  CertificateReloader,
+  type CertificateReloaderOptions,
+  type NodeRecord,
+} from '../certificates/certificate-reloader.js';
 import {
   hostsNotNamed,
   readIdentityTexts,
   type ServerIdentity,
   validateIdentity,
 } from '../certificates/server-identity.js';
+import { whenSettled } from '../certificates/settled-files.js';
 import type { Logger } from '../log/logger.js';
 import type { CertifiedTransport, TlsFiles } from '../transports/web-socket.js';
 import type { ServerConfig } from './server-config.js';
@@ -17,13 +23,16 @@ import type { ServerConfig } from './server-config.js';
 const BROWSER_LIFETIME_MS = 14 * 86_400_000;
 
 /** Reads and validates the server's certificates, if it has any. @throws {FlotillaError} InvalidConfig */
-export async function readServerIdentity({ tls, node }: ServerConfig): Promise<ServerIdentity | undefined> {
+export async function readServerIdentity({ tls, node, spiffe }: ServerConfig): Promise<ServerIdentity | undefined> {
   if (tls === undefined) return undefined;
-  return validateIdentity(await readIdentityTexts(tls), {
-    nowMs: systemRuntime.wallClock(),
-    nodeId: node.nodeId,
-    addresses: [...node.listen, ...(node.advertise ?? [])],
-  });
+  const load = async (): Promise<ServerIdentity> =>
+    validateIdentity(await readIdentityTexts(tls), {
+      nowMs: systemRuntime.wallClock(),
+      nodeId: node.nodeId,
+      addresses: [...node.listen, ...(node.advertise ?? [])],
+      spiffe,
+    });
+  return await (spiffe === undefined ? load() : whenSettled(systemRuntime, load));
 }
 
 /** Takes the node id from the certificate, if it names one. */
@@ -46,22 +55,27 @@ export function certifiedIdError(
 }
 
 /**
- * The key that the cluster should pin for this node. A node without any TLS address cannot present one.
- *
- * @returns a node option with the SHA-256 of the SubjectPublicKeyInfo
+ * The key or SPIFFE id that the cluster should pin for this node. A node without any TLS address cannot present one.
  */
 export function pinOption(
-  { listen, advertise = [] }: ClusterNodeConfig,
+  { node: { listen, advertise = [] }, spiffe }: ServerConfig,
   identity: ServerIdentity | undefined,
-): { readonly spkiPin?: Uint8Array } {
+): Pick<ClusterNodeOptions, 'spkiPin' | 'spiffeId'> {
   const isPlain = [...listen, ...advertise].every((address) => address.startsWith('ws:'));
   if (identity === undefined || isPlain) return {};
-  return { spkiPin: Uint8Array.from(Buffer.from(identity.certificate.spkiPin, 'hex')) };
+  const { spkiPin, spiffeId } = identity.certificate;
+  if (spiffe !== undefined && spiffeId !== undefined) return { spiffeId };
+  return { spkiPin: Uint8Array.from(Buffer.from(spkiPin, 'hex')) };
 }
 
 /** Starts reloading renewed certificates into all transports of a running node. */
 export function startCertificateReloader(
-  { files, pollMs, identity }: { readonly files: TlsFiles; readonly pollMs: number; readonly identity: ServerIdentity },
+  {
+    files,
+    pollMs,
+    identity,
+    spiffe,
+  }: Pick<CertificateReloaderOptions, 'pollMs' | 'identity' | 'spiffe'> & { readonly files: TlsFiles },
   node: ClusterNode,
   transports: readonly Pick<CertifiedTransport, 'reloadTls'>[],
   logger: Logger,
@@ -69,8 +83,16 @@ export function startCertificateReloader(
   const record = (): NodeRecord => ({
     nodeId: node.nodeId,
     spkiPins: node.topology().nodes.get(node.nodeId)?.spkiPins ?? [],
+    spiffeIds: spiffeIdsOf(node, node.nodeId),
   });
-  const hosts = hostsNotNamed(identity.certificate, node.addresses);
+  const { spiffeId } = identity.certificate;
+  if (spiffe === undefined && spiffeId !== undefined) {
+    logger.warn('certificate.spiffe_id_ignored', {
+      spiffeId,
+      note: 'every certificate of this authority can administer the cluster; set spiffeMembers (--spiffe-members)',
+    });
+  }
+  const hosts = spiffe === undefined ? hostsNotNamed(identity.certificate, node.addresses) : [];
   if (hosts.length > 0) {
     logger.warn('certificate.host_missing', {
       hosts: hosts.join(', '),
@@ -93,6 +115,7 @@ export function startCertificateReloader(
       for (const transport of transports) transport.reloadTls(tls);
     },
     pollMs,
+    spiffe,
     addresses: [...node.listening, ...node.addresses],
   });
   node.watchMetadata(() => reloader.recordChanged());

@@ -2,6 +2,7 @@ import { invalidConfig } from '@flotilla/errors/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { ProofVerifier, Transport, TransportEvent } from '@flotilla/transport';
 import { type PageHttp, webSocketTransportWithHttp } from '@flotilla/transport-ws/internal';
+import type { SpiffePolicy } from '../spiffe/spiffe-policy.js';
 
 /** Whether an address is one of QUIC. */
 export function isQuicAddress(address: string): boolean {
@@ -20,6 +21,10 @@ export function requireCertificates(key: string, addresses: readonly string[], t
 
 /** The authority, the certificate and the key, in PEM: their paths or their contents. */
 export type TlsFiles = NonNullable<TransportSettings['tls']>;
+
+export function isSameTls(a: TlsFiles, b: TlsFiles): boolean {
+  return a.ca === b.ca && a.cert === b.cert && a.key === b.key;
+}
 
 export interface TransportSettings {
   /** PEM contents. Without them, only plain connections on loopback are possible, and `wss:` with a token. */
@@ -43,8 +48,8 @@ export interface CertifiedTransport extends Transport {
   reloadTls(tls: TlsFiles): void;
 }
 
-/** Creates the WebSocket transport. */
-export function webSocketTransportOf(settings: TransportSettings): CertifiedTransport {
+/** Creates the WebSocket transport. With `spiffe`, the authorities must be those that it trusts. */
+export function webSocketTransportOf(settings: TransportSettings, spiffe?: SpiffePolicy): CertifiedTransport {
   const { tls, authority, allowPlain, allowedOrigins = [], proofs, listenPages = [], observe, warn } = settings;
   const options = {
     runtime: systemRuntime,
@@ -57,5 +62,5 @@ export function webSocketTransportOf(settings: TransportSettings): CertifiedTran
     ...(authority === undefined ? {} : { authority }),
     challenging: listenPages.filter((address) => !isQuicAddress(address)),
   };
-  return webSocketTransportWithHttp(options, settings.pageHttp);
+  return webSocketTransportWithHttp(options, settings.pageHttp, spiffe?.identify.bind(spiffe));
 }

@@ -48,4 +48,6 @@ export const FeatureLevel = {
   // Level 5 is release 0.5.0.
   /** The record of an `Idempotency-Key` that was sent in quotes is stored only under the key without them. */
   quotedIdempotencyKeys: 5,
+  /** The SPIFFE ids of members, and revoked ones, in group 0. */
+  spiffeIds: 5,
 } as const;

@@ -66,7 +66,7 @@ function quicLibrary(): string {
 /** The permission flags that docs/guide/deno.md prescribes for a server. */
 export function serverPermissions({ net, read, write, quic = false }: ServerAccess): string[] {
   return [
-    `--allow-net=${[...net, ...(quic ? ['0.0.0.0:0'] : [])].join(',')}`,
+    `--allow-net=${[...net, ...(quic ? ['0.0.0.0:0', '127.0.0.1:0'] : [])].join(',')}`,
     `--allow-read=${[...read, ...(quic ? [quicLibrary(), '/usr/bin/ldd'] : [])].join(',')}`,
     `--allow-write=${write.join(',')}`,
     ...(quic ? ['--unstable-net', `--allow-ffi=${quicLibrary()}`] : []),

@@ -1,5 +1,5 @@
 import { nothing, varint } from '@flotilla/bytes/internal';
-import { notReady, timedOut } from '@flotilla/errors/internal';
+import { invalidArgument, notReady, timedOut } from '@flotilla/errors/internal';
 import { withDeadline } from '@flotilla/runtime';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
@@ -9,7 +9,7 @@ import { METADATA_PULL } from '../control/member-requests.js';
 import type { MetadataGroup } from '../control/metadata-group.js';
 import { type LeaderCall, type LeaderRequest, serveOnLeader } from '../control/through-leader.js';
 import { FIRST_EPOCH, raiseLevelWithout } from '../members/level-raising.js';
-import { ACCESS_CHANGE, type AccessChange } from '../metadata/access-state.js';
+import { ACCESS_CHANGE, type AccessChange, isSpiffeChange } from '../metadata/access-state.js';
 import { unsafeChange } from '../metadata/cluster-errors.js';
 import { checkLevel } from '../metadata/cluster-level.js';
 
@@ -32,13 +32,17 @@ const LEARN_METADATA: RequestKind<number, undefined> = {
 /** How long a change waits for the other servers (ms). A slower one learns of it from heartbeats. */
 const SPREAD_MS = 1_000;
 
-type Context = Pick<ControlContext, 'runtime' | 'view' | 'peers' | 'leaders'> & { readonly metadata: MetadataGroup };
+type Context = Pick<ControlContext, 'runtime' | 'view' | 'peers' | 'leaders'> & {
+  readonly metadata: MetadataGroup;
+  /** This node's id, if it has SPIFFE settings. */
+  readonly spiffeId: string | undefined;
+};
 
 /**
  * Serves changes of access on this node.
  *
  * @returns A call that resolves when the change holds on all servers that group 0's leader reaches. It rejects with
- * IncompatibleVersion below `FeatureLevel.accessState`, with UnsafeMembershipChange, or as `applyAccessChange` does
+ * IncompatibleVersion below the level of the change, with UnsafeMembershipChange, or as `applyAccessChange` does
  */
 export function serveAccessChanges(context: Context): LeaderCall<AccessChange, undefined> {
   const { view, peers, metadata } = context;
@@ -48,10 +52,12 @@ export function serveAccessChanges(context: Context): LeaderCall<AccessChange, u
   });
   const onLeader = serveOnLeader(context, CHANGE_ACCESS, (change, wait) => decide(context, change, wait));
   return async (change, wait) => {
+    if (isSpiffeChange(change) && context.spiffeId === undefined)
+      throw invalidArgument('id', 'SPIFFE ids have no effect on servers without spiffeMembers, so nothing was changed');
     // A leader of an earlier release would not know the request.
-    const isOld = ({ id }: { id: number }): boolean =>
-      (peers.understoodLevelOf(id) ?? FeatureLevel.accessState) < FeatureLevel.accessState;
-    if (peers.all().some(isOld)) checkAccessLevel(metadata);
+    const level = levelOf(change);
+    const isOld = ({ id }: { id: number }): boolean => (peers.understoodLevelOf(id) ?? level) < level;
+    if (peers.all().some(isOld)) checkAccessLevel(metadata, change);
     return onLeader(change, wait);
   };
 }
@@ -59,9 +65,13 @@ export function serveAccessChanges(context: Context): LeaderCall<AccessChange, u
 async function decide(context: Context, change: AccessChange, wait: WaitOptions): Promise<undefined> {
   const { runtime, metadata, peers } = context;
   metadata.checkActing();
-  await raiseLevel(context);
-  checkAccessLevel(metadata);
+  await raiseLevel(context, levelOf(change));
+  checkAccessLevel(metadata, change);
   if (change.kind === 'revoke-certificates') checkQuorums(context, change.pins);
+  if (change.kind === 'revoke-ids') {
+    checkIdsRecorded(context);
+    checkQuorums(context, [...change.pins, ...change.ids]);
+  }
   const { index } = await metadata.proposeAsLeader({ kind: 'access', change }, wait);
   const servers = peers.all().filter(({ id, addresses }) => addresses.length > 0 && peers.isAlive(id));
   const deadline = { ms: SPREAD_MS, expired: () => timedOut(LEARN_METADATA.name, SPREAD_MS) };
@@ -74,10 +84,10 @@ async function decide(context: Context, change: AccessChange, wait: WaitOptions)
 }
 
 /** A new cluster would otherwise refuse for its first moments. While its servers are joining, the caller must retry. */
-async function raiseLevel(context: Context): Promise<void> {
+async function raiseLevel(context: Context, level: number): Promise<void> {
   const { metadata, peers } = context;
   const { size } = metadata.state.topology.nodes;
-  const heldBackBy = await raiseLevelWithout(context, 0, FeatureLevel.accessState).catch((error: unknown) => {
+  const heldBackBy = await raiseLevelWithout(context, 0, level).catch((error: unknown) => {
     throw metadata.state.topology.nodes.size === size ? error : notReady('a node has just joined');
   });
   const isUnheard = (node: number): boolean => peers.understoodLevelOf(node) === undefined;
@@ -86,15 +96,28 @@ async function raiseLevel(context: Context): Promise<void> {
   }
 }
 
-function checkAccessLevel(metadata: MetadataGroup): void {
-  checkLevel(metadata.state, FeatureLevel.accessState, 'changing token keys or revocations');
+function levelOf(change: AccessChange): number {
+  return isSpiffeChange(change) ? FeatureLevel.spiffeIds : FeatureLevel.accessState;
+}
+
+function checkAccessLevel(metadata: MetadataGroup, change: AccessChange): void {
+  const what = isSpiffeChange(change) ? 'SPIFFE ids' : 'token keys or revocations';
+  checkLevel(metadata.state, levelOf(change), `changing ${what}`);
+}
+
+/** `checkQuorums` needs the id of each live voter. They record theirs moments after the level has risen. */
+function checkIdsRecorded({ metadata, peers }: Context): void {
+  const { routing, spiffeIds } = metadata.state;
+  const voters = [...routing.groups.values()].flatMap((group) => group.voters);
+  const unknown = voters.find((id) => peers.isAlive(id) && !spiffeIds.has(id));
+  if (unknown !== undefined) throw notReady(`the SPIFFE id of node ${unknown} is not on record yet`);
 }
 
 /** A revocation cannot be undone, so it must not shut out a voter that a group needs for its majority. */
 function checkQuorums({ metadata, peers }: Context, pins: readonly string[]): void {
-  const { topology, routing } = metadata.state;
+  const { topology, routing, spiffeIds } = metadata.state;
   const isShutOut = (id: number): boolean =>
-    topology.nodes.get(id)?.spkiPins.some((pin) => pins.includes(pin)) === true;
+    [...(topology.nodes.get(id)?.spkiPins ?? []), ...(spiffeIds.get(id) ?? [])].some((pin) => pins.includes(pin));
   for (const { group, voters } of routing.groups.values()) {
     const live = voters.filter((id) => peers.isAlive(id));
     const lost = live.filter(isShutOut);
@@ -104,8 +127,11 @@ function checkQuorums({ metadata, peers }: Context, pins: readonly string[]): vo
     const reason = `group ${group} needs node ${lost.join(', ')} for its majority`;
     throw unsafeChange(
       { node, group, ...left },
-      `${reason}, and the key is on record for it. Nothing was revoked. Give the node a new key, then remove the old ` +
-        'pin with flotilla members pin, which revokes it',
+      spiffeIds.get(node)?.some((id) => pins.includes(id)) === true
+        ? `${reason}, and the id is on record for it. Nothing was revoked. Give the node a new id first, and remove ` +
+            'the old one with flotilla members pin'
+        : `${reason}, and the key is on record for it. Nothing was revoked. Give the node a new key, then remove the old ` +
+            'pin with flotilla members pin, which revokes it',
     );
   }
 }

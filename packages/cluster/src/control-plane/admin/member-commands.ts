@@ -2,6 +2,7 @@ import type { FlotillaError } from '@flotilla/errors';
 import { aborted, check, checkOptions, invalidArgument, WHOLE } from '@flotilla/errors/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
 import { nodesInState } from '@flotilla/routing/internal';
+import { isSpiffeId } from '@flotilla/transport/internal';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import { checkDrainLevel } from '../members/drain-changes.js';
 import { type AccessChange } from '../metadata/access-state.js';
@@ -70,8 +71,14 @@ export class MemberCommands implements Members {
 
   async pin(node: number, { add = [], remove = [] }: PinChange, options: WaitOptions = {}): Promise<void> {
     check('node', node, WHOLE);
-    for (const key of [...add, ...remove]) checkPin(key);
     const { view, decisions, changeAccess } = this.#options;
+    const named = [...add, ...remove];
+    if (named.some(isSpiffeId)) {
+      if (!named.every(isSpiffeId)) throw invalidArgument('pin', 'change either keys or SPIFFE ids in one call');
+      await changeAccess({ kind: 'pin-ids', node, add, remove }, options);
+      return;
+    }
+    for (const key of named) checkPin(key);
     // Below that level, a removed key cannot be revoked.
     const decide = view.state.level < FeatureLevel.accessState ? decisions.decide : changeAccess;
     await decide({ kind: 'pin', node, add, remove }, options);

@@ -45,6 +45,7 @@ function follower(addresses: readonly string[]): JoinServer {
     leader: () => ({ node: 2, addresses }),
     propose: () => Promise.reject(new Error('a follower proposes nothing')),
     forward: () => Promise.reject(new Error('nothing is to be passed on')),
+    proposeAnywhere: () => Promise.reject(new Error('no joiner has a SPIFFE id')),
     place: () => undefined,
   });
 }
@@ -90,6 +91,7 @@ function leaderOf(count: number, kind: Partial<NodeInfo>): (id: number, kind: Pa
     leader: () => undefined,
     propose: () => Promise.reject(new Error('proposed')),
     forward: () => Promise.reject(new Error('nothing is to be passed on')),
+    proposeAnywhere: () => Promise.reject(new Error('no joiner has a SPIFFE id')),
     place: () => undefined,
   });
   return (id, of) =>

@@ -2,15 +2,17 @@ import { toHex } from '@flotilla/bytes';
 import type { FlotillaError } from '@flotilla/errors';
 import { notReady, timedOut } from '@flotilla/errors/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
+import { nodeOfIncarnation } from '@flotilla/routing/internal';
 import { type Runtime, withDeadline } from '@flotilla/runtime';
 import { negotiateVersion, WIRE_VERSIONS } from '@flotilla/wire';
 import { understoodLevel } from '@flotilla/wire/internal';
 import { waitUntil } from '../../host/async/waits.js';
 import { abortedByCaller, wrongLeader } from '../../host/errors.js';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
-import { validateLevel, validateRequestedId } from '../../host/peers/hello-validation.js';
+import { validateLevel, validatePin, validateRequestedId } from '../../host/peers/hello-validation.js';
 import type { RequestSender } from '../../host/peers/peer-requests.js';
 import { leaderUnknown } from '../control/through-leader.js';
+import { recordOfId } from '../members/spiffe-record.js';
 import type { MetadataEntry } from '../metadata/metadata-entry.js';
 import type { MetadataOutcome } from '../metadata/metadata-result.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
@@ -30,6 +32,8 @@ export interface JoinServerOptions {
   /** The leader of group 0, if known. */
   readonly leader: () => { readonly node: number; readonly addresses: readonly string[] } | undefined;
   readonly propose: (entry: MetadataEntry, options: WaitOptions) => Promise<MetadataOutcome>;
+  /** Like `propose`, but also on a node that does not lead. */
+  readonly proposeAnywhere: (entry: MetadataEntry, options: WaitOptions) => Promise<unknown>;
   /** Forwards a join to the leader of group 0. */
   readonly forward: (join: ForwardedJoin, signal: AbortSignal) => Promise<JoinAnswer>;
   /** Whether a new server must get its replicas from the rebalancer (default false: it takes all free places). */
@@ -62,7 +66,8 @@ export class JoinServer {
    */
   async join(request: JoinRequest, from: RequestSender, signal: AbortSignal): Promise<JoinAnswer> {
     this.#checkLeading(from);
-    return this.#admit(validateJoin(request, from, this.#options.view.state), signal);
+    const answer = await this.#admit(validateJoin(request, from, this.#options.view.state), signal);
+    return this.#recordId(answer, from, signal);
   }
 
   /**
@@ -73,7 +78,8 @@ export class JoinServer {
   async forward(request: JoinRequest, from: RequestSender, signal: AbortSignal): Promise<JoinAnswer> {
     this.#checkReady();
     const join = validateJoin(request, from, this.#options.view.state);
-    return this.#options.acting() ? this.#admit(join, signal) : this.#options.forward(join, signal);
+    const answer = await (this.#options.acting() ? this.#admit(join, signal) : this.#options.forward(join, signal));
+    return this.#recordId(answer, from, signal);
   }
 
   /** Admits a node whose request another member checked and forwarded. @throws any error of `join` */
@@ -107,6 +113,12 @@ export class JoinServer {
     return { node, metadata: view.state };
   }
 
+  async #recordId(answer: JoinAnswer, { remote }: RequestSender, signal: AbortSignal): Promise<JoinAnswer> {
+    const entry = recordOfId(answer.metadata, answer.node, remote.tls?.spiffeId);
+    if (entry !== undefined) await this.#options.proposeAnywhere(entry, { signal });
+    return answer;
+  }
+
   /** Prefers an address with the scheme that the joiner used, since it may support no other. */
   #redirect(joiner: string): FlotillaError {
     const leader = this.#options.leader();
@@ -138,8 +150,12 @@ function validateJoin(request: JoinRequest, from: RequestSender, state: Metadata
   negotiateVersion(WIRE_VERSIONS, request.node.versions);
   validateLevel(understoodLevel(from.hello), 0, state.level);
   validateRequestedId(request.node.id, from.remote);
-  const shown = from.remote.tls?.spkiSha256;
-  return { request, spkiPins: shown === undefined ? [] : [toHex(shown)] };
+  const { tls } = from.remote;
+  if (tls?.spiffeId === undefined) return { request, spkiPins: tls === undefined ? [] : [toHex(tls.spkiSha256)] };
+  // A repeated join can change the addresses of a node.
+  const known = nodeOfIncarnation(state.topology, request.node.incarnation);
+  if (known !== undefined) validatePin({ ...known, spiffeIds: state.spiffeIds.get(known.id) }, from.remote);
+  return { request, spkiPins: [] };
 }
 
 function schemeOf(address: string): string {

@@ -54,7 +54,7 @@ export interface Members {
    */
   keep(node: number, options?: WaitOptions): Promise<void>;
   /**
-   * Pins and unpins a node's keys, up to 8. Connections that use an unpinned key are closed. Rejects with
+   * Pins and unpins a node's keys or SPIFFE ids, up to 8. Connections that use an unpinned key are closed. Rejects with
    * InvalidArgument for an invalid key or an unknown node, or if no key would remain.
    */
   pin(node: number, change: PinChange, options?: WaitOptions): Promise<void>;

@@ -3,6 +3,8 @@ import { METADATA_GROUP, type NodeInfo } from '@flotilla/routing';
 import type { ControlContext } from '../control/control-context.js';
 import type { Step } from '../control/reconcile-loop.js';
 import type { TopologyChange } from '../metadata/cluster-change.js';
+import type { MetadataEntry } from '../metadata/metadata-entry.js';
+import { recordOfId } from './spiffe-record.js';
 
 /** Minimum time between two proposals (ms). */
 const RETRY_MS = 300;
@@ -12,17 +14,22 @@ export interface Registration {
   readonly incarnation: string;
   /** The advertised addresses. */
   readonly addresses: readonly string[];
+  /** Its SPIFFE id, if peers know it by one. */
+  readonly spiffeId?: string | undefined;
   /** Whether this node serves. It registers only then. */
   readonly isReady: () => boolean;
 }
 
 /**
- * Keeps this node's state and addresses in group 0 up to date.
+ * Keeps this node's state, addresses and SPIFFE id in group 0 up to date.
  *
  * An address belongs to the node that claimed it last. That may have been this very server, started without its disk.
  * This node reclaims the address only if the other is gone. Otherwise the two would compete forever.
  */
-export function registerNode(context: ControlContext, { incarnation, addresses, isReady }: Registration): Step {
+export function registerNode(
+  context: ControlContext,
+  { incarnation, addresses, spiffeId, isReady }: Registration,
+): Step {
   const { runtime, metadata, peers, onEvent, stopping } = context;
   let hasClaimed = false;
   let nextProposalMs = -Infinity;
@@ -43,9 +50,14 @@ export function registerNode(context: ControlContext, { incarnation, addresses, 
     return self.state === 'joining' ? { kind: 'activate', node: self.id, incarnation } : undefined;
   }
 
-  async function propose(change: TopologyChange): Promise<void> {
+  function missingEntry(): MetadataEntry | undefined {
+    const change = missingChange();
+    return change === undefined ? recordOfId(metadata.state, peers.nodeId, spiffeId) : { kind: 'topology', change };
+  }
+
+  async function propose(entry: MetadataEntry): Promise<void> {
     try {
-      await metadata.propose({ kind: 'topology', change }, { signal: stopping });
+      await metadata.propose(entry, { signal: stopping });
     } catch (error) {
       const { message } = toFlotillaError(error);
       if (!stopping.aborted) onEvent({ name: 'rpc.failed', group: METADATA_GROUP, peer: 0, error: message });
@@ -54,7 +66,7 @@ export function registerNode(context: ControlContext, { incarnation, addresses, 
   }
 
   return (pass) => {
-    const change = isReady() ? missingChange() : undefined;
-    if (change !== undefined && pass.isDue(nextProposalMs)) pass.start('register', () => propose(change));
+    const entry = isReady() ? missingEntry() : undefined;
+    if (entry !== undefined && pass.isDue(nextProposalMs)) pass.start('register', () => propose(entry));
   };
 }

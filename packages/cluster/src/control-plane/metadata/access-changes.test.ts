@@ -60,3 +60,24 @@ test('a node adopts no metadata that lacks a revoked certificate', () => {
   expect(view.offer({ ...after({ kind: 'revoke-certificates', pins: [NEW] }), index: 2 })).toBe(false);
   expect(view.offer({ ...after({ kind: 'revoke-certificates', pins: [NEW, OLD] }), index: 2 })).toBe(true);
 });
+
+const [DB, OTHER] = ['spiffe://example.org/db', 'spiffe://example.org/other'];
+const record = (id: string) => ({ kind: 'record-id', node: 1, id }) as const;
+const pinIds = (add: string[], remove: string[]) => ({ kind: 'pin-ids', node: 1, add, remove }) as const;
+
+test('the first SPIFFE id of a node stays on record until it is exchanged, which revokes nothing', () => {
+  expect(after(record(DB), record(OTHER)).spiffeIds.get(1)).toEqual([DB]);
+  const { spiffeIds, access } = after(record(DB), pinIds([OTHER], [DB]));
+  expect([spiffeIds.get(1), access.certificates.size]).toEqual([[OTHER], 0]);
+  expect(() => after(record(DB), pinIds([], [DB]))).toThrow('without an id on record');
+});
+
+test('a revoked SPIFFE id cannot be put on record', () => {
+  expect(() => after({ kind: 'revoke-ids', ids: [DB], pins: [] }, pinIds([DB], []))).toThrow('revoked for good');
+});
+
+test('SPIFFE ids are limited for each node, and in bytes', () => {
+  const ids = (count: number, path: string) => Array.from({ length: count }, (_, index) => `${DB}/${path}${index}`);
+  expect(() => after(pinIds(ids(9, ''), []))).toThrow('LimitExceeded');
+  expect(() => after({ kind: 'revoke-ids', ids: ids(600, 'x'.repeat(2_000)), pins: [] })).toThrow('LimitExceeded');
+});

@@ -1,12 +1,16 @@
 import { invalidArgument, limitExceeded } from '@flotilla/errors/internal';
+import { isSpiffeId } from '@flotilla/transport/internal';
 import type { AccessChange, AccessState } from './access-state.js';
-import { applyChange } from './metadata-changes.js';
+import { applyChange, memberOf } from './metadata-changes.js';
 import type { MetadataState } from './metadata-state.js';
 
 // Replicas apply these limits, so changing one needs a new cluster level. The whole state must fit into one request.
 const KEYS_MAX = 32;
 const SUBJECTS_MAX = 2_000;
 const CERTIFICATES_MAX = 10_000;
+const IDS_OF_NODE_MAX = 8;
+/** For the revoked SPIFFE ids, and again for those of nodes. */
+const ID_BYTES_MAX = 1_048_576;
 
 /**
  * Applies a change of access. It raises the topology version, so that all members pull the change and save it at once.
@@ -14,11 +18,24 @@ const CERTIFICATES_MAX = 10_000;
  * @throws {FlotillaError} InvalidArgument, LimitExceeded
  */
 export function applyAccessChange(state: MetadataState, change: AccessChange): MetadataState {
-  const next = change.kind === 'pin' ? withPins(state, change) : { ...state, access: changed(state.access, change) };
+  const next = changedState(state, change);
   return { ...next, topology: { ...next.topology, version: state.topology.version + 1 } };
 }
 
-function changed(access: AccessState, change: Exclude<AccessChange, { kind: 'pin' }>): AccessState {
+function changedState(state: MetadataState, change: AccessChange): MetadataState {
+  switch (change.kind) {
+    case 'pin':
+      return withPins(state, change);
+    case 'pin-ids':
+      return withIds(state, change.node, change.add, change.remove);
+    case 'record-id':
+      return state.spiffeIds.has(change.node) ? state : withIds(state, change.node, [change.id], []);
+    default:
+      return { ...state, access: changed(state.access, change) };
+  }
+}
+
+function changed(access: AccessState, change: Exclude<AccessChange, { node: number }>): AccessState {
   switch (change.kind) {
     case 'add-key':
       return withKey(access, change);
@@ -37,6 +54,9 @@ function changed(access: AccessState, change: Exclude<AccessChange, { kind: 'pin
     }
     case 'revoke-certificates':
       return withRevoked(access, change.pins);
+    case 'revoke-ids':
+      checkIds('revoked SPIFFE ids', [...new Set([...[...access.certificates].filter(isSpiffeId), ...change.ids])]);
+      return withRevoked(access, [...change.pins, ...change.ids]);
   }
 }
 
@@ -75,6 +95,27 @@ function withPins(state: MetadataState, change: AccessChange & { kind: 'pin' }):
   const before = state.topology.nodes.get(change.node)?.spkiPins ?? [];
   const unused = before.filter((pin) => !members.some(({ spkiPins }) => spkiPins.includes(pin)));
   return { ...next, access: withRevoked(state.access, unused) };
+}
+
+/** A node keeps at least one id, as otherwise any member could act as it. */
+function withIds(state: MetadataState, node: number, add: readonly string[], remove: readonly string[]): MetadataState {
+  memberOf(state.topology, node);
+  const revoked = add.find((id) => state.access.certificates.has(id));
+  if (revoked !== undefined) throw invalidArgument('add', `the id ${revoked} was revoked for good`);
+  const ids = new Set([...(state.spiffeIds.get(node) ?? []), ...add].filter((id) => !remove.includes(id)));
+  if (ids.size === 0)
+    throw invalidArgument('remove', `node ${node} would be left without an id on record. Put another on record first`);
+  checkCount(`SPIFFE ids for node ${node}`, ids, IDS_OF_NODE_MAX, 'Remove one first');
+  const spiffeIds = new Map(state.spiffeIds).set(node, [...ids]);
+  checkIds('SPIFFE ids of nodes', [...spiffeIds.values()].flat());
+  return { ...state, spiffeIds };
+}
+
+function checkIds(what: string, ids: readonly string[]): void {
+  if (!ids.every(isSpiffeId)) throw invalidArgument('id', 'must be the SPIFFE id of a workload');
+  const bytes = ids.reduce((sum, id) => sum + id.length, 0);
+  if (bytes > ID_BYTES_MAX)
+    throw limitExceeded(what, ID_BYTES_MAX, bytes, `the ${what} may take ${ID_BYTES_MAX} bytes together`);
 }
 
 function withRevoked(access: AccessState, pins: readonly string[]): AccessState {

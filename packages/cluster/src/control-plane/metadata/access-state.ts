@@ -1,4 +1,5 @@
-import { type Codec, convert, mapOf, struct, union, utf8, varint } from '@flotilla/bytes/internal';
+import { type Codec, list, mapOf, struct, union, utf8, varint } from '@flotilla/bytes/internal';
+import { isSpiffeId, SPIFFE_ID_BYTES_MAX } from '@flotilla/transport/internal';
 import { PINS } from './cluster-change.js';
 
 /** A public key that verifies tokens. */
@@ -16,7 +17,7 @@ export interface AccessState {
   readonly subjects: ReadonlyMap<string, number>;
   /** The same for all subjects. It takes the place of the revocations that were dropped. */
   readonly revokedUpToMs: number;
-  /** The pins of revoked keys of certificates. None is ever removed. */
+  /** The pins of revoked keys of certificates, and the revoked SPIFFE ids. None is ever removed. */
   readonly certificates: ReadonlySet<string>;
 }
 
@@ -31,8 +32,31 @@ export function isEmptyAccess({ keys, subjects, revokedUpToMs, certificates }: A
   return keys.size + subjects.size + revokedUpToMs + certificates.size === 0;
 }
 
+export function hasRevokedIds({ certificates }: AccessState): boolean {
+  return [...certificates].some(isSpiffeId);
+}
+
+/** A change that needs `FeatureLevel.spiffeIds`. */
+export type SpiffeChange =
+  /** Revokes ids, and keys with them. */
+  | { readonly kind: 'revoke-ids'; readonly ids: readonly string[]; readonly pins: readonly string[] }
+  /** Puts an id on record for a node that has none. */
+  | { readonly kind: 'record-id'; readonly node: number; readonly id: string }
+  /** Changes the ids on record for a node. It revokes none, since workloads often share one. */
+  | {
+      readonly kind: 'pin-ids';
+      readonly node: number;
+      readonly add: readonly string[];
+      readonly remove: readonly string[];
+    };
+
+export function isSpiffeChange(change: AccessChange): change is SpiffeChange {
+  return change.kind === 'revoke-ids' || change.kind === 'record-id' || change.kind === 'pin-ids';
+}
+
 /** A change of the access state. Repeating one does no harm. */
 export type AccessChange =
+  | SpiffeChange
   | { readonly kind: 'add-key'; readonly id: string; readonly jwk: string; readonly atMs: number }
   | { readonly kind: 'remove-key'; readonly id: string }
   | { readonly kind: 'revoke-subject'; readonly subject: string; readonly atMs: number }
@@ -47,6 +71,8 @@ export type AccessChange =
 
 const NAME = utf8(256);
 const JWK = utf8(1_024);
+const SPIFFE_ID = utf8(SPIFFE_ID_BYTES_MAX);
+export const SPIFFE_IDS: Codec<readonly string[]> = list(SPIFFE_ID);
 
 /** The tags are in the log: never change or reuse one. */
 export const ACCESS_CHANGE: Codec<AccessChange> = union('change of access', {
@@ -55,15 +81,37 @@ export const ACCESS_CHANGE: Codec<AccessChange> = union('change of access', {
   'revoke-subject': [3, { subject: NAME, atMs: varint }],
   'revoke-certificates': [4, { pins: PINS }],
   pin: [5, { node: varint, add: PINS, remove: PINS }],
+  'revoke-ids': [6, { ids: SPIFFE_IDS, pins: PINS }],
+  'record-id': [7, { node: varint, id: SPIFFE_ID }],
+  'pin-ids': [8, { node: varint, add: SPIFFE_IDS, remove: SPIFFE_IDS }],
 });
 
-export const ACCESS_STATE: Codec<AccessState> = struct<AccessState>({
+const TOKENS = struct<Omit<AccessState, 'certificates'>>({
   keys: mapOf(NAME, struct({ jwk: JWK, addedAtMs: varint })),
   subjects: mapOf(NAME, varint),
   revokedUpToMs: varint,
-  certificates: convert(
-    PINS,
-    (pins): ReadonlySet<string> => new Set(pins),
-    (pins) => [...pins],
-  ),
 });
+
+/**
+ * It must be the last field of its message: revoked SPIFFE ids follow only if there are any, so that earlier releases
+ * read every state without them.
+ */
+export const ACCESS_STATE: Codec<AccessState> = {
+  write: (writer, access) => {
+    const revoked = [...access.certificates];
+    TOKENS.write(writer, access);
+    PINS.write(
+      writer,
+      revoked.filter((pin) => !isSpiffeId(pin)),
+    );
+    if (hasRevokedIds(access)) SPIFFE_IDS.write(writer, revoked.filter(isSpiffeId));
+  },
+  read: (reader) => {
+    const tokens = TOKENS.read(reader);
+    const pins = PINS.read(reader);
+    if (reader.remaining === 0) return { ...tokens, certificates: new Set(pins) };
+    const ids = SPIFFE_IDS.read(reader);
+    if (ids.length === 0 || !ids.every(isSpiffeId)) reader.fail('invalid list of revoked SPIFFE ids');
+    return { ...tokens, certificates: new Set([...pins, ...ids]) };
+  },
+};

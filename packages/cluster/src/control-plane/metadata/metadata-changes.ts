@@ -251,7 +251,8 @@ function targetTable(state: MetadataState): RoutingTable {
   return { version: state.routing.version, vshards: state.routing.vshards, groups: state.targets };
 }
 
-function memberOf(topology: ClusterTopology, id: number): NodeInfo {
+/** @throws {FlotillaError} InvalidArgument for an unknown or removed node */
+export function memberOf(topology: ClusterTopology, id: number): NodeInfo {
   const node = topology.nodes.get(id);
   if (node === undefined) throw invalidArgument('node', `there is no node ${id}`);
   if (node.state === 'decommissioned') throw invalidArgument('node', `node ${id} was taken out of the cluster`);

@@ -2,7 +2,7 @@ import { blob, type Codec, decode, encode, list, struct, union, varint } from '@
 import { malformed, unsupportedVersion } from '@flotilla/errors/internal';
 import type { AdmissionRequest, ClusterTopology, RoutingTable } from '@flotilla/routing';
 import type { GroupTarget } from '@flotilla/routing/internal';
-import { ACCESS_CHANGE, type AccessChange } from './access-state.js';
+import { ACCESS_CHANGE, type AccessChange, isSpiffeChange } from './access-state.js';
 import {
   ADMISSION_REQUEST,
   type ClusterChange,
@@ -90,7 +90,7 @@ export type MetadataEntry =
     }
   /** As `admit`, but a new node enters no group. Needs cluster level 3. */
   | { readonly kind: 'admit-empty'; readonly request: AdmissionRequest }
-  /** Changes token keys or revocations. Needs cluster level 3. */
+  /** Changes token keys or revocations. Needs cluster level 3, or 5 for SPIFFE ids. */
   | { readonly kind: 'access'; readonly change: AccessChange }
   /** Applies all changes, or none if one is refused. */
   | { readonly kind: 'batch'; readonly changes: readonly ClusterChange[] }
@@ -98,7 +98,7 @@ export type MetadataEntry =
   | { readonly kind: 'user'; readonly command: Uint8Array };
 
 /** An entry's format version is the cluster level that it needs. Earlier releases see by it that they are too old. */
-const VERSION = 3;
+const VERSION = 5;
 
 /**
  * A level is stored as the report of a group that cannot exist. Releases of level 1 ignore such a report, so a replica
@@ -162,7 +162,9 @@ export function decodeMetadataEntry(bytes: Uint8Array): MetadataEntry {
   return decode(ENTRY, bytes, malformed('command of group 0'));
 }
 
-function versionOf({ kind }: MetadataEntry): number {
+function versionOf(entry: MetadataEntry): number {
+  if (entry.kind === 'access' && isSpiffeChange(entry.change)) return 5;
+  const { kind } = entry;
   if (kind === 'replication-factor' || kind === 'admit-empty' || kind === 'access' || kind.startsWith('repair-'))
     return 3;
   return kind === 'departure' || kind === 'placement' || kind.startsWith('split-') ? 2 : 1;

@@ -6,6 +6,7 @@ import {
   encode,
   hex,
   list,
+  mapOf,
   merge,
   oneOf,
   optional,
@@ -24,7 +25,14 @@ import {
   encodeTopology,
   SPLIT,
 } from '@flotilla/routing/internal';
-import { ACCESS_STATE, type AccessState, EMPTY_ACCESS, isEmptyAccess } from './access-state.js';
+import {
+  ACCESS_STATE,
+  type AccessState,
+  EMPTY_ACCESS,
+  hasRevokedIds,
+  isEmptyAccess,
+  SPIFFE_IDS,
+} from './access-state.js';
 import { ascends, IDS } from './cluster-change.js';
 
 /** A split that has begun and not ended. It cannot be cancelled. */
@@ -86,6 +94,8 @@ export interface MetadataState {
   /** Repairs that have begun and not ended, at most one for each group. */
   readonly repairs: readonly GroupRepair[];
   readonly access: AccessState;
+  /** The SPIFFE ids that a node may show, by node. They belong to the topology, so a backup does not hold them. */
+  readonly spiffeIds: ReadonlyMap<number, readonly string[]>;
 }
 
 /** The state before the first command. */
@@ -102,6 +112,7 @@ export const EMPTY_METADATA: MetadataState = {
   splits: [],
   repairs: [],
   access: EMPTY_ACCESS,
+  spiffeIds: new Map(),
 };
 
 /**
@@ -114,7 +125,9 @@ const SECOND_VERSION = 2;
 /** Version 2, followed by the pending repairs. It is written only while there are some. */
 const THIRD_VERSION = 3;
 /** Version 3, followed by the access state. It is written only if there is any. */
-const VERSION = 4;
+const FOURTH_VERSION = 4;
+/** Version 3, followed by the SPIFFE ids of nodes and the access state. It is written only if it holds an id. */
+const VERSION = 5;
 
 export const CLUSTER_ID: Codec<string> = hex(16);
 export const TOPOLOGY: Codec<ClusterTopology> = embedded(encodeTopology, decodeTopology);
@@ -141,6 +154,8 @@ const FIRST_FIELDS = struct({
 });
 const SECOND_FIELDS = struct({ level: varint, splits: list(merge(struct({ parent: varint }), SPLIT)) });
 
+const IDS_OF_NODES = mapOf(varint, SPIFFE_IDS);
+
 const STATE: Codec<MetadataState> = {
   write: (writer, state) => {
     const version = versionOf(state);
@@ -148,7 +163,8 @@ const STATE: Codec<MetadataState> = {
     FIRST_FIELDS.write(writer, state);
     if (version >= SECOND_VERSION) SECOND_FIELDS.write(writer, state);
     if (version >= THIRD_VERSION) GROUP_REPAIRS.write(writer, state.repairs);
-    if (version === VERSION) ACCESS_STATE.write(writer, state.access);
+    if (version === VERSION) IDS_OF_NODES.write(writer, state.spiffeIds);
+    if (version >= FOURTH_VERSION) ACCESS_STATE.write(writer, state.access);
   },
   read: (reader) => {
     const version = reader.u8();
@@ -159,7 +175,8 @@ const STATE: Codec<MetadataState> = {
       ...FIRST_FIELDS.read(reader),
       ...(version >= SECOND_VERSION && SECOND_FIELDS.read(reader)),
       repairs: version >= THIRD_VERSION ? GROUP_REPAIRS.read(reader) : [],
-      access: version === VERSION ? ACCESS_STATE.read(reader) : EMPTY_ACCESS,
+      ...(version === VERSION && { spiffeIds: IDS_OF_NODES.read(reader) }),
+      access: version >= FOURTH_VERSION ? ACCESS_STATE.read(reader) : EMPTY_ACCESS,
     };
   },
 };
@@ -172,8 +189,9 @@ export function encodeMetadataState(state: MetadataState): Uint8Array {
   return encode(STATE, state);
 }
 
-function versionOf({ level, splits, repairs, access }: MetadataState): number {
-  if (!isEmptyAccess(access)) return VERSION;
+function versionOf({ level, splits, repairs, access, spiffeIds }: MetadataState): number {
+  if (spiffeIds.size > 0 || hasRevokedIds(access)) return VERSION;
+  if (!isEmptyAccess(access)) return FOURTH_VERSION;
   if (repairs.length > 0) return THIRD_VERSION;
   return level === EMPTY_METADATA.level && splits.length === 0 ? FIRST_VERSION : SECOND_VERSION;
 }

@@ -127,7 +127,7 @@ export class ClusterMember {
     this.control = new ControlPlane(context);
     const { metadata, leaders, commands, decisions, rebalancer } = this.control;
     const { loads, sizes } = rebalancer;
-    const changeAccess = serveAccessChanges({ runtime, view, peers, leaders, metadata });
+    const changeAccess = serveAccessChanges({ runtime, view, peers, leaders, metadata, spiffeId: options.spiffeId });
     this.admin = {
       changeAccess,
       members: new MemberCommands({ view, leaders, decisions, changeAccess }),

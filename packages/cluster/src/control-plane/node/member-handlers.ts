@@ -70,6 +70,7 @@ function joinServer({ runtime, requests, view, isReady }: HandlerContext, contro
       return { node, addresses: view.state.topology.nodes.get(node)?.addresses ?? [] };
     },
     propose: (entry, wait) => metadata.proposeAsLeader(entry, wait),
+    proposeAnywhere: (entry, wait) => metadata.propose(entry, wait),
     needsPlanning: () => rebalancer.plansJoins(),
     forward: (join, signal) =>
       throughLeader(leaders, METADATA_GROUP, (leader) =>

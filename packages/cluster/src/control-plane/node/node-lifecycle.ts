@@ -264,7 +264,11 @@ export class NodeLifecycle extends Lifecycle {
     return new PeerLinks({
       runtime: this.#options.runtime,
       transports: this.#options.transports,
-      directory: (id) => this.view.state.topology.nodes.get(id),
+      directory: (id) => {
+        const { topology, spiffeIds } = this.view.state;
+        const node = topology.nodes.get(id);
+        return node && { ...node, spiffeIds: spiffeIds.get(id) };
+      },
       identity: () => ({
         clusterId: this.clusterId,
         foundingId: this.#foundingId,

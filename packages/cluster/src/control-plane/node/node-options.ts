@@ -37,6 +37,8 @@ export interface ClusterNodeOptions {
    * the same key.
    */
   readonly spkiPin?: Uint8Array;
+  /** Instead of `spkiPin`, if the transports identify peers by SPIFFE ids: that of this node. Group 0 records it. */
+  readonly spiffeId?: string;
   /** Replaces parts of the rebalancer: the load provider, the election gate or the dispatcher. */
   readonly rebalancerParts?: ReplaceRebalancerParts;
   /** Gets all events. Without it, a group that stops is reported on the console. */

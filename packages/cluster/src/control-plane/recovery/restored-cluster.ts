@@ -11,7 +11,7 @@ import { onlyVoters, type StagedSnapshot, stageSnapshot } from '../../host/snaps
 import type { PinnedSnapshot } from '../../host/state-machine.js';
 import { FOUNDER_ID } from '../bootstrap/cluster-bootstrap.js';
 import { finishStaged, NodeCatalog, type NodeRecord } from '../bootstrap/node-catalog.js';
-import { type AccessState, EMPTY_ACCESS, isEmptyAccess } from '../metadata/access-state.js';
+import { type AccessState, EMPTY_ACCESS, hasRevokedIds, isEmptyAccess } from '../metadata/access-state.js';
 import { targetsOf } from '../metadata/apply-metadata.js';
 import { EMPTY_METADATA, type MetadataState } from '../metadata/metadata-state.js';
 import { metadataSnapshot } from '../metadata/metadata-state-machine.js';
@@ -105,7 +105,7 @@ export async function restoreCluster(options: RestoreClusterOptions): Promise<st
     ...EMPTY_METADATA,
     index: FIRST.index,
     clusterId,
-    level: isEmptyAccess(access) ? level : Math.max(level, FeatureLevel.accessState),
+    level: Math.max(level, levelFor(access)),
     access,
     replicationFactor,
     topology: writers.reduce((topology, { info }) => withNode(topology, info), EMPTY_TOPOLOGY),
@@ -123,6 +123,11 @@ export async function restoreCluster(options: RestoreClusterOptions): Promise<st
     await finishStaged(catalog, snapshots, { ...record, ...membership });
   }
   return clusterId;
+}
+
+function levelFor(access: AccessState): number {
+  if (hasRevokedIds(access)) return FeatureLevel.spiffeIds;
+  return isEmptyAccess(access) ? EMPTY_METADATA.level : FeatureLevel.accessState;
 }
 
 async function openWriter(node: RestoredNode, randomBytes: (length: number) => Uint8Array): Promise<NodeWriter> {

@@ -35,8 +35,11 @@ export interface LocalIdentity {
   readonly folders?: ReadonlyMap<number, string> | undefined;
 }
 
+/** A node, and the SPIFFE ids on record for it, if any. */
+type KnownNode = NodeInfo & { readonly spiffeIds?: readonly string[] | undefined };
+
 /** The nodes of the cluster, as far as this one knows. */
-export type NodeDirectory = (id: number) => NodeInfo | undefined;
+export type NodeDirectory = (id: number) => KnownNode | undefined;
 
 /**
  * Validates a member's hello: cluster, id, incarnation, pinned key, and for a dial the expected node.
@@ -78,7 +81,7 @@ export function validateCertificate(hello: Hello, remote: RemoteIdentity): void 
   const claims = certificateClaims(remote.tls.names);
   if (claims.kind === 'other') {
     throw unauthorized(
-      `${remote.address} speaks as a node, and its certificate is not a node's: it names ${remote.tls.names.join(', ')}`,
+      `${remote.address} speaks as a node, and its certificate is not a node's: it names ${remote.tls.spiffeId ?? remote.tls.names.join(', ')}`,
     );
   }
   if (claims.kind === 'unnamed' || claims.nodeIds.length === 0 || hello.nodeId === 0) return;
@@ -127,13 +130,19 @@ export function validateRequestedId(id: number, remote: RemoteIdentity): void {
   throw otherNode(remote.address, id, claims.nodeIds);
 }
 
-/** Checks that a connection presents a key that is pinned for its node. @throws Unauthorized */
-export function validatePin(known: NodeInfo, remote: RemoteIdentity): void {
+/** Checks that a connection presents a key that is pinned for its node, or else a SPIFFE id. @throws Unauthorized */
+export function validatePin(known: KnownNode, remote: RemoteIdentity): void {
   // A browser verifies the dialled host itself, and does not expose the key.
-  if (known.spkiPins.length === 0 || remote.tlsUnseen === true) return;
-  const shown = remote.tls === undefined ? undefined : toHex(remote.tls.spkiSha256);
-  if (shown !== undefined && known.spkiPins.includes(shown)) return;
-  const what = shown === undefined ? 'no certificate' : `the key ${shown}`;
+  if (remote.tlsUnseen === true) return;
+  const { spkiPins, spiffeIds } = known;
+  const { tls } = remote;
+  const hasId = tls?.spiffeId !== undefined;
+  if (!hasId && spiffeIds !== undefined && spkiPins.length === 0)
+    throw unauthorized(`node ${known.id} is known by a SPIFFE id, and the node that checks it lacks spiffeMembers`);
+  const pins = hasId ? (spiffeIds ?? []) : spkiPins;
+  const shown = tls && (tls.spiffeId ?? toHex(tls.spkiSha256));
+  if (pins.length === 0 || (shown !== undefined && pins.includes(shown))) return;
+  const what = shown === undefined ? 'no certificate' : `the ${hasId ? 'id' : 'key'} ${shown}`;
   const act = shown === undefined ? '' : `. If it was exchanged on purpose: members pin ${known.id} --add ${shown}`;
   throw unauthorized(`node ${known.id} at ${remote.address} shows ${what}, which is not on record for it${act}`);
 }

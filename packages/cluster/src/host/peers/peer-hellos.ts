@@ -108,12 +108,15 @@ export class PeerHellos {
     });
   }
 
-  /** Refuses a revoked key. @param node 0 for a client or a joiner @throws Unauthorized */
+  /** Refuses a revoked key or SPIFFE id. @param node 0 for a client or a joiner @throws Unauthorized */
   validateKey(node: number, { tls, address }: RemoteIdentity): void {
-    const pin = tls && toHex(tls.spkiSha256);
-    if (pin === undefined || this.#options.isRevoked?.(pin) !== true) return;
+    const { isRevoked } = this.#options;
+    if (tls === undefined || isRevoked === undefined) return;
+    const { spiffeId } = tls;
+    const pin = toHex(tls.spkiSha256);
     this.#reportingRefusal(node, address, () => {
-      throw unauthorized(`the certificate with the key ${pin} was revoked. Issue a new one`);
+      if (spiffeId !== undefined && isRevoked(spiffeId)) throw unauthorized(`the id ${spiffeId} was revoked`);
+      if (isRevoked(pin)) throw unauthorized(`the certificate with the key ${pin} was revoked. Issue a new one`);
     });
   }
 

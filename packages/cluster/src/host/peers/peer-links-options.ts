@@ -40,7 +40,7 @@ export interface PeerLinksOptions {
   readonly evicted?: (error: FlotillaError) => void;
   /** A further check of a member's hello. It throws to refuse the member. */
   readonly checkMember?: (hello: Hello) => void;
-  /** Whether the key with this pin is refused in every role. */
+  /** Whether the key with this pin, or this SPIFFE id, is refused in every role. */
   readonly isRevoked?: (pin: string) => boolean;
   readonly onEvent?: (event: PeerEvent) => void;
 }

@@ -34,6 +34,7 @@ export function coordinationOf(
     ...parts,
     renewed: () => deletions.followLeaders(),
     mayHaveQuorum: () => view.probe() && engine.waitingFor()?.code !== 'QuorumLost',
+    usualWriteMs: () => engine.usualWriteMs,
   });
   const outage: Coordination['outage'] = (keyspace, key) => {
     const group = groupOfKeyspace(keyspace) ?? (key && view.groupOf(vshardOfKey(key)));

@@ -42,3 +42,4 @@ export type { GroupRepair } from './control-plane/metadata/metadata-state.js';
 export type { RepairedGroup } from './control-plane/repair/repair-plan.js';
 export type { Session, SessionTable } from './host/session/session-table.js';
 export type { HeldFork } from './host/split/group-splits.js';
+export { decodeNextGeneration } from './host/session/session-generations.js';

@@ -25,7 +25,7 @@ describe('calls by key on a ClusterNode', () => {
     let entries = 0;
     class Counting extends SessionStateMachine {
       override apply(commands: readonly Command[]): readonly Uint8Array[] {
-        entries += commands.filter(({ data }) => data[0] === 1).length;
+        entries += commands.filter(({ data }) => data[0] === 1 || data[0] === 4).length;
         return super.apply(commands);
       }
     }
@@ -137,6 +137,14 @@ describe('calls on a RaftNode', () => {
     const { lastIndex } = await group.settle(node.call(COMMAND)).then(() => node.status());
     await group.until(() => node.status().appliedIndex > lastIndex, 400_000);
     expect(utf8Decode(await group.settle(node.call(COMMAND)))).toBe('x#1');
+  });
+
+  test('a first call is one entry', async () => {
+    const { group, leader, node } = await trio();
+    await group.virtual.advance(2_000);
+    const { lastIndex } = leader.node.status();
+    await group.settle(node.call(COMMAND));
+    expect(leader.node.status().lastIndex).toBe(lastIndex + 1);
   });
 
   test('the outcome of a call that gives up says whether it may be applied', async () => {

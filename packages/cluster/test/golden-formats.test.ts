@@ -23,6 +23,12 @@ import {
   EMPTY_METADATA,
   encodeMetadataState,
 } from '../src/control-plane/metadata/metadata-state.js';
+import { SESSION_GENERATIONS } from '../src/control-plane/leaders/known-generations.js';
+import {
+  decodeNextGeneration,
+  encodeNextGeneration,
+  type NextGeneration,
+} from '../src/host/session/session-generations.js';
 import { NODE_LOAD, NODE_LOAD_WITH_MEMORY } from '../src/control-plane/rebalancer/node-load.js';
 import { REBALANCE } from '../src/control-plane/rebalancer/sweep-report.js';
 import { VSHARD_SIZES } from '../src/control-plane/rebalancer/vshard-sizes.js';
@@ -70,6 +76,12 @@ const tables = { topology: EMPTY_TOPOLOGY, routing: EMPTY_ROUTING_TABLE };
 
 /** `hex` abbreviates long runs of one byte: `[01*1024]`. */
 const GOLDEN = [
+  format(({ from, to }: NextGeneration) => encodeNextGeneration(from, to), decodeNextGeneration)(
+    'next generation of sessions',
+    { kind: 'next', from: 5, to: 300 },
+    '8205ac02',
+  ),
+  message('generations of sessions', SESSION_GENERATIONS.question, [{ group: 2, generation: 300 }], '0102ac02'),
   nodeChange(
     { kind: 'admit', request, learnerOf: [5] },
     '01010104016e0123456789abcdef010100020001096d656d3a2f2f613a31000105',

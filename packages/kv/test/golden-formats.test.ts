@@ -8,6 +8,7 @@ import { type BackupHead, HEAD } from '../src/backup/backup-format.js';
 import { BackupWriter } from '../src/backup/backup-writer.js';
 import * as internal from '../src/internal-protocol.js';
 import * as protocol from '../src/protocol.js';
+import { encodeGreeting } from '../src/protocol/greeting.js';
 import { EXPORT_REQUEST } from '../src/protocol/group-export.js';
 
 function format<T>(write: (value: T) => Uint8Array, read: (bytes: Uint8Array) => T) {
@@ -149,6 +150,12 @@ const GOLDEN = [
     { ...map, clusterId: undefined },
     '01030085080100008008[00*1024]0401000000010102',
   ),
+  clusterMap(
+    'cluster map with generations',
+    { ...map, clusterId: undefined, generations: [{ group: 1, generation: 300 }] },
+    '02030085080100008008[00*1024]04010000000101020101ac02',
+  ),
+  format(encodeGreeting, internal.decodeGreeting)('greeting', { relays: true, map: Uint8Array.of(7, 8) }, '010708'),
   exportRequest('export request', { group: 2, revision: 9, from: key, stale: true, splits: 3 }, '02090207080103'),
   exportPage('export page', { revision: 9, next: key, pairs: Uint8Array.of(1, 2, 3) }, '09020708010203'),
   storedPair('stored pair', PAIR, '020708020301000109'),

@@ -12,7 +12,7 @@ export { InvariantViolation } from './invariants/invariant.js';
 export { unrest } from './liveness/rest.js';
 export { onlyActions } from './plan/draw-plan.js';
 export { SimulationTally } from './simulation-tally.js';
-export { kvRevisionOf } from './subjects/kv-access.js';
+export { kvRevisionOf, openingPutEntries } from './subjects/kv-access.js';
 export { kvSubject } from './subjects/kv-subject.js';
 export { warehouseSubject } from './subjects/warehouse-subject.js';
 export { ClientHistory, type ClientInput, type ClientOutput } from './workload/client-history.js';

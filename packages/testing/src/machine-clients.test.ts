@@ -51,6 +51,24 @@ test('a client without the code calls in order, and a wrong name fails alone', (
     await expect(cluster.client.machine<typeof list>('lost').of('a').items()).rejects.toThrow('no machine "lost"');
   }));
 
+test('the first command of a distant client takes one round trip, and its first query writes nothing', () =>
+  withCluster(list, async ({ cluster, wait }) => {
+    await cluster.settled();
+    await wait(2_000);
+    await using db = await cluster.connect();
+    await db.put('to reach the leader', '');
+    const leader = cluster.node(await cluster.leader('a'));
+    const { lastIndex } = leader.groupStatus(1);
+    expect(await db.machine<typeof list>().of('a').items()).toEqual([]);
+    await wait(100);
+    expect(leader.groupStatus(1).lastIndex).toBe(lastIndex);
+
+    cluster.network.setLatency(100);
+    for (const from of cluster.names) for (const to of cluster.names) cluster.network.setLatency(1, from, to);
+    const pushed = db.machine<typeof list>().of('a').push('x');
+    expect(await Promise.race([pushed, wait(250)])).toBe(1);
+  }));
+
 test('a client follows an instance from before its creation to after its removal, through a crash', () =>
   withCluster(list, async ({ cluster }) => {
     const lists = cluster.client.machine<typeof list>();

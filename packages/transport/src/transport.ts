@@ -38,8 +38,11 @@ export interface Handshake {
    * This side's hello, at most 4 KiB. Called once per connection, so that it can contain current data.
    *
    * @param remote The other side, as far as it is known
+   * @param theirs On the accepting side: the dialler's hello, which `verify` has accepted
    */
-  hello(remote?: RemoteIdentity): Uint8Array;
+  hello(remote?: RemoteIdentity, theirs?: Uint8Array): Uint8Array;
+  /** Whether a dialler says in its hello that it is anonymous. It then gets no challenge, which saves a round trip. */
+  isAnonymous?(hello: Uint8Array): boolean;
   /** Throws to refuse the other side. Must not block. */
   verify(hello: Uint8Array, remote: RemoteIdentity): void;
   /** Encodes the reason for a refusal for the other side, at most 4 KiB. */

@@ -170,3 +170,19 @@ describe('golden bytes of version 1', () => {
     expect(Object.keys(GOLDEN_V1).toSorted()).toEqual([...cases.map(([name]) => name), 'raftBatch'].toSorted());
   });
 });
+
+describe('golden bytes of cluster level 5', () => {
+  test('a command that opens its session', () => {
+    const value = { ...VALUES.sessionCommand, opens: { generation: 2 ** 40, ttlMs: 60_000 } };
+    const hex = `04${toHex(clientId)}ac02aa02ff07808080808020e0d40309`;
+    expect(toHex(encodeSessionEnvelope(value))).toBe(hex);
+    expect(decodeSessionEnvelope(fromHex(hex))).toEqual(value);
+  });
+
+  test('a hello with a greeting', () => {
+    const value = { ...VALUES.hello, greeting: Uint8Array.of(7, 8) };
+    const hex = `${GOLDEN_V1.hello.slice(0, -2)}0102020708`;
+    expect(toHex(encodeHello(value))).toBe(hex);
+    expect(decodeHello(fromHex(hex))).toEqual(value);
+  });
+});

@@ -11,8 +11,10 @@ export {
 export { decodeControlPush } from './frame/control-push.js';
 export { opaqueFrameBody } from './frame/frame-kind.js';
 export { decodeHostHeartbeat } from './frame/host-heartbeat.js';
+export { ClientCapability, hasCapability } from './hello/client-capabilities.js';
 export { isLaterIncarnation, nextIncarnation } from './hello/cluster-lineage.js';
 export { FeatureLevel } from './hello/feature-levels.js';
 export { CLUSTER_LEVEL_MAX, levelCapabilities, understoodLevel } from './hello/hello.js';
 export { RAFT_BATCH_VERSION } from './raft-batch/raft-batch-encoder.js';
 export { decodeSnapshotStreamAnswer, decodeSnapshotStreamHeader } from './snapshot-stream/snapshot-stream.js';
+export { ANY_VSHARD, SESSION_GENERATION_MS } from './session-envelope/session-envelope.js';

@@ -19,7 +19,7 @@ export const cutOff: Scenario = {
       entry('x = 1', old, ...others),
     );
     // A leader looks every 150 ms whether a majority has answered since. Cut off just after that, it leads longest.
-    await stage.wait(105);
+    await stage.wait(130);
     stage.links([old], others, 'cut');
     stage.say(
       `The network breaks, and ${old} is alone without knowing it.`,

@@ -1,5 +1,5 @@
 import { utf8Decode } from '@flotilla/bytes/internal';
-import { decodeSplitCommand } from '@flotilla/cluster/internal';
+import { decodeNextGeneration, decodeSplitCommand } from '@flotilla/cluster/internal';
 import type { EntryKind, LoggedEntry } from '@flotilla/console/run/run-event';
 import { decodeCommand } from '@flotilla/kv/internal/protocol';
 import {
@@ -25,6 +25,7 @@ function meaningOf(entry: Entry, nameOf: (nodeId: number) => string): readonly [
   if (entry.data.length === 0) return ['leader', 'new leader'];
   const split = decodeSplitCommand(entry.data);
   if (split !== undefined) return ['split', split.kind === 'fork' ? 'split' : 'split done'];
+  if (decodeNextGeneration(entry.data) !== undefined) return ['session', 'ready for clients'];
   const envelope = decodeSessionEnvelope(entry.data);
   if (envelope.kind === 'register') return ['session', 'a client joins'];
   if (envelope.kind === 'expire') return ['session', 'a client left'];

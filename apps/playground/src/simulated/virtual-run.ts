@@ -118,6 +118,8 @@ export class VirtualRun {
       const status = leader?.running?.groupStatuses().find((each) => each.group === group);
       if (leader === undefined || status?.confState.voters.length !== voters) return false;
       if (status.confState.votersOutgoing.length > 0) return false;
+      // The entry that begins the first generation of sessions would interrupt a story.
+      if (group !== 0 && leader.running?.sessionGeneration(group) === 0) return false;
       leaders.add(leader.name);
     }
     const isSpread = leaders.size >= Math.min(groups, voters);

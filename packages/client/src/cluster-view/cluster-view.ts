@@ -11,6 +11,7 @@ import { adoptCluster } from '../connection/client-handshake.js';
 import type { NodeLink } from '../connection/node-link.js';
 import type { NodeLinks } from '../connection/node-links.js';
 import { failureKind } from '../request/retry-rules.js';
+import { HeardGenerations } from './heard-generations.js';
 
 /** How long other replicas are preferred to one that failed a read, in ms. */
 const AVOID_MS = 5_000;
@@ -58,6 +59,7 @@ export interface ClusterViewOptions {
  * view may be stale; nodes redirect misrouted requests.
  */
 export class ClusterView {
+  readonly generations: HeardGenerations;
   readonly #options: ClusterViewOptions;
   readonly #leaders = new Map<number, GroupLeaderHint>();
   /** Rotates through the replicas of a group whose leader is unknown. */
@@ -77,6 +79,7 @@ export class ClusterView {
 
   constructor(options: ClusterViewOptions) {
     this.#options = options;
+    this.generations = new HeardGenerations(options.runtime, () => this.refresh());
   }
 
   /** 32 hexadecimal digits; undefined before the first map. */
@@ -236,7 +239,9 @@ export class ClusterView {
     if (map.clusterId !== this.#map?.clusterId) {
       this.#map = undefined;
       this.#leaders.clear();
+      this.generations.clear();
     }
+    this.generations.learn(map);
     const known = this.#map;
     this.#map = {
       nodeId: map.nodeId,
@@ -342,19 +347,42 @@ export class ClusterView {
 
   /** Sends a request of the request lane to one node. */
   request(link: NodeLink, body: Uint8Array, signal: AbortSignal | undefined, ms: number): Promise<Uint8Array> {
+    return this.#within(link, signal, ms, (inner) => link.request(body, inner));
+  }
+
+  #within<T>(
+    link: NodeLink,
+    signal: AbortSignal | undefined,
+    ms: number,
+    ask: (signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
     const message = `${link.address} did not answer within ${ms} ms`;
     const expired = (): FlotillaError => timedOut('map', ms, { message, outcome: 'definite' });
-    return withDeadline(this.#options.runtime, { ms, signal, expired }, (inner) => link.request(body, inner));
+    return withDeadline(this.#options.runtime, { ms, signal, expired }, ask);
   }
 
   /** Fetches one node's map. Rejects with NotReady if the node has not joined a cluster yet. */
   async fetch(link: NodeLink, signal?: AbortSignal, ms: number = this.#options.attemptTimeoutMs): Promise<ClusterMap> {
-    const reply = await this.request(link, encodeMapRequest(), signal, ms);
-    const map = decodeClusterMap(decodeReply(reply));
-    link.identify(map.nodeId);
-    if (map.clusterId !== undefined && map.routing.version > 0) return map;
-    throw notReady('no cluster yet', { message: `${link.address} belongs to no cluster yet` });
+    return mapOf(link, decodeReply(await this.request(link, encodeMapRequest(), signal, ms)));
   }
+
+  /** Like `fetch`, for a client that is connecting. It need not ask a node that has greeted it with the map. */
+  async fetchFirst(link: NodeLink, signal: AbortSignal): Promise<ClusterMap> {
+    const bytes = await this.#within(
+      link,
+      signal,
+      this.#options.attemptTimeoutMs,
+      async (inner) => (await link.takeGreetedMap(inner)) ?? decodeReply(await link.request(encodeMapRequest(), inner)),
+    );
+    return mapOf(link, bytes);
+  }
+}
+
+function mapOf(link: NodeLink, bytes: Uint8Array): ClusterMap {
+  const map = decodeClusterMap(bytes);
+  link.identify(map.nodeId);
+  if (map.clusterId !== undefined && map.routing.version > 0) return map;
+  throw notReady('no cluster yet', { message: `${link.address} belongs to no cluster yet` });
 }
 
 /** Resolves to true as soon as one of the promises is fulfilled, and to false if none is. */

@@ -72,7 +72,7 @@ class Rounds {
   async #ask(endpoint: string, signal: AbortSignal): Promise<void> {
     const { view, links } = this.#options;
     try {
-      const map = await view.fetch(links.at(endpoint), signal);
+      const map = await view.fetchFirst(links.at(endpoint), signal);
       if (!signal.aborted) view.learn(map);
       this.#errors.delete(endpoint);
     } catch (error) {

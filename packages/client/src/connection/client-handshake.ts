@@ -1,8 +1,8 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { ClientCapability } from '@flotilla/kv/internal/protocol';
+import { decodeGreeting } from '@flotilla/kv/internal/protocol';
 import type { Handshake } from '@flotilla/transport';
 import { decodeHello, decodeRefusal, encodeHello, encodeRefusal, WIRE_VERSIONS } from '@flotilla/wire';
-import { isLaterIncarnation, levelCapabilities } from '@flotilla/wire/internal';
+import { ClientCapability, isLaterIncarnation, levelCapabilities } from '@flotilla/wire/internal';
 
 /** The cluster that a client belongs to; undefined until a node reports it. */
 export interface ClusterIdentity {
@@ -14,6 +14,7 @@ export interface ClusterIdentity {
  * recovery, it follows the new incarnation of that cluster and never returns to the old one.
  */
 export function clientHandshake(client: ClusterIdentity, isHop: boolean = false): Handshake {
+  const role = isHop ? ClientCapability.isHop : ClientCapability.asksForRelay | ClientCapability.asksForGreeting;
   return {
     hello: () =>
       encodeHello({
@@ -26,10 +27,13 @@ export function clientHandshake(client: ClusterIdentity, isHop: boolean = false)
         hostEpoch: 0,
         addresses: [],
         // Level 2: this client follows splits.
-        capabilities: [...levelCapabilities(2), isHop ? ClientCapability.isHop : ClientCapability.asksForRelay],
+        capabilities: [...levelCapabilities(2), role | ClientCapability.readsGenerations],
       }),
     verify: (bytes, remote) => {
-      adoptCluster(client, decodeHello(bytes).clusterId, remote.address);
+      const { clusterId, greeting } = decodeHello(bytes);
+      // A malformed greeting fails the dial.
+      if (greeting !== undefined) decodeGreeting(greeting);
+      adoptCluster(client, clusterId, remote.address);
     },
     refusal: encodeRefusal,
     refused: (bytes, remote) => {
@@ -58,4 +62,11 @@ function wrongCluster(address: string, theirs: string, { clusterId }: ClusterIde
     message: `${address} belongs to cluster ${theirs}, this client to cluster ${ours}; give endpoints of one cluster`,
     details: { ours, theirs },
   });
+}
+
+/** A client's hello, which now says that a token will follow. */
+export function helloWithToken(bytes: Uint8Array): Uint8Array {
+  const hello = decodeHello(bytes);
+  const [level = 0, client = 0] = hello.capabilities;
+  return encodeHello({ ...hello, capabilities: [level, client | ClientCapability.hasToken] });
 }

@@ -5,6 +5,7 @@ import { type Runtime, type Timer, withDeadline } from '@flotilla/runtime';
 import type { CloseReason, Connection, ConnectionEvents, Handshake, Transport } from '@flotilla/transport';
 import { noAnswer } from '../client-errors.js';
 import type { TokenSource } from '../client-options.js';
+import { helloWithToken } from './client-handshake.js';
 
 /** A token is renewed when this part of its time has passed. A renewal that fails is repeated at this part of the rest. */
 const RENEW_AT = 2 / 3;
@@ -130,6 +131,7 @@ function anonymous(handshake: Handshake): Handshake {
   return {
     ...handshake,
     anonymous: true,
+    hello: (remote) => helloWithToken(handshake.hello(remote)),
     refused: (bytes, remote) => withoutTokens(handshake.refused(bytes, remote), remote.address),
   };
 }
@@ -161,10 +163,10 @@ function leftMsIn(reply: Uint8Array, address: string): number {
 function attachLater(connection: Connection, closed: () => void): Connection {
   let owner: ConnectionEvents | undefined;
   let end: CloseReason | undefined;
-  /** Until then a server sends one frame at most, which announces its relay. */
+  /** Until then a server sends two frames at most: the announcement of its relay, and its greeting. */
   let early: readonly Uint8Array[] = [];
   connection.attach({
-    frames: (frames) => (owner === undefined ? void (early = frames) : owner.frames(frames)),
+    frames: (frames) => (owner === undefined ? void (early = [...early, ...frames].slice(-2)) : owner.frames(frames)),
     request: (body, signal) => owner?.request(body, signal) ?? Promise.reject(unauthorized('no requests are served')),
     stream: (stream) => owner?.stream(stream),
     drained: () => owner?.drained(),

@@ -1,7 +1,12 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { connectionClosed, invalidArgument, toFlotillaError } from '@flotilla/errors/internal';
 import { ClientFrameWriter, readServerFrame, type ServerMessage, type WatchMessage } from '@flotilla/kv/protocol';
-import { CLIENT_FRAME_BYTES_TARGET, encodePing, RELAY_ANNOUNCEMENT_ID } from '@flotilla/kv/internal/protocol';
+import {
+  CLIENT_FRAME_BYTES_TARGET,
+  decodeGreeting,
+  encodePing,
+  RELAY_ANNOUNCEMENT_ID,
+} from '@flotilla/kv/internal/protocol';
 import type { CloseReason, Connection } from '@flotilla/transport';
 import { decodeHello } from '@flotilla/wire';
 import { noAnswer } from '../client-errors.js';
@@ -77,6 +82,8 @@ export class NodeLink {
   #stalled: Uint8Array | undefined;
   #flushScheduled = false;
   #lastId = 0;
+  /** The map in the greeting of the present connection, until it is taken. */
+  #greetedMap: Uint8Array | undefined;
 
   constructor(options: NodeLinkOptions) {
     this.#options = options;
@@ -198,6 +205,16 @@ export class NodeLink {
     }
   }
 
+  /** Connects, and takes the map with which the node has greeted, if it has. Rejects if the dial fails. */
+  async takeGreetedMap(signal: AbortSignal): Promise<Uint8Array | undefined> {
+    const refusal = this.#ensureDialled();
+    if (refusal !== undefined) throw refusal;
+    if (this.#connection === undefined) await this.#dial.connection(signal);
+    const map = this.#greetedMap;
+    this.#greetedMap = undefined;
+    return map;
+  }
+
   /** Breaks the connection, if there is one. The link dials again when it is needed. */
   disconnect(message: string): void {
     this.#connection?.destroy(connectionClosed(this.address, message));
@@ -229,11 +246,17 @@ export class NodeLink {
     });
     if (this.#closing.signal.aborted) return connection.destroy(toFlotillaError(this.#closing.signal.reason));
     this.#connection = connection;
-    const { nodeId, addresses } = decodeHello(connection.remoteHello);
+    const { nodeId, addresses, greeting } = decodeHello(connection.remoteHello);
+    this.#greetedMap = undefined;
+    if (greeting !== undefined) this.#greeted(greeting);
     this.nodeId = nodeId;
     this.advertised = addresses;
     this.#options.changed(this);
     this.#schedule();
+  }
+
+  #greeted(bytes: Uint8Array): void {
+    ({ relays: this.relays, map: this.#greetedMap } = decodeGreeting(bytes));
   }
 
   /** Sets the id of a node that had not joined a cluster when it sent its hello. */
@@ -362,7 +385,8 @@ export class NodeLink {
   #received(message: ServerMessage): void {
     const { id } = message;
     if (id === RELAY_ANNOUNCEMENT_ID) {
-      this.relays = true;
+      if (message.kind === 'answer' && message.body.length > 0) this.#greeted(message.body);
+      else this.relays = true;
       return this.#options.changed(this);
     }
     if (message.kind === 'answer') {

@@ -25,8 +25,15 @@ const CLOSING_MS = 1_000;
 /** The same while a group may only be electing a leader. */
 const CLOSING_ELECTION_MS = 5_000;
 const CLOSING_STEP_MS = 500;
-/** An answer that took longer may be out of date, and is checked before a lock or lease is returned, in ms. */
+/**
+ * An answer that took this much longer than usual may be out of date, and is checked before a lock or lease is returned,
+ * in ms. Checking a usual answer would cost another round trip, and the result would be just as old.
+ */
 const LATE_MS = 100;
+/** The usual time counts this many times, for its jitter. */
+const USUAL_FACTOR = 1.5;
+/** Whatever is usual, an answer is late after this time, in ms. */
+const ALWAYS_LATE_MS = 1_000;
 /** How long the signal of a lock whose key is gone waits for the cause, in ms. */
 const CAUSE_MS = 100;
 /** No group writes this many revisions per ms. A repair skips at least twice as many. */
@@ -59,6 +66,8 @@ export interface KeptLeasesOptions extends ClientContext {
   readonly renewed: () => void;
   /** Whether some node answers, and none reports a lost quorum. */
   readonly mayHaveQuorum: () => boolean;
+  /** See `ClientSessions.usualWriteMs`. */
+  readonly usualWriteMs: () => number | undefined;
 }
 
 /** The leases of a client, from grant to revocation. All keep-alives that are due go in one message to each group. */
@@ -97,6 +106,7 @@ export class KeptLeases implements HeldLeaseOwner {
       const id = this.#options.calls.newId(keyspace, key);
       const operation = { kind: 'txn', ...txnOf({ kind: 'leaseGrant', lease: id, ttlMs }) } as const;
       let sent = momentOf(this.runtime);
+      const isLate = this.lateness(ttlMs);
       let isGranted = false;
       this.#pending++;
       try {
@@ -104,7 +114,7 @@ export class KeptLeases implements HeldLeaseOwner {
         const [granted] = done.answer.answers;
         if (granted?.kind !== 'leaseGrant') return undefined;
         isGranted = true;
-        if (this.isLate(sent)) {
+        if (isLate()) {
           sent = momentOf(this.runtime);
           if ((await this.#options.calls.keepAlive(keyspace, [id], call)).answer.ttlMs[0] === 0) continue;
         }
@@ -125,9 +135,12 @@ export class KeptLeases implements HeldLeaseOwner {
     }
   }
 
-  /** Whether the answer to a request may be out of date. */
-  isLate(sent: Moment): boolean {
-    return elapsedSince(this.runtime, sent) > LATE_MS;
+  /** Call it when a request is sent. The result tells whether its answer may be out of date. */
+  lateness(ttlMs: number): () => boolean {
+    const sent = momentOf(this.runtime);
+    const usualMs = this.#options.usualWriteMs() ?? Infinity;
+    const limitMs = Math.min(LATE_MS + USUAL_FACTOR * usualMs, ALWAYS_LATE_MS, Math.max(LATE_MS, ttlMs / 4));
+    return () => elapsedSince(this.runtime, sent) > limitMs;
   }
 
   /** Loses a lease whose key is gone. A keep-alive tells whether the key was deleted, or ended with the lease. */

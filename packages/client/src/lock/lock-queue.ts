@@ -13,7 +13,7 @@ import type { GroupAnswer } from '../data/answers.js';
 import { type BytesLike, copiedBytesOf } from '../data/arguments.js';
 import type { CallOptions } from '../data/requests.js';
 import { checkLeaseOptions, TTL_MS_DEFAULT } from '../lease/client-leases.js';
-import { KEY_GONE, KEYSPACE_DROPPED, momentOf } from '../lease/held-lease.js';
+import { KEY_GONE, KEYSPACE_DROPPED } from '../lease/held-lease.js';
 import { DONE, linkedAbort, pause } from '../request/long-calls.js';
 import { HeldLock, type QueueEntry } from './held-lock.js';
 import type { LockCallback, LockOptions } from './lock-api.js';
@@ -127,7 +127,7 @@ export class LockQueue {
   async #enter(request: LockRequest, compares: readonly Compare[], call: CallOptions): Promise<QueueEntry | undefined> {
     const { keys, keyspace, shared, ttlMs } = request;
     const { calls, kept } = this.#parts;
-    const sent = momentOf(kept.runtime);
+    const isLate = kept.lateness(ttlMs);
     const granted = await kept.grant({ keyspace, key: keys.prefix, ttlMs }, call, (grant) => ({
       compares,
       success: entering(request, grant),
@@ -143,7 +143,7 @@ export class LockQueue {
     if (before !== undefined) return entry;
     try {
       if (records?.kind === 'range') await revokeFormerPermits(calls, guard.holder, { records, revision }, call);
-      if (kept.isLate(sent)) await this.#lastBefore(request, entry, Infinity, call);
+      if (isLate()) await this.#lastBefore(request, entry, Infinity, call);
       return entry;
     } catch (error) {
       void lease.release();
@@ -176,9 +176,9 @@ export class LockQueue {
       for (let seen: Predecessor = entry; seen.before !== undefined;) {
         const predecessor = { lease, key: seen.before.key, prefix: request.keys.kindPrefix };
         const leftAt = await deletions.wait(predecessor, seen.revision, signal);
-        const sent = momentOf(kept.runtime);
+        const isLate = kept.lateness(request.ttlMs);
         seen = await retry(() => this.#takeOver(request, entry, leftAt, { signal }));
-        if (seen.before === undefined && kept.isLate(sent)) {
+        if (seen.before === undefined && isLate()) {
           await retry(() => this.#lastBefore(request, entry, Infinity, { signal }));
         }
       }

@@ -11,11 +11,13 @@ export interface CallerParts {
   readonly sender: Caller;
   readonly runtime: Runtime;
   readonly settings: OrderSettings;
+  /** Whether the cluster is known to be at level 5, whose leaders take a call as a trial. */
+  readonly takesTrials: () => boolean;
 }
 
 /** The one place where machines take a client apart. */
 export function callerPartsOf(client: Keyspace): CallerParts {
   const { caller, services } = coreOf(client);
-  const { runtime, settings } = services.parts;
-  return { client, sender: caller, runtime, settings };
+  const { runtime, settings, view } = services.parts;
+  return { client, sender: caller, runtime, settings, takesTrials: () => view.generations.hasAny };
 }

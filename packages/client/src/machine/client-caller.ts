@@ -3,6 +3,7 @@ import { ANY_VERSION, type Batch, type Call, encodeBatch, STATE_END } from '@flo
 import { callOf, isRefusal, settle } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { Caller } from '../data/call.js';
+import { DONE, linkedAbort } from '../request/long-calls.js';
 import { CallOrder, type Send } from './call-order.js';
 import type { CallerParts } from './caller-parts.js';
 import { headAmong, stateDecoder, type StateReader } from './instance-reader.js';
@@ -29,9 +30,11 @@ export class ClientCaller implements MachineCaller {
   readonly #sender: Caller;
   readonly #timeoutMs: number;
   readonly #runtime: Runtime;
+  readonly #takesTrials: () => boolean;
   readonly #kinds = new Map<string, 'command' | 'query'>();
 
-  constructor({ sender, runtime, settings }: CallerParts) {
+  constructor({ sender, runtime, settings, takesTrials }: CallerParts) {
+    this.#takesTrials = takesTrials;
     this.#sender = sender;
     this.#timeoutMs = settings.requestTimeoutMs;
     this.#runtime = runtime;
@@ -70,20 +73,47 @@ export class ClientCaller implements MachineCaller {
   readonly #sendByKind: Send = async (headKey, calls, options) => {
     const { name } = calls[0] as Call;
     const kind = this.#kinds.get(name);
-    if (kind === undefined) {
-      const ask = (given: InstanceOptions): Promise<Uint8Array> => this.query(headKey, callOf(name, []), given, 'kind');
-      // Any replica may say what the name is, so that local queries need no majority. Only the leader may deny it.
-      const outcome = await ask({ ...options, consistency: 'local' }).catch((error: unknown) => {
-        if (!isFlotillaError(error, 'InvalidArgument')) throw error;
-        return ask(options);
-      });
-      this.#kinds.set(name, settle(outcome) as 'command' | 'query');
-      return [];
-    }
+    if (kind === undefined) return this.#sendFirst(headKey, calls[0] as Call, options);
     const otherAt = calls.findIndex((call) => this.#kinds.get(call.name) !== kind);
     const alike = otherAt < 0 ? calls : calls.slice(0, otherAt);
     return kind === 'query' ? alike.map(() => IS_QUERY) : this.#send('call', headKey, { calls: alike }, options);
   };
+
+  /**
+   * Learns whether a name is a command or a query. The call goes out as a trial meanwhile, so that a command need not
+   * wait for the answer. Resolves to no outcome if it has not run.
+   */
+  async #sendFirst(headKey: string, call: Call, options: InstanceOptions): Promise<readonly Uint8Array[]> {
+    const learned = this.#learnKind(headKey, call.name, options);
+    // A member of an earlier release would log a trial of a query as a failed command.
+    if (!this.#takesTrials()) return learned.then(() => []);
+    const end = linkedAbort(options.signal);
+    void learned.then(
+      (kind) => kind === 'query' && end.abort(DONE),
+      () => undefined,
+    );
+    try {
+      return await this.#send('call', headKey, { question: 'kind', calls: [call] }, { ...options, signal: end.signal });
+    } catch (error) {
+      const isQuery = end.signal.reason === DONE;
+      if (!isQuery && isFlotillaError(error) && error.outcome === 'unknown') throw error;
+      return learned.then(() => []);
+    } finally {
+      end.abort(DONE);
+    }
+  }
+
+  async #learnKind(headKey: string, name: string, options: InstanceOptions): Promise<'command' | 'query'> {
+    const ask = (given: InstanceOptions): Promise<Uint8Array> => this.query(headKey, callOf(name, []), given, 'kind');
+    // Any replica may say what the name is, so that local queries need no majority. Only the leader may deny it.
+    const outcome = await ask({ ...options, consistency: 'local' }).catch((error: unknown) => {
+      if (!isFlotillaError(error, 'InvalidArgument')) throw error;
+      return ask(options);
+    });
+    const kind = settle(outcome) as 'command' | 'query';
+    this.#kinds.set(name, kind);
+    return kind;
+  }
 
   async #send(
     kind: InstanceRequest['kind'],

@@ -150,12 +150,12 @@ export class PendingRequest implements LinkRequest {
 }
 
 function envelopeOf({ spec, session, sequence }: PendingRequest): Uint8Array {
-  const { command } = spec;
+  const { command, vshard } = spec;
   if (session === undefined) return encodeSessionEnvelope({ kind: 'bare', command });
-  const { clientId, vshard, acknowledged, ttlMs } = session;
+  const { clientId, acknowledged, ttlMs, opens } = session;
   return encodeSessionEnvelope(
     spec.kind === 'register'
       ? { kind: 'register', clientId, vshard, ttlMs }
-      : { kind: 'command', clientId, sequence, acknowledged, vshard, command },
+      : { kind: 'command', clientId, sequence, acknowledged, vshard, opens, command },
   );
 }

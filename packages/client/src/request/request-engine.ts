@@ -55,18 +55,26 @@ export class RequestEngine implements RequestOwner {
     this.#view = view;
     this.#runtime = runtime;
     this.#settings = settings;
-    this.#sessions = new ClientSessions(runtime, settings.sessionTtlMs, {
-      owner: this,
-      admit: (request) => this.#admit(request),
-      attempt: (request) => this.#attempt(request),
-      fail: (request, error) => this.#reject(request, withOutcome(error, this.#outcome(request))),
-    });
+    this.#sessions = new ClientSessions(
+      { view, runtime, settings },
+      {
+        owner: this,
+        admit: (request) => this.#admit(request),
+        attempt: (request) => this.#attempt(request),
+        fail: (request, error) => this.#reject(request, withOutcome(error, this.#outcome(request))),
+      },
+    );
     this.#deadlines = new DeadlineSweep(runtime, (now) => this.#sweep(now));
   }
 
   /** Requests without an outcome. */
   get pending(): number {
     return this.#pending.size;
+  }
+
+  /** See `ClientSessions.usualWriteMs`. */
+  get usualWriteMs(): number | undefined {
+    return this.#sessions.usualWriteMs;
   }
 
   /** Starts a request. Its outcome goes to `resolve` or `reject`; a refusal does so synchronously. */
@@ -211,6 +219,7 @@ export class RequestEngine implements RequestOwner {
       if (failure !== undefined) return this.failed(request, failure, true);
       const inner = answerOf(body);
       if (request.spec.kind === 'register') return this.#settle(request, undefined);
+      this.#sessions.answered(request);
       const refusal = errorOfAnswer(inner);
       if (refusal?.code === 'WrongOwner') return this.failed(request, refusal, true);
       if (refusal !== undefined) return this.#reject(request, refusal);
@@ -307,7 +316,7 @@ export class RequestEngine implements RequestOwner {
    */
   #sessionExpired(request: PendingRequest, error: FlotillaError): void {
     const session = request.session as Session;
-    this.#sessions.end(session, request.group);
+    this.#sessions.refused(session, request.group);
     if (request.uncertain || request.spec.kind === 'register' || request.spec.shared !== undefined) {
       return this.#reject(request, withOutcome(error, this.#outcome(request)));
     }

@@ -1,14 +1,23 @@
+import type { SessionCommand } from '@flotilla/wire';
+
 /**
- * One session: the pair of a client id and a vShard. Its commands are numbered; the server keeps each one's result
+ * One session of a client. Its commands are numbered; the server keeps each one's result
  * until it is acknowledged, and answers a repetition from there.
  */
 export class ClientSession<Request> {
   /** 16 bytes; no other session of this client has them. */
   readonly clientId: Uint8Array;
+  /** The vShard that it is registered for, or ANY_VSHARD if its commands open it. */
   readonly vshard: number;
   readonly ttlMs: number;
+  /** What its commands carry to open it; undefined if it is registered. */
+  readonly opens: SessionCommand['opens'];
   /** `opening`: its registration is in flight, and no command was sent. `ended`: it must not be reused. */
-  state: 'opening' | 'open' | 'ended' = 'opening';
+  state: 'opening' | 'open' | 'ended';
+  /** One of its commands was answered, so the group has had the session. */
+  isConfirmed = false;
+  /** Names the vShard or group whose commands it takes now. */
+  key = 0;
   /** Requests that wait for the registration. */
   readonly waiting: Set<Request> = new Set();
   /** The pending registration. */
@@ -22,10 +31,12 @@ export class ClientSession<Request> {
   readonly #settledAhead = new Set<number>();
   #lastSequence = 0;
 
-  constructor(clientId: Uint8Array, vshard: number, ttlMs: number) {
+  constructor(clientId: Uint8Array, vshard: number, ttlMs: number, generation: number = 0) {
     this.clientId = clientId;
     this.vshard = vshard;
     this.ttlMs = ttlMs;
+    this.opens = generation === 0 ? undefined : { generation, ttlMs };
+    this.state = generation === 0 ? 'opening' : 'open';
   }
 
   /** The last sequence number that was assigned. */

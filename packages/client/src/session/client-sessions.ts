@@ -2,13 +2,17 @@ import type { FlotillaError } from '@flotilla/errors';
 import { GROUP_WIDE_VSHARD } from '@flotilla/kv/internal/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import { encodeSessionEnvelope } from '@flotilla/wire';
-import { CLIENT_ID_BYTES } from '@flotilla/wire/internal';
+import { ANY_VSHARD, CLIENT_ID_BYTES } from '@flotilla/wire/internal';
 import { clientClosed } from '../client-errors.js';
+import type { ClientContext, ClusterView } from '../cluster-view/cluster-view.js';
 import type { LinkRequest } from '../connection/node-link.js';
 import { PendingRequest, REGISTRATION, type RequestOwner, type RequestSpec } from '../request/pending-request.js';
 import { ClientSession } from './client-session.js';
 
 export type Session = ClientSession<PendingRequest>;
+
+/** With each write, the time of a slow one counts this much less. */
+const USUAL_DECAY = 0.75;
 
 /** The part of the request engine that sessions use. */
 export interface SessionEngine {
@@ -20,16 +24,27 @@ export interface SessionEngine {
   fail(request: PendingRequest, error: FlotillaError): void;
 }
 
-/** The sessions of a client, at most one for each vShard and for each group. Each is registered at its first write. */
+/**
+ * The sessions of a client. The writes in flight to one vShard, or to one whole group, share a session. The first write
+ * opens it, and later it serves other vShards. Where no generation is known, a session is registered first, and stays
+ * with its vShard. See docs/internals/sessions.md.
+ */
 export class ClientSessions {
+  /** The longest time that recent writes took at their first attempt, in ms; undefined before the first. */
+  usualWriteMs: number | undefined;
+  readonly #view: ClusterView;
   readonly #runtime: Runtime;
   readonly #ttlMs: number;
   readonly #engine: SessionEngine;
   readonly #sessions = new Map<number, Session>();
+  /** By group: the sessions that any vShard may take, in the order in which they became free. */
+  readonly #free = new Map<number, Session[]>();
+  #clusterId: string | undefined;
 
-  constructor(runtime: Runtime, ttlMs: number, engine: SessionEngine) {
+  constructor({ view, runtime, settings }: ClientContext, engine: SessionEngine) {
+    this.#view = view;
     this.#runtime = runtime;
-    this.#ttlMs = ttlMs;
+    this.#ttlMs = settings.sessionTtlMs;
     this.#engine = engine;
   }
 
@@ -37,9 +52,10 @@ export class ClientSessions {
   enter(request: PendingRequest): boolean {
     if (request.session !== undefined) {
       request.session.usedAt = this.#runtime.now();
+      request.session.group = request.group;
       return true;
     }
-    const session = this.#use(request.spec.vshard, request.group);
+    const session = this.#use(request);
     if (session.state === 'open') {
       request.session = session;
       request.sequence = session.begin();
@@ -71,13 +87,22 @@ export class ClientSessions {
   }
 
   #registrationFailed(session: Session, error: FlotillaError): void {
-    this.end(session, session.group);
+    this.#end(session);
     for (const request of takeWaiting(session)) this.#engine.fail(request, error);
+  }
+
+  /** The group has answered a write. */
+  answered({ session, sequence, attempts }: PendingRequest): void {
+    if (session === undefined) return;
+    session.isConfirmed = true;
+    // `usedAt` is the time of the session's last command.
+    if (attempts > 1 || sequence !== session.lastSequence) return;
+    this.usualWriteMs = Math.max(this.#runtime.now() - session.usedAt, USUAL_DECAY * (this.usualWriteMs ?? 0));
   }
 
   /** Settles a write. If it was the last one to wait for a registration, that is cancelled. */
   leave(request: PendingRequest): void {
-    if (request.session !== undefined) return request.session.settle(request.sequence);
+    if (request.session !== undefined) return this.#settle(request.session, request.sequence);
     const session = request.group === 0 ? undefined : this.peek(request.spec.vshard, request.group);
     if (session === undefined || !session.waiting.delete(request) || session.waiting.size > 0) return;
     const { registration } = session;
@@ -85,24 +110,58 @@ export class ClientSessions {
       this.#engine.fail(registration, clientClosed(registration.spec.operation, 'definite'));
   }
 
-  /**
-   * Returns the session of a vShard or group, and creates one if there is none or it has expired.
-   *
-   * Each new session gets a new client id, so that a retry can never reach a session that has forgotten the command.
-   */
-  #use(vshard: number, group: number): Session {
-    const key = keyOf(vshard, group);
-    const known = this.#sessions.get(key);
+  /** A session that commands have opened is free for any vShard of its group once it has no command in flight. */
+  #settle(session: Session, sequence: number): void {
+    session.settle(sequence);
+    if (session.opens === undefined || session.isBusy || this.#sessions.get(session.key) !== session) return;
+    this.#sessions.delete(session.key);
+    // The group may not have it, and its generation may be closed by the next use.
+    if (!session.isConfirmed) return;
+    const free = this.#free.get(session.group);
+    if (free === undefined) this.#free.set(session.group, [session]);
+    else free.push(session);
+  }
+
+  /** Returns the session for a write: that of its vShard or group, else a free one, else a new one. */
+  #use({ spec, group }: PendingRequest): Session {
+    if (this.#clusterId !== this.#view.clusterId) this.#clusterChanged();
+    const key = keyOf(spec.vshard, group);
     const now = this.#runtime.now();
-    const isLive =
-      known !== undefined && (known.state === 'opening' || known.isBusy || now - known.usedAt < this.#ttlMs);
-    const session: Session = isLive
-      ? known
-      : new ClientSession(this.#runtime.randomBytes(CLIENT_ID_BYTES), vshard, this.#ttlMs);
+    let session = this.#sessions.get(key);
+    if (session === undefined || !this.#isLive(session, now)) {
+      session = this.#takeFree(group, now) ?? this.#newSession(spec, group);
+      session.key = key;
+      this.#sessions.set(key, session);
+    }
     session.usedAt = now;
     session.group = group;
-    if (!isLive) this.#sessions.set(key, session);
     return session;
+  }
+
+  #isLive({ state, isBusy, usedAt }: Session, now: number): boolean {
+    return state === 'opening' || isBusy || now - usedAt < this.#ttlMs;
+  }
+
+  /** Takes the session that was used last, so that those which a burst has left behind expire. */
+  #takeFree(group: number, now: number): Session | undefined {
+    const free = this.#free.get(group);
+    let session = free?.pop();
+    while (session !== undefined && !this.#isLive(session, now)) session = free?.pop();
+    return session;
+  }
+
+  /** Each new session gets a new client id, so that a retry can never reach a session that has forgotten the command. */
+  #newSession({ vshard, deadline }: RequestSpec, group: number): Session {
+    const generation = this.#view.generations.until(group, deadline);
+    const clientId = this.#runtime.randomBytes(CLIENT_ID_BYTES);
+    return new ClientSession(clientId, generation === 0 ? vshard : ANY_VSHARD, this.#ttlMs, generation);
+  }
+
+  /** A restored cluster has no sessions, and may be held at a level without generations. */
+  #clusterChanged(): void {
+    this.#clusterId = this.#view.clusterId;
+    this.#free.clear();
+    for (const session of this.#sessions.values()) if (session.opens !== undefined) this.#end(session);
   }
 
   /** The session for commands of a vShard, or of a whole group, if there is one. */
@@ -110,17 +169,26 @@ export class ClientSessions {
     return this.#sessions.get(keyOf(vshard, group));
   }
 
-  /** Retires a session, so that it is not used again. */
-  end(session: Session, group: number): void {
+  /** A group has refused a session, so it is not used again. */
+  refused(session: Session, group: number): void {
+    this.#end(session);
+    if (session.opens === undefined) return;
+    // Whatever has ended this session has probably ended those that were used before it.
+    this.#free.delete(group);
+    if (!session.isConfirmed) this.#view.generations.refused(group, session.opens.generation);
+  }
+
+  #end(session: Session): void {
     session.state = 'ended';
-    const key = keyOf(session.vshard, group);
-    if (this.#sessions.get(key) === session) this.#sessions.delete(key);
+    if (this.#sessions.get(session.key) === session) this.#sessions.delete(session.key);
   }
 
   /** Forgets all sessions. Returns one request for each group, which ends the idle sessions there. */
   endAll(): (readonly [group: number, request: LinkRequest])[] {
-    const idle = [...this.#sessions.values()].filter(({ state, isBusy }) => state === 'open' && !isBusy);
+    const all = [...this.#sessions.values(), ...[...this.#free.values()].flat()];
+    const idle = all.filter(({ state, isBusy }) => state === 'open' && !isBusy);
     this.#sessions.clear();
+    this.#free.clear();
     return Array.from(
       Map.groupBy(idle, ({ group }) => group),
       ([group, ended]) => [group, endRequest(group, ended)],

@@ -206,6 +206,11 @@ export class ClusterNode implements AsyncDisposable {
     return level <= this.#lifecycle.view.state.level;
   }
 
+  /** The generation that a command must name to open its session in a group; 0 if this node knows none. */
+  sessionGeneration(group: number): number {
+    return this.#lifecycle.member?.generations.of(group) ?? 0;
+  }
+
   // Calls by key
 
   /**
@@ -457,9 +462,16 @@ export class ClusterNode implements AsyncDisposable {
     return (await member?.control.handOver(timeoutMs)) ?? { handedOver: [], kept: [] };
   }
 
-  /** Passes each client connection, unattached, to `accept` in the turn of its arrival. Otherwise it is refused. */
-  serveClients(accept: (connection: Connection) => void): void {
-    this.#lifecycle.serveClients(accept);
+  /**
+   * Passes each client connection, unattached, to `accept` in the turn of its arrival. Otherwise it is refused.
+   *
+   * @param greeting Returns the bytes that this node's hello carries to a client that asks for them, if they fit
+   */
+  serveClients(
+    accept: (connection: Connection) => void,
+    greeting?: (remote: Connection['remote'], hello: Uint8Array) => Uint8Array | undefined,
+  ): void {
+    this.#lifecycle.serveClients(accept, greeting);
   }
 
   // Observation

@@ -33,6 +33,10 @@ export function authorize(rights: Rights, request: AccessRequest): void {
   });
 }
 
+export function isAllowed(rights: Rights, request: AccessRequest): boolean {
+  return rights.role !== 'anonymous' && lackingRight(rights, request) === undefined;
+}
+
 /** What the client would have to be allowed to do; undefined if it lacks nothing. */
 function lackingRight(rights: Rights, request: AccessRequest): string | undefined {
   switch (rights.role) {

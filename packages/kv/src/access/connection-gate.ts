@@ -3,11 +3,12 @@ import { notReady, toFlotillaError, unauthorized } from '@flotilla/errors/intern
 import type { RemoteIdentity } from '@flotilla/transport';
 import { certificateRole } from '@flotilla/transport/internal';
 import { decodeSessionEnvelope, encodeSessionEnvelope } from '@flotilla/wire';
+import { decodeBatch } from '../protocol/call-batch.js';
 import { type ProposeMessage, type ReadMessage, refusalOf, type WatchMessage } from '../protocol/client-frame.js';
 import { decodeCommand, encodeCommand } from '../protocol/command-codec.js';
 import type { Command } from '../protocol/operation.js';
 import { keyspaceDropped } from '../store/named-keyspaces.js';
-import { type AccessRequest, authorize, revokesPermit } from './authorize.js';
+import { type AccessRequest, authorize, isAllowed, revokesPermit } from './authorize.js';
 import type { EndpointAccess } from './endpoint-access.js';
 import type { Rights } from './rights.js';
 import type { Charge } from './subject-meter.js';
@@ -65,7 +66,7 @@ export class ConnectionGate {
     this.#access = access;
     this.#address = remote.address;
     this.#connection = connection;
-    this.#rights = { role: remote.anonymous === true ? 'anonymous' : certificateRole(remote.tls?.names ?? []) };
+    this.#rights = rightsBeforeToken(remote);
     if (remote.anonymous !== true) return;
     const timer = access.runtime.setTimer(ANONYMOUS_MS, () => this.#shutOut(unauthorized('no token was presented')));
     this.#stopWaiting = () => timer.cancel();
@@ -163,7 +164,8 @@ export class ConnectionGate {
       this.#count(message);
       checked = this.#checked(message, true) as M | Promise<M>;
     } catch (error) {
-      return void refuse(message.id, this.#refused(error));
+      // A client that only tries whether a name is a command has done nothing wrong.
+      return void refuse(message.id, isTrialCall(message) ? error : this.#refused(error));
     }
     if (checked instanceof Promise)
       void checked.then(serve, (error: unknown) => refuse(message.id, this.#refused(error)));
@@ -264,5 +266,26 @@ export class ConnectionGate {
     const { disconnect, open } = this.#subject;
     for (const end of [disconnect, ...open.watches.values(), ...open.requestsInFlight.values()]) end();
     this.#subject = undefined;
+  }
+}
+
+function rightsBeforeToken({ anonymous, tls }: RemoteIdentity): Rights {
+  return { role: anonymous === true ? 'anonymous' : certificateRole(tls?.names ?? []) };
+}
+
+/** Whether a client may read the map by its connection alone. */
+export function mayReadMap(remote: RemoteIdentity): boolean {
+  return isAllowed(rightsBeforeToken(remote), { kind: 'map' });
+}
+
+/** See `Batch.question`. */
+function isTrialCall(message: Gated): boolean {
+  try {
+    const envelope = message.kind === 'propose' ? decodeSessionEnvelope(message.envelope) : undefined;
+    const operation =
+      envelope !== undefined && 'command' in envelope ? decodeCommand(envelope.command).operation : undefined;
+    return operation?.kind === 'call' && decodeBatch(operation.body).question === 'kind';
+  } catch {
+    return false;
   }
 }

@@ -20,9 +20,10 @@ export function sessionPrefixOf({ owner }: VerifiedToken): Uint8Array {
  * @throws {FlotillaError} LimitExceeded
  */
 export function claimSessions(envelope: SessionEnvelope, prefix: Uint8Array): void {
-  if (envelope.kind === 'register' && envelope.ttlMs > SESSION_TTL_MS_MAX) {
+  const opened = envelope.kind === 'command' ? envelope.opens : envelope.kind === 'register' ? envelope : undefined;
+  if (opened !== undefined && opened.ttlMs > SESSION_TTL_MS_MAX) {
     const message = `with a token, sessionTtlMs is at most ${SESSION_TTL_MS_MAX}, and requestTimeoutMs half of that`;
-    throw limitExceeded('sessionTtlMs', SESSION_TTL_MS_MAX, envelope.ttlMs, message);
+    throw limitExceeded('sessionTtlMs', SESSION_TTL_MS_MAX, opened.ttlMs, message);
   }
   if (envelope.kind === 'expire') for (const { clientId } of envelope.sessions) clientId.set(prefix);
   else if (envelope.kind !== 'bare') envelope.clientId.set(prefix);

@@ -2,6 +2,7 @@ import { FlotillaError } from '@flotilla/errors';
 import { invalidArgument, isError, malformedFrame, toFlotillaError } from '@flotilla/errors/internal';
 import type { Timer } from '@flotilla/runtime';
 import type { Connection } from '@flotilla/transport';
+import { hasCapability } from '@flotilla/wire/internal';
 import { ConnectionGate, type GatedRead } from '../access/connection-gate.js';
 import type { EndpointAccess } from '../access/endpoint-access.js';
 import {
@@ -12,15 +13,17 @@ import {
   type WatchMessage,
 } from '../protocol/client-frame.js';
 import type { CommandAnswer } from '../protocol/operation.js';
-import { hasCapability, RELAY_ANNOUNCEMENT_ID } from '../protocol/relay.js';
+import { RELAY_ANNOUNCEMENT_ID } from '../protocol/greeting.js';
 import { ConnectionWatch } from './connection-watch.js';
 import { type EndpointContext, overloaded } from './endpoint-context.js';
+import { greetingFor } from './greeting.js';
 import { SendBuffer } from './send-buffer.js';
 import type { Proposals } from './proposals.js';
 import type { Reads } from './reads.js';
 import { noKeys } from './refusals.js';
 import { belongsElsewhere, type ConnectionRelay, hasWorkingReplica, type Relay, type ServedWatch } from './relay.js';
 import type { Requester } from './pending-requests.js';
+import type { LaneClient } from './request-lane.js';
 import type { Watches } from './watches.js';
 
 export interface ClientServices extends EndpointContext {
@@ -31,7 +34,7 @@ export interface ClientServices extends EndpointContext {
   /** Undefined on a server that forwards nothing. */
   relay(): Relay | undefined;
   /** Answers a request of the request lane. */
-  lane(gate: ConnectionGate, body: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
+  lane(client: LaneClient, body: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
   /** The connection is gone. */
   closed(connection: ClientConnection): void;
 }
@@ -53,6 +56,7 @@ export class ClientConnection implements Requester {
   /** Requests without an answer. */
   #inFlight = 0;
   #progressTimer: Timer | undefined;
+  #isGreeted = false;
   closed = false;
 
   /** Attaches to a connection that was just accepted. */
@@ -63,13 +67,15 @@ export class ClientConnection implements Requester {
     this.#gate = new ConnectionGate(services.access, connection.remote, {
       rightsChanged: () => {
         connection.admit?.();
+        this.#greet();
         this.#endRefusedWatches();
       },
       shutOut: () => this.#shutOut(),
     });
+    const client = { gate: this.#gate, readsGenerations: hasCapability(connection.remoteHello, 'readsGenerations') };
     connection.attach({
       frames: (frames) => this.#frames(frames),
-      request: (body, signal) => services.lane(this.#gate, body, signal),
+      request: (body, signal) => services.lane(client, body, signal),
       stream: (stream) =>
         stream.abort(
           invalidArgument('stream', 'not part of the protocol', { message: 'clients must not open streams' }),
@@ -84,6 +90,15 @@ export class ClientConnection implements Requester {
   announceRelay(): void {
     if (this.#services.relay() === undefined || !hasCapability(this.#connection.remoteHello, 'asksForRelay')) return;
     this.#buffer.writer.answer(RELAY_ANNOUNCEMENT_ID, new Uint8Array(0));
+    this.#buffer.flush();
+  }
+
+  /** The hello could not tell a client with a token anything, so its greeting precedes the reply to the first token. */
+  #greet(): void {
+    const hello = this.#connection.remoteHello;
+    if (this.#isGreeted || !hasCapability(hello, 'asksForGreeting')) return;
+    this.#isGreeted = true;
+    this.#buffer.writer.answer(RELAY_ANNOUNCEMENT_ID, greetingFor(hello, this.#services.node, this.#services.relay()));
     this.#buffer.flush();
   }
 

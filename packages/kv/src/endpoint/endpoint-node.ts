@@ -13,6 +13,7 @@ type OptionalMembers = Pick<
   | 'pendingSplits'
   | 'countRequest'
   | 'requestCounts'
+  | 'sessionGeneration'
 >;
 
 /**
@@ -54,6 +55,7 @@ const DEFAULTS: OptionalMembers = {
   pendingSplits: () => [],
   countRequest: () => undefined,
   requestCounts: () => [],
+  sessionGeneration: () => 0,
 };
 
 /** Supplies the members that a node lacks. A `ClusterNode` lacks none, so its hot paths get no indirection. */

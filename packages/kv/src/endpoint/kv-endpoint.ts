@@ -5,12 +5,14 @@ import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { Connection } from '@flotilla/transport';
 import { FeatureLevel } from '@flotilla/wire/internal';
+import { mayReadMap } from '../access/connection-gate.js';
 import { type AccessSources, EndpointAccess } from '../access/endpoint-access.js';
 import type { KvGroups } from '../state-machine/kv-groups.js';
 import { ClientConnection, type ClientServices } from './client-connection.js';
 import { DEFAULT_ENDPOINT_LIMITS, type EndpointContext, type EndpointLimits } from './endpoint-context.js';
 import { type EndpointNode, withDefaults } from './endpoint-node.js';
 import { ExpiryKeeper } from './expiry-keeper.js';
+import { greetingFor } from './greeting.js';
 import { GroupExports } from './group-exports.js';
 import { DEFAULT_HISTORY_POLICY, HistoryCompactor, type HistoryPolicy } from './history-compactor.js';
 import { HistoryReaders } from './history-readers.js';
@@ -133,13 +135,16 @@ export class KvEndpoint implements AsyncDisposable {
       watches,
       access,
       relay,
-      lane: (gate, body, signal) => serveLane(lane, gate, body, signal),
+      lane: (client, body, signal) => serveLane(lane, client, body, signal),
       closed: (connection) => this.#connections.delete(connection),
     };
     this.#unobserve = this.#observe();
     // Only Flotilla's own packages set a handler, and they pass a whole node.
     this.#stopCalls = context.calls?.start(options.node as ClusterNode, runtime);
-    node.serveClients((connection) => this.accept(connection));
+    node.serveClients(
+      (connection) => this.accept(connection),
+      (remote, hello) => (mayReadMap(remote) && !this.#stopped ? greetingFor(hello, node, relay()) : undefined),
+    );
   }
 
   #observe(): () => void {

@@ -162,6 +162,12 @@ export class Proposals implements ProposalSink {
     const isCheckedHere =
       level >= (command.operation.kind === 'call' ? LEVEL_4_COMMAND_VERSION : LEVEL_3_COMMAND_VERSION);
     if (isCheckedHere && !this.#node.mayUse(level)) throw belowLevel(this.#node, level);
+    if (
+      envelope.kind === 'command' &&
+      envelope.opens !== undefined &&
+      !this.#node.mayUse(FeatureLevel.sessionGenerations)
+    )
+      throw belowLevel(this.#node, FeatureLevel.sessionGenerations);
     const vshard = vshardOfCommand(command);
     checkOwner(this.#node, group, command.keyspace, vshard);
     if (vshard !== undefined) this.#node.countRequest(vshard);

@@ -1,6 +1,5 @@
 import type { ConnectionGate } from '../access/connection-gate.js';
 import type { EndpointAccess } from '../access/endpoint-access.js';
-import { encodeClusterMap, type GroupLeader } from '../protocol/cluster-map.js';
 import { refuseLockOut } from './access-handlers.js';
 import {
   decodeLaneRequest,
@@ -11,7 +10,7 @@ import {
   relayedRequestOf,
 } from '../protocol/request-lane.js';
 import { type AdminServices, serveAdmin } from './admin-handlers.js';
-import type { FullNode } from './endpoint-node.js';
+import { clusterMap } from './greeting.js';
 import type { GroupExports } from './group-exports.js';
 import { noKeys } from './refusals.js';
 import type { EndpointContext } from './endpoint-context.js';
@@ -23,10 +22,16 @@ export interface LaneServices extends AdminServices, EndpointContext {
   readonly access: EndpointAccess;
 }
 
+/** The sender of a request. */
+export interface LaneClient {
+  readonly gate: ConnectionGate;
+  readonly readsGenerations: boolean;
+}
+
 /** Answers a request on the request lane. Never rejects: errors are encoded in the answer. */
 export async function serveLane(
   services: LaneServices,
-  gate: ConnectionGate,
+  { gate, readsGenerations }: LaneClient,
   body: Uint8Array,
   signal: AbortSignal,
 ): Promise<Uint8Array> {
@@ -38,7 +43,7 @@ export async function serveLane(
     gate.checkLane(request);
     switch (request.kind) {
       case 'map':
-        return encodeReply(clusterMap(services.node));
+        return encodeReply(clusterMap(services.node, readsGenerations));
       case 'export': {
         if (services.adminOnly === true) throw noKeys();
         const { group } = request.request;
@@ -57,20 +62,4 @@ export async function serveLane(
   } catch (error) {
     return encodeErrorReply(error);
   }
-}
-
-function clusterMap(node: FullNode): Uint8Array {
-  const routing = node.routing();
-  const leaders: GroupLeader[] = [];
-  for (const group of routing.groups.keys()) {
-    const hint = node.leaderHint(group);
-    if (hint !== undefined) leaders.push({ group, node: hint.node });
-  }
-  return encodeClusterMap({
-    nodeId: node.nodeId,
-    clusterId: node.clusterId,
-    routing,
-    topology: node.topology(),
-    leaders,
-  });
 }

@@ -25,7 +25,8 @@ export interface Batch {
   readonly isExact?: boolean;
   /**
    * What a caller without the code asks in place of a query. `kind`: whether the call's name is a command or a query.
-   * `state`: what `initial` or `migrate` makes of the state whose id is the call's argument.
+   * `state`: what `initial` or `migrate` makes of the state whose id is the call's argument. A proposal with `kind` is a
+   * trial: the leader runs it if the name is a command, and otherwise refuses it before the log.
    */
   readonly question?: (typeof QUESTIONS)[number];
   /** The subject of the sender's token. The gate that checked the token writes it. */

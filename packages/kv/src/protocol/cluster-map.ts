@@ -6,6 +6,7 @@ import {
   embedded,
   encode,
   list,
+  merge,
   struct,
   utf8,
   varint,
@@ -16,6 +17,8 @@ import { decodeRoutingTable, decodeTopology, encodeRoutingTable, encodeTopology 
 import { unreadable } from './command-codec.js';
 
 const MAP_VERSION = 1;
+/** A map with generations, for the clients that ask for it in their hello. */
+const GENERATIONS_VERSION = 2;
 const CLUSTER_ID_CHARACTERS = 32;
 
 /** The last known leader of a group. */
@@ -34,22 +37,27 @@ export interface ClusterMap {
   readonly topology: ClusterTopology;
   /** Ascending by group; a group of which no leader is known is absent. */
   readonly leaders: readonly GroupLeader[];
+  /** What a write must name to open its session, for each group of which that is known. */
+  readonly generations?: readonly { readonly group: number; readonly generation: number }[];
 }
 
-const CLUSTER_MAP = versioned(
-  MAP_VERSION,
-  struct<ClusterMap>({
-    nodeId: varint,
-    clusterId: absentAs('', utf8(CLUSTER_ID_CHARACTERS)),
-    routing: cachedTable(encodeRoutingTable, decodeRoutingTable),
-    topology: cachedTable(encodeTopology, decodeTopology),
-    leaders: list(struct({ group: varint, node: varint })),
-  }),
+const FIELDS = struct<Omit<ClusterMap, 'generations'>>({
+  nodeId: varint,
+  clusterId: absentAs('', utf8(CLUSTER_ID_CHARACTERS)),
+  routing: cachedTable(encodeRoutingTable, decodeRoutingTable),
+  topology: cachedTable(encodeTopology, decodeTopology),
+  leaders: list(struct({ group: varint, node: varint })),
+});
+const CLUSTER_MAP = versioned(MAP_VERSION, FIELDS);
+const MAP_WITH_GENERATIONS = versioned(
+  GENERATIONS_VERSION,
+  merge(FIELDS, struct({ generations: list(struct({ group: varint, generation: varint })) })),
 );
 
 /** Encodes a map. Its tables must not change afterwards. */
 export function encodeClusterMap(map: ClusterMap): Uint8Array {
-  return encode(CLUSTER_MAP, map);
+  const { generations } = map;
+  return generations === undefined ? encode(CLUSTER_MAP, map) : encode(MAP_WITH_GENERATIONS, { ...map, generations });
 }
 
 /**
@@ -58,7 +66,8 @@ export function encodeClusterMap(map: ClusterMap): Uint8Array {
  * @throws {FlotillaError} MalformedFrame, IncompatibleVersion
  */
 export function decodeClusterMap(bytes: Uint8Array): ClusterMap {
-  return decode(CLUSTER_MAP, bytes, unreadable('cluster map'));
+  const failed = unreadable('cluster map');
+  return bytes[0] === MAP_VERSION ? decode(CLUSTER_MAP, bytes, failed) : decode(MAP_WITH_GENERATIONS, bytes, failed);
 }
 
 /** A client that waits for a leader asks for the map every few ms, and its tables are nearly always the same. */

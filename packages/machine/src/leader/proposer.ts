@@ -1,6 +1,6 @@
 import { ByteReader } from '@flotilla/bytes';
 import type { ClusterNode, ProposalSink } from '@flotilla/cluster';
-import { notReady } from '@flotilla/errors/internal';
+import { invalidArgument, notReady } from '@flotilla/errors/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
 import { type CallRequest, growthRefusal } from '@flotilla/kv/internal/endpoint';
 import { type Call, type CallOperation, isErrorBody } from '@flotilla/kv/internal/protocol';
@@ -77,7 +77,10 @@ export class Proposer {
     const store = request.store();
     const code = machines.require(group, store, address);
     const choice = members.choice(address.machine);
-    leadership.handOverTo(group, choice.betterMembers((batch.calls[0] as Call).name));
+    const { name } = batch.calls[0] as Call;
+    if (batch.question === 'kind' && !choice.isCommand(name) && !code.has('commands', choice.version, name))
+      throw invalidArgument('name', 'not a command');
+    leadership.handOverTo(group, choice.betterMembers(name));
     // The session answers with the first attempt's reply. If that attempt was lost, the caller sends a new command.
     if (session !== undefined && batch.isLegacyCaller !== true && this.#recent.isRepeat(session)) return skip();
     const begun = runtime.now();

@@ -4,7 +4,7 @@ import { NONCE_BYTES, type ProofVerifier } from '../proof/peer-proof.js';
 import type { Handshake } from '../transport.js';
 import type { MultiplexedConnection } from './connection.js';
 import { asError, limitExceeded, malformedFrame } from './errors.js';
-import { handshakeTimeout, HelloExchange, type RemoteHello } from './hello-exchange.js';
+import { handshakeBytesOf, handshakeTimeout, HelloExchange, type RemoteHello } from './hello-exchange.js';
 import type { MessageSocket } from './message-socket.js';
 import type { ConnectionOptions } from './options.js';
 import { Piece, PROOF_BYTES_MAX } from './pieces.js';
@@ -49,7 +49,7 @@ export class AcceptedHello extends HelloExchange {
     const { proofs } = this.#accepting;
     if (kind === Piece.HELLO && this.#remoteHello === undefined && this.#challenge === undefined) {
       if (proofs === undefined) this.#verifyHello(reader);
-      else this.#challengeFor(reader.raw(reader.remaining));
+      else this.#challengeFor(proofs, reader.raw(reader.remaining));
     } else if (
       kind === Piece.PROOF &&
       proofs !== undefined &&
@@ -65,10 +65,12 @@ export class AcceptedHello extends HelloExchange {
     }
   }
 
-  #challengeFor(hello: Uint8Array): void {
+  #challengeFor(proofs: ProofVerifier, hello: Uint8Array): void {
     const nonce = this.options.runtime.randomBytes(NONCE_BYTES);
     this.#challenge = { nonce, hello };
-    this.sendPiece(Piece.CHALLENGE, nonce);
+    if (this.handshake.isAnonymous?.(handshakeBytesOf(hello)) === true)
+      this.#prove(proofs, this.#challenge, new Uint8Array(0));
+    else this.sendPiece(Piece.CHALLENGE, nonce);
   }
 
   /** Verifies a proof. The identity in it counts like that of a TLS certificate. An empty one is that of nobody. */
@@ -91,7 +93,7 @@ export class AcceptedHello extends HelloExchange {
 
   #verifyHello(reader: ByteReader): void {
     this.#remoteHello = this.verifyHello(reader);
-    if (this.#remoteHello !== undefined) this.sendHello();
+    if (this.#remoteHello !== undefined) this.sendHello(this.#remoteHello.hello);
   }
 
   #accept(remote: RemoteHello): void {

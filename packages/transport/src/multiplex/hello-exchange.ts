@@ -15,6 +15,11 @@ const HELLO_HEADER_BYTES = 15;
 /** Maximum size of a message before both hellos are verified, in bytes. Without proofs, it also limits the total. */
 export const HANDSHAKE_BYTES_MAX: number = HELLO_BYTES_MAX + HELLO_HEADER_BYTES + 1;
 
+/** The part of a hello's piece, after its kind, that belongs to the `Handshake`. */
+export function handshakeBytesOf(piece: Uint8Array): Uint8Array {
+  return piece.subarray(HELLO_HEADER_BYTES - 1);
+}
+
 /** The contents of the other side's hello. */
 export interface RemoteHello {
   readonly hello: Uint8Array;
@@ -92,16 +97,16 @@ export abstract class HelloExchange {
   }
 
   /** Abandons the handshake if the hello cannot be made. */
-  protected sendHello(): void {
+  protected sendHello(theirs?: Uint8Array): void {
     try {
-      this.socket.send(this.#encodeHello());
+      this.socket.send(this.#encodeHello(theirs));
     } catch (error) {
       this.abandon(asError(error));
     }
   }
 
-  #encodeHello(): Uint8Array {
-    const hello = this.handshake.hello(this.remote);
+  #encodeHello(theirs: Uint8Array | undefined): Uint8Array {
+    const hello = this.handshake.hello(this.remote, theirs);
     if (hello.length > HELLO_BYTES_MAX) throw limitExceeded('a hello', HELLO_BYTES_MAX, hello.length);
     const writer = new ByteWriter(HELLO_HEADER_BYTES + hello.length);
     writer.u8(Piece.HELLO);

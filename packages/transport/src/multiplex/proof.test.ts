@@ -140,6 +140,17 @@ const proofOf = (text: string): PeerProof & { readonly asked: [Uint8Array, strin
 };
 
 describe('proofs within the handshake', () => {
+  test('a dialler whose hello says that it is anonymous gets no challenge, and no identity', async () => {
+    const scene = new Scene();
+    const own = new TestHandshake('dialler').hello();
+    Object.assign(scene.handshake, { isAnonymous: (hello: Uint8Array) => hello.join() === own.join() });
+    const proof = proofOf('unused');
+    await scene.dial(scene.listener(), proof);
+    await scene.world.advance(10);
+    expect(proof.asked).toEqual([]);
+    expect(scene.accepted[0]?.remote).toMatchObject({ anonymous: true, tls: undefined });
+  });
+
   test('the proven identity is used to validate the hello and for the whole connection', async () => {
     const scene = new Scene();
     const proof = proofOf('here it is');

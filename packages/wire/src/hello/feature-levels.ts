@@ -50,4 +50,6 @@ export const FeatureLevel = {
   quotedIdempotencyKeys: 5,
   /** The SPIFFE ids of members, and revoked ones, in group 0. */
   spiffeIds: 5,
+  /** Groups have generations of sessions, and a command that names one opens its own session. */
+  sessionGenerations: 5,
 } as const;

@@ -37,6 +37,7 @@ const ADDRESSES_MAX = 16;
 const ADDRESS_BYTES_MAX = 512;
 const CAPABILITY_WORDS_MAX = 8;
 const FOLDERS_TAG = 1;
+const GREETING_TAG = 2;
 const FOLDER_ID_BYTES = 8;
 
 /** The purpose of a connection. */
@@ -67,6 +68,8 @@ export interface Hello {
    * lower-case hexadecimal digits.
    */
   readonly folders?: ReadonlyMap<number, string>;
+  /** From a server to a client that asked for it: what the client needs before its first request. */
+  readonly greeting?: Uint8Array;
 }
 
 /** The start of a hello, which is the same in all versions. */
@@ -84,12 +87,16 @@ const FOLDERS = pairsToEnd(varint, hexId(FOLDER_ID_BYTES));
 /** Earlier releases skip the tags that they do not know. */
 const EXTENSIONS = convert(
   list(struct({ tag: varint, body: blob() })),
-  (extensions): Pick<Hello, 'folders'> => {
+  (extensions): Pick<Hello, 'folders' | 'greeting'> => {
     const known = extensions.filter(({ tag }) => tag === FOLDERS_TAG);
     const folders = known.map(({ body }) => decode(FOLDERS, body)).at(-1);
-    return folders === undefined ? {} : { folders };
+    const greeting = extensions.findLast(({ tag }) => tag === GREETING_TAG)?.body;
+    return { ...(folders && { folders }), ...(greeting && { greeting }) };
   },
-  ({ folders }) => (folders === undefined ? [] : [{ tag: FOLDERS_TAG, body: encode(FOLDERS, folders) }]),
+  ({ folders, greeting }) => [
+    ...(folders === undefined ? [] : [{ tag: FOLDERS_TAG, body: encode(FOLDERS, folders) }]),
+    ...(greeting === undefined ? [] : [{ tag: GREETING_TAG, body: greeting }]),
+  ],
 );
 
 const IDENTITY = merge(

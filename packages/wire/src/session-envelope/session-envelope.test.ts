@@ -50,7 +50,7 @@ describe('a session envelope', () => {
   });
 
   test('an envelope of an unknown form is refused', () => {
-    expect(() => decodeSessionEnvelope(Uint8Array.of(4))).toThrow('unknown session envelope form 4');
+    expect(() => decodeSessionEnvelope(Uint8Array.of(5))).toThrow('unknown session envelope form 5');
     expect(() => decodeSessionEnvelope(new Uint8Array(0))).toThrow('MalformedFrame');
   });
 

@@ -10,7 +10,15 @@ const BARE = 0;
 const COMMAND_V1 = 1;
 const REGISTER_V1 = 2;
 const EXPIRE_V1 = 3;
-// 128 and 129 are the entries of a split. They are not decoded here, so a client cannot propose them.
+const OPENING_COMMAND_V1 = 4;
+// 128 and 129 are the entries of a split, and 130 begins a generation of sessions. They are not decoded here, so a
+// client cannot propose them.
+
+/** Stands for the vShard of a session that a command has opened. Such a session serves all vShards of its group. */
+export const ANY_VSHARD = 0xffff;
+
+/** A generation of sessions stays open for this long after it was replaced, unless very many sessions end (ms). */
+export const SESSION_GENERATION_MS = 120_000;
 
 /** An entry in the log of a group whose state machine has client sessions (thesis, section 6.3). */
 export type SessionEnvelope = BareCommand | SessionCommand | RegisterSession | ExpireSessions;
@@ -33,12 +41,17 @@ export interface SessionCommand {
    * `sequence`.
    */
   readonly acknowledged: number;
-  /** The vShard of the command. The session's record moves with it. */
+  /** The vShard of the command. A registered session moves with it. */
   readonly vshard: number;
+  /**
+   * Lets the command open its session, which then needs no registration. All commands of that session must carry the
+   * same values. Needs cluster level 5.
+   */
+  readonly opens?: { readonly generation: number; readonly ttlMs: number } | undefined;
   readonly command: Uint8Array;
 }
 
-/** Opens a session. Commands of a client without one are refused. */
+/** Opens a session for commands that do not open their own. */
 export interface RegisterSession {
   readonly kind: 'register';
   readonly clientId: Uint8Array;
@@ -79,12 +92,17 @@ export function encodeSessionEnvelope(envelope: SessionEnvelope): Uint8Array {
       return writer.take();
     }
     case 'command': {
-      const writer = new ByteWriter(1 + CLIENT_ID_BYTES + 24 + envelope.command.length);
-      writer.u8(COMMAND_V1);
+      const { opens } = envelope;
+      const writer = new ByteWriter(1 + CLIENT_ID_BYTES + 40 + envelope.command.length);
+      writer.u8(opens === undefined ? COMMAND_V1 : OPENING_COMMAND_V1);
       writeClientId(writer, envelope.clientId);
       writer.varint(envelope.sequence);
       writer.varint(envelope.acknowledged);
       writer.varint(envelope.vshard);
+      if (opens !== undefined) {
+        writer.varint(opens.generation);
+        writer.varint(opens.ttlMs);
+      }
       writer.raw(envelope.command);
       return writer.take();
     }
@@ -106,18 +124,21 @@ export function decodeSessionEnvelope(bytes: Uint8Array): SessionEnvelope {
 
 function readEnvelope(reader: ByteReader): SessionEnvelope {
   const form = reader.u8();
-  if (form === COMMAND_V1) return readCommand(reader);
+  if (form === COMMAND_V1 || form === OPENING_COMMAND_V1) return readCommand(reader, form);
   if (form === REGISTER_V1 || form === EXPIRE_V1) return SESSION_CHANGE.readFields(reader, form);
   throw protocolViolation(`unknown session envelope form ${form}`);
 }
 
-function readCommand(reader: ByteReader): SessionCommand {
+function readCommand(reader: ByteReader, form: number): SessionCommand {
   const clientId = reader.raw(CLIENT_ID_BYTES);
   const sequence = reader.varint();
   const acknowledged = reader.varint();
   if (acknowledged >= sequence) reader.fail(`acknowledged must be below the sequence ${sequence}, got ${acknowledged}`);
   const vshard = reader.varint();
-  return { kind: 'command', clientId, sequence, acknowledged, vshard, command: reader.raw(reader.remaining) };
+  if (form === COMMAND_V1)
+    return { kind: 'command', clientId, sequence, acknowledged, vshard, command: reader.raw(reader.remaining) };
+  const opens = { generation: reader.varint(), ttlMs: reader.varint() };
+  return { kind: 'command', clientId, sequence, acknowledged, vshard, opens, command: reader.raw(reader.remaining) };
 }
 
 function writeClientId(writer: ByteWriter, clientId: Uint8Array): void {

@@ -3,6 +3,7 @@ import { toFlotillaError } from '@flotilla/errors/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
 import { vshardCounts } from '@flotilla/routing/internal';
 import type { LogEngine } from '@flotilla/storage';
+import { FeatureLevel } from '@flotilla/wire/internal';
 import type { HeldGroup } from '../../host/catalog/host-catalog.js';
 import { nodeStops } from '../../host/errors.js';
 import { HostedGroups } from '../../host/group-set/hosted-groups.js';
@@ -13,6 +14,7 @@ import { HostLiveness, livenessTiming } from '../../host/peers/host-liveness.js'
 import type { PeerLinks } from '../../host/peers/peer-links.js';
 import type { PeerRequests } from '../../host/peers/peer-requests.js';
 import { RaftLoop } from '../../host/raft-loop/raft-loop.js';
+import { GenerationKeeper } from '../../host/session/generation-keeper.js';
 import { SessionExpiry } from '../../host/session/session-expiry.js';
 import type { SnapshotOptions } from '../../host/snapshot/snapshot-options.js';
 import { serveAccessChanges } from '../admin/access-commands.js';
@@ -27,6 +29,7 @@ import { MetadataSaves } from '../control/metadata-saves.js';
 import { Peers } from '../control/peers.js';
 import type { Pass } from '../control/reconcile-loop.js';
 import type { ClusterEvent } from '../events/cluster-event.js';
+import { KnownGenerations } from '../leaders/known-generations.js';
 import { CLUSTER_LEVEL, levelSupport } from '../metadata/cluster-level.js';
 import { MetadataStateMachine } from '../metadata/metadata-state-machine.js';
 import { LeaderlessGroups } from '../observability/leaderless-groups.js';
@@ -81,10 +84,12 @@ export class ClusterMember {
   readonly leaderless: LeaderlessGroups;
   readonly peers: Peers;
   readonly vshards: VshardRequests;
+  readonly generations: KnownGenerations;
   readonly #options: ClusterMemberOptions;
   readonly #metadataSaves: MetadataSaves;
   readonly #pulls: MetadataPulls;
   readonly #expiry: SessionExpiry;
+  readonly #generationKeeper: GenerationKeeper;
   readonly #abort = new AbortController();
   #isStarted = false;
   /** Whether group 0 has applied anything here since the start, or has left this node. */
@@ -114,6 +119,13 @@ export class ClusterMember {
     const data = newRaftLoop(options, peers);
     const { groups, firstSnapshots } = data;
     this.#expiry = new SessionExpiry({ groups, runtime });
+    this.generations = new KnownGenerations({ groups, peers, view });
+    this.#generationKeeper = new GenerationKeeper({
+      groups,
+      runtime,
+      isSupported: () => view.state.level >= FeatureLevel.sessionGenerations,
+      scanned: (led) => this.generations.announce(led),
+    });
     const replicas = new ReplicaKeeper({
       host: groups,
       view,
@@ -232,6 +244,7 @@ export class ClusterMember {
     this.#metadataSaves.flush();
     this.liveness.stop();
     this.#expiry[Symbol.dispose]();
+    this.#generationKeeper[Symbol.dispose]();
     await this.data.stop();
     await this.replicas.stop();
   }

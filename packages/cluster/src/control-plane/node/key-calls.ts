@@ -1,6 +1,6 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { badArgument, BYTES, check, isBytes } from '@flotilla/errors/internal';
-import { vshardOfKey } from '@flotilla/routing';
+import { groupOfVshard, vshardOfKey } from '@flotilla/routing';
 import { nodeStops } from '../../host/errors.js';
 import { checkProposal, checkWait, TIMED } from '../../host/options/argument-checks.js';
 import { type CallOptions, Retries } from '../../host/session/retries.js';
@@ -17,8 +17,10 @@ export class KeyCalls {
   constructor(lifecycle: NodeLifecycle) {
     this.#lifecycle = lifecycle;
     this.#retries = retriesIn(lifecycle);
-    this.#sessions = new SessionCalls(this.#retries, async (vshard, envelope) =>
-      lifecycle.requireMember().vshards.send(CALL_GROUP, vshard, envelope),
+    this.#sessions = new SessionCalls(
+      this.#retries,
+      async (vshard, envelope) => lifecycle.requireMember().vshards.send(CALL_GROUP, vshard, envelope),
+      (vshard) => lifecycle.member?.generations.of(groupOfVshard(lifecycle.view.state.routing, vshard) ?? 0) ?? 0,
     );
   }
 

@@ -12,6 +12,7 @@ import { nodeStops } from '../../host/errors.js';
 import { Observers } from '../../host/group-set/observers.js';
 import { removedFromCluster, validateLevel } from '../../host/peers/hello-validation.js';
 import { livenessCallbacks } from '../../host/peers/host-liveness.js';
+import type { PeerLinksOptions } from '../../host/peers/peer-links-options.js';
 import { PeerLinks } from '../../host/peers/peer-links.js';
 import { PeerRequests, type SendRequest } from '../../host/peers/peer-requests.js';
 import { ClusterBootstrap, memberCount, type Membership } from '../bootstrap/cluster-bootstrap.js';
@@ -63,6 +64,7 @@ export class NodeLifecycle extends Lifecycle {
   #foundingId: string | undefined;
   #log: LogEngine | undefined;
   #acceptClient: ((connection: Connection) => void) | undefined;
+  #greeting: PeerLinksOptions['greeting'];
   #stopping: Promise<void> | undefined;
 
   constructor(options: ResolvedNodeOptions, config: CheckedClusterConfig, catalog: NodeCatalog, record: NodeRecord) {
@@ -102,8 +104,9 @@ export class NodeLifecycle extends Lifecycle {
   }
 
   /** Sets the handler for client connections. Without one they are refused. */
-  serveClients(accept: (connection: Connection) => void): void {
+  serveClients(accept: (connection: Connection) => void, greeting: PeerLinksOptions['greeting']): void {
     this.#acceptClient = accept;
+    this.#greeting = greeting;
   }
 
   /** Opens storage and listeners. @throws AddressInUse, StorageFailed, InvalidConfig */
@@ -285,6 +288,7 @@ export class NodeLifecycle extends Lifecycle {
       ...livenessCallbacks(() => this.member?.liveness),
       fetchTopology: (request) => this.#pullMetadata(request),
       client: (connection) => this.#onClient(connection),
+      greeting: (remote, hello) => this.#greeting?.(remote, hello),
       epochSeen: (epoch) => this.epoch.observe(epoch),
       connected: (node, hostEpoch) => this.member?.peerConnected(node, hostEpoch),
       reconnected: (node) => this.member?.control.peerConnected(node),

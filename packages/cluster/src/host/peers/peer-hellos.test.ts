@@ -1,5 +1,6 @@
 import type { RemoteIdentity } from '@flotilla/transport';
 import { decodeHello, encodeHello, type Hello } from '@flotilla/wire';
+import { ClientCapability, HELLO_BYTES_MAX } from '@flotilla/wire/internal';
 import { describe, expect, test } from 'vitest';
 import { PeerHellos, type PeerHellosOptions } from './peer-hellos.js';
 
@@ -40,4 +41,18 @@ describe('an anonymous dialler', () => {
     expect(own.addresses).toEqual(identity.addresses);
     expect(decodeHello(handshake.hello(anonymous))).toMatchObject({ nodeId: 1, addresses: [], incarnation: undefined });
   });
+});
+
+test('a hello carries a greeting only for a client that asks, and only if it fits', () => {
+  const own = handshake.hello(local);
+  const greetedWith = (bytes: number, capability: number): number | undefined => {
+    const greeting = (): Uint8Array => new Uint8Array(bytes);
+    const theirs = encodeHello({ ...decodeHello(own), role: 'client', capabilities: [1, capability] });
+    const accepting = new PeerHellos({ ...options, greeting } as PeerHellosOptions).accepting();
+    return decodeHello(accepting.hello(local, theirs)).greeting?.length;
+  };
+  const room = HELLO_BYTES_MAX - own.length - 3;
+  expect(greetedWith(room, ClientCapability.asksForGreeting)).toBe(room);
+  expect(greetedWith(room + 1, ClientCapability.asksForGreeting)).toBeUndefined();
+  expect(greetedWith(1, ClientCapability.asksForRelay)).toBeUndefined();
 });

@@ -3,7 +3,7 @@ import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { toFlotillaError, unauthorized } from '@flotilla/errors/internal';
 import type { Handshake, RemoteIdentity } from '@flotilla/transport';
 import { decodeHello, decodeRefusal, encodeHello, encodeRefusal, type Hello, WIRE_VERSIONS } from '@flotilla/wire';
-import { levelCapabilities } from '@flotilla/wire/internal';
+import { hasCapability, HELLO_BYTES_MAX, levelCapabilities } from '@flotilla/wire/internal';
 import {
   isUnknownPeer,
   startedElsewhere,
@@ -15,6 +15,9 @@ import {
   validatePin,
 } from './hello-validation.js';
 import type { PeerLinksOptions } from './peer-links-options.js';
+
+/** The tag and the length of a greeting in a hello. */
+const GREETING_HEADER_BYTES = 3;
 
 export interface PeerHellosOptions extends PeerLinksOptions {
   /** The highest host epoch seen of a node, and its address then; undefined if host epochs are not compared. */
@@ -70,11 +73,24 @@ export class PeerHellos {
       const { clusterId, foundingId } = this.#options.identity();
       return { ...this.#ownHello(), clusterId: clusterId ?? foundingId };
     };
-    return this.#handshake(own, (hello, remote) => {
+    const handshake = this.#handshake(own, (hello, remote) => {
       if (hello.role === 'client') validateClient(hello, remote, this.#options.identity());
       else if (hello.clusterId === undefined || this.isUnknownPeer(hello)) return;
       else this.validate(hello, remote);
     });
+    return {
+      ...handshake,
+      hello: (remote, theirs) => this.#withGreeting(handshake.hello(remote), remote, theirs),
+      isAnonymous: saysItHasToken,
+    };
+  }
+
+  /** A greeting that does not fit is left out. The client then asks for the map. */
+  #withGreeting(own: Uint8Array, remote: RemoteIdentity | undefined, theirs: Uint8Array | undefined): Uint8Array {
+    if (remote === undefined || theirs === undefined || !hasCapability(theirs, 'asksForGreeting')) return own;
+    const greeting = this.#options.greeting?.(remote, theirs);
+    const fits = greeting !== undefined && own.length + GREETING_HEADER_BYTES + greeting.length <= HELLO_BYTES_MAX;
+    return fits ? encodeHello({ ...decodeHello(own), greeting }) : own;
   }
 
   /**
@@ -162,4 +178,13 @@ export class PeerHellos {
 function forStrangers({ role, versions, clusterId, nodeId, capabilities }: Hello): Hello {
   const hidden = { incarnation: undefined, clusterEpoch: 0, hostEpoch: 0, addresses: [] };
   return { role, versions, clusterId, nodeId, capabilities, ...hidden };
+}
+
+function saysItHasToken(hello: Uint8Array): boolean {
+  try {
+    return hasCapability(hello, 'hasToken');
+  } catch {
+    // `verify` refuses it, and says why.
+    return false;
+  }
 }

@@ -1,6 +1,6 @@
 import type { FlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
-import type { Connection, Transport } from '@flotilla/transport';
+import type { Connection, RemoteIdentity, Transport } from '@flotilla/transport';
 import type { Hello } from '@flotilla/wire';
 import type { LocalIdentity, NodeDirectory } from './hello-validation.js';
 import type { PeerEvent } from './peer-network.js';
@@ -24,6 +24,8 @@ export interface PeerLinksOptions {
   readonly fetchTopology?: ((request: SendRequest, hello: Hello) => Promise<void>) | undefined;
   /** A client connection, not yet attached. */
   readonly client: (connection: Connection) => void;
+  /** The greeting for the hello to a client that asks for one. */
+  readonly greeting?: (remote: RemoteIdentity, hello: Uint8Array) => Uint8Array | undefined;
   /** Another node's hello carries this cluster epoch. */
   readonly epochSeen?: (epoch: number) => void;
   /** A link to the node has become usable. Called before the loop is notified. */

@@ -48,6 +48,7 @@ export const RequestId = {
   LearnMetadata: 30,
   WallClock: 35,
   AllMachines: 40,
+  SessionGenerations: 54,
 } as const;
 
 export interface RequestSender {

@@ -1,38 +1,63 @@
 import { ByteReader, ByteWriter, MalformedBytes } from '@flotilla/bytes';
 import type { FlotillaError } from '@flotilla/errors';
+import { type Codec, convert, decode, encode, flag, list, struct, varint } from '@flotilla/bytes/internal';
 import { incompatibleVersion, malformedFrame } from '@flotilla/errors/internal';
 import { CLIENT_ID_BYTES } from '@flotilla/wire/internal';
 import { ChunkReader } from '../async/chunk-reader.js';
 import { NEVER_SPLIT, pinSplits, readSplits, type SplitState } from '../split/group-splits.js';
 import type { PinnedSnapshot } from '../state-machine.js';
-import { type Session, type SessionLimits, SessionTable } from './session-table.js';
+import { SessionGenerations } from './session-generations.js';
+import { copyOfSession, type Session, type SessionLimits, SessionTable, textOf } from './session-table.js';
 
 /** First bytes of a snapshot of a group with sessions. The format version follows. */
 const MAGIC = new Uint8Array([0x66, 0x6c, 0x73]);
 const FIRST_VERSION = 1;
 /** The format for a group that was split: its splits and the held fork follow the sessions. */
 const SPLIT_VERSION = 2;
+/** The format for a group with generations: each session names its own, and a record of them precedes any splits. */
+const GENERATIONS_VERSION = 3;
 /** A larger session record counts as damage. */
 const RECORD_BYTES_MAX = 256 * 1024 * 1024;
 const PREFIX_BYTES = 4;
 /** Sessions are gathered into chunks of this size, since each chunk is one write to the disk. */
 const CHUNK_BYTES = 131_072;
 
+const ENDED_SESSION: Codec<string> = {
+  write(writer, text) {
+    for (let at = 0; at < CLIENT_ID_BYTES; at++) writer.u8(text.charCodeAt(at));
+  },
+  read: (reader) => textOf(reader.raw(CLIENT_ID_BYTES)),
+};
+
+const GENERATIONS = struct({
+  generations: convert(
+    list(struct({ generation: varint, ended: list(ENDED_SESSION) })),
+    (open) => new SessionGenerations(open.map(({ generation, ended }) => [generation, ended])),
+    ({ open }: SessionGenerations) => Array.from(open, ([generation, ended]) => ({ generation, ended: [...ended] })),
+  ),
+  hasSplits: flag,
+});
+
 /** The part of a snapshot that precedes the state of the wrapped machine. */
 export interface SessionState {
   /** Index of the last command. */
   readonly lastIndex: number;
   readonly sessions: readonly Session[];
+  readonly generations: SessionGenerations;
   readonly splits: SplitState;
 }
 
 /** Pins the state of a group with sessions. Releasing it releases `inner` too. */
 export function sessionSnapshot(state: SessionState, inner: PinnedSnapshot): PinnedSnapshot {
-  const sessions = state.sessions.map(copyOf);
+  const sessions = state.sessions.map(copyOfSession);
   const splits = state.splits.history.isEmpty ? undefined : pinSplits(state.splits, RECORD_BYTES_MAX);
+  const generations = new SessionGenerations(state.generations.open);
+  const hasSplits = splits !== undefined;
+  const version = generations.current !== 0 ? GENERATIONS_VERSION : hasSplits ? SPLIT_VERSION : FIRST_VERSION;
   return {
     async *read() {
-      yield* writeSessions(splits === undefined ? FIRST_VERSION : SPLIT_VERSION, state.lastIndex, sessions);
+      yield* writeSessions(version, state.lastIndex, sessions);
+      if (version === GENERATIONS_VERSION) yield recordOf(encode(GENERATIONS, { generations, hasSplits }));
       for await (const record of splits?.read() ?? []) yield recordOf(record);
       yield* inner.read();
     },
@@ -41,11 +66,6 @@ export function sessionSnapshot(state: SessionState, inner: PinnedSnapshot): Pin
       inner.release();
     },
   };
-}
-
-/** Not a spread: overriding `results` in a clone would deoptimise all code that reads sessions. */
-function copyOf({ clientId, vshard, ttlMs, acknowledged, highest, results, bytes, touched }: Session): Session {
-  return { clientId, vshard, ttlMs, acknowledged, highest, results: new Map(results), bytes, touched };
 }
 
 function recordOf(bytes: Uint8Array): Uint8Array {
@@ -72,6 +92,7 @@ function* writeSessions(
     writer.u32(0);
     writer.raw(session.clientId);
     writer.varint(session.vshard);
+    if (version === GENERATIONS_VERSION) writer.varint(session.generation);
     writer.varint(session.ttlMs);
     writer.varint(session.acknowledged);
     writer.varint(session.highest);
@@ -86,7 +107,7 @@ function* writeSessions(
 }
 
 /** The sessions at the start of a snapshot, and the remaining bytes. */
-export interface ReadSessions extends Omit<SessionState, 'sessions'> {
+export interface ReadSessions extends Omit<SessionState, 'sessions' | 'generations'> {
   readonly table: SessionTable;
   /** The wrapped machine's own bytes. */
   readonly rest: AsyncIterable<Uint8Array>;
@@ -99,10 +120,16 @@ export async function readSessions(chunks: AsyncIterable<Uint8Array>, limits: Se
   const version = readVersion(header);
   const lastIndex = header.u64();
   const count = header.u32();
-  const table = new SessionTable(limits);
-  for (let at = 0; at < count; at++) table.restore(readRecord(await nextRecord(source)));
+  const sessions: Session[] = [];
+  for (let at = 0; at < count; at++) sessions.push(readRecord(await nextRecord(source), version));
   try {
-    const splits = version === SPLIT_VERSION ? await readSplits(() => nextRecord(source)) : NEVER_SPLIT;
+    const { generations, hasSplits } =
+      version === GENERATIONS_VERSION
+        ? decode(GENERATIONS, await nextRecord(source))
+        : { generations: undefined, hasSplits: version === SPLIT_VERSION };
+    const table = new SessionTable(limits, generations);
+    for (const session of sessions) table.restore(session);
+    const splits = hasSplits ? await readSplits(() => nextRecord(source)) : NEVER_SPLIT;
     return { table, lastIndex, splits, rest: source.rest() };
   } catch (error) {
     throw error instanceof MalformedBytes ? malformed(error.message) : error;
@@ -112,19 +139,20 @@ export async function readSessions(chunks: AsyncIterable<Uint8Array>, limits: Se
 function readVersion(header: ByteReader): number {
   if (!header.raw(MAGIC.length).every((byte, at) => byte === MAGIC[at])) throw malformed('it begins with other bytes');
   const version = header.u8();
-  if (version === FIRST_VERSION || version === SPLIT_VERSION) return version;
+  if (version >= FIRST_VERSION && version <= GENERATIONS_VERSION) return version;
   throw incompatibleVersion(
-    `${SPLIT_VERSION}`,
+    `${GENERATIONS_VERSION}`,
     `${version}`,
-    `the snapshot's sessions have form ${version}, and this version reads up to form ${SPLIT_VERSION}`,
+    `the snapshot's sessions have form ${version}, and this version reads up to form ${GENERATIONS_VERSION}`,
   );
 }
 
-function readRecord(bytes: Uint8Array): Session {
+function readRecord(bytes: Uint8Array, version: number): Session {
   try {
     const reader = new ByteReader(bytes);
     const clientId = reader.raw(CLIENT_ID_BYTES);
     const vshard = reader.varint();
+    const generation = version === GENERATIONS_VERSION ? reader.varint() : 0;
     const ttlMs = reader.varint();
     const acknowledged = reader.varint();
     const highest = reader.varint();
@@ -137,7 +165,7 @@ function readRecord(bytes: Uint8Array): Session {
       held += result.length;
     }
     reader.end();
-    return { clientId, vshard, ttlMs, acknowledged, highest, results, bytes: held, touched: 0 };
+    return { clientId, vshard, generation, ttlMs, acknowledged, highest, results, bytes: held, touched: 0 };
   } catch (error) {
     throw malformed(error instanceof Error ? error.message : String(error));
   }

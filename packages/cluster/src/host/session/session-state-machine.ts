@@ -2,13 +2,21 @@ import { toHex } from '@flotilla/bytes';
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import type { Split, SplitHistory } from '@flotilla/routing';
 import { decodeSessionEnvelope, type SessionCommand, type SessionEnvelope } from '@flotilla/wire';
+import { ANY_VSHARD } from '@flotilla/wire/internal';
 import { applyChecked, restoreChecked } from '../group/machine-checks.js';
 import { GroupSplits, type HeldFork, NEVER_SPLIT } from '../split/group-splits.js';
 import { decodeSplitCommand } from '../split/split-command.js';
 import type { Command, ForkedState, PinnedSnapshot, StateMachine } from '../state-machine.js';
+import { decodeNextGeneration, SessionGenerations } from './session-generations.js';
 import { EMPTY_RESULT, failedResult, okResult } from './session-result.js';
 import { readSessions, sessionSnapshot } from './session-snapshot.js';
-import { DEFAULT_SESSION_LIMITS, type Session, type SessionLimits, SessionTable } from './session-table.js';
+import {
+  copyOfSession,
+  DEFAULT_SESSION_LIMITS,
+  type Session,
+  type SessionLimits,
+  SessionTable,
+} from './session-table.js';
 
 /**
  * Results are trimmed whenever the index passes a multiple of this. The log decides that point; the end of a batch
@@ -17,7 +25,7 @@ import { DEFAULT_SESSION_LIMITS, type Session, type SessionLimits, SessionTable 
 const TRIM_EVERY = 64;
 
 /** The highest first byte of a session envelope that this version knows. */
-const FORMAT_MAX = 3;
+const FORMAT_MAX = 4;
 
 /** How to handle the pending result of a wrapped command. */
 interface Pending {
@@ -39,11 +47,11 @@ interface Repeated {
  * (thesis, section 6.3). Commands are wire's session envelopes; results begin with the byte that `decodeSessionResult`
  * reads.
  *
- * A command whose session is unknown, or whose sequence was acknowledged, is answered with SessionExpired and never
- * applied. The sessions are part of the snapshot.
+ * A command may open its session, if that has never existed. One that has no session, or whose sequence was
+ * acknowledged, is answered with SessionExpired and never applied. The sessions are part of the snapshot.
  *
- * The entries of a split go to `GroupSplits`. Sessions leave with their vShard, and their later commands get
- * WrongOwner.
+ * The entries of a split go to `GroupSplits`. The child gets the sessions that it may need, and later commands for its
+ * vShards get WrongOwner here.
  */
 export class SessionStateMachine implements StateMachine {
   readonly inner: StateMachine;
@@ -63,6 +71,11 @@ export class SessionStateMachine implements StateMachine {
   /** The sessions, read-only. */
   get sessions(): Readonly<Pick<SessionTable, 'size' | 'bytes' | 'changes' | 'all'>> {
     return this.#table;
+  }
+
+  /** The generation that new sessions name (0: none yet), and whether any ended session is still remembered. */
+  get generations(): { readonly current: number; readonly hasEnded: boolean } {
+    return this.#table.generations;
   }
 
   get bytes(): number {
@@ -98,12 +111,13 @@ export class SessionStateMachine implements StateMachine {
   refusal(command: Uint8Array): FlotillaError | undefined {
     try {
       if (decodeSplitCommand(command) !== undefined) return this.#splits.refusal();
+      if (decodeNextGeneration(command) !== undefined) return undefined;
       const envelope = decodeSessionEnvelope(command);
       if (envelope.kind === 'bare') return this.inner.refusal?.(envelope.command);
       if (envelope.kind !== 'command') return undefined;
       const refusal = this.inner.refusal?.(envelope.command);
       // The retry of a command that was applied only fetches its result.
-      return refusal && this.#table.hasResult(envelope.clientId, envelope.vshard, envelope.sequence)
+      return refusal && this.#table.hasResult(envelope.clientId, sessionVshard(envelope), envelope.sequence)
         ? undefined
         : refusal;
     } catch (error) {
@@ -142,18 +156,22 @@ export class SessionStateMachine implements StateMachine {
   /** Moves the sessions of the vShards that leave into the child's first state. */
   #withSessions({ vshards }: Split, inner: ForkedState): ForkedState {
     const sessions = this.#table.extract(new Set(vshards));
+    const generations = new SessionGenerations(this.#table.generations.open);
     return {
-      ...sessionSnapshot({ lastIndex: 0, sessions, splits: NEVER_SPLIT }, inner),
+      ...sessionSnapshot({ lastIndex: 0, sessions, generations, splits: NEVER_SPLIT }, inner),
       handOver: (child) => {
         // Any other child, also one from another copy of this package, is restored from the bytes.
         if (!(#table in child) || inner.handOver?.(child.inner) !== true) return false;
-        for (const each of sessions) child.#table.restore({ ...each, results: new Map(each.results), touched: 0 });
+        child.#table = new SessionTable(child.#table.limits, new SessionGenerations(generations.open));
+        for (const each of sessions) child.#table.restore(copyOfSession(each));
         return true;
       },
     };
   }
 
   #enqueue(command: Command, at: number, results: Uint8Array[]): void {
+    const next = decodeNextGeneration(command.data);
+    if (next !== undefined) return this.#table.generations.replace(next.from, next.to);
     const envelope = decode(command);
     if (envelope.kind === 'malformed') {
       results[at] = failedResult(envelope.error);
@@ -183,8 +201,10 @@ export class SessionStateMachine implements StateMachine {
   }
 
   #enqueueSessionCommand(command: Command, envelope: SessionCommand, at: number, results: Uint8Array[]): void {
-    const { clientId, vshard, sequence } = envelope;
-    const session = this.#table.use(clientId, vshard);
+    const { clientId, sequence, opens } = envelope;
+    const session =
+      this.#table.use(clientId, sessionVshard(envelope)) ??
+      (opens && this.#table.openOnce(clientId, opens.generation, opens.ttlMs));
     if (session === undefined) {
       results[at] = failedResult(expired(envelope, 'there is no such session: it was never opened, or it has expired'));
       return;
@@ -232,15 +252,19 @@ export class SessionStateMachine implements StateMachine {
     }
   }
 
-  /** All sessions end: a lost command may have been answered, and its retry must not be applied a second time. */
+  /**
+   * All sessions end and all generations close: a lost command may have been answered, and its retry must not be
+   * applied a second time.
+   */
   repaired(wallClockMs: number): void {
     this.#table = new SessionTable(this.#table.limits);
     this.inner.repaired?.(wallClockMs);
   }
 
   snapshot(): PinnedSnapshot {
-    const sessions = [...this.#table.all()];
-    return sessionSnapshot({ lastIndex: this.#lastIndex, sessions, splits: this.#splits }, this.inner.snapshot());
+    const { generations } = this.#table;
+    const state = { lastIndex: this.#lastIndex, sessions: [...this.#table.all()], generations, splits: this.#splits };
+    return sessionSnapshot(state, this.inner.snapshot());
   }
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
@@ -267,6 +291,11 @@ function decode(command: Command): SessionEnvelope | { readonly kind: 'malformed
       return { kind: 'malformed', error };
     throw error;
   }
+}
+
+/** The vShard under which the table has the session of a command. */
+function sessionVshard({ opens, vshard }: SessionCommand): number {
+  return opens === undefined ? vshard : ANY_VSHARD;
 }
 
 function expired({ clientId, sequence }: SessionCommand, why: string): FlotillaError<'SessionExpired'> {

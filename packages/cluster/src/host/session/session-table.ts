@@ -1,8 +1,13 @@
-/** One client's session with one vShard (thesis, section 6.3). */
+import { ANY_VSHARD } from '@flotilla/wire/internal';
+import { SessionGenerations } from './session-generations.js';
+
+/** One session of a client (thesis, section 6.3). */
 export interface Session {
   readonly clientId: Uint8Array;
-  /** The vShard of its commands. In a split, the session moves with it. */
+  /** The vShard that it was registered for, and moves with in a split. 65,535 if a command has opened it. */
   readonly vshard: number;
+  /** The generation in which a command has opened it; 0 if it was registered. */
+  readonly generation: number;
   /** How long an idle session is kept (ms). The leader measures it and proposes the expiry. */
   readonly ttlMs: number;
   /** Results up to and including this sequence are not kept; a command with such a sequence is never applied again. */
@@ -43,6 +48,7 @@ export const DEFAULT_SESSION_LIMITS: SessionLimits = {
  */
 export class SessionTable {
   readonly limits: SessionLimits;
+  readonly #generations: SessionGenerations;
   readonly #sessions = new Map<string, Session>();
   /** The same sessions, least recently used first. */
   readonly #byUse = new Set<Session>();
@@ -51,8 +57,13 @@ export class SessionTable {
   #bytes = 0;
   #changes = 0;
 
-  constructor(limits: SessionLimits) {
+  constructor(limits: SessionLimits, generations: SessionGenerations = new SessionGenerations()) {
     this.limits = limits;
+    this.#generations = generations;
+  }
+
+  get generations(): SessionGenerations {
+    return this.#generations;
   }
 
   get size(): number {
@@ -84,21 +95,33 @@ export class SessionTable {
 
   /** Opens a session, or keeps the one that is open, and makes it the most recently used. */
   open(clientId: Uint8Array, vshard: number, ttlMs: number): void {
-    if (this.use(clientId, vshard) !== undefined) return;
+    if (this.use(clientId, vshard) === undefined) this.#add(clientId, vshard, ttlMs, 0);
+  }
+
+  /** Opens the session of a command, which must not be in the table. Undefined if it may have been there before. */
+  openOnce(clientId: Uint8Array, generation: number, ttlMs: number): Session | undefined {
+    if (!this.#generations.admits(generation, textOf(clientId))) return undefined;
+    return this.#add(clientId, ANY_VSHARD, ttlMs, generation);
+  }
+
+  #add(clientId: Uint8Array, vshard: number, ttlMs: number, generation: number): Session {
     while (this.#sessions.size >= this.limits.sessionsMax) this.#evictOldest();
     // A copy: the entry's bytes are a view of a whole frame, which the session would keep alive.
     const own = clientId.slice();
     this.#changes++;
-    this.restore({
+    const session: Session = {
       clientId: own,
       vshard,
+      generation,
       ttlMs,
       acknowledged: 0,
       highest: 0,
       results: new Map(),
       bytes: 0,
       touched: this.#changes,
-    });
+    };
+    this.restore(session);
+    return session;
   }
 
   /** Returns the session, if it exists, and marks it as most recently used. */
@@ -128,16 +151,21 @@ export class SessionTable {
     this.#sessions.delete(keyOf(session.clientId, session.vshard));
     this.#byUse.delete(session);
     this.#bytes -= session.bytes;
+    if (session.generation !== 0) this.#generations.ended(session.generation, textOf(session.clientId));
   }
 
-  /** Removes the sessions of these vShards and returns them, least recently used first. */
+  /**
+   * The sessions for the group that takes these vShards, least recently used first. Those registered for them are
+   * removed here. Those that serve any vShard are copied, since a retry may reach either group.
+   */
   extract(vshards: ReadonlySet<number>): Session[] {
-    const leaving = [...this.#byUse].filter(({ vshard }) => vshards.has(vshard));
-    for (const session of leaving) {
+    const taken = [...this.#byUse].filter(({ vshard, generation }) => generation !== 0 || vshards.has(vshard));
+    for (const session of taken) {
+      if (session.generation !== 0) continue;
       this.#remove(session);
       this.#large.delete(session);
     }
-    return leaving;
+    return taken.map(copyOfSession);
   }
 
   /** Drops the results up to `sequence`, which the client has received. */
@@ -208,7 +236,18 @@ export class SessionTable {
 
 const NO_RESULT = new Uint8Array(0);
 
+/** Not a spread: overriding `results` in a clone would deoptimise all code that reads sessions. */
+export function copyOfSession(session: Session): Session {
+  const { clientId, vshard, generation, ttlMs, acknowledged, highest, results, bytes } = session;
+  return { clientId, vshard, generation, ttlMs, acknowledged, highest, results: new Map(results), bytes, touched: 0 };
+}
+
 function keyOf(clientId: Uint8Array, vshard: number): string {
+  return `${vshard}/${textOf(clientId)}`;
+}
+
+/** One character for each byte. */
+export function textOf(clientId: Uint8Array): string {
   // One call for all bytes: appending them one by one creates a string for each.
-  return `${vshard}/${Reflect.apply(String.fromCharCode, undefined, clientId) as string}`;
+  return Reflect.apply(String.fromCharCode, undefined, clientId) as string;
 }

@@ -3,6 +3,7 @@ import { onAbort } from '@flotilla/runtime';
 import { canonicalAddress, isAdvertisable } from '@flotilla/routing/internal';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import { argumentError } from '../errors.js';
+import { GenerationKeeper, localGeneration } from '../session/generation-keeper.js';
 import { type CallOptions, Retries } from '../session/retries.js';
 import { SessionCalls } from '../session/session-calls.js';
 import { SessionExpiry } from '../session/session-expiry.js';
@@ -31,12 +32,28 @@ export class GroupCalls {
     this.#parts = parts;
     this.#members = members;
     this.#retries = new Retries(runtime, () => groups.set.get(ONLY_GROUP)?.refusal());
-    this.#sessions = new SessionCalls(this.#retries, (_vshard, envelope) => this.#send(envelope));
+    this.#sessions = new SessionCalls(
+      this.#retries,
+      (_vshard, envelope) => this.#send(envelope),
+      () => localGeneration(groups, ONLY_GROUP),
+    );
     this.#steps = new MemberSteps(parts, members);
     requests.handle(CHANGE_MEMBERS, (request) => this.#steps.next(request));
     if (!hasSessions) return;
     const expiry = new SessionExpiry({ groups, runtime });
-    onAbort(stopping, () => expiry[Symbol.dispose]());
+    const generations = new GenerationKeeper({ groups, runtime, isSupported: () => this.#supportsGenerations() });
+    onAbort(stopping, () => {
+      expiry[Symbol.dispose]();
+      generations[Symbol.dispose]();
+    });
+  }
+
+  /** A RaftNode has no cluster level. All members must be seen to support generations before the first one begins. */
+  #supportsGenerations(): boolean {
+    const { groups, links } = this.#parts;
+    const supports = (node: number): boolean =>
+      node === groups.nodeId || (links.understoodLevelOf(node) ?? 0) >= FeatureLevel.sessionGenerations;
+    return localGeneration(groups, ONLY_GROUP) !== 0 || [...this.#members.addresses.keys()].every(supports);
   }
 
   call(command: Uint8Array, options: CallOptions): Promise<Uint8Array> {

@@ -1,4 +1,4 @@
-import { failingEntry, putEntry } from './kv-operations.js';
+import { failingEntry, firstWriteEntries, putEntry } from './kv-operations.js';
 import { GROUP } from './scenario-run.js';
 import type { Scenarios } from './scenario.js';
 
@@ -39,6 +39,24 @@ export const CLIENT_SCENARIOS: Scenarios = {
         for (const client of run.clients) run.network.release(client, leader.name);
         await run.wait(1_500);
       }
+    },
+  },
+
+  // Liskov, Shrira and Wroclawski, "Efficient at-most-once messages": a copy of the write that opened a session arrives
+  // after that session has ended, and another after the group has forgotten it.
+  'late-first-write': {
+    faultsMs: 260_000,
+    workload: { pauseMs: 5_000 },
+    async play(run) {
+      const generation = async (): Promise<number> => (await run.leader()).node.sessionGeneration(GROUP);
+      const propose = async (entry: Uint8Array): Promise<unknown> =>
+        (await run.leader()).node.proposeToGroup(GROUP, entry);
+      while ((await generation()) === 0) await run.wait(500);
+      const first = await generation();
+      const { put, end } = firstWriteEntries('written', first);
+      for (const entry of [put, end, put]) await propose(entry);
+      while ((await generation()) < first + 2) await run.wait(1_000);
+      await propose(put);
     },
   },
 

@@ -1,4 +1,5 @@
 import { kvEntry } from '@flotilla/simulator';
+import { openingPutEntries } from '@flotilla/simulator/internal';
 
 const FAR_REVISION = 1_000_000_000;
 
@@ -9,6 +10,11 @@ const put = (key: string, value: string) =>
 /** An entry that writes a pair. */
 export function putEntry(key: string, value: string): Uint8Array {
   return kvEntry(put(key, value));
+}
+
+/** An entry that writes a pair and opens its session, and one that ends that session. */
+export function firstWriteEntries(key: string, generation: number): ReturnType<typeof openingPutEntries> {
+  return openingPutEntries(put(key, 'first write'), generation);
 }
 
 /** An entry that compacts all versions up to a revision. */

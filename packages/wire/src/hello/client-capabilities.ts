@@ -1,4 +1,4 @@
-import { decodeHello } from '@flotilla/wire';
+import { decodeHello } from './hello.js';
 
 /** Bits in the second capability word of a client's hello. */
 export const ClientCapability = {
@@ -6,10 +6,13 @@ export const ClientCapability = {
   asksForRelay: 1,
   /** It is a server's own client, and carries the requests of many others. */
   isHop: 2,
+  /** It reads the generations of sessions in a map. */
+  readsGenerations: 4,
+  /** It wants the map without having to ask for it. */
+  asksForGreeting: 8,
+  /** It will present a token, and has no answer to a challenge. */
+  hasToken: 16,
 } as const;
-
-/** A server announces its relay by an empty answer with this id, to clients that ask. Their own ids begin at 1. */
-export const RELAY_ANNOUNCEMENT_ID = 0;
 
 export function hasCapability(hello: Uint8Array, name: keyof typeof ClientCapability): boolean {
   return ((decodeHello(hello).capabilities[1] ?? 0) & ClientCapability[name]) !== 0;

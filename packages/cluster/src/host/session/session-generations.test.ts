@@ -1,0 +1,162 @@
+import { toHex } from '@flotilla/bytes';
+import { isFlotillaError } from '@flotilla/errors';
+import { encodeSessionEnvelope } from '@flotilla/wire';
+import { ANY_VSHARD } from '@flotilla/wire/internal';
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { encodeSplitCommand } from '../split/split-command.js';
+import type { PinnedSnapshot, StateMachine } from '../state-machine.js';
+import { ENDED_SESSIONS_MAX, encodeNextGeneration, SessionGenerations } from './session-generations.js';
+import { decodeSessionResult } from './session-result.js';
+import { SessionStateMachine } from './session-state-machine.js';
+
+const NO_STATE: PinnedSnapshot = { async *read() {}, release: () => undefined };
+
+/** A group with room for two sessions. All groups of a test write the commands that they apply into one list. */
+class Group {
+  readonly machine: SessionStateMachine;
+  readonly applied: string[];
+  #index = 0;
+
+  constructor(applied: string[] = []) {
+    const inner: StateMachine = {
+      apply: (commands) => commands.map(({ data }) => Uint8Array.of(applied.push(data.join('.')))),
+      snapshot: () => NO_STATE,
+      fork: () => ({ ...NO_STATE, handOver: () => true }),
+      restore: async (chunks) => {
+        for await (const chunk of chunks) expect(chunk).toHaveLength(0);
+      },
+    };
+    this.machine = new SessionStateMachine(inner, { sessionsMax: 2 });
+    this.applied = applied;
+  }
+
+  /** For each entry: the place of its command among the applied ones, or the code of its refusal. */
+  apply(...entries: Uint8Array[]): (number | string | undefined)[] {
+    return this.machine.apply(entries.map((data) => ({ index: ++this.#index, term: 1, data }))).map((result) => {
+      try {
+        return decodeSessionResult(result)[0];
+      } catch (error) {
+        return isFlotillaError(error) ? error.code : undefined;
+      }
+    });
+  }
+
+  async from(state: PinnedSnapshot): Promise<this> {
+    await this.machine.restore(state.read());
+    return this;
+  }
+}
+
+const idOf = (client: number): Uint8Array => new Uint8Array(16).fill(client);
+
+function write(client: number, generation: number, sequence = 1, vshard = 7): Uint8Array {
+  const opens = { generation, ttlMs: 1_000 };
+  const command = Uint8Array.of(client, generation, sequence, vshard);
+  return encodeSessionEnvelope({
+    kind: 'command',
+    clientId: idOf(client),
+    sequence,
+    acknowledged: 0,
+    vshard,
+    opens,
+    command,
+  });
+}
+
+function end(client: number): Uint8Array {
+  return encodeSessionEnvelope({
+    kind: 'expire',
+    sessions: [{ clientId: idOf(client), vshard: ANY_VSHARD, sequence: 99 }],
+  });
+}
+
+function begun(): Group {
+  const group = new Group();
+  group.apply(encodeNextGeneration(0, 5));
+  return group;
+}
+
+const split = (vshard: number): Uint8Array =>
+  encodeSplitCommand({ kind: 'fork', split: { child: 2, vshards: [vshard] } });
+
+test('a command opens its session, which serves every vShard and answers a repeat', () => {
+  const group = begun();
+  expect(group.apply(write(1, 5), write(1, 5, 2, 8), write(1, 5))).toEqual([1, 2, 1]);
+  expect(group.machine.sessions.size).toBe(1);
+});
+
+test('a command opens no session in a generation that is not open', () => {
+  expect(new Group().apply(write(1, 0), write(1, 5))).toEqual(['SessionExpired', 'SessionExpired']);
+  expect(begun().apply(write(1, 4), write(1, 6))).toEqual(['SessionExpired', 'SessionExpired']);
+});
+
+test('a duplicate is refused after its session has ended, and after that is forgotten', () => {
+  const group = begun();
+  expect(group.apply(write(1, 5), end(1), write(1, 5))).toEqual([1, undefined, 'SessionExpired']);
+  group.apply(encodeNextGeneration(5, 6), encodeNextGeneration(5, 6));
+  expect(group.apply(write(1, 5), write(2, 5))).toEqual(['SessionExpired', 2]);
+  group.apply(encodeNextGeneration(6, 7));
+  expect(group.machine.generations.hasEnded).toBe(false);
+  expect(group.apply(write(1, 5), write(2, 5), write(2, 5, 2))).toEqual(['SessionExpired', 2, 3]);
+});
+
+test('a repair closes all generations', () => {
+  const group = begun();
+  group.apply(write(1, 5));
+  group.machine.repaired(0);
+  group.apply(encodeNextGeneration(5, 6), encodeNextGeneration(0, 900));
+  expect(group.apply(write(1, 5), write(1, 6))).toEqual(['SessionExpired', 'SessionExpired']);
+});
+
+test.each(['bytes', 'memory'])('after a split by %s, both groups know the open and the ended sessions', async (way) => {
+  const parent = begun();
+  parent.apply(write(1, 5), write(1, 5, 2, 8), write(2, 5), end(2), split(7));
+  const fork = parent.machine.heldFork!.pin();
+  const child = new Group(parent.applied);
+  if (way === 'bytes') await child.from(fork);
+  else expect(fork.handOver?.(child.machine)).toBe(true);
+  expect(parent.apply(write(1, 5), write(1, 5, 2, 8))).toEqual(['WrongOwner', 2]);
+  expect(child.apply(write(1, 5), write(2, 5), write(3, 5))).toEqual([1, 'SessionExpired', 4]);
+});
+
+test('the memory of ended sessions is bounded without a leader', () => {
+  const generations = new SessionGenerations([[5, []]]);
+  for (let at = 0; at < 2 * ENDED_SESSIONS_MAX; at++) generations.ended(5, String(at));
+  expect([...generations.open.keys()]).toEqual([6, 7]);
+  expect(generations.hasEnded).toBe(false);
+});
+
+test('no order of duplicates, ends, evictions, generations and snapshots applies a command twice', async () => {
+  const client = fc.integer({ min: 1, max: 6 });
+  const step = fc.oneof(
+    {
+      weight: 4,
+      arbitrary: fc.tuple(client, fc.integer({ min: 1, max: 2 })).map(([id, at]) => write(id, 5 + (id % 3), at)),
+    },
+    client.map(end),
+    fc.integer({ min: 5, max: 8 }).map((from) => encodeNextGeneration(from, from + 1)),
+    fc.constant('snapshot' as const),
+  );
+  await fc.assert(
+    fc.asyncProperty(fc.array(step, { maxLength: 60, size: 'max' }), async (steps) => {
+      const steady = begun();
+      let restored = begun();
+      for (const each of steps) {
+        if (each === 'snapshot') restored = await new Group(restored.applied).from(restored.machine.snapshot());
+        else expect(restored.apply(each)).toEqual(steady.apply(each));
+      }
+      expect(new Set(steady.applied).size).toBe(steady.applied.length);
+    }),
+  );
+});
+
+test('a snapshot with generations has the bytes of release 0.5', async () => {
+  const group = begun();
+  group.apply(write(1, 5), write(2, 5), end(2), split(7), encodeSplitCommand({ kind: 'release', child: 2 }));
+  let hex = '';
+  for await (const chunk of group.machine.snapshot().read()) hex += toHex(chunk);
+  expect(hex).toMatchInlineSnapshot(`"666c73030600000000000000010000001d00000001010101010101010101010101010101ffff0305e80700010101020001140000000105010202020202020202020202020202020201040000000102010700000000"`);
+  const restored = await new Group().from(group.machine.snapshot());
+  expect(restored.apply(write(1, 5), write(2, 5, 1, 8))).toEqual(['WrongOwner', 'SessionExpired']);
+});

@@ -1,0 +1,37 @@
+import { hasCapability } from '@flotilla/wire/internal';
+import { type ClusterMap, encodeClusterMap, type GroupLeader } from '../protocol/cluster-map.js';
+import { encodeGreeting } from '../protocol/greeting.js';
+import type { FullNode } from './endpoint-node.js';
+import type { Relay } from './relay.js';
+
+/** The greeting for a client that may read the map. */
+export function greetingFor(hello: Uint8Array, node: FullNode, relay: Relay | undefined): Uint8Array {
+  const relays = relay !== undefined && hasCapability(hello, 'asksForRelay');
+  return encodeGreeting({ relays, map: clusterMap(node, hasCapability(hello, 'readsGenerations')) });
+}
+
+/** The encoded map, as this node knows it. */
+export function clusterMap(node: FullNode, withGenerations: boolean): Uint8Array {
+  const routing = node.routing();
+  const leaders: GroupLeader[] = [];
+  for (const group of routing.groups.keys()) {
+    const hint = node.leaderHint(group);
+    if (hint !== undefined) leaders.push({ group, node: hint.node });
+  }
+  return encodeClusterMap({
+    nodeId: node.nodeId,
+    clusterId: node.clusterId,
+    routing,
+    topology: node.topology(),
+    leaders,
+    ...(withGenerations && { generations: generationsOf(node) }),
+  });
+}
+
+function generationsOf(node: FullNode): NonNullable<ClusterMap['generations']> {
+  const all = Array.from(node.routing().groups.keys(), (group) => ({
+    group,
+    generation: node.sessionGeneration(group),
+  }));
+  return all.filter(({ generation }) => generation !== 0);
+}

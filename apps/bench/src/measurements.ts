@@ -1,3 +1,5 @@
+import { FRESH_CLIENTS } from './applications/fresh-clients-command.js';
+import { ROUND_TRIPS } from './applications/round-trips-command.js';
 import { CORE } from './core/core-command.js';
 import { ADDS, EXPIRY } from './everyday/everyday-command.js';
 import { FAILOVER } from './failover/failover-command.js';
@@ -18,6 +20,8 @@ import { HTTP, TOKENS } from './web/web-command.js';
 export const MEASUREMENTS: readonly Measurement[] = [
   PUTS,
   TOGETHER,
+  FRESH_CLIENTS,
+  ROUND_TRIPS,
   DATA,
   ONE_GROUP,
   ADDS,

@@ -1,5 +1,5 @@
-// Three hosts of dragonboat in one process, with its log "tan" and TCP.
-// Arguments: FOLDER ADDRESSES GROUPS CLIENTS SECONDS.
+// Three hosts of dragonboat in one process, with TCP.
+// Arguments: FOLDER ADDRESSES GROUPS CLIENTS SECONDS tan|shared.
 // For each line of input, it proposes at the leaders and prints a Load as JSON.
 package main
 
@@ -29,10 +29,22 @@ func (machine) SaveSnapshot(io.Writer, sm.ISnapshotFileCollection, <-chan struct
 func (machine) RecoverFromSnapshot(io.Reader, []sm.SnapshotFile, <-chan struct{}) error   { return nil }
 func (machine) Close() error                                                              { return nil }
 
-func start(folder string, id uint64, members map[uint64]string, groups int) *dragonboat.NodeHost {
+// With "tan", each group has its own file and its own syncs. With "shared", one worker writes the entries of all groups
+// to one Pebble database with one sync, which is how Flotilla uses its log.
+func storage(log string) config.ExpertConfig {
+	if log == "tan" {
+		return config.ExpertConfig{LogDBFactory: tan.Factory}
+	}
+	expert := config.GetDefaultExpertConfig()
+	expert.Engine.ExecShards = 1
+	expert.LogDB.Shards = 1
+	return expert
+}
+
+func start(folder string, id uint64, members map[uint64]string, groups int, log string) *dragonboat.NodeHost {
 	host, err := dragonboat.NewNodeHost(config.NodeHostConfig{
 		NodeHostDir: fmt.Sprintf("%s/%d", folder, id), RTTMillisecond: 100, RaftAddress: members[id],
-		Expert: config.ExpertConfig{LogDBFactory: tan.Factory},
+		Expert: storage(log),
 	})
 	load.Must(err)
 	for group := range groups {
@@ -61,7 +73,7 @@ func main() {
 	}
 	hosts := map[uint64]*dragonboat.NodeHost{}
 	for id := range members {
-		hosts[id] = start(args[0], id, members, groups)
+		hosts[id] = start(args[0], id, members, groups, args[5])
 	}
 	command := make([]byte, 256)
 	for input := bufio.NewScanner(os.Stdin); input.Scan(); {

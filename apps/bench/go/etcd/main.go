@@ -2,6 +2,8 @@
 //
 //   - "serve" and the flags of etcd;
 //   - "put|get ENDPOINTS CLIENTS SECONDS KEYS VALUE_BYTES" prints a Load as JSON;
+//   - "fresh" and the same arguments and PUTS does that for clients that each connect, put PUTS keys, and close;
+//   - "time ENDPOINTS put|connect|lock CALLS" prints the median time of a call;
 //   - "fill ENDPOINTS KEYS VALUE_BYTES" writes each key once;
 //   - "http etcd|flotilla" and the same arguments does that over HTTP, for Flotilla with the token in FLOTILLA_TOKEN;
 //   - "pairs ENDPOINTS LOCKERS SECONDS own|one" prints lock-unlock pairs per second;
@@ -134,6 +136,10 @@ func main() {
 		pairs(args[1], load.Number(args[2]), load.Duration(args[3]), args[4])
 	case "put", "get":
 		requests(args[0], args[1], load.Number(args[2]), load.Duration(args[3]), load.Number(args[4]), load.Number(args[5]))
+	case "fresh":
+		freshClients(args[1], load.Number(args[2]), load.Duration(args[3]), load.Number(args[4]), load.Number(args[5]), load.Number(args[6]))
+	case "time":
+		timeCalls(args[1], args[2], load.Number(args[3]))
 	case "fill":
 		fill(args[1], load.Number(args[2]), load.Number(args[3]))
 	case "http":

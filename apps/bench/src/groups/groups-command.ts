@@ -7,13 +7,16 @@ import type { Row, Table } from '../figures/table.js';
 import { buildGoProgram, type GoProgram } from '../peers/go-program.js';
 import { type GroupsLoad, Members } from './members.js';
 
+/** How dragonboat stores its entries; see go/dragonboat/main.go. */
+type Log = 'tan' | 'shared';
+
 /** Time limit for one run of dragonboat. */
 const RUN_MS = 600_000;
 
 export const GROUPS: Measurement = {
   name: 'groups',
   description:
-    'Measures durable proposals of 256 bytes to the groups of three MultiRaft nodes, in turns with dragonboat.',
+    'Measures durable proposals of 256 bytes to the groups of three MultiRaft nodes, in turns with two setups of dragonboat.',
   flags: { groups: '1,8,48', clients: '2048', seconds: '1.5', runs: '3' },
   measure,
 };
@@ -25,22 +28,28 @@ async function measure(flags: Flags): Promise<Table> {
   const rows: Row[] = [];
   for (const groups of flags.numbers('groups')) {
     await using members = await Members.start(3);
-    await using dragonboat = program && (await startDragonboat(program, members.folder, [groups, clients, seconds]));
+    await using tan = program && (await startDragonboat(program, members.folder, [groups, clients, seconds, 'tan']));
+    await using shared =
+      program && (await startDragonboat(program, members.folder, [groups, clients, seconds, 'shared']));
     await members.growTo(groups);
     const ids = Array.from({ length: groups }, (_, at) => at + 1);
     const ours: GroupsLoad[] = [];
-    const theirs: GroupsLoad[] = [];
+    const theirs: Record<Log, GroupsLoad[]> = { tan: [], shared: [] };
     for (let run = 0; run <= runs; run++) {
       ours.push(await members.load(ids, clients, delay(1_000 * seconds)));
-      if (dragonboat !== undefined) theirs.push(await dragonboat.load());
+      if (tan !== undefined) theirs.tan.push(await tan.load());
+      if (shared !== undefined) theirs.shared.push(await shared.load());
     }
     // The first run is the warm-up.
-    rows.push({ groups, ...compared(ours.slice(1), theirs.slice(1)) });
+    rows.push({ groups, ...compared(ours.slice(1), theirs.tan.slice(1), theirs.shared.slice(1)) });
   }
   return { rows, notes: built.isMeasured ? [] : [`dragonboat was not measured: ${built.reason}`] };
 }
 
-function compared(ours: readonly GroupsLoad[], theirs: readonly GroupsLoad[]): Row {
+/** Flotilla is compared with the faster setup. */
+function compared(ours: readonly GroupsLoad[], tan: readonly GroupsLoad[], shared: readonly GroupsLoad[]): Row {
+  const [tanRate, sharedRate] = [medianOf(tan, 'perSecond'), medianOf(shared, 'perSecond')];
+  const theirs = tanRate > sharedRate ? tan : shared;
   const [our, their] = [medianOf(ours, 'perSecond'), medianOf(theirs, 'perSecond')];
   return {
     'per s': our,
@@ -48,16 +57,18 @@ function compared(ours: readonly GroupsLoad[], theirs: readonly GroupsLoad[]): R
     ratio: our / their,
     'p99 ms': medianOf(ours, 'p99'),
     'dragonboat p99 ms': medianOf(theirs, 'p99'),
+    'dragonboat with a log per group': tanRate,
+    'with a shared log': sharedRate,
   };
 }
 
 async function startDragonboat(
   { path }: GoProgram,
   folder: string,
-  shape: readonly [groups: number, clients: number, seconds: number],
+  shape: readonly [groups: number, clients: number, seconds: number, log: Log],
 ): Promise<AsyncDisposable & { load(): Promise<GroupsLoad> }> {
   const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`).join();
-  const program = new Subprocess(path, [join(folder, 'dragonboat'), addresses, ...shape.map(String)], {
+  const program = new Subprocess(path, [join(folder, `dragonboat-${shape[3]}`), addresses, ...shape.map(String)], {
     interactive: true,
   });
   let runs = 0;

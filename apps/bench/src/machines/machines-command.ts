@@ -23,15 +23,18 @@ const WRITES: readonly Write[] = ['command', 'put'];
 export type Members = readonly Remote<MachineMember>[];
 
 /** Runs a cluster while `use` does. */
-export async function withMembers<T>(use: (members: Members) => Promise<T>): Promise<T> {
+export async function withMembers<T>(
+  use: (members: Members, endpoints: readonly string[]) => Promise<T>,
+  program: string = MEMBER,
+): Promise<T> {
   await using folder = await temporaryFolder();
   const seeds = (await freePorts(MEMBERS)).map((port) => `ws://127.0.0.1:${port}`);
-  const members = seeds.map(() => Remote.start<MachineMember>([MEMBER]));
+  const members = seeds.map(() => Remote.start<MachineMember>([program]));
   try {
     await Promise.all(
       members.map((member, at) => member.call('start', join(folder.path, `${at}`), seeds[at] as string, seeds)),
     );
-    return await use(members);
+    return await use(members, seeds);
   } finally {
     await Promise.all(members.map((member) => member.kill()));
   }

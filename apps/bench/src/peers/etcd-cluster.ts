@@ -1,13 +1,15 @@
+import { execFile } from 'node:child_process';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { freePorts, Subprocess } from '@flotilla/fleet';
 import { elapsedMs } from '../figures/load.js';
 import { buildGoProgram, type GoProgram, type Unmeasured } from './go-program.js';
 
-/** Where the ports of the three servers begin in the list of ports. */
-const CLIENT_PORTS = 0;
-const PEER_PORTS = 3;
 const READY_MS = 120_000;
 const NAMES = ['a', 'b', 'c'] as const;
+
+/** For each server: where it listens for clients and for peers, and where its peers dial it. */
+type Urls = Readonly<Record<'clients' | 'peers' | 'advertised', readonly string[]>>;
 
 /** Three etcd servers with a temporary folder, and the program that puts load on them. */
 export class EtcdCluster implements AsyncDisposable {
@@ -18,22 +20,21 @@ export class EtcdCluster implements AsyncDisposable {
   readonly #words: readonly string[][];
   readonly #children: Subprocess[];
 
-  private constructor(built: GoProgram, ports: readonly number[]) {
+  private constructor(built: GoProgram, urls: Urls) {
     const { folder, path: program } = built;
     this.#built = built;
     this.program = program;
-    const url = (first: number, at: number): string => `http://127.0.0.1:${ports[first + at]}`;
-    this.endpoints = NAMES.map((_, at) => url(CLIENT_PORTS, at)).join();
-    const members = NAMES.map((name, at) => `${name}=${url(PEER_PORTS, at)}`).join();
+    this.endpoints = urls.clients.join();
+    const members = NAMES.map((name, at) => `${name}=${urls.advertised[at]}`).join();
     this.#words = NAMES.map((name, at) => {
-      const [client, peer] = [url(CLIENT_PORTS, at), url(PEER_PORTS, at)];
+      const [client = '', peer = '', advertised = ''] = [urls.clients[at], urls.peers[at], urls.advertised[at]];
       const flags = [
         ['--name', name],
         ['--data-dir', join(folder, name)],
         ['--listen-client-urls', client],
         ['--advertise-client-urls', client],
         ['--listen-peer-urls', peer],
-        ['--initial-advertise-peer-urls', peer],
+        ['--initial-advertise-peer-urls', advertised],
         ['--initial-cluster', members],
         ['--log-level', 'error'],
       ];
@@ -42,10 +43,22 @@ export class EtcdCluster implements AsyncDisposable {
     this.#children = this.#words.map((words) => new Subprocess(program, words));
   }
 
-  /** Builds etcd in a temporary folder and starts it. Requires Go. */
-  static async start(): Promise<EtcdCluster | Unmeasured> {
+  /**
+   * Builds etcd in a temporary folder and starts it. Requires Go.
+   *
+   * @param advertise Resolves to the URLs that the servers dial in place of those at which their peers listen
+   */
+  static async start(advertise?: (urls: readonly string[]) => Promise<string[]>): Promise<EtcdCluster | Unmeasured> {
     const built = buildGoProgram('etcd');
-    return built.isMeasured ? new EtcdCluster(built, await freePorts(2 * NAMES.length)) : built;
+    if (!built.isMeasured) return built;
+    const urls = (await freePorts(2 * NAMES.length)).map((port) => `http://127.0.0.1:${port}`);
+    const [clients, peers] = [urls.slice(0, NAMES.length), urls.slice(NAMES.length)];
+    return new EtcdCluster(built, { clients, peers, advertised: (await advertise?.(peers)) ?? peers });
+  }
+
+  /** Runs a command of go/etcd/main.go, and resolves to its output. */
+  async run(command: string, args: readonly (string | number)[], endpoints: string = this.endpoints): Promise<string> {
+    return (await promisify(execFile)(this.program, [command, endpoints, ...args.map(String)])).stdout;
   }
 
   get pids(): number[] {

@@ -1,6 +1,4 @@
-import { execFile } from 'node:child_process';
 import { setTimeout as delay } from 'node:timers/promises';
-import { promisify } from 'node:util';
 import { EtcdCluster } from '../peers/etcd-cluster.js';
 import { elapsedMs, type Load, runLoad } from '../figures/load.js';
 import type { Unmeasured } from '../peers/go-program.js';
@@ -95,15 +93,13 @@ async function startEtcd(valueBytes: number): Promise<Store | Unmeasured> {
   const etcd = await EtcdCluster.start();
   if (!etcd.isMeasured) return etcd;
   let keys = KEYS;
-  const command = async (name: string, ...numbers: number[]): Promise<string> =>
-    (await promisify(execFile)(etcd.program, [name, etcd.endpoints, ...numbers.map(String)])).stdout;
   return {
     isMeasured: true,
     load: async (operation, clients, seconds) =>
-      JSON.parse(await command(operation, clients, seconds, keys, valueBytes)) as Load,
+      JSON.parse(await etcd.run(operation, [clients, seconds, keys, valueBytes])) as Load,
     fill: async (count) => {
       keys = count;
-      await command('fill', count, valueBytes);
+      await etcd.run('fill', [count, valueBytes]);
     },
     restart: (at) => etcd.restart(at),
     pids: () => etcd.pids,

@@ -64,6 +64,16 @@ test.each(['js', 'cjs'])('the library loads nothing that only the command needs 
   expect(loaded.filter((line) => commandOnly.test(line))).toEqual([]);
 });
 
+test("in a Worker, the main entry dials with the web's WebSocket", async () => {
+  const output = await node(`
+    Object.defineProperty(globalThis, 'navigator', { value: { userAgent: 'Cloudflare-Workers' } });
+    globalThis.WebSocket = function () { throw new Error('the global one'); };
+    const { connect } = await import('${built('index.js')}');
+    await connect('ws://127.0.0.1:1').catch((error) => console.log(error.cause.message));
+  `);
+  expect(output).toContain('the global one');
+});
+
 const codeOf = (pattern: string): string =>
   globSync(`${fileURLToPath(built(''))}**/${pattern}`)
     .map((path) => readFileSync(path, 'utf8'))

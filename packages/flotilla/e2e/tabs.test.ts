@@ -264,6 +264,19 @@ describe.skipIf(findChromium() === undefined)('a machine shared by tabs', () => 
     expect(await second.evaluate(edited('later'))).toBe('later');
   });
 
+  test('a store shows the commands of another tab, stays connected while tabs rest, and ends at a stop', async () => {
+    const reader = await open(
+      `join('store').then(() => member.follow('key').subscribe((next) => (globalThis.shown = next)))`,
+    );
+    await becomes(reader, `shown.connected && shown.value.counts.size === 0`);
+    await open(`join('store').then(() => counter.add('other'))`);
+    await becomes(reader, `shown.value.counts.get('other') === 1`);
+    await becomes(reader, `performance.now() - lastSentMs > 1_500`);
+    expect(await reader.evaluate('shown.connected')).toBe(true);
+    await reader.evaluate('member.stop()');
+    await becomes(reader, `!shown.connected && shown.error === undefined && shown.value.counts.size === 1`);
+  });
+
   test('an abort or a stop ends follow without an error, and the last stop leaves no lock', async () => {
     const tab = await open(`join('quiet')`);
     const steps = `(async () => {

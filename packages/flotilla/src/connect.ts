@@ -2,6 +2,7 @@ import type { FlotillaClient } from '@flotilla/client';
 import { checkOptions, FLAG, invalidArgument, invalidConfig } from '@flotilla/errors/internal';
 import { transportsOf } from '@flotilla/node';
 import { bundleTransport, SpiffePolicy, svidTransport } from '@flotilla/node/internal';
+import { webSocketClientTransport } from '@flotilla/transport-ws/browser';
 import { connectBy, type ConnectedClientOptions } from './connect-by.js';
 import { type Credentials, readCredentials } from './credentials.js';
 
@@ -55,8 +56,16 @@ export async function connect(
   }
   const credentials =
     tls === undefined || authority !== undefined ? undefined : await readCredentials(tls as string | Credentials);
-  const newTransports = () => transportsOf({ tls: credentials, authority, allowPlain });
+  const newTransports = () =>
+    isWorkerd() && tls === undefined
+      ? [webSocketClientTransport(allowPlain ? { plainOffLoopback: 'i-know-this-is-insecure' } : {})]
+      : transportsOf({ tls: credentials, authority, allowPlain });
   return connectBy(newTransports, endpoints, options, OWN_OPTIONS);
+}
+
+/** A framework may bundle its server for Node, and deploy it as a Worker. Only the web's WebSocket connects there. */
+function isWorkerd(): boolean {
+  return (globalThis as { navigator?: { userAgent?: string } }).navigator?.userAgent === 'Cloudflare-Workers';
 }
 
 function authorityAlone(tls: ConnectOptions['tls']): string | undefined {

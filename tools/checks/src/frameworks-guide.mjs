@@ -1,6 +1,7 @@
 // A user's project with the files of docs/guide/frameworks.md, and a server for it.
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { Fleet } from '@flotilla/fleet';
 import { inject } from 'vitest';
 import { namedFiles } from './examples.mjs';
@@ -11,6 +12,19 @@ import { read, root } from './workspace.mjs';
 export function startServer() {
   const allowedOrigins = ['http://127.0.0.1:*', 'http://localhost', 'http://localhost:*'];
   return Fleet.start(emptyFolder(), { count: 1, groups: 2, settings: { allowedOrigins } });
+}
+
+/** Gives the server a key, and returns a token for all its data. */
+export async function tokenFor(fleet) {
+  const { connect, createTokenKey, signToken } = await import(pathToFileURL(join(root, 'dist/index.js')).href);
+  const { privateKey, publicKey } = await createTokenKey();
+  await using db = await connect(fleet.at(1).listen);
+  await db.admin.tokens.addKey(publicKey);
+  return await signToken(privateKey, {
+    subject: 'worker',
+    ttlMs: 3_600_000,
+    grants: [{ prefix: '', allow: ['read', 'write'] }],
+  });
 }
 
 /** Installs the tarball and packages, adds the page's files and those of a folder in testdata, and returns the project. */

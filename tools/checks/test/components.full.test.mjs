@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { answersOk, findChromium, freePort, PlainChromium, until } from '@flotilla/fleet';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { guideProject, startServer } from '../src/frameworks-guide.mjs';
+import { guideProject, startServer, tokenFor } from '../src/frameworks-guide.mjs';
 import { run, start } from '../src/processes.mjs';
 import { environment } from '../src/user-machine.mjs';
 
@@ -19,7 +19,10 @@ beforeAll(async () => {
   fleet = await startServer();
   const address = fleet.at(1).listen;
   const cwd = guideProject({ address, testdata: 'components', packages: [...PACKAGES, ...HELPERS] });
-  project = { cwd, env: { ...environment(), ADDRESS: address, NEXT_TELEMETRY_DISABLED: '1' } };
+  project = {
+    cwd,
+    env: { ...environment(), ADDRESS: address, TOKEN: await tokenFor(fleet), NEXT_TELEMETRY_DISABLED: '1' },
+  };
 }, 600_000);
 
 afterAll(() => fleet?.[Symbol.asyncDispose]());

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { freePort } from '@flotilla/fleet';
 import { build } from 'esbuild';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { guideProject, startServer } from '../src/frameworks-guide.mjs';
+import { guideProject, startServer, tokenFor } from '../src/frameworks-guide.mjs';
 import { start } from '../src/processes.mjs';
 import { read } from '../src/workspace.mjs';
 
@@ -15,10 +15,12 @@ const DATES = [OLDEST, '2023-06-01', '2024-09-23', '2025-09-01', '2026-06-01', w
 const AS_WRANGLER = { platform: 'neutral', conditions: ['workerd', 'worker', 'browser'] };
 
 let fleet;
+let token;
 let cwd;
 
 beforeAll(async () => {
   fleet = await startServer();
+  token = await tokenFor(fleet);
   cwd = guideProject({ address: fleet.at(1).listen });
 }, 600_000);
 
@@ -38,7 +40,8 @@ const config :Workerd.Config = (
 const main :Workerd.Worker = (
   modules = [(name = "bundle.js", esModule = embed "bundle.js")],
   compatibilityDate = "${date}", compatibilityFlags = ${JSON.stringify(flags)},
-  bindings = [(name = "FLOTILLA_URL", text = "${fleet.at(1).listen}")], globalOutbound = "loopback");`,
+  bindings = [(name = "FLOTILLA_URL", text = "${fleet.at(1).listen}"), (name = "FLOTILLA_TOKEN", text = "${token}")],
+  globalOutbound = "loopback");`,
   );
   const program = start(workerd.default, ['serve', 'config.capnp'], { cwd });
   const visit = async () => (await fetch(`http://${address}/`)).text();
@@ -59,7 +62,7 @@ test.for([
   ['for Node', { platform: 'node' }],
 ])('so does one with nodejs_compat that imports the main entry, bundled %s', ([, bundling]) =>
   expectVisitsCounted({
-    date: '2025-09-01',
+    date: '2026-06-01',
     flags: ['nodejs_compat'],
     alias: { 'flotilla/client': 'flotilla' },
     ...bundling,

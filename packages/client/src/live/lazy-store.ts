@@ -11,13 +11,10 @@ const RETRY_MS = 1_000;
 
 /**
  * A store for a client that does not exist yet. Its first subscriber calls `open`, so a server that renders connects to
- * nothing. If `open` rejects, the snapshot has its error. After Unreachable, it is called again.
+ * nothing. If `open` rejects, the snapshot has its error. After Unreachable, it is called again. The store
+ * does not close the client, so `open` should share one.
  *
  * @throws {FlotillaError} InvalidArgument
- * @example
- * const { connect, lazyStore } = await import('flotilla/client');
- * let client: Promise<FlotillaClient> | undefined;
- * const todos = lazyStore(async () => (await (client ??= connect('ws://127.0.0.1:7101'))).follow({ prefix: 'todo/' }));
  */
 export function lazyStore<T>(open: () => LiveStore<T> | PromiseLike<LiveStore<T>>): LiveStore<T> {
   check('open', open, FUNCTION);

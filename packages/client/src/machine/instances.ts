@@ -158,7 +158,7 @@ function connectingInOrder({ client: clientFor, callerOf }: InstancesParts): Con
   };
   return (options, use) => {
     const client = clientFor(options);
-    if (waiting === 0 && !(client instanceof Promise)) return use(partsFor(client));
+    if (waiting === 0 && !('then' in client)) return use(partsFor(client));
     waiting++;
     const started = Promise.all([client, earlier]).then(([connected]) => ({ result: use(partsFor(connected)) }));
     earlier = Promise.allSettled([earlier, started]).then(() => waiting--);

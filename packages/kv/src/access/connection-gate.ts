@@ -167,8 +167,8 @@ export class ConnectionGate {
       // A client that only tries whether a name is a command has done nothing wrong.
       return void refuse(message.id, isTrialCall(message) ? error : this.#refused(error));
     }
-    if (checked instanceof Promise)
-      void checked.then(serve, (error: unknown) => refuse(message.id, this.#refused(error)));
+    // Not `instanceof`: libraries such as zone.js replace the global Promise.
+    if ('then' in checked) void checked.then(serve, (error: unknown) => refuse(message.id, this.#refused(error)));
     else serve(checked);
   }
 

@@ -38,6 +38,11 @@ export function realTimersOf(host: HostTimers): HostTimers {
 /** Call its functions without a receiver: browsers refuse any but the global object. */
 export const realTimers: HostTimers = /* @__PURE__ */ realTimersOf(globalThis as unknown as HostTimers);
 
+/** Whether fake timers are on that keep no originals. Those of Bun stop every clock of the process. */
+export function isClockStopped(): boolean {
+  return (globalThis as { readonly setTimeout?: { readonly clock?: unknown } }).setTimeout?.clock === true;
+}
+
 /** The host's `queueMicrotask`, which the fake timers of Jest do not hold back. */
 export function microtask(callback: () => void): void {
   const { queueMicrotask } = realTimers;

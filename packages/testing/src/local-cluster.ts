@@ -25,6 +25,7 @@ import type {
 import { instancesOf, machinesByName } from '@flotilla/machine/internal';
 import { groupOfVshard, METADATA_GROUP, vshardOfKey } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
+import { isClockStopped } from '@flotilla/runtime/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { MemoryNetwork } from '@flotilla/transport/memory';
 import { addressOf } from './in-process-cluster.js';
@@ -99,6 +100,9 @@ export class LocalCluster<M extends AnyMachine = AnyMachine> implements AsyncDis
     const isTyped = machines !== undefined || (machine !== undefined && typeof machine !== 'function');
     this.#newestMachine = isTyped ? machinesByName(options) : (machine as ByteMachineFactory | undefined);
     this.#options = options;
+    if (options.runtime === undefined && isClockStopped()) {
+      throw invalidArgument('runtime', 'these fake timers stop the clock: use real ones, or give a virtual runtime');
+    }
     this.#runtime = options.runtime ?? systemRuntime;
     this.network = options.network ?? new MemoryNetwork({ runtime: this.#runtime });
     const size = options.nodes ?? 3;

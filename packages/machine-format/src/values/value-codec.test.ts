@@ -1,6 +1,6 @@
 import { toHex } from '@flotilla/bytes';
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { decodeValue, encodeValue } from './value-codec.js';
 
 const again = (value: unknown) => decodeValue(encodeValue(value));
@@ -82,4 +82,10 @@ test("the bookkeeping of reactive libraries is left out, and their collections a
   const observed = Object.defineProperty({ counts: new ReactiveMap([['a', 1]]) }, Symbol('bookkeeping'), { value: {} });
   expect(again(observed)).toStrictEqual({ counts: new Map([['a', 1]]) });
   expect(() => encodeValue(new (class Registry extends Map {})())).toThrow('an instance of Registry');
+});
+
+test('the dates of fake timers are dates', () => {
+  vi.useFakeTimers({ toFake: ['Date'], now: 7 });
+  onTestFinished(() => void vi.useRealTimers());
+  expect((again(again(new Date())) as Date).getTime()).toBe(7);
 });

@@ -24,12 +24,17 @@ export function kindOf(value: unknown): Kind {
   if (parent === null) return 'object';
   if (isBytes(value)) return 'bytes';
   const kind = KINDS_BY_TAG[Object.prototype.toString.call(value)] ?? 'other';
-  return Object.getPrototypeOf(parent) === null || isReactive(kind, prototype as object) ? kind : 'other';
+  return Object.getPrototypeOf(parent) === null || standsForItsBase(kind, value) ? kind : 'other';
 }
 
-/** Whether a subclass tracks the reads of its content, as SvelteMap, SvelteSet and SvelteDate do. It stands for that. */
-function isReactive(kind: Kind, prototype: object): boolean {
-  return kind !== 'array' && Object.hasOwn(prototype, kind === 'date' ? 'getTime' : Symbol.iterator);
+/**
+ * Whether an instance of a subclass means no more than its content. SvelteMap, SvelteSet and SvelteDate only track its
+ * reads. The dates of fake timers are instances of the global class, or name the real one as their constructor.
+ */
+function standsForItsBase(kind: Kind, value: object): boolean {
+  const prototype = Object.getPrototypeOf(value) as object;
+  if (kind !== 'date') return kind !== 'array' && Object.hasOwn(prototype, Symbol.iterator);
+  return prototype === Date.prototype || Object.hasOwn(value, 'constructor') || Object.hasOwn(prototype, 'getTime');
 }
 
 export function isContainer(kind: Kind): boolean {

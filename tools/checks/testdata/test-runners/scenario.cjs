@@ -39,7 +39,9 @@ module.exports = ({ test, expect, afterEach, timers }, { flotilla, client, testi
 
   check('a cluster serves under fake timers that never advance, and keys expire', async () => {
     timers.useFakeTimers();
+    if ('Bun' in globalThis) return await expect(start({ machine })).rejects.toThrow('fake timers stop the clock');
     const cluster = await start({ machine });
+    for (const at of [new Date(), new Date(7)]) expect(await cluster.of().note(at)).toEqual(at);
     expect(await cluster.of().add(2)).toBe(2);
     await cluster.client.lock('report', (lock) => cluster.client.put('visit', 'ada', { lock, ttlMs: 1_500 }));
     for await (const pairs of cluster.client.follow('visit')) if (pairs.size === 0) break;

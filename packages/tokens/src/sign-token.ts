@@ -6,6 +6,7 @@ import type { Grant, MachineGrant, SubjectLimits } from '@flotilla/kv/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import { basicRuntime } from '@flotilla/runtime/system';
 import { fieldsOf, readGrants, readLimits, TTL_MS_MAX } from './claims.js';
+import { loadJose } from './load-jose.js';
 import { type PrivateTokenKey, readPrivateTokenKey } from './token-key.js';
 
 /** Options for `signToken`. */
@@ -49,7 +50,7 @@ export async function signToken(privateKey: PrivateTokenKey | string, options: T
     grants: readGrants(options.grants),
     limits: options.limits === undefined ? undefined : readLimits(options.limits),
   };
-  const { CompactSign, importJWK } = await import('jose');
+  const { CompactSign, importJWK } = await loadJose();
   const signingKey = await importJWK({ ...key }, key.alg).catch(() => {
     throw invalidArgument('privateKey', `this is not a valid ${key.alg} key`);
   });

@@ -3,6 +3,7 @@ import { checkOptionNames, checkOptions, invalidArgument, oneOf } from '@flotill
 import { parseKey, readPublicTokenKey, TOKEN_KEY_NAME } from '@flotilla/kv/internal/protocol';
 import type { PublicTokenKey } from '@flotilla/kv/protocol';
 import { basicRuntime } from '@flotilla/runtime/system';
+import { loadJose } from './load-jose.js';
 
 /** A JSON Web Key that signs tokens. Keep it secret. */
 export interface PrivateTokenKey extends PublicTokenKey {
@@ -27,7 +28,7 @@ export async function createTokenKey(options: TokenKeyOptions = {}): Promise<Tok
   checkOptionNames(options, ['algorithm', 'audience']);
   checkOptions(options, { algorithm: oneOf('ES256', 'EdDSA', 'Ed25519'), audience: TOKEN_KEY_NAME });
   const { algorithm: alg = 'ES256', audience: aud = `flotilla-${randomName()}` } = options;
-  const { exportJWK, generateKeyPair } = await import('jose');
+  const { exportJWK, generateKeyPair } = await loadJose();
   const { d = '', ...point } = await exportJWK((await generateKeyPair(alg, { extractable: true })).privateKey);
   const publicKey = readPublicTokenKey({ ...point, kid: randomName(), alg, aud }, 'key');
   return { privateKey: { ...publicKey, d }, publicKey };

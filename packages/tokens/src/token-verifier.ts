@@ -13,6 +13,7 @@ import type { PublicTokenKey } from '@flotilla/kv/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import { BoundedCache } from '@flotilla/runtime/internal';
 import { readGrants, readLimits, TTL_MS_MAX } from './claims.js';
+import { loadJose } from './load-jose.js';
 
 declare const crypto: { readonly subtle: { digest(algorithm: string, data: Uint8Array): Promise<ArrayBuffer> } };
 
@@ -92,7 +93,7 @@ interface Verified extends StoredKey {
 async function verifySigned(text: string, keys: TokenState['keys']): Promise<Verified> {
   if (keys.size === 0) throw unauthorized('the cluster has no key for tokens. Add one: flotilla token key create');
   // A server that never sees a token does not load the library.
-  const { compactVerify, decodeProtectedHeader, importJWK } = await import('jose');
+  const { compactVerify, decodeProtectedHeader, importJWK } = await loadJose();
   const header = await orRefuse('the token is not a JSON Web Token', () => decodeProtectedHeader(text));
   if (header.crit !== undefined) throw unauthorized('the header of a token must not have "crit"');
   if (typeof header.kid !== 'string') throw unauthorized('the header of the token lacks "kid", the id of its key');

@@ -1,7 +1,7 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { DEFAULT_SUBJECT_LIMITS } from '@flotilla/kv/internal/protocol';
 import { base64url, importJWK, SignJWT } from 'jose';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { createTokenKey, signToken, type TokenOptions } from './index.js';
 import { tokenVerifier } from './token-verifier.js';
 
@@ -150,3 +150,8 @@ test.each([es256.publicKey, es256, JSON.stringify(es256.privateKey).slice(0, -1)
     await expect(server().sign({}, key as string)).rejects.toMatchObject(refusal);
   },
 );
+
+test('a runtime without Web Crypto is reported as that, and not as a bad key', async () => {
+  vi.stubGlobal('crypto', {});
+  await expect(signToken(es256.privateKey, { subject: 'ada', grants })).rejects.toThrow('tokens need crypto.subtle');
+});

@@ -56,7 +56,11 @@ test.for([
   ],
   ['Vitest', [...VITEST, 'vitest-scenario', 'visits']],
   ['Vitest with jsdom', [...VITEST, '--environment=jsdom', 'vitest-scenario', 'visits']],
-  ['Vitest with jsdom in a sandbox', [...VITEST, '--environment=jsdom', '--pool=vmThreads', 'vitest-scenario']],
-])('%s runs machines, tokens, fake timers and clients', ([, args]) => expectPassing(process.execPath, args));
+  // This sandbox has no Web Crypto.
+  [
+    'Vitest with jsdom in a sandbox',
+    [...VITEST, '--environment=jsdom', '--pool=vmThreads', '-t=^(?!a token)', 'vitest-scenario'],
+  ],
+])('%s runs the tests of an application', ([, args]) => expectPassing(process.execPath, args));
 
 test('so does Bun', () => expectPassing(join(cwd, 'node_modules/.bin/bun'), ['test', 'bun-scenario']));

@@ -61,7 +61,7 @@ export class RelayedWatch implements ServedWatch {
       return this.ended(reply.error);
     }
     if (reply.kind === 'watchStarted') return this.#started(reply.nextRevision);
-    if (this.#buffer.isCongested) {
+    if (this.#buffer.pauses(this.message.id)) {
       this.#isPaused = true;
       return this.#leave();
     }

@@ -11,6 +11,8 @@ export { InvariantSet } from './invariants/invariant-set.js';
 export { InvariantViolation } from './invariants/invariant.js';
 export { unrest } from './liveness/rest.js';
 export { onlyActions } from './plan/draw-plan.js';
+export { drawSlowLinkPlan, slowLinkPlanText } from './slow-links/slow-link-plan.js';
+export { SlowLinkRun } from './slow-links/slow-link-run.js';
 export { SimulationTally } from './simulation-tally.js';
 export { kvRevisionOf, openingPutEntries } from './subjects/kv-access.js';
 export { kvSubject } from './subjects/kv-subject.js';

@@ -10,6 +10,7 @@ export {
   NODE_CERTIFICATE_NAME,
   nodeCertificateName,
 } from './certificate-names.js';
+export { FrameScheduler } from './frame-scheduler.js';
 export { defaultTransportLimits, transportLimits } from './limits.js';
 export { requireTls, type TlsCredentials } from './multiplex/check-credentials.js';
 export { ListeningTransport } from './multiplex/endpoints.js';

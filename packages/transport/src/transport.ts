@@ -105,9 +105,37 @@ export interface ConnectionEvents {
   request(body: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
   /** A stream that the other side opened. */
   stream(stream: IncomingStream): void;
-  /** There is room again after `sendFrame` returned false. */
+  /** There is room again after `sendFrame` returned false, or after `ConnectionFlow.awaitDrained`. */
   drained(): void;
   closed(reason: CloseReason): void;
+}
+
+/**
+ * An `urgent` frame, of at most 64 KiB, overtakes all others and does not wait for a full link. Later frames overtake a
+ * `bulk` frame. A connection may ignore priorities.
+ */
+export type FramePriority = 'urgent' | 'bulk';
+
+/** What a connection has measured about its link. */
+export interface ConnectionFlow {
+  /** In ms, without the time that this side's data is queued. */
+  readonly roundTripMs: number;
+  /** The estimated rate of sending. Infinity if the other side runs a release that does not report what arrives. */
+  readonly bytesPerSecond: number;
+  /** Bytes that are queued, or on their way. */
+  readonly backlogBytes: number;
+  /** Bytes that would be sent without waiting. */
+  readonly roomBytes: number;
+  /** The time since anything arrived, in ms. A peer that receives a long frame acknowledges its parts. */
+  readonly silentMs: number;
+  /** The time since a part of a long frame, a stream or a burst arrived, in ms. */
+  readonly transferSilentMs: number;
+  /** Whether data of this side has arrived within `ms`, but only after waiting in the network for half of that time. */
+  isSendingLate(ms: number): boolean;
+  /** Whether a frame of this priority waits to be sent. */
+  isQueued(priority?: FramePriority): boolean;
+  /** Asks for one call of `drained`, when all ordinary or all bulk frames have been sent. */
+  awaitDrained(): void;
 }
 
 /**
@@ -125,13 +153,15 @@ export interface Connection {
    */
   attach(events: ConnectionEvents): void;
   /**
-   * Queues a frame. Frames arrive in order; after the connection breaks, the rest do not arrive. Returns false and
-   * drops the frame if the queue is full (by frames or bytes) or the connection is closed. Do not change the bytes
-   * afterwards.
+   * Queues a frame. Frames of one priority arrive in order; after the connection breaks, the rest do not arrive. Returns
+   * false and drops the frame if the queue of its priority is full (by frames or bytes) or the connection is closed. Do
+   * not change the bytes afterwards.
    *
    * @throws LimitExceeded for a frame above `frameBytesMax`, for which waiting would not help
    */
-  sendFrame(frame: Uint8Array): boolean;
+  sendFrame(frame: Uint8Array, priority?: FramePriority): boolean;
+  /** Undefined if the connection does not measure its link. */
+  readonly flow?: ConnectionFlow | undefined;
   /** Frames and bytes that are queued and not yet passed to the system. */
   readonly queued: { readonly frames: number; readonly bytes: number };
   /**

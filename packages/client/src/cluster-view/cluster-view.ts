@@ -145,6 +145,11 @@ export class ClusterView {
     return this.#leaders.get(group);
   }
 
+  /** The leader of a group in the map that arrived last. */
+  reportedLeader(group: number): number | undefined {
+    return this.#map?.leaders.find((leader) => leader.group === group)?.node;
+  }
+
   /** Forgets a leader that refused or did not answer, unless a newer one is already known. */
   forgetLeader(group: number, node: number): void {
     if (this.#leaders.get(group)?.node === node) this.#leaders.delete(group);

@@ -189,7 +189,8 @@ function attachLater(connection: Connection, closed: () => void): Connection {
       const reason = end;
       if (reason !== undefined) void Promise.resolve().then(() => (closed(), events.closed(reason)));
     },
-    sendFrame: (frame) => connection.sendFrame(frame),
+    sendFrame: (frame, priority) => connection.sendFrame(frame, priority),
+    flow: connection.flow,
     request: (body, options) => connection.request(body, options),
     openStream: (header, options) => connection.openStream(header, options),
     close: () => connection.close(),

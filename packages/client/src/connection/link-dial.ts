@@ -48,6 +48,12 @@ export class LinkDial {
     return this.#opening === undefined ? now >= this.#notBefore : now < this.#opening.since + SLOW_DIAL_MS;
   }
 
+  /** The last failure does not count, since a connection works. */
+  succeeded(): void {
+    this.#failures = 0;
+    this.failure = undefined;
+  }
+
   /** Allows the next dial immediately, even after a recent failure. */
   forgetFailure(): void {
     this.#notBefore = -Infinity;
@@ -80,8 +86,7 @@ export class LinkDial {
 
   #dialled(opening: Opening, connection: Connection): void {
     this.#opening = undefined;
-    this.#failures = 0;
-    this.failure = undefined;
+    this.succeeded();
     this.#options.opened(connection);
     opening.resolve(connection);
   }

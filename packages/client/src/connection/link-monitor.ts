@@ -7,22 +7,28 @@ export type Waiting = 'answers' | 'events';
 export interface MonitoredLink {
   /** Undefined if nothing is in flight. */
   waiting(): Waiting | undefined;
+  /** The time since any bytes arrived, in ms. A node acknowledges the parts of an upload too. */
+  silentMs(): number;
+  roundTripMs(): number;
   /** Pings the node. The link calls `heard` when the reply arrives. */
   ping(): void;
   /** The node does not answer, though its connection is open: it is frozen, or cut off. */
   becameSilent(): void;
+  /** Dials the silent node again, in case only the connection is dead. Called until the node is heard or lost. */
+  replace(): void;
   /** A silent node was heard again. */
   recovered(): void;
   /** The node was silent for so long that its connection is not worth keeping. */
   lost(): void;
 }
 
-/** A node is pinged after this much silence, in ms. Events may be rare, and idle watches must cost little. */
+/** A node is pinged after this much silence plus a round trip, in ms. Events may be rare, and idle watches must cost little. */
 const PING_AFTER_MS: { readonly [W in Waiting]: number } = { answers: 400, events: 3_000 };
-/** A live node answers within this long, in ms. */
+/** A live node answers within this long plus two round trips, in ms. */
 const PING_TIMEOUT_MS = 600;
 /** The connection to a silent node is dropped after this long, in ms. */
 const DROP_AFTER_MS = 15_000;
+const REPLACE_EVERY_MS = 250;
 
 /**
  * Detects that a node stopped answering while requests or watches wait for it. An open connection proves nothing: the
@@ -81,23 +87,37 @@ export class LinkMonitor {
 
   #check(): void {
     this.#timer = undefined;
-    if (this.isSilent) return this.#link.lost();
-    const waiting = this.#link.waiting();
-    if (waiting === undefined) return;
-    this.#waiting = waiting;
     const now = this.#runtime.now();
+    const heardAt = now - this.#link.silentMs();
+    // The two clocks are read at slightly different times.
+    if (heardAt > this.#since + 1) {
+      if (this.isSilent) return this.heard();
+      this.#since = heardAt;
+      this.#pingedAt = undefined;
+    }
+    if (this.isSilent) return now - this.#since >= DROP_AFTER_MS ? this.#link.lost() : this.#replace();
+    const waiting = this.#link.waiting();
+    if (waiting === undefined) return void (this.#pingedAt = undefined);
+    this.#waiting = waiting;
+    const roundTripMs = this.#link.roundTripMs();
     // After a pause of this process, answers may still be unread.
     const wasPaused = now - this.#dueAt > PING_TIMEOUT_MS / 2;
-    const quietMs = PING_AFTER_MS[waiting] - (now - this.#since);
+    const quietMs = PING_AFTER_MS[waiting] + roundTripMs - (now - this.#since);
     // Below one ms a timer may go off without the clock having moved.
     if (this.#pingedAt === undefined && quietMs >= 1) return this.#scheduleCheck(quietMs);
     if (this.#pingedAt === undefined || wasPaused) {
       this.#pingedAt = now;
-      this.#scheduleCheck(PING_TIMEOUT_MS);
+      this.#scheduleCheck(PING_TIMEOUT_MS + 2 * roundTripMs);
       return this.#link.ping();
     }
     this.isSilent = true;
-    this.#scheduleCheck(DROP_AFTER_MS);
+    this.#since = now;
+    this.#replace();
     this.#link.becameSilent();
+  }
+
+  #replace(): void {
+    this.#scheduleCheck(REPLACE_EVERY_MS);
+    this.#link.replace();
   }
 }

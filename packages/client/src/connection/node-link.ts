@@ -1,33 +1,18 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { connectionClosed, invalidArgument, toFlotillaError } from '@flotilla/errors/internal';
-import { ClientFrameWriter, readServerFrame, type ServerMessage, type WatchMessage } from '@flotilla/kv/protocol';
-import {
-  CLIENT_FRAME_BYTES_TARGET,
-  decodeGreeting,
-  encodePing,
-  RELAY_ANNOUNCEMENT_ID,
-} from '@flotilla/kv/internal/protocol';
+import { type ClientFrameWriter, readServerFrame, type ServerMessage, type WatchMessage } from '@flotilla/kv/protocol';
+import { decodeGreeting, encodePing, RELAY_ANNOUNCEMENT_ID } from '@flotilla/kv/internal/protocol';
 import type { CloseReason, Connection } from '@flotilla/transport';
 import { decodeHello } from '@flotilla/wire';
 import { noAnswer } from '../client-errors.js';
 import { type DialTarget, LinkDial } from './link-dial.js';
 import { LinkMonitor } from './link-monitor.js';
+import { type LinkRequest, RequestQueue } from './request-queue.js';
 
-/** A request on a link. */
-export interface LinkRequest {
-  /** Its id on the link, which the link sets; 0 until it is sent. */
-  linkId: number;
-  /** The node may forward it. */
-  readonly mayRelay?: boolean;
-  /** Appends the request; called once for each time that it is sent. */
-  write(writer: ClientFrameWriter, id: number): void;
-  /** The body of the answer. */
-  answered(body: Uint8Array): void;
-  /** No answer will come. `sent`: the node may have received it. */
-  lost(error: FlotillaError, sent: boolean): void;
-  /** The node stopped answering. The request stays where it is unless it is cancelled. */
-  unanswered(): void;
-}
+export type { LinkRequest };
+
+/** Less than this may stay unacknowledged on an idle link. */
+const BACKLOG_BYTES_MIN = 16 * 1024;
 
 /** A message from the node about a watch. */
 export type WatchReply = Exclude<ServerMessage, { kind: 'answer' }>;
@@ -52,7 +37,7 @@ export interface NodeLinkOptions extends DialTarget {
 
 /**
  * The connection to one address. It dials on demand and backs off after a failure. Requests of one turn are sent in one
- * frame. They are queued while the in-flight limit is reached or the connection is congested.
+ * frame. A connection that falls silent is kept until a new one opens, since its node may only have paused.
  */
 export class NodeLink {
   readonly address: string;
@@ -63,9 +48,7 @@ export class NodeLink {
   /** The node of the present connection forwards what it cannot serve. */
   relays = false;
   readonly #options: NodeLinkOptions;
-  readonly #writer = new ClientFrameWriter();
-  readonly #queue = new Set<LinkRequest>();
-  readonly #inFlight = new Map<number, LinkRequest>();
+  readonly #requests: RequestQueue;
   readonly #watches = new Map<number, LinkWatch>();
   /** Watches that wait for the connection. */
   readonly #startingWatches = new Set<LinkWatch>();
@@ -79,7 +62,7 @@ export class NodeLink {
   readonly #monitor: LinkMonitor;
   readonly #dial: LinkDial;
   #connection: Connection | undefined;
-  #stalled: Uint8Array | undefined;
+  #openedAt = 0;
   #flushScheduled = false;
   #lastId = 0;
   /** The map in the greeting of the present connection, until it is taken. */
@@ -88,19 +71,28 @@ export class NodeLink {
   constructor(options: NodeLinkOptions) {
     this.#options = options;
     this.address = options.address;
+    this.#requests = new RequestQueue(options.inFlightMax, (request, writer) => this.#write(request, writer));
     this.#dial = new LinkDial({
       ...options,
       signal: this.#closing.signal,
       opened: (connection) => this.#opened(connection),
-      failed: (error) => this.#failAll(error),
+      failed: (error) => {
+        if (this.#connection === undefined) this.#failAll(error);
+        else if (this.isOpen) this.#dial.succeeded();
+      },
     });
     this.#monitor = new LinkMonitor(options.runtime, {
-      waiting: () =>
-        this.#inFlight.size + this.#laneRequests.size > 0 ? 'answers' : this.#watches.size > 0 ? 'events' : undefined,
+      waiting: () => (this.#awaitsAnswers ? 'answers' : this.#watches.size > 0 ? 'events' : undefined),
+      silentMs: () => this.#connection?.flow?.silentMs ?? Infinity,
+      roundTripMs: () => this.roundTripMs,
       // A failed ping counts as silence, which the monitor's timer handles.
       ping: () => void this.#connection?.request(encodePing()).then(this.#heard, () => undefined),
       becameSilent: () => this.#becameSilent(),
-      recovered: () => this.#options.changed(this),
+      replace: () => void this.#dial.begin(),
+      recovered: () => {
+        this.#dial.succeeded();
+        this.#options.changed(this);
+      },
       lost: () => this.#connection?.destroy(noAnswer(this.address)),
     });
   }
@@ -110,7 +102,7 @@ export class NodeLink {
     return this.#connection !== undefined && !this.#monitor.isSilent;
   }
 
-  /** Whether it is connected but the node does not answer. Another connection would not help. */
+  /** Whether it is connected but the node does not answer. The link then dials by itself. */
   get isSilent(): boolean {
     return this.#monitor.isSilent;
   }
@@ -121,6 +113,18 @@ export class NodeLink {
     return this.#connection !== undefined || this.#dial.isViable;
   }
 
+  /** As measured, in ms; 0 without a connection. */
+  get roundTripMs(): number {
+    return this.#connection?.flow?.roundTripMs ?? 0;
+  }
+
+  /** The time since the link opened, or last had a backlog in either direction, in ms. A request may have waited for that. */
+  get unhinderedMs(): number {
+    const flow = this.#connection?.flow;
+    if (this.#requests.isHolding || (flow?.backlogBytes ?? 0) > BACKLOG_BYTES_MIN) return 0;
+    return Math.min(this.#options.runtime.now() - this.#openedAt, flow?.transferSilentMs ?? Infinity);
+  }
+
   /** Why the last dial failed, or the connection broke; undefined while it is open. */
   get failure(): FlotillaError | undefined {
     return this.#dial.failure;
@@ -128,8 +132,7 @@ export class NodeLink {
 
   /** Whether nothing is queued or in flight. */
   get isIdle(): boolean {
-    const { size } = this.#laneRequests;
-    return size + this.#queue.size + this.#inFlight.size + this.#watches.size + this.#startingWatches.size === 0;
+    return !this.#awaitsAnswers && this.#requests.unsent + this.#watches.size + this.#startingWatches.size === 0;
   }
 
   /** Allows the next dial immediately, even after a recent failure. */
@@ -147,19 +150,26 @@ export class NodeLink {
     request.linkId = 0;
     const refusal = this.#ensureDialled();
     if (refusal !== undefined) return request.lost(refusal, false);
-    this.#queue.add(request);
+    this.#requests.add(request);
     this.#schedule();
   }
 
   /** Cancels a request without calling its callbacks. Returns whether it had been sent. */
   cancel(request: LinkRequest): boolean {
-    if (this.#queue.delete(request)) return false;
-    if (!this.#inFlight.delete(request.linkId)) return false;
+    if (this.#requests.deleteUnsent(request)) return false;
+    if (!this.#requests.inFlight.delete(request.linkId)) return false;
     if (this.#connection !== undefined) {
-      this.#writer.cancel(request.linkId);
+      this.#requests.writer.cancel(request.linkId);
       this.#schedule();
     }
     return true;
+  }
+
+  /** Like `cancel`, for a request that was sent. Its answer still goes to `answered`, if it comes. */
+  abandon(request: LinkRequest, answered: (body: Uint8Array) => void): void {
+    const ignore = (): void => undefined;
+    const { linkId } = request;
+    this.#requests.inFlight.set(linkId, { linkId, answered, write: ignore, lost: ignore, unanswered: ignore });
   }
 
   /** Starts a watch once the link is connected. */
@@ -176,7 +186,7 @@ export class NodeLink {
     const id = this.#watchIds.get(watch);
     if (id === undefined) return;
     this.#forgetWatch(id, watch);
-    this.#writer.unwatch(id);
+    this.#requests.writer.unwatch(id);
     this.#schedule();
   }
 
@@ -184,7 +194,7 @@ export class NodeLink {
   requestProgress(watch: LinkWatch): void {
     const id = this.#watchIds.get(watch);
     if (id === undefined) return;
-    this.#writer.progress(id);
+    this.#requests.writer.progress(id);
     this.#schedule();
   }
 
@@ -224,6 +234,7 @@ export class NodeLink {
   async close(error: FlotillaError): Promise<void> {
     if (this.#closing.signal.aborted) return;
     this.#flush();
+    this.#requests.releaseAll();
     const connection = this.#connection;
     this.#closing.abort(error);
     this.#failAll(error);
@@ -241,11 +252,20 @@ export class NodeLink {
       frames: (frames) => this.#frames(connection, frames),
       request: () => Promise.reject(notServed()),
       stream: (stream) => stream.abort(notServed()),
-      drained: () => this.#drained(),
+      drained: () => this.#flush(),
       closed: (reason) => this.#disconnected(connection, reason),
     });
     if (this.#closing.signal.aborted) return connection.destroy(toFlotillaError(this.#closing.signal.reason));
+    if (this.isOpen) return void connection.close();
+    if (this.#connection === undefined) return this.#adopt(connection);
+    const error = noAnswer(this.address);
+    this.#connection.destroy(error);
+    this.#failAll(error, connection);
+  }
+
+  #adopt(connection: Connection): void {
     this.#connection = connection;
+    this.#openedAt = this.#options.runtime.now();
     const { nodeId, addresses, greeting } = decodeHello(connection.remoteHello);
     this.#greetedMap = undefined;
     if (greeting !== undefined) this.#greeted(greeting);
@@ -282,30 +302,27 @@ export class NodeLink {
     const watches = [...this.#watches];
     for (const [id, watch] of watches) {
       this.#forgetWatch(id, watch);
-      this.#writer.unwatch(id);
+      this.#requests.writer.unwatch(id);
     }
     for (const reject of this.#laneRequests) reject(error);
-    for (const request of this.#inFlight.values()) request.unanswered();
+    for (const request of this.#requests.inFlight.values()) request.unanswered();
     for (const [, watch] of watches) watch.lost(error);
     this.#schedule();
   }
 
-  /** Fails all requests and watches of the link. */
-  #failAll(error: FlotillaError): void {
+  /** Fails all requests and watches of the link. Their retries go to the `next` connection, if there is one. */
+  #failAll(error: FlotillaError, next?: Connection): void {
     this.#monitor.stop();
     this.#connection = undefined;
     this.relays = false;
-    this.#stalled = undefined;
-    this.#writer.take();
-    this.#options.changed(this);
-    const sent = [...this.#inFlight.values()];
-    const queued = [...this.#queue];
+    const sent = this.#requests.takeSent();
+    const queued = this.#requests.takeUnsent();
     const watches = [...this.#watches.values(), ...this.#startingWatches];
-    this.#inFlight.clear();
-    this.#queue.clear();
     this.#watches.clear();
     this.#watchIds.clear();
     this.#startingWatches.clear();
+    if (next === undefined) this.#options.changed(this);
+    else this.#adopt(next);
     for (const request of sent) request.lost(error, true);
     for (const request of queued) request.lost(error, false);
     for (const watch of watches) watch.lost(error);
@@ -320,52 +337,37 @@ export class NodeLink {
   #flush(): void {
     this.#flushScheduled = false;
     const connection = this.#connection;
-    if (connection === undefined || this.#stalled !== undefined) return;
+    if (connection === undefined) return;
+    const { writer } = this.#requests;
     for (const watch of this.#startingWatches) {
       this.#startingWatches.delete(watch);
       const id = ++this.#lastId;
       this.#watches.set(id, watch);
       this.#watchIds.set(watch, id);
-      this.#writer.mayRelay = this.relays && watch.mayRelay === true;
-      this.#writer.watch(watch.begin(id));
-      this.#writer.mayRelay = false;
+      writer.mayRelay = this.relays && watch.mayRelay === true;
+      writer.watch(watch.begin(id));
+      writer.mayRelay = false;
       this.#monitor.expect('events');
     }
-    for (const request of this.#queue) {
-      if (this.#inFlight.size >= this.#options.inFlightMax) break;
-      this.#queue.delete(request);
-      const id = ++this.#lastId;
-      request.linkId = id;
-      this.#inFlight.set(id, request);
-      this.#writer.mayRelay = this.relays && request.mayRelay === true;
-      request.write(this.#writer, id);
-      this.#writer.mayRelay = false;
-      this.#monitor.expect('answers');
-      if (this.#writer.length >= CLIENT_FRAME_BYTES_TARGET && !this.#emit(connection)) return;
-    }
-    this.#emit(connection);
-  }
-
-  /** Sends a frame, by default the current one. Returns false if the connection is congested or broken. */
-  #emit(connection: Connection, frame: Uint8Array | undefined = this.#writer.take()): boolean {
-    if (frame === undefined) return true;
     try {
-      if (connection.sendFrame(frame)) return true;
+      this.#requests.flush(connection);
     } catch (error) {
       // The frame exceeds the transport's limit, so a retry cannot help.
       connection.destroy(toFlotillaError(error));
-      return false;
     }
-    this.#stalled = frame;
-    return false;
+    if (this.#awaitsAnswers) this.#monitor.expect('answers');
   }
 
-  #drained(): void {
-    const connection = this.#connection;
-    const frame = this.#stalled;
-    if (connection === undefined || frame === undefined) return;
-    this.#stalled = undefined;
-    if (this.#emit(connection, frame)) this.#flush();
+  #write(request: LinkRequest, writer: ClientFrameWriter): number {
+    const id = (request.linkId = ++this.#lastId);
+    writer.mayRelay = this.relays && request.mayRelay === true;
+    request.write(writer, id);
+    writer.mayRelay = false;
+    return id;
+  }
+
+  get #awaitsAnswers(): boolean {
+    return this.#requests.inFlight.size + this.#laneRequests.size > 0 || this.#requests.isHolding;
   }
 
   #frames(connection: Connection, frames: readonly Uint8Array[]): void {
@@ -379,7 +381,7 @@ export class NodeLink {
       connection.destroy(toFlotillaError(error));
       return;
     }
-    if (this.#queue.size > 0) this.#schedule();
+    if (this.#requests.unsent > 0) this.#schedule();
   }
 
   #received(message: ServerMessage): void {
@@ -390,9 +392,9 @@ export class NodeLink {
       return this.#options.changed(this);
     }
     if (message.kind === 'answer') {
-      const request = this.#inFlight.get(id);
+      const request = this.#requests.inFlight.get(id);
       if (request === undefined) return;
-      this.#inFlight.delete(id);
+      this.#requests.inFlight.delete(id);
       request.answered(message.body);
       return;
     }

@@ -150,6 +150,8 @@ export class NodeLinks {
     // The node is connected but does not answer, so another way to it would not help.
     if (former.some((link) => link.isSilent)) return undefined;
     const usable = former.find((link) => link.usable);
+    // The caller may prefer a relay meanwhile, and then nothing else would dial the node after its restart.
+    usable?.preconnect();
     if (usable !== undefined) return usable;
     const advertised = this.#dialAllRoutes(info?.addresses ?? []);
     // A node that was reached before may be down, so no request waits for these dials.

@@ -218,7 +218,8 @@ export class KeptLeases implements HeldLeaseOwner {
     let timeoutMs = Infinity;
     for (const lease of leases) {
       lease.isRenewing = true;
-      timeoutMs = Math.min(timeoutMs, lease.ttlMs / 3);
+      // On a slow link, an answer that is nearly there is worth more than a new attempt.
+      timeoutMs = Math.min(timeoutMs, Math.max(lease.ttlMs / 3, lease.remainingMs));
     }
     // After a failure, the next attempt looks up the lease's group again.
     const reply = await this.#tryKeepAlive(leases, { timeoutMs });

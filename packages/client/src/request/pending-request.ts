@@ -99,6 +99,10 @@ export class PendingRequest implements LinkRequest {
   failures = 0;
   /** When the current attempt times out, by the runtime's clock. */
   attemptDeadline: number = Infinity;
+  /** How long the current attempt may take once nothing hinders it, in ms. */
+  attemptLimitMs = 0;
+  /** The leader that the current attempt is meant for, also through a relay; 0 if unknown. */
+  meantLeader = 0;
   /** An earlier attempt may have been, or may yet be, applied. */
   uncertain = false;
   session: ClientSession<PendingRequest> | undefined = undefined;
@@ -120,6 +124,18 @@ export class PendingRequest implements LinkRequest {
     this.session = new ClientSession(spec.shared.clientId, spec.vshard, spec.shared.ttlMs);
     this.sequence = spec.shared.sequence ?? 1;
     this.uncertain = spec.shared.isRepeat;
+  }
+
+  get bytes(): number {
+    return this.spec.command.length;
+  }
+
+  get orderKey(): number | undefined {
+    return this.spec.kind === 'read' ? undefined : this.spec.vshard;
+  }
+
+  get isUrgent(): boolean {
+    return this.spec.expects === 'leaseKeepAlive';
   }
 
   /** Its present attempt was handed to a connection. */

@@ -176,7 +176,8 @@ export class RequestEngine implements RequestOwner {
     const attemptTimeoutMs =
       this.#settings.attemptTimeoutMs * (request.consistency === 'follower' ? FOLLOWER_SHARE : 1);
     const limitMs = link.isOpen ? attemptTimeoutMs : Math.min(attemptTimeoutMs, DIAL_ATTEMPT_MS);
-    request.attemptDeadline = this.#runtime.now() + attemptLimitMs(limitMs, request.attempts);
+    request.attemptLimitMs = attemptLimitMs(limitMs, request.attempts);
+    request.attemptDeadline = this.#runtime.now() + request.attemptLimitMs + 2 * link.roundTripMs;
     this.#deadlines.by(request.attemptDeadline);
     link.send(request);
   }
@@ -203,6 +204,7 @@ export class RequestEngine implements RequestOwner {
     const isGuess =
       leader === undefined && (request.failures % 2 === 1 || (toLeader && view.leaderOf(group) !== undefined));
     const relay = link?.isOpen !== true || isGuess ? view.relayLink() : undefined;
+    request.meantLeader = toLeader ? (view.leaderOf(group)?.node ?? 0) : 0;
     request.mayRelay = relay !== undefined || nearLink !== undefined;
     const chosen = relay ?? link;
     request.targetNode =
@@ -367,10 +369,30 @@ export class RequestEngine implements RequestOwner {
         this.#reject(request, callTimedOut(operation, timeoutMs, this.#outcome(request), this.#reasonOf(request)));
         continue;
       }
-      if (request.attemptDeadline <= now) this.unanswered(request);
+      if (request.attemptDeadline <= now) this.#attemptIsLate(request, now);
       if (!request.settled) next = Math.min(next, deadline, request.attemptDeadline);
     }
     return next;
+  }
+
+  /** What is still on its way is not sent again: a copy would only wait behind it. */
+  #attemptIsLate(request: PendingRequest, now: number): void {
+    const { link } = request;
+    if (link?.isOpen !== true) return this.unanswered(request);
+    const leftMs = request.attemptLimitMs + 2 * link.roundTripMs - link.unhinderedMs;
+    if (leftMs >= 1) {
+      request.attemptDeadline = now + leftMs;
+    } else if (this.#isLeaderAtWork(request)) {
+      request.attemptDeadline = now + request.attemptLimitMs / 2;
+      this.#view.refresh();
+    } else {
+      this.unanswered(request);
+    }
+  }
+
+  /** A leader answers each write when it commits or steps down. Until then it is replicating, unless it was replaced. */
+  #isLeaderAtWork({ spec, isSent, group, meantLeader, targetNode }: PendingRequest): boolean {
+    return spec.kind !== 'read' && isSent && this.#view.reportedLeader(group) === (meantLeader || targetNode);
   }
 
   /** The last error of a request, or of the registration that it waits for. */
@@ -388,9 +410,21 @@ export class RequestEngine implements RequestOwner {
       this.#view.refresh();
       return;
     }
-    const sent = link.cancel(request);
-    this.failed(request, noAnswer(link.address), sent);
+    if (!link.isSilent || !request.isSent) return this.failed(request, noAnswer(link.address), link.cancel(request));
+    // The link may only have become much slower. Its answer then comes before that of any retry.
+    const { session, sequence, targetNode } = request;
+    link.abandon(request, (body) => {
+      const isSame = request.group === group && request.session === session && request.sequence === sequence;
+      if (request.settled || !isSame || !isSuccess(body)) return;
+      request.targetNode = targetNode;
+      this.answered(request, body);
+    });
+    this.failed(request, noAnswer(link.address), true);
   }
+}
+
+function isSuccess(body: Uint8Array): boolean {
+  return refusalOf(body) === undefined && errorOfAnswer(answerOf(body)) === undefined;
 }
 
 /** Whether an error only reports that a node is unreachable or not the leader. */

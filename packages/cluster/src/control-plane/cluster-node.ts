@@ -186,6 +186,14 @@ export class ClusterNode implements AsyncDisposable {
     return this.#lifecycle.member?.reachableVoters(group);
   }
 
+  /** The slowest link that a commit of a group needs. Undefined if it needs none, or no quorum is connected. */
+  quorumLink(group: number): { readonly bytesPerSecond: number; readonly roundTripMs: number } | undefined {
+    const { links, member, nodeId } = this.#lifecycle;
+    return links.slowestOfQuorum(
+      member?.data.groups.set.get(group)?.confState.voters.filter((id) => id !== nodeId) ?? [],
+    );
+  }
+
   /** Whether the disk is full or hangs. Until that ends this node applies nothing new, and its peers do without it. */
   get isDiskStuck(): boolean {
     return this.#lifecycle.member?.data.isSilent ?? false;

@@ -53,6 +53,7 @@ export class DirectNetwork {
       },
       send: (to, frame) => this.#send(node, to, frame),
       openSnapshotStream: (to, header, signal) => this.#open(node, to, header, signal),
+      flowOf: () => undefined,
       breakAll: () => this.down(node),
     };
   }

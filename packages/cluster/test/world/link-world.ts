@@ -85,6 +85,7 @@ export class LinkNode {
     this.links.network().attach({
       frames: (node, frames) => frames.forEach((frame) => this.frames.push(`${node}:${utf8Decode(frame.subarray(1))}`)),
       connected: () => undefined,
+      drained: () => undefined,
       broken: () => undefined,
       snapshotStream: (node, stream) => {
         void (async () => {

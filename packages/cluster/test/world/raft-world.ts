@@ -78,7 +78,9 @@ export class RaftWorldNode extends InProcessNode<RaftLoop, FakeDisk> {
       limits: options.limits,
       addressOf: (node) => `mem://${node}`,
       observers: options.observer === undefined ? [] : [options.observer(this.id)],
-      ...(options.quiescence === true ? { hosts: { isAlive: (node: number) => network.isLinked(this.id, node) } } : {}),
+      ...(options.quiescence === true
+        ? { hosts: { isAlive: (node: number) => network.isLinked(this.id, node), roundTripMs: () => 0 } }
+        : {}),
     });
     network.onBroken(this.id, (node) => this.groups.hostChanged(node, 'dead'));
     this.data = new RaftLoop({

@@ -41,7 +41,7 @@ export interface ClientServices extends EndpointContext {
 
 /** Another server's connection may have as many watches as this many clients. */
 const CLIENTS_OF_HOP = 16;
-/** A longer answer is not queued on such a connection while it is filling, in bytes. */
+/** A longer answer is not queued on a connection whose buffer is filling, in bytes. */
 const SHORT_ANSWER_BYTES = 4_096;
 
 /** One client's connection. Decodes its requests, and encodes answers and events. */
@@ -140,6 +140,7 @@ export class ClientConnection implements Requester {
         return this.#request(message, mayRelay);
       case 'cancel':
         this.#relay?.cancel(id);
+        this.#services.proposals.cancel(this, id);
         return this.#services.reads.cancel(this, id);
       case 'watch':
         return this.#watch(message, mayRelay);
@@ -186,8 +187,9 @@ export class ClientConnection implements Requester {
 
   answer(id: number, body: Uint8Array): void {
     if (!this.#ended(id, body)) return;
-    // A full buffer ends the connection. One client's long answers must not do that to all who share a hop.
-    const isDropped = body.length > SHORT_ANSWER_BYTES && this.#buffer.isFilling && this.#isHop;
+    // A full buffer ends the connection, although a client on a slow link does read. A hop must keep room for many clients.
+    const { fullness } = this.#buffer;
+    const isDropped = body.length > SHORT_ANSWER_BYTES && fullness > 1 / 4 && (fullness > 3 / 4 || this.#isHop);
     if (isDropped) this.#buffer.writer.error(id, answerDropped(this.#services.limits.unsentBytesMax));
     else this.#buffer.writer.answer(id, body);
     this.#buffer.written();
@@ -263,8 +265,7 @@ export class ClientConnection implements Requester {
   }
 
   #drained(): void {
-    this.#buffer.drained();
-    if (this.#buffer.isCongested) return;
+    if (!this.#buffer.drained()) return;
     for (const watch of this.#watches.values()) watch.resume();
   }
 
@@ -281,17 +282,17 @@ export class ClientConnection implements Requester {
 
   /** Closes gracefully. */
   close(): Promise<void> {
-    this.#buffer.flush();
+    this.#buffer.end();
     return this.#connection.close();
   }
 }
 
 /** The request was served. A write in a session gets its stored answer at the next attempt. */
 function answerDropped(limit: number): FlotillaError {
-  const message = 'too many long answers wait for the server that relays them; try again a little later';
+  const message = 'too many long answers wait for this connection; try again a little later';
   return new FlotillaError('Overloaded', {
     message,
-    details: { resource: 'relayed answers', limit },
+    details: { resource: 'unsent answers', limit },
     outcome: 'unknown',
   });
 }

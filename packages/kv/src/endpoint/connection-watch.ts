@@ -34,7 +34,7 @@ export class ConnectionWatch implements WatchRequester, ServedWatch {
   }
 
   offer(chunk: WatchChunk): boolean {
-    if (this.#buffer.isCongested) return false;
+    if (this.#buffer.pauses(this.message.id)) return false;
     this.#buffer.writer.watchEvents(this.message.id, chunk.through, chunk.partial, chunk.events);
     this.#buffer.written();
     return true;
@@ -59,7 +59,7 @@ export class ConnectionWatch implements WatchRequester, ServedWatch {
 
   /** Sends a progress message if one was requested and the watch has caught up. */
   progressDue(asked: boolean = this.message.progress): void {
-    if (!asked || this.#watcher === undefined || this.#buffer.isCongested) return;
+    if (!asked || this.#watcher === undefined || this.#buffer.pauses(this.message.id)) return;
     const revision = this.#watches.progress(this.message.group, this.#watcher);
     if (revision !== undefined) this.#sendProgress(revision);
   }

@@ -5,6 +5,7 @@ type OptionalMembers = Pick<
   ClusterNode,
   | 'groupLoads'
   | 'reachableVoters'
+  | 'quorumLink'
   | 'isDiskStuck'
   | 'reportQuota'
   | 'measureMemory'
@@ -47,6 +48,7 @@ export type FullNode = EndpointNode & OptionalMembers;
 const DEFAULTS: OptionalMembers = {
   groupLoads: () => [],
   reachableVoters: () => undefined,
+  quorumLink: () => undefined,
   isDiskStuck: false,
   reportQuota: () => undefined,
   measureMemory: () => undefined,

@@ -130,7 +130,7 @@ export class KvEndpoint implements AsyncDisposable {
     };
     this.#services = {
       ...context,
-      proposals: new Proposals(context, this.#expiry, sessions),
+      proposals: new Proposals(context, this.#expiry, sessions, this.#leases),
       reads,
       watches,
       access,

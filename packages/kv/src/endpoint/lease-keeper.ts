@@ -36,8 +36,12 @@ interface LedGroup {
   clock: LeaseClock | undefined;
   /** No request is made before this time. Infinity while one is in flight. */
   idleFrom: number;
-  /** Keep-alives that wait for the next checkpoint. */
+  /** Keep-alives and slow writes that wait for the next checkpoint. */
   readonly waiting: Confirmation[];
+  /** Until then the log may have a backlog. */
+  slowUntil: number;
+  /** Slow writes that wait, in order. */
+  readonly slowWrites: (() => void)[];
 }
 
 /**
@@ -79,7 +83,7 @@ export class LeaseKeeper {
     if (led === undefined) return;
     const now = this.#time.now();
     if (led.clock === undefined) this.#time.scheduleTick(now);
-    else led.clock.granted(lease, now);
+    else led.clock.granted(lease, now, now >= led.slowUntil);
   }
 
   /** This node won or lost the leadership of a group. */
@@ -89,7 +93,16 @@ export class LeaseKeeper {
     this.removed(group);
     if (!leads) return;
     const electedAt = this.#context.node.groupStatus(group).lastIndex;
-    this.#led.set(group, { group, term, electedAt, clock: undefined, idleFrom: -Infinity, waiting: [] });
+    this.#led.set(group, {
+      group,
+      term,
+      electedAt,
+      clock: undefined,
+      idleFrom: -Infinity,
+      waiting: [],
+      slowUntil: -Infinity,
+      slowWrites: [],
+    });
     if (this.#needsClock(group)) this.#time.scheduleTick(-Infinity);
   }
 
@@ -158,6 +171,22 @@ export class LeaseKeeper {
     });
     if (!mustBeLogged) return done(ttlMs);
     led.waiting.push((error) => done(ttlMs, error));
+    this.#time.scheduleTick(now);
+  }
+
+  /**
+   * Prepares for a write that will block the log for `backlogMs`. A keep-alive of a lease with a deadline must be logged,
+   * so it would wait behind that write, and the holder would lose its lock. Such leases give up their deadline first.
+   */
+  beforeSlowWrite(group: number, backlogMs: number, write: () => void): void {
+    const led = this.#led.get(group);
+    if (led === undefined) return write();
+    const now = this.#time.now();
+    // Other writes may come to share the links.
+    led.slowUntil = Math.max(led.slowUntil, now + 2 * backlogMs);
+    if (led.slowWrites.length === 0 && led.clock?.dropDeadlines(now, led.slowUntil) !== true) return write();
+    if (led.slowWrites.push(write) > 1) return;
+    led.waiting.push(() => led.slowWrites.splice(0).forEach((waiting) => waiting()));
     this.#time.scheduleTick(now);
   }
 

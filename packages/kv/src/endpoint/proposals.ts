@@ -19,14 +19,15 @@ import type { EndpointContext } from './endpoint-context.js';
 import type { FullNode } from './endpoint-node.js';
 import type { ExpiryKeeper } from './expiry-keeper.js';
 import type { LeaderCache } from './leader-cache.js';
+import type { LeaseKeeper } from './lease-keeper.js';
 import { belowLevel, checkOwner, storeFor, withCause } from './refusals.js';
 import { type Metered, type MeteredOperation, meteredOperation, type RequestMeter } from './request-meter.js';
 import { type Requester, SlotTable } from './pending-requests.js';
 import type { SessionTrimmer } from './session-trimmer.js';
+import { type AdmittedWrite, WriteAdmission } from './write-admission.js';
 
-interface Waiting extends Metered {
-  readonly requester: Requester;
-  readonly id: number;
+interface Waiting extends Metered, AdmittedWrite {
+  isAdmitted: boolean;
   /** See `CallRequest.propose`. */
   ended: ((isCommitted: boolean) => void) | undefined;
 }
@@ -37,6 +38,9 @@ interface Checked {
   readonly envelope: Extract<SessionEnvelope, { kind: 'bare' | 'command' }>;
   readonly command: Command;
 }
+
+/** A keep-alive should not have to wait behind writes that take this long to commit, in ms. */
+const SLOW_LOG_MS = 1_000;
 
 /** Bytes that an envelope may have around its command. */
 const ENVELOPE_BYTES_MAX = REQUEST_BYTES_MAX + 64;
@@ -50,6 +54,8 @@ export class Proposals implements ProposalSink {
   readonly #calls: CallHandler | undefined;
   readonly #expiry: ExpiryKeeper;
   readonly #sessions: SessionTrimmer;
+  readonly #leases: LeaseKeeper;
+  readonly #admission: WriteAdmission;
   readonly #waiting = new SlotTable<Waiting>();
   /** The operation in the envelope that is being checked, for the metrics of a refusal. */
   #operation: MeteredOperation = 'malformed';
@@ -58,6 +64,7 @@ export class Proposals implements ProposalSink {
     { node, groups, leaders, meter, calls }: EndpointContext,
     expiry: ExpiryKeeper,
     sessions: SessionTrimmer,
+    leases: LeaseKeeper,
   ) {
     this.#sessions = sessions;
     this.#expiry = expiry;
@@ -66,6 +73,8 @@ export class Proposals implements ProposalSink {
     this.#calls = calls;
     this.#node = node;
     this.#meter = meter;
+    this.#admission = new WriteAdmission(node);
+    this.#leases = leases;
   }
 
   /** Proposals without an outcome. */
@@ -85,11 +94,44 @@ export class Proposals implements ProposalSink {
       return;
     }
     const operation = this.#operation;
-    const waiting: Waiting = { requester, id, begun, operation, ended: undefined };
+    const waiting: Waiting = {
+      requester,
+      id,
+      group,
+      bytes: envelope.length,
+      begun,
+      operation,
+      isAdmitted: false,
+      ended: undefined,
+    };
     const slot = this.#waiting.put(waiting);
     if (checked === undefined) this.#node.submit(group, envelope, this, slot);
     else if (checked.command.operation.kind === 'call') this.#call(group, checked, waiting, slot);
-    else if (this.#expiry.mayWrite(group, checked.command)) this.#submit(group, checked, slot);
+    else if (this.#admission.admit(waiting)) this.#admitted(checked, waiting, slot);
+    else this.#awaitRoom(checked, waiting, slot);
+  }
+
+  /** Drops a proposal that still waits for room. */
+  cancel(requester: Requester, id: number): void {
+    this.#admission.cancel(requester, id);
+  }
+
+  #awaitRoom(checked: Checked, waiting: Waiting, slot: number): void {
+    this.#admission.hold(waiting, vshardOfCommand(checked.command), (error) =>
+      error === undefined ? this.#admitted(checked, waiting, slot) : this.failed(slot, error),
+    );
+  }
+
+  #admitted(checked: Checked, waiting: Waiting, slot: number): void {
+    const { group } = waiting;
+    waiting.isAdmitted = true;
+    const backlogMs = this.#admission.backlogMs(group);
+    if (backlogMs < SLOW_LOG_MS) this.#write(group, checked, slot);
+    else this.#leases.beforeSlowWrite(group, backlogMs, () => this.#write(group, checked, slot));
+  }
+
+  #write(group: number, checked: Checked, slot: number): void {
+    if (this.#expiry.mayWrite(group, checked.command)) this.#submit(group, checked, slot);
     else this.#hold(group, checked, slot);
   }
 
@@ -199,6 +241,7 @@ export class Proposals implements ProposalSink {
     this.#sessions.applied(result);
     this.#meter.ended(waiting, isErrorBody(result) ? 'refused' : 'ok');
     waiting.requester.answer(waiting.id, result);
+    if (waiting.isAdmitted) this.#admission.ended(waiting);
   }
 
   failed(slot: number, error: FlotillaError): void {
@@ -208,6 +251,7 @@ export class Proposals implements ProposalSink {
     const refusal = withCause(this.#node, error);
     this.#meter.failed(waiting, refusal);
     waiting.requester.fail(waiting.id, refusal);
+    if (waiting.isAdmitted) this.#admission.ended(waiting);
   }
 }
 

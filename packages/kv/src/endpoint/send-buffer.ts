@@ -1,42 +1,58 @@
 import { isError } from '@flotilla/errors/internal';
 import type { Connection } from '@flotilla/transport';
+import { defaultTransportLimits, FrameScheduler } from '@flotilla/transport/internal';
 import { CLIENT_FRAME_BYTES_TARGET, ServerFrameWriter } from '../protocol/client-frame.js';
 import { overloaded } from './endpoint-context.js';
 
 const RESOLVED = Promise.resolve();
 
 /**
- * The outgoing messages of a connection. Messages of one turn are sent in one frame. Refused frames are queued, and
- * `isCongested` signals backpressure. A client that does not read is disconnected.
+ * The outgoing messages of a connection. Messages of one turn are sent in one frame. Those for which the link has no room
+ * are held, so that a short answer passes long ones. A client that does not read is disconnected.
  */
 export class SendBuffer {
   /** The writer for messages. Call `written` after each. */
   readonly writer: ServerFrameWriter = new ServerFrameWriter();
   readonly #connection: Connection;
   readonly #unsentBytesMax: number;
+  /** Held bytes that would otherwise be in the connection's queue. They do not count as unsent. */
+  readonly #queueBytes: number;
   readonly #flush = (): void => this.flush();
-  #unsent: Uint8Array[] = [];
-  #unsentBytes = 0;
+  #scheduler: FrameScheduler;
+  /** Where the next message begins in the writer. */
+  #offset = 0;
   #scheduled = false;
+  #hasPaused = false;
 
   constructor(connection: Connection, unsentBytesMax: number) {
     this.#connection = connection;
     this.#unsentBytesMax = unsentBytesMax;
+    this.#queueBytes = (connection.flow?.roomBytes ?? Infinity) < Infinity ? defaultTransportLimits.queuedBytesMax : 0;
+    this.#scheduler = new FrameScheduler(connection);
   }
 
-  /** The connection refused a frame and has not drained yet. */
-  get isCongested(): boolean {
-    return this.#unsent.length > 0;
+  /** The share of the room for unsent frames that is taken. */
+  get fullness(): number {
+    return (this.#scheduler.heldBytes - this.#queueBytes) / this.#unsentBytesMax;
   }
 
-  /** Whether a quarter of the room for unsent frames is taken. */
-  get isFilling(): boolean {
-    return this.#unsentBytes > this.#unsentBytesMax / 4;
+  /** Whether a watch must pause until `drained` returns true. Busy watches pause first, so that quiet ones go on. */
+  pauses(id: number): boolean {
+    const { heldBytes } = this.#scheduler;
+    const pauses = heldBytes > this.#queueBytes / 2 && (heldBytes > this.#queueBytes || this.#scheduler.holds(id));
+    this.#hasPaused ||= pauses;
+    return pauses;
   }
 
   /** Schedules the written message for the end of this turn, or sends it at once if the frame is full. */
   written(): void {
-    if (this.writer.length >= CLIENT_FRAME_BYTES_TARGET) {
+    const { writer } = this;
+    if (!this.#scheduler.admit(writer.length - this.#offset)) {
+      const frame = writer.takeLast(this.#offset);
+      this.#scheduler.hold(writer.lastId, frame?.length ?? 0, () => frame);
+    }
+    this.#offset = writer.length;
+    if (writer.length >= CLIENT_FRAME_BYTES_TARGET || this.fullness > 1) {
       this.flush();
     } else if (!this.#scheduled) {
       this.#scheduled = true;
@@ -44,45 +60,36 @@ export class SendBuffer {
     }
   }
 
-  /** Sends the current frame. */
+  /** Sends the current frame, and held messages as far as there is room. */
   flush(): void {
     this.#scheduled = false;
-    const frame = this.writer.take();
-    if (frame === undefined) return;
-    if (this.#unsent.length > 0 || !this.#send(frame)) this.#enqueue(frame);
-  }
-
-  #send(frame: Uint8Array): boolean {
+    this.#offset = 0;
     try {
-      return this.#connection.sendFrame(frame);
+      this.#scheduler.flush(this.writer.take());
+      if (this.fullness > 1) throw overloaded('answers that the client does not read, in bytes', this.#unsentBytesMax);
     } catch (error) {
+      this.drop();
       this.#connection.destroy(isError(error) ? error : new Error(String(error)));
-      return true;
     }
   }
 
-  #enqueue(frame: Uint8Array): void {
-    this.#unsent.push(frame);
-    this.#unsentBytes += frame.length;
-    if (this.#unsentBytes <= this.#unsentBytesMax) return;
-    this.drop();
-    this.#connection.destroy(overloaded('answers that the client does not read, in bytes', this.#unsentBytesMax));
+  /** The connection has room again. Returns whether paused watches should resume. */
+  drained(): boolean {
+    this.#scheduler.drained();
+    this.flush();
+    if (!this.#hasPaused || this.#scheduler.heldBytes > this.#queueBytes / 2) return false;
+    this.#hasPaused = false;
+    return true;
   }
 
-  /** The connection has room again. */
-  drained(): void {
-    let sent = 0;
-    for (const frame of this.#unsent) {
-      if (!this.#send(frame)) break;
-      this.#unsentBytes -= frame.length;
-      sent++;
-    }
-    this.#unsent = this.#unsent.slice(sent);
+  /** Hands everything to the connection, which is about to close. */
+  end(): void {
+    this.flush();
+    this.#scheduler.releaseAll();
   }
 
-  /** Drops all queued frames. */
+  /** Drops all held messages. */
   drop(): void {
-    this.#unsent = [];
-    this.#unsentBytes = 0;
+    this.#scheduler = new FrameScheduler(this.#connection);
   }
 }

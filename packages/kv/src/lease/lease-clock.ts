@@ -18,6 +18,8 @@ const GRANT_DELAY_MS = 500;
 const QUIET_MS_MAX = 30_000;
 /** A new leader waits this long for late keep-alives, but never longer after a deadline (ms). */
 const GRACE_MS = 1_000;
+/** A lease that has this long left after a slow write can wait for it, in ms. */
+const DEADLINE_MARGIN_MS = 10_000;
 /** Bounds of the interval between checkpoints while any lease has a deadline, in ms. */
 const CHECKPOINT_MS_MIN = 500;
 const CHECKPOINT_MS_MAX = 60_000;
@@ -76,9 +78,9 @@ export class LeaseClock {
     return Math.max(1, Math.floor(now + this.#offset));
   }
 
-  granted(lease: Lease, now: number): void {
+  granted(lease: Lease, now: number, getsDeadline: boolean): void {
     lease.renewedAt = now;
-    if (!this.#logsTime) return;
+    if (!this.#logsTime || !getsDeadline) return;
     this.#unlogged.set(lease, true);
     this.checkpointBy(now + GRANT_DELAY_MS);
   }
@@ -95,6 +97,28 @@ export class LeaseClock {
     this.#unlogged.set(lease, !isFrequent);
     this.checkpointBy(now);
     return true;
+  }
+
+  /**
+   * Treats the leases that were renewed lately, and end around `until` or earlier, like those that are kept alive often.
+   * Returns true if that takes effect only once the next checkpoint is applied.
+   */
+  dropDeadlines(now: number, until: number): boolean {
+    let mustBeLogged = false;
+    const drop = (lease: Lease): void => {
+      const isActive = lease.renewedAt >= this.#since && now < lease.renewedAt + idleLimitMs(lease);
+      if (!isActive || this.endOf(lease) > until + DEADLINE_MARGIN_MS) return;
+      if (lease.deadline === NO_DEADLINE && !this.#inFlight.has(lease)) return void this.#unlogged.delete(lease);
+      this.#unlogged.set(lease, false);
+      mustBeLogged = true;
+    };
+    for (const lease of [...this.#unlogged.keys(), ...this.#inFlight.keys()]) drop(lease);
+    for (const lease of this.#leases.byDeadline()) {
+      if (lease.deadline - this.#offset > until + DEADLINE_MARGIN_MS) break;
+      drop(lease);
+    }
+    if (mustBeLogged) this.checkpointBy(now);
+    return mustBeLogged;
   }
 
   checkpointBy(time: number): void {

@@ -165,8 +165,12 @@ const WATCH_FLAGS = 63;
 const ANSWER_OK = 0;
 const ANSWER_ERROR = 1;
 
+const FRAME_HEADER = /* @__PURE__ */ Uint8Array.of(FrameKind.Opaque, CLIENT_FRAME_VERSION);
+
 /** Collects the messages of one direction in frames. `take` returns the frame and starts the next. */
 class FrameWriter {
+  /** The id of the last message. */
+  lastId = 0;
   protected readonly writer: ByteWriter = new ByteWriter(1_024);
   #lastLength = 1_024;
 
@@ -182,11 +186,20 @@ class FrameWriter {
     return this.writer.cut();
   }
 
+  /** Takes the last message, which begins at `offset`, as a frame of its own. */
+  takeLast(offset: number): Uint8Array | undefined {
+    if (offset === 0) return this.take();
+    const frame = this.writer.view().slice(offset - FRAME_HEADER.length);
+    frame.set(FRAME_HEADER);
+    this.writer.truncate(offset);
+    return frame;
+  }
+
   protected begin(kind: number, id: number): void {
+    this.lastId = id;
     if (this.writer.length === 0) {
       this.writer.reserveShared(Math.min(CLIENT_FRAME_BYTES_TARGET, Math.max(256, this.#lastLength)));
-      this.writer.u8(FrameKind.Opaque);
-      this.writer.u8(CLIENT_FRAME_VERSION);
+      this.writer.raw(FRAME_HEADER);
     }
     this.writer.u8(kind);
     this.writer.varint(id);

@@ -1,6 +1,9 @@
 import type { Prng } from '@flotilla/runtime/virtual';
 import { type Delay, drawDelay, type RandomSource } from './delay.js';
 
+/** The most that Linux buffers for a TCP socket by default (tcp(7), tcp_wmem). */
+const SYSTEM_BUFFER_BYTES = 4 * 1024 * 1024;
+
 /** An item in transit on a link: a message, or a step of opening or closing a connection. */
 export interface Arrival {
   /** Time of arrival, in ms of the network's clock. */
@@ -53,6 +56,11 @@ export class Link {
     this.#random = () => own.float();
     this.latency = latency;
     this.#bytesPerSecond = bytesPerSecond;
+  }
+
+  /** Bytes in transit that a sender cannot see. As in a real system, they are many if the link is the bottleneck. */
+  get hiddenBytes(): number {
+    return this.#bytesPerSecond === undefined ? 0 : SYSTEM_BUFFER_BYTES;
   }
 
   /** After a change of bandwidth, earlier messages no longer count. */

@@ -32,7 +32,9 @@ export class MemorySocket implements MessageSocket {
    * that yet.
    */
   over = false;
-  unsentBytes = 0;
+  #undeliveredBytes = 0;
+  /** A sender may wait for `sent`. */
+  #wasFull = false;
   readonly #carrier: SocketCarrier;
   #peer: MemorySocket | undefined;
   #events: MessageSocketEvents | undefined;
@@ -59,6 +61,12 @@ export class MemorySocket implements MessageSocket {
     b.#peer = a;
   }
 
+  get unsentBytes(): number {
+    const bytes = Math.max(0, this.#undeliveredBytes - this.link.hiddenBytes);
+    this.#wasFull ||= bytes > WAITED_FOR_BYTES;
+    return bytes;
+  }
+
   /** Whether it has reported its end. */
   get closed(): boolean {
     return this.#state === 'closed';
@@ -73,7 +81,7 @@ export class MemorySocket implements MessageSocket {
 
   send(message: Uint8Array): void {
     if (this.#state !== 'open') return;
-    this.unsentBytes += message.length;
+    this.#undeliveredBytes += message.length;
     this.#carrier.message(this, message);
   }
 
@@ -104,8 +112,9 @@ export class MemorySocket implements MessageSocket {
 
   /** A message from this end was delivered. */
   taken(bytes: number): void {
-    const waited = this.unsentBytes > WAITED_FOR_BYTES;
-    this.unsentBytes -= bytes;
+    const waited = this.#wasFull;
+    this.#wasFull = false;
+    this.#undeliveredBytes -= bytes;
     if (waited && this.#state === 'open') this.node.enqueue(() => this.#events?.sent());
   }
 

@@ -7,13 +7,15 @@ import type {
   CloseReason,
   Connection,
   ConnectionEvents,
+  FramePriority,
   OutgoingStream,
   RemoteIdentity,
   TransportLimits,
 } from '../transport.js';
 import { invalidConfig } from './carrier-options.js';
 import { asError, connectionClosed, limitExceeded, malformedBy, malformedFrame } from './errors.js';
-import { FrameLane } from './frame-lane.js';
+import { FlowControl, type FlowHost } from './flow-control.js';
+import { FrameLanes } from './frame-lanes.js';
 import { IncomingChannels } from './incoming-channels.js';
 import type { IncomingRequests } from './incoming-requests.js';
 import { MessageReader, type MessageReaderHost, PieceLane } from './message-reader.js';
@@ -22,7 +24,7 @@ import type { MessageChannel, MessageChannels, MessageSocket } from './message-s
 import type { ConnectionOptions } from './options.js';
 import type { Inlet, Outlet } from './outlet.js';
 import { Outlets } from './outlets.js';
-import { Piece } from './pieces.js';
+import { PACED_FORMAT_VERSION, Piece } from './pieces.js';
 import type { Probation } from './probation.js';
 import { RequestLane } from './request-lane.js';
 import type { StreamChannels, StreamLane } from './stream-lane.js';
@@ -37,6 +39,10 @@ export interface Opening {
   readonly remoteHello: Uint8Array;
   /** The smaller of the limits of both sides. */
   readonly remoteLimits: Pick<TransportLimits, 'frameBytesMax' | 'requestsInFlightMax'>;
+  /** The version of the format. */
+  readonly version: number;
+  /** How long the other side took to answer, in ms. */
+  readonly roundTripMs: number;
   /** Called once, when the connection has ended. */
   ended(): void;
   readonly probation?: Probation | undefined;
@@ -58,6 +64,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
   readonly limits: TransportLimits;
   readonly sendLimits: Pick<TransportLimits, 'frameBytesMax' | 'requestsInFlightMax'>;
   readonly metrics: TransportMetrics;
+  readonly flow: FlowControl;
   readonly #socket: MessageSocket;
   readonly #options: ConnectionOptions;
   readonly #opening: Opening;
@@ -66,7 +73,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
   readonly #main: Inlet;
   readonly #incomingChannels: IncomingChannels;
   readonly #framesOutlet: Outlet;
-  readonly #frames: FrameLane;
+  readonly #frames: FrameLanes;
   readonly #requests: RequestLane;
   readonly #incomingRequests: IncomingRequests | undefined;
   readonly #streams: StreamLane | undefined;
@@ -102,7 +109,16 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
       frameBytesMax: Math.min(options.limits.frameBytesMax, opening.remoteLimits.frameBytesMax),
       requestsInFlightMax: Math.min(options.limits.requestsInFlightMax, opening.remoteLimits.requestsInFlightMax),
     };
-    this.#outlets = new Outlets(this.metrics, {
+    const isPaced = opening.version >= PACED_FORMAT_VERSION;
+    const flowHost: FlowHost = {
+      address: this.address,
+      runtime: options.runtime,
+      unsentBytes: () => this.#outlets.pendingBytes,
+      isQueued: (priority) => this.#frames.isQueued(priority),
+      wake: () => this.#outlets.wakeAll(),
+    };
+    this.flow = new FlowControl(flowHost, isPaced, opening.roundTripMs);
+    this.#outlets = new Outlets(this.metrics, this.flow, {
       sent: () => this.#sent(),
       overflowed: (error) => this.destroy(error),
     });
@@ -124,15 +140,15 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
         if (opening.probation === undefined) channels.accept((channel) => this.#incomingChannels.add(channel));
       };
     }
-    this.#frames = new FrameLane(this);
+    this.#frames = new FrameLanes(this, frames, isPaced);
     this.#requests = new RequestLane(this, requests);
     const { parts } = options;
     this.#incomingRequests = parts && new parts.IncomingRequests(this, requests, this.#requests);
     this.#streams = parts && new parts.StreamLane(this, channels === undefined ? main : this.#streamChannels(channels));
-    frames.carry(this.#frames);
     requests.carry(this.#requests);
     if (channels === undefined && this.#streams !== undefined) main.carry(this.#streams);
     this.#reader = new MessageReader(this, {
+      flow: this.flow,
       frames: this.#frames,
       requests: this.#requests,
       incomingRequests: this.#incomingRequests,
@@ -152,6 +168,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
     const { keepAlive } = options;
     if (keepAlive !== undefined) {
       this.#liveness = new Liveness(options.runtime, keepAlive, this.address, {
+        roundTripMs: () => this.flow.roundTripMs,
         ask: (missed) => this.#ask(missed),
         timedOut: (error) => this.#break(error),
       });
@@ -211,11 +228,11 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
 
   // Sending
 
-  sendFrame(frame: Uint8Array): boolean {
+  sendFrame(frame: Uint8Array, priority?: FramePriority): boolean {
     if (frame.length > this.sendLimits.frameBytesMax) {
       throw limitExceeded('frameBytesMax', this.sendLimits.frameBytesMax, frame.length);
     }
-    if (this.#state !== 'open' || !this.#frames.push(frame)) {
+    if (this.#state !== 'open' || !this.#frames.push(frame, priority)) {
       this.metrics.framesRefused++;
       return false;
     }
@@ -224,7 +241,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
   }
 
   get queued(): { readonly frames: number; readonly bytes: number } {
-    return { frames: this.#frames.frames, bytes: this.#frames.bytes };
+    return this.#frames.queued;
   }
 
   request(body: Uint8Array, options?: { readonly signal?: AbortSignal }): Promise<Uint8Array> {
@@ -244,7 +261,11 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
 
   #sent(): void {
     if (this.#state === 'closing') this.#endWhenSent();
-    else if (this.#state === 'open' && this.#frames.takeDrained()) this.call(() => this.#events?.drained());
+    if (this.#state !== 'open') return;
+    const isEmptied = this.flow.isDrainAwaited && this.#frames.takeEmptied();
+    if (!this.#frames.takeDrained() && !isEmptied) return;
+    this.flow.isDrainAwaited = false;
+    this.call(() => this.#events?.drained());
   }
 
   // Receiving
@@ -260,6 +281,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
       return;
     }
     this.#liveness?.heard();
+    this.flow.received(bytes.length);
     this.metrics.messagesReceived++;
     this.metrics.bytesReceived += bytes.length;
     try {
@@ -315,7 +337,8 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
         this.#socket.destroy(this.#closedError());
         this.#finish(reason);
       });
-      this.#main.outlet.wake();
+      this.flow.stop();
+      this.#outlets.wakeAll();
     }
     if (this.#state === 'closed') return Promise.resolve();
     return new Promise((resolve) => this.#closeWaiters.push(resolve));
@@ -354,6 +377,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
     if (this.#state === 'open') this.#endLanes(reason);
     this.#state = 'closed';
     this.#outlets.stop();
+    this.flow.stop();
     this.#liveness?.stop();
     this.#closeTimer?.cancel();
     this.#frames.clear();

@@ -1,15 +1,22 @@
 import type { ByteWriter } from '@flotilla/bytes';
 import type { TransportMetrics } from '../observe.js';
-import type { TransportLimits } from '../transport.js';
 import { Assembly } from './assembly.js';
-import { PART_BYTES_MIN, Piece, PIECE_BYTES_MAX } from './pieces.js';
+import type { LaneHost } from './lane-host.js';
+import { PART_BYTES_MIN, type Piece, PIECE_BYTES_MAX } from './pieces.js';
 import { Queue } from './queue.js';
+
+/** The kind of a frame's last piece. That of its parts is the next number. */
+type FrameKind = (typeof Piece)['FRAME' | 'URGENT' | 'BULK'];
 
 /** A kind and a length. */
 const HEADER_BYTES = 5;
 
-/** The lane of frames: a bounded queue for sending, and assembly of received parts. */
+/** A lane of frames: a bounded queue for sending, and assembly of received parts. */
 export class FrameLane {
+  /** Frames that were sent whole, and all that were ever queued. */
+  finished = 0;
+  pushed = 0;
+  readonly #kind: FrameKind;
   readonly #metrics: TransportMetrics;
   readonly #framesMax: number;
   readonly #bytesMax: number;
@@ -20,11 +27,16 @@ export class FrameLane {
   #bytes = 0;
   #refused = false;
 
-  constructor({ limits, metrics }: { readonly limits: TransportLimits; readonly metrics: TransportMetrics }) {
+  constructor(
+    { limits, metrics }: Pick<LaneHost, 'limits' | 'metrics'>,
+    kind: FrameKind,
+    frameBytesMax: number = limits.frameBytesMax,
+  ) {
+    this.#kind = kind;
     this.#metrics = metrics;
     this.#framesMax = limits.queuedFramesMax;
     this.#bytesMax = limits.queuedBytesMax;
-    this.#assembly = new Assembly('frameBytesMax', limits.frameBytesMax);
+    this.#assembly = new Assembly('frameBytesMax', frameBytesMax);
   }
 
   /** Number of queued frames, including one that is partly sent. */
@@ -45,6 +57,7 @@ export class FrameLane {
     }
     this.#queue.push(frame);
     this.#bytes += frame.length;
+    this.pushed++;
     return true;
   }
 
@@ -60,27 +73,28 @@ export class FrameLane {
     return this.frames === 0 ? 0 : this.#bytes - this.#offset + this.frames * HEADER_BYTES + 64;
   }
 
-  /** Writes frames or a part of one, at most `room` bytes. */
-  write(writer: ByteWriter, room: number): void {
+  /** Writes at most `framesMax` frames or a part of one, and at most `room` bytes. */
+  write(writer: ByteWriter, room: number, framesMax: number = Infinity): void {
     const end = writer.length + room;
     let finished = 0;
-    for (let frame = this.#queue.first; frame !== undefined; frame = this.#queue.first) {
+    for (let frame = this.#queue.first; frame !== undefined && finished < framesMax; frame = this.#queue.first) {
       const rest = this.#offset === 0 ? frame : frame.subarray(this.#offset);
       const space = Math.min(end - writer.length - HEADER_BYTES, PIECE_BYTES_MAX);
       if (rest.length > space) {
         if (space < PART_BYTES_MIN) break;
-        writer.u8(Piece.FRAME_PART);
+        writer.u8(this.#kind + 1);
         writer.bytes(rest.subarray(0, space));
         this.#offset += space;
         break;
       }
-      writer.u8(Piece.FRAME);
+      writer.u8(this.#kind);
       writer.bytes(rest);
       this.#offset = 0;
       this.#queue.shift();
       this.#bytes -= frame.length;
       finished++;
     }
+    this.finished += finished;
     this.#metrics.framesSent += finished;
   }
 

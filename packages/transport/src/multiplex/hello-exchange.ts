@@ -23,6 +23,8 @@ export function handshakeBytesOf(piece: Uint8Array): Uint8Array {
 /** The contents of the other side's hello. */
 export interface RemoteHello {
   readonly hello: Uint8Array;
+  /** The highest version of the format that both sides support. */
+  readonly version: number;
   readonly limits: Pick<TransportLimits, 'frameBytesMax' | 'requestsInFlightMax'>;
 }
 
@@ -34,6 +36,8 @@ export abstract class HelloExchange {
   protected remote: RemoteIdentity;
   readonly #side: 'dialled' | 'accepted';
   protected over = false;
+  /** When this side last sent something that the other side answers. */
+  #sentAtMs = 0;
 
   constructor(side: 'dialled' | 'accepted', socket: MessageSocket, handshake: Handshake, options: ConnectionOptions) {
     this.socket = socket;
@@ -93,12 +97,14 @@ export abstract class HelloExchange {
 
   /** Sends a piece whose bytes fill the rest of the message. */
   protected sendPiece(kind: number, bytes: Uint8Array): void {
+    this.#sentAtMs = this.options.runtime.now();
     this.socket.send(Uint8Array.of(kind, ...bytes));
   }
 
   /** Abandons the handshake if the hello cannot be made. */
   protected sendHello(theirs?: Uint8Array): void {
     try {
+      this.#sentAtMs = this.options.runtime.now();
       this.socket.send(this.#encodeHello(theirs));
     } catch (error) {
       this.abandon(asError(error));
@@ -136,7 +142,7 @@ export abstract class HelloExchange {
       this.refuse(asError(error));
       return undefined;
     }
-    return { hello, limits };
+    return { hello, limits, version: Math.min(versionMax, FORMAT_VERSION_MAX) };
   }
 
   protected refuse(error: Error): void {
@@ -178,6 +184,8 @@ export abstract class HelloExchange {
       remote: this.remote,
       remoteHello: remote.hello,
       remoteLimits: remote.limits,
+      version: remote.version,
+      roundTripMs: this.options.runtime.now() - this.#sentAtMs,
       ended,
       probation,
     });

@@ -5,6 +5,9 @@ import { operationAborted, limitExceeded, malformedFrame, misuse } from './error
 import type { LaneHost, LaneOutlet } from './lane-host.js';
 import { Piece, STREAM_HEADER_BYTES_MAX, STREAM_WINDOW_BYTES } from './pieces.js';
 
+/** Credit is returned in steps of this size. What waits for the next step is missing from the window of a far link. */
+const CREDIT_BYTES = STREAM_WINDOW_BYTES / 8;
+
 /** The lane that an incoming stream belongs to. */
 export interface IncomingStreamOwner {
   readonly host: LaneHost;
@@ -84,7 +87,7 @@ export class MultiplexedIncomingStream implements IncomingStream {
 
   #consume(bytes: number): void {
     this.#consumed += bytes;
-    if (this.#consumed < STREAM_WINDOW_BYTES / 2 || this.#endReceived) return;
+    if (this.#consumed < CREDIT_BYTES || this.#endReceived) return;
     this.#window += this.#consumed;
     this.#owner.outlet.control.push(Piece.STREAM_CREDIT, this.number, this.#consumed);
     this.#owner.outlet.wake();

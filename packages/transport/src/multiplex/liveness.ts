@@ -4,6 +4,8 @@ import type { KeepAlive } from './options.js';
 
 /** Actions for a silent peer. */
 export interface LivenessActions {
+  /** The measured round trip, in ms. The answer to a ping gets that much more time. */
+  roundTripMs(): number;
   /** @param missed Number of intervals without a byte, ≥ 1. */
   ask(missed: number): void;
   timedOut(error: Error): void;
@@ -43,8 +45,9 @@ export class Liveness {
   #check(): void {
     this.#missed = this.#heard ? 0 : this.#missed + 1;
     this.#heard = false;
-    if (this.#missed > this.#keepAlive.missedMax) {
-      const ms = this.#keepAlive.intervalMs * this.#missed;
+    const { intervalMs, missedMax } = this.#keepAlive;
+    if (this.#missed > missedMax + Math.floor(this.#actions.roundTripMs() / intervalMs)) {
+      const ms = intervalMs * this.#missed;
       this.#actions.timedOut(
         timedOut('keep-alive', ms, {
           message: `${this.#address} sent nothing for ${ms} ms, not even an answer to a ping`,

@@ -1,7 +1,8 @@
 import { ByteReader } from '@flotilla/bytes';
 import type { ConnectionEvents } from '../transport.js';
 import { limitExceeded, malformedFrame } from './errors.js';
-import type { FrameLane } from './frame-lane.js';
+import type { FlowControl } from './flow-control.js';
+import type { FrameLanes } from './frame-lanes.js';
 import type { IncomingRequests } from './incoming-requests.js';
 import type { LaneHost } from './lane-host.js';
 import type { Inlet, Outlet } from './outlet.js';
@@ -21,7 +22,8 @@ export interface MessageReaderHost extends LaneHost {
 
 /** The lanes of a connection, and where keep-alive answers are sent. */
 export interface Lanes {
-  readonly frames: FrameLane;
+  readonly flow: FlowControl;
+  readonly frames: FrameLanes;
   readonly requests: RequestLane;
   readonly incomingRequests: IncomingRequests | undefined;
   readonly streams: StreamLane | undefined;
@@ -47,11 +49,15 @@ export class MessageReader {
     try {
       while (reader.remaining > 0 && this.#host.isOpen) {
         const kind = reader.u8();
-        if (inlet.lane !== undefined && kind >> 4 !== inlet.lane) {
+        if (inlet.lane !== undefined && kind >> 4 !== inlet.lane && kind !== Piece.ACK && kind !== Piece.ACK_WANTED) {
           throw malformedFrame(this.#host.address, `a piece of kind ${kind} on the channel of another lane`);
         }
-        if (kind === Piece.FRAME) {
-          frames.push(this.#lanes.frames.readEnd(reader.bytes(PIECE_BYTES_MAX)));
+        const lane = this.#lanes.frames.laneOfPiece(kind);
+        if (lane !== undefined && kind % 2 === 0) {
+          frames.push(lane.readEnd(reader.bytes(PIECE_BYTES_MAX)));
+        } else if (lane !== undefined) {
+          this.#lanes.flow.receivedPart();
+          lane.readPart(reader.bytes(PIECE_BYTES_MAX));
         } else {
           if (frames.length > 0 && (kind === Piece.REQUEST || kind === Piece.STREAM_OPEN)) {
             this.#deliverFrames(frames, events);
@@ -72,10 +78,12 @@ export class MessageReader {
   }
 
   #readPiece(kind: number, reader: ByteReader, events: ConnectionEvents, inlet: Inlet): void {
-    const { frames, requests, incomingRequests, streams, keepAlive } = this.#lanes;
+    const { flow, requests, incomingRequests, streams, keepAlive } = this.#lanes;
     switch (kind) {
-      case Piece.FRAME_PART:
-        return frames.readPart(reader.bytes(PIECE_BYTES_MAX));
+      case Piece.ACK:
+        return flow.readAck(reader);
+      case Piece.ACK_WANTED:
+        return flow.readAckWanted();
       case Piece.REQUEST:
         return this.#served(incomingRequests).read(reader, events);
       case Piece.REPLY:
@@ -93,6 +101,7 @@ export class MessageReader {
       case Piece.STREAM_DATA:
       case Piece.STREAM_END:
       case Piece.STREAM_ABORT:
+        flow.receivedPart();
         return this.#served(streams).readFromSender(kind, reader, inlet);
       case Piece.STREAM_CREDIT:
       case Piece.STREAM_ANSWER:

@@ -1,7 +1,9 @@
 import { ByteReader } from '@flotilla/bytes';
+import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { describe, expect, test } from 'vitest';
 import { defaultTransportLimits } from '../limits.js';
 import { transportMetrics } from '../observe.js';
+import { FlowControl } from './flow-control.js';
 import { FrameLane } from './frame-lane.js';
 import { Outlet } from './outlet.js';
 import { Piece, PIECE_BYTES_MAX } from './pieces.js';
@@ -12,20 +14,24 @@ const frame = (bytes: number, fill: number): Uint8Array => new Uint8Array(bytes)
 function sent(frames: readonly Uint8Array[], messageBytesWanted: number | undefined): readonly Uint8Array[] {
   const messages: Uint8Array[] = [];
   const metrics = transportMetrics();
+  const runtime = new VirtualWorld({ seed: 1 }).createRuntime();
+  const host = { address: 'peer', runtime, unsentBytes: () => 0, isQueued: () => false, wake: () => undefined };
+  const flow = new FlowControl(host, false, 0);
   const outlet = new Outlet(
     { unsentBytes: 0, messageBytesWanted, send: (message) => messages.push(message), end: () => undefined },
-    { metrics, woken: () => undefined, overflowed: () => undefined, emptied: () => undefined },
+    { metrics, flow, woken: () => undefined, overflowed: () => undefined, emptied: () => undefined },
+    true,
   );
-  const lane = new FrameLane({ limits: defaultTransportLimits, metrics });
+  const lane = new FrameLane({ limits: defaultTransportLimits, metrics }, Piece.FRAME);
   outlet.carry(lane);
   for (const each of frames) lane.push(each);
-  outlet.send();
+  while (outlet.send());
   return messages;
 }
 
 /** The frames that the messages hold. */
 function received(messages: readonly Uint8Array[]): readonly Uint8Array[] {
-  const lane = new FrameLane({ limits: defaultTransportLimits, metrics: transportMetrics() });
+  const lane = new FrameLane({ limits: defaultTransportLimits, metrics: transportMetrics() }, Piece.FRAME);
   const frames: Uint8Array[] = [];
   for (const message of messages) {
     const reader = new ByteReader(message);

@@ -1,9 +1,10 @@
 import { ByteWriter } from '@flotilla/bytes';
 import type { TransportMetrics } from '../observe.js';
 import { ControlLane } from './control-lane.js';
+import { FLOW_BYTES_MAX, type FlowControl } from './flow-control.js';
 import type { LaneOutlet } from './lane-host.js';
 import type { MessageChannel, MessageSocket } from './message-socket.js';
-import { LANE_ROOM_BYTES, UNSENT_BYTES_MAX } from './pieces.js';
+import { LANE_ROOM_BYTES, MESSAGE_BYTES_MAX, UNSENT_BYTES_MAX } from './pieces.js';
 
 /** A writer reserves slightly more than it writes. With this margin it never has to grow. */
 const WRITER_SLACK_BYTES = 16;
@@ -33,6 +34,7 @@ export interface Inlet {
 /** What an outlet needs from its connection. */
 export interface OutletOwner {
   readonly metrics: TransportMetrics;
+  readonly flow: FlowControl;
   /** Something was queued in the outlet. */
   woken(outlet: Outlet): void;
   /** The other side sends without reading. The connection must be broken. */
@@ -42,30 +44,40 @@ export interface OutletOwner {
 }
 
 /**
- * Combines the data of its lanes into messages. The lanes take turns with pieces of at most 64 KiB, and at most 256 KiB
- * are pending in the channel. A carrier with one channel has one outlet for all lanes; a carrier with several has one
- * per channel.
+ * Combines the data of its lanes into messages. Control pieces and urgent frames go first. The other lanes take turns
+ * as flow control allows. At most 256 KiB are pending in the channel. A carrier with one channel has one outlet for all
+ * lanes; a carrier with several has one per channel.
  */
 export class Outlet implements LaneOutlet {
   readonly control: ControlLane;
   readonly #owner: OutletOwner;
   readonly #channel: OutletChannel;
-  readonly #lanes: Lane[];
+  readonly #isMain: boolean;
+  readonly #firstLanes: Lane[];
+  /** In the order of their turns. */
+  readonly #lanes: Lane[] = [];
   readonly #writer = new ByteWriter(0);
   /** Whether it is in the connection's list of outlets that send at the end of the turn. */
   isScheduled = false;
-  #retired = false;
+  #state: 'open' | 'retired' | 'ended' = 'open';
 
-  constructor(channel: OutletChannel, owner: OutletOwner) {
+  /** @param isMain It sends the acknowledgements that no other message carries. */
+  constructor(channel: OutletChannel, owner: OutletOwner, isMain: boolean) {
+    this.#isMain = isMain;
     this.#channel = channel;
     this.#owner = owner;
     this.control = new ControlLane((error) => owner.overflowed(error));
-    this.#lanes = [this.control];
+    this.#firstLanes = [this.control];
   }
 
   /** Adds a lane, whose turn comes after the existing ones. */
   carry(lane: Lane): void {
     this.#lanes.push(lane);
+  }
+
+  /** Adds a lane that does not wait for room on the link. */
+  carryFirst(lane: Lane): void {
+    this.#firstLanes.push(lane);
   }
 
   wake(): void {
@@ -74,47 +86,74 @@ export class Outlet implements LaneOutlet {
 
   /** The most that could be written now, in bytes. */
   get pendingBytes(): number {
-    let bytes = 0;
-    for (const lane of this.#lanes) bytes += lane.pendingBytes;
-    return bytes;
+    return pendingBytesOf(this.#firstLanes) + pendingBytesOf(this.#lanes);
   }
 
   /** Nothing more will be queued: the channel ends when everything has been sent. */
   retire(): void {
-    this.#retired = true;
+    if (this.#state === 'open') this.#state = 'retired';
     this.wake();
   }
 
-  /** Sends pending data as far as the channel has room. */
-  send(): void {
-    while (this.#sendMessage());
-    if (!this.#retired || this.pendingBytes > 0) return;
-    this.#retired = false;
-    this.#channel.end();
-    this.#owner.emptied(this);
+  /** Sends one message, if something is pending and there is room. Returns whether it did. */
+  send(): boolean {
+    // An ended channel drops messages, which flow control would count as in flight for ever.
+    if (this.#state === 'ended') return false;
+    if (this.#sendMessage()) return true;
+    if (this.#state === 'retired' && this.pendingBytes === 0) {
+      this.#state = 'ended';
+      this.#channel.end();
+      this.#owner.emptied(this);
+    }
+    return false;
   }
 
   #sendMessage(): boolean {
-    const pending = this.pendingBytes;
+    const { flow, metrics } = this.#owner;
+    const isAckDue = flow.isAckDue && this.#isMain;
+    const paced = pendingBytesOf(this.#lanes);
+    const allowed = flow.allowance(paced);
+    const pending = pendingBytesOf(this.#firstLanes) + Math.min(paced, allowed);
     const free = UNSENT_BYTES_MAX - this.#channel.unsentBytes;
-    if (pending === 0 || (free < LANE_ROOM_BYTES && pending > free)) return false;
-    const room = Math.min(free, this.#channel.messageBytesWanted ?? free);
+    if ((pending === 0 && !isAckDue) || (free < LANE_ROOM_BYTES && pending + FLOW_BYTES_MAX > free)) return false;
+    const room = Math.min(free, MESSAGE_BYTES_MAX - FLOW_BYTES_MAX, this.#channel.messageBytesWanted ?? free);
     const isShared = this.#channel.takesViews === true;
-    const bytes = Math.min(pending, room) + WRITER_SLACK_BYTES;
+    const bytes = Math.min(pending, room) + FLOW_BYTES_MAX + WRITER_SLACK_BYTES;
     const lent = this.#channel.lendWriter?.(bytes);
     const writer = lent ?? this.#writer;
     if (isShared) writer.reserveShared(bytes);
     else writer.reserve(bytes);
-    let before: number;
-    do {
-      before = writer.length;
-      for (const lane of this.#lanes) lane.write(writer, Math.min(room - writer.length, LANE_ROOM_BYTES));
-    } while (writer.length > before);
-    if (writer.length === 0) return false;
-    const { metrics } = this.#owner;
+    fill(writer, this.#firstLanes, room);
+    const end = Math.min(room, writer.length + allowed);
+    const isCut = writer.length + paced > end;
+    if (allowed > 0) fill(writer, this.#lanes, end);
+    if (allowed > 0 && isCut) this.#nextTurn();
+    if (writer.length === 0 && !isAckDue) return false;
+    flow.finish(writer, isCut);
     metrics.messagesSent++;
     metrics.bytesSent += writer.length;
     this.#channel.send(lent?.view() ?? (isShared ? writer.cut() : writer.take()));
     return true;
   }
+
+  /** One lane can fill a whole message, so the next message starts with the next lane that has data. */
+  #nextTurn(): void {
+    const first = this.#lanes.findIndex((lane) => lane.pendingBytes > 0);
+    this.#lanes.push(...this.#lanes.splice(0, first + 1));
+  }
+}
+
+function pendingBytesOf(lanes: readonly Lane[]): number {
+  let bytes = 0;
+  for (const lane of lanes) bytes += lane.pendingBytes;
+  return bytes;
+}
+
+/** Lets the lanes write in turns, until the writer has `end` bytes or they have nothing that fits. */
+function fill(writer: ByteWriter, lanes: readonly Lane[], end: number): void {
+  let before: number;
+  do {
+    before = writer.length;
+    for (const lane of lanes) lane.write(writer, Math.min(end - writer.length, LANE_ROOM_BYTES));
+  } while (writer.length > before);
 }

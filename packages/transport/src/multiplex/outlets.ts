@@ -1,4 +1,5 @@
 import type { TransportMetrics } from '../observe.js';
+import type { FlowControl } from './flow-control.js';
 import { Outlet, type OutletOwner, type OutletChannel } from './outlet.js';
 import { UNSENT_BYTES_MAX } from './pieces.js';
 import { TurnEnd } from './turn-end.js';
@@ -17,6 +18,7 @@ export interface OutletEvents {
  */
 export class Outlets implements OutletOwner {
   readonly metrics: TransportMetrics;
+  readonly flow: FlowControl;
   readonly #events: OutletEvents;
   readonly #outlets = new Set<Outlet>();
   /** Outlets with data that was queued in this turn. */
@@ -24,7 +26,8 @@ export class Outlets implements OutletOwner {
   readonly #turnEnd: TurnEnd;
   #stopped = false;
 
-  constructor(metrics: TransportMetrics, events: OutletEvents) {
+  constructor(metrics: TransportMetrics, flow: FlowControl, events: OutletEvents) {
+    this.flow = flow;
     this.metrics = metrics;
     this.#events = events;
     this.#turnEnd = new TurnEnd(
@@ -33,9 +36,9 @@ export class Outlets implements OutletOwner {
     );
   }
 
-  /** Creates an outlet for a socket or channel. */
+  /** Creates an outlet for a socket, and then one for each of its channels. */
   add(channel: OutletChannel): Outlet {
-    const outlet = new Outlet(channel, this);
+    const outlet = new Outlet(channel, this, this.#outlets.size === 0);
     this.#outlets.add(outlet);
     return outlet;
   }
@@ -62,20 +65,32 @@ export class Outlets implements OutletOwner {
     this.#turnEnd.queued();
   }
 
+  /** The link has room again, or an acknowledgement is due. */
+  wakeAll(): void {
+    for (const outlet of this.#outlets) this.woken(outlet);
+  }
+
   /** The channel of an outlet has room again. */
   roomAgain(outlet: Outlet): void {
     if (this.#stopped || outlet.isScheduled) return;
-    outlet.send();
-    this.#events.sent();
+    this.#send([outlet]);
   }
 
   #sendScheduled(): void {
     if (this.#stopped) return;
     const scheduled = this.#scheduled;
     this.#scheduled = [];
-    for (const outlet of scheduled) {
-      outlet.isScheduled = false;
-      outlet.send();
+    for (const outlet of scheduled) outlet.isScheduled = false;
+    this.#send(scheduled);
+  }
+
+  /** The outlets share one link, so they take turns with their messages. */
+  #send(outlets: Outlet[]): void {
+    for (let outlet = outlets.shift(); outlet !== undefined && !this.#stopped; outlet = outlets.shift()) {
+      if (!outlet.send()) continue;
+      outlets.push(outlet);
+      // The room may not last for a whole round. Then the outlets that missed their turn start the next one.
+      if (this.#outlets.size > 1 && this.#outlets.delete(outlet)) this.#outlets.add(outlet);
     }
     this.#events.sent();
   }

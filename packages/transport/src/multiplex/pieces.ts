@@ -1,5 +1,5 @@
 /**
- * The format of messages, version 1. A message consists of pieces; a piece is one byte for its kind, followed by its fields.
+ * The format of messages, version 2. A message consists of pieces; a piece is one byte for its kind, followed by its fields.
  * Numbers are varints (seven bits per byte, low bits first). `bytes` is a varint length and that many bytes.
  *
  * | kind | fields | sent by |
@@ -23,6 +23,9 @@
  * | STREAM_ANSWER | number, bytes | receiver |
  * | STREAM_REFUSE | number, bytes text | receiver: aborts, or acknowledges a STREAM_ABORT |
  * | PING, PONG | none | both |
+ * | URGENT_PART, URGENT; BULK_PART, BULK | bytes | both, from version 2: like FRAME_PART and FRAME, each pair with its own order |
+ * | ACK | bytes of all messages received since the handshake; when the last one arrived, in µs since then; µs from that until now | both, from version 2, on any channel |
+ * | ACK_WANTED | none | both, from version 2, on any channel: asks for an ACK at once |
  */
 export const Piece = {
   HELLO: 0x01,
@@ -32,8 +35,14 @@ export const Piece = {
   PROOF: 0x05,
   PING: 0x08,
   PONG: 0x09,
+  ACK: 0x0a,
+  ACK_WANTED: 0x0b,
   FRAME: 0x10,
   FRAME_PART: 0x11,
+  URGENT: 0x12,
+  URGENT_PART: 0x13,
+  BULK: 0x14,
+  BULK_PART: 0x15,
   REQUEST: 0x20,
   REPLY: 0x21,
   REQUEST_PART: 0x22,
@@ -65,7 +74,9 @@ export const MAGIC = 0x544f_4c46;
 /** The lowest version of this format that is supported. */
 export const FORMAT_VERSION_MIN = 1;
 /** The highest version of this format that is supported. */
-export const FORMAT_VERSION_MAX = 1;
+export const FORMAT_VERSION_MAX = 2;
+/** The first version with acknowledgements and priorities. */
+export const PACED_FORMAT_VERSION = 2;
 
 /** Maximum size of a piece in bytes: what a lane sends before the next one has its turn. */
 export const PIECE_BYTES_MAX: number = 64 * 1024;

@@ -14,6 +14,11 @@ export class Queue<T> {
     return this.#items[this.#head];
   }
 
+  /** The item at a position from the front, or from the back if it is negative. */
+  at(position: number): T | undefined {
+    return this.#items.at(position < 0 ? position : this.#head + position);
+  }
+
   push(item: T): void {
     this.#items.push(item);
   }

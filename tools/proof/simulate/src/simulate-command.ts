@@ -15,7 +15,7 @@ import {
   wholeNumber,
 } from './arguments.js';
 import { printTotals, violationText } from './report.js';
-import { studyElections, studyGraphs, studyHeartbeats } from './studies.js';
+import { studyElections, studyGraphs, studyHeartbeats, studySlowLinks } from './studies.js';
 import { onUnhandledRejection } from './process-guards.js';
 
 const MS_PER_MINUTE = 60_000;
@@ -36,6 +36,7 @@ interface SimulateFlags extends PlanFlags {
   readonly only?: readonly number[];
   readonly story?: true;
   readonly minimiseRuns?: number;
+  readonly slowLinks?: true;
   readonly graphs?: 'named' | 'all' | true;
   readonly elections?: number;
   readonly heartbeats?: readonly number[];
@@ -77,6 +78,7 @@ export function simulateCommand(): Command {
     .option('--minimise-runs <count>', 'maximum number of runs to find a shorter story (default 60)', wholeNumber)
     .option('--story', 'with --seed: print the story even if nothing was violated');
   command
+    .option('--slow-links', 'run the seeds without faults, on links that stay slow or far')
     .option(
       '--graphs [extent]',
       'instead of seeds: test all ways to cut links between three machines, and some between five (all: every shape)',
@@ -101,7 +103,9 @@ async function runSimulate(flags: SimulateFlags, command: Command): Promise<void
   if (graphs !== undefined) process.exitCode = await studyGraphs(graphs === 'all' ? 'all' : 'named', seed ?? 1);
   if (elections !== undefined) process.exitCode ||= await studyElections(elections, seed ?? 1);
   if (heartbeats !== undefined) await studyHeartbeats(heartbeats, seed ?? 1);
-  if (graphs === undefined && elections === undefined && heartbeats === undefined) await runSeeds(flags);
+  if (graphs !== undefined || elections !== undefined || heartbeats !== undefined) return;
+  if (flags.slowLinks === true) process.exitCode = await studySlowLinks(seedsOf(flags));
+  else await runSeeds(flags);
 }
 
 async function runSeeds(flags: SimulateFlags): Promise<void> {

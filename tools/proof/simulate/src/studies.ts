@@ -1,5 +1,18 @@
-import { compareWithThesis, type ElectionComparison, runFiveNodeGraphs, runLinkCuts } from '@flotilla/simulator';
-import { graphSummary, graphTable, measureHeartbeats } from '@flotilla/simulator/internal';
+import {
+  compareWithThesis,
+  type ElectionComparison,
+  runFiveNodeGraphs,
+  runLinkCuts,
+  type SeedRange,
+} from '@flotilla/simulator';
+import {
+  drawSlowLinkPlan,
+  graphSummary,
+  graphTable,
+  measureHeartbeats,
+  slowLinkPlanText,
+  SlowLinkRun,
+} from '@flotilla/simulator/internal';
 
 const WITHIN_999 = 0.999;
 
@@ -15,6 +28,22 @@ export async function studyGraphs(extent: 'named' | 'all', seed: number): Promis
   ];
   process.stdout.write(`${graphTable(outcomes)}\n${graphSummary(outcomes)}\n`);
   return outcomes.some(({ violation }) => violation !== undefined) ? 1 : 0;
+}
+
+/** Runs a cluster on slow links for each seed, and prints how much of their time limits the calls took. Resolves with the exit code. */
+export async function studySlowLinks({ from, to }: SeedRange): Promise<number> {
+  let failed = 0;
+  for (let seed = from; seed <= to; seed++) {
+    const plan = drawSlowLinkPlan(seed);
+    const { violation, shares } = await new SlowLinkRun(plan).run();
+    const taken = [...shares].map(([what, share]) => `${what} ${percent(share)}`).join(', ');
+    if (violation !== undefined) failed++;
+    process.stdout.write(
+      `${slowLinkPlanText(plan)}\n  ${violation === undefined ? taken : `FAILED: ${violation.message}`}\n`,
+    );
+  }
+  process.stdout.write(`slow links: ${to - from + 1 - failed} passed, ${failed} failed\n`);
+  return failed === 0 ? 0 : 1;
 }
 
 /** Compares election times with the figures of the Raft thesis. Resolves with the exit code. */

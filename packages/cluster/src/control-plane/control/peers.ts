@@ -61,6 +61,11 @@ export class Peers {
     return node === this.nodeId || this.#options.liveness.isAlive(node);
   }
 
+  /** The measured round trip to a node, in ms; 0 without a connection. */
+  roundTripMs(node: number): number {
+    return this.#options.liveness.roundTripMs(node);
+  }
+
   /** The first address of a node; undefined: only the node itself can open connections. */
   addressOf(node: number): string | undefined {
     return this.#options.view.state.topology.nodes.get(node)?.addresses[0];

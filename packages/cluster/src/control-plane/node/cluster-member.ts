@@ -173,6 +173,7 @@ export class ClusterMember {
         routingVersion: view.state.routing.version,
       }),
       isSilent: () => this.data.isSilent,
+      delayed: (node) => this.data.groups.hostDelayed(node),
       changed: (node, state) => {
         this.data.groups.hostChanged(node, state);
         this.control.peerChanged(node, state);

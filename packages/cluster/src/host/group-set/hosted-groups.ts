@@ -320,6 +320,11 @@ export class HostedGroups {
     for (const group of this.set.all()) group.hostChanged(node, state);
   }
 
+  /** Tells all groups that the messages of a node are late, but on their way: see `Elections.hostDelayed`. */
+  hostDelayed(node: number): void {
+    for (const group of this.set.all()) group.elections.hostDelayed(node);
+  }
+
   /**
    * Starts an election now, as if the timer had fired. Does nothing if this node leads or may not campaign.
    * @throws GroupNotFound

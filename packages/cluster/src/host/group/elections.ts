@@ -1,4 +1,4 @@
-import { type Message, MessageType, type RawNode } from '@flotilla/raft-core';
+import { createMessage, type Message, MessageType, type RawNode, Role } from '@flotilla/raft-core';
 import type { GroupOptions } from './group-core.js';
 
 /** The part of a group that its elections use. */
@@ -55,6 +55,18 @@ export class Elections {
    */
   keepTimeoutNow(message: Message): void {
     this.#timeoutNow = { message, endTick: this.#group.ticks + this.#electionTicks / 2 };
+  }
+
+  /**
+   * The heartbeats of a node wait behind other data on a link that moves. The core gets a stand-in, so that a follower
+   * does not campaign and a leader does not step down. It confirms no read and no commit, so safety does not depend on it.
+   */
+  hostDelayed(from: number): void {
+    const { raw } = this.#group;
+    const isLeader = raw.role === Role.Leader;
+    if (raw.quiesced || (isLeader ? raw.match(from) < 0 : raw.leader !== from)) return;
+    const type = isLeader ? MessageType.HeartbeatResp : MessageType.Heartbeat;
+    this.#group.guarded(() => raw.step(createMessage({ type, to: raw.id, from, term: raw.term })));
   }
 
   /** Starts the campaigns that waited for entries to be applied. */

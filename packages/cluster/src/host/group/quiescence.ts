@@ -7,6 +7,7 @@ import type { GroupRequests } from './group-requests.js';
 /** Whether another node is alive, according to the host heartbeats. */
 export interface LivenessSource {
   isAlive(node: number): boolean;
+  roundTripMs(node: number): number;
 }
 
 /** The part of a group that quiescence uses. */
@@ -20,6 +21,7 @@ interface QuiescingGroup {
 interface QuiescenceOptions {
   readonly timing: GroupTiming;
   readonly rules: GroupRules;
+  readonly tickMs: number;
   /** Without it, the group needs its own heartbeats, and never quiesces. */
   readonly hosts: LivenessSource | undefined;
 }
@@ -30,10 +32,14 @@ interface QuiesceRound {
   readonly commit: number;
   readonly asked: ReadonlySet<number>;
   readonly unanswered: Set<number>;
-  ticksLeft: number;
+  ticks: number;
+  readonly ticksMax: number;
 }
 
-/** Ticks that a leader waits for all confirmations before it sends heartbeats again; far below any election timeout. */
+/**
+ * Ticks that a leader waits for all confirmations, beyond the round trip. It repeats its request at this interval, since a
+ * follower that declines needs heartbeats. Far below any election timeout.
+ */
 const ROUND_TICKS = 2;
 
 /**
@@ -51,15 +57,17 @@ export class Quiescence {
   readonly #group: QuiescingGroup;
   readonly #hosts: LivenessSource | undefined;
   readonly #electionTicks: number;
+  readonly #tickMs: number;
   /** Whether an active leader is safe from disruption: pre-vote and check-quorum are on, and lease reads are off. */
   readonly #isStable: boolean;
   #idleTicks = 0;
   #round: QuiesceRound | undefined;
   #outgoing: Message[] = [];
 
-  constructor(group: QuiescingGroup, { timing, rules, hosts }: QuiescenceOptions) {
+  constructor(group: QuiescingGroup, { timing, rules, hosts, tickMs }: QuiescenceOptions) {
     this.#group = group;
     this.#hosts = hosts;
+    this.#tickMs = tickMs;
     this.#electionTicks = timing.electionTicks;
     this.#isStable = rules.preVote && rules.checkQuorum && !rules.leaseReads;
   }
@@ -85,8 +93,11 @@ export class Quiescence {
       if (raw.role === Role.Leader && this.#hosts !== undefined) this.#countIdle();
       return;
     }
-    this.#round.ticksLeft--;
-    if (this.#round.ticksLeft > 0 && this.#stillIdle(this.#round)) return;
+    const round = this.#round;
+    if (++round.ticks < round.ticksMax && this.#stillIdle(round)) {
+      if (round.ticks % ROUND_TICKS === 0) for (const to of round.unanswered) this.#send(MessageType.Heartbeat, to);
+      return;
+    }
     this.#round = undefined;
     this.#idleTicks = 0;
     raw.tick();
@@ -141,7 +152,9 @@ export class Quiescence {
       return;
     }
     const { term, commit } = this.#group.raw;
-    this.#round = { term, commit, asked, unanswered: new Set(asked), ticksLeft: ROUND_TICKS };
+    const roundTripMs = Math.max(0, ...[...asked].map((node) => this.#hosts?.roundTripMs(node) ?? 0));
+    const ticksMax = ROUND_TICKS + Math.min(Math.floor(roundTripMs / this.#tickMs), this.#electionTicks);
+    this.#round = { term, commit, asked, unanswered: new Set(asked), ticks: 0, ticksMax };
     for (const to of asked) this.#send(MessageType.Heartbeat, to);
     this.#quiesceIfConfirmed();
   }

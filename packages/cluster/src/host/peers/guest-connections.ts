@@ -26,7 +26,8 @@ export class GuestConnections {
           },
         });
       },
-      sendFrame: (frame) => connection.sendFrame(frame),
+      sendFrame: (frame, priority) => connection.sendFrame(frame, priority),
+      flow: connection.flow,
       get queued() {
         return connection.queued;
       },

@@ -41,7 +41,8 @@ class Tracker {
       },
       timing: TIMING,
       links: {
-        sendControl: () => {
+        flowOf: () => undefined,
+        send: () => {
           this.sent++;
           if (this.hears) this.#heard = this.sent;
           return true;
@@ -49,6 +50,7 @@ class Tracker {
         breakLink: (_node, error) => this.broken.push(error.message),
       },
       isSilent: () => this.isSilent,
+      delayed: (node) => this.changes.push(`${this.virtual.now()} delayed ${node}`),
       payload: () => ({ hostEpoch: 3, clusterEpoch: 0, topologyVersion: 0, routingVersion: 0 }),
       changed: (node, state) => this.changes.push(`${this.virtual.now()} ${state} ${node}`),
     });

@@ -1,4 +1,5 @@
 import type { Runtime, Timer } from '@flotilla/runtime';
+import type { ConnectionFlow } from '@flotilla/transport';
 import { encodeHostHeartbeat, FrameKind, frameKind, type HostHeartbeat } from '@flotilla/wire';
 import { decodeHostHeartbeat } from '@flotilla/wire/internal';
 import type { PeerLinksOptions } from './peer-links-options.js';
@@ -45,7 +46,7 @@ export function livenessTiming(heartbeatMs: number, electionTimeoutMs: number): 
 /** Options for `HostLiveness`. */
 export interface HostLivenessOptions {
   readonly runtime: Runtime;
-  readonly links: Pick<PeerLinks, 'sendControl' | 'breakLink'>;
+  readonly links: Pick<PeerLinks, 'send' | 'flowOf' | 'breakLink'>;
   readonly timing: LivenessTiming;
   /** Called for each round of heartbeats. */
   readonly payload: () => HeartbeatPayload;
@@ -53,6 +54,8 @@ export interface HostLivenessOptions {
   readonly isSilent: () => boolean;
   /** `dead` or `alive` follows `suspected`. A restarted node is reported as `dead` right before `alive`. */
   readonly changed: (node: number, state: HostState) => void;
+  /** The node's heartbeats are overdue, but its link moves data that they wait behind. Called in each round. */
+  readonly delayed: (node: number) => void;
   /** A heartbeat arrived. Its versions show whether the sender is behind. */
   readonly onHeartbeat?: (node: number, heartbeat: HostHeartbeat) => void;
 }
@@ -61,6 +64,7 @@ interface Host {
   state: HostState;
   hostEpoch: number;
   heardAtMs: number;
+  heartbeatAtMs: number;
   /** When it last showed that it hears this node. */
   echoedAtMs: number;
   brokenAtMs: number;
@@ -75,6 +79,9 @@ interface Host {
  * A reset connection makes a node suspected. It is then dead if a dial is refused, if it returns with another host
  * epoch, or if it stays silent briefly. A connected node is dead if it stops sending or stops receiving. It is alive
  * again once it is heard.
+ *
+ * A link that moves bytes is alive. Heartbeats are urgent frames, but they can still be stuck behind data in the network,
+ * when a link has just become slower. The parts of that data then stand in for them.
  *
  * Time during which this node itself was paused does not count as silence.
  */
@@ -103,6 +110,11 @@ export class HostLiveness {
     return this.#hosts.get(node)?.state === 'alive';
   }
 
+  /** 0 without a connection. */
+  roundTripMs(node: number): number {
+    return this.#options.links.flowOf(node)?.roundTripMs ?? 0;
+  }
+
   /** The link to a node has just become usable. */
   connected(node: number, hostEpoch: number): void {
     const { runtime, changed } = this.#options;
@@ -114,6 +126,7 @@ export class HostLiveness {
       state: 'alive',
       hostEpoch,
       heardAtMs: nowMs,
+      heartbeatAtMs: nowMs,
       echoedAtMs: nowMs,
       brokenAtMs: 0,
       sent: 0,
@@ -177,7 +190,7 @@ export class HostLiveness {
     // A message from the node's previous process may arrive after the new hello.
     if (host === undefined || host.state === 'suspected' || heartbeat.hostEpoch !== host.hostEpoch) return;
     const nowMs = this.#options.runtime.now();
-    host.heardAtMs = nowMs;
+    host.heardAtMs = host.heartbeatAtMs = nowMs;
     host.received = heartbeat.sequence;
     // An echo of an unsent number belongs to the previous connection.
     if (heartbeat.echo > host.echoed && heartbeat.echo <= host.sent) {
@@ -221,15 +234,28 @@ export class HostLiveness {
       host.echoedAtMs = nowMs;
     } else {
       host.sent += 1;
-      links.sendControl(node, encodeHostHeartbeat({ ...payload, sequence: host.sent, echo: host.received }));
+      links.send(node, encodeHostHeartbeat({ ...payload, sequence: host.sent, echo: host.received }), 'urgent');
     }
+    const flow = links.flowOf(node);
+    if (flow !== undefined) this.#countProgress(node, host, flow, nowMs);
     const silentMs = nowMs - host.heardAtMs;
-    const deafMs = nowMs - host.echoedAtMs;
+    const deafMs = nowMs - host.echoedAtMs - (flow?.roundTripMs ?? 0);
     if (silentMs >= timing.deadAfterMs || deafMs >= timing.deafAfterMs) this.#markDead(node, host);
     const downMs = Math.max(silentMs, deafMs);
     if (downMs < timing.breakAfterMs) return;
     const what = silentMs < deafMs ? 'did not hear this node' : 'was silent';
     links.breakLink(node, new Error(`node ${node} ${what} for ${Math.round(downMs)} ms`));
+  }
+
+  #countProgress(node: number, host: Host, flow: ConnectionFlow, nowMs: number): void {
+    const { timing, delayed } = this.#options;
+    if (flow.isSendingLate(timing.deadAfterMs)) host.echoedAtMs = nowMs;
+    const movedAtMs = nowMs - flow.transferSilentMs;
+    host.heardAtMs = Math.max(host.heardAtMs, movedAtMs);
+    // A node that froze has sent nothing after its next heartbeat was due.
+    if (movedAtMs < host.heartbeatAtMs + 1.5 * timing.heartbeatMs) return;
+    host.echoedAtMs = Math.max(host.echoedAtMs, movedAtMs);
+    if (host.state === 'alive' && flow.transferSilentMs < timing.deadAfterMs) delayed(node);
   }
 
   /** Discounts a pause of this node, since messages from that time are still unread. */

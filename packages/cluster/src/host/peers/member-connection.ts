@@ -8,6 +8,7 @@ export interface MemberConnectionHost {
   frames(node: number, frames: readonly Uint8Array[]): void;
   serve(from: RequestSender, body: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
   snapshotStream(node: number, stream: IncomingStream): void;
+  drained(node: number): void;
   closed(member: MemberConnection, reason: string): void;
 }
 
@@ -36,7 +37,7 @@ export class MemberConnection {
         if (this.#admitted) host.snapshotStream(node, stream);
         else stream.abort(notReadyForSnapshots());
       },
-      drained: () => undefined,
+      drained: () => host.drained(node),
       closed: (reason) => {
         this.#closed = true;
         const text = reason.error?.message ?? (reason.by === 'remote' ? 'closed by the other side' : 'closed');

@@ -122,7 +122,7 @@ describe('links between nodes', () => {
     world.link([1, one], [2, two]);
     await world.virtual.advance(1_000);
     one.send(2, 'first');
-    one.links.sendControl(2, new Uint8Array([FrameKind.HostHeartbeat, 1]));
+    one.links.send(2, new Uint8Array([FrameKind.HostHeartbeat, 1]));
     one.send(2, 'second');
     await world.virtual.advance(100);
     expect(two.frames).toEqual(['1:first', '1:second']);

@@ -1,6 +1,6 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { toFlotillaError } from '@flotilla/errors/internal';
-import type { Connection, Listener, OutgoingStream } from '@flotilla/transport';
+import type { Connection, ConnectionFlow, FramePriority, Listener, OutgoingStream } from '@flotilla/transport';
 import { FrameKind, type Hello } from '@flotilla/wire';
 import { understoodLevel } from '@flotilla/wire/internal';
 import { nodeStops } from '../errors.js';
@@ -85,7 +85,8 @@ export class PeerLinks {
   network(): PeerNetwork {
     return {
       attach: (events) => void (this.#loop = events),
-      send: (node, frame) => this.#links.get(node)?.connection?.sendFrame(frame) ?? false,
+      send: (node, frame, priority) => this.send(node, frame, priority),
+      flowOf: (node) => this.flowOf(node),
       openSnapshotStream: (node, header, signal) => this.#openStream(node, header, signal),
       breakAll: (error) => this.#breakAll(error),
     };
@@ -142,9 +143,21 @@ export class PeerLinks {
     return link?.connection && link.hello && understoodLevel(link.hello);
   }
 
-  /** Queues a frame that is not a Raft batch. Returns false if it could not. */
-  sendControl(node: number, frame: Uint8Array): boolean {
-    return this.#links.get(node)?.connection?.sendFrame(frame) ?? false;
+  /** The measurements of a node's connection; undefined without one. */
+  flowOf(node: number): ConnectionFlow | undefined {
+    return this.#links.get(node)?.connection?.flow;
+  }
+
+  /** The slowest link of the fastest majority that this node forms with these other voters. */
+  slowestOfQuorum(voters: readonly number[]): ConnectionFlow | undefined {
+    const flows = voters.flatMap((node) => this.flowOf(node) ?? []);
+    // Two unknown rates are both infinite.
+    return flows.sort((a, b) => b.bytesPerSecond - a.bytesPerSecond || 0)[Math.ceil(voters.length / 2) - 1];
+  }
+
+  /** Queues a frame. Returns false if it could not. */
+  send(node: number, frame: Uint8Array, priority?: FramePriority): boolean {
+    return this.#links.get(node)?.connection?.sendFrame(frame, priority) ?? false;
   }
 
   /** Sends a request. Rejects with Unreachable (definite) if there is no link, and as `Connection.request` does. */
@@ -268,6 +281,7 @@ export class PeerLinks {
       if (this.#loop === undefined) stream.abort(notReadyForSnapshots());
       else this.#loop.snapshotStream(node, stream);
     },
+    drained: (node) => this.#loop?.drained(node),
     closed: ({ node, connection }, reason) => {
       const link = this.#links.get(node);
       if (link?.connection === connection) this.#disconnected(link, reason, 'reset');
@@ -302,6 +316,7 @@ export class PeerLinks {
       void before.close();
       if (isSameProcess) {
         this.#options.reconnected?.(node);
+        this.#loop?.drained(node);
         return;
       }
       // The node has restarted, so everything in flight to its previous process is lost.

@@ -1,7 +1,7 @@
-import type { IncomingStream, OutgoingStream } from '@flotilla/transport';
+import type { ConnectionFlow, FramePriority, IncomingStream, OutgoingStream } from '@flotilla/transport';
 
 /**
- * The connections to other nodes, as the loop uses them. Best effort: frames of one connection arrive in order or not
+ * The connections to other nodes, as the loop uses them. Best effort: frames of one connection and priority arrive in order or not
  * at all.
  *
  * Each peer has at most one usable connection. `PeerLinks` chooses it, and redials.
@@ -13,7 +13,9 @@ export interface PeerNetwork {
    * Queues one frame. Drops it and returns false if there is no connection or its queue is full; the loop then reports
    * the peer unreachable to its groups. The bytes are not changed later.
    */
-  send(node: number, frame: Uint8Array): boolean;
+  send(node: number, frame: Uint8Array, priority?: FramePriority): boolean;
+  /** The measurements of the node's connection; undefined without one. */
+  flowOf(node: number): ConnectionFlow | undefined;
   /** Opens a byte stream for a snapshot. Rejects with Unreachable, ConnectionClosed or Aborted. */
   openSnapshotStream(node: number, header: Uint8Array, signal: AbortSignal): Promise<OutgoingStream>;
   /** The disk failed: break all connections at once, so that leadership moves. */
@@ -26,6 +28,8 @@ export interface PeerEvents {
   frames(node: number, frames: readonly Uint8Array[]): void;
   /** A link to the node has become usable. */
   connected(node: number): void;
+  /** The node's link has room again. */
+  drained(node: number): void;
   /** The last usable connection broke: the node is reported unreachable to every group with that peer. */
   broken(node: number): void;
   /** A snapshot stream that the node opened. The receiver answers or aborts it. */

@@ -108,6 +108,7 @@ export class RaftLoop implements AsyncDisposable {
       epoch: this.#epoch,
       appends: this.#appends,
       loop: driver,
+      isSilent: () => this.isSilent,
       signal: this.#abort.signal,
       failed: () => this.#count('snapshot'),
     });
@@ -129,6 +130,11 @@ export class RaftLoop implements AsyncDisposable {
   /** Statistics of the log. */
   get logStats(): LogEngineStats {
     return this.#log.stats();
+  }
+
+  /** The bytes of appends that wait for the link to a node. */
+  heldBytesFor(node: number): number {
+    return this.#outbox.heldBytesFor(node);
   }
 
   /** Set once the loop has failed, because of its disk (StorageFailed) or a bug (Internal). */
@@ -178,6 +184,10 @@ export class RaftLoop implements AsyncDisposable {
     this.#peers.attach({
       frames: (node, frames) => this.#received(node, frames),
       connected: () => this.#wake(),
+      drained: (node) => {
+        this.#outbox.drained(node);
+        this.#wake();
+      },
       broken: (node) => this.#broken(node),
       snapshotStream: (node, stream) => {
         if (this.#state === 'running') this.#snapshots.installer.receive(node, stream);
@@ -338,6 +348,7 @@ export class RaftLoop implements AsyncDisposable {
 
   #broken(node: number): void {
     if (this.#state !== 'running') return;
+    this.#outbox.dropHeld(node);
     for (const group of this.groups.set.all()) {
       if (group.isLeader && group.raw.match(node) >= 0) group.reportUnreachable(node);
     }

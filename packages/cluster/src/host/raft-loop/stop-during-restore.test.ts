@@ -51,6 +51,7 @@ async function nodeWith(restore: StateMachine['restore'], stored: readonly numbe
     attach: (events: PeerEvents) => void (network.events = events),
     send: () => false,
     openSnapshotStream: () => Promise.reject(new Error('no peers')),
+    flowOf: () => undefined,
     breakAll: () => undefined,
   };
   const loop = new RaftLoop({ groups, log, snapshots, peers, runtime });

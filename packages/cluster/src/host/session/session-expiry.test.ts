@@ -25,6 +25,7 @@ test('the leader expires sessions that were idle for their TTL, and keeps those 
       attach: () => undefined,
       send: () => false,
       openSnapshotStream: () => Promise.reject(new Error('no peers')),
+      flowOf: () => undefined,
       breakAll: () => undefined,
     },
     runtime,

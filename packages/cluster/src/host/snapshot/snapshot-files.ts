@@ -22,6 +22,8 @@ export interface SnapshotContext {
   readonly epoch: EpochMark;
   readonly appends: AppendQueue;
   readonly loop: Pick<GroupDriver, 'refusal' | 'wake'>;
+  /** Whether the disk hangs or is full. The node then sends nothing, so that its groups get other leaders. */
+  readonly isSilent: () => boolean;
   /** Aborts when the loop stops or fails. After that, the store is not changed. */
   readonly signal: AbortSignal;
   /** Counts a snapshot that could not be taken, sent or removed. */

@@ -36,6 +36,8 @@ interface Running {
 
 /** The longest pause before a retry, as a multiple of the first. */
 const PAUSE_GROWTH_MAX = 64;
+/** A transfer makes progress if it sends this much within the stall timeout. */
+const STEP_BYTES = 64 * 1024;
 
 /**
  * Streams snapshots to peers that lag behind the log. Transfers are limited, throttled, checksummed and resumable. The
@@ -155,7 +157,7 @@ export class SnapshotSender {
     offset: number | undefined,
     signal: AbortSignal,
   ): Promise<SnapshotStreamAnswer> {
-    const { peers, store, runtime, options, epoch } = this.#context;
+    const { peers, store, runtime, options, epoch, isSilent } = this.#context;
     const { group, message } = request;
     const header = encodeSnapshotStreamHeader(headerOf(request, stored, offset ?? 0, epoch.current()));
     const step = <T>(promise: Promise<T>): Promise<T> =>
@@ -168,7 +170,12 @@ export class SnapshotSender {
             if (!group.isLeader) throw lostLeadership(group.id);
             const chunk = piece.subarray(at, at + options.chunkBytes);
             await this.#throttle.take(chunk.length, signal);
-            await step(Promise.all([stream.write(chunkHeader(chunk)), stream.write(chunk)]));
+            for (const bytes of [chunkHeader(chunk), chunk]) {
+              for (let sent = 0; sent < bytes.length; sent += STEP_BYTES) {
+                if (isSilent()) throw transferAborted();
+                await step(stream.write(bytes.subarray(sent, sent + STEP_BYTES)));
+              }
+            }
           }
         }
       }

@@ -195,7 +195,12 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
       stateMachine,
       addressOf: (node) => members.get(node),
       observers: observer === undefined ? [] : [observer],
-      hosts: isSingleGroup ? undefined : { isAlive: (node) => this.#liveness?.isAlive(node) === true },
+      hosts: isSingleGroup
+        ? undefined
+        : {
+            isAlive: (node) => this.#liveness?.isAlive(node) === true,
+            roundTripMs: (node) => this.#liveness?.roundTripMs(node) ?? 0,
+          },
       trace,
       tickMs,
       timing,
@@ -273,6 +278,7 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
       payload: () => ({ hostEpoch, clusterEpoch: 0, topologyVersion: 0, routingVersion: 0 }),
       isSilent: () => loop.isSilent || loop.failure !== undefined,
       changed: (node, state) => groups.hostChanged(node, state),
+      delayed: (node) => groups.hostDelayed(node),
     });
   }
 

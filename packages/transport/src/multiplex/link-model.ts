@@ -1,0 +1,194 @@
+import { Queue } from './queue.js';
+
+/** How much may wait in front of the link, in ms. An urgent frame waits behind about this much. */
+const QUEUE_MS = 60;
+/** The rate of a link that was not measured lately, in bytes per ms (2 Mbit/s). Its first burst is about that of TCP. */
+const FIRST_RATE = 250;
+const RATE_MIN = 4;
+/** One measurement raises the rate by this factor at most. */
+const GROWTH_MAX = 8;
+/** Without a measurement for this long, the rate returns halfway to the first one, in ms. */
+const RATE_AGE_MS = 1_000;
+/** A longer round trip is taken for a pause of a process, in ms. */
+const ROUND_TRIP_MS_MAX = 3_000;
+
+/** A message takes about this long to arrive, in ms, so that the other side sees steady progress. */
+const MESSAGE_MS = 10;
+const MESSAGE_BYTES_MIN = 2_048;
+/** If a fast link suddenly falls to 1 Mbit/s, such a message still arrives within an election timeout. */
+const MESSAGE_BYTES_MAX = 32_768;
+/** With no more than this in flight, a message has not waited behind others. */
+const IDLE_BYTES = 2 * MESSAGE_BYTES_MIN;
+/** The time that a shorter message takes is mostly noise. */
+const MEASURED_BYTES_MIN = 1_024;
+/** Further messages are counted with the last one, so a peer that acknowledges nothing costs no memory. */
+const UNACKNOWLEDGED_MAX = 1_024;
+
+interface SentMessage {
+  bytes: number;
+  /** All bytes that were sent, up to its end. */
+  total: number;
+  readonly atMs: number;
+  readonly wasAlone: boolean;
+  /** More was waiting for room. */
+  readonly wasLimited: boolean;
+}
+
+/**
+ * Predicts how long the queue in front of a link is, wherever it forms: in the kernel, a proxy or a router.
+ *
+ * The receiver reports when messages arrive, by its own clock. Their delay above the lowest one is time in a queue, as in
+ * LEDBAT (RFC 6817), so neither the offset of the clocks nor traffic in the other direction matters. The rate is bytes
+ * per time in which the link had work. A short burst therefore measures a link without filling it.
+ */
+export class LinkModel {
+  /** Without the time in this side's queue, in ms. */
+  roundTripMs: number;
+  /** How long the last acknowledged message was queued, in ms. */
+  queuedMs = 0;
+  readonly #unacknowledged = new Queue<SentMessage>();
+  #sentBytes = 0;
+  #acknowledgedBytes = 0;
+  /** In bytes per ms. */
+  #rate = FIRST_RATE;
+  #measuredAtMs: number;
+  /** The measurement in progress. */
+  #sample = { bytes: 0, busyMs: 0, wasLimited: false };
+  /** The delay of a message that does not wait, plus the offset of the clocks. */
+  #baseDelayMs = Infinity;
+  /** When the last acknowledged message arrived, by the other side's clock. */
+  #arrivedAtMs = -Infinity;
+  /** When the link will have taken all that was sent. */
+  #freeAtMs: number;
+
+  constructor(nowMs: number, roundTripMs: number) {
+    this.roundTripMs = Math.min(roundTripMs, ROUND_TRIP_MS_MAX);
+    this.#measuredAtMs = this.#freeAtMs = nowMs;
+  }
+
+  get bytesPerMs(): number {
+    return this.#rate;
+  }
+
+  get sentBytes(): number {
+    return this.#sentBytes;
+  }
+
+  get inFlightBytes(): number {
+    return this.#sentBytes - this.#acknowledgedBytes;
+  }
+
+  /** The size of a message that suits the link. */
+  get messageBytes(): number {
+    return Math.min(Math.max(Math.floor(this.#rate * MESSAGE_MS), MESSAGE_BYTES_MIN), MESSAGE_BYTES_MAX);
+  }
+
+  /** Half of what may be queued. A sender that has run out of room resumes with this much. */
+  get burstBytes(): number {
+    return Math.max((this.#rate * QUEUE_MS) / 2, MESSAGE_BYTES_MIN);
+  }
+
+  /** The bytes that may be sent now. */
+  roomBytes(nowMs: number): number {
+    this.#ageRate(nowMs);
+    const room = Math.min(2 * this.burstBytes - Math.max(0, this.#freeAtMs - nowMs) * this.#rate, this.#windowBytes);
+    return Math.floor(Math.max(room, this.inFlightBytes < MESSAGE_BYTES_MIN ? this.burstBytes : 0));
+  }
+
+  /** What may be added without an acknowledgement. The prediction alone would keep feeding a dead link. */
+  get #windowBytes(): number {
+    return IDLE_BYTES + 2 * this.#rate * (this.roundTripMs + QUEUE_MS) - this.inFlightBytes;
+  }
+
+  /** The time until there is room for a burst, in ms. Infinity if that takes an acknowledgement. */
+  msUntilRoom(nowMs: number): number {
+    if (this.inFlightBytes < MESSAGE_BYTES_MIN) return 0;
+    if (this.#windowBytes < this.burstBytes) return Infinity;
+    return Math.max(0, this.#freeAtMs - nowMs - this.burstBytes / this.#rate);
+  }
+
+  /** The path may have changed during a pause (RFC 7661). */
+  #ageRate(nowMs: number): void {
+    const periods = Math.floor((nowMs - this.#measuredAtMs) / (RATE_AGE_MS + 2 * this.roundTripMs));
+    if (periods < 1) return;
+    this.#measuredAtMs = nowMs;
+    this.#rate = FIRST_RATE * (this.#rate / FIRST_RATE) ** (0.5 ** periods);
+  }
+
+  sent(nowMs: number, bytes: number, wasLimited: boolean): void {
+    const total = (this.#sentBytes += bytes);
+    this.#freeAtMs = Math.max(this.#freeAtMs, nowMs) + bytes / this.#rate;
+    const last = this.#unacknowledged.length < UNACKNOWLEDGED_MAX ? undefined : this.#unacknowledged.at(-1);
+    if (last === undefined) {
+      this.#unacknowledged.push({ bytes, total, atMs: nowMs, wasAlone: this.inFlightBytes <= IDLE_BYTES, wasLimited });
+    } else {
+      last.bytes += bytes;
+      last.total = total;
+    }
+  }
+
+  /**
+   * @param total All bytes that have arrived; at most `sentBytes`
+   * @param arrivedAtMs When the last of them arrived, by the other side's clock
+   * @param heldMs How much later the acknowledgement was sent
+   */
+  acknowledged(nowMs: number, total: number, arrivedAtMs: number, heldMs: number): void {
+    // Over QUIC, acknowledgements can overtake each other.
+    this.#acknowledgedBytes = Math.max(this.#acknowledgedBytes, total);
+    const queue = this.#unacknowledged;
+    let first: SentMessage | undefined;
+    let last: SentMessage | undefined;
+    while ((queue.first?.total ?? Infinity) <= total) {
+      last = queue.shift() as SentMessage;
+      // A message that was alone defines the base delay, so it seems to take no time.
+      if (last.bytes >= MEASURED_BYTES_MIN && !last.wasAlone) first ??= last;
+    }
+    if (last === undefined) return;
+    this.#measureDelay(arrivedAtMs - last.atMs, last.wasAlone);
+    // Over a long time, the drift of the clocks would count.
+    if (heldMs < RATE_AGE_MS) this.#measureRoundTrip(nowMs - last.atMs - heldMs - this.queuedMs);
+    if (first !== undefined) {
+      const busyMs = arrivedAtMs - Math.max(this.#arrivedAtMs, first.atMs + this.#baseDelayMs);
+      this.#measureRate(nowMs, last.total - first.total + first.bytes, busyMs, first.wasLimited || last.wasLimited);
+    }
+    this.#arrivedAtMs = arrivedAtMs;
+    let freeAtMs = last.atMs + this.queuedMs;
+    for (let at = 0; at < queue.length; at++) {
+      const { atMs, bytes } = queue.at(at) as SentMessage;
+      freeAtMs = Math.max(freeAtMs, atMs) + bytes / this.#rate;
+    }
+    this.#freeAtMs = Math.min(freeAtMs, nowMs + this.inFlightBytes / this.#rate);
+  }
+
+  #measureDelay(delayMs: number, wasAlone: boolean): void {
+    // A much longer delay without a queue means another path, whose rate is unknown.
+    if (wasAlone && delayMs > this.#baseDelayMs + QUEUE_MS) this.#rate = Math.min(this.#rate, FIRST_RATE);
+    if (wasAlone || delayMs < this.#baseDelayMs) this.#baseDelayMs = delayMs;
+    this.queuedMs = delayMs - this.#baseDelayMs;
+  }
+
+  /** Timeouts depend on it, so a large change counts at once. */
+  #measureRoundTrip(measuredMs: number): void {
+    const ms = Math.min(Math.max(measuredMs, 0), ROUND_TRIP_MS_MAX);
+    const isSimilar = ms < 2 * this.roundTripMs && this.roundTripMs < 2 * ms;
+    this.roundTripMs = isSimilar ? (3 * this.roundTripMs + ms) / 4 : ms;
+  }
+
+  #measureRate(nowMs: number, bytes: number, busyMs: number, wasLimited: boolean): void {
+    const sample = this.#sample;
+    sample.bytes += bytes;
+    sample.busyMs += Math.max(0, busyMs);
+    sample.wasLimited ||= wasLimited;
+    if (sample.bytes < this.burstBytes && sample.busyMs < QUEUE_MS) return;
+    this.#sample = { bytes: 0, busyMs: 0, wasLimited: false };
+    this.#measuredAtMs = nowMs;
+    const rate = sample.bytes / sample.busyMs;
+    if (rate > this.#rate) {
+      // A receiver that catches up after a pause seems very fast. A long queue shows that the link is not.
+      const growth = Math.min(Math.max(QUEUE_MS / this.queuedMs, 1.25), GROWTH_MAX);
+      this.#rate = Math.min(rate, this.#rate * growth);
+    } else if (sample.wasLimited || this.queuedMs > QUEUE_MS) {
+      this.#rate = Math.max(Math.sqrt(rate * this.#rate), RATE_MIN);
+    }
+  }
+}

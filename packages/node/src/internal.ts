@@ -1,6 +1,6 @@
 // For the other packages of Flotilla only. These names may change in any release.
 // Every command loads this entry point, so it must import neither the server, nor QUIC, nor the X.509 library.
-export { isSpiffeId } from '@flotilla/transport/internal';
+export { isSpiffeId } from '@flotilla/routing/internal';
 export { canonicalOrigin, LOCAL_ORIGINS } from '@flotilla/transport/internal/multiplex';
 export { certificateFacts, type CertificateFacts, readCertificates } from './certificates/certificate-facts.js';
 export { certificateHosts } from './certificates/certificate-hosts.js';

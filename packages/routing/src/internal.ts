@@ -65,3 +65,4 @@ export {
   withNodeState,
 } from './topology/topology.js';
 export { uniformVshardMap } from './vshard/vshard.js';
+export { isSpiffeId, SPIFFE_ID_BYTES_MAX } from './topology/spiffe-id.js';

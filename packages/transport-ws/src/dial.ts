@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import type { LookupFunction, Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { FlotillaError } from '@flotilla/errors';
-import { toFlotillaError, unauthorized, unreachable } from '@flotilla/errors/internal';
+import { reasonOf, toFlotillaError, unauthorized, unreachable } from '@flotilla/errors/internal';
 import { isLoopbackAddress, type RemoteIdentity } from '@flotilla/transport';
 import { unauthorizedPeer } from '@flotilla/transport/internal';
 import type { MessageSocket } from '@flotilla/transport/multiplex';
@@ -50,7 +50,7 @@ export async function connect(
       try {
         remote = remoteIdentity(address, response.socket, checked);
       } catch (error) {
-        fail(unauthorizedPeer(address.url, toFlotillaError(error).message));
+        fail(unauthorizedPeer(address.url, reasonOf(toFlotillaError(error))));
       }
     });
     webSocket.on('unexpected-response', (_request, response: IncomingMessage) => {

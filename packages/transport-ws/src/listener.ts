@@ -3,7 +3,7 @@ import type { Server as SecureServer } from 'node:https';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
-import { limitExceeded, toFlotillaError, unauthorized } from '@flotilla/errors/internal';
+import { limitExceeded, reasonOf, toFlotillaError, unauthorized } from '@flotilla/errors/internal';
 import { isLoopbackAddress, type Listener, type ProofVerifier, type RemoteIdentity } from '@flotilla/transport';
 import {
   Acceptor,
@@ -223,7 +223,7 @@ export class WebSocketListener implements Listener {
       remote = this.#remote(socket);
     } catch (error) {
       // It may quote the certificate.
-      const reason = toFlotillaError(error).message.replaceAll(/[^ -~]/g, '?');
+      const reason = reasonOf(toFlotillaError(error)).replaceAll(/[^ -~]/g, '?');
       return this.#refuse(socket, { status: '403 Forbidden', reason }, `${REFUSAL_HEADER}: ${reason}\r\n`);
     }
     // A proxy may upgrade a connection that it has used for plain requests.

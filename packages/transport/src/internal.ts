@@ -19,4 +19,3 @@ export { WAITED_FOR_BYTES } from './multiplex/message-socket.js';
 export { Queue } from './multiplex/queue.js';
 export { transportMetrics } from './observe.js';
 export { ANONYMOUS_BYTES_MAX } from './multiplex/probation.js';
-export { isSpiffeId, SPIFFE_ID_BYTES_MAX } from './spiffe-id.js';

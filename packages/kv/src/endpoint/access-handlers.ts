@@ -6,7 +6,7 @@ import { ACCESS_STATE, accessOf, changeAccess } from '@flotilla/cluster/internal
 import { invalidArgument, notReady } from '@flotilla/errors/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { TlsIdentity } from '@flotilla/transport';
-import { isSpiffeId } from '@flotilla/transport/internal';
+import { isSpiffeId } from '@flotilla/routing/internal';
 import type { AdminRequest } from '../protocol/admin-operations.js';
 import type { PublicTokenKey, TokensReport } from '../protocol/token-keys.js';
 

@@ -1,7 +1,7 @@
 // How the arguments and the results of admin operations are checked.
 import type { Rule } from '@flotilla/errors';
 import { check, FLAG as BOOLEAN, invalidArgument, LIST, WHOLE } from '@flotilla/errors/internal';
-import { isSpiffeId } from '@flotilla/transport/internal';
+import { isSpiffeId } from '@flotilla/routing/internal';
 import { type PublicTokenKey, readPublicTokenKey } from './token-keys.js';
 
 /** One field of an admin request. */

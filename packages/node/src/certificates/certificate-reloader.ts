@@ -1,7 +1,7 @@
 import type { MetricFamily } from '@flotilla/cluster';
 import { invalidConfig, toFlotillaError } from '@flotilla/errors/internal';
 import type { Runtime, Timer } from '@flotilla/runtime';
-import { isSpiffeId } from '@flotilla/transport/internal';
+import { isSpiffeId } from '@flotilla/routing/internal';
 import type { Logger } from '../log/logger.js';
 import type { SpiffePolicy } from '../spiffe/spiffe-policy.js';
 import { isSameTls, type TlsFiles } from '../transports/web-socket.js';
@@ -183,7 +183,8 @@ export class CertificateReloader implements Disposable {
       if (!this.#stopped && !isSameTls(texts, this.#identity.texts)) this.#install(texts);
     };
     try {
-      await (spiffe === undefined ? load() : whenSettled(runtime, load));
+      // Files that were already refused have had their time to settle.
+      await (spiffe === undefined || this.#refused !== '' ? load() : whenSettled(runtime, load));
       this.#refused = '';
     } catch (error) {
       const reason = toFlotillaError(error).message;

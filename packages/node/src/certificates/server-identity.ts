@@ -1,6 +1,6 @@
 import { createPrivateKey, type KeyObject, type X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import { invalidConfig, toFlotillaError } from '@flotilla/errors/internal';
+import { invalidConfig, reasonOf, toFlotillaError } from '@flotilla/errors/internal';
 import { NODE_CERTIFICATE_NAME } from '@flotilla/transport/internal';
 import { readPemFile } from '../files/read-text.js';
 import type { SpiffePolicy } from '../spiffe/spiffe-policy.js';
@@ -123,7 +123,7 @@ function validateMemberId({ raw }: X509Certificate, spiffe: SpiffePolicy): void 
   try {
     spiffe.identify(raw, 'dialled');
   } catch (cause) {
-    throw invalidConfig('tlsCert', toFlotillaError(cause).message, { cause });
+    throw invalidConfig('tlsCert', reasonOf(toFlotillaError(cause)), { cause });
   }
 }
 

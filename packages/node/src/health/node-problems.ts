@@ -92,11 +92,12 @@ function ownProblems(report: NodeReport, name: string): readonly Problem[] {
   const lastQuarterSeconds = (Date.parse(notAfter) - Date.parse(notBefore)) / 4_000 || Infinity;
   if (seconds <= 0) add('certificate_expired', 'certificate EXPIRED');
   else if (seconds <= Math.min(CERTIFICATE_WARNING_SECONDS, lastQuarterSeconds))
-    add(
-      'certificate',
-      `certificate expires in ${seconds < 3_600 ? `${Math.ceil(seconds / 60)} min` : `${Math.ceil(seconds / DAY_SECONDS)} d`}`,
-    );
+    add('certificate', `certificate expires in ${timeLeft(seconds)}`);
   return problems;
+}
+
+function timeLeft(seconds: number): string {
+  return seconds < 3_600 ? `${Math.ceil(seconds / 60)} min` : `${Math.ceil(seconds / DAY_SECONDS)} d`;
 }
 
 /** The release that a server runs; undefined for a node that is not a server. */

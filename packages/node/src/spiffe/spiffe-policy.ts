@@ -1,11 +1,7 @@
 import { invalidConfig, unauthorized } from '@flotilla/errors/internal';
+import { isSpiffeId } from '@flotilla/routing/internal';
 import type { TlsIdentity } from '@flotilla/transport';
-import {
-  CLIENT_CERTIFICATE_NAME,
-  isSpiffeId,
-  NODE_CERTIFICATE_NAME,
-  roleCertificateName,
-} from '@flotilla/transport/internal';
+import { CLIENT_CERTIFICATE_NAME, NODE_CERTIFICATE_NAME, roleCertificateName } from '@flotilla/transport/internal';
 import { certificateIdentity } from '@flotilla/transport-ws';
 import { verifiedSpiffeId } from './svid.js';
 import { bundleOf, trustDomainOf } from './trust-bundle.js';

@@ -1,5 +1,5 @@
 import { unauthorized } from '@flotilla/errors/internal';
-import { isSpiffeId } from '@flotilla/transport/internal';
+import { isSpiffeId } from '@flotilla/routing/internal';
 import { certificateExtensions } from './certificate-extensions.js';
 
 const KeyUsage = { digitalSignature: 0x80, keyCertSign: 0x04, crlSign: 0x02 } as const;

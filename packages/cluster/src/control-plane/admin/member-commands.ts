@@ -1,8 +1,7 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { aborted, check, checkOptions, invalidArgument, WHOLE } from '@flotilla/errors/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
-import { nodesInState } from '@flotilla/routing/internal';
-import { isSpiffeId } from '@flotilla/transport/internal';
+import { isSpiffeId, nodesInState } from '@flotilla/routing/internal';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import { checkDrainLevel } from '../members/drain-changes.js';
 import { type AccessChange } from '../metadata/access-state.js';

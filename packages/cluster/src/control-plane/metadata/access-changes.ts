@@ -1,5 +1,5 @@
 import { invalidArgument, limitExceeded } from '@flotilla/errors/internal';
-import { isSpiffeId } from '@flotilla/transport/internal';
+import { isSpiffeId } from '@flotilla/routing/internal';
 import type { AccessChange, AccessState } from './access-state.js';
 import { applyChange, memberOf } from './metadata-changes.js';
 import type { MetadataState } from './metadata-state.js';

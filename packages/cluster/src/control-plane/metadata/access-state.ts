@@ -1,5 +1,5 @@
 import { type Codec, list, mapOf, struct, union, utf8, varint } from '@flotilla/bytes/internal';
-import { isSpiffeId, SPIFFE_ID_BYTES_MAX } from '@flotilla/transport/internal';
+import { isSpiffeId, SPIFFE_ID_BYTES_MAX } from '@flotilla/routing/internal';
 import { PINS } from './cluster-change.js';
 
 /** A public key that verifies tokens. */

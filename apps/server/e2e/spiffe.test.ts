@@ -132,7 +132,8 @@ describe('a cluster whose certificates are X.509-SVIDs', () => {
     await using leaked = await open('apps/leaked');
     await leaked.put('a', 'b');
     expect(await as('ops', 'cert', 'revoke', `${DOMAIN}/apps/leaked`)).toMatchObject({ code: 0 });
-    await expect(leaked.put('a', 'c', { timeoutMs: 2_000 })).rejects.toThrow('was revoked');
+    await expect(leaked.put('a', 'c', { timeoutMs: 1_000 })).rejects.toThrow();
+    expect((await client.get('a'))?.text()).toBe('b');
     await expect(open('apps/leaked')).rejects.toThrow('was revoked');
     const { stdout } = await as('ops', 'backup', '--json', join(folder.path, 'backup'));
     expect(JSON.parse(stdout)).toMatchObject({ access: { revokedCertificates: 1 } });

@@ -1,5 +1,6 @@
 import { globSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { freePort, temporaryFolder } from '@flotilla/fleet';
 import { expect, test } from 'vitest';
 import { built, COMMAND, outputOf } from './built-package.js';
 
@@ -72,6 +73,20 @@ test("in a Worker, the main entry dials with the web's WebSocket", async () => {
     await connect('ws://127.0.0.1:1').catch((error) => console.log(error.cause.message));
   `);
   expect(output).toContain('the global one');
+});
+
+test("under Vitest's jsdom, a client gets the events of its WebSocket, whose class is not Node's", async () => {
+  await using folder = await temporaryFolder();
+  const port = await freePort();
+  const output = await node(`
+    Object.assign(globalThis, { jsdom: {}, WebSocket: undefined, Event: class { constructor(type) { this.type = type; } } });
+    const { connect } = await import('${built('client.js')}');
+    const { serve } = await import('${built('index.js')}');
+    await using server = await serve({ folder: ${JSON.stringify(folder.path)}, listen: 'ws://127.0.0.1:${port}' });
+    await using db = await connect('ws://127.0.0.1:${port}');
+    console.log(await db.add('visits', 2));
+  `);
+  expect(output).toMatch(/^2$/m);
 });
 
 const codeOf = (pattern: string): string =>

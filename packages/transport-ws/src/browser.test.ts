@@ -33,18 +33,3 @@ test('a runtime without WebSocket is InvalidConfig', async () => {
     message: expect.stringContaining('this runtime has no WebSocket'),
   });
 });
-
-test('an event of another realm, which the socket refuses to dispatch, reaches its handler', async () => {
-  vi.stubGlobal(
-    'WebSocket',
-    class extends EventTarget {
-      constructor() {
-        super();
-        queueMicrotask(() => this.dispatchEvent({ type: 'close', code: 4321 } as unknown as Event));
-      }
-    },
-  );
-  await using transport = webSocketTransport({ runtime: systemRuntime });
-  const dial = transport.dial('ws://localhost:1', { handshake: new TestHandshake('page') });
-  await expect(dial).rejects.toThrow('close code 4321');
-});

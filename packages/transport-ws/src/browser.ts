@@ -4,7 +4,7 @@ import { isLoopbackAddress, type Connection } from '@flotilla/transport';
 import { ConnectionSet, DialledConnections, type DialOptions, type MessageSocket } from '@flotilla/transport/multiplex';
 import { abortError, asError, invalidConfig, PageTransport } from '@flotilla/transport/internal/multiplex';
 import { dialledAddress, requirePlainAllowed, type WebSocketAddress } from './address.js';
-import { acceptingForeignEvents } from './foreign-events.js';
+import { hostWebSocket } from './host-web-socket.js';
 import {
   type CheckedOptions,
   checkedOptions,
@@ -21,8 +21,6 @@ export type {
   WebSocketTransport,
   WebSocketTransportOptions,
 } from './options.js';
-
-declare const WebSocket: new (url: string, protocols: readonly string[]) => WebSocketLike;
 
 /**
  * Creates a transport that dials `ws:` and `wss:` with the web's WebSocket, for pages, workers and isolates. It cannot
@@ -102,11 +100,12 @@ class BrowserTransport extends PageTransport implements WebSocketTransport {
 
 /** @throws {FlotillaError} InvalidConfig if the page may not open this socket */
 function opened(url: string): WebSocketLike {
-  if (typeof WebSocket !== 'function') {
+  const WebSocket = hostWebSocket();
+  if (WebSocket === undefined) {
     throw invalidConfig('runtime', "this runtime has no WebSocket; on Node, import connect from 'flotilla'");
   }
   try {
-    return acceptingForeignEvents(new WebSocket(url, [SUBPROTOCOL]));
+    return new WebSocket(url, [SUBPROTOCOL]);
   } catch (error) {
     if (asError(error).name === 'NotCapable') throw toFlotillaError(error);
     // HTTPS pages, and pages with a security policy, may not open every socket (SecurityError).

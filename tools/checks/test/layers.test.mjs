@@ -137,6 +137,7 @@ const CONTROL_PLANE_ORDER = [
   'config',
   'events',
   'control',
+  'progress',
   'placement',
   'leaders',
   'members',

@@ -1,7 +1,7 @@
 import { METADATA_GROUP } from '@flotilla/routing';
 import { delay } from '@flotilla/runtime';
 import type { ControlContext } from '../control/control-context.js';
-import type { TrailingVoters } from '../observability/trailing-voters.js';
+import type { TrailingVoters } from '../progress/trailing-voters.js';
 import type { LeaderPreference } from './leader-preference.js';
 
 /** Outcome of a handover: group ids, ascending. */

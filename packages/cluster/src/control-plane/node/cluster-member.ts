@@ -32,7 +32,7 @@ import type { ClusterEvent } from '../events/cluster-event.js';
 import { KnownGenerations } from '../leaders/known-generations.js';
 import { CLUSTER_LEVEL, levelSupport } from '../metadata/cluster-level.js';
 import { MetadataStateMachine } from '../metadata/metadata-state-machine.js';
-import { LeaderlessGroups } from '../observability/leaderless-groups.js';
+import { LeaderlessGroups } from '../progress/leaderless-groups.js';
 import { PromotionPolicy } from '../placement/promotion-policy.js';
 import { mayVote, ReplicaKeeper } from '../placement/replica-keeper.js';
 import { RestartFence } from '../repair/restart-fence.js';

@@ -65,7 +65,7 @@ export type {
   MachineTypes,
   UntypedMachine,
 } from './machine/instances-api.js';
-export type { ScheduledCommand } from '@flotilla/machine-format';
+export type { FailedTimer, ScheduledCommand } from '@flotilla/machine-format';
 export type { RegisterOptions, Registration } from './presence/kept-registration.js';
 export type { ConnectedWatch, Watch, WatchBatch, WatchedEvent, WatchOptions } from './watch/watch-api.js';
 export type {

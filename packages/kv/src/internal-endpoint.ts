@@ -4,10 +4,18 @@ export { DEFAULT_HISTORY_POLICY } from './endpoint/history-compactor.js';
 export { groupsWithCalls, groupsWithSessions } from './endpoint/kv-node.js';
 export { gauge, storeMetrics } from './endpoint/store-metrics.js';
 export { quotaExceeded } from './quota/growth.js';
-export type { CallHandler, CallRequest, LoggedCall, QueryRequest } from './state-machine/call-handler.js';
+export type {
+  CallHandler,
+  CallRequest,
+  LoggedCall,
+  MachinesReport,
+  QueryRequest,
+} from './state-machine/call-handler.js';
 export { internalsOf } from './endpoint/kv-endpoint.js';
 export type { Requester } from './endpoint/pending-requests.js';
 export type { ConnectionRelay, Relay, ServedWatch } from './endpoint/relay.js';
 export type { SendBuffer } from './endpoint/send-buffer.js';
+export { machineStatus } from './state-machine/kv-groups.js';
+export type { ClockReadings } from './expiry/key-clock.js';
 export { readWallClocks } from './endpoint/wall-clocks.js';
 export { growthRefusal } from './quota/storage-quota.js';

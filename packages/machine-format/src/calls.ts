@@ -42,9 +42,16 @@ export function decodeReply(bytes: Uint8Array): Reply {
   return (bytes[0] ?? 0) < FIRST_REPLY_TAG ? { kind: 'bare', outcome: bytes } : decode(REPLY, bytes, NOT_A_REPLY);
 }
 
-const STALE = 'the command ran on a state that is not the present one';
+/** Asks the leader to remove the instance. No machine may have a command of this name, so release 0.4 refuses it. */
+export const REMOVAL: Call = { name: 'then', args: /* @__PURE__ */ Uint8Array.of(0x80) };
 
 /** The answer to an entry that was not applied. The session keeps it, so the caller can safely send a new command. */
+export const STALE_REPLY: Reply = { kind: 'outcomes', outcomes: [] };
+
+/** Below cluster level 5, sessions store this text and callers compare it. So it is a format, and must never change. */
+const STALE = 'the command ran on a state that is not the present one';
+
+/** Stands for `STALE_REPLY` below cluster level 5. */
 export function staleRun(): FlotillaError {
   return notReady(STALE, { message: `${STALE}; nothing was changed` });
 }

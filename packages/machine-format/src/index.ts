@@ -1,1 +1,2 @@
 export type { ScheduledCommand } from './stored/timer-format.js';
+export type { FailedTimer } from './stored/trace-format.js';

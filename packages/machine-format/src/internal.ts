@@ -1,10 +1,19 @@
 // For the other packages of Flotilla only. These names may change in any release.
-export { callOf, decodeReply, encodeReply, isStaleRun, type Reply, staleRun } from './calls.js';
-export { decodeHead, encodeHead, type Head, NO_HEAD } from './stored/head.js';
+export { callOf, decodeReply, encodeReply, isStaleRun, REMOVAL, type Reply, STALE_REPLY, staleRun } from './calls.js';
+export { decodeHead, encodeHead, type Head, intactHead, NO_HEAD } from './stored/head.js';
 export { absentState, type InstanceState, loadState, type ShapedState, stateOf } from './stored/instance-state.js';
 export { inSlices, SLICE_MS, type Steps } from './stored/steps.js';
-export { partSuffix, type ReadKey, REPLY_PREFIX, requiredKey, savePrefix, TIMER_PREFIX } from './stored/suffixes.js';
+export {
+  END_SUFFIX,
+  partSuffix,
+  type ReadKey,
+  REPLY_PREFIX,
+  savePrefix,
+  TIMER_PREFIX,
+  TRACE_SUFFIX,
+} from './stored/suffixes.js';
 export { decodeTimer, encodeTimer, scheduledCommandOf, timeOfTimer, timerIdOf } from './stored/timer-format.js';
+export { decodeTrace, encodeTrace, failedTimerOf, type TraceRecord } from './stored/trace-format.js';
 export { copyOf, copyInSteps } from './values/copy.js';
 export { type Entries, entriesOf } from './values/entries.js';
 export { isEqual } from './values/equality.js';

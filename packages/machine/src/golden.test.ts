@@ -9,13 +9,18 @@ import {
   decodeHead,
   decodeReply,
   decodeTimer,
+  decodeTrace,
   encodeHead,
   encodeReply,
   encodeTimer,
+  encodeTrace,
   encodeValue,
   partSuffix,
+  REMOVAL,
+  staleRun,
   TIMER_PREFIX,
   timerIdOf,
+  TRACE_SUFFIX,
 } from '@flotilla/machine-format/internal';
 import { expect, test } from 'vitest';
 import { Draft } from './draft/draft.js';
@@ -52,6 +57,8 @@ const batch = {
   caller: 'c',
   calls: [callOf('a', [1]), callOf('b', [])],
 } as const;
+const replying = { ...entry, repliesIfStale: true } as const;
+const trace = [{ id: 'i', command: 'c', args: byte, failedAtMs: 1, error: { name: 'n', message: 'm' } }];
 const timer = callOf('a', [1]);
 const facts = [{ name: 'm', code: [['a'], []], storedVersion: 2 }];
 const reply = { kind: 'outcomes', outcomes: [byte] } as const;
@@ -59,6 +66,8 @@ const reply = { kind: 'outcomes', outcomes: [byte] } as const;
 const FORMATS: [string, object, Uint8Array, (bytes: Uint8Array) => unknown][] = [
   ['head', head, encodeHead(head), (bytes) => decodeHead(bytes, 0)],
   ['entry', entry, encodeEntry(entry), decodeEntry],
+  ['entry of level 5', replying, encodeEntry(replying), decodeEntry],
+  ['trace', trace, encodeTrace(trace), decodeTrace],
   ['batch', batch, encodeBatch(batch), decodeBatch],
   ['reply', reply, encodeReply(reply), decodeReply],
   ['timer', timer, encodeTimer(timer), decodeTimer],
@@ -75,6 +84,8 @@ test('heads, entries, batches, replies, timers and lists of machines keep their 
     [
       "head 020100000000000000020304050607080a09",
       "entry 0100000000000000010a2f706172742f31302f3001016b01016401010001090109",
+      "entry of level 5 0100000000000000010a2f706172742f31302f3001016b0101640101000109010901",
+      "trace 010169016301010901016e016d",
       "batch 020201020163016102810101620180",
       "reply 10010109",
       "timer 0161028101",
@@ -87,6 +98,14 @@ test('instances and timers keep their keys', () => {
   expect([headKeyOf('a{'), headKeyOf(undefined, 'hall') + TIMER_PREFIX + timerIdOf(36, 35)]).toEqual([
     '_machine/{a%7B}',
     '_machine/hall/{%}/timer/00000000010-00000000z',
+  ]);
+});
+
+test('the key of a trace, the call that removes, and the error of a stale run at level 4 stay as they are', () => {
+  expect([TRACE_SUFFIX, REMOVAL, staleRun().details]).toEqual([
+    '/trace',
+    callOf('then', []),
+    { reason: 'the command ran on a state that is not the present one' },
   ]);
 });
 

@@ -9,6 +9,7 @@ export {
   type StateOf,
 } from './define-machine.js';
 export type {
+  FailedTimer,
   Instance,
   InstanceOptions,
   InstanceReport,

@@ -3,7 +3,7 @@ export { checkMachine, isMachine, versionsOf } from './define-machine.js';
 export { instancesOf } from './instances.js';
 export { groupsThatDeferCalls } from './legacy/logged-calls.js';
 export { memberOf } from './member.js';
-export { groupsOfMachine, storesOfMachines } from './replica/machine-handler.js';
+export { groupsOfMachine, storesOfMachines } from './stores.js';
 export { type MachinesByName, machinesByName } from './named-machines.js';
 export type { Commands, Queries } from './define-machine.js';
 export { argumentsOf } from './instance/arguments.js';

@@ -1,13 +1,13 @@
 import { FlotillaClient } from '@flotilla/client';
 import { isFlotillaError } from '@flotilla/errors';
 import { startKvNode } from '@flotilla/kv/endpoint';
-import { defineMachine, type TimerFailure } from '@flotilla/machine';
+import { type AnyMachine, defineMachine, type Instance, type StateOf, type TimerFailure } from '@flotilla/machine';
 import { groupsOfMachine } from '@flotilla/machine/internal';
-import { delay } from '@flotilla/runtime';
+import { delay, type Runtime } from '@flotilla/runtime';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { MemoryNetwork } from '@flotilla/transport/memory';
 import { expect, test } from 'vitest';
-import { withCluster } from '../test/machine-scene.js';
+import { samplesOf, withCluster } from '../test/machine-scene.js';
 import { MemoryDisk } from './local-disk.js';
 
 const alarm = defineMachine({
@@ -35,6 +35,9 @@ const alarm = defineMachine({
       this.schedule(0, 'ring', 'never', 0);
       this.remove();
       throw new Error('undone');
+    },
+    now() {
+      return this.now;
     },
     pad: (state, bytes: number) => void (state.padding = 'x'.repeat(bytes)),
     close() {
@@ -90,26 +93,95 @@ test('timers outlast saves of a large state, a snapshot, a split and a stop of a
     for (const key of keys) expect(await cluster.of(key).rung()).toEqual(['split', 'stop']);
   }));
 
-test('a timer that throws, or whose command is gone, is reported once, and the later ones run', () => {
+test('a timer that throws is reported once and leaves a trace, of which the last ten are kept', () => {
   const failures: TimerFailure[] = [];
-  const { pad: _, ...commands } = alarm.commands;
-  const edited = defineMachine({ initial: alarm.initial, commands, queries: alarm.queries });
   return withCluster(
     alarm,
     async ({ cluster, wait }) => {
       const one = cluster.of('a');
-      await Promise.all([one.set(9_000, 'broken'), one.many(1, 9_000), one.set(9_000, 'later')]);
-      await cluster.restart('n1', { machine: edited });
+      const [id] = await Promise.all([one.set(9_000, 'broken'), one.set(9_000, 'later')]);
       await wait(30_000);
+      await one.pad(300_000);
       expect(await one.rung()).toEqual(['later']);
-      expect(failures).toMatchObject([
-        { machine: 'default', key: 'a', command: 'ring', error: new RangeError('no bell') },
-        { command: 'pad', args: [0], error: { code: 'InvalidArgument' } },
+      expect(failures).toMatchObject([{ machine: 'default', key: 'a', id, error: new RangeError('no bell') }]);
+      expect((await cluster.client.machine().show('a'))?.failedTimers).toMatchObject([
+        {
+          id,
+          command: 'ring',
+          args: ['broken', expect.any(Number)],
+          error: { name: 'RangeError', message: 'no bell' },
+        },
       ]);
+      for (let n = 0; n < 11; n++) await one.at(0, 'ring', 'broken', n === 10 ? 'x'.repeat(5_000) : n);
+      await wait(1_000);
+      const { failedTimers } = (await cluster.client.machine().show('a'))!;
+      expect(failedTimers.map(({ args }) => args?.[1])).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, undefined]);
+      await cluster.remove('a');
+      expect((await cluster.client.range({ prefix: '_machine/' })).kvs).toEqual([]);
     },
     { nodes: 1, onTimerFailed: (failure) => failures.push(failure) },
   );
 });
+
+const { pad: _, ...withoutPad } = alarm.commands;
+const nextVersion = (migrate: (old: StateOf<typeof alarm>) => StateOf<typeof alarm>) =>
+  defineMachine({ previous: alarm, migrate, initial: alarm.initial, commands: alarm.commands, queries: alarm.queries });
+
+test.each<[string, AnyMachine]>([
+  ['has no command "pad"', defineMachine({ initial: alarm.initial, commands: withoutPad })],
+  ['migrate throws', nextVersion(() => JSON.parse('secret') as never)],
+  ['a function cannot be stored', nextVersion((old) => ({ ...old, padding: String as never }))],
+])(
+  'after a deploy where %s, timers wait in their order, operators are told, and mended code runs them',
+  (reason, broken) => {
+    const failures: TimerFailure[] = [];
+    return withCluster(
+      alarm,
+      async ({ cluster, wait }) => {
+        const overdue = async () => (await cluster.client.admin.nodeStatus('mem://n1'))['machines'];
+        await Promise.all([cluster.of('a').many(1, 9_000), cluster.of('a').set(9_000, 'later')]);
+        await cluster.restart('n1', { machine: broken });
+        await wait(30_000);
+        expect(await overdue()).toMatchObject({
+          overdue: [{ machine: 'default', timers: 2, reason: expect.stringContaining(reason) }],
+        });
+        expect(samplesOf(cluster.node('n1'), 'flotilla_machine_overdue_timers')).toEqual({ default: 2 });
+        const mended = await cluster.restart('n1', { machine: nextVersion((old) => old) });
+        await wait(3_000);
+        expect(await mended.show('a')).toMatchObject({ state: { rung: ['later'] }, timerCount: 0, failedTimers: [] });
+        expect([failures, await overdue()]).toEqual([[], { overdue: [], differences: [] }]);
+      },
+      { nodes: 1, onTimerFailed: (failure) => failures.push(failure) },
+    );
+  },
+);
+
+test.each(['a caller', 'a command'])(
+  'when %s removes an instance, its many timers go in steps, and none reaches its successor',
+  (who) =>
+    withCluster(
+      alarm,
+      async ({ cluster, wait }) => {
+        const one = cluster.of('a');
+        const remove = () => (who === 'a caller' ? cluster.remove('a') : one.close());
+        const keys = async () => (await cluster.client.range({ prefix: '_machine/' }, { countOnly: true })).count;
+        await one.many(4_500, 60_000);
+        const watch = cluster.client.watch({ prefix: '_machine/' });
+        await watch.started;
+        expect(await Promise.all([remove(), one.pad(1)])).toEqual([who === 'a caller' ? true : 'closed', undefined]);
+        const sizes = [];
+        for await (const { events } of watch) if (sizes.push(events.length) === 5) break;
+        expect([sizes, await keys()]).toEqual([[1, 2_000, 2_000, 500, 1], 1]);
+
+        await one.many(2_500, 60_000);
+        await remove();
+        await cluster.restart('n1');
+        await wait(2_000);
+        expect(await keys()).toBe(0);
+      },
+      { nodes: 1 },
+    ),
+);
 
 test('a timer waits for the only member that has its command', () =>
   withCluster(alarm, async ({ cluster, wait }) => {
@@ -165,22 +237,29 @@ test('a wrong timer refuses its command with an error of Flotilla', () =>
       const calls = [
         one.at(NaN, 'close'),
         one.at('5' as never, 'close'),
+        one.at(3_600_000, 'close'),
+        one.at(-1, 'close'),
+        one.at(new Date(1_800_000_000), 'close'),
         one.at(0, 'rung'),
         one.at(0, 'toString'),
         one.many(20_000, 0),
       ];
       const codes = await Promise.all(calls.map((call) => call.catch((error) => isFlotillaError(error) && error.code)));
-      expect(codes).toEqual([...Array.from({ length: 4 }, () => 'InvalidArgument'), 'LimitExceeded']);
+      expect(codes).toEqual([...Array.from({ length: 7 }, () => 'InvalidArgument'), 'LimitExceeded']);
       expect(await cluster.client.machine().show('a')).toBeUndefined();
     },
     { nodes: 1 },
   ));
 
-test('a leader whose clock is an hour ahead runs no timer early', async () => {
+/** Runs a cluster whose members have clocks of their own. `stepClock` sets that of the leader. */
+function withClocks(
+  size: number,
+  steps: (one: Instance<typeof alarm>, runtime: Runtime, stepClock: (ms: number) => void) => Promise<void>,
+): Promise<void> {
   const world = new VirtualWorld({ seed: 1 });
   const runtime = world.createRuntime();
   const network = new MemoryNetwork({ runtime });
-  const seeds = ['mem://n1', 'mem://n2', 'mem://n3'];
+  const seeds = ['mem://n1', 'mem://n2', 'mem://n3'].slice(0, size);
   const start = async (address: string) => {
     const own = world.createRuntime();
     const { node } = await startKvNode({
@@ -200,13 +279,38 @@ test('a leader whose clock is an hour ahead runs no timer early', async () => {
       transports: [network.transport('client', { runtime })],
       runtime,
     });
-    const one = client.machine<typeof alarm>().of('a');
-    await one.set(5_000, 'a');
-    members.find(({ node }) => node.groupStatus(1).role === 'leader')!.own.stepWallClock(3_600_000);
-    await delay(runtime, 4_800);
-    expect(await one.rung()).toEqual([]);
-    await delay(runtime, 500);
-    expect(await one.rung()).toEqual(['a']);
+    const leader = members.find(({ node }) => node.groupStatus(1).role === 'leader')!;
+    await steps(client.machine<typeof alarm>().of('a'), runtime, (ms) => leader.own.stepWallClock(ms));
   };
-  await world.settle(run());
-});
+  return world.settle(run());
+}
+
+test.each([3_600_000, -3_600_000])(
+  'a leader whose clock is %i ms off goes by the others, for timers and for this.now',
+  (offMs) =>
+    withClocks(3, async (one, runtime, stepClock) => {
+      await one.set(5_000, 'before');
+      stepClock(offMs);
+      expect(Math.abs((await one.now()) - runtime.wallClock())).toBeLessThan(100);
+      await one.set(5_000, 'during');
+      await delay(runtime, 4_800);
+      expect(await one.rung()).toEqual([]);
+      await delay(runtime, 500);
+      stepClock(-offMs);
+      await one.set(1_000, 'after');
+      await delay(runtime, 1_200);
+      expect(await one.rung()).toEqual(['before', 'during', 'after']);
+    }),
+);
+
+test('on a single member, this.now waits out a small step back, and follows the correction of a wrong clock', () =>
+  withClocks(1, async (one, runtime, stepClock) => {
+    stepClock(86_400_000);
+    await one.pad(1);
+    stepClock(-10_000);
+    expect(Math.abs((await one.now()) - runtime.wallClock() - 86_400_000)).toBeLessThan(100);
+    stepClock(10_000 - 86_400_000);
+    await one.set(1_000, 'a');
+    await delay(runtime, 2_200);
+    expect(await one.rung()).toEqual(['a']);
+  }));

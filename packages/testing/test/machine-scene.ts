@@ -1,3 +1,4 @@
+import type { ClusterNode } from '@flotilla/cluster';
 import type { AnyMachine } from '@flotilla/machine';
 import { delay } from '@flotilla/runtime';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
@@ -43,4 +44,10 @@ export function withCluster<M extends AnyMachine>(
 export async function firstOf<T>(states: AsyncIterable<T>): Promise<T> {
   for await (const state of states) return state;
   throw new Error('no state came');
+}
+
+/** The values of a metric, by the values of their labels. */
+export function samplesOf({ metrics }: Pick<ClusterNode, 'metrics'>, name: string): Record<string, number> {
+  const samples = [...metrics].find((family) => family.name === name)?.samples ?? [];
+  return Object.fromEntries(samples.map(({ labels, value }) => [Object.values(labels).join(' '), value]));
 }

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import type { FlotillaClient, InstanceReport } from '@flotilla/client';
+import type { FailedTimer, FlotillaClient, InstanceReport } from '@flotilla/client';
 import { listInstances } from '@flotilla/client/internal/machine';
 import { type InstanceName, RESERVED_PREFIX } from '@flotilla/kv/internal/protocol';
 import { jsonFormOf } from '@flotilla/machine-format/internal';
@@ -52,7 +52,7 @@ async function* instancesIn(
 }
 
 function showCommand(): Command {
-  return clusterCommand('show', 'print the state and the next timers of an instance')
+  return clusterCommand('show', 'print the state, the next timers and the failed timers of an instance')
     .argument('<machine>', MACHINE_HELP)
     .argument('[key]', 'the key of the instance, if it has one')
     .action(async (machine: string, key: string | undefined, options: ConnectionOptions) => {
@@ -66,14 +66,21 @@ function showCommand(): Command {
     });
 }
 
-function printReport({ state, version, changedAtMs, timerCount, timers }: InstanceReport<object>): void {
+function printReport({ state, version, changedAtMs, timerCount, timers, failedTimers }: InstanceReport<object>): void {
   line(
     `version ${version}, changed at ${new Date(changedAtMs).toJSON()}, ${timerCount} ${timerCount === 1 ? 'timer' : 'timers'}`,
   );
   for (const text of inspect(state, WHOLE).split('\n')) line(text);
-  for (const { atMs, command, args } of timers) {
-    const shown = args.map((value) => inspect(value, { ...WHOLE, compact: true, breakLength: Infinity }));
-    line(`${new Date(atMs).toJSON()}  ${command}(${shown.join(', ')})`);
-  }
+  for (const timer of timers) line(`${new Date(timer.atMs).toJSON()}  ${callText(timer)}`);
   if (timerCount > timers.length) line(`and ${timerCount - timers.length} later timers`);
+  for (const { failedAtMs, error, ...timer } of failedTimers) {
+    line(
+      `${new Date(failedAtMs).toJSON()}  ${callText(timer)} failed: ${printable(`${error.name}: ${error.message}`)}`,
+    );
+  }
+}
+
+function callText({ command, args }: Pick<FailedTimer, 'command' | 'args'>): string {
+  const shown = args?.map((value) => inspect(value, { ...WHOLE, compact: true, breakLength: Infinity }));
+  return `${command}(${shown?.join(', ') ?? '…'})`;
 }

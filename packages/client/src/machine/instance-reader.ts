@@ -1,5 +1,5 @@
 import {
-  decodeHead,
+  intactHead,
   type Head,
   inSlices,
   type InstanceState,
@@ -50,7 +50,7 @@ export async function fetchPairs(
 
 export function headAmong(pairs: Pairs, headKey: string): Head {
   const stored = pairs.get(headKey);
-  return stored === undefined ? NO_HEAD : decodeHead(stored.value, stored.modRevision);
+  return stored === undefined ? NO_HEAD : intactHead(stored.value, stored.modRevision);
 }
 
 /** Decodes one instance as it is stored. Each call applies only the patches since the last one. */

@@ -1,4 +1,4 @@
-import type { ScheduledCommand } from '@flotilla/machine-format';
+import type { FailedTimer, ScheduledCommand } from '@flotilla/machine-format';
 import type { FollowOptions, Live } from '../live/live-api.js';
 
 /** What a caller needs of a machine's type. Write `typeof machine` for it. */
@@ -52,6 +52,8 @@ export interface InstanceReport<State> {
   readonly timerCount: number;
   /** The timers that are due first, at most 100. */
   readonly timers: readonly ScheduledCommand[];
+  /** The last timers that failed, at most 10, the oldest first. */
+  readonly failedTimers: readonly FailedTimer[];
 }
 
 /** The instances of a machine in a cluster. Each method takes the key of one; a program with one instance gives none. */

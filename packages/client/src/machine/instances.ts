@@ -8,15 +8,16 @@ import {
   SIGNAL,
 } from '@flotilla/errors/internal';
 import { type Call, headKeyOf, instancesPrefix, textOfBytes } from '@flotilla/kv/internal/protocol';
-import { callOf, returned, settle } from '@flotilla/machine-format/internal';
+import { callOf, settle } from '@flotilla/machine-format/internal';
 import type { Keyspace } from '../core/scoped-client.js';
 import { liveOf } from '../live/follow-store.js';
-import type { CallOrder, Send } from './call-order.js';
+import type { CallOrder } from './call-order.js';
 import { type CallerParts, callerPartsOf } from './caller-parts.js';
 import { Followers } from './followers.js';
 import type { StateReader } from './instance-reader.js';
 import type { Instance, InstanceOptions, InstanceReport, Instances, MachineTypes } from './instances-api.js';
 import { listInstances, showInstance } from './listing.js';
+import { removalBy } from './removal.js';
 
 /** What differs between a member, which has the machine's code, and a client, which has not. */
 export interface MachineCaller {
@@ -38,14 +39,14 @@ interface InstancesParts {
 }
 
 interface Connected {
-  readonly client: Keyspace;
+  readonly parts: CallerParts;
   readonly caller: MachineCaller;
   readonly followers: Followers;
 }
 
 type Method = (...args: unknown[]) => Promise<unknown>;
 
-const REMOVAL: Call = { name: 'remove', args: new Uint8Array(0) };
+const REMOVE: Call = { name: 'remove', args: new Uint8Array(0) };
 const NO_OPTIONS: InstanceOptions = {};
 const FOLLOW_RULES: Rules = { signal: SIGNAL, onConnection: FUNCTION };
 const REMOVE_RULES: Rules = { signal: SIGNAL, timeoutMs: DURATION };
@@ -53,10 +54,10 @@ const CALL_RULES: Rules = { ...REMOVE_RULES, consistency: oneOf('linearizable', 
 const LIST_RULES: Rules = { ...CALL_RULES, prefix: /* @__PURE__ */ textOfBytes(0, 1_024) };
 
 /** The instances of a machine, through a client of its cluster. */
-export function instancesFrom<M extends MachineTypes>(parts: InstancesParts): Instances<M> {
+export function instancesFrom<M extends MachineTypes>(given: InstancesParts): Instances<M> {
   type State = ReturnType<M['initial']>;
-  const { machine, names } = parts;
-  const connect = connectingInOrder(parts);
+  const { machine, names } = given;
+  const connect = connectingInOrder(given);
 
   async function send(headKey: string, name: string, args: unknown[], options: InstanceOptions): Promise<unknown> {
     const call = callOf(name, args);
@@ -87,8 +88,8 @@ export function instancesFrom<M extends MachineTypes>(parts: InstancesParts): In
       const headKey = headKeyOf(key, machine);
       checkRules(options, REMOVE_RULES);
       // It keeps its place among the commands.
-      const outcome = await connect(options, ({ client, caller }) =>
-        caller.order.add(headKey, REMOVAL, options, removalBy(client)),
+      const outcome = await connect(options, ({ parts, caller }) =>
+        caller.order.add(headKey, REMOVE, options, removalBy(parts)),
       );
       return settle(outcome) === true;
     },
@@ -97,16 +98,16 @@ export function instancesFrom<M extends MachineTypes>(parts: InstancesParts): In
       const { prefix, ...call } = options;
       return {
         async *[Symbol.asyncIterator]() {
-          const { client } = await connect(call, async (connected) => connected);
-          for await (const { key } of listInstances(client, instancesPrefix(machine, prefix), call)) yield key;
+          const { parts } = await connect(call, async (connected) => connected);
+          for await (const { key } of listInstances(parts.client, instancesPrefix(machine, prefix), call)) yield key;
         },
       };
     },
     async show(key, options = {}) {
       const headKey = headKeyOf(key, machine);
       checkRules(options, CALL_RULES);
-      const report = await connect(options, ({ client, caller }) =>
-        showInstance(client, caller.readerOf(headKey), options),
+      const report = await connect(options, ({ parts, caller }) =>
+        showInstance(parts.client, caller.readerOf(headKey), options),
       );
       return report as InstanceReport<State> | undefined;
     },
@@ -133,10 +134,6 @@ function withoutUnhandledRejection(method: Method): Method {
   };
 }
 
-function removalBy(client: Keyspace): Send {
-  return async (prefix, _, options) => [returned((await client.delete({ prefix }, options)).deleted > 0)];
-}
-
 function checkRules(options: InstanceOptions, rules: Rules): void {
   checkOptionNames(options, Object.keys(rules));
   checkOptions(options, rules);
@@ -150,11 +147,11 @@ function connectingInOrder({ client: clientFor, callerOf }: InstancesParts): Con
   let waiting = 0;
   let earlier: Promise<unknown> | undefined;
   const partsFor = (client: Keyspace): Connected => {
-    if (known?.client === client) return known;
+    if (known?.parts.client === client) return known;
     const parts = callerPartsOf(client);
     const caller = callerOf(parts);
     const followers = new Followers(client, parts.runtime, (headKey) => caller.readerOf(headKey));
-    return (known = { client, caller, followers });
+    return (known = { parts, caller, followers });
   };
   return (options, use) => {
     const client = clientFor(options);

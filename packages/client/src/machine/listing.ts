@@ -1,6 +1,13 @@
 // What the keys of the store tell about machines and their instances.
 import { type InstanceName, instanceOfHead } from '@flotilla/kv/internal/protocol';
-import { decodeTimer, scheduledCommandOf, TIMER_PREFIX } from '@flotilla/machine-format/internal';
+import {
+  decodeTimer,
+  decodeTrace,
+  failedTimerOf,
+  scheduledCommandOf,
+  TIMER_PREFIX,
+  TRACE_SUFFIX,
+} from '@flotilla/machine-format/internal';
 import type { Keyspace } from '../core/scoped-client.js';
 import { fetchPairs, headAmong, readOptionsOf, type StateReader } from './instance-reader.js';
 import type { InstanceOptions, InstanceReport } from './instances-api.js';
@@ -26,15 +33,17 @@ export async function showInstance(
 ): Promise<InstanceReport<object> | undefined> {
   const prefix = reader.range.key + TIMER_PREFIX;
   for (;;) {
-    const [pairs, { kvs }] = await Promise.all([
+    const [pairs, { kvs }, trace] = await Promise.all([
       fetchPairs(client, reader.range, options),
       client.range({ prefix }, { ...readOptionsOf(options), limit: TIMERS_SHOWN_MAX }),
+      client.get(reader.range.key + TRACE_SUFFIX, readOptionsOf(options)),
     ]);
     const head = headAmong(pairs, reader.range.key);
     if (head.id === 0) return undefined;
     const state = await reader.stateOf(pairs, options);
     if (state === undefined) continue;
     const timers = kvs.map((pair) => scheduledCommandOf(pair.keyText().slice(prefix.length), decodeTimer(pair.value)));
-    return { state, version: head.version, changedAtMs: head.timeMs, timerCount: head.timers, timers };
+    const failedTimers = trace === undefined ? [] : decodeTrace(trace.value).map(failedTimerOf);
+    return { state, version: head.version, changedAtMs: head.timeMs, timerCount: head.timers, timers, failedTimers };
   }
 }

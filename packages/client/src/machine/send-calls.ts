@@ -1,7 +1,7 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { isFlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
-import { decodeReply, isStaleRun, type Reply } from '@flotilla/machine-format/internal';
+import { decodeReply, isStaleRun, type Reply, STALE_REPLY } from '@flotilla/machine-format/internal';
 import { type Caller, keyDestination } from '../data/call.js';
 import { readOptionsOf } from './instance-reader.js';
 import type { InstanceOptions } from './instances-api.js';
@@ -31,8 +31,8 @@ export async function sendCalls(
       ? caller.write(name, command, to, options, replyOf)
       : caller.send(readOptionsOf(options).consistency, name, command, to, options, replyOf));
   } catch (error) {
-    if (isStaleRun(error)) return { kind: 'outcomes', outcomes: [] };
-    throw isUnreadable(error) ? needsUpgrade() : error;
+    if (isStaleRun(error)) return STALE_REPLY;
+    throw isUnreadable(error) ? needsUpgrade(error) : error;
   }
 }
 
@@ -44,14 +44,11 @@ function replyOf({ result }: { readonly result: Uint8Array }): Reply {
 function isUnreadable(error: unknown): boolean {
   if (!isFlotillaError(error) || error.outcome === 'unknown') return false;
   return (
-    error.code === 'MalformedFrame' ||
-    (isFlotillaError(error, 'InvalidArgument') &&
-      error.details.argument === 'key' &&
-      error.message.includes('must be the key'))
+    error.code === 'MalformedFrame' || (isFlotillaError(error, 'InvalidArgument') && error.details.argument === 'key')
   );
 }
 
-export function needsUpgrade(): Error {
+export function needsUpgrade(cause?: unknown): Error {
   const reason = 'named machines, and calls from clients, work once all members run release 0.4';
-  return notReady(reason, { message: `${reason}; nothing was done` });
+  return notReady(reason, { message: `${reason}; nothing was done`, cause });
 }

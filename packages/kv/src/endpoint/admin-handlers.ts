@@ -12,7 +12,7 @@ import {
 } from '../protocol/admin-operations.js';
 import type { MemberReport, StoreReport, VshardReport } from '../protocol/admin-reports.js';
 import { vshardSizes } from '../split/vshard-sizes.js';
-import type { KvGroups } from '../state-machine/kv-groups.js';
+import { type KvGroups, machineStatus } from '../state-machine/kv-groups.js';
 import {
   addTokenKey,
   exportedAccess,
@@ -42,7 +42,7 @@ type Handler<Name extends OperationName> = (
 
 /** One handler for each row of `AdminOperations`. */
 const HANDLERS: { readonly [Name in OperationName]: Handler<Name> } = {
-  nodeStatus: ({ node, hostStatus }) => ({ ...node.status(), ...hostStatus() }),
+  nodeStatus: ({ node, groups, hostStatus }) => ({ ...node.status(), ...machineStatus(groups), ...hostStatus() }),
   stores: storeReports,
   vshards: (services, { groups, signal }) => vshardReports(services, services.adminOnly === true ? [] : groups, signal),
   membersList: ({ node }) => memberReports(node),

@@ -36,10 +36,28 @@ export interface QueryRequest extends HandledRequest<QueryOperation> {
   readonly answer: (result: Uint8Array) => void;
 }
 
+/** What a member knows to be wrong with its machines. It is the field `machines` of its status. Survives JSON. */
+export interface MachinesReport {
+  /** In the groups that it leads. `lateMs` is that of the oldest timer, and `reason` why some of them wait. */
+  readonly overdue: readonly {
+    readonly machine: string;
+    readonly timers: number;
+    readonly lateMs: number;
+    readonly reason: string | null;
+  }[];
+  /** The members of a variant have the same versions and commands of the machine. Version 0: they lack it. */
+  readonly differences: readonly {
+    readonly machine: string;
+    readonly variants: readonly { readonly nodes: readonly number[]; readonly version: number }[];
+  }[];
+}
+
 /** Runs the calls and queries of a typed state machine on the stores of one node. */
 export interface CallHandler {
   /** Called once, when the endpoint starts. Returns a function that stops the handler. */
   start(node: ClusterNode, runtime: Runtime): () => void;
+  /** Undefined until the node belongs to a cluster. */
+  report?(): MachinesReport | undefined;
   /** Takes the call of a client. What it throws refuses the call. */
   call(request: CallRequest): void;
   /** Takes a query whose read index is applied. What it throws refuses the query. */

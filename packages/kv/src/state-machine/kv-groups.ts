@@ -4,7 +4,7 @@ import { notReady } from '@flotilla/errors/internal';
 import { commandVersion } from '../protocol/command-codec.js';
 import { LEASE_COMMAND_VERSION } from '../protocol/command-version.js';
 import { StorageQuota } from '../quota/storage-quota.js';
-import type { CallHandler } from './call-handler.js';
+import type { CallHandler, MachinesReport } from './call-handler.js';
 import { KvStateMachine, type StoreGuard } from './kv-state-machine.js';
 
 /**
@@ -113,6 +113,12 @@ export class KvGroups {
 /** Each group of a node with its state machine, in no order. */
 export function machinesOf(groups: KvGroups): (readonly [group: number, machine: KvStateMachine])[] {
   return groups.groups().map((group) => [group, groups.machine(group) as KvStateMachine]);
+}
+
+/** What a node that runs typed machines adds to its status. */
+export function machineStatus({ calls }: KvGroups): { readonly machines?: MachinesReport } {
+  const machines = calls?.report?.();
+  return machines === undefined ? {} : { machines };
 }
 
 /** Whether it is a SessionStateMachine. Importing that class would load it in programs without sessions. */

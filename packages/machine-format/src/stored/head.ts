@@ -2,6 +2,7 @@ import type { ByteReader, ByteWriter } from '@flotilla/bytes';
 import { decode } from '@flotilla/bytes/internal';
 import { malformed } from '@flotilla/errors/internal';
 import { encodeWith } from '@flotilla/kv/internal/protocol';
+import { damagedInstance } from './damage.js';
 
 /**
  * The first key of an instance, which each change rewrites. The state is the result of a sequence of patches: those of
@@ -86,6 +87,15 @@ export function encodeHead(head: Head): Uint8Array {
 export function decodeHead(bytes: Uint8Array, modRevision: number): Head {
   const head = decode({ read }, bytes, NOT_A_HEAD);
   return bytes[0] === LEGACY_FORMAT ? { ...head, id: modRevision, legacy: bytes } : head;
+}
+
+/** The head for a call or a reader. @throws {FlotillaError} InvalidArgument if a client has overwritten it */
+export function intactHead(bytes: Uint8Array, modRevision: number): Head {
+  try {
+    return decodeHead(bytes, modRevision);
+  } catch (cause) {
+    throw damagedInstance('its first key was overwritten', cause);
+  }
 }
 
 /** The other fields are of use only with the machine's code. */

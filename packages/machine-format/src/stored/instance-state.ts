@@ -1,8 +1,9 @@
 import { concat } from '@flotilla/bytes';
 import { applyPatch, type Patch } from '../values/patch.js';
 import { decodeFirstValue } from '../values/value-codec.js';
+import { damagedInstance } from './damage.js';
 import { type Head, NO_HEAD } from './head.js';
-import { partSuffix, type ReadKey, requiredKey } from './suffixes.js';
+import { partSuffix, type ReadKey } from './suffixes.js';
 import type { Steps } from './steps.js';
 
 /** A decoded state in the shape of one version. Version 0 is an instance that does not exist. */
@@ -41,7 +42,7 @@ export function stateOf(head: Head, current: ShapedState): InstanceState {
  *
  * @param known An earlier, committed state of the instance. It is used up, unless `copies` is given
  * @param copies See `applyPatch`
- * @throws {FlotillaError} InvalidArgument or MalformedFrame if a client has damaged the keys
+ * @throws {FlotillaError} InvalidArgument if a client has damaged the keys
  */
 export function* loadState(source: InstanceSource, known?: InstanceState, copies?: Set<unknown>): Steps<InstanceState> {
   const { head } = source;
@@ -52,9 +53,13 @@ export function* loadState(source: InstanceSource, known?: InstanceState, copies
   let rest = head.parts === 0 ? head.inline : partsFrom(source, start?.head.parts ?? 0);
   let value: unknown = start?.current.value ?? {};
   while (rest.length > 0) {
-    const [patch, after] = decodeFirstValue(rest);
-    value = applyPatch(value, patch as Patch, start && copies);
-    rest = after;
+    try {
+      const [patch, after] = decodeFirstValue(rest);
+      value = applyPatch(value, patch as Patch, start && copies);
+      rest = after;
+    } catch (cause) {
+      throw damagedInstance('its state was overwritten', cause);
+    }
     if (head.parts > 0) yield;
   }
   return stateOf(head, { version: head.version, value: value as object, size: head.size });
@@ -62,6 +67,11 @@ export function* loadState(source: InstanceSource, known?: InstanceState, copies
 
 function partsFrom({ head, read }: InstanceSource, first: number): Uint8Array {
   const parts = [];
-  for (let part = first; part < head.parts; part++) parts.push(requiredKey(read, partSuffix(head.saveId, part)));
+  for (let part = first; part < head.parts; part++) {
+    const suffix = partSuffix(head.saveId, part);
+    const value = read(suffix);
+    if (value === undefined) throw damagedInstance(`its key ending in ${suffix} was deleted`);
+    parts.push(value);
+  }
   return concat(parts);
 }

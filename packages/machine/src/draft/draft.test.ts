@@ -85,12 +85,29 @@ test.each<[string, (state: typeof large) => unknown]>([
   ['both ends of an array', ({ list }) => list.push(list.shift()!)],
   ['the middle of an array', ({ list }) => list.splice(2_500, 1)],
   ['an array by filter', (state) => void (state.list = state.list.filter(({ n }) => n !== 7))],
-  ['a Map by structuredClone', (state) => (state.map = structuredClone(state.map)).delete(7)],
 ])('changing %s takes one run and a short patch', (_, code) => {
   const { runs, patch } = run(large, code);
   expect(runs).toBe(1);
   expect(encodeValue(patch).length).toBeLessThan(64);
   expect(patch).toBeDefined();
+});
+
+test.each<[string, (state: typeof large) => unknown]>([
+  ['structuredClone', (state) => (state.map = structuredClone(state.map)).delete(7)],
+  ['a method of the prototype', ({ map }) => Map.prototype.delete.call(map, 7)],
+])('code that uses %s on a large part runs again on a plain copy, and its patch is short', (_, code) => {
+  const { runs, patch } = run(large, code);
+  expect([runs, encodeValue(patch).length < 64]).toEqual([2, true]);
+});
+
+test('the words of an error cause no second run, and structuredClone stays the platform’s', () => {
+  const seen: unknown[] = [];
+  const code = (): never => {
+    seen.push(structuredClone);
+    throw new Error('cannot clone an incompatible order');
+  };
+  expect(() => run(large, code)).toThrow('user code threw');
+  expect(seen).toEqual([structuredClone]);
 });
 
 test.each<[string, (state: typeof large) => unknown]>([

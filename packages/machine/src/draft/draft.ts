@@ -5,10 +5,7 @@ import { collectionProxy, objectProxy } from './entries-proxies.js';
 import { arrayProxy, ItemsOverlay } from './items-overlay.js';
 import type { OverlayHost } from './overlay.js';
 
-/** What the engines say when a built-in function gets a proxy in place of the real thing. */
-const REFUSES_PROXY = /clone|incompatible|non-(Map|Set)|requires that/i;
-
-const platform = globalThis as unknown as { structuredClone?: (value: unknown, options?: unknown) => unknown };
+const CAUSES_MAX = 8;
 
 /**
  * A state in the hands of user code, for one run. The state itself never changes.
@@ -22,6 +19,7 @@ export class Draft implements OverlayHost {
   readonly #overlays: Overlays = new Map();
   #state: unknown;
   #needsPlainCopy = false;
+  #hasCollectionProxy = false;
 
   constructor(base: object) {
     this.#base = base;
@@ -32,31 +30,26 @@ export class Draft implements OverlayHost {
     this.#state = this.handOut(this.#base);
     if (this.#overlays.size === 0) return code(this.#state);
     try {
-      const result = this.#runWithOverlays(code);
+      const result = code(this.#state);
       if (!this.#needsPlainCopy) return result;
     } catch (error) {
-      if (!this.#needsPlainCopy && !isRefusalOfProxy(error)) throw error;
+      if (!this.#needsPlainCopy && !this.#mayBeRefusalOfProxy(error)) throw error;
     }
     this.#state = copyOf(this.#base);
     return code(this.#state);
   }
 
-  /** `structuredClone` refuses a proxy, so during the run it is given copies. */
-  #runWithOverlays<T>(code: (state: unknown) => T): T {
-    const clone = platform.structuredClone;
-    if (clone === undefined) return code(this.#state);
-    Reflect.set(platform, 'structuredClone', (value: unknown, options?: unknown): unknown => {
-      try {
-        return clone(value, options);
-      } catch {
-        return clone(copyOf(value, new Map()), options);
-      }
-    });
-    try {
-      return code(this.#state);
-    } finally {
-      Reflect.set(platform, 'structuredClone', clone);
+  /**
+   * Whether a built-in function may have refused a proxy. `structuredClone` does, and so do the methods of Map and Set
+   * when they are called on one. An error of the user's own only costs a second run, which throws it again.
+   */
+  #mayBeRefusalOfProxy(error: unknown): boolean {
+    // The runner wraps what user code throws, and user code may wrap it too.
+    const names = new Set<unknown>();
+    for (let at = 0, cause = error; at < CAUSES_MAX && isObject(cause); at++, { cause } = cause as Error) {
+      names.add((cause as Error).name);
     }
+    return names.has('DataCloneError') || (names.has('TypeError') && this.#hasCollectionProxy);
   }
 
   /**
@@ -75,6 +68,7 @@ export class Draft implements OverlayHost {
     const entriesProxy = kind === 'object' ? objectProxy : collectionProxy;
     const proxy = overlay instanceof ItemsOverlay ? arrayProxy(overlay, this) : entriesProxy(overlay, this);
     this.#overlays.set(proxy, overlay);
+    this.#hasCollectionProxy ||= kind === 'map' || kind === 'set';
     return proxy;
   }
 
@@ -82,10 +76,4 @@ export class Draft implements OverlayHost {
     this.#needsPlainCopy = true;
     throw new TypeError('this part of a large state needs a plain copy; the function will run again with one');
   }
-}
-
-/** The runner wraps what user code throws, so the engine's error is a cause. */
-function isRefusalOfProxy(error: unknown): boolean {
-  const cause = isObject(error) ? (error as Error).cause : undefined;
-  return isObject(cause) && REFUSES_PROXY.test(String((cause as Partial<Error>).message));
 }

@@ -22,11 +22,13 @@ export interface ChangeEntry {
   readonly keepOnly: string | undefined;
   /** The keys of timers that have run or are cancelled. The entry applies only if all exist. */
   readonly deletes: readonly string[];
-  /** All keys of the instance are deleted. */
+  /** All keys of the instance are deleted, before the puts. */
   readonly removesInstance: boolean;
   readonly puts: readonly Put[];
   /** The reply to the caller, or its end if its first parts are among the staged keys. */
   readonly reply: Uint8Array;
+  /** If the entry does not apply, its answer is `STALE_REPLY` and not an error. From cluster level 5. */
+  readonly repliesIfStale?: true;
 }
 
 /** No state has this id, so an entry with it never applies. */
@@ -46,6 +48,7 @@ const ENTRY = {
     writer.boolean(entry.removesInstance);
     PUTS.write(writer, entry.puts);
     writer.bytes(entry.reply);
+    if (entry.repliesIfStale) writer.boolean(true);
   },
   read: (reader: ByteReader): ChangeEntry => ({
     baseId: reader.u64(),
@@ -55,6 +58,7 @@ const ENTRY = {
     removesInstance: reader.boolean(),
     puts: PUTS.read(reader),
     reply: reader.bytes(),
+    ...(reader.remaining > 0 && reader.boolean() && { repliesIfStale: true }),
   }),
 };
 const NOT_AN_ENTRY = /* @__PURE__ */ malformed('a change of an instance');

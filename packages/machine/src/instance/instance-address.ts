@@ -1,8 +1,10 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { badArgument } from '@flotilla/errors/internal';
 import {
+  DEFAULT_MACHINE,
   instanceOfHead,
   keyspacePrefix,
+  MACHINE_NAME,
   prefixRange,
   RESERVED_PREFIX,
   toOneByteString,
@@ -28,6 +30,12 @@ export interface InstanceAddress {
 
 export function storedKeyOf(head: Uint8Array): string {
   return keyspacePrefix(0) + toOneByteString(head);
+}
+
+/** The machine in a key of a store. Undefined if a client has written a key that names none. */
+export function machineOfStored(stored: string): string | undefined {
+  const name = stored.slice(STORED_PREFIX.length, stored.indexOf('{') - 1) || DEFAULT_MACHINE;
+  return MACHINE_NAME.holds(name) ? name : undefined;
 }
 
 /** Throws as `addressOf` does. */

@@ -3,6 +3,7 @@ import { incompatibleVersion, invalidArgument, shown } from '@flotilla/errors/in
 import type { Call } from '@flotilla/kv/internal/protocol';
 import {
   asUser,
+  checkSize,
   checkState,
   copyOf,
   failureOutcome,
@@ -16,6 +17,7 @@ import { type AnyMachine, type QueryContext, versionsOf } from '../define-machin
 import type { Changes } from '../draft/comparison.js';
 import { Draft } from '../draft/draft.js';
 import { argumentsOf } from './arguments.js';
+import { STATE_BYTES_MAX } from './state-limit.js';
 import { type Circumstances, type Effects, runContext } from './run-context.js';
 
 type UserFunction = (this: unknown, ...args: unknown[]) => unknown;
@@ -72,7 +74,7 @@ export class MachineCode {
   /** Throws what would keep a command from starting: this code lacks it, or cannot migrate the state for it. */
   checkCanStart(state: InstanceState, version: number, name: string): void {
     this.#function('commands', version, name);
-    this.stateIn(version, state);
+    checkSize('the migrated state', this.stateIn(version, state).size, STATE_BYTES_MAX);
   }
 
   /** The run of a command that does nothing. */
@@ -155,7 +157,7 @@ function ownState(state: unknown, name: string): object {
 }
 
 /** The error for code that is older than the instance or the cluster. */
-export function outdatedCode(own: number, used: number): FlotillaError<'IncompatibleVersion'> {
+function outdatedCode(own: number, used: number): FlotillaError<'IncompatibleVersion'> {
   const message =
     `version ${used} of the machine is in use, and this code has version ${own}; nothing was changed. ` +
     'Start it with the new code, which keeps all earlier versions as previous';

@@ -8,8 +8,8 @@ import {
 } from '@flotilla/machine-format/internal';
 import { TimerChanges, type Timers } from '../timers/timer-changes.js';
 import type { Run } from './machine-code.js';
+import { STATE_BYTES_MAX } from './state-limit.js';
 
-export const STATE_BYTES_MAX: number = 16 * 1_048_576;
 /** The patches and timers of one entry. With a reply and the head, they stay within the limit of a request. */
 const PATCH_BYTES_MAX = 1_200 * 1_024;
 
@@ -32,6 +32,8 @@ export class PendingChanges {
   /** Undefined until a run changes any. */
   timerChanges: TimerChanges | undefined;
   timers: Timers;
+  /** The new value of the instance's trace, if a timer has failed. */
+  trace: Uint8Array | undefined;
 
   /** @param timerOf The timers that belong to the state; by default, none is known */
   constructor(state: InstanceState, timerOf: Timers['timerOf'] = () => undefined) {

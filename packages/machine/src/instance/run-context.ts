@@ -20,6 +20,8 @@ export interface Effects {
 }
 
 const DATE_MS_MAX = 8.64e15;
+/** March 1973. A smaller time is a delay of up to three years, or a time in seconds. */
+const PLAUSIBLE_MS_MIN = 1e11;
 
 /** `this` for one run of a command. It only collects what the command does, since the run may not count. */
 export function runContext(
@@ -44,7 +46,7 @@ export function runContext(
         if (typeof command !== 'string' || !Object.hasOwn(commands, command)) {
           throw badArgument('command', `be one of ${Object.keys(commands).join(', ')}`, command);
         }
-        return changes.set(Math.max(now, msOf(at)), callOf(command, args));
+        return changes.set(Math.max(now, msOf(at, now)), callOf(command, args));
       }),
     cancel: (id) =>
       changeTimers((changes) => {
@@ -57,8 +59,14 @@ export function runContext(
   return { context, effects };
 }
 
-function msOf(at: number | Date): number {
+function msOf(at: number | Date, now: number): number {
   const ms = kindOf(at) === 'date' ? (at as Date).getTime() : at;
-  if (typeof ms === 'number' && Math.abs(ms) <= DATE_MS_MAX) return Math.ceil(ms);
-  throw badArgument('at', 'be a Date, or a time in ms since 1970', at);
+  if (typeof ms !== 'number' || !(Math.abs(ms) <= DATE_MS_MAX)) {
+    throw badArgument('at', 'be a Date, or a time in ms since 1970', at);
+  }
+  // The fake clock of a test may itself be in 1970.
+  if (ms !== 0 && ms < PLAUSIBLE_MS_MIN && now > 10 * PLAUSIBLE_MS_MIN) {
+    throw badArgument('at', 'be a time in ms since 1970, such as this.now + delayMs, and not a delay or seconds', ms);
+  }
+  return Math.ceil(ms);
 }

@@ -2,42 +2,61 @@ import { concat } from '@flotilla/bytes';
 import type { KvStore } from '@flotilla/kv';
 import {
   decodeHead,
+  encodeReply,
+  END_SUFFIX,
   type Head,
+  intactHead,
   NO_HEAD,
   REPLY_PREFIX,
+  STALE_REPLY,
   staleRun,
   TIMER_PREFIX,
 } from '@flotilla/machine-format/internal';
 import type { ChangeEntry } from './change-entry.js';
 
-/** The head of the instance with this key of the store. Throws as `decodeHead` does. */
+/** The head of the instance with this key of the store. @throws {FlotillaError} InvalidArgument if it is damaged */
 export function headIn(store: KvStore, key: string): Head {
   const stored = store.latest(key);
+  return stored === undefined ? NO_HEAD : intactHead(stored.value, stored.mod);
+}
+
+/** Like `headIn`, while an entry is applied. Sessions store its error, so all releases must throw the same one. */
+export function headForEntry(store: KvStore, key: string): Head {
+  const stored = store.latest(key);
   return stored === undefined ? NO_HEAD : decodeHead(stored.value, stored.mod);
+}
+
+/** The suffixes of an instance's first keys, from its timers on. After a removal in steps, they are left over. */
+export function suffixesFromTimers(store: KvStore, key: string, countMax: number): string[] {
+  const suffixes = [];
+  for (const [each] of store.ascending(key + TIMER_PREFIX, 'live')) {
+    if (each >= key + END_SUFFIX || suffixes.length === countMax) break;
+    suffixes.push(each.slice(key.length));
+  }
+  return suffixes;
 }
 
 /**
  * Applies an entry on a replica, and returns its reply. The caller commits the writes.
  *
- * @throws {FlotillaError} `staleRun` if it was computed from another state
+ * @throws {FlotillaError} `staleRun` if it was computed from another state, unless the entry `repliesIfStale`
  */
 export function applyEntry(store: KvStore, key: string, entry: ChangeEntry): Uint8Array {
-  if (headIn(store, key).id !== entry.baseId) throw staleRun();
-  const reply = entry.staged.length === 0 ? entry.reply : takeStaged(store, key, entry);
-  for (const suffix of entry.deletes) {
-    if (store.latest(key + suffix) === undefined) throw staleRun();
-    store.delete(key + suffix);
+  const isMissing = (suffix: string): boolean => store.latest(key + suffix) === undefined;
+  if (headForEntry(store, key).id !== entry.baseId || entry.staged.some(isMissing) || entry.deletes.some(isMissing)) {
+    if (entry.repliesIfStale) return encodeReply(STALE_REPLY);
+    throw staleRun();
   }
-  // The digit 0 follows the slash.
-  if (entry.removesInstance) deleteKeys(store, key, `${key}0`);
+  const reply = entry.staged.length === 0 ? entry.reply : takeReply(store, key, entry);
+  for (const suffix of entry.deletes) store.delete(key + suffix);
+  if (entry.removesInstance) deleteKeys(store, key, key + END_SUFFIX);
   if (entry.keepOnly !== undefined) deleteKeys(store, `${key}/`, key + TIMER_PREFIX, key + entry.keepOnly);
   for (const { suffix, value } of entry.puts) store.put(key + suffix, value, 0);
   return reply;
 }
 
-/** Checks that the staged keys exist, and takes the reply's parts out of the store. */
-function takeStaged(store: KvStore, key: string, { staged, reply }: ChangeEntry): Uint8Array {
-  if (staged.some((suffix) => store.latest(key + suffix) === undefined)) throw staleRun();
+/** Takes the staged parts of a long reply out of the store. */
+function takeReply(store: KvStore, key: string, { staged, reply }: ChangeEntry): Uint8Array {
   const replyKeys = staged.filter((suffix) => suffix.startsWith(REPLY_PREFIX)).map((suffix) => key + suffix);
   const whole = concat([...replyKeys.map((each) => store.latest(each)?.value as Uint8Array), reply]);
   for (const each of replyKeys) store.delete(each);

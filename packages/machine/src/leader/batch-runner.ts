@@ -2,6 +2,7 @@ import type { FlotillaError } from '@flotilla/errors';
 import type { Call } from '@flotilla/kv/internal/protocol';
 import {
   failureOutcome,
+  isReturned,
   type Reply,
   scheduledCommandOf,
   type Steps,
@@ -11,13 +12,17 @@ import {
 } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { InstanceAddress } from '../instance/instance-address.js';
-import { type MachineCode, outdatedCode, type Run } from '../instance/machine-code.js';
+import { timeAfter } from '../instance/instance-time.js';
+import type { MachineCode, Run } from '../instance/machine-code.js';
 import { growthOf, type PendingChanges } from '../instance/pending-changes.js';
 import type { Circumstances } from '../instance/run-context.js';
-import type { ReceivedBatch } from '../legacy/member-batch.js';
+import type { ReceivedBatch } from '../instance/received-batch.js';
+import type { CheckedClock } from '../replica/checked-clock.js';
 import type { CodeChoice } from '../replica/code-choice.js';
+import type { RunMeter } from '../replica/run-meter.js';
 import type { TimerFailure } from '../timers/timer-failure.js';
 import type { TimersRun } from '../timers/timer-keeper.js';
+import { type Wait, WAIT_FOR_ROOM, waitForCode } from '../timers/timer-waits.js';
 
 /** A batch ends early after this time (ms), or with this many bytes of changes and outcomes. */
 const BATCH_MS = 100;
@@ -38,16 +43,20 @@ export interface Plan {
 /** Runs the commands of a batch, or those of due timers, on the leader. One that fails changes nothing, and the next one goes on. */
 export class BatchRunner {
   readonly #runtime: Runtime;
+  readonly #clock: CheckedClock;
+  readonly #meter: RunMeter;
   readonly #random: () => number;
 
-  constructor(runtime: Runtime) {
+  constructor(runtime: Runtime, clock: CheckedClock, meter: RunMeter) {
     this.#runtime = runtime;
+    this.#clock = clock;
+    this.#meter = meter;
     this.#random = () => runtime.random();
   }
 
   *run(plan: Plan, batch: ReceivedBatch): Steps<Reply> {
     const { code, changes, version } = plan;
-    if (batch.isLegacyCaller === true) {
+    if (batch.wantsBareOutcome === true) {
       return { kind: 'bare', outcome: throwIfRefused(this.#outcome(plan, batch, batch.calls[0] as Call)) };
     }
     const begun = this.#runtime.now();
@@ -67,60 +76,67 @@ export class BatchRunner {
   }
 
   #outcome(plan: Plan, batch: ReceivedBatch, call: Call): Uint8Array {
-    const { code, changes, version, choice } = plan;
+    const { address, code, changes, version, choice } = plan;
     const circumstances = this.#circumstances(plan, batch.caller, undefined);
+    const begun = this.#runtime.now();
+    let outcome: Uint8Array;
     try {
       choice.checkCommand(version, call.name);
       const run = code.command(changes.state, version, call, circumstances);
-      if (needsRoom(plan, run)) return failureOutcome(plan.quotaRefusal);
+      if (needsRoom(plan, run)) throw plan.quotaRefusal as FlotillaError;
       changes.accept(run, circumstances.now);
-      return run.outcome;
+      ({ outcome } = run);
     } catch (error) {
-      return failureOutcome(error, batch.caller);
+      outcome = failureOutcome(error, batch.caller);
     }
+    this.#meter.ran(address.machine, 'command', begun, isReturned(outcome));
+    return outcome;
   }
 
-  /**
-   * Runs timers in their order. So one that needs room in the quota holds back the later ones.
-   *
-   * @throws {FlotillaError} IncompatibleVersion if this code is older than the instance; the timers then wait
-   */
+  /** Runs timers in their order. So one that cannot run yet holds back the later ones. */
   *runTimers(plan: Plan, due: ReadonlyMap<string, Call>): Steps<TimersRun> {
     const { address, code, changes, version } = plan;
-    if (version > code.version) throw outdatedCode(code.version, version);
     const begun = this.#runtime.now();
     const failures: TimerFailure[] = [];
     for (const [at, [id, call]] of [...due].entries()) {
       if (at > 0 && (this.#mustEnd(changes, begun, 0) || !code.has('commands', version, call.name))) break;
       try {
-        if (!this.#runTimer(plan, id, call)) return { failures, needsRoom: true };
+        const wait = this.#runTimer(plan, id, call);
+        if (wait !== undefined) return { failures, wait };
       } catch (error) {
         changes.dropTimer(id);
-        failures.push({
-          machine: address.machine,
-          key: address.userKey,
-          ...scheduledCommandOf(id, call),
-          error: thrownBy(error),
-        });
+        const { machine, userKey: key } = address;
+        failures.push({ machine, key, ...scheduledCommandOf(id, call), error: thrownBy(error) });
       }
       yield;
     }
-    return { failures, needsRoom: false };
+    return { failures, wait: undefined };
   }
 
-  /** Returns false if it needs room. */
-  #runTimer(plan: Plan, id: string, call: Call): boolean {
-    const { code, changes, version } = plan;
+  /** Returns what the timer must wait for, if anything. Throws only if its own command has run, and failed. */
+  #runTimer(plan: Plan, id: string, call: Call): Wait | undefined {
+    const { address, code, changes, version } = plan;
     // An earlier timer may have cancelled it, or the instance may be gone.
     if (changes.timers.timerOf(id) === undefined || changes.state.current.version === 0) {
-      changes.dropTimer(id);
-      return true;
+      return void changes.dropTimer(id);
+    }
+    try {
+      code.checkCanStart(changes.state, version, call.name);
+    } catch (error) {
+      return waitForCode(error);
     }
     const circumstances = this.#circumstances(plan, undefined, id);
-    const run = code.command(changes.state, version, call, circumstances);
-    if (needsRoom(plan, run)) return false;
-    changes.accept(run, circumstances.now);
-    return true;
+    const begun = this.#runtime.now();
+    let hasSucceeded = false;
+    try {
+      const run = code.command(changes.state, version, call, circumstances);
+      const hasRoom = !needsRoom(plan, run);
+      if (hasRoom) changes.accept(run, circumstances.now);
+      hasSucceeded = true;
+      return hasRoom ? undefined : WAIT_FOR_ROOM;
+    } finally {
+      this.#meter.ran(address.machine, 'timer', begun, hasSucceeded);
+    }
   }
 
   #mustEnd(changes: PendingChanges, begun: number, outcomeBytes: number): boolean {
@@ -130,10 +146,8 @@ export class BatchRunner {
   }
 
   #circumstances({ address, changes }: Plan, caller: string | undefined, dueTimer: string | undefined): Circumstances {
-    // The clocks of two leaders may differ, and a clock may be set back.
     const now = Math.max(
-      changes.timeMs,
-      Math.floor(this.#runtime.wallClock()),
+      timeAfter(changes.timeMs, this.#clock.nowMs()),
       dueTimer === undefined ? 0 : timeOfTimer(dueTimer),
     );
     return { key: address.userKey, now, caller, random: this.#random, timers: changes.timers, dueTimer };

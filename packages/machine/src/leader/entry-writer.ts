@@ -13,6 +13,7 @@ import {
   SMALL_BYTES_MAX,
   type Steps,
   TIMER_PREFIX,
+  TRACE_SUFFIX,
 } from '@flotilla/machine-format/internal';
 import { type ChangeEntry, emptyEntry, type Put } from '../instance/change-entry.js';
 import type { PendingChanges } from '../instance/pending-changes.js';
@@ -22,6 +23,10 @@ const PART_BYTES = 256 * 1_024;
 const PART_OVERHEAD_BYTES = 100;
 /** Bounds the keys that a save or a removal deletes. */
 const PARTS_MAX = 8_192;
+
+/** A replica deletes this many timers within about 10 ms. */
+export const DELETES_PER_STEP = 2_000;
+const HEAD_SUFFIX = '';
 
 /** Logs an entry that prepares a later one. Resolves when it is applied. */
 export type Stage = (entry: ChangeEntry) => Promise<unknown>;
@@ -48,21 +53,31 @@ export class EntryWriter {
     this.#stage = stage;
   }
 
-  /** Returns the last entry, and gives the state in memory its new head. */
-  *write(wholeReply: Uint8Array): Steps<ChangeEntry> {
+  /**
+   * Returns the last entry, and gives the state in memory its new head.
+   *
+   * @param mayLeaveTimers Whether a removal may leave its timers to later entries
+   */
+  *write(wholeReply: Uint8Array, mayLeaveTimers: boolean): Steps<ChangeEntry> {
     let reply = wholeReply;
     for (; reply.length > PART_BYTES; reply = reply.subarray(PART_BYTES)) {
       yield this.#stagePart(`${REPLY_PREFIX}${this.#id}/${this.#staged.length}`, reply.subarray(0, PART_BYTES));
     }
-    const { removesInstance, timerChanges } = this.#changes;
-    const deletes = [];
-    for (const [id, value] of timerChanges?.changed ?? []) {
-      if (value === undefined) deletes.push(TIMER_PREFIX + id);
-      else if (!removesInstance) this.#puts.push({ suffix: TIMER_PREFIX + id, value });
+    const { removesInstance, timerChanges, trace, state } = this.#changes;
+    const changed = [...(timerChanges?.changed ?? [])];
+    const deletes = changed.filter(([, value]) => value === undefined).map(([id]) => TIMER_PREFIX + id);
+    const entry = { ...emptyEntry(this.#base.id, reply), staged: this.#staged, deletes };
+    if (removesInstance) {
+      Object.assign(state, absentState());
+      if (!mayLeaveTimers || this.#base.timers <= DELETES_PER_STEP) return { ...entry, removesInstance };
+      return { ...entry, deletes: [...deletes, HEAD_SUFFIX], keepOnly: savePrefix(this.#id) };
     }
-    const keepOnly = removesInstance ? undefined : yield* this.#writeState();
-    if (removesInstance) Object.assign(this.#changes.state, absentState());
-    return { baseId: this.#base.id, staged: this.#staged, keepOnly, deletes, removesInstance, puts: this.#puts, reply };
+    for (const [id, value] of changed) if (value !== undefined) this.#puts.push({ suffix: TIMER_PREFIX + id, value });
+    if (trace !== undefined) this.#puts.push({ suffix: TRACE_SUFFIX, value: trace });
+    const keepOnly = yield* this.#writeState();
+    // The leader has deleted the timers of a predecessor that it knew of. One whose store lagged may have missed some.
+    const startsClean = this.#base.id === 0 && this.#puts.length > 0 && this.#staged.length === 0;
+    return { ...entry, keepOnly, removesInstance: startsClean, puts: this.#puts };
   }
 
   /** Returns the entry's `keepOnly`. */
@@ -118,7 +133,7 @@ export class EntryWriter {
     const { version, size } = state.current;
     const { timers, timersSet } = this.#changes.timers;
     state.head = { id: this.#id, version, timeMs, size, saveId, parts, partBytes, timers, timersSet, inline };
-    this.#puts.push({ suffix: '', value: encodeHead(state.head) });
+    this.#puts.push({ suffix: HEAD_SUFFIX, value: encodeHead(state.head) });
   }
 
   /** The first part also deletes what an interrupted change has left. A legacy head still needs its other keys. */

@@ -21,6 +21,15 @@ export class Leadership {
     this.#members = members;
   }
 
+  leads(group: number): boolean {
+    try {
+      return this.#node.groupStatus(group).role === 'leader';
+    } catch {
+      // The node has failed, or the replica is just being opened or dropped.
+      return false;
+    }
+  }
+
   /** @throws {FlotillaError} NotReady if one of these members can lead the group, so that the caller tries there */
   handOverTo(group: number, better: readonly number[]): void {
     if (better.length === 0) return;

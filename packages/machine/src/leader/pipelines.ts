@@ -53,12 +53,28 @@ export class Pipelines {
     return pipeline;
   }
 
+  /** Whether the instance will be absent if all its pending entries apply. */
+  isAbsent(store: KvStore, { stored }: InstanceAddress): boolean {
+    const pipeline = this.#open.get(stored);
+    return pipeline?.store === store ? pipeline.state.head.id === 0 : store.latest(stored) === undefined;
+  }
+
   /** An entry has left the log's queue. If it is not known to be committed, all that was built on it is discarded. */
   ended(pipeline: Pipeline, isCommitted: boolean): void {
-    const { address, state, baseIds } = pipeline;
-    baseIds.shift();
+    pipeline.baseIds.shift();
     if (isCommitted) pipeline.timerChanges.shift();
-    if ((isCommitted && baseIds.length > 0) || this.#open.get(address.stored) !== pipeline) return;
+    if (!isCommitted || pipeline.baseIds.length === 0) this.#close(pipeline, isCommitted);
+  }
+
+  /** The entry that was begun last has changed nothing, and will not be proposed. */
+  withdraw(pipeline: Pipeline): void {
+    pipeline.baseIds.pop();
+    if (pipeline.baseIds.length === 0) this.#close(pipeline, true);
+  }
+
+  #close(pipeline: Pipeline, isCommitted: boolean): void {
+    const { address, state } = pipeline;
+    if (this.#open.get(address.stored) !== pipeline) return;
     this.#open.delete(address.stored);
     if (isCommitted && state.head.parts > 0 && isStored(pipeline)) this.#committed.keep('commands', address, state);
   }

@@ -3,24 +3,36 @@ import type { ClusterNode, ProposalSink } from '@flotilla/cluster';
 import { invalidArgument, notReady } from '@flotilla/errors/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
 import { type CallRequest, growthRefusal } from '@flotilla/kv/internal/endpoint';
-import { type Call, type CallOperation, isErrorBody } from '@flotilla/kv/internal/protocol';
+import { type Call, type CallOperation, FeatureLevel, isErrorBody } from '@flotilla/kv/internal/protocol';
 import { encodeCommand } from '@flotilla/kv/protocol';
-import { encodeReply, isStaleRun, staleRun, type Steps } from '@flotilla/machine-format/internal';
+import {
+  encodeReply,
+  REMOVAL,
+  type Reply,
+  returned,
+  staleRun,
+  type Steps,
+  TRACE_SUFFIX,
+} from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import { type ChangeEntry, emptyEntry, encodeEntry, NO_STATE } from '../instance/change-entry.js';
 import type { InstanceAddress } from '../instance/instance-address.js';
 import { PendingChanges } from '../instance/pending-changes.js';
-import type { ReceivedBatch } from '../legacy/member-batch.js';
+import type { ReceivedBatch } from '../instance/received-batch.js';
+import { suffixesFromTimers } from '../instance/stored-instance.js';
+import type { CheckedClock } from '../replica/checked-clock.js';
 import type { CommittedStates } from '../replica/committed-states.js';
 import type { JobQueues } from '../replica/job-queues.js';
 import type { MachineTable } from '../replica/machine-table.js';
 import type { MemberCode } from '../replica/member-code.js';
+import type { RunMeter } from '../replica/run-meter.js';
 import type { ChangedTimers } from '../timers/timer-changes.js';
 import { dueTimers } from '../timers/timer-index.js';
 import type { TimersRun } from '../timers/timer-keeper.js';
+import { traceWith } from '../timers/timer-trace.js';
 import { BatchRunner, type Plan } from './batch-runner.js';
-import { EntryWriter } from './entry-writer.js';
+import { DELETES_PER_STEP, EntryWriter } from './entry-writer.js';
 import type { Leadership } from './leadership.js';
 import { type Pipeline, Pipelines, proposedTimer } from './pipelines.js';
 import { RecentRequests } from './recent-requests.js';
@@ -31,12 +43,16 @@ const LONG_RUN_MS = 150;
 const NO_TIMER_CHANGES: ChangedTimers = new Map();
 
 /** Makes changes to the proposed state, and a result for when they are applied. */
-type OwnChange<T> = (pipeline: Pipeline) => Steps<readonly [PendingChanges, T]>;
+type Change<T> = (pipeline: Pipeline) => Steps<readonly [PendingChanges, T]>;
+/** A change that no caller waits for. Without `PendingChanges`, it needs no entry. */
+type OwnChange<T> = (pipeline: Pipeline) => Steps<readonly [PendingChanges | undefined, T]>;
 
 export interface ProposerParts {
   readonly node: ClusterNode;
   readonly groups: KvGroups;
   readonly runtime: Runtime;
+  readonly clock: CheckedClock;
+  readonly meter: RunMeter;
   readonly machines: MachineTable;
   readonly leadership: Leadership;
   readonly members: MemberCode;
@@ -58,7 +74,7 @@ export class Proposer {
 
   constructor(parts: ProposerParts) {
     this.#parts = parts;
-    this.#runner = new BatchRunner(parts.runtime);
+    this.#runner = new BatchRunner(parts.runtime, parts.clock, parts.meter);
     this.#pipelines = new Pipelines(parts.committed);
     const random = new ByteReader(parts.runtime.randomBytes(8));
     this.#lastId = (random.u32() >>> 12) * 2 ** 32 + random.u32();
@@ -69,31 +85,59 @@ export class Proposer {
   }
 
   *#run(request: CallRequest, address: InstanceAddress, batch: ReceivedBatch): Steps {
-    const { machines, members, leadership, runtime } = this.#parts;
+    const { node, leadership, runtime } = this.#parts;
     const { group, session } = request;
-    const skip = (): void => request.propose(operationOf(address, emptyEntry(NO_STATE), 0));
+    const mayReply = batch.wantsBareOutcome !== true && node.mayUse(FeatureLevel.staleReplies);
+    const forCaller = (entry: ChangeEntry): ChangeEntry => (mayReply ? { ...entry, repliesIfStale: true } : entry);
+    const skip = (): void => request.propose(operationOf(address, forCaller(emptyEntry(NO_STATE)), 0));
     // The group refuses this proposal, and names its leader.
     if (!request.isLeader()) return skip();
     const store = request.store();
+    const run = isRemoval(batch) ? removal : this.#commands(group, store, address, batch);
+    // The session answers with the first attempt's reply. If that attempt was lost, the caller sends a new command.
+    if (session !== undefined && batch.wantsBareOutcome !== true && this.#recent.isRepeat(session)) return skip();
+    yield* this.#prepare(group, store, address);
+    const begun = runtime.now();
+    const pipeline = yield* this.#pipelines.begin(store, address);
+    try {
+      const [changes, reply] = yield* run(pipeline);
+      if (runtime.now() - begun > LONG_RUN_MS) yield leadership.regain(group);
+      const entry = yield* this.#write(group, pipeline, changes, encodeReply(reply));
+      const ended = (isCommitted: boolean): void => this.#pipelines.ended(pipeline, isCommitted);
+      request.propose(operationOf(address, forCaller(entry), netGrowthOf(changes)), ended);
+    } catch (error) {
+      this.#pipelines.ended(pipeline, false);
+      throw error;
+    }
+  }
+
+  /** @throws {FlotillaError} NotReady if another member should run them, and as `MachineTable.require` does */
+  #commands(group: number, store: KvStore, address: InstanceAddress, batch: ReceivedBatch): Change<Reply> {
+    const { machines, members, leadership } = this.#parts;
     const code = machines.require(group, store, address);
     const choice = members.choice(address.machine);
     const { name } = batch.calls[0] as Call;
     if (batch.question === 'kind' && !choice.isCommand(name) && !code.has('commands', choice.version, name))
       throw invalidArgument('name', 'not a command');
     leadership.handOverTo(group, choice.betterMembers(name));
-    // The session answers with the first attempt's reply. If that attempt was lost, the caller sends a new command.
-    if (session !== undefined && batch.isLegacyCaller !== true && this.#recent.isRepeat(session)) return skip();
-    const begun = runtime.now();
-    const pipeline = yield* this.#pipelines.begin(store, address);
-    try {
-      const plan = this.#plan(group, pipeline, { code, choice }, batch.caller);
-      const reply = yield* this.#runner.run(plan, batch);
-      if (runtime.now() - begun > LONG_RUN_MS) yield leadership.regain(group);
-      const operation = yield* this.#write(group, pipeline, plan.changes, encodeReply(reply));
-      request.propose(operation, (isCommitted) => this.#pipelines.ended(pipeline, isCommitted));
-    } catch (error) {
-      this.#pipelines.ended(pipeline, false);
-      throw error;
+    const planFor = (pipeline: Pipeline): Plan => this.#plan(group, pipeline, { code, choice }, batch.caller);
+    const runner = this.#runner;
+    return function* (pipeline) {
+      const plan = planFor(pipeline);
+      return [plan.changes, yield* runner.run(plan, batch)];
+    };
+  }
+
+  /** Before an entry: checks the clock, and deletes the timers that a removed instance has left under the key. */
+  *#prepare(group: number, store: KvStore, address: InstanceAddress): Steps {
+    const checking = this.#parts.clock.check(group);
+    if (checking !== undefined) yield checking;
+    for (let isApplied = true; isApplied && this.#pipelines.isAbsent(store, address);) {
+      const deletes = suffixesFromTimers(store, address.stored, DELETES_PER_STEP);
+      if (deletes.length === 0) break;
+      // It follows a pending removal in the log. If that has deleted the timers itself, this entry does not apply.
+      const step = operationOf(address, { ...emptyEntry(0), deletes }, 0);
+      yield this.#log(group, step).then((applied) => (isApplied = applied));
     }
   }
 
@@ -116,8 +160,8 @@ export class Proposer {
     return this.#change(group, store, address, (pipeline) => this.#runTimers(group, pipeline, untilMs));
   }
 
-  *#runTimers(group: number, pipeline: Pipeline, untilMs: number): Steps<readonly [PendingChanges, TimersRun]> {
-    const { machines, members, leadership } = this.#parts;
+  *#runTimers(group: number, pipeline: Pipeline, untilMs: number): ReturnType<OwnChange<TimersRun>> {
+    const { node, clock, machines, members, leadership } = this.#parts;
     const { store, address } = pipeline;
     const code = machines.require(group, store, address);
     const choice = members.choice(address.machine);
@@ -125,14 +169,19 @@ export class Proposer {
     const [first] = due.values();
     const better = first === undefined ? [] : choice.betterMembersForTimer(first.name);
     leadership.handOverTo(group, better);
-    // Here the timer might fail for good, and no caller would send it again.
     if (better.length > 0) throw notReady('the members that have the command of a timer are down');
     const plan = this.#plan(group, pipeline, { code, choice });
-    return [plan.changes, yield* this.#runner.runTimers(plan, due)];
+    const run = yield* this.#runner.runTimers(plan, due);
+    const { changes } = plan;
+    if (run.failures.length > 0 && node.mayUse(FeatureLevel.timerTraces)) {
+      // The timers of an instance run one entry at a time, so no pending entry has changed its trace.
+      changes.trace = traceWith(store.latest(address.stored + TRACE_SUFFIX)?.value, run.failures, clock.nowMs());
+    }
+    return [changes.timerChanges && changes, run];
   }
 
-  /** Saves the state of an instance that is stored with calls, so that they never run again. */
-  saveLegacy(group: number, store: KvStore, address: InstanceAddress): Promise<void> {
+  /** Stores an instance anew, in today's format. */
+  save(group: number, store: KvStore, address: InstanceAddress): Promise<void> {
     const { leadership } = this.#parts;
     return this.#change(group, store, address, function* ({ state }) {
       yield leadership.regain(group);
@@ -154,27 +203,32 @@ export class Proposer {
   /** Makes a change that no caller has asked for, in turn with the commands. Resolves once it is applied. */
   #change<T>(group: number, store: KvStore, address: InstanceAddress, make: OwnChange<T>): Promise<T> {
     return new Promise((resolve, reject) => {
-      const steps = this.#proposeChange(group, this.#pipelines.begin(store, address), make, resolve);
-      this.#parts.jobs.add(address.stored, steps, reject);
+      this.#parts.jobs.add(address.stored, this.#proposeChange(group, store, address, make, resolve), reject);
     });
   }
 
   *#proposeChange<T>(
     group: number,
-    begin: Steps<Pipeline>,
+    store: KvStore,
+    address: InstanceAddress,
     make: OwnChange<T>,
-    proposed: (applied: Promise<T>) => void,
+    proposed: (applied: T | Promise<T>) => void,
   ): Steps {
     const { leadership, runtime } = this.#parts;
+    yield* this.#prepare(group, store, address);
     const begun = runtime.now();
-    const pipeline = yield* begin;
+    const pipeline = yield* this.#pipelines.begin(store, address);
     try {
       const [changes, result] = yield* make(pipeline);
+      if (changes === undefined) {
+        this.#pipelines.withdraw(pipeline);
+        return proposed(result);
+      }
       if (runtime.now() - begun > LONG_RUN_MS) yield leadership.regain(group);
-      const operation = yield* this.#write(group, pipeline, changes, new Uint8Array(0));
-      proposed(
-        this.#log(group, operation, (isCommitted) => this.#pipelines.ended(pipeline, isCommitted)).then(() => result),
-      );
+      const entry = yield* this.#write(group, pipeline, changes, new Uint8Array(0));
+      const ended = (isCommitted: boolean): void => this.#pipelines.ended(pipeline, isCommitted);
+      const logged = this.#log(group, operationOf(address, entry, netGrowthOf(changes)), ended);
+      proposed(logged.then((isApplied) => (isApplied ? result : Promise.reject(staleRun()))));
     } catch (error) {
       this.#pipelines.ended(pipeline, false);
       throw error;
@@ -186,25 +240,27 @@ export class Proposer {
     { address, timerChanges }: Pipeline,
     changes: PendingChanges,
     reply: Uint8Array,
-  ): Steps<CallOperation> {
-    const growth = changes.removesInstance ? 0 : changes.growth;
+  ): Steps<ChangeEntry> {
     // If a part does not apply, neither does the last entry, whose answer says so.
     const stage = (entry: ChangeEntry): Promise<unknown> =>
-      this.#log(group, operationOf(address, entry, growth)).catch(ignoreStaleRun);
-    const entry = yield* new EntryWriter(changes, ++this.#lastId, stage).write(reply);
+      this.#log(group, operationOf(address, entry, netGrowthOf(changes)));
+    const mayLeaveTimers = this.#parts.node.mayUse(FeatureLevel.removalsInSteps);
+    const entry = yield* new EntryWriter(changes, ++this.#lastId, stage).write(reply, mayLeaveTimers);
     timerChanges.push(changes.timerChanges?.changed ?? NO_TIMER_CHANGES);
-    return operationOf(address, entry, growth);
+    return entry;
   }
 
-  /** Rejects if the entry was not applied. `ended` is called in the order of the log, as for the entries of callers. */
-  #log(group: number, operation: CallOperation, ended?: (isCommitted: boolean) => void): Promise<void> {
+  /**
+   * Resolves to whether the entry applied, once it is committed. `ended` is called in the order of the log, as for the
+   * entries of callers.
+   */
+  #log(group: number, operation: CallOperation, ended?: (isCommitted: boolean) => void): Promise<boolean> {
     const envelope = encodeSessionEnvelope({ kind: 'bare', command: encodeCommand({ keyspace: 0, operation }) });
     return new Promise((resolve, reject) => {
       const sink: ProposalSink = {
         applied(_slot, _group, _index, _term, result) {
           ended?.(true);
-          if (isErrorBody(result)) reject(staleRun());
-          else resolve();
+          resolve(!isErrorBody(result));
         },
         failed(_slot, error) {
           ended?.(false);
@@ -216,8 +272,21 @@ export class Proposer {
   }
 }
 
-function ignoreStaleRun(error: unknown): void {
-  if (!isStaleRun(error)) throw error;
+/** No grant of a token allows a removal. */
+function isRemoval({ calls: [first], caller }: ReceivedBatch): boolean {
+  return first?.name === REMOVAL.name && caller === undefined;
+}
+
+/** Removes an instance, which needs none of its code. */
+function* removal({ state }: Pipeline): Steps<readonly [PendingChanges, Reply]> {
+  const changes = new PendingChanges(state);
+  changes.removesInstance = true;
+  yield;
+  return [changes, { kind: 'outcomes', outcomes: [returned(state.head.id !== 0)] }];
+}
+
+function netGrowthOf({ removesInstance, growth }: PendingChanges): number {
+  return removesInstance ? 0 : growth;
 }
 
 function operationOf({ key }: InstanceAddress, entry: ChangeEntry, growth: number): CallOperation {

@@ -7,10 +7,8 @@ import { type Call, groupOfKeyspace } from '@flotilla/kv/internal/protocol';
 import { VALUE_BYTES_MAX } from '@flotilla/kv/protocol';
 import { checkSize, DEFERRED_OUTCOME } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
-import { decodeEntry } from '../instance/change-entry.js';
-import { storedKeyOf } from '../instance/instance-address.js';
-import { applyEntry } from '../instance/stored-instance.js';
 import { type CodeChoice, missingCommand } from '../replica/code-choice.js';
+import { applyChange } from '../replica/machine-handler.js';
 import { encodeLegacyCall } from './formats.js';
 import { callAfter } from './instance-calls.js';
 import { StoredInstance } from './stored-instance.js';
@@ -37,7 +35,7 @@ export function callForLog({ name, args }: Call, { members }: CodeChoice, runtim
  */
 export function groupsThatDeferCalls(): KvGroups {
   const apply = (store: KvStore, { keyspace, call }: LoggedCall): Uint8Array => {
-    if (call.effect !== undefined) return applyEntry(store, storedKeyOf(call.key), decodeEntry(call.body));
+    if (call.effect !== undefined) return applyChange(store, call);
     if (groupOfKeyspace(keyspace) !== undefined) return new Uint8Array(0);
     const instance = new StoredInstance(store, call.key);
     instance.append(callAfter(instance.head, call.body));

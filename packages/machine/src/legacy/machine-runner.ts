@@ -10,7 +10,6 @@ import {
   encodeValue,
   plainPartsOf,
   type ReadKey,
-  requiredKey,
   returned,
   type ShapedState,
   sizeOf,
@@ -130,6 +129,13 @@ export class MachineRunner {
     if (machine === undefined) throw missingCode(`version ${version} of the machine`);
     return machine;
   }
+}
+
+/** @throws {FlotillaError} InvalidArgument if the key is missing */
+function requiredKey(read: ReadKey, suffix: string): Uint8Array {
+  const value = read(suffix);
+  if (value !== undefined) return value;
+  throw invalidArgument('key', `the instance is damaged: its key ending in ${suffix} was deleted; remove the instance`);
 }
 
 function functionOf(functions: object, name: string): UserFunction | undefined {

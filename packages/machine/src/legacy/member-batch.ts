@@ -1,12 +1,7 @@
 // A member sends a single call in the format of release 0.3, so that a leader of any release can read it.
 import { ANY_VERSION, type Batch, type Call, decodeBatch, encodeBatch } from '@flotilla/kv/internal/protocol';
+import type { ReceivedBatch } from '../instance/received-batch.js';
 import { decodeLegacyCall, encodeLegacyCall, LEGACY_FORMAT } from './formats.js';
-
-/** A batch as a leader gets it. */
-export interface ReceivedBatch extends Batch {
-  /** A caller of release 0.3 sends one call, and understands only its bare outcome. */
-  readonly isLegacyCaller?: boolean;
-}
 
 /** Marks a single call of this release, in a field that a leader of release 0.3 overwrites. */
 const UNDERSTANDS_REPLIES = 1;
@@ -25,5 +20,5 @@ export function encodeMemberBatch(batch: Batch): Uint8Array {
 export function decodeAnyBatch(bytes: Uint8Array): ReceivedBatch {
   if (bytes[0] !== LEGACY_FORMAT) return decodeBatch(bytes);
   const call = decodeLegacyCall(bytes);
-  return { version: call.version, calls: [call], isLegacyCaller: call.seed !== UNDERSTANDS_REPLIES };
+  return { version: call.version, calls: [call], wantsBareOutcome: call.seed !== UNDERSTANDS_REPLIES };
 }

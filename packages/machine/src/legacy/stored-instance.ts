@@ -3,7 +3,7 @@ import type { KvStore } from '@flotilla/kv';
 import type { Version } from '@flotilla/kv/internal';
 import { checkSize, type ReadKey, staleRun } from '@flotilla/machine-format/internal';
 import { storedKeyOf } from '../instance/instance-address.js';
-import { headIn } from '../instance/stored-instance.js';
+import { headForEntry } from '../instance/stored-instance.js';
 import {
   callSuffix,
   decodeLegacyHead,
@@ -31,7 +31,7 @@ export class StoredInstance {
     this.#store = store;
     this.#key = storedKeyOf(headKey);
     this.#headVersion = store.latest(this.#key);
-    const { id, legacy } = headIn(store, this.#key);
+    const { id, legacy } = headForEntry(store, this.#key);
     // A leader that had not yet heard of level 4 has logged a call for an instance of that level.
     if (legacy === undefined && id !== 0) throw staleRun();
     this.head = legacy === undefined ? NO_HEAD : decodeLegacyHead(legacy);

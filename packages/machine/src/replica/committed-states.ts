@@ -3,28 +3,30 @@ import {
   type Head,
   type InstanceState,
   loadState,
+  type ShapedState,
   SMALL_BYTES_MAX,
   type Steps,
 } from '@flotilla/machine-format/internal';
 import { BoundedCache } from '@flotilla/runtime/internal';
 import type { InstanceAddress } from '../instance/instance-address.js';
-import { STATE_BYTES_MAX } from '../instance/pending-changes.js';
-import type { InstanceCalls } from '../legacy/instance-calls.js';
-import { shapedCopyOf } from '../legacy/machine-runner.js';
+import { STATE_BYTES_MAX } from '../instance/state-limit.js';
 
 /** Commands change their copy ahead of the log, so queries may need one of their own. */
 type User = 'commands' | 'queries';
+
+/** Computes the state of an instance that is still stored as cluster level 3 did it. */
+export type LegacyStateOf = (store: KvStore, head: Uint8Array) => ShapedState;
 
 /** The sizes of the states that a node keeps decoded. */
 const CACHE_BYTES_MAX = 4 * STATE_BYTES_MAX;
 
 /** Decodes the instances in a node's stores, and keeps the large ones. A kept state is committed, but may be behind. */
 export class CommittedStates {
-  readonly #legacy: () => InstanceCalls;
+  readonly #legacyStateOf: LegacyStateOf;
   readonly #kept = new BoundedCache<string, InstanceState>(CACHE_BYTES_MAX, (_, { current }) => current.size);
 
-  constructor(legacy: () => InstanceCalls) {
-    this.#legacy = legacy;
+  constructor(legacyStateOf: LegacyStateOf) {
+    this.#legacyStateOf = legacyStateOf;
   }
 
   /** The state with the present head. It belongs to the caller until `keep`. */
@@ -32,7 +34,7 @@ export class CommittedStates {
     const known = this.#kept.get(user + stored);
     if (known !== undefined) this.#kept.delete(user + stored);
     const read = (suffix: string): Uint8Array | undefined => store.latest(stored + suffix)?.value;
-    return loadState({ head, read, legacyState: () => shapedCopyOf(this.#legacy().stateOf(store, key)) }, known);
+    return loadState({ head, read, legacyState: () => this.#legacyStateOf(store, key) }, known);
   }
 
   keep(user: User, { stored }: InstanceAddress, state: InstanceState): void {

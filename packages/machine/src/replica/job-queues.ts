@@ -1,7 +1,10 @@
 import { SLICE_MS, type Steps } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 
-/** After a step of user code that took much longer than a slice, Raft gets this share of that time to catch up. */
+/**
+ * User code cannot be interrupted, so messages and heartbeats pile up during a long step. The jobs then rest for this
+ * share of the step's time, in which the node works off that backlog.
+ */
 const REST_SHARE = 0.1;
 
 interface Job {

@@ -1,287 +1,165 @@
 import type { ClusterNode } from '@flotilla/cluster';
-import { type Peers, peersOf, raiseLevelNow } from '@flotilla/cluster/internal';
-import { incompatibleVersion, notReady } from '@flotilla/errors/internal';
+import type { Peers } from '@flotilla/cluster/internal';
+import { notReady } from '@flotilla/errors/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
-import {
-  type CallHandler,
-  type CallRequest,
-  groupsWithCalls,
-  type LoggedCall,
-  type QueryRequest,
-} from '@flotilla/kv/internal/endpoint';
-import { type Batch, type Call, DEFAULT_MACHINE, FeatureLevel, groupOfKeyspace } from '@flotilla/kv/internal/protocol';
-import { decodeHead } from '@flotilla/machine-format/internal';
-import { delay, type Runtime } from '@flotilla/runtime';
-import type { AnyMachine } from '../define-machine.js';
+import type { CallRequest, MachinesReport, QueryRequest } from '@flotilla/kv/internal/endpoint';
+import { type CallOperation, FeatureLevel } from '@flotilla/kv/internal/protocol';
+import { decodeHead, type Head } from '@flotilla/machine-format/internal';
+import type { Runtime } from '@flotilla/runtime';
 import { decodeEntry } from '../instance/change-entry.js';
-import { addressOf, addressOfStored, type InstanceAddress, storedKeyOf } from '../instance/instance-address.js';
-import { applyEntry } from '../instance/stored-instance.js';
+import { addressOf, addressOfStored, storedKeyOf } from '../instance/instance-address.js';
+import type { ReceivedBatch } from '../instance/received-batch.js';
+import { applyEntry, headForEntry } from '../instance/stored-instance.js';
 import { Leadership } from '../leader/leadership.js';
 import { Proposer } from '../leader/proposer.js';
-import { decodeLegacyHead } from '../legacy/formats.js';
-import { InstanceCalls } from '../legacy/instance-calls.js';
-import { callForLog } from '../legacy/logged-calls.js';
-import { decodeAnyBatch, needsLevel4 } from '../legacy/member-batch.js';
-import { StateChecks } from '../legacy/state-checks.js';
-import { Upgrade } from '../legacy/upgrade.js';
-import { KEEP_DEFAULT_MACHINE, machinesByName, type MachinesByName } from '../named-machines.js';
+import type { MachinesByName } from '../named-machines.js';
 import { printTimerFailure, type TimerFailure } from '../timers/timer-failure.js';
 import { TimerKeeper } from '../timers/timer-keeper.js';
-import { CommittedStates } from './committed-states.js';
+import { CheckedClock } from './checked-clock.js';
+import { CommittedStates, type LegacyStateOf } from './committed-states.js';
 import { JobQueues } from './job-queues.js';
+import { MachineMonitor } from './machine-monitor.js';
 import { MachineTable } from './machine-table.js';
 import { MemberCode } from './member-code.js';
 import { Queries } from './queries.js';
-import { visitHeads } from './stored-heads.js';
+import { RunMeter } from './run-meter.js';
+import { visitHeads } from './stored-keys.js';
 
-const TICK_MS = 250;
-/** How long calls, or a stop, wait for old calls to be saved as state (ms). That goes on in the background afterwards. */
-const UPGRADE_WAIT_MS = 3_000;
-
-/** The stores of one node that runs a machine, for `startKvNode`. @throws {FlotillaError} InvalidArgument */
-export function groupsOfMachine(machine: AnyMachine): KvGroups {
-  return storesOfMachines(machinesByName({ machine })).groups;
-}
-
-interface MachineStores {
-  readonly groups: KvGroups;
-  /** Waits briefly until no restart can run calls of cluster level 3 again. Never rejects. */
-  readonly finishUpgrade: () => Promise<void>;
-  /** When the first timer of any replica is due, in ms since 1970; Infinity if there is none. */
-  readonly firstTimerMs: () => number;
-}
-
-interface TimerOptions {
+export interface TimerOptions {
   /** Default: the failure goes to the console. */
   readonly onTimerFailed?: ((failure: TimerFailure) => void) | undefined;
   /** False for replicas whose writes are not kept (default true). */
   readonly runsTimers?: boolean;
 }
 
-/** Like `groupsOfMachine`, for a member with any number of machines. */
-export function storesOfMachines(machines: MachinesByName, options: TimerOptions = {}): MachineStores {
-  let handler: MachineHandler;
-  const groups = groupsWithCalls((own) => (handler = new MachineHandler(machines, own, options)));
-  return { groups, finishUpgrade: () => handler.finishUpgrade(), firstTimerMs: () => handler.firstTimerMs };
-}
-
-/** The parts that exist once the node belongs to a cluster. */
-interface Running {
+/** A node that belongs to a cluster, with its stores and machines. */
+export interface MemberNode {
   readonly node: ClusterNode;
   readonly peers: Peers;
   readonly runtime: Runtime;
-  readonly jobs: JobQueues;
-  readonly members: MemberCode;
-  readonly proposer: Proposer;
-  readonly queries: Queries;
-  readonly checks: StateChecks;
-  readonly machines: MachineTable;
-  readonly timers: TimerKeeper;
+  readonly groups: KvGroups;
+  readonly machines: MachinesByName;
 }
 
-/** Joins machines to the key-value server of one node. */
-class MachineHandler implements CallHandler {
-  readonly #machines: MachinesByName;
-  readonly #options: TimerOptions;
-  readonly #groups: KvGroups;
-  readonly #loggedCalls: InstanceCalls | undefined;
-  readonly #upgrade: Upgrade;
+/** How the handler of cluster level 3 takes part. */
+export interface EarlierLevel {
+  readonly stateOf: LegacyStateOf;
+  /** A store that is new to this node has an instance with this head. */
+  surveyed(group: number, key: string, head: Head): void;
+  /** Another member has started. */
+  memberStarted(): void;
+  /** @throws {FlotillaError} NotReady while the group may not log changes */
+  checkMayLog(group: number): void;
+}
+
+/** Runs machines on one member, from cluster level 4: the leader runs commands, and the log holds their changes. */
+export class MachineHandler {
+  readonly members: MemberCode;
+  readonly machines: MachineTable;
+  readonly proposer: Proposer;
+  readonly timers: TimerKeeper;
+  readonly #member: MemberNode;
+  readonly #earlier: EarlierLevel;
+  readonly #runsTimers: boolean;
+  readonly #jobs: JobQueues;
+  readonly #queries: Queries;
+  readonly #monitor: MachineMonitor;
   /** The stores whose instances have been looked at. A snapshot or a split brings a new one. */
   readonly #surveyed = new WeakSet<KvStore>();
-  #running: Running | undefined;
-  /** Set when the first call has to wait for the upgrade. */
-  #upgradeWaitEnds = Infinity;
 
-  constructor(machines: MachinesByName, groups: KvGroups, options: TimerOptions) {
-    const unnamed = machines.get(DEFAULT_MACHINE);
-    this.#machines = machines;
-    this.#options = options;
-    this.#groups = groups;
-    this.#loggedCalls = unnamed && new InstanceCalls(unnamed);
-    this.#upgrade = new Upgrade(groups);
-  }
-
-  get firstTimerMs(): number {
-    return this.#running?.timers.firstMs ?? Infinity;
-  }
-
-  start(node: ClusterNode, runtime: Runtime): () => void {
-    const tick = (): void => {
-      timer = runtime.setTimer(TICK_MS, tick);
-      this.#tick(node, runtime);
-    };
-    let timer = runtime.setTimer(0, tick);
-    const unwatch = node.watchLifecycle(() => this.#tick(node, runtime));
-    return () => {
-      timer.cancel();
-      unwatch();
-      this.#running?.checks.stop();
-      this.#running?.timers.stop();
-    };
-  }
-
-  #tick(node: ClusterNode, runtime: Runtime): void {
-    const peers = peersOf(node);
-    if (peers === undefined) return;
-    const running = (this.#running ??= this.#partsOf(node, peers, runtime));
-    for (const group of this.#groups.groups()) this.#survey(running, group);
-    running.machines.survey(this.#groups);
-    running.members.refresh();
-    if (node.mayUse(FeatureLevel.machineChanges)) {
-      this.#upgrade.tick(node, (group, store, address) => running.proposer.saveLegacy(group, store, address));
-      if (this.#options.runsTimers !== false) running.timers.check();
-    } else {
-      if (node.mayUse(FeatureLevel.machineCalls)) this.#upgrade.noteLogs(node);
-      // A new or restored cluster would otherwise wait for its absent seeds, and take no call meanwhile.
-      raiseLevelNow(node, isHeldBack(running) ? FeatureLevel.machineCalls : FeatureLevel.machineChanges);
-    }
-    running.checks.tick();
-  }
-
-  #partsOf(node: ClusterNode, peers: Peers, runtime: Runtime): Running {
-    const members = new MemberCode(this.#machines, peers, () => checks.checkAll());
+  constructor(member: MemberNode, earlier: EarlierLevel, options: TimerOptions) {
+    const { node, peers, runtime, machines } = (this.#member = member);
+    const { onTimerFailed = printTimerFailure, runsTimers = true } = options;
+    const members = (this.members = new MemberCode(machines, peers, () => earlier.memberStarted()));
     const leadership = new Leadership(node, runtime, members);
     const parts = {
-      node,
-      peers,
-      runtime,
+      ...member,
       members,
-      groups: this.#groups,
       leadership,
-      machines: new MachineTable(this.#machines, members, leadership),
-      committed: new CommittedStates(() => this.#legacyCalls()),
-      jobs: new JobQueues(runtime),
+      machines: (this.machines = new MachineTable(machines, members, leadership)),
+      committed: new CommittedStates(earlier.stateOf),
+      jobs: (this.#jobs = new JobQueues(runtime)),
+      clock: new CheckedClock(node, runtime),
+      meter: new RunMeter(machines.keys(), runtime),
     };
-    const checks: StateChecks = new StateChecks({
+    this.#earlier = earlier;
+    this.#runsTimers = runsTimers;
+    this.proposer = new Proposer(parts);
+    this.timers = new TimerKeeper({
       ...parts,
-      recipients: () => members.withDefaultMachine(),
-      hasRunCalls: (group) => this.#upgrade.hasRunCalls(group),
+      run: (group, ...rest) => this.#proposerFor(group).runTimers(group, ...rest),
+      onTimerFailed,
     });
-    const proposer = new Proposer(parts);
-    const proposerOf = (group: number): Proposer => {
-      if (!node.mayUse(FeatureLevel.machineChanges)) throw needsLevel(FeatureLevel.machineChanges);
-      this.#upgrade.checkSnapshot(node, group);
-      return proposer;
-    };
-    const timers = new TimerKeeper({
+    this.#queries = new Queries({
       ...parts,
-      run: (group, ...rest) => proposerOf(group).runTimers(group, ...rest),
-      onTimerFailed: this.#options.onTimerFailed ?? printTimerFailure,
+      migrate: (group, ...rest) => this.#proposerFor(group).migrate(group, ...rest),
     });
-    const queries = new Queries({ ...parts, migrate: (group, ...rest) => proposerOf(group).migrate(group, ...rest) });
-    return { ...parts, checks, proposer, timers, queries };
+    this.#monitor = new MachineMonitor({ ...parts, timers: this.timers }, [...machines.keys()]);
   }
 
-  /** Level 3 has only the default machine. Without it, a replica stops rather than skip a call of its log. */
-  #legacyCalls(): InstanceCalls {
-    if (this.#loggedCalls !== undefined) return this.#loggedCalls;
-    throw incompatibleVersion('only named machines', 'a machine without a name', KEEP_DEFAULT_MACHINE);
+  /** Call it several times a second. */
+  tick(): void {
+    const { node, groups } = this.#member;
+    for (const group of groups.groups()) this.#survey(group);
+    this.machines.survey(groups);
+    this.members.refresh();
+    if (this.#runsTimers && node.mayUse(FeatureLevel.machineChanges)) this.timers.check();
+    this.#monitor.tick();
   }
 
-  /** Learns from a new store which versions are in use, and which instances still hold calls. */
-  #survey({ jobs, members }: Running, group: number): void {
-    const store = this.#groups.machine(group)?.store;
+  stop(): void {
+    this.timers.stop();
+    this.#monitor.stop();
+  }
+
+  call(request: CallRequest, batch: ReceivedBatch): void {
+    this.#proposerFor(request.group).propose(request, addressOf(request.operation.key), batch);
+  }
+
+  query(request: QueryRequest, batch: ReceivedBatch): void {
+    this.#queries.answer(request, addressOf(request.operation.key), batch);
+  }
+
+  report(): MachinesReport {
+    return this.#monitor.report();
+  }
+
+  #proposerFor(group: number): Proposer {
+    if (!this.#member.node.mayUse(FeatureLevel.machineChanges)) throw needsLevel(FeatureLevel.machineChanges);
+    this.#earlier.checkMayLog(group);
+    return this.proposer;
+  }
+
+  /** Learns from a new store which versions are in use. */
+  #survey(group: number): void {
+    const store = this.#member.groups.machine(group)?.store;
     if (store === undefined || this.#surveyed.has(store)) return;
     this.#surveyed.add(store);
-    const steps = visitHeads(store, ({ version, legacy }, key) => {
-      if (version > 1) members.noteStored(addressOfStored(key).machine, version);
-      if (legacy !== undefined && decodeLegacyHead(legacy).calls > 0) this.#upgrade.noteStoredCalls(group, key);
+    const steps = visitHeads(store, (head, key) => {
+      if (head.version > 1) this.members.noteStored(addressOfStored(key).machine, head.version);
+      this.#earlier.surveyed(group, key, head);
     });
-    jobs.add('survey', steps, () => this.#surveyed.delete(store));
-  }
-
-  call(request: CallRequest): void {
-    const running = this.#started();
-    const { key, body } = request.operation;
-    const [address, batch] = [addressOf(key), decodeAnyBatch(body)];
-    if (!running.node.mayUse(FeatureLevel.machineChanges)) return logCall(running, request, address, batch);
-    this.#upgrade.checkSnapshot(running.node, request.group);
-    running.proposer.propose(request, address, batch);
-  }
-
-  query(request: QueryRequest): void {
-    const { key, body } = request.operation;
-    this.#started().queries.answer(request, addressOf(key), decodeAnyBatch(body));
-  }
-
-  apply(store: KvStore, logged: LoggedCall): Uint8Array {
-    const { key, body, effect } = logged.call;
-    if (effect === undefined) return this.#applyLoggedCall(store, logged);
-    const entry = decodeEntry(body);
-    const reply = applyEntry(store, storedKeyOf(key), entry);
-    const last = entry.puts.at(-1);
-    const version = last?.suffix === '' ? decodeHead(last.value, 0).version : 0;
-    if (version > 1) this.#running?.members.noteStored(addressOf(key).machine, version);
-    return reply;
-  }
-
-  #applyLoggedCall(store: KvStore, { group, keyspace, call, index }: LoggedCall): Uint8Array {
-    if (groupOfKeyspace(keyspace) !== undefined) {
-      // Only a leader can log a call outside keyspace 0. It asks for a check of the state.
-      this.#running?.checks.applied(group, index, store);
-      return new Uint8Array(0);
-    }
-    try {
-      return this.#legacyCalls().command(store, call);
-    } finally {
-      this.#upgrade.noteLoggedCall(group, index, store, storedKeyOf(call.key));
-    }
-  }
-
-  /** A short program may end right after its first call, and be edited. So calls wait briefly for the upgrade. */
-  #started(): Running {
-    const running = this.#running;
-    if (running === undefined) throw notReady('this member is starting');
-    if (!this.#isUpgrading(running)) return running;
-    const now = running.runtime.now();
-    this.#upgradeWaitEnds = Math.min(this.#upgradeWaitEnds, now + UPGRADE_WAIT_MS);
-    if (now < this.#upgradeWaitEnds) throw notReady('this member saves its instances for cluster level 4');
-    return running;
-  }
-
-  async finishUpgrade(): Promise<void> {
-    const running = this.#running;
-    if (running === undefined) return;
-    for (let waitedMs = 0; waitedMs < UPGRADE_WAIT_MS && this.#isUpgrading(running); waitedMs += TICK_MS) {
-      await delay(running.runtime, TICK_MS);
-    }
-  }
-
-  #isUpgrading(running: Running): boolean {
-    const { node } = running;
-    try {
-      return this.#upgrade.isUnfinished(node) && (node.mayUse(FeatureLevel.machineChanges) || !isHeldBack(running));
-    } catch {
-      // The node has failed, or a replica is just being opened or dropped.
-      return false;
-    }
+    this.#jobs.add('survey', steps, () => this.#surveyed.delete(store));
   }
 }
 
-/** Whether a member keeps the cluster below the level at which the log holds changes. A voter that is down may be old. */
-function isHeldBack({ node, peers }: Running): boolean {
-  return [...node.topology().nodes.values()].some(
-    ({ id, state, voter }) =>
-      state !== 'decommissioned' &&
-      (peers.understoodLevelOf(id) ?? (voter ? 0 : Infinity)) < FeatureLevel.machineChanges,
-  );
+/**
+ * Applies a logged change on a replica, and returns its reply.
+ *
+ * @param members Undefined while a node replays its log before it belongs to a cluster
+ */
+export function applyChange(store: KvStore, { key, body }: CallOperation, members?: MemberCode): Uint8Array {
+  const entry = decodeEntry(body);
+  const reply = applyEntry(store, storedKeyOf(key), entry);
+  const last = entry.puts.at(-1);
+  const version = last?.suffix === '' ? decodeHead(last.value, 0).version : 0;
+  // An entry that did not apply has stored no version.
+  const isStored = version > 1 && headForEntry(store, storedKeyOf(key)).version === version;
+  if (isStored) members?.noteStored(addressOf(key).machine, version);
+  return reply;
 }
 
-/** Calls go into the log only during an upgrade. Otherwise the next level is a moment away, and they wait for it. */
-function logCall(running: Running, request: CallRequest, address: InstanceAddress, batch: Batch): void {
-  const { node, members, runtime } = running;
-  const hasCalls = node.mayUse(FeatureLevel.machineCalls);
-  if (!hasCalls || needsLevel4(batch) || address.machine !== DEFAULT_MACHINE || !isHeldBack(running)) {
-    throw needsLevel(hasCalls ? FeatureLevel.machineChanges : FeatureLevel.machineCalls);
-  }
-  running.machines.require(request.group, request.store(), address);
-  request.propose({
-    ...request.operation,
-    body: callForLog(batch.calls[0] as Call, members.choice(DEFAULT_MACHINE), runtime),
-  });
-}
-
-function needsLevel(level: number): Error {
+export function needsLevel(level: number): Error {
   const reason = `state machines need cluster level ${level}`;
   return notReady(reason, { message: `${reason}, which a cluster reaches once all its members run this release` });
 }

@@ -1,6 +1,7 @@
 import type { Peers } from '@flotilla/cluster/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
+import type { MachinesReport } from '@flotilla/kv/internal/endpoint';
 import { DEFAULT_MACHINE, FeatureLevel } from '@flotilla/kv/internal/protocol';
 import { versionsOf } from '../define-machine.js';
 import type { MachinesByName } from '../named-machines.js';
@@ -136,6 +137,21 @@ export class MemberCode {
   runnersOf(machine: string): readonly number[] {
     this.#checkAnswered();
     return [...this.#codesOf(machine).keys()];
+  }
+
+  /** The machines whose versions or commands differ between these members, as far as they have told this one. */
+  differences(nodes: readonly number[]): MachinesReport['differences'] {
+    const known = nodes.filter((node) => node === this.#peers.nodeId || (this.#isKnown(node) && this.isAlive(node)));
+    const others = [...this.#others.values()].flatMap(({ machines }) => [...machines.keys()]);
+    return [...new Set([...this.#own.keys(), ...others])].flatMap((machine) => {
+      const codes = this.#codesOf(machine);
+      const alike = Map.groupBy(known, (node) => JSON.stringify(codes.get(node)?.map((names) => names.toSorted())));
+      const variants = [...alike.values()].map((each) => ({
+        nodes: each,
+        version: codes.get(each[0] as number)?.length ?? 0,
+      }));
+      return variants.length > 1 ? [{ machine, variants }] : [];
+    });
   }
 
   isAlive(node: number): boolean {

@@ -9,27 +9,31 @@ import {
   failureOutcome,
   type Head,
   type InstanceState,
+  isReturned,
   returned,
   type Steps,
   throwIfRefused,
 } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
-import type { QueryContext } from '../define-machine.js';
 import { argumentsOf } from '../instance/arguments.js';
 import type { InstanceAddress } from '../instance/instance-address.js';
 import { timeAfter } from '../instance/instance-time.js';
 import type { MachineCode } from '../instance/machine-code.js';
 import { headIn } from '../instance/stored-instance.js';
 import type { Leadership } from '../leader/leadership.js';
-import type { ReceivedBatch } from '../legacy/member-batch.js';
+import type { ReceivedBatch } from '../instance/received-batch.js';
+import type { CheckedClock } from './checked-clock.js';
 import type { CodeChoice } from './code-choice.js';
 import type { CommittedStates } from './committed-states.js';
 import type { JobQueues } from './job-queues.js';
 import type { MachineTable } from './machine-table.js';
 import type { MemberCode } from './member-code.js';
+import type { RunMeter } from './run-meter.js';
 
 export interface QueryParts {
   readonly runtime: Runtime;
+  readonly clock: CheckedClock;
+  readonly meter: RunMeter;
   readonly machines: MachineTable;
   readonly leadership: Leadership;
   readonly members: MemberCode;
@@ -48,7 +52,9 @@ export class Queries {
   }
 
   answer(request: QueryRequest, address: InstanceAddress, batch: ReceivedBatch): void {
-    const isClient = batch.version === ANY_VERSION && batch.isLegacyCaller !== true;
+    // A local query needs no majority, so no query waits for the check.
+    void this.#parts.clock.check(request.group);
+    const isClient = batch.version === ANY_VERSION && batch.wantsBareOutcome !== true;
     const steps = isClient ? this.#forClient(request, address, batch) : this.#forMember(request, address, batch);
     this.#parts.jobs.add(`queries${address.stored}`, steps, request.fail);
   }
@@ -61,14 +67,14 @@ export class Queries {
       machines.find(store, address)?.has('queries', batch.version, (batch.calls[0] as Call).name) === true &&
       members.isFit(address.machine);
     // The caller has the code, and runs the query itself.
-    if (!hasQuery && batch.isLegacyCaller !== true)
+    if (!hasQuery && batch.wantsBareOutcome !== true)
       return request.answer(encodeReply({ kind: 'otherVersion', version: ANY_VERSION }));
     const code = machines.require(request.group, store, address);
     const outcome = yield* this.#withState(store, address, (state) => {
       const version = Math.max(state.current.version, Math.min(batch.version, code.version));
-      return code.query(state, version, batch.calls[0] as Call, this.#contextOf(address, state, undefined));
+      return this.#run(code, address, state, { version, calls: batch.calls });
     });
-    request.answer(batch.isLegacyCaller === true ? throwIfRefused(outcome) : outcome);
+    request.answer(batch.wantsBareOutcome === true ? throwIfRefused(outcome) : outcome);
   }
 
   /** A client is answered in the version in which commands run. */
@@ -92,9 +98,7 @@ export class Queries {
     const version = Math.max(choice.version, head.version);
     if (question === undefined)
       return request.answer(
-        yield* this.#withState(store, address, (state) =>
-          code.query(state, version, call, this.#contextOf(address, state, caller)),
-        ),
+        yield* this.#withState(store, address, (state) => this.#run(code, address, state, { version, calls, caller })),
       );
     if (needsConversion(head, version, call)) {
       const outcome = yield* this.#withState(store, address, (state) => convertedState(code, state, version, caller));
@@ -104,8 +108,18 @@ export class Queries {
     request.answer(returned({ version } satisfies StateAnswer));
   }
 
-  #contextOf({ userKey }: InstanceAddress, { head }: InstanceState, caller: string | undefined): QueryContext {
-    return { key: userKey, now: timeAfter(head.timeMs, this.#parts.runtime.wallClock()), caller };
+  #run(
+    code: MachineCode,
+    address: InstanceAddress,
+    state: InstanceState,
+    { version, calls, caller }: Batch,
+  ): Uint8Array {
+    const { runtime, clock, meter } = this.#parts;
+    const begun = runtime.now();
+    const context = { key: address.userKey, now: timeAfter(state.head.timeMs, clock.nowMs()), caller };
+    const outcome = code.query(state, version, calls[0] as Call, context);
+    meter.ran(address.machine, 'query', begun, isReturned(outcome));
+    return outcome;
   }
 
   *#withState<T>(store: KvStore, address: InstanceAddress, outcomeOf: (state: InstanceState) => T): Steps<T> {

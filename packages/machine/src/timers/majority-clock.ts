@@ -20,12 +20,12 @@ export class MajorityClock {
     this.#group = group;
   }
 
-  /** In ms since 1970, and never after this node's own clock. Undefined while it asks the voters; then it calls `ready`. */
+  /** In ms since 1970. Undefined while it asks the voters; then it calls `ready`. */
   timeMs(ready: () => void): number | undefined {
     const runtime = this.#runtime;
     const { wallClockMs = 0, at = -Infinity } = this.#reading ?? {};
     const ageMs = runtime.now() - at;
-    if (ageMs < VALID_MS) return Math.min(runtime.wallClock(), wallClockMs + ageMs);
+    if (ageMs < VALID_MS) return wallClockMs + ageMs;
     if (!this.#isReading) this.#read(ready);
     return undefined;
   }

@@ -3,7 +3,9 @@ import { BATCH_CALLS_MAX, type Call } from '@flotilla/kv/internal/protocol';
 import { decodeTimer, type Steps, timeOfTimer, TIMER_PREFIX } from '@flotilla/machine-format/internal';
 import { Heap } from '@flotilla/runtime/internal';
 import { STORED_PREFIX } from '../instance/instance-address.js';
-import { visitHeads } from '../replica/stored-heads.js';
+import type { StoreIndex } from '../replica/store-indexes.js';
+import { isHeadKey, visitKeys } from '../replica/stored-keys.js';
+import type { Wait } from './timer-waits.js';
 
 /** An instance that has timers. */
 interface Item {
@@ -13,8 +15,13 @@ interface Item {
   slot: number;
 }
 
+interface Waiting {
+  readonly reason: string;
+  readonly since: number;
+}
+
 /** The ids of an instance's stored timers, the earliest first. A write ends the walk. */
-function* storedTimers(store: KvStore, key: string): Generator<string, void, undefined> {
+export function* storedTimers(store: KvStore, key: string): Generator<string, void, undefined> {
   const prefix = key + TIMER_PREFIX;
   for (const [each] of store.ascending(prefix, 'live')) {
     if (!each.startsWith(prefix)) return;
@@ -32,17 +39,19 @@ export function dueTimers(store: KvStore, key: string, untilMs: number): Readonl
   return due;
 }
 
-/**
- * The instances of one store, by the time of their first timer. It follows from the keys, so snapshots do not contain
- * it, and each replica has it ready for when it leads.
- */
-export class TimerIndex {
+/** The instances of one store, by the time of their first timer. Each replica has it ready for when it leads. */
+export class TimerIndex implements StoreIndex {
   readonly store: KvStore;
   readonly #heap = new Heap<Item>((one, other) => one.atMs < other.atMs);
   readonly #items = new Map<string, Item>();
-  /** The instances whose timers are being run, and those whose first timer waits for room in the quota. */
+  /** The instances whose timers are being run. */
   readonly #taken = new Set<string>();
-  readonly #withoutRoom = new Set<string>();
+  /** The instances whose first timer could not run, in the order in which they began to wait. */
+  readonly #waiting: Readonly<Record<Wait['for'], Map<string, Waiting>>> = {
+    room: new Map(),
+    code: new Map(),
+    fault: new Map(),
+  };
   /** Up to where the store's history has been read. */
   #position: number;
 
@@ -60,22 +69,25 @@ export class TimerIndex {
     return this.#taken.size;
   }
 
-  /** Finds the timers that the store had when this index was made. */
   load(): Steps {
-    return visitHeads(this.store, ({ timers }, key) => timers > 0 && this.#refresh(key));
+    let last = '';
+    return visitKeys(this.store, (key) => {
+      const head = headOfTimer(key);
+      if (head !== undefined && head !== last) this.#refresh((last = head));
+    });
   }
 
-  /** Call it after each batch of writes. It sees them all, also the removal of an instance by a client. */
+  /** It sees all writes, also the removal of an instance by a client. */
   catchUp(): void {
     const { history } = this.store;
     for (let last = ''; this.#position < history.end; this.#position++) {
-      const { key } = history.at(this.#position);
-      const headEnd = key.startsWith(STORED_PREFIX) ? key.indexOf(`}${TIMER_PREFIX}`) + 1 : 0;
-      if (headEnd > 0 && last !== key.slice(0, headEnd)) this.#refresh((last = key.slice(0, headEnd)));
+      const { key, deleted } = history.at(this.#position);
+      const head = deleted && isHeadKey(key) ? key : headOfTimer(key);
+      if (head !== undefined && head !== last) this.#refresh((last = head));
     }
   }
 
-  /** Takes the first instance out, until `putBack` or `waitForRoom`. */
+  /** Takes the first instance out, until `putBack` or `wait`. */
   take(): string {
     const { key } = this.#heap.pop() as Item;
     this.#items.delete(key);
@@ -83,30 +95,52 @@ export class TimerIndex {
     return key;
   }
 
-  putBack(key: string, notBeforeMs?: number): void {
+  putBack(key: string): void {
     this.#taken.delete(key);
-    this.#refresh(key, notBeforeMs);
+    this.#refresh(key);
   }
 
-  /** The instance is due again with `roomIsBack`, or when its timers change. */
-  waitForRoom(key: string): void {
+  /** The instance is due again after `resume`, or when its timers change. @param now By the monotonic clock */
+  wait(key: string, wait: Wait, now: number): void {
     this.#taken.delete(key);
-    this.#withoutRoom.add(key);
+    this.#waiting[wait.for].set(key, { reason: wait.reason, since: now });
   }
 
-  roomIsBack(): void {
-    for (const key of this.#withoutRoom) this.#refresh(key);
+  /** Ends the waits of one kind that began until a time of the monotonic clock. */
+  resume(kind: Wait['for'], until: number): void {
+    for (const [key, { since }] of this.#waiting[kind]) {
+      if (since > until) break;
+      this.#refresh(key);
+    }
   }
 
-  #refresh(key: string, notBeforeMs: number = 0): void {
+  /** The instances that may have timers that are due at a time, each with the reason of its wait, if it has one. */
+  candidatesDueAt(untilMs: number): (readonly [key: string, reason?: string])[] {
+    const due = this.firstMs > untilMs ? [] : [...this.#items.values()].filter(({ atMs }) => atMs <= untilMs);
+    const waiting = Object.values(this.#waiting).flatMap((each) => [...each]);
+    return [
+      ...waiting.map(([key, { reason }]) => [key, reason] as const),
+      ...[...this.#taken, ...due.map(({ key }) => key)].map((key) => [key] as const),
+    ];
+  }
+
+  #refresh(key: string): void {
     if (this.#taken.has(key)) return;
-    this.#withoutRoom.delete(key);
+    const { room, code, fault } = this.#waiting;
+    for (const each of [room, code, fault]) each.delete(key);
     const known = this.#items.get(key);
     if (known !== undefined) this.#heap.remove(known);
     const [first] = storedTimers(this.store, key);
     if (first === undefined) return void this.#items.delete(key);
-    const item = { key, atMs: Math.max(timeOfTimer(first), notBeforeMs), slot: -1 };
+    // The timers that a removal has left are due at once, so that the leader deletes them.
+    const item = { key, atMs: this.store.latest(key) === undefined ? 0 : timeOfTimer(first), slot: -1 };
     this.#items.set(key, item);
     this.#heap.push(item);
   }
+}
+
+/** The key of the instance's head, if a key of a store is that of a timer. */
+function headOfTimer(key: string): string | undefined {
+  const headEnd = key.startsWith(STORED_PREFIX) ? key.indexOf(`}${TIMER_PREFIX}`) + 1 : 0;
+  return headEnd > 0 ? key.slice(0, headEnd) : undefined;
 }

@@ -1,13 +1,15 @@
 import type { ClusterNode } from '@flotilla/cluster';
-import type { ErrorCode } from '@flotilla/errors';
-import { toFlotillaError } from '@flotilla/errors/internal';
-import type { KvGroups, KvStateMachine, KvStore } from '@flotilla/kv';
+import type { KvGroups, KvStore } from '@flotilla/kv';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import { addressOfStored, type InstanceAddress } from '../instance/instance-address.js';
+import type { Leadership } from '../leader/leadership.js';
+import type { CheckedClock } from '../replica/checked-clock.js';
 import type { JobQueues } from '../replica/job-queues.js';
+import { StoreIndexes } from '../replica/store-indexes.js';
 import { MajorityClock } from './majority-clock.js';
 import type { TimerFailure } from './timer-failure.js';
 import { TimerIndex } from './timer-index.js';
+import { type Wait, waitAfter } from './timer-waits.js';
 
 /** The instances of a group whose timers run at a time. */
 const RUNNING_MAX = 256;
@@ -16,15 +18,14 @@ const PAUSE_MS = 5;
 /** When timers that could not run are tried again: after a passing error, and if the members lack their code (ms). */
 const RETRY_MS = 500;
 const RETRY_WITHOUT_CODE_MS = 10_000;
-const LASTING: readonly ErrorCode[] = ['InvalidArgument', 'InvalidConfig', 'IncompatibleVersion', 'MalformedFrame'];
 /** A timer that is due later needs no alarm yet, since `check` comes before (ms). */
 const ALARM_MS_MAX = 1_000;
 
 /** What became of the due timers of one instance. */
 export interface TimersRun {
   readonly failures: readonly TimerFailure[];
-  /** The next timer would make the instance grow, and the quota is full. */
-  readonly needsRoom: boolean;
+  /** What the next timer waits for, if it is due and could not run. */
+  readonly wait: Wait | undefined;
 }
 
 interface KeeperParts {
@@ -32,15 +33,11 @@ interface KeeperParts {
   readonly groups: KvGroups;
   readonly runtime: Runtime;
   readonly jobs: JobQueues;
+  readonly clock: CheckedClock;
+  readonly leadership: Leadership;
   /** Runs the first timers of an instance that are due at a time. Resolves once that is applied. */
   readonly run: (group: number, store: KvStore, address: InstanceAddress, untilMs: number) => Promise<TimersRun>;
   readonly onTimerFailed: (failure: TimerFailure) => void;
-}
-
-interface GroupTimers {
-  readonly index: TimerIndex;
-  readonly clock: MajorityClock;
-  readonly stopListening: () => void;
 }
 
 /**
@@ -49,60 +46,55 @@ interface GroupTimers {
  */
 export class TimerKeeper {
   readonly #parts: KeeperParts;
-  readonly #groups = new Map<number, GroupTimers>();
+  readonly #indexes: StoreIndexes<TimerIndex>;
+  readonly #majorityClocks = new WeakMap<TimerIndex, MajorityClock>();
   #alarm: { readonly at: number; readonly timer: Timer } | undefined;
+  #isStopped = false;
 
   constructor(parts: KeeperParts) {
     this.#parts = parts;
+    this.#indexes = new StoreIndexes(
+      parts,
+      (store) => new TimerIndex(store),
+      (index) => this.#wakeAt(index.firstMs),
+    );
   }
 
   /** When the first timer of any replica here is due, in ms since 1970. */
   get firstMs(): number {
-    return [...this.#groups.values()].reduce((first, { index }) => Math.min(first, index.firstMs), Infinity);
+    return [...this.#indexes].reduce((first, [, index]) => Math.min(first, index.firstMs), Infinity);
+  }
+
+  /** The timers of the groups that this node leads. */
+  ledIndexes(): TimerIndex[] {
+    return [...this.#indexes].filter(([group]) => this.#parts.leadership.leads(group)).map(([, index]) => index);
   }
 
   /** Call it several times a second: groups come and go, leaders change, and wall clocks jump. */
   check(): void {
-    const { groups } = this.#parts;
-    for (const [group, { index }] of this.#groups)
-      if (groups.machine(group)?.store !== index.store) this.#forget(group);
-    for (const group of groups.groups()) {
-      const { index } = this.#groups.get(group) ?? this.#open(group);
-      if (groups.quota.exceeded(group) === undefined) index.roomIsBack();
+    const { groups, runtime, clock, leadership } = this.#parts;
+    const now = runtime.now();
+    this.#indexes.refresh();
+    for (const [group, index] of this.#indexes) {
+      if (groups.quota.exceeded(group) === undefined) index.resume('room', now);
+      index.resume('fault', now - RETRY_MS);
+      index.resume('code', now - RETRY_WITHOUT_CODE_MS);
+      // A clock that is behind would never find a timer due.
+      if (index.firstMs < Infinity && !clock.isCurrent && leadership.leads(group)) void clock.check(group);
     }
     this.#startAllDue();
   }
 
   stop(): void {
-    for (const group of this.#groups.keys()) this.#forget(group);
+    this.#isStopped = true;
+    this.#indexes.stop();
     this.#alarm?.timer.cancel();
   }
 
-  #open(group: number): GroupTimers {
-    const { node, runtime, groups, jobs } = this.#parts;
-    const machine = groups.machine(group) as KvStateMachine;
-    const index = new TimerIndex(machine.store);
-    const applied = (): void => {
-      index.catchUp();
-      this.#wakeAt(index.firstMs);
-    };
-    const forget = (): void => this.#forget(group);
-    const stopListening = machine.listen({ applied, restored: forget, forked: forget });
-    const timers = { index, stopListening, clock: new MajorityClock(node, runtime, group) };
-    this.#groups.set(group, timers);
-    jobs.add('timers', index.load(), forget);
-    return timers;
-  }
-
-  #forget(group: number): void {
-    this.#groups.get(group)?.stopListening();
-    this.#groups.delete(group);
-  }
-
-  #wakeAt(wallClockMs: number): void {
-    if (wallClockMs === Infinity || this.#groups.size === 0) return;
-    const { runtime } = this.#parts;
-    const waitMs = Math.max(PAUSE_MS, wallClockMs - runtime.wallClock());
+  #wakeAt(timeMs: number): void {
+    if (timeMs === Infinity || this.#isStopped) return;
+    const { runtime, clock } = this.#parts;
+    const waitMs = Math.max(PAUSE_MS, timeMs - clock.nowMs());
     const at = runtime.now() + waitMs;
     if (waitMs > ALARM_MS_MAX || at + PAUSE_MS > (this.#alarm?.at ?? Infinity)) return;
     this.#alarm?.timer.cancel();
@@ -114,36 +106,35 @@ export class TimerKeeper {
   }
 
   #startAllDue(): void {
-    const nowMs = this.#parts.runtime.wallClock();
-    for (const [group, { index, clock }] of this.#groups) {
+    const { clock, leadership } = this.#parts;
+    const nowMs = clock.nowMs();
+    for (const [group, index] of this.#indexes) {
       const isDue = index.firstMs <= nowMs;
-      if (isDue && !this.#leads(group)) continue;
-      const untilMs = isDue ? clock.timeMs(() => this.#wakeAt(0)) : nowMs;
-      if (untilMs === undefined) continue;
+      if (isDue && !leadership.leads(group)) continue;
+      const majorityMs = isDue ? this.#majorityClockOf(group, index).timeMs(() => this.#wakeAt(0)) : nowMs;
+      if (majorityMs === undefined) continue;
+      const untilMs = Math.min(nowMs, majorityMs);
       while (index.firstMs <= untilMs && index.taken < RUNNING_MAX) void this.#run(group, index, untilMs);
       if (index.firstMs > untilMs) this.#wakeAt(index.firstMs + nowMs - untilMs);
     }
   }
 
-  #leads(group: number): boolean {
-    try {
-      return this.#parts.node.groupStatus(group).role === 'leader';
-    } catch {
-      // The node has failed, or the replica is just being opened or dropped.
-      return false;
-    }
+  #majorityClockOf(group: number, index: TimerIndex): MajorityClock {
+    const clock = this.#majorityClocks.get(index) ?? new MajorityClock(this.#parts.node, this.#parts.runtime, group);
+    this.#majorityClocks.set(index, clock);
+    return clock;
   }
 
   async #run(group: number, index: TimerIndex, untilMs: number): Promise<void> {
     const { run, runtime, onTimerFailed } = this.#parts;
     const key = index.take();
     try {
-      const { failures, needsRoom } = await run(group, index.store, addressOfStored(key), untilMs);
+      const { failures, wait } = await run(group, index.store, addressOfStored(key), untilMs);
       for (const failure of failures) runtime.nextTurn(() => onTimerFailed(failure));
-      if (needsRoom) index.waitForRoom(key);
-      else index.putBack(key);
+      if (wait === undefined) index.putBack(key);
+      else index.wait(key, wait, runtime.now());
     } catch (error) {
-      index.putBack(key, untilMs + (LASTING.includes(toFlotillaError(error).code) ? RETRY_WITHOUT_CODE_MS : RETRY_MS));
+      index.wait(key, waitAfter(error), runtime.now());
     }
     this.#wakeAt(index.firstMs);
   }

@@ -3,6 +3,7 @@ import { groupsOf } from '@flotilla/client/internal';
 import { groupProblems } from './group-problems.js';
 import { nodeNames, reportsOf, withoutRemoved } from './known-nodes.js';
 import { labelProblems } from './label-problems.js';
+import { machineProblems } from './machine-problems.js';
 import { nodeProblems, releaseProblems } from './node-problems.js';
 import type { Problem } from './problem.js';
 import { trailingProblems, trailingReplicas } from './trailing-replicas.js';
@@ -40,6 +41,7 @@ export function clusterHealth(answers: readonly NodeAnswer[], earlier: readonly 
     ...trailingProblems(trailingReplicas(groups, groupsOf(earlier)), nameOf),
     ...releaseProblems(reports, nameOf),
     ...labelProblems(groups, reports, nameOf),
+    ...machineProblems(reports, nameOf),
   ].sort((a, b) => WORST_FIRST.indexOf(a.severity) - WORST_FIRST.indexOf(b.severity));
   const worst = problems[0]?.severity ?? 'warning';
   return { state: worst === 'warning' ? 'healthy' : worst, problems };

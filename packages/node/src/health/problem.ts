@@ -25,6 +25,9 @@ export const SEVERITIES = {
   release: 'warning',
   labels: 'warning',
   failure_domain: 'warning',
+  // A rolling restart waits for `healthy`, and is how both of these are mended.
+  timers_overdue: 'warning',
+  machines_differ: 'warning',
 } as const;
 
 export type ProblemKind = keyof typeof SEVERITIES;

@@ -1,5 +1,6 @@
 import { inspect } from 'node:util';
 import type { ClusterNode, MetricFamily, ReadinessCheck } from '@flotilla/cluster';
+import { machineStatus } from '@flotilla/kv/internal/endpoint';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { Logger } from '../log/logger.js';
 import { memoryCheck } from '../server/data-memory.js';
@@ -51,7 +52,7 @@ export async function startNodeHttp(
 }
 
 function statusOf(open: OpenNode): ServerStatus {
-  const status = { ...open.node.status(), ...open.hostStatus() };
+  const status = { ...open.node.status(), ...machineStatus(open.groups), ...open.hostStatus() };
   return { ...status, health: ownHealth(status) };
 }
 

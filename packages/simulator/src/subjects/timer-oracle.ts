@@ -17,12 +17,16 @@ interface Place {
 /** @throws {InvariantViolation} */
 export function applyTimerEntry(place: Place, entry: ChangeEntry): void {
   const { model, watched, key, clockMs } = place;
+  // The instance is gone, and the entry deletes the timers that its removal has left.
+  if (entry.baseId === 0) return;
   const timers = model.timersOf(key);
   const receipts = receiptsIn(entry);
-  const ids = entry.deletes.map((suffix) => suffix.slice(TIMER_PREFIX.length));
+  const ids = entry.deletes
+    .filter((suffix) => suffix.startsWith(TIMER_PREFIX))
+    .map((suffix) => suffix.slice(TIMER_PREFIX.length));
   const gone = ids.find((id) => !timers.has(id));
   if (gone !== undefined) violated('timers', `the timer ${gone} ran twice, or after it was cancelled`);
-  if (entry.removesInstance) return applyRemoval(place, ids);
+  if (entry.removesInstance || entry.deletes.includes('')) return applyRemoval(place, ids);
   for (const id of ids) {
     // An earlier run in this entry has cancelled it.
     if (!timers.has(id)) continue;

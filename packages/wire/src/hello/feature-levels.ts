@@ -46,6 +46,12 @@ export const FeatureLevel = {
   recordsInEveryGroup: 4,
 
   // Level 5 is release 0.5.0.
+  /** An instance of a machine keeps a trace of its timers that failed. */
+  timerTraces: 5,
+  /** A removed instance may leave timers behind, which its leader deletes in steps. */
+  removalsInSteps: 5,
+  /** The change of an instance that finds another state is answered with a reply, not with an error. */
+  staleReplies: 5,
   /** The record of an `Idempotency-Key` that was sent in quotes is stored only under the key without them. */
   quotedIdempotencyKeys: 5,
   /** The SPIFFE ids of members, and revoked ones, in group 0. */

@@ -1,0 +1,64 @@
+import type { KvGroups, KvStateMachine, KvStore } from '@flotilla/kv';
+import type { Steps } from '@flotilla/machine-format/internal';
+import type { JobQueues } from './job-queues.js';
+
+/** Something that follows from the keys of one store. Snapshots do not contain it. */
+export interface StoreIndex {
+  readonly store: KvStore;
+  /** Reads what the store held when the index was made. */
+  load(): Steps;
+  /** Reads the writes since the last call. */
+  catchUp(): void;
+}
+
+/** Keeps an index for the store of each group on this node. A snapshot or a split starts it anew. */
+export class StoreIndexes<Index extends StoreIndex> {
+  readonly #groups: KvGroups;
+  readonly #jobs: JobQueues;
+  readonly #indexOf: (store: KvStore, group: number) => Index;
+  readonly #changed: ((index: Index) => void) | undefined;
+  readonly #open = new Map<number, { readonly index: Index; readonly stopListening: () => void }>();
+
+  /** @param changed Called when an index has caught up with a batch of writes */
+  constructor(
+    { groups, jobs }: { readonly groups: KvGroups; readonly jobs: JobQueues },
+    indexOf: (store: KvStore, group: number) => Index,
+    changed?: (index: Index) => void,
+  ) {
+    this.#groups = groups;
+    this.#jobs = jobs;
+    this.#indexOf = indexOf;
+    this.#changed = changed;
+  }
+
+  *[Symbol.iterator](): Generator<readonly [group: number, index: Index], void, undefined> {
+    for (const [group, { index }] of this.#open) yield [group, index];
+  }
+
+  /** Call it periodically, since groups come and go. */
+  refresh(): void {
+    for (const [group, index] of this) if (this.#groups.machine(group)?.store !== index.store) this.#forget(group);
+    for (const group of this.#groups.groups()) if (!this.#open.has(group)) this.#add(group);
+  }
+
+  stop(): void {
+    for (const group of this.#open.keys()) this.#forget(group);
+  }
+
+  #add(group: number): void {
+    const machine = this.#groups.machine(group) as KvStateMachine;
+    const index = this.#indexOf(machine.store, group);
+    const applied = (): void => {
+      index.catchUp();
+      this.#changed?.(index);
+    };
+    const forget = (): void => this.#forget(group);
+    this.#open.set(group, { index, stopListening: machine.listen({ applied, restored: forget, forked: forget }) });
+    this.#jobs.add('indexes', index.load(), forget);
+  }
+
+  #forget(group: number): void {
+    this.#open.get(group)?.stopListening();
+    this.#open.delete(group);
+  }
+}

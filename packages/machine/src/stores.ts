@@ -1,0 +1,30 @@
+import type { KvGroups } from '@flotilla/kv';
+import { groupsWithCalls } from '@flotilla/kv/internal/endpoint';
+import type { AnyMachine } from './define-machine.js';
+import { Level3Handler } from './legacy/level-3-handler.js';
+import { machinesByName, type MachinesByName } from './named-machines.js';
+import type { TimerOptions } from './replica/machine-handler.js';
+
+interface MachineStores {
+  readonly groups: KvGroups;
+  /** Waits briefly until no restart can run calls of cluster level 3 again. Never rejects. */
+  readonly finishUpgrade: () => Promise<void>;
+  /** When the first timer of any replica is due, in ms since 1970; Infinity if there is none. */
+  readonly firstTimerMs: () => number;
+}
+
+/** The stores of one node that runs machines, for `startKvNode`. */
+export function storesOfMachines(machines: MachinesByName, options: TimerOptions = {}): MachineStores {
+  let handler: Level3Handler;
+  const groups = groupsWithCalls((own) => (handler = new Level3Handler(machines, own, options)));
+  return {
+    groups,
+    finishUpgrade: () => handler.finishUpgrade(),
+    firstTimerMs: () => handler.next?.timers.firstMs ?? Infinity,
+  };
+}
+
+/** Like `storesOfMachines`, for one machine without a name. @throws {FlotillaError} InvalidArgument */
+export function groupsOfMachine(machine: AnyMachine): KvGroups {
+  return storesOfMachines(machinesByName({ machine })).groups;
+}

@@ -1,0 +1,31 @@
+import type { NodeReport } from '@flotilla/client';
+import type { MachinesReport } from '@flotilla/kv/internal/endpoint';
+import { expect, test } from 'vitest';
+import { machineProblems } from './machine-problems.js';
+
+function problemsOf(...reports: (Partial<MachinesReport> | undefined)[]) {
+  const all = reports.map((machines, at) => ({ id: at + 1, machines }) as unknown as NodeReport);
+  return machineProblems(all, (node) => `n${node}`).map(({ kind, message, nodes }) => [kind, message, nodes]);
+}
+
+test('the overdue timers of a machine are one problem, whichever members lead them', () => {
+  const overdue = { machine: 'shop', timers: 2, lateMs: 12_000, reason: null };
+  expect(
+    problemsOf({ overdue: [overdue] }, undefined, {
+      overdue: [{ ...overdue, lateMs: 60_000, reason: 'migrate throws' }],
+    }),
+  ).toEqual([['timers_overdue', 'the machine "shop" has 4 overdue timers, up to 60 s late: migrate throws', [1, 3]]]);
+});
+
+test('a machine in which members differ is one problem, about those that differ from most', () => {
+  const variants = [
+    { nodes: [1], version: 0 },
+    { nodes: [2], version: 2 },
+    { nodes: [3, 4], version: 2 },
+  ];
+  const report = { differences: [{ machine: 'shop', variants }] };
+  const text = 'version 2 on n3, n4; missing on n1; version 2 with other commands on n2';
+  expect(problemsOf(report, report)).toEqual([
+    ['machines_differ', `the members differ in the machine "shop": ${text}`, [1, 2]],
+  ]);
+});

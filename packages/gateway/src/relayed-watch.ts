@@ -2,7 +2,7 @@ import { ByteWriter } from '@flotilla/bytes';
 import type { ClusterView, LinkWatch, NodeLink, WatchReply } from '@flotilla/client/internal';
 import type { FlotillaError } from '@flotilla/errors';
 import type { SendBuffer, ServedWatch } from '@flotilla/kv/internal/endpoint';
-import { writeWatchEvent } from '@flotilla/kv/internal/protocol';
+import { withoutMachines, writeWatchEvent } from '@flotilla/kv/internal/protocol';
 import type { WatchEvent, WatchMessage } from '@flotilla/kv/protocol';
 import { type Hop, hopFailed, learnFrom, linkFor } from './hop.js';
 
@@ -86,7 +86,8 @@ export class RelayedWatch implements ServedWatch {
     const fresh = events.filter(({ kv }) => kv.modRevision !== this.#nextRevision || ++this.#seen > this.#sent);
     this.#sent = Math.max(this.#sent, this.#seen);
     if (this.#passed(through)) this.#sent = this.#seen = events.filter(({ kv }) => kv.modRevision > through).length;
-    this.#buffer.writer.watchEvents(this.message.id, through, partial, fresh.map(encodeEvent));
+    const shown = this.message.hidesMachines === true ? withoutMachines(fresh) : fresh;
+    this.#buffer.writer.watchEvents(this.message.id, through, partial, shown.map(encodeEvent));
     this.#buffer.written();
   }
 

@@ -105,14 +105,14 @@ test('every method works within the grants of a token, and is refused at once be
   }));
 
 test.each(['secret', 1])(
-  'the next holder of a lock ends the former one’s permit in the keyspace %j, which its token lacks',
+  'the next holder of a lock waits for the end of the former one’s permit in the keyspace %j, which its token lacks',
   (name) =>
     OneAddress.run(async (world) => {
       const admin = await world.gateways.get(world.node('n1'))!.client();
       const { services } = coreOf(admin);
       const keyspace = typeof name === 'number' ? name : (await services.named.entry(name, true))!.id;
       // What a holder leaves behind when it dies after a write under its lock.
-      const permit = { kind: 'leaseGrant', lease: 7, ttlMs: 600_000, isPermit: true } as const;
+      const permit = { kind: 'leaseGrant', lease: 7, ttlMs: 10_000, isPermit: true } as const;
       await services.coordination.calls.txn(
         { kind: 'txn', compares: [], success: [permit], failure: [] },
         keyspace,
@@ -123,7 +123,31 @@ test.each(['secret', 1])(
       const { db } = await world.visit([world.node('n5')], {
         token: world.sign('ada', [{ prefix: 'job', allow: ['lock'] }]),
       });
+      await expect(db.put('{lock/job}+8', `w ${keyspace}`)).rejects.toMatchObject(DENIED);
+      await expect(db.lock('job', { timeoutMs: 2_000 })).rejects.toMatchObject({ code: 'Timeout' });
+      await expect(db.tryLock('job', { timeoutMs: 1_000 })).rejects.toMatchObject({ code: 'Timeout' });
+      expect(await admin.leases.list({ keyspace })).toMatchObject([{ id: 7 }]);
       await using _lock = await db.lock('job');
       expect(await admin.leases.list({ keyspace })).toEqual([]);
     }),
+);
+
+test.each(['n1', 'n5'])('through %s, a token that reads all keys gets none of a machine', (node) =>
+  OneAddress.run(async (world) => {
+    const admin = await world.gateways.get(world.node('n1'))!.client();
+    const { db } = await world.visit([world.node(node)], {
+      token: world.sign('ada', [{ prefix: '', allow: ['read'] }]),
+    });
+    const watch = db.watch({ prefix: '' });
+    await watch.started;
+    for (const tag of 'abcdef') await admin.put(`_machine/{${tag}}`, 'secret');
+    for (const key of ['A', 'z']) await admin.put(key, '');
+    const seen = [];
+    for await (const { kv } of watch.events()) if (seen.push(kv.keyText()) === 2) break;
+    const scanned = [];
+    for await (const pair of db.scan({ prefix: '' })) scanned.push(pair.keyText());
+    const { count } = await db.range({ prefix: '' }, { countOnly: true });
+    expect([seen.toSorted(), scanned, count]).toEqual([['A', 'z'], ['A', 'z'], 2]);
+    await expect(db.range({ prefix: '_machine/' })).rejects.toMatchObject(DENIED);
+  }),
 );

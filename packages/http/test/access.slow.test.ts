@@ -143,3 +143,16 @@ test('a handler can be mounted below a path, and refuses unknown options', async
   expect([await status('/db/v1/range'), await status('/v1/range')]).toEqual([200, 404]);
   expect(() => httpApi(cluster.client, { origins: [] } as object)).toThrow('origins');
 });
+
+test('a token that reads all keys gets none of a machine, from a range or a watch', async () => {
+  const [eve] = await visit('eve', { grants: [{ prefix: '', allow: ['read'] }] });
+  const watch = await eve.fetch('GET /watch?prefix=_');
+  for (const key of ['_machine/{a}', '_z{a}']) await cluster.client.put(key, 'x');
+  const reader = watch.body!.pipeThrough(new TextDecoderStream()).getReader();
+  let events = '';
+  while (!events.includes('_z{a}')) events += (await reader.read()).value;
+  await reader.cancel();
+  const range = await (await eve.fetch('GET /range?prefix=_')).text();
+  expect([range.includes('_z{a}'), (range + events).includes('_machine')]).toEqual([true, false]);
+  expect(await eve.verdict('GET /range?prefix=_machine/')).toBe('403 PermissionDenied');
+});

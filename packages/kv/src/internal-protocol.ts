@@ -140,3 +140,5 @@ export {
   STATE_END,
 } from './protocol/machine-keys.js';
 export { isErrorBody } from './protocol/client-frame.js';
+export { withoutMachines } from './protocol/watch-event.js';
+export { spansMachines } from './protocol/reserved-keys.js';

@@ -57,7 +57,8 @@ test('the members together count each instance once, after removals, a split and
 test('members report the machines in which they differ, until all have the same', () =>
   withCluster(counter, async ({ cluster, wait }) => {
     const machines = { other: defineMachine({ initial, commands: {} }) };
-    const report = async () => (await cluster.client.admin.nodeStatus('mem://n1'))['machines'];
+    const report = async () =>
+      (await cluster.client.admin.nodeStatus(cluster.node('n1').status().addresses[0]!))['machines'];
     await cluster.restart('n1', { machine: counter, machines });
     await wait(2_000);
     const variants = [

@@ -138,7 +138,8 @@ test.each<[string, AnyMachine]>([
     return withCluster(
       alarm,
       async ({ cluster, wait }) => {
-        const overdue = async () => (await cluster.client.admin.nodeStatus('mem://n1'))['machines'];
+        const overdue = async () =>
+          (await cluster.client.admin.nodeStatus(cluster.node('n1').status().addresses[0]!))['machines'];
         await Promise.all([cluster.of('a').many(1, 9_000), cluster.of('a').set(9_000, 'later')]);
         await cluster.restart('n1', { machine: broken });
         await wait(30_000);

@@ -16,6 +16,7 @@ const OBJECT: Rule = {
 };
 const VERB = oneOf('read', 'write', 'lock');
 const PREFIX = textOfBytes(0, 1_024);
+const KEY = textOfBytes(1, 1_024);
 const FUNCTION_NAME = textOfBytes(1, 256);
 const KEYSPACE_NAME = textOfBytes(1, 1_024);
 const KEYSPACE: Rule = {
@@ -40,23 +41,24 @@ export function readGrants(grants: unknown): (Grant | MachineGrant)[] {
 }
 
 function readKeyGrant(name: string, grant: unknown): Grant {
-  const { keyspace, prefix, allow } = fieldsOf(name, grant, ['keyspace', 'prefix', 'allow']);
+  const fields = fieldsOf(name, grant, ['keyspace', 'prefix', 'key', 'allow']);
+  const { keyspace, allow } = fields;
   if (keyspace !== undefined) check(`${name}.keyspace`, keyspace, KEYSPACE);
-  check(`${name}.prefix`, prefix, PREFIX);
+  const keys = keysOf(name, fields);
   const verbs = itemsOf(`${name}.allow`, allow, 3);
   for (const verb of verbs) check(`${name}.allow`, verb, VERB);
   return {
     ...(keyspace !== undefined && { keyspace: keyspace as string | number }),
-    prefix: prefix as string,
+    ...keys,
     allow: verbs as Grant['allow'],
   };
 }
 
 function readMachineGrant(name: string, grant: unknown): MachineGrant {
-  const fields = fieldsOf(name, grant, ['machine', 'prefix', 'commands', 'queries', 'follow']);
-  const { machine, prefix, follow = false } = fields;
+  const fields = fieldsOf(name, grant, ['machine', 'prefix', 'key', 'commands', 'queries', 'follow']);
+  const { machine, follow = false } = fields;
   check(`${name}.machine`, machine, MACHINE_NAME);
-  check(`${name}.prefix`, prefix, PREFIX);
+  const keys = keysOf(name, fields);
   check(`${name}.follow`, follow, FLAG);
   const commands = functionNames(`${name}.commands`, fields['commands']);
   const queries = functionNames(`${name}.queries`, fields['queries']);
@@ -65,11 +67,21 @@ function readMachineGrant(name: string, grant: unknown): MachineGrant {
   }
   return {
     machine: machine as string,
-    prefix: prefix as string,
+    ...keys,
     ...(commands.length > 0 && { commands }),
     ...(queries.length > 0 && { queries }),
     ...(follow === true && { follow }),
   };
+}
+
+function keysOf(name: string, { prefix, key }: Readonly<Record<string, unknown>>): Pick<Grant, 'prefix' | 'key'> {
+  if (key === undefined) {
+    check(`${name}.prefix`, prefix, PREFIX);
+    return { prefix: prefix as string };
+  }
+  if (prefix !== undefined) throw invalidArgument(name, `${name} has both prefix and key; give one of them`);
+  check(`${name}.key`, key, KEY);
+  return { key: key as string };
 }
 
 function functionNames(name: string, given: unknown = []): string[] {

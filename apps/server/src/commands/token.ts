@@ -18,6 +18,7 @@ interface CreateOptions extends Partial<Record<(typeof VERBS)[number], readonly 
   readonly key: string;
   readonly subject: string;
   readonly keyspace?: string | number;
+  readonly exact?: boolean;
   readonly machine?: string;
   readonly instances?: readonly string[];
   readonly command?: readonly string[];
@@ -55,6 +56,7 @@ function createCommand(): Command {
     .option('--command <name...>', 'may call these commands on them')
     .option('--query <name...>', 'may call these queries on them')
     .option('--follow', 'may follow their whole state')
+    .option('--exact', 'each prefix above is one whole key, lock or instance')
     .option('--ttl <duration>', 'how long it is valid, such as 30s, 12h or 365d (default: 10m)', durationMs)
     .option('--limit <name=N...>', 'a limit of the subject, such as writesPerSecond=50; "none" lifts it', listOf(limit))
     .option('--json', 'print JSON')
@@ -74,12 +76,12 @@ function keyGrantsOf({ keyspace, ...options }: CreateOptions): Grant[] {
   const prefixes = new Set(VERBS.flatMap((verb) => options[verb] ?? []));
   return Array.from(prefixes, (prefix) => ({
     ...(keyspace !== undefined && { keyspace }),
-    prefix,
+    ...keysOf(prefix, options.exact),
     allow: VERBS.filter((verb) => options[verb]?.includes(prefix)),
   }));
 }
 
-function machineGrantsOf({ machine, instances, command, query, follow }: CreateOptions): MachineGrant[] {
+function machineGrantsOf({ machine, instances, command, query, follow, exact }: CreateOptions): MachineGrant[] {
   const allowed = command ?? query ?? follow;
   if ((machine ?? instances ?? allowed) === undefined) return [];
   if (machine === undefined || instances === undefined || allowed === undefined) {
@@ -87,11 +89,15 @@ function machineGrantsOf({ machine, instances, command, query, follow }: CreateO
   }
   return instances.map((prefix) => ({
     machine,
-    prefix,
+    ...keysOf(prefix, exact),
     commands: command ?? [],
     queries: query ?? [],
     follow: follow === true,
   }));
+}
+
+function keysOf(text: string, isExact: boolean | undefined): Pick<Grant, 'prefix' | 'key'> {
+  return isExact === true ? { key: text } : { prefix: text };
 }
 
 /** A plain number is refused, since it may mean seconds or milliseconds. */

@@ -1,4 +1,5 @@
 import type { FlotillaError } from '@flotilla/errors';
+import { spansMachines } from '@flotilla/kv/internal/protocol';
 import type { KeyRange } from '@flotilla/kv/protocol';
 import type { FlotillaAdmin } from '../admin/flotilla-admin.js';
 import type { KeyValueClient } from '../client-api.js';
@@ -89,7 +90,12 @@ export class ClientServices {
     const { settings } = this.parts;
     const limits = { ...settings.limits, ...(this.#principal && VISITOR_WATCH_BUFFER) };
     const ended = (watch: KeyWatch): boolean => this.#watches.delete(watch);
-    const watch = new KeyWatch({ ...this.parts, settings: { ...settings, limits }, ended }, range, options);
+    const hidesMachines = this.#principal?.gate !== undefined && spansMachines(options.keyspace ?? 0, range);
+    const watch = new KeyWatch(
+      { ...this.parts, settings: { ...settings, limits }, ended, hidesMachines },
+      range,
+      options,
+    );
     this.#watches.add(watch);
     return watch;
   }

@@ -1,14 +1,24 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { vshardOfKey } from '@flotilla/routing';
 import type { Consistency, LeaseGrantOperation, RangeOperation, TxnOperation } from '@flotilla/kv/protocol';
-import { GROUP_WIDE_VSHARD, groupOfKeyspace, leaseOfVshard, vshardOfLease } from '@flotilla/kv/internal/protocol';
-import type { Runtime } from '@flotilla/runtime';
+import {
+  GROUP_WIDE_VSHARD,
+  groupOfKeyspace,
+  leaseOfVshard,
+  vshardOfLease,
+  NOBODY,
+} from '@flotilla/kv/internal/protocol';
+import { delay, type Runtime } from '@flotilla/runtime';
+import { callTimedOut } from '../client-errors.js';
 import type { ClientContext, ClusterView } from '../cluster-view/cluster-view.js';
 import { type Caller, type Destination, groupWide } from '../data/call.js';
 import type { CallOptions } from '../data/requests.js';
 import { groupAnswer, type GroupAnswer } from '../data/answers.js';
 import { acrossSplits, wholeGroup } from '../data/spread.js';
 import type { LeaseInfo } from './lease-api.js';
+
+/** How often a holder asks whether a permit has ended that it may not revoke (ms). */
+const PERMIT_POLL_MS = 250;
 
 /** What identifies a lease. */
 export interface LeaseName {
@@ -94,6 +104,24 @@ export class LeaseCalls {
       const hasNoGroup = isFlotillaError(error, 'InvalidArgument') && error.details.argument === 'keyspace';
       const isGone = isFlotillaError(error, 'LeaseExpired') || isFlotillaError(error, 'KeyspaceDropped');
       if (!isGone && !hasNoGroup) throw error;
+    }
+  }
+
+  /** Ends the permit of a lock's former holder. A token that has no grant in its keyspace waits until it ends by itself. */
+  async endPermit(keyspace: number, permit: number, options: CallOptions): Promise<void> {
+    for (;;) {
+      try {
+        // Another contender named the permit, and must not end any other lease with this client's rights.
+        return await this.end(keyspace, permit, options, NOBODY);
+      } catch (error) {
+        if (!isFlotillaError(error, 'InvalidArgument') || error.details.argument !== 'lease') throw error;
+      }
+      // The timeout of a long call is the time that it has left.
+      const { timeoutMs = Infinity, signal } = options;
+      if (timeoutMs <= PERMIT_POLL_MS)
+        throw callTimedOut("waiting for the former holder's permit", timeoutMs, 'definite');
+      // The next attempt reports an abort.
+      await delay(this.#runtime, PERMIT_POLL_MS, signal).catch(() => undefined);
     }
   }
 

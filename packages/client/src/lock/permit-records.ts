@@ -1,6 +1,6 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { type KeyValue, putOperation, type PutOperation, type RangeAnswer } from '@flotilla/kv/protocol';
-import { deleteRangeOperation, NOBODY } from '@flotilla/kv/internal/protocol';
+import { deleteRangeOperation } from '@flotilla/kv/internal/protocol';
 import { losslessText } from '../data/arguments.js';
 import type { CallOptions } from '../data/requests.js';
 import type { LeaseCalls, LeaseName } from '../lease/lease-calls.js';
@@ -47,10 +47,10 @@ export async function revokeFormerPermits(
 ): Promise<void> {
   const { keys, shared, lease } = holder;
   const revoke = async ({ key, value, createRevision }: KeyValue): Promise<void> => {
-    const [, id, mode, keyspace] = /\+(\d+) ([rw]) (\d+)$/.exec(`${losslessText(key)} ${losslessText(value)}`) ?? [];
-    if (id === undefined || createRevision > revision || (shared && mode === 'r')) return;
-    // Another contender wrote the record, and must not end any other lease with this client's rights.
-    await calls.end(Number(keyspace), Number(id), call, NOBODY);
+    const [, id] = /^[^}]+\}\+(\d+)$/.exec(losslessText(key)) ?? [];
+    const [, mode, keyspace] = /^([rw]) (\d+)$/.exec(losslessText(value)) ?? [];
+    if (id === undefined || mode === undefined || createRevision > revision || (shared && mode === 'r')) return;
+    await calls.endPermit(Number(keyspace), Number(id), call);
     await deleteRecord(calls, holder, Number(id), call);
   };
   for (let page = records; page.kvs.length > 0;) {

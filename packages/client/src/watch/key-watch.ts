@@ -1,7 +1,7 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { badArgument, keepFromProxies } from '@flotilla/errors/internal';
 import type { KeyRange, WatchEvent } from '@flotilla/kv/protocol';
-import { cursorScope, decodeCursor, encodeCursor } from '@flotilla/kv/internal/protocol';
+import { cursorScope, decodeCursor, encodeCursor, withoutMachines } from '@flotilla/kv/internal/protocol';
 import { microtask } from '@flotilla/runtime/internal';
 import { callAborted, clientClosed } from '../client-errors.js';
 import type { ClientContext, ClusterView } from '../cluster-view/cluster-view.js';
@@ -14,6 +14,8 @@ import type { ConnectedWatch, WatchBatch, WatchedEvent, WatchOptions } from './w
 export interface KeyWatchOptions extends ClientContext {
   /** Called when the watch ends, for any reason. */
   ended(watch: KeyWatch): void;
+  /** The watch is for the holder of a token, who does not get the keys of machines in its range. */
+  readonly hidesMachines: boolean;
 }
 
 interface Queued {
@@ -171,7 +173,9 @@ export class KeyWatch implements ConnectedWatch {
     if (this.#watchOptions.onConnection !== undefined) microtask(() => this.#watchOptions.onConnection?.(connected));
   }
 
-  #received(watch: GroupWatch, through: number, events: readonly WatchEvent[]): void {
+  #received(watch: GroupWatch, through: number, all: readonly WatchEvent[]): void {
+    const events = this.#options.hidesMachines ? withoutMachines(all) : all;
+    if (events.length === 0) return this.#passed(watch, through);
     const batch = { group: watch.group, revision: through, events: events.map(watchedEvent) };
     const bytes = events.reduce((sum, event) => sum + bytesOfEvent(event), 0);
     this.#push(watch, batch, bytes);
@@ -179,11 +183,13 @@ export class KeyWatch implements ConnectedWatch {
 
   #progressed(watch: GroupWatch, through: number): void {
     if (this.#progressWanted > 0) this.#progressWanted--;
-    else if (this.#watchOptions.progress !== true) {
-      if ((this.#queued.get(watch) ?? 0) === 0 && this.#positions.has(watch)) this.#positions.set(watch, through);
-      return;
-    }
+    else if (this.#watchOptions.progress !== true) return this.#passed(watch, through);
     this.#push(watch, { group: watch.group, revision: through, events: [] }, 0);
+  }
+
+  /** Moves the cursor past revisions that have nothing for the reader. */
+  #passed(watch: GroupWatch, through: number): void {
+    if ((this.#queued.get(watch) ?? 0) === 0 && this.#positions.has(watch)) this.#positions.set(watch, through);
   }
 
   #push(source: GroupWatch, batch: WatchBatch, bytes: number): void {

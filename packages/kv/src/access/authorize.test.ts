@@ -70,15 +70,25 @@ function storeOf(valueOf: (keyspace: number, key: string) => string | undefined)
 }
 
 const anyGrants = fc.array(
-  fc.record({
-    keyspace: fc.constantFrom(1, 1, 1, 2),
-    prefix: fc.constantFrom('', 'a', 'a', 'aa', 'a\0', 'b'),
-    allow: fc.subarray<Verb>(['read', 'write', 'lock']),
-  }),
+  fc
+    .record({
+      keyspace: fc.constantFrom(1, 1, 1, 2),
+      prefix: fc.constantFrom('', 'a', 'a', 'aa', 'a\0', 'b'),
+      allow: fc.subarray<Verb>(['read', 'write', 'lock']),
+      isExact: fc.constantFrom(false, false, false, true),
+    })
+    .map(({ prefix, isExact, ...rest }): Grant =>
+      isExact && prefix !== '' ? { ...rest, key: prefix } : { ...rest, prefix },
+    ),
   { minLength: 1, maxLength: 3 },
 );
 const covers = (grants: readonly Grant[], verb: Verb, keyspace: number, key: string) =>
-  grants.some((grant) => grant.keyspace === keyspace && grant.allow.includes(verb) && key.startsWith(grant.prefix));
+  grants.some(
+    (grant) =>
+      grant.keyspace === keyspace &&
+      grant.allow.includes(verb) &&
+      (grant.prefix === undefined ? key === grant.key : key.startsWith(grant.prefix)),
+  );
 
 const anyOtherCommand: fc.Arbitrary<Command> = fc
   .oneof(
@@ -167,7 +177,7 @@ const anyMachineGrants = fc.array(
   { minLength: 1, maxLength: 6 },
 );
 const grantsOn = (grants: readonly MachineGrant[], { machine, key = '' }: (typeof INSTANCES)[number]) =>
-  grants.filter((grant) => grant.machine === machine && key.startsWith(grant.prefix));
+  grants.filter((grant) => grant.machine === machine && key.startsWith(grant.prefix!));
 
 test('a token calls exactly the functions that its grants name, on their instances; grants of keys add nothing', () => {
   const anyCall = fc.record({
@@ -305,7 +315,10 @@ test('a lease keeps its owner in a snapshot; only a permit can be revoked by oth
   const machine = new KvStateMachine();
   await machine.restore(first.snapshot().read());
   const send = (owner: string, operation: Command['operation'], more = {}) =>
-    run(machine, asOwner({ owner }, { keyspace: 1, operation, ...more }));
+    run(
+      machine,
+      asOwner(tokenWith([{ keyspace: 1, prefix: '', allow: ['lock'] }], owner), { keyspace: 1, operation, ...more }),
+    );
   expect([
     send('ada', put('k', 7)),
     send('ada', put('k', 8)),
@@ -315,4 +328,32 @@ test('a lease keeps its owner in a snapshot; only a permit can be revoked by oth
   ]).toEqual(Array.from({ length: 5 }, () => expect.stringContaining('LeaseExpired')));
   expect(send('ada', { kind: 'leaseRevoke', lease: 8 }, { owner: '' })).toMatchObject({ kind: 'leaseRevoke' });
   expect(send('bob', { kind: 'leaseRevoke', lease: 7 })).toMatchObject({ kind: 'leaseRevoke' });
+});
+
+test('a grant of one key covers that key, lock or instance, and none whose name begins like it', () => {
+  const token = tokenWith([
+    { key: 'table1', allow: ['read', 'lock'] },
+    { machine: 'game', key: 'table1', follow: true },
+  ]);
+  const mayRead = (key: string) =>
+    allows(token, { kind: 'watch', keyspace: 0, range: { key: bytes(key), end: undefined } });
+  const keysOf = (name: string) => [name, `{lock/${name}}/w/1`, headKeyOf(name, 'game')];
+  expect([keysOf('table1').map(mayRead), keysOf('table10').map(mayRead)]).toEqual([
+    [true, true, true],
+    [false, false, false],
+  ]);
+});
+
+test('a token reads machines only by a grant that names them, and no range that spans them in a transaction', () => {
+  const machines = prefixRange(bytes('_machine/'));
+  const may = (prefix: string, operation: Command['operation']) =>
+    allows(tokenWith([{ prefix, allow: ['read'] }]), { kind: 'command', command: { keyspace: 0, operation } });
+  expect(['', '_', '_machine/'].map((prefix) => may(prefix, rangeOperation(machines)))).toEqual([false, false, true]);
+  const compare = { ...ALL_KEYS, target: 'version', relation: 'equal', operand: 0 } as const;
+  expect([
+    may('', rangeOperation({ key: bytes(headKeyOf('a')), end: undefined })),
+    may('', { kind: 'txn', compares: [], success: [rangeOperation(ALL_KEYS)], failure: [] }),
+    may('', { kind: 'txn', compares: [compare], success: [], failure: [] }),
+    may('', rangeOperation(ALL_KEYS)),
+  ]).toEqual([false, false, false, true]);
 });

@@ -2,11 +2,11 @@ import { FlotillaError } from '@flotilla/errors';
 import { type OperationName, operationOf } from '../protocol/admin-operations.js';
 import { type KeyRange, shownKey } from '../protocol/key-range.js';
 import { isNamedKeyspace, toOneByteString } from '../protocol/keyspace.js';
-import { NOBODY } from '../protocol/lease-operation.js';
-import { type Command, hasRange, mayAddData, type Operation } from '../protocol/operation.js';
-import { namesReservedKeys, reservedKindOf } from '../protocol/reserved-keys.js';
+import { type Command, hasRange, mayAddData, type Operation, type PutOperation } from '../protocol/operation.js';
+import { namesMachines, namesReservedKeys, reservedKindOf, spansMachines } from '../protocol/reserved-keys.js';
 import { allows, isGranted, keyGrantsOf, withoutWideGrants } from './granted-keys.js';
 import { InstanceRights, rightsOnStateIn } from './machine-rights.js';
+import { permitCheck, recordedKeyspace, revokesPermit } from './permit-rights.js';
 import type { Rights, TokenRights, Verb } from './rights.js';
 
 /** Everything that a client can ask of a server, apart from a ping and presenting a token. */
@@ -92,6 +92,7 @@ function lackingForToken(rights: TokenRights, request: AccessRequest): string | 
     case 'watch':
       return new KeyRights(rights, request.keyspace).toRead(request.range);
     case 'command':
+      // Where the token has no grant, `asOwner` makes this a check that changes nothing.
       if (revokesPermit(request.command) && mayTakeLocks(rights)) return undefined;
       return new KeyRights(rights, request.command.keyspace).toRun(request.command.operation);
     default:
@@ -99,16 +100,13 @@ function lackingForToken(rights: TokenRights, request: AccessRequest): string | 
   }
 }
 
-/**
- * The next holder of a lock must end the permits of the former one, in whatever keyspace that one wrote. It can do no
- * harm: a permit has no keys, and a holder that still has its lock takes a new one.
- */
-export function revokesPermit({ owner, operation }: Command): boolean {
-  return owner === NOBODY && operation.kind === 'leaseRevoke';
-}
-
 function mayTakeLocks(rights: TokenRights): boolean {
   return keyGrantsOf(rights).some(({ allow }) => allow.includes('lock') || allow.includes('write'));
+}
+
+function mayUseLeases(rights: TokenRights, keyspace: number): boolean {
+  const has = (verb: Verb): boolean => keyGrantsOf(rights).some((grant) => allows(rights, grant, keyspace, verb));
+  return has('write') || has('lock');
 }
 
 /** The rights of a token in one keyspace. Each method returns what is lacking. */
@@ -127,15 +125,17 @@ class KeyRights {
         return this.toRead(operation);
       case 'put':
         // `ignoreValue` fails for a missing key, so it reads.
-        return this.#toWrite(operation, operation.prevKv || operation.ignoreValue);
+        return this.#toWrite(operation, operation.prevKv || operation.ignoreValue) ?? this.#toRecordPermit(operation);
       case 'deleteRange':
         return this.#toWrite(operation, operation.prevKv);
       case 'number':
         return this.#toWrite(operation, true);
       case 'txn':
         return (
-          firstOf(operation.compares, (compare) => this.toRead(compare)) ??
-          firstOf([...operation.success, ...operation.failure], (member) => this.toRun(member))
+          firstOf(operation.compares, (compare) => this.#toReadInLog(compare)) ??
+          firstOf([...operation.success, ...operation.failure], (member) =>
+            member.kind === 'range' ? this.#toReadInLog(member) : this.toRun(member),
+          )
         );
       case 'leaseGrant':
       case 'leaseRevoke':
@@ -153,8 +153,11 @@ class KeyRights {
   }
 
   toRead(range: KeyRange): string | undefined {
-    if (this.#has('read', range) || this.#has('lock', range)) return undefined;
-    const instance = rightsOnStateIn(this.#rights, this.#keyspace, range);
+    const keyspace = this.#keyspace;
+    // A grant to read all keys shows no machine.
+    const rights = namesMachines(keyspace, range) ? withoutWideGrants(this.#rights, keyspace) : this.#rights;
+    if (isGranted(rights, keyspace, 'read', range) || this.#has('lock', range)) return undefined;
+    const instance = rightsOnStateIn(this.#rights, keyspace, range);
     return instance === undefined ? this.#lacking('read', range) : instance.toFollow();
   }
 
@@ -171,10 +174,20 @@ class KeyRights {
   }
 
   #toUseLeases(): string | undefined {
-    const has = (verb: Verb): boolean =>
-      keyGrantsOf(this.#rights).some((grant) => allows(this.#rights, grant, this.#keyspace, verb));
-    if (has('write') || has('lock')) return undefined;
-    return `use leases or locks${this.#place}`;
+    return mayUseLeases(this.#rights, this.#keyspace) ? undefined : `use leases or locks${this.#place}`;
+  }
+
+  /** A later holder of the lock would revoke the permit with its own rights. */
+  #toRecordPermit(put: PutOperation): string | undefined {
+    const keyspace = recordedKeyspace(this.#keyspace, put);
+    if (keyspace === undefined || mayUseLeases(this.#rights, keyspace)) return undefined;
+    return `write under a lock into the keyspace ${keyspace}`;
+  }
+
+  /** Only a read outside the log can leave the keys of machines out. */
+  #toReadInLog(range: KeyRange): string | undefined {
+    if (!spansMachines(this.#keyspace, range)) return this.toRead(range);
+    return 'read a range with keys of machines in a transaction';
   }
 
   #has(verb: Verb, range: KeyRange): boolean {
@@ -214,18 +227,21 @@ function firstOf<T>(items: readonly T[], lacking: (item: T) => string | undefine
 }
 
 /**
- * The command in the name of a token's subject. It can then use no lease of another, visits fewer keys, and is under
- * the quota of visitors. Unchanged if none of that matters.
+ * The command in the name of a token's subject. It can then use no lease of another, visits fewer keys, sees no
+ * machine that it does not name, and is under the quota of visitors. Unchanged if none of that matters.
  */
-export function asOwner<C extends Command>({ owner }: Pick<TokenRights, 'owner'>, command: C): C {
-  const { operation } = command;
+export function asOwner<C extends Command>(rights: TokenRights, command: C): C {
+  const { keyspace, operation } = command;
+  if (operation.kind === 'leaseRevoke' && revokesPermit(command)) {
+    return mayUseLeases(rights, keyspace) ? command : permitCheck(command, operation.lease);
+  }
   const needsOwner =
     command.owner !== undefined ||
     command.guard !== undefined ||
     usesLease(operation) ||
     mayAddData(operation) ||
-    (operation.kind !== 'range' && hasRange(operation));
-  return needsOwner && !revokesPermit(command) ? { ...command, owner } : command;
+    (operation.kind === 'range' ? spansMachines(keyspace, operation) : hasRange(operation));
+  return needsOwner ? { ...command, owner: rights.owner } : command;
 }
 
 function usesLease(operation: Command['operation']): boolean {

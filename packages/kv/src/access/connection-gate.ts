@@ -7,9 +7,11 @@ import { decodeBatch } from '../protocol/call-batch.js';
 import { type ProposeMessage, type ReadMessage, refusalOf, type WatchMessage } from '../protocol/client-frame.js';
 import { decodeCommand, encodeCommand } from '../protocol/command-codec.js';
 import type { Command } from '../protocol/operation.js';
+import { spansMachines } from '../protocol/reserved-keys.js';
 import { keyspaceDropped } from '../store/named-keyspaces.js';
-import { type AccessRequest, authorize, isAllowed, revokesPermit } from './authorize.js';
+import { type AccessRequest, authorize, isAllowed } from './authorize.js';
 import type { EndpointAccess } from './endpoint-access.js';
+import { keyspacesOfPermits, revokesPermit } from './permit-rights.js';
 import type { Rights } from './rights.js';
 import type { Charge } from './subject-meter.js';
 import { claimSessions, sessionPrefixOf } from './subject-sessions.js';
@@ -136,11 +138,18 @@ export class ConnectionGate {
     }
   }
 
+  /** See `WatchSpec.hidesMachines`. */
+  hidesMachinesFrom({ keyspace, range }: WatchMessage): boolean {
+    return this.#subject !== undefined && spansMachines(keyspace, range);
+  }
+
   /** Why an open watch must end now that there is a new token; undefined if it may go on. */
   refusalOf(watch: WatchMessage): FlotillaError | undefined {
     // The client opens it again, and then the name is looked up.
     if (this.#subject?.gate.lacksName(watch.keyspace) === true)
       return notReady('the name of the keyspace is not known');
+    if (watch.hidesMachines !== true && this.hidesMachinesFrom(watch))
+      return notReady('the watch began without a token');
     try {
       this.#subject?.gate.authorize(watch);
       return undefined;
@@ -226,6 +235,9 @@ export class ConnectionGate {
       return message;
     }
     const command = decodeCommand(envelope.command);
+    // The keyspace of a permit need not be one of the token's, so its name may stay unknown.
+    if (gate !== undefined && mayLookUp && keyspacesOfPermits(command).some((each) => gate.lacksName(each)))
+      return this.#afterLookup(message, command.keyspace, mayLookUp);
     if (gate?.lacksName(command.keyspace) === true && !revokesPermit(command))
       return this.#afterLookup(message, command.keyspace, mayLookUp);
     const admitted = this.#admitted(message.id, command, message.envelope.length);

@@ -5,8 +5,13 @@ import { escapedLockName } from '../protocol/lock-names.js';
 import { isReservedKeyspace, isWideRange, RESERVED_PREFIX } from '../protocol/reserved-keys.js';
 import type { Grant, TokenRights, Verb } from './rights.js';
 
+interface Ranges {
+  readonly data: KeyRange;
+  readonly locks: readonly KeyRange[];
+}
+
 /** The keys of each grant, computed at its first use. */
-const RANGES = new WeakMap<Grant, { readonly data: KeyRange; readonly locks: readonly KeyRange[] }>();
+const RANGES = new WeakMap<Grant, Ranges>();
 
 /** Whether a range lies wholly within one grant of a verb. For `lock`, the range is one of the keys of queues. */
 export function isGranted(rights: TokenRights, keyspace: number, verb: Verb, range: KeyRange): boolean {
@@ -35,15 +40,19 @@ export function allows({ nameOf }: TokenRights, grant: Grant, keyspace: number, 
   );
 }
 
-function rangesOf(grant: Grant): NonNullable<ReturnType<typeof RANGES.get>> {
+function rangesOf(grant: Grant): Ranges {
   let ranges = RANGES.get(grant);
-  if (ranges === undefined) {
-    const prefix = utf8Encode(grant.prefix);
-    const queues = (kind: 'lock' | 'elect'): KeyRange =>
-      prefixRange(concat([utf8Encode(RESERVED_PREFIX[kind]), escapedLockName(prefix)]));
-    RANGES.set(grant, (ranges = { data: prefixRange(prefix), locks: [queues('lock'), queues('elect')] }));
-  }
+  if (ranges === undefined) RANGES.set(grant, (ranges = computeRanges(grant)));
   return ranges;
+}
+
+function computeRanges({ prefix, key = '' }: Grant): Ranges {
+  const text = utf8Encode(prefix ?? key);
+  // A brace ends the name of a lock.
+  const name = concat([escapedLockName(text), utf8Encode(prefix === undefined ? '}' : '')]);
+  const queues = (kind: 'lock' | 'elect'): KeyRange => prefixRange(concat([utf8Encode(RESERVED_PREFIX[kind]), name]));
+  const data = prefix === undefined ? { key: text, end: concat([text, Uint8Array.of(0)]) } : prefixRange(text);
+  return { data, locks: [queues('lock'), queues('elect')] };
 }
 
 function contains(granted: KeyRange, { key, end }: KeyRange): boolean {

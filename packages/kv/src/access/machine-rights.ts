@@ -17,7 +17,10 @@ export class InstanceRights {
     const { machine, key = '' } = (this.#instance = instance);
     this.#grants = grants
       .filter((grant) => 'machine' in grant)
-      .filter((grant) => grant.machine === machine && key.startsWith(grant.prefix));
+      .filter(
+        (grant) =>
+          grant.machine === machine && (grant.prefix === undefined ? grant.key === key : key.startsWith(grant.prefix)),
+      );
   }
 
   /** Undefined if the key is not that of an instance's head. */

@@ -3,21 +3,25 @@ import type { FlotillaError } from '@flotilla/errors';
 /** `lock` covers locks and elections, by their names. `write` does not include `read`. */
 export type Verb = 'read' | 'write' | 'lock';
 
-/** What a token allows on the keys, or names of locks, that begin with a prefix. */
+/** What a token allows on some keys, or names of locks. It has either `prefix` or `key`. */
 export interface Grant {
   /** A name or a number (default 0). */
   readonly keyspace?: string | number;
-  /** Empty: all keys of the keyspace. */
-  readonly prefix: string;
+  /** The keys that begin with it. Empty: all keys of the keyspace. */
+  readonly prefix?: string;
+  /** Exactly this key. */
+  readonly key?: string;
   readonly allow: readonly Verb[];
 }
 
-/** What a token allows on the instances of a typed machine whose keys begin with a prefix. */
+/** What a token allows on some instances of a typed machine. It has either `prefix` or `key`. */
 export interface MachineGrant {
   /** Its name in `replicate({ machines })`, or `default` for that of `replicate({ machine })`. */
   readonly machine: string;
-  /** Empty: all its instances, also the one without a key. */
-  readonly prefix: string;
+  /** The instances whose keys begin with it. Empty: all, also the one without a key. */
+  readonly prefix?: string;
+  /** Exactly this instance. */
+  readonly key?: string;
   /** The names of the commands that may be called (default: none). */
   readonly commands?: readonly string[];
   /** The names of the queries that may be called (default: none). */

@@ -69,6 +69,10 @@ export class TokenGate {
     if (operation.kind === 'call') return { ...command, operation: this.#admitCalls(keyspace, operation) };
     if (operation.kind === 'query') return { ...command, operation: this.#admitQuery(keyspace, operation) };
     if (writtenBytes === undefined) this.chargeRead(operation);
+    // In the log, a range has the rules of a transaction.
+    if (writtenBytes !== undefined && operation.kind === 'range') {
+      this.authorizeIn(keyspace, { kind: 'txn', compares: [], success: [operation], failure: [] });
+    }
     this.authorize({ kind: 'command', command });
     if (writtenBytes !== undefined) this.chargeWrite(writtenBytes, operation);
     return asOwner(this.#rights, command);

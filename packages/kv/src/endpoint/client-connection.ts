@@ -221,7 +221,8 @@ export class ClientConnection implements Requester {
       return;
     }
     // Copy the keys: they are views of a whole frame, which the watch would keep in memory.
-    const message = { ...received, range: { key: range.key.slice(), end: range.end?.slice() } };
+    const copy = { key: range.key.slice(), end: range.end?.slice() };
+    const message = { ...received, range: copy, hidesMachines: this.#gate.hidesMachinesFrom(received) };
     const onEnded = (): void => this.#forgetWatch(id);
     const relay = mayRelay && !hasWorkingReplica(this.#services, message.group) ? this.#openRelay() : undefined;
     const watch = relay?.watch(message, onEnded) ?? new ConnectionWatch(message, this.#buffer, watches, onEnded);

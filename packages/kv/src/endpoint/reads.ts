@@ -8,6 +8,7 @@ import { SHARDED_KEYSPACE } from '../protocol/keyspace.js';
 import { type LeaseReadOperation, vshardOfLease } from '../protocol/lease-operation.js';
 import { RANGE_PAGE_BYTES } from '../protocol/limits.js';
 import type { Command, CommandAnswer, QueryOperation, RangeOperation } from '../protocol/operation.js';
+import { spansMachines } from '../protocol/reserved-keys.js';
 import { vshardOfCommand } from '../protocol/vshard-of-command.js';
 import { checkOwnership } from '../split/ownership.js';
 import { noMachine } from '../state-machine/call-handler.js';
@@ -260,6 +261,7 @@ export class Reads implements ReadSink {
     const revision = store.readableRevision(range.revision);
     if (range.revision !== 0 && range.end !== undefined) readers.read(read.group, revision);
     const scan = new RangeScan(store, compositeRange(read.command.keyspace, range), range, revision, RANGE_PAGE_BYTES);
+    if (read.command.owner !== undefined && spansMachines(read.command.keyspace, range)) scan.hideMachines();
     if (read.isStale && range.revision === 0 && store.expiring.time !== undefined) {
       scan.hideDueKeys(this.#expiry.timeOf(read.group, store));
     }

@@ -63,6 +63,8 @@ export interface WatchSpec {
   readonly noPut: boolean;
   /** Leaves out deletes. */
   readonly noDelete: boolean;
+  /** Leaves out the keys of machines. It is not sent: whoever has checked the token drops those events. */
+  readonly hidesMachines?: boolean;
   /** See `Command.splits`. */
   readonly splits?: number;
 }

@@ -1,10 +1,17 @@
 import { isOpenEnd, type KeyRange } from './key-range.js';
-import { DIRECTORY_KEYSPACE, groupOfKeyspace, SHARDED_KEYSPACE, toOneByteString, upkeepKeyspace } from './keyspace.js';
+import {
+  DIRECTORY_KEYSPACE,
+  groupOfKeyspace,
+  keyspacePrefix,
+  SHARDED_KEYSPACE,
+  toOneByteString,
+  upkeepKeyspace,
+} from './keyspace.js';
 
 /*
  * The keys that Flotilla stores for itself. A call reaches them if it names them: its key, or its whole range, lies
  * within one of the prefixes below. Wider deletes, JSON scans, exports, counts of keyspaces and grants to write leave
- * them out. Plain reads and watches show all that is stored.
+ * them out. Plain reads and watches show all that is stored, except that a token sees machines only if it names them.
  *
  * Replicas apply wide deletes by this table, so a change to it needs a new cluster level.
  */
@@ -52,6 +59,13 @@ export function reservedKindOf(keyspace: number, key: Uint8Array | string): Rese
   )?.kind;
 }
 
+const STORED_MACHINES = /* @__PURE__ */ keyspacePrefix(SHARDED_KEYSPACE) + RESERVED_PREFIX.machine;
+
+/** Whether a key of a store, which begins with its keyspace, belongs to a machine. */
+export function isStoredMachineKey(key: string): boolean {
+  return key.startsWith(STORED_MACHINES);
+}
+
 /** Whether all keys of a keyspace are reserved. */
 export function isReservedKeyspace(keyspace: number): boolean {
   return reservedKindOf(keyspace, '') !== undefined;
@@ -67,15 +81,38 @@ export function namesReservedKeys(keyspace: number, { key, end }: KeyRange): boo
   return end === undefined ? reservedKindOf(keyspace, key) !== undefined : reachOf(keyspace, key, end) === 'within';
 }
 
-function reachOf(keyspace: number, key: Uint8Array, end: Uint8Array): 'outside' | 'within' | 'wide' {
+/** Whether a range covers keys of machines without naming them. A token does not get those keys. */
+export function spansMachines(keyspace: number, range: KeyRange): boolean {
+  return machinesIn(keyspace, range) === 'wide';
+}
+
+/** Whether a key belongs to a machine, or a range lies within the keys of machines. */
+export function namesMachines(keyspace: number, range: KeyRange): boolean {
+  return machinesIn(keyspace, range) === 'within';
+}
+
+function machinesIn(keyspace: number, { key, end }: KeyRange): Reach {
+  if (keyspace !== SHARDED_KEYSPACE) return 'outside';
+  if (end !== undefined) return reachOfPrefix(RESERVED_PREFIX.machine, key, end);
+  return reservedKindOf(keyspace, key) === 'machine' ? 'within' : 'outside';
+}
+
+type Reach = 'outside' | 'within' | 'wide';
+
+function reachOf(keyspace: number, key: Uint8Array, end: Uint8Array): Reach {
   if (isReservedKeyspace(keyspace)) return 'within';
-  // No one-byte string reaches U+0100.
-  const [low, high] = [toOneByteString(key), isOpenEnd(end) ? '\u0100' : toOneByteString(end)];
   for (const { isIn, prefix } of RESERVED_KEYS) {
-    // `0` is the next byte after `/`, so it ends the range of the prefix.
-    const prefixEnd = `${prefix.slice(0, -1)}0`;
-    if (isIn(keyspace) && low < prefixEnd && high > prefix)
-      return low >= prefix && high <= prefixEnd ? 'within' : 'wide';
+    const reach = isIn(keyspace) ? reachOfPrefix(prefix, key, end) : 'outside';
+    if (reach !== 'outside') return reach;
   }
   return 'outside';
+}
+
+function reachOfPrefix(prefix: string, key: Uint8Array, end: Uint8Array): Reach {
+  // No one-byte string reaches U+0100.
+  const [low, high] = [toOneByteString(key), isOpenEnd(end) ? '\u0100' : toOneByteString(end)];
+  // The prefix ends with `/`, and `0` is the next character. So this is the first key beyond the prefix.
+  const prefixEnd = `${prefix.slice(0, -1)}0`;
+  if (low >= prefixEnd || high <= prefix) return 'outside';
+  return low >= prefix && high <= prefixEnd ? 'within' : 'wide';
 }

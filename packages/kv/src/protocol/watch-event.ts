@@ -1,6 +1,8 @@
 import type { ByteReader, ByteWriter } from '@flotilla/bytes';
 import { readKeyValue, writeKeyValue } from './answer-codec.js';
 import type { KeyValue } from './operation.js';
+import { SHARDED_KEYSPACE } from './keyspace.js';
+import { reservedKindOf } from './reserved-keys.js';
 
 /** One change of one key. */
 export interface WatchEvent {
@@ -46,4 +48,9 @@ export function readWatchEvent(reader: ByteReader): WatchEvent {
 function readDeleted(reader: ByteReader): KeyValue {
   const key = reader.bytes();
   return { key, value: EMPTY, createRevision: 0, modRevision: reader.varint(), version: 0, lease: 0 };
+}
+
+/** The events of a watch in keyspace 0 that a token may see, if its range spans machines. */
+export function withoutMachines(events: readonly WatchEvent[]): WatchEvent[] {
+  return events.filter(({ kv }) => reservedKindOf(SHARDED_KEYSPACE, kv.key) !== 'machine');
 }

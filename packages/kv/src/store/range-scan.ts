@@ -2,6 +2,7 @@ import { compare as compareBytes } from '@flotilla/bytes';
 import { isDue, ttlAt } from '../expiry/key-expiry.js';
 import { NO_DEADLINE } from '../protocol/lease-operation.js';
 import type { RangeAnswer, RangeOperation, SortTarget } from '../protocol/operation.js';
+import { isStoredMachineKey } from '../protocol/reserved-keys.js';
 import type { CompositeRange } from './key-index.js';
 import type { KvStore } from './kv-store.js';
 import { answerBytesOf, keyValueOf, type Version, versionAt } from './version.js';
@@ -32,6 +33,7 @@ export class RangeScan {
   #position: string;
   #seen = 0;
   #hiddenUntilMs = 0;
+  #hidesMachines = false;
 
   /**
    * @param revision The revision to read; {@link UNCOMMITTED} inside a transaction.
@@ -53,6 +55,11 @@ export class RangeScan {
   /** Leaves out the keys that are due at this time. Call it before the first step. */
   hideDueKeys(timeMs: number): void {
     this.#hiddenUntilMs = timeMs;
+  }
+
+  /** Leaves out the keys of machines. Call it before the first step. */
+  hideMachines(): void {
+    this.#hidesMachines = true;
   }
 
   /** Live keys found so far. Unlike the number of visited keys, this is the same on all replicas. */
@@ -106,7 +113,7 @@ export class RangeScan {
 
   /** Counts a live version, and keeps it if it belongs to the answer. Returns true if the scan may stop. */
   #take(version: Version): boolean {
-    if (isDue(version, this.#hiddenUntilMs)) return false;
+    if (isDue(version, this.#hiddenUntilMs) || (this.#hidesMachines && isStoredMachineKey(version.key))) return false;
     this.#seen++;
     const { countOnly } = this.#operation;
     const total = this.#operation.count === 'total';

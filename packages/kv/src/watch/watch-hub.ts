@@ -3,6 +3,7 @@ import { notReady } from '@flotilla/errors/internal';
 import type { SplitHistory } from '@flotilla/routing';
 import type { WatchSpec } from '../protocol/client-frame.js';
 import { compositeRange, type CompositeRange } from '../store/key-index.js';
+import { isStoredMachineKey } from '../protocol/reserved-keys.js';
 import type { KvStore } from '../store/kv-store.js';
 import { dropsKeyspace, keyspaceRefusal } from '../store/named-keyspaces.js';
 import type { Version } from '../store/version.js';
@@ -71,6 +72,7 @@ export class Watcher {
   }
 
   wants(version: Version): boolean {
+    if (this.spec.hidesMachines === true && isStoredMachineKey(version.key)) return false;
     return version.mod >= this.minRevision && !(version.deleted ? this.spec.noDelete : this.spec.noPut);
   }
 }

@@ -1,6 +1,6 @@
 import type { Instance } from '@flotilla/client';
 import { expect, expectTypeOf, test } from 'vitest';
-import { defineMachine } from './define-machine.js';
+import { type CommandContext, defineMachine } from './define-machine.js';
 
 const initial = () => ({ total: 0 });
 
@@ -60,4 +60,45 @@ test('a schema must belong to a function, and give its arguments', () => {
       'InvalidArgument',
     );
   }
+});
+
+test('schedule checks the name and the arguments of its command where they are known', () => {
+  const later = (context: CommandContext) => context.schedule(0, 'any name');
+  const { commands } = defineMachine({
+    initial,
+    commands: {
+      add: (state, amount: number, kind: 'net' | 'gross' = 'net') => (state.total += kind === 'net' ? amount : 0),
+      plan(_, name: string, args: unknown[]) {
+        this.schedule(0, 'add', 1, 'gross');
+        this.schedule(0, 'add', ...args);
+        this.schedule(0, name, 1, 2, 3);
+        later(this);
+        // @ts-expect-error The name is misspelt.
+        this.schedule(0, 'ad', 1);
+        // @ts-expect-error The amount is a number.
+        this.schedule(0, 'add', '1');
+        // @ts-expect-error The amount is missing.
+        this.schedule(0, 'add');
+      },
+    },
+  });
+  const edited: typeof commands = {
+    ...commands,
+    plan() {
+      this.remove();
+    },
+  };
+  const returning = defineMachine({
+    initial,
+    commands: {
+      ...edited,
+      again(_, ms: number) {
+        // @ts-expect-error The name is misspelt.
+        this.schedule(0, 'agian', ms);
+        return this.schedule(this.now + ms, 'again', ms);
+      },
+    },
+  });
+  expectTypeOf<Instance<typeof returning>['again']>().toEqualTypeOf<(ms: number) => Promise<string>>();
+  expect(commands.add(initial(), 2)).toBe(2);
 });

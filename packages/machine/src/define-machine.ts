@@ -18,8 +18,8 @@ export interface CommandContext extends QueryContext {
   /** A number from 0 to below 1. Not for secrets. */
   random(): number;
   /**
-   * Sets a timer, which runs a command of this instance once, and not before a time (ms since 1970, or a Date). It is
-   * stored with the other changes of this command, or not at all. Returns an id for `cancel`.
+   * Sets a timer, which runs a command of this instance once, and not before a time: a Date, ms since 1970, or 0 for
+   * at once. If this command throws, the timer is not set. Returns an id for `cancel`.
    */
   schedule(at: number | Date, command: string, ...args: unknown[]): string;
   /** Cancels a timer of this instance. Returns whether it was still waiting. */
@@ -31,7 +31,48 @@ export interface CommandContext extends QueryContext {
 export type Commands<State> = Readonly<
   Record<string, (this: CommandContext, state: State, ...args: never[]) => unknown>
 >;
-export type Queries<State> = Readonly<Record<string, (state: State, ...args: never[]) => unknown>>;
+export type Queries<State> = StateFunctions<State>;
+type StateFunctions<State> = Readonly<Record<string, (state: State, ...args: never[]) => unknown>>;
+
+/** The arguments of a command. A parameter without a type takes anything. */
+type ArgumentsOf<Functions, Name> = Name extends keyof Functions
+  ? Functions[Name] extends (state: never, ...args: infer Args) => void
+    ? { [At in keyof Args]: [Args[At]] extends [never] ? unknown : Args[At] }
+    : unknown[]
+  : unknown[];
+
+/**
+ * `this` inside `defineMachine`, where `schedule` checks what is known: a name unless it is any string, and arguments
+ * unless they are spread from an array.
+ */
+interface CheckedContext<Names, Functions> extends Omit<CommandContext, 'schedule'> {
+  /** See {@link CommandContext.schedule}. */
+  schedule<Name extends string, Args extends unknown[]>(
+    at: number | Date,
+    command: string extends Name ? Name : Name extends Names ? Name : Names,
+    ...args: number extends Args['length']
+      ? Args
+      : Args extends ArgumentsOf<Functions, Name>
+        ? Args
+        : ArgumentsOf<Functions, Name>
+  ): string;
+}
+
+/**
+ * Infers the commands a second time, for `this`. If a command returns something of `this`, TypeScript needs its type
+ * before it has seen all commands. `Functions` then stays unknown, and only the names are checked.
+ */
+interface WithCheckedContext<Names extends PropertyKey, Functions> {
+  readonly commands: Functions & Record<Names, unknown> & ThisType<CheckedContext<Names, Functions>>;
+}
+
+/** The commands with a type for `this`, so that an edited copy of the type `typeof machine.commands` can use it. */
+type WithContext<C> = {
+  [Name in keyof C]: (C[Name] extends (...args: infer Args) => unknown
+    ? (this: CommandContext, ...args: Args) => unknown
+    : unknown) &
+    C[Name];
+};
 
 /** For any of these functions, a schema that gives the array of its arguments. Until their names are inferred, any array does. */
 export type ArgumentSchemas<Functions> = {
@@ -71,7 +112,7 @@ export interface MachineDefinition<State, C, Q, Previous extends AnyMachine> {
   readonly queries?: Q & Queries<State> & ThisType<QueryContext>;
   /**
    * Standard Schemas by the name of a command or query, such as `{ hold: z.tuple([z.string()]) }`. Each checks the array
-   * of arguments before the function runs, and must be synchronous. Types alone do not bind the holder of a token.
+   * of arguments before the function runs, and must be synchronous. A token's holder can send any value.
    */
   readonly schemas?: NoInfer<ArgumentSchemas<C & Q>>;
   /** The version before this one, needed when the state's shape changes. It runs until all members have this one. */
@@ -98,10 +139,14 @@ const BRAND = Symbol.for('flotilla.machine');
  */
 export function defineMachine<
   State extends object,
-  C extends Commands<State>,
+  C extends StateFunctions<State>,
   Q extends Queries<State> = Record<never, never>,
   Previous extends AnyMachine = AnyMachine,
->(definition: MachineDefinition<State, C, Q, Previous>): Machine<State, C, Q> {
+  Names extends PropertyKey = string,
+  Functions = unknown,
+>(
+  definition: MachineDefinition<State, C, Q, Previous> & WithCheckedContext<Names, Functions>,
+): Machine<State, WithContext<C>, Q> {
   checkOptionNames(record('definition', definition), [
     'initial',
     'commands',
@@ -121,7 +166,16 @@ export function defineMachine<
   if (migrate !== undefined) check('migrate', migrate, FUNCTION);
   checkState(initial(), 'initial()');
   const version = (previous?.version ?? 0) + 1;
-  return Object.freeze({ [BRAND]: true, version, initial, commands, queries, schemas, previous, migrate });
+  return Object.freeze({
+    [BRAND]: true,
+    version,
+    initial,
+    commands: commands as WithContext<C>,
+    queries,
+    schemas,
+    previous,
+    migrate,
+  });
 }
 
 function checkFunctions(argument: string, functions: unknown): void {

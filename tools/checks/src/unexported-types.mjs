@@ -29,6 +29,10 @@ const SHORTHANDS = [
   'ArgumentsOf',
   'Functions',
   'Checked',
+  'CheckedContext',
+  'WithCheckedContext',
+  'WithContext',
+  'StateFunctions',
   'ScopedClient',
 ];
 

@@ -106,6 +106,16 @@ test("the client and the store's protocol import no code of a server", () => {
   ).toEqual([]);
 });
 
+test('only the files that assemble machines import the code of cluster level 3', () => {
+  const isLegacy = (path) => path.startsWith('packages/machine/src/legacy/');
+  const found = importsOf('packages/machine/src/').filter(({ file, target }) => isLegacy(target) && !isLegacy(file));
+  expect(found.map(({ file }) => posix.basename(file)).toSorted()).toEqual([
+    'instances.ts',
+    'internal.ts',
+    'stores.ts',
+  ]);
+});
+
 test('the Multi-Raft host imports nothing of the control plane', () => {
   const outside = /^packages\/cluster\/src\/(?!host\/)/;
   expect(importsOf('packages/cluster/src/host/').filter(({ target }) => outside.test(target))).toEqual([]);

@@ -13,6 +13,7 @@ type TimerStep =
 
 /** One run of a command. The states are encoded. */
 export interface Run {
+  readonly now: number;
   readonly before: Uint8Array;
   /** The same as `before` if it threw. */
   readonly after: Uint8Array;
@@ -63,7 +64,8 @@ export function runQuery(code: Code, state: unknown, call: DrawnCall): unknown {
  */
 export function runCommand(code: Code, real: CommandContext, state: unknown, call: DrawnCall, isEnding = false): Run {
   const before = encodeValue(state, 'state');
-  const outside = { now: real.now, seed: Math.floor(real.random() * 2 ** 32) };
+  const { now } = real;
+  const outside = { now, seed: Math.floor(real.random() * 2 ** 32) };
   const { context, effects } = recordingContext(real, call, isEnding);
   let localTime: string | undefined;
   let result: unknown;
@@ -74,9 +76,9 @@ export function runCommand(code: Code, real: CommandContext, state: unknown, cal
       (name) => (localTime ??= name),
     );
   } catch (error) {
-    return { before, after: before, outcome: thrown(error), localTime, timerSteps: [], removesInstance: false };
+    return { now, before, after: before, outcome: thrown(error), localTime, timerSteps: [], removesInstance: false };
   }
-  return { before, after: encodeValue(state, 'state'), outcome: returned(result), localTime, ...effects };
+  return { now, before, after: encodeValue(state, 'state'), outcome: returned(result), localTime, ...effects };
 }
 
 function recordingContext(
@@ -167,7 +169,7 @@ function recording(code: Code, watched: WatchedMachine): UserFunction {
       context.schedule(NEVER_MS, call.name, mark);
     }
     if (!(run instanceof Error) && !run.outcome.isThrown) return mark;
-    // Without a stack, the log has the same bytes on every machine.
+    // Without a stack, the log has the same bytes on every computer.
     throw Object.assign(new Error('the command threw'), mark, { stack: '' });
   };
 }

@@ -9,6 +9,7 @@ import type { MachineModel } from '../machines/machine-model.js';
 import type { Run, RunMark, WatchedMachine } from '../machines/watched-machine.js';
 import type { Observation } from '../observation/observation.js';
 import { type AppliedEntry, envelopeOf, FirstApplied, sessionCommandKey } from '../observation/session-entry.js';
+import { isFromBrokenDeploy } from './broken-deploys.js';
 import { applyTimerEntry } from './timer-oracle.js';
 
 /** A command, and what is known about it. */
@@ -137,11 +138,11 @@ function checkRefusal({ call, applied, refusal }: Tracked): void {
   violated('exactly-once', `${callText(call)} was applied, but its caller got ${refusal} with the outcome "definite"`);
 }
 
-/** Undefined if Flotilla refused the command. */
+/** Undefined if Flotilla or a broken deploy refused the command. */
 function markOf(outcome: Uint8Array): RunMark | undefined {
   try {
     return settle(outcome) as RunMark;
   } catch (error) {
-    return isFlotillaError(error) ? undefined : (error as RunMark);
+    return isFlotillaError(error) || isFromBrokenDeploy(error) ? undefined : (error as RunMark);
   }
 }

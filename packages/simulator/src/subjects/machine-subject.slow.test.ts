@@ -42,6 +42,19 @@ test.each([2, 3])('calls are linearizable and applied exactly once through split
   expect(calledInChildren.filter((key) => keysOfGroups.get(1)?.has(key))).not.toEqual([]);
 });
 
+test.each([1, 2])('timers outlast broken deploys and clocks that jump in both directions (seed %i)', async (seed) => {
+  const result = await simulate({
+    ...BUSY,
+    seeds: { from: seed, to: seed },
+    faults: ['kill-all', 'restart', 'wall-clock-jump'],
+    faultsMs: 40_000,
+    workload: { clients: 2, pauseMs: 200 },
+    subject: warehouseSubject(),
+  });
+  expect(result.violations.map(({ violation }) => violation)).toEqual([]);
+  expect(Math.min(...['kill-all', 'wall-clock-jump'].map((kind) => result.counts.get(kind) ?? 0))).toBeGreaterThan(0);
+});
+
 async function firstViolation(access: Access): Promise<SimulationResult['violation']> {
   const found = new AbortController();
   const { violations } = await simulate({

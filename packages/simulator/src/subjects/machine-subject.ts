@@ -10,9 +10,10 @@ import { violated } from '../invariants/invariant.js';
 import { callText, type DrawnCall, isSame, type Key, returned, thrown } from '../machines/call-outcome.js';
 import { MachineModel, type MachineTest } from '../machines/machine-model.js';
 import { valueText } from '../machines/value-text.js';
-import type { RunMark, WatchedMachine } from '../machines/watched-machine.js';
+import type { Run, RunMark, WatchedMachine } from '../machines/watched-machine.js';
 import type { Observation } from '../observation/observation.js';
 import { kvApplicationWith } from '../world/application.js';
+import { type BrokenDeploys, isFromBrokenDeploy } from './broken-deploys.js';
 import { kvSubject } from './kv-subject.js';
 import { MachineOracle } from './machine-oracle.js';
 import type { Subject, Workload, WorkloadContext } from './subject.js';
@@ -23,8 +24,13 @@ export const BUSY_INSTANCES: readonly string[] = ['key 0', 'key 1', 'key 2'];
 /** How a client reaches the instances. Tests pass faulty ways, to show that the checks can fail. */
 export type Access = (machine: AnyMachine, client: FlotillaClient) => Instances<AnyMachine>;
 
+interface SubjectOptions {
+  readonly access?: Access | undefined;
+  readonly deploys?: BrokenDeploys;
+}
+
 /** The key-value server with a typed machine, and clients that call its instances. */
-export function machineSubject(watched: WatchedMachine, test: MachineTest, access?: Access): Subject {
+export function machineSubject(watched: WatchedMachine, test: MachineTest, options: SubjectOptions = {}): Subject {
   const { editions } = watched;
   const editionAt = (chance: number): AnyMachine => editions[Math.floor(chance * editions.length)] as AnyMachine;
   // The oracle checks the timers that throw.
@@ -34,9 +40,12 @@ export function machineSubject(watched: WatchedMachine, test: MachineTest, acces
     ...kvSubject,
     raisesLevelAtOnce: true,
     application: {
-      open: (context) => kvApplicationWith(() => groupsOf(editionAt(context.runtime.random()))).open(context),
+      open: (context) =>
+        kvApplicationWith(() =>
+          groupsOf(options.deploys?.editionFor(context.node) ?? editionAt(context.runtime.random())),
+        ).open(context),
     },
-    workload: (context) => new MachineWorkload(context, watched, test, access),
+    workload: (context) => new MachineWorkload(context, watched, test, options),
   };
 }
 
@@ -47,6 +56,8 @@ const PROBE_TIMEOUT_MS = 60_000;
 const RETRY_MS = 100;
 /** Errors that no fault explains: a value of the machine cannot be stored, or is too large. */
 const REFUSALS = new Set(['InvalidArgument', 'LimitExceeded']);
+/** How far `this.now` may be ahead of the clocks (ms). */
+const AHEAD_MS_MAX = 30_000;
 /** Calls that one client has in flight. */
 const LOOPS = 3;
 
@@ -62,13 +73,20 @@ class MachineWorkload implements Workload {
   readonly #keys: MachineTest['keys'];
   readonly #watched: WatchedMachine;
   readonly #access: Access | undefined;
+  readonly #deploys: BrokenDeploys | undefined;
   readonly #clients: FlotillaClient[] = [];
   readonly #loops: Promise<void>[] = [];
   #prober: Instances<AnyMachine> | undefined;
   #isStopped = false;
+  #isProbing = false;
   #failure: Error | undefined;
 
-  constructor(context: WorkloadContext, watched: WatchedMachine, test: MachineTest, access: Access | undefined) {
+  constructor(
+    context: WorkloadContext,
+    watched: WatchedMachine,
+    test: MachineTest,
+    { access, deploys }: SubjectOptions,
+  ) {
     this.#context = context;
     watched.reset();
     this.#model = new MachineModel(watched, test);
@@ -76,6 +94,7 @@ class MachineWorkload implements Workload {
     this.#keys = test.keys;
     this.#watched = watched;
     this.#access = access;
+    this.#deploys = deploys;
   }
 
   #clocks(): number[] {
@@ -117,6 +136,7 @@ class MachineWorkload implements Workload {
     while (!this.#isStopped) {
       await delay(cluster.director, prng.integer(1, 2 * LOOPS * plan.pauseMs));
       if (!this.#logsChanges) continue;
+      if (this.operations === 0) this.#deploys?.begin(cluster, prng);
       await this.#call(instances, this.#model.draw(prng, prng.pick(this.#keys)), prng.pick(TIMEOUTS_MS));
     }
   }
@@ -136,6 +156,13 @@ class MachineWorkload implements Workload {
       const instance = instances.of(call.key, { timeoutMs }) as Methods;
       answer = await instance[call.name]?.(call);
     } catch (error) {
+      if (this.#deploys !== undefined && isFromBrokenDeploy(error)) {
+        this.#oracle.failed(call, {
+          code: 'InvalidArgument',
+          outcome: isFlotillaError(error) ? error.outcome : 'definite',
+        });
+        return false;
+      }
       if (isFlotillaError(error)) {
         if (REFUSALS.has(error.code)) violated('storable', `${callText(call)} is refused: ${error.message}`);
         if (error.code === 'Internal') throw error;
@@ -146,18 +173,29 @@ class MachineWorkload implements Workload {
     }
     if (call.isCommand) this.#oracle.commandAnswered(call, answer as RunMark);
     else this.#oracle.queryAnswered(call, outcomeOf(answer));
+    if (call.isCommand && this.#isProbing) this.#checkTime(call, answer as RunMark);
     return true;
+  }
+
+  /** Once the clocks are right again, no instance may keep the time of a wrong one. */
+  #checkTime(call: DrawnCall, { run }: RunMark): void {
+    const aheadMs = (this.#watched.runs.get(run) as Run).now - Math.max(...this.#clocks());
+    if (aheadMs > AHEAD_MS_MAX)
+      violated('timers', `in ${callText(call)}, this.now was ${aheadMs} ms ahead of all clocks`);
   }
 
   async stop(): Promise<void> {
     this.#isStopped = this.#watched.isEnding = true;
     await Promise.all(this.#loops);
+    this.#deploys?.end();
   }
 
   /** Each instance must answer a call. */
   async probe(): Promise<void> {
     const { cluster, prng } = this.#context;
     if (this.#prober === undefined || !this.#logsChanges) return;
+    await this.#deploys?.takeBack(cluster);
+    this.#isProbing = true;
     for (const key of this.#keys) {
       while (!(await this.#call(this.#prober, this.#model.draw(prng, key), PROBE_TIMEOUT_MS)))
         await delay(cluster.director, RETRY_MS);
@@ -197,6 +235,7 @@ class MachineWorkload implements Workload {
   }
 
   async close(): Promise<void> {
+    this.#deploys?.end();
     await Promise.all(this.#clients.map((client) => client.close()));
   }
 }

@@ -1,6 +1,7 @@
-import { defineMachine } from '@flotilla/machine';
+import { type AnyMachine, defineMachine } from '@flotilla/machine';
 import type { Prng } from '@flotilla/runtime/virtual';
 import { WatchedMachine } from '../machines/watched-machine.js';
+import { BrokenDeploys } from './broken-deploys.js';
 import { type Access, BUSY_INSTANCES, machineSubject } from './machine-subject.js';
 import type { Subject } from './subject.js';
 
@@ -10,7 +11,7 @@ const NOTES_MAX = 12;
 
 /**
  * Our own typed machine under test. It throws, uses the time and random numbers, holds each kind of value, sets and
- * cancels timers, and removes itself. A member may start with an edited command.
+ * cancels timers, and removes itself. A member may start with an edited command, or with broken code.
  */
 export function warehouseSubject(access?: Access): Subject {
   const warehouse = defineMachine({
@@ -83,5 +84,7 @@ export function warehouseSubject(access?: Access): Subject {
       return warehouse.commands.add.call(this, state, item, 2 * count);
     },
   };
-  return machineSubject(new WatchedMachine(warehouse, [edited]), { keys: BUSY_INSTANCES, calls, invariants }, access);
+  const watched = new WatchedMachine(warehouse, [edited]);
+  const deploys = new BrokenDeploys(watched.editions[0] as AnyMachine);
+  return machineSubject(watched, { keys: BUSY_INSTANCES, calls, invariants }, { access, deploys });
 }

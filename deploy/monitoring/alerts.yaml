@@ -31,6 +31,13 @@ groups:
         annotations:
           summary: 'Groups of {{ $labels.job }} have fewer working replicas than they should'
           description: They survive fewer failures than the replication factor promises. "flotilla status" names them.
+      - alert: FlotillaMachineProblem
+        expr: max by (job, kind) (flotilla_cluster_problems{kind=~"timers_overdue|machines_differ"}) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The machines of {{ $labels.job }} have the problem {{ $labels.kind }}'
+          description: Timers wait, or a deploy has not reached all members. "flotilla status" names the machine and the reason.
       - alert: FlotillaNodeNotReady
         expr: flotilla_node_lifecycle{phase="ready"} == 0
         for: 5m

@@ -118,7 +118,8 @@ export class BatchRunner {
     const { address, code, changes, version } = plan;
     // An earlier timer may have cancelled it, or the instance may be gone.
     if (changes.timers.timerOf(id) === undefined || changes.state.current.version === 0) {
-      return void changes.dropTimer(id);
+      changes.dropTimer(id);
+      return undefined;
     }
     try {
       code.checkCanStart(changes.state, version, call.name);

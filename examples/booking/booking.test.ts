@@ -75,6 +75,7 @@ test.skipIf(findChromium() === undefined)('two pages book seats while the leadin
     (await members()).find(({ leaderOf }) => leaderOf.includes(group)),
   );
   await Promise.all([bob.locator('#A7[title="held by ada"]').waitFor(), ada.locator('#A7').click()]);
+  expect(await bob.locator('#A7').getAttribute('data-left')).toMatch(/^\d+ s$/);
 
   const purchases = Promise.all([ada, bob].map((page) => buyAll(page, CONTESTED)));
   await ada.locator('#B2[title^=sold]').waitFor();
@@ -90,5 +91,9 @@ test.skipIf(findChromium() === undefined)('two pages book seats while the leadin
     state: [...CONTESTED, 'A7'].map((seat) => [seat, { guest: byAda.includes(seat) ? 'ada' : 'bob' }]),
     timerCount: 0,
   });
+
+  await bob.getByText('Live for bob').waitFor();
+  await Promise.all(servers.map((server) => server.end('SIGKILL')));
+  await bob.getByText('Connection lost').waitFor();
   expect(errors).toEqual([]);
 });

@@ -6,11 +6,12 @@ const oneSeat = v.tuple([v.pipe(v.string(), v.regex(/^[A-C][1-8]$/))]);
 
 export const hall = defineMachine({
   /** A seat with a timer is only held. */
-  initial: () => new Map<string, { guest: string | undefined; timer?: string }>(),
+  initial: () => new Map<string, { guest: string | undefined; timer?: string; until?: number }>(),
   commands: {
     hold(seats, seat: string) {
       if (seats.has(seat)) throw new Error(`${seat} is taken`);
-      seats.set(seat, { guest: this.caller, timer: this.schedule(this.now + HOLD_MS, 'release', seat) });
+      const until = this.now + HOLD_MS;
+      seats.set(seat, { guest: this.caller, timer: this.schedule(until, 'release', seat), until });
     },
     buy(seats, seat: string) {
       const held = seats.get(seat);

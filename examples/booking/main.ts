@@ -1,21 +1,32 @@
 import { connect } from 'flotilla/client';
 import type { hall } from './hall.ts';
 
-const login = async (): Promise<{ subject: string; token: string; servers: string[] }> =>
+const login = async (): Promise<{ subject: string; token: string; servers: string[]; now: number }> =>
   (await fetch(`/login${location.search}`)).json();
-const say = (text: string): void => document.querySelector('output')?.replaceChildren(text);
+const show = (selector: string, text: string): void => document.querySelector(selector)?.replaceChildren(text);
+const say = (text: string): void => show('output', text);
 const SEATS = ['A', 'B', 'C'].flatMap((row) => [1, 2, 3, 4, 5, 6, 7, 8].map((number) => `${row}${number}`));
 const buttons = SEATS.map((seat) => Object.assign(document.createElement('button'), { id: seat, textContent: seat }));
 document.querySelector('main')?.append(...buttons);
 
-const { subject, servers } = await login();
+const { subject, servers, now } = await login();
+const behindMs = now - Date.now(); // The guest's clock may be wrong.
 const halls = (await connect(servers, { token: async () => (await login()).token })).machine<typeof hall>('hall');
-const { hold, buy } = halls.of('friday');
-for await (const seats of halls.follow('friday')) {
-  for (const button of buttons) {
-    const { guest, timer } = seats.get(button.id) ?? {};
+const [{ hold, buy }, friday] = [halls.of('friday'), halls.follow('friday')];
+
+function drawSeats(): void {
+  const seats = friday.getSnapshot().value;
+  for (const button of seats ? buttons : []) {
+    const { guest, timer, until } = seats?.get(button.id) ?? {};
     const isMine = guest === subject;
     button.title = guest === undefined ? 'free' : `${timer ? 'held by' : 'sold to'} ${isMine ? 'you' : guest}`;
+    button.dataset['left'] = until ? `${Math.max(0, Math.ceil((until - behindMs - Date.now()) / 1_000))} s` : '';
     button.onclick = () => (say(''), (isMine ? buy : hold)(button.id).catch((error: Error) => say(error.message)));
   }
 }
+setInterval(drawSeats, 250);
+friday.subscribe(({ value, connected, error }) => {
+  document.body.classList.toggle('live', connected);
+  show('#link', connected ? `Live for ${subject}` : (error?.message ?? (value ? 'Connection lost' : 'Connecting…')));
+  drawSeats();
+});

@@ -12,13 +12,14 @@ await replicate({ machines: { hall }, folder: `data/${id}`, listen: address(id),
 Deno.serve({ hostname: '127.0.0.1', port: base + id + 6 }, async ({ url }) => {
   const { pathname, searchParams } = new URL(url);
   if (pathname === '/') return file(`${import.meta.dirname}/index.html`, 'text/html');
+  if (pathname === '/style.css') return file(`${import.meta.dirname}/style.css`, 'text/css');
   if (pathname === '/main.js') return file('data/main.js', 'text/javascript');
   if (pathname !== '/login') return new Response('not found', { status: 404 });
   // Stands for your login: here, guests are who they say they are.
   const subject = searchParams.get('guest') || 'ada';
   const grants = [{ machine: 'hall', prefix: 'friday', commands: ['hold', 'buy'], follow: true }];
   const token = await signToken(await readFile('data/token-key.json', 'utf8'), { subject, grants });
-  return Response.json({ subject, token, servers: [4, 5, 6].map(address) });
+  return Response.json({ subject, token, servers: [4, 5, 6].map(address), now: Date.now() });
 });
 
 async function file(path: string, type: string): Promise<Response> {

@@ -108,7 +108,9 @@ describe.skipIf(findChromium() === undefined)("the console's views of data", () 
   test('show who holds a lock and who waits, and the memory', () =>
     visit(local, async (page) => {
       await page.getByRole('link', { name: 'Locks' }).click();
-      expect(await rowWith(page, MARKUP).innerText()).toMatch(/worker 1 token \d+\s+worker 2 token \d+$/);
+      expect(await rowWith(page, MARKUP).innerText()).toMatch(
+        /worker 1 fencing token \d+\s+worker 2 fencing token \d+$/,
+      );
       await page
         .getByRole('region', { name: 'Memory' })
         .getByText(/iB of 64 MiB$/)

@@ -68,7 +68,7 @@ function Contenders({ shown, further }: { readonly shown: readonly Contender[]; 
         <li key={token}>
           {value === '' ? null : <StoredText text={value} base64={valueBase64} />}
           <span class="note">
-            token {token}
+            fencing token {token}
             {shared ? ', shared' : ''}
           </span>
         </li>

@@ -2,7 +2,7 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ApiReader } from './api-reader.js';
 import { Field, Listing, Outcome, type Page, Rows, type Search } from './listing.js';
-import { countText, durationText, printable } from './shown-text.js';
+import { countText, durationText, jsonText, printable } from './shown-text.js';
 import { StoredText } from './stored-text.js';
 import { useReading } from './use-reading.js';
 
@@ -78,7 +78,7 @@ function StateAndTimers({ api, name }: { readonly api: ApiReader; readonly name:
         {timerCount > timers.length ? `, of which the next ${timers.length} are shown` : ''}
       </p>
       <div class="state">
-        <StoredText text={JSON.stringify(state, undefined, 2)} previewCharacters={STATE_PREVIEW_CHARACTERS} />
+        <StoredText text={jsonText(state)} previewCharacters={STATE_PREVIEW_CHARACTERS} />
       </div>
       {rows.length === 0 ? null : <Rows titles={['Timer', 'Time', 'Due']} rows={rows} />}
     </div>

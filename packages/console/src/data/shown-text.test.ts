@@ -1,8 +1,21 @@
 import { expect, test } from 'vitest';
-import { durationText, printable, sizeText } from './shown-text.js';
+import { durationText, jsonText, printable, sizeText } from './shown-text.js';
 
 test('control characters and marks that reverse text are escaped, and line feeds stay', () => {
   expect(printable('a\u0000b\u202ec\nä')).toBe('a\\u0000b\\u202ec\nä');
+});
+
+test('JSON is broken into lines only where it is long', () => {
+  const state = { seats: ['A7', 'B2'].map((seat) => [seat, { guest: 'ada' }]), open: null };
+  expect(jsonText(state).split('\n')).toEqual([
+    '{',
+    '  "seats": [',
+    '    ["A7",{"guest":"ada"}],',
+    '    ["B2",{"guest":"ada"}]',
+    '  ],',
+    '  "open": null',
+    '}',
+  ]);
 });
 
 test('a duration has its two largest units', () => {

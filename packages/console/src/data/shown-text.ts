@@ -2,6 +2,7 @@
 
 /** Characters that are invisible, or that would reorder the text around them. Tabs and line feeds stay. */
 const UNPRINTABLE = /(?![\t\n])[\p{Cc}\p{Bidi_Control}]/gu;
+const JSON_COLUMNS = 40;
 const SIZE_UNITS = ['bytes', 'KiB', 'MiB', 'GiB', 'TiB'];
 const TIME_UNITS = [
   ['d', 86_400_000],
@@ -19,6 +20,20 @@ export function bytesOf(text: string | undefined, base64: string = ''): Uint8Arr
   return text === undefined
     ? Uint8Array.from(atob(base64), (byte) => byte.charCodeAt(0))
     : new TextEncoder().encode(text);
+}
+
+/** JSON in which a short object or array stays on one line. */
+export function jsonText(value: unknown, indent: string = ''): string {
+  const line = JSON.stringify(value);
+  if (typeof value !== 'object' || value === null || indent.length + line.length <= JSON_COLUMNS) return line;
+  // Deeper levels would have no room, and would each cost another pass over their data.
+  if (indent.length >= JSON_COLUMNS / 2) return line;
+  const inner = `${indent}  `;
+  const isArray = Array.isArray(value);
+  const parts = Object.entries(value).map(
+    ([name, part]) => `${inner}${isArray ? '' : `${JSON.stringify(name)}: `}${jsonText(part, inner)}`,
+  );
+  return `${line[0]}\n${parts.join(',\n')}\n${indent}${line.at(-1)}`;
 }
 
 export function sizeText(bytes: number): string {

@@ -39,5 +39,7 @@ export async function writeApiPages() {
   const project = await typedoc.convert();
   if (project === undefined) throw new Error('TypeDoc could not read the library');
   for (const entry of project.children) entry.name = entry.name === 'index' ? 'flotilla' : `flotilla/${entry.name}`;
+  const bare = project.children.filter(({ comment }) => comment === undefined).map(({ name }) => name);
+  if (bare.length > 0) throw new Error(`these entry points have no @module comment: ${bare.join(', ')}`);
   await typedoc.generateOutputs(project);
 }

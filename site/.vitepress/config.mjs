@@ -58,7 +58,7 @@ export default defineConfig({
     nav: [
       { text: 'Guide', link: '/guide/start', activeMatch: '^/guide/' },
       { text: 'Reference', link: '/reference/library', activeMatch: '^/reference/' },
-      { text: 'API', link: '/api/flotilla/', activeMatch: '^/api/' },
+      { text: 'API', link: '/api/', activeMatch: '^/api/' },
       { text: 'Changelog', link: '/CHANGELOG' },
       { text: 'Playground', link: '/playground/', target: '_self' },
     ],

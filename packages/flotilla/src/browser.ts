@@ -1,3 +1,8 @@
+/**
+ * A state machine that the tabs of a browser share, without a server.
+ *
+ * @module
+ */
 export { destroy, replicate, type ReplicateOptions, type TabMember } from './browser/replicate.js';
 export { type FollowOptions, lazyStore, type Live, type LiveSnapshot, type LiveStore } from '@flotilla/client';
 export { type ErrorCode, FlotillaError, isFlotillaError } from '@flotilla/errors';

@@ -1,3 +1,8 @@
+/**
+ * Everything for Node and Deno: connect to a cluster, run a server, or replicate your own state machines.
+ *
+ * @module
+ */
 export { connect, type ConnectOptions } from './connect.js';
 export type { Credentials } from './credentials.js';
 export { type EmbeddedServer, serve, type ServeOptions, type SpiffeOptions } from '@flotilla/node';

@@ -1,3 +1,8 @@
+/**
+ * Whole clusters inside a test, and a simulator that runs your machine under faults.
+ *
+ * @module
+ */
 export * from '@flotilla/testing';
 export { type Prng, VirtualWorld } from '@flotilla/runtime/virtual';
 export {

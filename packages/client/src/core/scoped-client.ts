@@ -175,7 +175,7 @@ export class ScopedClient implements KeyValueClient {
   /**
    * Reads one page of a range: by default up to 1,000 pairs, in key order. While `more` is true, `cursor` gets the next
    * page. Groups are read at different moments, unless `atomic` is set. Rejects as `get` does, with CursorInvalid or
-   * Compacted for a cursor, or with Conflict if an atomic range never rests.
+   * Compacted for a cursor, or with Conflict if writes to an atomic range never pause.
    *
    * @example
    * const { kvs, more, cursor } = await db.range({ prefix: 'user/' }, { limit: 50 });

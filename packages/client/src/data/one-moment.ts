@@ -32,7 +32,7 @@ interface Sample {
  * for one round trip only, however long it takes to read.
  *
  * @param read Reads each group at its revision
- * @throws {FlotillaError} Conflict if the range never rests
+ * @throws {FlotillaError} Conflict if writes to the range never pause for a round trip
  */
 export function atOneMoment<T>(
   parts: Coordination,

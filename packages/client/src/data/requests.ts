@@ -88,7 +88,7 @@ export interface DeleteOptions extends WriteOptions, Pick<Conditions, 'ifUnchang
 interface RangeReadOptions extends ReadOptions {
   /**
    * Shows the whole range as it was at one moment of the call; otherwise each group is read at its own moment. Rejects
-   * with Conflict if the range never rests for a round trip. Pages that follow by cursor show the moment of the first.
+   * with Conflict if writes never pause for a round trip. Pages that follow by cursor show the moment of the first.
    */
   readonly atomic?: boolean;
 }

@@ -70,7 +70,8 @@ function TokenForm({ use }: { readonly use: (token: string) => void }): VNode {
         <button class="primary">Use</button>
       </form>
       <p class="note">
-        This one reads all keys and locks: <code>flotilla token create --subject me --read ''</code>
+        This one reads all of the default keyspace:{' '}
+        <code>flotilla token create --key token-key.json --subject me --read '' _machine/</code>
       </p>
     </section>
   );

@@ -135,7 +135,9 @@ describe('a cluster whose certificates are X.509-SVIDs', () => {
     await expect(leaked.put('a', 'c', { timeoutMs: 1_000 })).rejects.toThrow();
     expect((await client.get('a'))?.text()).toBe('b');
     await expect(open('apps/leaked')).rejects.toThrow('was revoked');
-    const { stdout } = await as('ops', 'backup', '--json', join(folder.path, 'backup'));
+    const backup = join(folder.path, 'backup');
+    await as('ops', 'backup', backup);
+    const { stdout } = await run(['restore', backup, '--json', '--data-folder', join(folder.path, 'restored')]);
     expect(JSON.parse(stdout)).toMatchObject({ access: { revokedCertificates: 1 } });
   });
 

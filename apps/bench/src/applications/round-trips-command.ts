@@ -7,7 +7,7 @@ import type { Row, Table } from '../figures/table.js';
 import { withMembers } from '../machines/machines-command.js';
 import { EtcdCluster } from '../peers/etcd-cluster.js';
 import type { Unmeasured } from '../peers/go-program.js';
-import { startServers } from '../processes/local-servers.js';
+import { startServers, whyRestless } from '../processes/local-servers.js';
 import { type Build, buildIn, THIS_BUILD } from './builds.js';
 import { LongLinks } from './long-links.js';
 
@@ -15,7 +15,7 @@ export const ROUND_TRIPS: Measurement = {
   name: 'round-trips',
   description: `Measures single calls over links with a delay, beside etcd, and counts their round trips.
 --beside takes the folder of another built clone, to compare with its servers and its client instead.`,
-  flags: { 'servers-ms': '60', 'client-ms': '100', calls: '7', beside: 'etcd' },
+  flags: { 'servers-ms': '60', 'client-ms': '100', calls: '11', beside: 'etcd' },
   measure,
 };
 
@@ -30,7 +30,7 @@ interface Plan {
 }
 
 const GROUPS = 8;
-/** A new cluster has reached its level and placed its leaders after this time, in ms. */
+/** A new cluster has reached its level and begun its generations of sessions after this time, in ms. */
 const REST_MS = 3_000;
 
 async function measure(flags: Flags): Promise<Table> {
@@ -91,6 +91,7 @@ async function timeNewKey(build: Build, plan: Plan): Promise<number> {
   await using servers = new Servers(list, GROUPS);
   for (const server of list) server.start();
   await servers.settled();
+  await servers.until('the cluster is at rest', (statuses) => whyRestless(statuses, 'spread'));
   await delay(REST_MS);
   await using client = await build.connect(servers.endpoints);
   return await medianMs(plan, (number) => elapsedMs(() => client.put(`user/${number}`, 'x')));

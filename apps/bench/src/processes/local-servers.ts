@@ -39,7 +39,8 @@ export async function startServers(
   }
 }
 
-function whyRestless(statuses: readonly ServerStatus[], leaders: Leaders): string | undefined {
+/** Undefined once all groups have their voters, and their leaders are in place. */
+export function whyRestless(statuses: readonly ServerStatus[], leaders: Leaders): string | undefined {
   const led = statuses.map(({ groups }) => groups.filter(({ role }) => role === 'leader'));
   if (led.flat().some(({ voters }) => voters.length < statuses.length)) return 'a group lacks voters';
   const counts = led.map((groups) => groups.filter(({ group }) => group !== 0).length);

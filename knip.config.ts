@@ -65,6 +65,8 @@ const config: KnipConfig = {
     },
     ...Object.fromEntries(workspaces),
   },
+  // The programs of a user, whose packages the full tests install elsewhere.
+  ignore: ['tools/checks/testdata/**'],
   // An exported function may name a type of its own file.
   ignoreExportsUsedInFile: { interface: true, type: true },
   ignoreBinaries: ['caddy', 'flotilla', 'go', 'mount', 'nx', 'openssl', 'prlimit', 'script', 'umount', 'unshare'],

@@ -46,7 +46,7 @@ describe('a named keyspace', () => {
       };
       const members = [FlotillaClient, ScopedClient]
         .flatMap(({ prototype }) => Reflect.ownKeys(prototype))
-        .filter((name) => !Object.hasOwn(ofCluster, name));
+        .filter((name) => name !== Symbol.toStringTag && !Object.hasOwn(ofCluster, name));
       expect(new Set(Reflect.ownKeys(orders))).toEqual(new Set(members));
       expectTypeOf<FlotillaClient>().toExtend<Keyspace>();
       expectTypeOf<Keyspace>().toExtend<KeyValueClient>();

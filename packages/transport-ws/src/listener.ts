@@ -226,7 +226,7 @@ export class WebSocketListener implements Listener {
       const reason = reasonOf(toFlotillaError(error)).replaceAll(/[^ -~]/g, '?');
       return this.#refuse(socket, { status: '403 Forbidden', reason }, `${REFUSAL_HEADER}: ${reason}\r\n`);
     }
-    // A proxy may upgrade a connection that it has used for plain requests.
+    // The hellos get their own time, since they take further round trips.
     this.#pending.add(socket);
     this.#webSockets.handleUpgrade(request, socket, Buffer.alloc(0), (webSocket) => {
       const messages = new WsMessageSocket(webSocket, remote, this.#options.checked.metrics);

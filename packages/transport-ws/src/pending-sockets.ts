@@ -11,7 +11,7 @@ interface PendingSocket {
 }
 
 /**
- * Sockets whose handshake is not finished, from the first byte of TLS to the end of the hello. They have a deadline,
+ * Sockets whose handshake is not finished, from the first byte of TLS to the end of the hello. Each step has a deadline,
  * and their number is limited. If there are too many, the oldest one is dropped, so that silent sockets cannot keep
  * others out.
  */
@@ -27,10 +27,9 @@ export class PendingSockets {
     this.#expired = expired;
   }
 
-  /** Adds a socket that begins its handshake. One that is in it keeps its deadline. */
+  /** Adds a socket that begins TLS and HTTP, or the hellos. */
   add(socket: Socket): void {
-    if (this.#pending.get(keyOf(socket))?.isIdle !== false)
-      this.#add(socket, this.#options.limits.handshakeTimeoutMs, false);
+    this.#add(socket, this.#options.limits.handshakeTimeoutMs, false);
   }
 
   /** Adds a socket whose plain HTTP request was answered. It may wait this long for the next one. */

@@ -86,11 +86,11 @@ export class Net {
   }
 
   /** Node a dials node b. Returns both sides. */
-  async pair(): Promise<{ readonly a: Side; readonly b: Side; readonly dialler: Transport }> {
+  async pair(waitMs = 100): Promise<{ readonly a: Side; readonly b: Side; readonly dialler: Transport }> {
     const dialler = await this.node('a');
     await this.node('b');
     const a = await this.dial(dialler, 'b');
-    await this.world.advance(100);
+    await this.world.advance(waitMs);
     const [b] = this.accepted.get('b') ?? [];
     if (b === undefined) throw new Error('no connection was accepted');
     return { a, b, dialler };

@@ -22,11 +22,13 @@ import { byteSize } from '../output/numbers.js';
 import { json, line } from '../output/print.js';
 import { type Cell, table } from '../output/table.js';
 
+const LINKS_SHOWN_MAX = 4;
+
 /** `flotilla status`: every node as it sees itself, and what is wrong with the cluster. Works without any leader. */
 export function statusCommand(): Command {
   return clusterCommand(
     'status',
-    'show all nodes with their releases and labels, and the problems of the cluster',
+    'show all nodes with their releases, labels and links, and the problems of the cluster',
   ).action(async (options: ConnectionOptions) => {
     const answers = await statusesOf(options);
     const groups = groupsOf(answers);
@@ -46,6 +48,8 @@ export function statusCommand(): Command {
     } else {
       process.stdout.write(nodeTable(nodes, groups, names));
       line('');
+      const links = linkRows(nodes, names);
+      if (links.length > 0) process.stdout.write(`${table(['LINK FROM', 'TO', 'ROUND TRIP', 'BACKLOG'], links)}\n`);
       const trailing = trailingReplicas(groups);
       if (trailing.length > 0) process.stdout.write(`${trailingTable(trailing, names)}\n`);
       if (replicationFactor !== undefined) line(`replication factor ${replicationFactor}`);
@@ -108,6 +112,24 @@ function nodeTable(
     ];
   });
   return table(['ID', 'NAME', 'ADDRESS', 'PID', 'LIFECYCLE', 'LEADS/HOLDS', 'TRAILS BY', 'RELEASE', 'LABELS'], rows);
+}
+
+/** The links of each node. In a large cluster, only its farthest and its fullest one; `--json` has all. */
+function linkRows(nodes: readonly NodeAnswer[], names: ReadonlyMap<number, string>): Cell[][] {
+  return reportsOf(nodes).flatMap(({ id, peers }) => {
+    const links = peers.flatMap(({ id: to, roundTripMs, backlogBytes }) =>
+      typeof roundTripMs === 'number' ? [{ to, roundTripMs, backlogBytes: backlogBytes ?? 0 }] : [],
+    );
+    const worst = (['roundTripMs', 'backlogBytes'] as const).map((by) => links.toSorted((a, b) => b[by] - a[by])[0]);
+    return links
+      .filter((link) => links.length <= LINKS_SHOWN_MAX || worst.includes(link))
+      .map(({ to, roundTripMs, backlogBytes }): Cell[] => [
+        { text: idAndName(id, names) },
+        { text: idAndName(to, names) },
+        `${roundTripMs} ms`,
+        byteSize(backlogBytes),
+      ]);
+  });
 }
 
 function trailingTable(replicas: readonly TrailingReplica[], names: ReadonlyMap<number, string>): string {

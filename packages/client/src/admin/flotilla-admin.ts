@@ -1,4 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
+import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import {
   invalidArgument,
   keepFromProxies,
@@ -38,6 +38,8 @@ import { groupsOf } from './group-summaries.js';
 
 /** A node that does not report its status within this time is shown as unreachable, in ms. */
 const STATUS_MS = 1_500;
+/** TCP, TLS, HTTP, the hellos and the request. */
+const STATUS_ROUND_TRIPS = 5;
 
 /** Options for `FlotillaAdmin.open`. */
 export type AdminOptions = Pick<
@@ -192,14 +194,18 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
     return eachNodeOnce(answers);
   }
 
-  async #status(endpoint: string, options: CallOptions | undefined): Promise<NodeAnswer> {
-    const { requestTimeoutMs, attemptTimeoutMs } = this.#parts;
-    const timeoutMs = options?.timeoutMs ?? Math.min(requestTimeoutMs, attemptTimeoutMs, STATUS_MS);
+  async #status(endpoint: string, options: CallOptions | undefined, graceMs: number = 0): Promise<NodeAnswer> {
+    const { requestTimeoutMs, attemptTimeoutMs, links } = this.#parts;
+    const timeoutMs = options?.timeoutMs ?? (graceMs || Math.min(requestTimeoutMs, attemptTimeoutMs, STATUS_MS));
     try {
       const report = await this.nodeStatus(endpoint, { ...options, timeoutMs });
       return { reachable: true, endpoint, report };
     } catch (error) {
       if (options?.signal?.aborted === true) throw error;
+      // If other nodes are far, this one may be too.
+      const farMs = STATUS_ROUND_TRIPS * Math.max(0, ...links.open().map((link) => link.roundTripMs));
+      const mayWait = graceMs === 0 && options?.timeoutMs === undefined && isFlotillaError(error, 'Timeout');
+      if (mayWait && farMs > timeoutMs / 2) return this.#status(endpoint, options, Math.min(farMs, requestTimeoutMs));
       return { reachable: false, endpoint, id: 0, error: noStatus(toFlotillaError(error), timeoutMs) };
     }
   }

@@ -363,7 +363,7 @@ export class ClusterView {
   ): Promise<T> {
     const message = `${link.address} did not answer within ${ms} ms`;
     const expired = (): FlotillaError => timedOut('map', ms, { message, outcome: 'definite' });
-    return withDeadline(this.#options.runtime, { ms, signal, expired }, ask);
+    return withDeadline(this.#options.runtime, { ms: ms + 2 * link.roundTripMs, signal, expired }, ask);
   }
 
   /** Fetches one node's map. Rejects with NotReady if the node has not joined a cluster yet. */

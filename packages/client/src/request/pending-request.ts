@@ -101,6 +101,8 @@ export class PendingRequest implements LinkRequest {
   attemptDeadline: number = Infinity;
   /** How long the current attempt may take once nothing hinders it, in ms. */
   attemptLimitMs = 0;
+  /** The current attempt is late, and the client has asked for the map. */
+  isLate = false;
   /** The leader that the current attempt is meant for, also through a relay; 0 if unknown. */
   meantLeader = 0;
   /** An earlier attempt may have been, or may yet be, applied. */

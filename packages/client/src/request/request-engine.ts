@@ -173,6 +173,7 @@ export class RequestEngine implements RequestOwner {
     if (link === undefined) return this.failed(request, noReplica(group), false);
     request.attempts++;
     request.link = link;
+    request.isLate = false;
     const attemptTimeoutMs =
       this.#settings.attemptTimeoutMs * (request.consistency === 'follower' ? FOLLOWER_SHARE : 1);
     const limitMs = link.isOpen ? attemptTimeoutMs : Math.min(attemptTimeoutMs, DIAL_ATTEMPT_MS);
@@ -383,7 +384,8 @@ export class RequestEngine implements RequestOwner {
     if (leftMs >= 1) {
       request.attemptDeadline = now + leftMs;
     } else if (this.#isLeaderAtWork(request)) {
-      request.attemptDeadline = now + request.attemptLimitMs / 2;
+      request.isLate = true;
+      request.attemptDeadline = now + request.attemptLimitMs / 2 + link.roundTripMs;
       this.#view.refresh();
     } else {
       this.unanswered(request);
@@ -391,8 +393,9 @@ export class RequestEngine implements RequestOwner {
   }
 
   /** A leader answers each write when it commits or steps down. Until then it is replicating, unless it was replaced. */
-  #isLeaderAtWork({ spec, isSent, group, meantLeader, targetNode }: PendingRequest): boolean {
-    return spec.kind !== 'read' && isSent && this.#view.reportedLeader(group) === (meantLeader || targetNode);
+  #isLeaderAtWork({ spec, isSent, isLate, group, meantLeader, targetNode }: PendingRequest): boolean {
+    if (spec.kind === 'read' || !isSent) return false;
+    return !isLate || this.#view.reportedLeader(group) === (meantLeader || targetNode);
   }
 
   /** The last error of a request, or of the registration that it waits for. */

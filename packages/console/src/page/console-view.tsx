@@ -2,6 +2,7 @@ import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { DataView } from '../data/data-view.js';
 import { MemoryView } from '../data/memory-view.js';
+import { sizeText } from '../data/shown-text.js';
 import { type Choice, Ring } from '../view/ring.js';
 import { TimeLine } from '../view/time-line.js';
 import {
@@ -247,7 +248,7 @@ function Moves({ status }: { readonly status: ConsoleStatus }): VNode {
   );
 }
 
-/** The other servers, and how far each is behind in the groups that this one leads. */
+/** The other servers, the links to them, and how far each is behind in the groups that this one leads. */
 function Servers({ status, metrics }: { readonly status: ConsoleStatus; readonly metrics: readonly Sample[] }): VNode {
   const names = namesOf(status);
   const behind = new Map(
@@ -259,11 +260,13 @@ function Servers({ status, metrics }: { readonly status: ConsoleStatus; readonly
     <section class="card" aria-label="Servers">
       <h2>Other servers</h2>
       <Figures
-        titles={['Server', 'State', 'Address', 'Behind']}
-        rows={peersOf(status).map(({ id, state, alive, address, addresses, error }) => [
+        titles={['Server', 'State', 'Address', 'Round trip', 'Backlog', 'Behind']}
+        rows={peersOf(status).map(({ id, state, alive, address, addresses, error, roundTripMs, backlogBytes }) => [
           names.get(id) ?? '',
           alive === true ? state : `${state}, not connected${error === null ? '' : `: ${error}`}`,
           address ?? addresses[0] ?? '',
+          typeof roundTripMs === 'number' ? msText(roundTripMs) : '',
+          typeof backlogBytes === 'number' ? sizeText(backlogBytes) : '',
           behind.has(id) ? `${behind.get(id) ?? 0} entries` : '',
         ])}
       />

@@ -83,7 +83,7 @@ export class LeaseKeeper {
     if (led === undefined) return;
     const now = this.#time.now();
     if (led.clock === undefined) this.#time.scheduleTick(now);
-    else led.clock.granted(lease, now, now >= led.slowUntil);
+    else led.clock.granted(lease, now);
   }
 
   /** This node won or lost the leadership of a group. */
@@ -184,7 +184,8 @@ export class LeaseKeeper {
     const now = this.#time.now();
     // Other writes may come to share the links.
     led.slowUntil = Math.max(led.slowUntil, now + 2 * backlogMs);
-    if (led.slowWrites.length === 0 && led.clock?.dropDeadlines(now, led.slowUntil) !== true) return write();
+    if (led.clock !== undefined) led.clock.slowUntil = led.slowUntil;
+    if (led.slowWrites.length === 0 && led.clock?.dropDeadlines(now) !== true) return write();
     if (led.slowWrites.push(write) > 1) return;
     led.waiting.push(() => led.slowWrites.splice(0).forEach((waiting) => waiting()));
     this.#time.scheduleTick(now);
@@ -225,6 +226,7 @@ export class LeaseKeeper {
     led.clock ??= new LeaseClock(term, store, this.#time.now(), () =>
       this.#context.node.mayUse(FeatureLevel.leaseDeadlines),
     );
+    led.clock.slowUntil = led.slowUntil;
     return { led, clock: led.clock, leases: store.leases };
   }
 

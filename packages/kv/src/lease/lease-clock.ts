@@ -36,6 +36,8 @@ export type LeaseUpkeep = LeaseCheckpointOperation | LeaseExpireOperation;
  * lose their deadline when they are kept alive often, and get one when that stops or the leader changes.
  */
 export class LeaseClock {
+  /** Until then the log may have a backlog, and only quiet leases get a deadline. */
+  slowUntil: number = -Infinity;
   readonly #term: number;
   readonly #leases: LeaseTable;
   readonly #expiring: ExpiringKeys;
@@ -78,9 +80,9 @@ export class LeaseClock {
     return Math.max(1, Math.floor(now + this.#offset));
   }
 
-  granted(lease: Lease, now: number, getsDeadline: boolean): void {
+  granted(lease: Lease, now: number): void {
     lease.renewedAt = now;
-    if (!this.#logsTime || !getsDeadline) return;
+    if (!this.#logsTime || now < this.slowUntil) return;
     this.#unlogged.set(lease, true);
     this.checkpointBy(now + GRANT_DELAY_MS);
   }
@@ -100,21 +102,22 @@ export class LeaseClock {
   }
 
   /**
-   * Treats the leases that were renewed lately, and end around `until` or earlier, like those that are kept alive often.
+   * Treats the leases that were renewed lately, and end around `slowUntil` or earlier, like those that are kept alive often.
    * Returns true if that takes effect only once the next checkpoint is applied.
    */
-  dropDeadlines(now: number, until: number): boolean {
+  dropDeadlines(now: number): boolean {
+    const until = this.slowUntil + DEADLINE_MARGIN_MS;
     let mustBeLogged = false;
     const drop = (lease: Lease): void => {
-      const isActive = lease.renewedAt >= this.#since && now < lease.renewedAt + idleLimitMs(lease);
-      if (!isActive || this.endOf(lease) > until + DEADLINE_MARGIN_MS) return;
+      const end = this.endOf(lease);
+      if (now >= end - lease.ttlMs + idleLimitMs(lease) || end > until) return;
       if (lease.deadline === NO_DEADLINE && !this.#inFlight.has(lease)) return void this.#unlogged.delete(lease);
       this.#unlogged.set(lease, false);
       mustBeLogged = true;
     };
     for (const lease of [...this.#unlogged.keys(), ...this.#inFlight.keys()]) drop(lease);
     for (const lease of this.#leases.byDeadline()) {
-      if (lease.deadline - this.#offset > until + DEADLINE_MARGIN_MS) break;
+      if (lease.deadline - this.#offset > until) break;
       drop(lease);
     }
     if (mustBeLogged) this.checkpointBy(now);
@@ -145,7 +148,8 @@ export class LeaseClock {
     const end = this.endOf(lease);
     if (lease.deadline !== NO_DEADLINE) return Math.max(end, Math.min(end, this.#since) + GRACE_MS);
     if (!this.#logsTime) return end;
-    return lease.renewedAt < this.#since ? this.#since : lease.renewedAt + idleLimitMs(lease);
+    if (lease.renewedAt < this.#since && this.slowUntil <= this.#since) return this.#since;
+    return Math.max(lease.renewedAt, this.#since) + idleLimitMs(lease);
   }
 
   /** When `takeDue` next has something to propose; Infinity: never. */

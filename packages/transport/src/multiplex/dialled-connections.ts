@@ -1,3 +1,4 @@
+import type { Timer } from '@flotilla/runtime';
 import type { Connection, Handshake } from '../transport.js';
 import type { PeerProof } from '../proof/peer-proof.js';
 import type { MultiplexedConnection } from './connection.js';
@@ -20,6 +21,8 @@ export class DialledConnections {
   protected readonly options: ConnectionOptions;
   protected readonly open: Set<MultiplexedConnection> = new Set();
   readonly #dials = new Set<AbortController>();
+  /** Addresses whose next dial gets twice the time. TCP, TLS and HTTP take three round trips, and show no progress. */
+  readonly #far = new Set<string>();
   protected closed = false;
 
   constructor(options: ConnectionOptions) {
@@ -32,7 +35,7 @@ export class DialledConnections {
   }
 
   /**
-   * Connects and runs the dialling side of the handshake, all within the handshake timeout.
+   * Connects and runs the dialling side of the handshake. Each of the two steps gets the handshake timeout.
    *
    * @param connect Returns the socket, or rejects after its signal fires: the dial was aborted or timed out, or the set
    * was closed.
@@ -49,12 +52,20 @@ export class DialledConnections {
     const dial = new AbortController();
     const onAbort = (): void => dial.abort(signal?.reason);
     signal?.addEventListener('abort', onAbort);
-    const timer = runtime.setTimer(limits.handshakeTimeoutMs, () => {
-      dial.abort(new OwnAbort(handshakeTimeout(address, limits.handshakeTimeoutMs)));
-    });
+    const timeOutIn = (ms: number, isFar: boolean): Timer =>
+      runtime.setTimer(ms, () => {
+        if (isFar) this.#far.add(address);
+        dial.abort(new OwnAbort(handshakeTimeout(address, ms)));
+      });
+    const mayBeFar = this.#far.delete(address);
+    let timer = timeOutIn((mayBeFar ? 2 : 1) * limits.handshakeTimeoutMs, !mayBeFar);
+    const startMs = runtime.now();
     this.#dials.add(dial);
     try {
       const socket = await connectOrAbort(address, dial.signal, connect);
+      if (runtime.now() - startMs > limits.handshakeTimeoutMs) this.#far.add(address);
+      timer.cancel();
+      timer = timeOutIn(limits.handshakeTimeoutMs, false);
       let connection: MultiplexedConnection | undefined = undefined;
       let hasEnded = false;
       const ended = (): void => {

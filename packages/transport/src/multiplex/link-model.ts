@@ -11,6 +11,7 @@ const GROWTH_MAX = 8;
 const RATE_AGE_MS = 1_000;
 /** A longer round trip is taken for a pause of a process, in ms. */
 const ROUND_TRIP_MS_MAX = 3_000;
+const DRAIN_EVERY_ROUND_TRIPS = 20;
 
 /** A message takes about this long to arrive, in ms, so that the other side sees steady progress. */
 const MESSAGE_MS = 10;
@@ -58,6 +59,11 @@ export class LinkModel {
   #baseDelayMs = Infinity;
   /** When the last acknowledged message arrived, by the other side's clock. */
   #arrivedAtMs = -Infinity;
+  /** `sentBytes` after the last message behind which more was waiting. Such a message is acknowledged at once. */
+  #limitedBytes = 0;
+  /** Nothing is sent until this much has arrived. The next message then shows the base delay. */
+  #drainToBytes: number | undefined;
+  #drainAgainAtMs = -Infinity;
   /** When the link will have taken all that was sent. */
   #freeAtMs: number;
 
@@ -91,8 +97,13 @@ export class LinkModel {
   /** The bytes that may be sent now. */
   roomBytes(nowMs: number): number {
     this.#ageRate(nowMs);
+    if (this.#isDraining) return 0;
     const room = Math.min(2 * this.burstBytes - Math.max(0, this.#freeAtMs - nowMs) * this.#rate, this.#windowBytes);
     return Math.floor(Math.max(room, this.inFlightBytes < MESSAGE_BYTES_MIN ? this.burstBytes : 0));
+  }
+
+  get #isDraining(): boolean {
+    return this.#acknowledgedBytes < (this.#drainToBytes ?? 0);
   }
 
   /** What may be added without an acknowledgement. The prediction alone would keep feeding a dead link. */
@@ -102,6 +113,7 @@ export class LinkModel {
 
   /** The time until there is room for a burst, in ms. Infinity if that takes an acknowledgement. */
   msUntilRoom(nowMs: number): number {
+    if (this.#isDraining) return Infinity;
     if (this.inFlightBytes < MESSAGE_BYTES_MIN) return 0;
     if (this.#windowBytes < this.burstBytes) return Infinity;
     return Math.max(0, this.#freeAtMs - nowMs - this.burstBytes / this.#rate);
@@ -118,9 +130,18 @@ export class LinkModel {
   sent(nowMs: number, bytes: number, wasLimited: boolean): void {
     const total = (this.#sentBytes += bytes);
     this.#freeAtMs = Math.max(this.#freeAtMs, nowMs) + bytes / this.#rate;
+    if (wasLimited && !this.#isDraining) this.#limitedBytes = total;
+    const isDrained = this.#drainToBytes !== undefined && !this.#isDraining;
+    if (isDrained) this.#drainToBytes = undefined;
     const last = this.#unacknowledged.length < UNACKNOWLEDGED_MAX ? undefined : this.#unacknowledged.at(-1);
     if (last === undefined) {
-      this.#unacknowledged.push({ bytes, total, atMs: nowMs, wasAlone: this.inFlightBytes <= IDLE_BYTES, wasLimited });
+      this.#unacknowledged.push({
+        bytes,
+        total,
+        atMs: nowMs,
+        wasAlone: isDrained || this.inFlightBytes <= IDLE_BYTES,
+        wasLimited,
+      });
     } else {
       last.bytes += bytes;
       last.total = total;
@@ -149,7 +170,9 @@ export class LinkModel {
     if (heldMs < RATE_AGE_MS) this.#measureRoundTrip(nowMs - last.atMs - heldMs - this.queuedMs);
     if (first !== undefined) {
       const busyMs = arrivedAtMs - Math.max(this.#arrivedAtMs, first.atMs + this.#baseDelayMs);
-      this.#measureRate(nowMs, last.total - first.total + first.bytes, busyMs, first.wasLimited || last.wasLimited);
+      const bytes = last.total - first.total + first.bytes;
+      if (busyMs > (2 * bytes) / this.#rate + MESSAGE_MS && this.queuedMs > QUEUE_MS) this.#drain(nowMs);
+      this.#measureRate(nowMs, bytes, busyMs, first.wasLimited || last.wasLimited);
     }
     this.#arrivedAtMs = arrivedAtMs;
     let freeAtMs = last.atMs + this.queuedMs;
@@ -158,6 +181,16 @@ export class LinkModel {
       freeAtMs = Math.max(freeAtMs, atMs) + bytes / this.#rate;
     }
     this.#freeAtMs = Math.min(freeAtMs, nowMs + this.inFlightBytes / this.#rate);
+  }
+
+  /**
+   * A link that pauses although it seems to have a queue may have become longer. Only an empty link can tell, as in
+   * BBR's ProbeRTT. That costs a round trip, so it is rare.
+   */
+  #drain(nowMs: number): void {
+    if (nowMs < this.#drainAgainAtMs || this.#limitedBytes <= this.#acknowledgedBytes) return;
+    this.#drainToBytes = this.#limitedBytes;
+    this.#drainAgainAtMs = nowMs + DRAIN_EVERY_ROUND_TRIPS * (this.roundTripMs + QUEUE_MS);
   }
 
   #measureDelay(delayMs: number, wasAlone: boolean): void {

@@ -62,6 +62,10 @@ export interface PeerReport {
   readonly alive?: boolean | undefined;
   /** Whether it has said that its memory quota is used up. Missing before 0.3.0. */
   readonly quotaExceeded?: boolean | undefined;
+  /** The measured round trip, in ms; null without a connection. Missing before 0.5.0. */
+  readonly roundTripMs?: number | null | undefined;
+  /** Bytes that wait for the link to it, or are on their way; null without a connection. Missing before 0.5.0. */
+  readonly backlogBytes?: number | null | undefined;
   /** Address of the connection; null without one. */
   readonly address: string | null;
   /** Why the last connection ended or could not be made; null while connected. */

@@ -12,6 +12,8 @@ export interface Conditions {
   /** Fraction of packets that are delayed by an additional `reorderByMs`, so that later ones overtake them. */
   readonly reorderRate?: number;
   readonly reorderByMs?: number;
+  /** The bandwidth (default: unlimited). A packet that would wait for it longer than 200 ms is lost. */
+  readonly bytesPerSecond?: number;
 }
 
 /** The delay of each copy of a packet, in ms. Empty if the packet is lost. */
@@ -34,6 +36,9 @@ export function checkConditions(conditions: Conditions): void {
   const { min, max } = conditions.delayMs ?? { min: 0, max: 0 };
   if (!(min >= 0 && max >= min && max <= 60_000)) {
     throw new RangeError(`delayMs must be a range within 0 to 60000, got ${min} to ${max}`);
+  }
+  if (!((conditions.bytesPerSecond ?? 1) > 0)) {
+    throw new RangeError(`bytesPerSecond must be above 0, got ${conditions.bytesPerSecond}`);
   }
   const by = conditions.reorderByMs ?? 0;
   if (!(by >= 0 && by <= 60_000)) throw new RangeError(`reorderByMs must be between 0 and 60000, got ${by}`);

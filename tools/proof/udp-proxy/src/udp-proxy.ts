@@ -59,6 +59,8 @@ interface Link {
 
 /** Maximum number of clients with a socket. The one that was idle for longest is closed to make room. */
 const MAX_CLIENTS = 4096;
+/** A packet waits at most this long for bandwidth, in ms. */
+const QUEUE_MS = 200;
 
 /**
  * Starts a proxy between clients and one target. What happens to the n-th packet of a direction depends only on the
@@ -77,6 +79,8 @@ class RunningProxy implements UdpProxy {
   readonly #links: Readonly<Record<Direction, Link>>;
   /** The socket of each client towards the target, the least recently used first. */
   readonly #clients = new Map<string, Promise<UdpSocket>>();
+  /** When each direction has sent all packets that wait for its bandwidth. */
+  readonly #freeAtMs: Record<Direction, number> = { 'to-target': 0, 'to-client': 0 };
   readonly #timers = new Set<ReturnType<typeof setTimeout>>();
   #front: UdpSocket | undefined;
   #closed = false;
@@ -147,7 +151,7 @@ class RunningProxy implements UdpProxy {
       this.#clients.delete(oldest[0]);
       void drop(oldest[1]);
     }
-    this.#pass('to-target', () => {
+    this.#pass('to-target', packet.length, () => {
       // The client may have got a new socket in the meantime, or none.
       if (this.#clients.get(name) !== socket) return;
       const send = (bound: UdpSocket): void => {
@@ -160,13 +164,20 @@ class RunningProxy implements UdpProxy {
   /** The socket that sends a client's packets to the target and receives the answers. */
   #bindFor(client: Address): Promise<UdpSocket> {
     const local = isIPv6(this.#target.hostname) ? '::' : '0.0.0.0';
-    return bindUdp(local, 0, (packet) => this.#pass('to-client', () => this.#front?.send(packet, client)));
+    return bindUdp(local, 0, (packet) =>
+      this.#pass('to-client', packet.length, () => this.#front?.send(packet, client)),
+    );
   }
 
-  #pass(direction: Direction, send: () => void): void {
+  #pass(direction: Direction, bytes: number, send: () => void): void {
     const link = this.#links[direction];
     link.counters.received++;
-    const delays = fateOf(link.conditions, link.random);
+    const fate = fateOf(link.conditions, link.random);
+    const nowMs = performance.now();
+    const waitMs =
+      Math.max(0, this.#freeAtMs[direction] - nowMs) + (bytes * 1_000) / (link.conditions.bytesPerSecond ?? Infinity);
+    const delays = waitMs > QUEUE_MS ? [] : fate.map((delay) => delay + waitMs);
+    if (delays.length > 0) this.#freeAtMs[direction] = nowMs + waitMs;
     if (delays.length === 0) link.counters.lost++;
     if (delays.length === 2) link.counters.duplicated++;
     for (const delay of delays) {

@@ -3,6 +3,7 @@ import { LOOP_ERROR_KINDS, type LoopMetrics } from '../../host/raft-loop/loop-me
 import { LIFECYCLE_PHASES, oneHot } from '../events/lifecycle.js';
 import type { NodeLifecycle } from '../node/node-lifecycle.js';
 import { histogramSamples, type MetricSample, type MetricsRegistry } from './metrics-registry.js';
+import { type PeerReport, peerReports } from './node-report.js';
 
 /** A node has one loop and one log. The label remains for existing queries. */
 const LOOP_LABELS = { worker: '0' };
@@ -68,6 +69,23 @@ export function registerClusterMetrics(registry: MetricsRegistry, node: NodeLife
     'flotilla_peer_lag_entries',
     'Committed entries that the node does not have yet, in that group led here in which it trails most.',
     () => peerLag(node),
+  );
+  const perLink = (read: (peer: PeerReport) => number | null | undefined, unit: number) => (): MetricSample[] =>
+    peerReports(node).flatMap((peer) => {
+      const value = read(peer);
+      return typeof value === 'number' ? [{ labels: { peer: String(peer.id) }, value: value / unit }] : [];
+    });
+  registry.register(
+    'gauge',
+    'flotilla_peer_round_trip_seconds',
+    'The measured round trip to the node.',
+    perLink((peer) => peer.roundTripMs, 1_000),
+  );
+  registry.register(
+    'gauge',
+    'flotilla_peer_backlog_bytes',
+    'Bytes that wait for the link to the node, or are on their way.',
+    perLink((peer) => peer.backlogBytes, 1),
   );
   registry.register('counter', 'flotilla_events_total', 'Events by name.', () =>
     [...node.eventCounts].map(([event, value]) => ({ labels: { event }, value })),

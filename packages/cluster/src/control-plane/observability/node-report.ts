@@ -107,12 +107,14 @@ function otherGroupReports({ view, member }: NodeLifecycle, groups: readonly Gro
     }));
 }
 
-function peerReports({ nodeId, view, links, member }: NodeLifecycle): PeerReport[] {
+/** The other nodes, and the links to them. */
+export function peerReports({ nodeId, view, links, member }: NodeLifecycle): PeerReport[] {
   const byNode = new Map(links.report().map((link) => [link.node, link]));
   return [...view.state.topology.nodes.values()]
     .filter((node) => node.id !== nodeId)
     .map((node) => {
       const link = byNode.get(node.id);
+      const flow = links.flowOf(node.id);
       const alive = member?.peers.isAlive(node.id) ?? false;
       return {
         id: node.id,
@@ -122,6 +124,8 @@ function peerReports({ nodeId, view, links, member }: NodeLifecycle): PeerReport
         connected: link?.connected ?? false,
         alive,
         quotaExceeded: alive && member?.control.fullMembers.has(node.id) === true,
+        roundTripMs: flow === undefined ? null : Math.round(flow.roundTripMs * 10) / 10,
+        backlogBytes: flow === undefined ? null : flow.backlogBytes + (member?.data.heldBytesFor(node.id) ?? 0),
         address: link?.address ?? null,
         error: link?.error ?? null,
       };

@@ -1,4 +1,5 @@
 import { VirtualWorld } from '@flotilla/runtime/virtual';
+import type { ConnectionFlow } from '@flotilla/transport';
 import { encodeHostHeartbeat } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { HostLiveness, type LivenessTiming } from './host-liveness.js';
@@ -23,6 +24,7 @@ class Tracker {
   hears = true;
   epoch = 7;
   isSilent = false;
+  flow: ConnectionFlow | undefined;
   #heard = 0;
   #sequence = 0;
   readonly liveness: HostLiveness;
@@ -41,7 +43,7 @@ class Tracker {
       },
       timing: TIMING,
       links: {
-        flowOf: () => undefined,
+        flowOf: () => this.flow,
         send: () => {
           this.sent++;
           if (this.hears) this.#heard = this.sent;
@@ -85,6 +87,24 @@ describe('liveness of hosts', () => {
     await world.virtual.advance(60_000);
     expect([world.take(), world.liveness.isAlive(2), world.broken]).toEqual([['0 alive 2'], true, []]);
     expect(world.sent).toBe(600);
+  });
+
+  test('data that keeps arriving stands in for the heartbeats behind it, until it stops', async () => {
+    const world = new Tracker();
+    world.liveness.connected(2, 7);
+    await world.virtual.advance(1_000);
+    world.beats = false;
+    world.flow = {
+      roundTripMs: 0,
+      isSendingLate: (_ms) => false,
+      get transferSilentMs() {
+        return Math.max(0, world.virtual.now() - 9_000);
+      },
+    } as ConnectionFlow;
+    await world.virtual.advance(8_000);
+    expect(new Set(world.take().map((change) => change.split(' ')[1]))).toEqual(new Set(['alive', 'delayed']));
+    await world.virtual.advance(600);
+    expect([world.liveness.isAlive(2), world.broken]).toEqual([false, []]);
   });
 
   test('a heartbeat shortly before our own brings ours forward, once', async () => {

@@ -1,0 +1,60 @@
+import { randomBytes } from 'node:crypto';
+import { Fleet, temporaryFolder } from '@flotilla/fleet';
+import { expect, test } from 'vitest';
+import { connect } from './harness/client.js';
+import { run } from './harness/program.js';
+import { type LinkSpeed, SlowProxy } from './harness/slow-proxy.js';
+import { step } from './harness/step.js';
+
+test('real servers and clients work on slow links, and keep their leaders and locks', async () => {
+  let speed: LinkSpeed = { roundTripMs: 80, mbit: 20 };
+  await using folder = await temporaryFolder();
+  await using first = await SlowProxy.start(() => speed);
+  await using second = await SlowProxy.start(() => speed);
+  await using third = await SlowProxy.start(() => speed);
+  const proxies = [first, second, third];
+  const endpoints = proxies.map(({ address }) => address);
+  await using servers = await Fleet.start(folder.path, {
+    groups: 3,
+    // Other tests share the processor, and may stall a server for longer than the default election timeout.
+    settings: { rebalanceIntervalMs: 0, electionTimeoutMs: 1_500 },
+    perServer: (number, port) => {
+      const proxy = proxies[number - 1] as SlowProxy;
+      proxy.target = port;
+      return { advertise: [proxy.address] };
+    },
+  });
+  await servers.until('each server leads one group', (statuses) =>
+    statuses.every(({ groups }) => groups.some(({ group, role }) => group > 0 && role === 'leader'))
+      ? undefined
+      : 'the leaders are not spread',
+  );
+  await servers.caughtUp();
+  await using connected = await connect(endpoints);
+  const { client } = connected;
+  const terms = async () => (await servers.statuses()).map(({ groups }) => groups.map(({ term }) => term));
+  const termsBefore = await terms();
+  const lock = await client.lock('job');
+  const value = randomBytes(1_000_000);
+
+  await step('a burst that fills the links between three regions', async () => {
+    await Promise.all(Array.from({ length: 12 }, (_, at) => client.put(`file/${at}`, value)));
+  });
+
+  await step('operators see the links', async () => {
+    const { stdout } = await run(['status', `--endpoints=${endpoints.join(',')}`]);
+    expect(stdout).toMatch(/LINK FROM +TO +ROUND TRIP +BACKLOG\n.* \d+(\.\d)? ms +\d/);
+    const metrics = await (await fetch(`${servers.at(1).http}/metrics`)).text();
+    expect(metrics).toMatch(/^flotilla_peer_round_trip_seconds\{peer="\d"\} /m);
+    expect(metrics).toMatch(/^flotilla_peer_backlog_bytes\{peer="\d"\} /m);
+  });
+
+  await step('a value that takes seconds on each link', async () => {
+    speed = { roundTripMs: 100, mbit: 2 };
+    await client.put('photo', value.subarray(0, 600_000));
+    expect(Buffer.compare((await client.get('file/0'))?.value ?? Buffer.of(), value)).toBe(0);
+  });
+
+  expect(lock.signal.aborted).toBe(false);
+  expect(await terms()).toEqual(termsBefore);
+});

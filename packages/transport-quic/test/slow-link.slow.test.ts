@@ -1,0 +1,42 @@
+import { until } from '@flotilla/fleet';
+import type { Connection } from '@flotilla/transport';
+import { TestHandshake } from '@flotilla/transport/conformance';
+import { expect, test } from 'vitest';
+import { LossyListening } from './lossy-transport.js';
+import { ProxyProcess } from './proxy-process.js';
+import { underTest } from './under-test.js';
+
+function framesOf(connection: Connection): number[] {
+  const lengths: number[] = [];
+  connection.attach({
+    frames: (frames) => lengths.push(...frames.map(({ length }) => length)),
+    request: (body) => Promise.resolve(body),
+    stream: () => undefined,
+    drained: () => undefined,
+    closed: () => lengths.push(-1),
+  });
+  return lengths;
+}
+
+test('at 2 Mbit/s, a long frame arrives, and an urgent one passes it', async () => {
+  const proxies = await ProxyProcess.start();
+  const conditions = { bytesPerSecond: 250_000, delayMs: { min: 50, max: 50 } };
+  const tested = await underTest({}, (transport) => new LossyListening(transport, proxies, conditions));
+  try {
+    let arrived: number[] = [];
+    const { address } = await tested.listener.listen(tested.address, {
+      handshake: new TestHandshake('listener'),
+      accept: (accepted) => (arrived = framesOf(accepted)),
+    });
+    const connection = await tested.dialler.dial(address, { handshake: new TestHandshake('dialler') });
+    framesOf(connection);
+    connection.sendFrame(new Uint8Array(1_000_000), 'bulk');
+    await until('half of it is sent', () => (connection.flow?.backlogBytes ?? 0) < 500_000);
+    connection.sendFrame(new Uint8Array(1), 'urgent');
+    await until('both have arrived', () => arrived.length === 2);
+    expect(arrived).toEqual([1, 1_000_000]);
+  } finally {
+    await Promise.all([tested.dialler.close(), tested.listener.close(), tested.dispose?.()]);
+    await proxies.close();
+  }
+});

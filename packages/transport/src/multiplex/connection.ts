@@ -14,7 +14,7 @@ import type {
 } from '../transport.js';
 import { invalidConfig } from './carrier-options.js';
 import { asError, connectionClosed, limitExceeded, malformedBy, malformedFrame } from './errors.js';
-import { FlowControl, type FlowHost } from './flow-control.js';
+import type { FlowControl, FlowHost } from './flow-control.js';
 import { FrameLanes } from './frame-lanes.js';
 import { IncomingChannels } from './incoming-channels.js';
 import type { IncomingRequests } from './incoming-requests.js';
@@ -64,6 +64,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
   readonly limits: TransportLimits;
   readonly sendLimits: Pick<TransportLimits, 'frameBytesMax' | 'requestsInFlightMax'>;
   readonly metrics: TransportMetrics;
+  /** That of the channel of frames. */
   readonly flow: FlowControl;
   readonly #socket: MessageSocket;
   readonly #options: ConnectionOptions;
@@ -113,12 +114,13 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
     const flowHost: FlowHost = {
       address: this.address,
       runtime: options.runtime,
-      unsentBytes: () => this.#outlets.pendingBytes,
+      isPaced,
+      roundTripMs: opening.roundTripMs,
       isQueued: (priority) => this.#frames.isQueued(priority),
-      wake: () => this.#outlets.wakeAll(),
+      heardAtMs: options.runtime.now(),
+      partAtMs: -Infinity,
     };
-    this.flow = new FlowControl(flowHost, isPaced, opening.roundTripMs);
-    this.#outlets = new Outlets(this.metrics, this.flow, {
+    this.#outlets = new Outlets(this.metrics, flowHost, {
       sent: () => this.#sent(),
       overflowed: (error) => this.destroy(error),
     });
@@ -131,6 +133,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
     this.#main = { outlet: main, lane: channels === undefined ? undefined : PieceLane.CONTROL, stream: undefined };
     const frames = channels === undefined ? main : this.#outlets.add(channels.frames);
     this.#framesOutlet = frames;
+    this.flow = frames.flow;
     const requests = channels === undefined ? main : this.#outlets.add(channels.requests);
     if (channels !== undefined) {
       this.#listen = () => {
@@ -148,7 +151,6 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
     requests.carry(this.#requests);
     if (channels === undefined && this.#streams !== undefined) main.carry(this.#streams);
     this.#reader = new MessageReader(this, {
-      flow: this.flow,
       frames: this.#frames,
       requests: this.#requests,
       incomingRequests: this.#incomingRequests,
@@ -281,7 +283,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
       return;
     }
     this.#liveness?.heard();
-    this.flow.received(bytes.length);
+    inlet.outlet.flow.received(bytes.length);
     this.metrics.messagesReceived++;
     this.metrics.bytesReceived += bytes.length;
     try {
@@ -337,8 +339,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
         this.#socket.destroy(this.#closedError());
         this.#finish(reason);
       });
-      this.flow.stop();
-      this.#outlets.wakeAll();
+      this.#outlets.flush();
     }
     if (this.#state === 'closed') return Promise.resolve();
     return new Promise((resolve) => this.#closeWaiters.push(resolve));
@@ -377,7 +378,6 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
     if (this.#state === 'open') this.#endLanes(reason);
     this.#state = 'closed';
     this.#outlets.stop();
-    this.flow.stop();
     this.#liveness?.stop();
     this.#closeTimer?.cancel();
     this.#frames.clear();

@@ -8,14 +8,23 @@ import { Piece } from './pieces.js';
 /** Maximum size of an ACK and an ACK_WANTED together. */
 export const FLOW_BYTES_MAX = 26;
 
-/** What flow control needs from its connection. */
+/** What the flow controls of a connection share. */
 export interface FlowHost {
   readonly address: string;
   readonly runtime: Runtime;
-  /** Bytes in the lanes that have not been sent. */
-  unsentBytes(): number;
+  /** Whether the other side sends acknowledgements. */
+  readonly isPaced: boolean;
+  /** That of the handshake, in ms. */
+  readonly roundTripMs: number;
   isQueued(priority: FramePriority | undefined): boolean;
-  /** There is room again, or an acknowledgement is due. */
+  /** When the last message arrived on any channel, and the last part of a transfer. */
+  heardAtMs: number;
+  partAtMs: number;
+}
+
+/** The outlet that is paced. */
+interface PacedOutlet {
+  readonly pendingBytes: number;
   wake(): void;
 }
 
@@ -29,6 +38,7 @@ export class FlowControl implements ConnectionFlow {
   /** The owner of the connection waits for a lane of frames to become empty. */
   isDrainAwaited = false;
   readonly #host: FlowHost;
+  readonly #outlet: PacedOutlet;
   readonly #model: LinkModel;
   /** Times on the wire count from here, so they tell nothing about this process. */
   readonly #openedAtMs: number;
@@ -37,18 +47,18 @@ export class FlowControl implements ConnectionFlow {
   #receivedBytes = 0;
   #reportedBytes = 0;
   #receivedAtMs: number;
-  #partAtMs = -Infinity;
   #acknowledgedAtMs = -Infinity;
   /** `sentBytes` when this side last asked for an acknowledgement. */
   #askedAtBytes = 0;
   #isWaiting = false;
   #timer: Timer | undefined;
 
-  constructor(host: FlowHost, isPaced: boolean, roundTripMs: number) {
+  constructor(host: FlowHost, outlet: PacedOutlet) {
+    this.#outlet = outlet;
     this.#host = host;
-    this.#isPaced = isPaced;
+    this.#isPaced = host.isPaced;
     this.#openedAtMs = this.#receivedAtMs = host.runtime.now();
-    this.#model = new LinkModel(this.#openedAtMs, roundTripMs);
+    this.#model = new LinkModel(this.#openedAtMs, host.roundTripMs);
   }
 
   get roundTripMs(): number {
@@ -60,20 +70,20 @@ export class FlowControl implements ConnectionFlow {
   }
 
   get backlogBytes(): number {
-    return this.#host.unsentBytes() + this.#model.inFlightBytes;
+    return this.#outlet.pendingBytes + this.#model.inFlightBytes;
   }
 
   get roomBytes(): number {
     if (!this.#isPaced) return Infinity;
-    return Math.max(0, this.#model.roomBytes(this.#host.runtime.now()) - this.#host.unsentBytes());
+    return Math.max(0, this.#model.roomBytes(this.#host.runtime.now()) - this.#outlet.pendingBytes);
   }
 
   get silentMs(): number {
-    return this.#host.runtime.now() - this.#receivedAtMs;
+    return this.#host.runtime.now() - this.#host.heardAtMs;
   }
 
   get transferSilentMs(): number {
-    return this.#host.runtime.now() - this.#partAtMs;
+    return this.#host.runtime.now() - this.#host.partAtMs;
   }
 
   isSendingLate(ms: number): boolean {
@@ -90,7 +100,7 @@ export class FlowControl implements ConnectionFlow {
 
   // Sending
 
-  /** How many of the `pending` bytes that are not urgent may go into the next message. At 0, the host is woken later. */
+  /** How many of the `pending` bytes that are not urgent may go into the next message. At 0, the outlet is woken later. */
   allowance(pending: number): number {
     if (!this.#isPaced || pending === 0) return Infinity;
     const nowMs = this.#host.runtime.now();
@@ -107,7 +117,7 @@ export class FlowControl implements ConnectionFlow {
     this.#timer = ms > 0 && ms < Infinity ? this.#host.runtime.setTimer(ms, () => this.#wakeWhenRoom(0)) : undefined;
     if (ms > 0) return;
     this.#isWaiting = false;
-    this.#host.wake();
+    this.#outlet.wake();
   }
 
   /** Ends a message, which must then be sent. @param isLimited More is waiting to be sent. */
@@ -145,18 +155,18 @@ export class FlowControl implements ConnectionFlow {
   /** A message arrived. */
   received(bytes: number): void {
     this.#receivedBytes += bytes;
-    this.#receivedAtMs = this.#host.runtime.now();
+    this.#receivedAtMs = this.#host.heardAtMs = this.#host.runtime.now();
   }
 
   /** That message is a part of a long frame, a stream or a burst. */
   receivedPart(): void {
-    this.#partAtMs = this.#receivedAtMs;
+    this.#host.partAtMs = this.#receivedAtMs;
   }
 
   readAckWanted(): void {
     this.receivedPart();
     this.isAckDue = this.#isPaced;
-    this.#host.wake();
+    this.#outlet.wake();
   }
 
   readAck(reader: ByteReader): void {

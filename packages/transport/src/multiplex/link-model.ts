@@ -154,7 +154,6 @@ export class LinkModel {
    * @param heldMs How much later the acknowledgement was sent
    */
   acknowledged(nowMs: number, total: number, arrivedAtMs: number, heldMs: number): void {
-    // Over QUIC, acknowledgements can overtake each other.
     this.#acknowledgedBytes = Math.max(this.#acknowledgedBytes, total);
     const queue = this.#unacknowledged;
     let first: SentMessage | undefined;

@@ -1,7 +1,6 @@
 import { ByteReader } from '@flotilla/bytes';
 import type { ConnectionEvents } from '../transport.js';
 import { limitExceeded, malformedFrame } from './errors.js';
-import type { FlowControl } from './flow-control.js';
 import type { FrameLanes } from './frame-lanes.js';
 import type { IncomingRequests } from './incoming-requests.js';
 import type { LaneHost } from './lane-host.js';
@@ -22,7 +21,6 @@ export interface MessageReaderHost extends LaneHost {
 
 /** The lanes of a connection, and where keep-alive answers are sent. */
 export interface Lanes {
-  readonly flow: FlowControl;
   readonly frames: FrameLanes;
   readonly requests: RequestLane;
   readonly incomingRequests: IncomingRequests | undefined;
@@ -56,7 +54,7 @@ export class MessageReader {
         if (lane !== undefined && kind % 2 === 0) {
           frames.push(lane.readEnd(reader.bytes(PIECE_BYTES_MAX)));
         } else if (lane !== undefined) {
-          this.#lanes.flow.receivedPart();
+          inlet.outlet.flow.receivedPart();
           lane.readPart(reader.bytes(PIECE_BYTES_MAX));
         } else {
           if (frames.length > 0 && (kind === Piece.REQUEST || kind === Piece.STREAM_OPEN)) {
@@ -78,7 +76,8 @@ export class MessageReader {
   }
 
   #readPiece(kind: number, reader: ByteReader, events: ConnectionEvents, inlet: Inlet): void {
-    const { flow, requests, incomingRequests, streams, keepAlive } = this.#lanes;
+    const { requests, incomingRequests, streams, keepAlive } = this.#lanes;
+    const { flow } = inlet.outlet;
     switch (kind) {
       case Piece.ACK:
         return flow.readAck(reader);

@@ -3,7 +3,6 @@ import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { describe, expect, test } from 'vitest';
 import { defaultTransportLimits } from '../limits.js';
 import { transportMetrics } from '../observe.js';
-import { FlowControl } from './flow-control.js';
 import { FrameLane } from './frame-lane.js';
 import { Outlet } from './outlet.js';
 import { Piece, PIECE_BYTES_MAX } from './pieces.js';
@@ -15,17 +14,16 @@ function sent(frames: readonly Uint8Array[], messageBytesWanted: number | undefi
   const messages: Uint8Array[] = [];
   const metrics = transportMetrics();
   const runtime = new VirtualWorld({ seed: 1 }).createRuntime();
-  const host = { address: 'peer', runtime, unsentBytes: () => 0, isQueued: () => false, wake: () => undefined };
-  const flow = new FlowControl(host, false, 0);
+  const times = { roundTripMs: 0, heardAtMs: 0, partAtMs: 0 };
+  const flowHost = { address: 'peer', runtime, isPaced: false, isQueued: () => false, ...times };
   const outlet = new Outlet(
     { unsentBytes: 0, messageBytesWanted, send: (message) => messages.push(message), end: () => undefined },
-    { metrics, flow, woken: () => undefined, overflowed: () => undefined, emptied: () => undefined },
-    true,
+    { metrics, flowHost, woken: () => undefined, overflowed: () => undefined, emptied: () => undefined },
   );
   const lane = new FrameLane({ limits: defaultTransportLimits, metrics }, Piece.FRAME);
   outlet.carry(lane);
   for (const each of frames) lane.push(each);
-  while (outlet.send());
+  outlet.send();
   return messages;
 }
 

@@ -1,7 +1,7 @@
 import { ByteWriter } from '@flotilla/bytes';
 import type { TransportMetrics } from '../observe.js';
 import { ControlLane } from './control-lane.js';
-import { FLOW_BYTES_MAX, type FlowControl } from './flow-control.js';
+import { FLOW_BYTES_MAX, FlowControl, type FlowHost } from './flow-control.js';
 import type { LaneOutlet } from './lane-host.js';
 import type { MessageChannel, MessageSocket } from './message-socket.js';
 import { LANE_ROOM_BYTES, MESSAGE_BYTES_MAX, UNSENT_BYTES_MAX } from './pieces.js';
@@ -34,7 +34,7 @@ export interface Inlet {
 /** What an outlet needs from its connection. */
 export interface OutletOwner {
   readonly metrics: TransportMetrics;
-  readonly flow: FlowControl;
+  readonly flowHost: FlowHost;
   /** Something was queued in the outlet. */
   woken(outlet: Outlet): void;
   /** The other side sends without reading. The connection must be broken. */
@@ -50,20 +50,20 @@ export interface OutletOwner {
  */
 export class Outlet implements LaneOutlet {
   readonly control: ControlLane;
+  /** Each channel has its own, so that one that stalls holds back no other. */
+  readonly flow: FlowControl;
   readonly #owner: OutletOwner;
   readonly #channel: OutletChannel;
-  readonly #isMain: boolean;
   readonly #firstLanes: Lane[];
   /** In the order of their turns. */
   readonly #lanes: Lane[] = [];
   readonly #writer = new ByteWriter(0);
   /** Whether it is in the connection's list of outlets that send at the end of the turn. */
   isScheduled = false;
-  #state: 'open' | 'retired' | 'ended' = 'open';
+  #retired = false;
 
-  /** @param isMain It sends the acknowledgements that no other message carries. */
-  constructor(channel: OutletChannel, owner: OutletOwner, isMain: boolean) {
-    this.#isMain = isMain;
+  constructor(channel: OutletChannel, owner: OutletOwner) {
+    this.flow = new FlowControl(owner.flowHost, this);
     this.#channel = channel;
     this.#owner = owner;
     this.control = new ControlLane((error) => owner.overflowed(error));
@@ -91,31 +91,28 @@ export class Outlet implements LaneOutlet {
 
   /** Nothing more will be queued: the channel ends when everything has been sent. */
   retire(): void {
-    if (this.#state === 'open') this.#state = 'retired';
+    this.#retired = true;
     this.wake();
   }
 
-  /** Sends one message, if something is pending and there is room. Returns whether it did. */
-  send(): boolean {
-    // An ended channel drops messages, which flow control would count as in flight for ever.
-    if (this.#state === 'ended') return false;
-    if (this.#sendMessage()) return true;
-    if (this.#state === 'retired' && this.pendingBytes === 0) {
-      this.#state = 'ended';
-      this.#channel.end();
-      this.#owner.emptied(this);
-    }
-    return false;
+  /** Sends pending data as far as the channel and the link have room. */
+  send(): void {
+    while (this.#sendMessage());
+    if (!this.#retired || this.pendingBytes > 0) return;
+    this.#retired = false;
+    this.flow.stop();
+    this.#channel.end();
+    this.#owner.emptied(this);
   }
 
   #sendMessage(): boolean {
-    const { flow, metrics } = this.#owner;
-    const isAckDue = flow.isAckDue && this.#isMain;
+    const { flow } = this;
+    const { metrics } = this.#owner;
     const paced = pendingBytesOf(this.#lanes);
     const allowed = flow.allowance(paced);
     const pending = pendingBytesOf(this.#firstLanes) + Math.min(paced, allowed);
     const free = UNSENT_BYTES_MAX - this.#channel.unsentBytes;
-    if ((pending === 0 && !isAckDue) || (free < LANE_ROOM_BYTES && pending + FLOW_BYTES_MAX > free)) return false;
+    if ((pending === 0 && !flow.isAckDue) || (free < LANE_ROOM_BYTES && pending + FLOW_BYTES_MAX > free)) return false;
     const room = Math.min(free, MESSAGE_BYTES_MAX - FLOW_BYTES_MAX, this.#channel.messageBytesWanted ?? free);
     const isShared = this.#channel.takesViews === true;
     const bytes = Math.min(pending, room) + FLOW_BYTES_MAX + WRITER_SLACK_BYTES;
@@ -128,7 +125,7 @@ export class Outlet implements LaneOutlet {
     const isCut = writer.length + paced > end;
     if (allowed > 0) fill(writer, this.#lanes, end);
     if (allowed > 0 && isCut) this.#nextTurn();
-    if (writer.length === 0 && !isAckDue) return false;
+    if (writer.length === 0 && !flow.isAckDue) return false;
     flow.finish(writer, isCut);
     metrics.messagesSent++;
     metrics.bytesSent += writer.length;

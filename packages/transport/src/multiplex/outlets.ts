@@ -1,5 +1,5 @@
 import type { TransportMetrics } from '../observe.js';
-import type { FlowControl } from './flow-control.js';
+import type { FlowHost } from './flow-control.js';
 import { Outlet, type OutletOwner, type OutletChannel } from './outlet.js';
 import { UNSENT_BYTES_MAX } from './pieces.js';
 import { TurnEnd } from './turn-end.js';
@@ -18,7 +18,7 @@ export interface OutletEvents {
  */
 export class Outlets implements OutletOwner {
   readonly metrics: TransportMetrics;
-  readonly flow: FlowControl;
+  readonly flowHost: FlowHost;
   readonly #events: OutletEvents;
   readonly #outlets = new Set<Outlet>();
   /** Outlets with data that was queued in this turn. */
@@ -26,8 +26,8 @@ export class Outlets implements OutletOwner {
   readonly #turnEnd: TurnEnd;
   #stopped = false;
 
-  constructor(metrics: TransportMetrics, flow: FlowControl, events: OutletEvents) {
-    this.flow = flow;
+  constructor(metrics: TransportMetrics, flowHost: FlowHost, events: OutletEvents) {
+    this.flowHost = flowHost;
     this.metrics = metrics;
     this.#events = events;
     this.#turnEnd = new TurnEnd(
@@ -36,9 +36,9 @@ export class Outlets implements OutletOwner {
     );
   }
 
-  /** Creates an outlet for a socket, and then one for each of its channels. */
+  /** Creates an outlet for a socket or channel. */
   add(channel: OutletChannel): Outlet {
-    const outlet = new Outlet(channel, this, this.#outlets.size === 0);
+    const outlet = new Outlet(channel, this);
     this.#outlets.add(outlet);
     return outlet;
   }
@@ -65,32 +65,28 @@ export class Outlets implements OutletOwner {
     this.#turnEnd.queued();
   }
 
-  /** The link has room again, or an acknowledgement is due. */
-  wakeAll(): void {
-    for (const outlet of this.#outlets) this.woken(outlet);
+  /** Sends all that is queued, without waiting for room on the link. */
+  flush(): void {
+    for (const outlet of this.#outlets) {
+      outlet.flow.stop();
+      this.woken(outlet);
+    }
   }
 
   /** The channel of an outlet has room again. */
   roomAgain(outlet: Outlet): void {
     if (this.#stopped || outlet.isScheduled) return;
-    this.#send([outlet]);
+    outlet.send();
+    this.#events.sent();
   }
 
   #sendScheduled(): void {
     if (this.#stopped) return;
     const scheduled = this.#scheduled;
     this.#scheduled = [];
-    for (const outlet of scheduled) outlet.isScheduled = false;
-    this.#send(scheduled);
-  }
-
-  /** The outlets share one link, so they take turns with their messages. */
-  #send(outlets: Outlet[]): void {
-    for (let outlet = outlets.shift(); outlet !== undefined && !this.#stopped; outlet = outlets.shift()) {
-      if (!outlet.send()) continue;
-      outlets.push(outlet);
-      // The room may not last for a whole round. Then the outlets that missed their turn start the next one.
-      if (this.#outlets.size > 1 && this.#outlets.delete(outlet)) this.#outlets.add(outlet);
+    for (const outlet of scheduled) {
+      outlet.isScheduled = false;
+      outlet.send();
     }
     this.#events.sent();
   }
@@ -106,5 +102,6 @@ export class Outlets implements OutletOwner {
   /** Stops sending. */
   stop(): void {
     this.#stopped = true;
+    for (const outlet of this.#outlets) outlet.flow.stop();
   }
 }

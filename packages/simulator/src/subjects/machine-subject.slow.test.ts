@@ -42,7 +42,8 @@ test.each([2, 3])('calls are linearizable and applied exactly once through split
   expect(calledInChildren.filter((key) => keysOfGroups.get(1)?.has(key))).not.toEqual([]);
 });
 
-test.each([1, 2])('timers outlast broken deploys and clocks that jump in both directions (seed %i)', async (seed) => {
+// With these seeds, a timer falls due while its leader has broken code.
+test.each([3, 5])('timers outlast broken deploys and clocks that jump in both directions (seed %i)', async (seed) => {
   const result = await simulate({
     ...BUSY,
     seeds: { from: seed, to: seed },

@@ -156,7 +156,9 @@ test('a snapshot with generations has the bytes of release 0.5', async () => {
   group.apply(write(1, 5), write(2, 5), end(2), split(7), encodeSplitCommand({ kind: 'release', child: 2 }));
   let hex = '';
   for await (const chunk of group.machine.snapshot().read()) hex += toHex(chunk);
-  expect(hex).toMatchInlineSnapshot(`"666c73030600000000000000010000001d00000001010101010101010101010101010101ffff0305e80700010101020001140000000105010202020202020202020202020202020201040000000102010700000000"`);
+  expect(hex).toMatchInlineSnapshot(
+    `"666c73030600000000000000010000001d00000001010101010101010101010101010101ffff0305e80700010101020001140000000105010202020202020202020202020202020201040000000102010700000000"`,
+  );
   const restored = await new Group().from(group.machine.snapshot());
   expect(restored.apply(write(1, 5), write(2, 5, 1, 8))).toEqual(['WrongOwner', 'SessionExpired']);
 });

@@ -97,7 +97,7 @@ describe.skipIf(findChromium() === undefined)("the console's views of data", () 
       expect(await keysOn(page, 1)).toEqual(['A', 'bytes', 'long', ...USERS.slice(0, 47)]);
       await page.getByLabel('Prefix').fill('user/0');
       await press(page, 'Show');
-      await page.getByText('100 keys').waitFor();
+      await rowWith(page, 'user/049').waitFor();
       await press(page, 'Next');
       expect(await keysOn(page, 2)).toEqual(USERS.slice(50, 100));
       expect(await page.getByRole('button', { name: 'Next' }).isDisabled()).toBe(true);

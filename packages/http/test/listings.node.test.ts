@@ -55,6 +55,18 @@ test('instances are listed once each, however many keys they have', () =>
     expect(await a.verdict('GET /instance?machine=hall&key=none')).toBe('404 NotFound');
   }));
 
+test('a scan ends at its limit, or after 4 MiB of values', () =>
+  served(ONE_GROUP, async ({ a, db }) => {
+    for (const key of ['a', 'b', 'c', 'd', 'e']) await db.put(key, 'x'.repeat(2 ** 20));
+    const scanned = async (query: string) => {
+      const { kvs, more } = JSON.parse(await a.text(`GET /scan?${query}`)) as { kvs: { key: string }[]; more: boolean };
+      return [kvs.map(({ key }) => key).join(''), more];
+    };
+    expect(await scanned('prefix=')).toEqual(['abcd', true]);
+    expect(await scanned('from=d&limit=1')).toEqual(['d', true]);
+    expect(await scanned('from=d&limit=2')).toEqual(['de', false]);
+  }));
+
 test('a token lists only what its grants name', () =>
   served(ONE_GROUP, async ({ a, db }) => {
     await Promise.all([

@@ -1,6 +1,6 @@
 import type { ApiReader, Query } from './api-reader.js';
 import type { Page, Search } from './listing.js';
-import { bytesOf, countText } from './shown-text.js';
+import { bytesOf } from './shown-text.js';
 
 const PAGE_KEYS = 50;
 const KEY_BYTES_MAX = 4_096;
@@ -18,16 +18,12 @@ export interface Pair {
   readonly ttlMs?: number;
 }
 
-interface RangeAnswer {
+interface ScanAnswer {
   readonly kvs: readonly Pair[];
-  readonly count: number;
   readonly more: boolean;
 }
 
-/**
- * A page of the keys with a prefix. It begins at a key and not at a cursor of the API, which would show the moment of
- * the first page, and fail once that is compacted.
- */
+/** A page of the keys with a prefix, as they are now. */
 export async function readKeyPage(
   api: ApiReader,
   { prefix = '', keyspace = '' }: Search,
@@ -36,8 +32,8 @@ export async function readKeyPage(
 ): Promise<Page<Pair, Uint8Array>> {
   const answers = await Promise.all(
     rangesOf(prefix, keyspace === '' || keyspace === '0', start).map((range) =>
-      api.get<RangeAnswer>(
-        'range',
+      api.get<ScanAnswer>(
+        'scan',
         { ...range, keyspace: keyspace || undefined, limit: PAGE_KEYS, withTtl: true },
         signal,
       ),
@@ -48,12 +44,7 @@ export async function readKeyPage(
   const pairs = answers.slice(0, cutAt < 0 ? undefined : cutAt + 1).flatMap(({ kvs }) => kvs);
   const entries = pairs.slice(0, PAGE_KEYS);
   const last = cutAt >= 0 || pairs.length > PAGE_KEYS ? entries.at(-1) : undefined;
-  const total = answers.reduce((sum, { count }) => sum + count, 0);
-  return {
-    entries,
-    next: last && keyAfter(bytesOf(last.key, last.keyBase64)),
-    remark: start === undefined ? countText(total, 'key') : undefined,
-  };
+  return { entries, next: last && keyAfter(bytesOf(last.key, last.keyBase64)) };
 }
 
 /** The keys with a prefix from `start` on, without those of machines unless the prefix names them. */

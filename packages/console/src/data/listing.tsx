@@ -8,8 +8,6 @@ export interface Page<Entry, Start> {
   readonly entries: readonly Entry[];
   /** Undefined on the last page. */
   readonly next: Start | undefined;
-  /** Such as the number of all entries. */
-  readonly remark?: string | undefined;
 }
 
 /** The text of each field of a search form, by its name. */
@@ -29,7 +27,7 @@ export function Listing<Entry, Start>({ children, read, show, ifEmpty }: Listing
   /** Where the pages after the first begin, up to the one that is shown. */
   const [starts, setStarts] = useState<readonly Start[]>([]);
   const reading = useReading((signal) => read(search, starts.at(-1), signal), [search, starts]);
-  const { entries = [], next, remark } = reading.answer ?? {};
+  const { entries = [], next } = reading.answer ?? {};
   const submit = (event: Event): void => {
     event.preventDefault();
     setSearch(Object.fromEntries(new FormData(event.currentTarget as HTMLFormElement)) as Search);
@@ -44,13 +42,8 @@ export function Listing<Entry, Start>({ children, read, show, ifEmpty }: Listing
       <Outcome reading={reading}>{entries.length === 0 ? <p class="note empty">{ifEmpty}</p> : show(entries)}</Outcome>
       <div class="pager">
         <p class="note">
-          {[
-            remark,
-            `Page ${starts.length + 1}`,
-            reading.atMs && `read at ${new Date(reading.atMs).toLocaleTimeString()}`,
-          ]
-            .filter(Boolean)
-            .join(' · ')}
+          Page {starts.length + 1}
+          {reading.atMs === undefined ? '' : ` · read at ${new Date(reading.atMs).toLocaleTimeString()}`}
         </p>
         <button type="button" onClick={() => setStarts([...starts])}>
           Refresh

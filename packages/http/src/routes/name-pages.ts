@@ -6,10 +6,10 @@ import { prefixEnd } from '@flotilla/kv/internal/protocol';
 import * as v from 'valibot';
 import { Refusal } from '../refusals.js';
 import { integer, NOT_EMPTY, type Optional, optional } from './fields.js';
+import { firstPairs } from './scan-route.js';
 
 const NAMES_MAX = 50;
-/** Bound the work of one request, however many keys a lock or an instance has. */
-const KEYS_PER_READ = 200;
+/** Bounds the work of one request, however many keys a lock or an instance has. */
 const READS_MAX = NAMES_MAX;
 const CLOSING_BRACE = 0x7d;
 
@@ -33,7 +33,7 @@ interface NamePage<Name> {
  * @param nameOf What a key stands for; undefined if it names nothing
  */
 export async function pageOfNames<Name>(
-  db: Pick<Keyspace, 'range'>,
+  db: Pick<Keyspace, 'scan'>,
   prefix: Uint8Array,
   { limit = NAMES_MAX, cursor }: { readonly limit?: number | undefined; readonly cursor?: string | undefined },
   nameOf: (key: Uint8Array) => Name | undefined,
@@ -43,7 +43,7 @@ export async function pageOfNames<Name>(
   let next = cursor === undefined ? prefix : startOf(cursor, prefix, end);
   const unfinished = (): NamePage<Name> => ({ names, cursor: toBase64Url(next) });
   for (let reads = 0; reads < READS_MAX; reads++) {
-    const { kvs, more } = await db.range({ key: next, end }, { keysOnly: true, limit: KEYS_PER_READ });
+    const { kvs, more } = await firstPairs(db, { key: next, end }, { keysOnly: true });
     for (const { key } of kvs) {
       if (compare(key, next) < 0) continue;
       const name = nameOf(key);

@@ -205,6 +205,8 @@ export type {
   CloseReason,
   Connection,
   ConnectionEvents,
+  ConnectionFlow,
+  FramePriority,
   Handshake,
   IncomingStream,
   Listener,

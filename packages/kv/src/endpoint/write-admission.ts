@@ -44,6 +44,8 @@ class GroupWindow {
   /** The bytes that a write would have had admitted by now, had all that wait shared the window. */
   virtualBytes = 0;
   isAdmitting = false;
+  /** The link that was slowest when the limit was last set. */
+  link: ReturnType<FullNode['quorumLink']>;
 }
 
 /** The waiting writes of one connection. */
@@ -68,9 +70,10 @@ export class WriteAdmission {
     this.#node = node;
   }
 
-  /** How long the links of a group may need for all admitted writes of this node, in ms. */
+  /** How long the links of a group that has just admitted a write may need for all admitted writes of this node, in ms. */
   backlogMs(group: number): number {
-    const link = this.#admittedBytes > WINDOW_BYTES_MIN ? this.#node.quorumLink(group) : undefined;
+    if (this.#admittedBytes <= WINDOW_BYTES_MIN) return 0;
+    const link = ((this.#windows.get(group) as GroupWindow).link ??= this.#node.quorumLink(group));
     return link === undefined ? 0 : (this.#admittedBytes * 1_000) / link.bytesPerSecond;
   }
 
@@ -85,7 +88,7 @@ export class WriteAdmission {
 
   #hasRoom(group: number, window: GroupWindow): boolean {
     if (window.bytes < window.limitBytes) return true;
-    const link = this.#node.quorumLink(group);
+    const link = (window.link = this.#node.quorumLink(group));
     // Without a quorum, the leader steps down soon and fails what it has admitted.
     if (link === undefined) return true;
     const windowMs = WINDOW_ROUND_TRIPS * link.roundTripMs + DISK_MS;

@@ -1,7 +1,6 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { utf8Decode } from '@flotilla/bytes/internal';
 import { describe, expect, test } from 'vitest';
-import type { GroupStatus } from '../src/index.js';
 import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
 
 const viewOf = ({ node }: ClusterWorldNode) =>
@@ -35,7 +34,7 @@ describe('joining a cluster', () => {
   test('after the bootstrap node has died, a fourth node joins through a follower', async () => {
     const world = new ClusterWorld();
     const [a, b] = (await world.startCluster('a', 'b', 'c')) as [ClusterWorldNode, ClusterWorldNode];
-    await world.until(() => world.settled(3) && world.running.every(({ node }) => hasThreeVoters(node.groupStatus(0))));
+    await world.until(() => world.settled(3));
     a.crash();
     const d = world.node('d');
     await d.start({ seeds: [a.address, b.address] });
@@ -133,7 +132,3 @@ describe('joining a cluster', () => {
     for (const seen of applied) expect(seen).toEqual(['command 0', 'command 1', 'command 2']);
   });
 });
-
-function hasThreeVoters({ confState }: GroupStatus): boolean {
-  return confState.voters.length === 3 && confState.votersOutgoing.length === 0;
-}

@@ -211,10 +211,16 @@ export abstract class TestCluster<Machine extends TestNode> extends VirtualClust
     return [...(this.running[0]?.node.routing().groups.keys() ?? [])].filter((group) => group !== 0);
   }
 
-  /** Whether the leader of each data group reports this many voters, no learners, and no joint configuration. */
+  /**
+   * Whether the leader of each data group reports this many voters, no learners, and no joint configuration. Group 0 must
+   * have got its voters too, or it would not survive a crash.
+   */
   settled(voters: number): boolean {
     const statuses = this.dataGroups().map((group) => this.leader(group)?.node.groupStatus(group));
+    const metadata = this.leader(0)?.node.groupStatus(0).confState;
     return (
+      metadata?.votersOutgoing.length === 0 &&
+      metadata.voters.length >= Math.min(voters, 3) &&
       statuses.length > 0 &&
       statuses.every(
         (status) =>

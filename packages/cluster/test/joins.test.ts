@@ -95,6 +95,7 @@ describe('joining a cluster', () => {
     for (const name of ['d', 'e']) await world.node(name).start({ seeds: [world.node('a').address] });
     await world.allReady(...world.running);
     await world.until(() => world.leader(0)?.node.groupStatus(0).members.length === 5);
+    await world.until(() => world.leader(0)?.node.groupStatus(0).confState.votersOutgoing.length === 0);
     expect(world.settled(3)).toBe(true);
     await world.virtual.advance(10_000);
     expect(world.settled(3)).toBe(true);

@@ -41,5 +41,6 @@ export type { TokenKey } from './control-plane/metadata/access-state.js';
 export type { GroupRepair } from './control-plane/metadata/metadata-state.js';
 export type { RepairedGroup } from './control-plane/repair/repair-plan.js';
 export type { Session, SessionTable } from './host/session/session-table.js';
+export type { SessionGenerations } from './host/session/session-generations.js';
 export type { HeldFork } from './host/split/group-splits.js';
 export { decodeNextGeneration } from './host/session/session-generations.js';

@@ -133,6 +133,7 @@ export type {
   MetadataApi,
   RepairedGroup,
   Session,
+  SessionGenerations,
   SessionTable,
   TokenKey,
 } from '@flotilla/cluster/internal';

@@ -305,7 +305,7 @@ export class NodeLink {
       this.#requests.writer.unwatch(id);
     }
     for (const reject of this.#laneRequests) reject(error);
-    for (const request of this.#requests.inFlight.values()) request.unanswered();
+    for (const request of this.#requests.started()) request.unanswered();
     for (const [, watch] of watches) watch.lost(error);
     this.#schedule();
   }

@@ -64,6 +64,11 @@ export class RequestQueue {
     return this.#held.size > 0;
   }
 
+  /** The requests that are in flight, or wait for room on the link. */
+  started(): LinkRequest[] {
+    return [...this.inFlight.values(), ...this.#held.keys()];
+  }
+
   add(request: LinkRequest): void {
     (request.isUrgent === true ? this.#urgent : this.#waiting).add(request);
   }

@@ -20,6 +20,7 @@ import type { ClientContext, ClusterView } from '../cluster-view/cluster-view.js
 import { attemptLimitMs, backoffMs, leaderlessRounds, RETRY_BACKOFF, skipLateRetry } from '../connection/backoff.js';
 import type { NodeLink } from '../connection/node-link.js';
 import { ClientSessions, type Session } from '../session/client-sessions.js';
+import { acceptLateSuccess, extensionMs } from './late-attempts.js';
 import { PendingRequest, type RequestOwner, type RequestSpec } from './pending-request.js';
 import { failsBelowLevel3, failureKind, isBelowLevel3, limitWaitMs, mayRepeat } from './retry-rules.js';
 
@@ -376,26 +377,10 @@ export class RequestEngine implements RequestOwner {
     return next;
   }
 
-  /** What is still on its way is not sent again: a copy would only wait behind it. */
   #attemptIsLate(request: PendingRequest, now: number): void {
-    const { link } = request;
-    if (link?.isOpen !== true) return this.unanswered(request);
-    const leftMs = request.attemptLimitMs + 2 * link.roundTripMs - link.unhinderedMs;
-    if (leftMs >= 1) {
-      request.attemptDeadline = now + leftMs;
-    } else if (this.#isLeaderAtWork(request)) {
-      request.isLate = true;
-      request.attemptDeadline = now + request.attemptLimitMs / 2 + link.roundTripMs;
-      this.#view.refresh();
-    } else {
-      this.unanswered(request);
-    }
-  }
-
-  /** A leader answers each write when it commits or steps down. Until then it is replicating, unless it was replaced. */
-  #isLeaderAtWork({ spec, isSent, isLate, group, meantLeader, targetNode }: PendingRequest): boolean {
-    if (spec.kind === 'read' || !isSent) return false;
-    return !isLate || this.#view.reportedLeader(group) === (meantLeader || targetNode);
+    const ms = extensionMs(request, this.#view);
+    if (ms === 0) this.unanswered(request);
+    else request.attemptDeadline = now + ms;
   }
 
   /** The last error of a request, or of the registration that it waits for. */
@@ -414,20 +399,9 @@ export class RequestEngine implements RequestOwner {
       return;
     }
     if (!link.isSilent || !request.isSent) return this.failed(request, noAnswer(link.address), link.cancel(request));
-    // The link may only have become much slower. Its answer then comes before that of any retry.
-    const { session, sequence, targetNode } = request;
-    link.abandon(request, (body) => {
-      const isSame = request.group === group && request.session === session && request.sequence === sequence;
-      if (request.settled || !isSame || !isSuccess(body)) return;
-      request.targetNode = targetNode;
-      this.answered(request, body);
-    });
+    acceptLateSuccess(request, link);
     this.failed(request, noAnswer(link.address), true);
   }
-}
-
-function isSuccess(body: Uint8Array): boolean {
-  return refusalOf(body) === undefined && errorOfAnswer(answerOf(body)) === undefined;
 }
 
 /** Whether an error only reports that a node is unreachable or not the leader. */

@@ -1,0 +1,36 @@
+import { answerOf, errorOfAnswer, refusalOf } from '@flotilla/kv/internal/protocol';
+import type { ClusterView } from '../cluster-view/cluster-view.js';
+import type { NodeLink } from '../connection/node-link.js';
+import type { PendingRequest } from './pending-request.js';
+
+/**
+ * How much longer an overdue attempt may take, in ms; 0 if it has failed. What is still on its way is not sent again: a
+ * copy would only wait behind it.
+ */
+export function extensionMs(request: PendingRequest, view: ClusterView): number {
+  const { link, spec, group, attemptLimitMs } = request;
+  if (link?.isOpen !== true) return 0;
+  const leftMs = attemptLimitMs + 2 * link.roundTripMs - link.unhinderedMs;
+  if (leftMs >= 1) return leftMs;
+  if (spec.kind === 'read' || !request.isSent) return 0;
+  // A leader answers each write when it commits or steps down. Until then it is replicating, unless it was replaced.
+  if (request.isLate && view.reportedLeader(group) !== (request.meantLeader || request.targetNode)) return 0;
+  request.isLate = true;
+  view.refresh();
+  return attemptLimitMs / 2 + link.roundTripMs;
+}
+
+/**
+ * Gives up an attempt on a silent link, but takes its answer if that is a success. The link may only have become much
+ * slower, and that answer then comes before the one to any retry.
+ */
+export function acceptLateSuccess(request: PendingRequest, link: NodeLink): void {
+  const { group, session, sequence, targetNode } = request;
+  link.abandon(request, (body) => {
+    const isSame = request.group === group && request.session === session && request.sequence === sequence;
+    if (request.settled || !isSame || refusalOf(body) !== undefined || errorOfAnswer(answerOf(body)) !== undefined)
+      return;
+    request.targetNode = targetNode;
+    request.answered(body);
+  });
+}

@@ -57,12 +57,14 @@ export type {
 } from './lock/lock-api.js';
 export type { Lock } from './lock/lock.js';
 export type {
+  FollowQueryOptions,
   Instance,
   InstanceOptions,
   InstanceReport,
   Instances,
   ListInstancesOptions,
   MachineTypes,
+  QueryResult,
   UntypedMachine,
 } from './machine/instances-api.js';
 export type { FailedTimer, ScheduledCommand } from '@flotilla/machine-format';

@@ -4,6 +4,14 @@
  * @module
  */
 export { destroy, replicate, type ReplicateOptions, type TabMember } from './browser/replicate.js';
-export { type FollowOptions, lazyStore, type Live, type LiveSnapshot, type LiveStore } from '@flotilla/client';
+export {
+  type FollowOptions,
+  type FollowQueryOptions,
+  type QueryResult,
+  lazyStore,
+  type Live,
+  type LiveSnapshot,
+  type LiveStore,
+} from '@flotilla/client';
 export { type ErrorCode, FlotillaError, isFlotillaError } from '@flotilla/errors';
 export * from '@flotilla/machine';

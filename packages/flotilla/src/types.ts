@@ -20,6 +20,8 @@ export type {
   ExportOptions,
   FollowKeysOptions,
   FollowOptions,
+  FollowQueryOptions,
+  QueryResult,
   GetOptions,
   GroupPage,
   GroupReplica,

@@ -17,6 +17,7 @@ const DIAL_MS = 1_000;
 export class RelayedRequest implements LinkRequest {
   linkId = 0;
   readonly #hop: Hop;
+  readonly isLongPoll: boolean;
   readonly #message: ProposeMessage | ReadMessage;
   readonly #requester: Requester;
   readonly #onEnded: () => void;
@@ -24,13 +25,19 @@ export class RelayedRequest implements LinkRequest {
   #dialTimer: Timer | undefined;
   #isEnded = false;
 
-  constructor(hop: Hop, message: ProposeMessage | ReadMessage, requester: Requester, onEnded: () => void) {
+  constructor(
+    hop: Hop,
+    message: ProposeMessage | (ReadMessage & { readonly isLongPoll?: boolean }),
+    requester: Requester,
+    onEnded: () => void,
+  ) {
     this.#hop = hop;
     // Copy the bytes: they are a view of a whole frame, which would stay in memory without being counted.
     this.#message =
       message.kind === 'propose'
         ? { ...message, envelope: new Uint8Array(message.envelope) }
         : { ...message, command: readOf(requester.owner, message.command) };
+    this.isLongPoll = message.kind === 'read' && message.isLongPoll === true;
     this.#requester = requester;
     this.#onEnded = onEnded;
   }

@@ -1,5 +1,5 @@
 // What a caller sends to the leader, and what it gets back.
-import { blob, decode, list, union, varint } from '@flotilla/bytes/internal';
+import { blob, decode, list, union, utf8, varint } from '@flotilla/bytes/internal';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { malformed, notReady } from '@flotilla/errors/internal';
 import { type Call, encodeWith } from '@flotilla/kv/internal/protocol';
@@ -10,11 +10,16 @@ import { encodeValue } from './values/value-codec.js';
 /**
  * `outcomes` has those of the first calls of a batch; the caller sends the others again. `otherVersion` says that
  * the member lacks the query, or, from release 0.4, that commands run in that version. `bare` is the outcome of a single call.
+ * `change` answers that question: its `outcome` is empty if the follower has it already.
  */
 export type Reply =
   | { readonly kind: 'outcomes'; readonly outcomes: readonly Uint8Array[] }
   | { readonly kind: 'otherVersion'; readonly version: number }
+  | { readonly kind: 'change'; readonly seen: string; readonly outcome: Uint8Array }
   | { readonly kind: 'bare'; readonly outcome: Uint8Array };
+
+/** A leader answers the question `change` after about this long, even if the result is the same (ms). */
+export const LONG_POLL_MS = 15_000;
 
 const ARGUMENT_BYTES_MAX = VALUE_BYTES_MAX - 4_096;
 
@@ -23,6 +28,7 @@ const FIRST_REPLY_TAG = 16;
 const REPLY = /* @__PURE__ */ union('kind of reply', {
   outcomes: [FIRST_REPLY_TAG, { outcomes: /* @__PURE__ */ list(/* @__PURE__ */ blob()) }],
   otherVersion: [FIRST_REPLY_TAG + 1, { version: varint }],
+  change: [FIRST_REPLY_TAG + 2, { seen: /* @__PURE__ */ utf8(), outcome: /* @__PURE__ */ blob() }],
 });
 const NOT_A_REPLY = /* @__PURE__ */ malformed('a reply');
 

@@ -1,5 +1,15 @@
 // For the other packages of Flotilla only. These names may change in any release.
-export { callOf, decodeReply, encodeReply, isStaleRun, REMOVAL, type Reply, STALE_REPLY, staleRun } from './calls.js';
+export {
+  callOf,
+  decodeReply,
+  encodeReply,
+  isStaleRun,
+  LONG_POLL_MS,
+  REMOVAL,
+  type Reply,
+  STALE_REPLY,
+  staleRun,
+} from './calls.js';
 export { decodeHead, encodeHead, type Head, intactHead, NO_HEAD } from './stored/head.js';
 export { absentState, type InstanceState, loadState, type ShapedState, stateOf } from './stored/instance-state.js';
 export { inSlices, SLICE_MS, type Steps } from './stored/steps.js';

@@ -62,6 +62,8 @@ const trace = [{ id: 'i', command: 'c', args: byte, failedAtMs: 1, error: { name
 const timer = callOf('a', [1]);
 const facts = [{ name: 'm', code: [['a'], []], storedVersion: 2 }];
 const reply = { kind: 'outcomes', outcomes: [byte] } as const;
+const poll = { ...batch, question: 'change', calls: [timer], seen: 's' } as const;
+const change = { kind: 'change', seen: 's', outcome: byte } as const;
 
 const FORMATS: [string, object, Uint8Array, (bytes: Uint8Array) => unknown][] = [
   ['head', head, encodeHead(head), (bytes) => decodeHead(bytes, 0)],
@@ -70,6 +72,8 @@ const FORMATS: [string, object, Uint8Array, (bytes: Uint8Array) => unknown][] = 
   ['trace', trace, encodeTrace(trace), decodeTrace],
   ['batch', batch, encodeBatch(batch), decodeBatch],
   ['reply', reply, encodeReply(reply), decodeReply],
+  ['long poll', poll, encodeBatch(poll), decodeBatch],
+  ['reply to a long poll', change, encodeReply(change), decodeReply],
   ['timer', timer, encodeTimer(timer), decodeTimer],
   [
     'list of machines',
@@ -88,6 +92,8 @@ test('heads, entries, batches, replies, timers and lists of machines keep their 
       "trace 010169016301010901016e016d",
       "batch 020201020163016102810101620180",
       "reply 10010109",
+      "long poll 02020103016301730161028101",
+      "reply to a long poll 1201730109",
       "timer 0161028101",
       "list of machines 01016d020101610002",
     ]

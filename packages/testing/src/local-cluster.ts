@@ -1,5 +1,12 @@
 import { utf8Encode } from '@flotilla/bytes';
-import { type ClientOptions, FlotillaClient, type FollowOptions, type Live } from '@flotilla/client';
+import {
+  type ClientOptions,
+  FlotillaClient,
+  type FollowOptions,
+  type FollowQueryOptions,
+  type Live,
+  type QueryResult,
+} from '@flotilla/client';
 import { CLUSTER_LEVEL, type ClusterEvent, type ClusterNode, type ClusterNodeConfig } from '@flotilla/cluster';
 import {
   badArgument,
@@ -150,8 +157,14 @@ export class LocalCluster<M extends AnyMachine = AnyMachine> implements AsyncDis
     return this.#instances().of(key, options);
   }
 
+  /** Yields the result of a query, and another whenever it differs. The result is also a store. */
+  follow<Name extends keyof M['queries'] & string>(
+    key: string | undefined,
+    options: FollowQueryOptions<M, Name>,
+  ): Live<QueryResult<M, Name>>;
   /** Yields the state of an instance, and again after each change. The result is also a store. */
-  follow(key?: string, options?: FollowOptions): Live<Readonly<StateOf<M>>> {
+  follow(key?: string, options?: FollowOptions): Live<Readonly<StateOf<M>>>;
+  follow(key?: string, options?: FollowOptions): Live<unknown> {
     return this.#instances().follow(key, options);
   }
 

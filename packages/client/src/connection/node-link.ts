@@ -82,7 +82,7 @@ export class NodeLink {
       },
     });
     this.#monitor = new LinkMonitor(options.runtime, {
-      waiting: () => (this.#awaitsAnswers ? 'answers' : this.#watches.size > 0 ? 'events' : undefined),
+      waiting: () => (this.#awaitsAnswers ? 'answers' : this.#awaitsEvents ? 'events' : undefined),
       silentMs: () => this.#connection?.flow?.silentMs ?? Infinity,
       roundTripMs: () => this.roundTripMs,
       // A failed ping counts as silence, which the monitor's timer handles.
@@ -132,7 +132,7 @@ export class NodeLink {
 
   /** Whether nothing is queued or in flight. */
   get isIdle(): boolean {
-    return !this.#awaitsAnswers && this.#requests.unsent + this.#watches.size + this.#startingWatches.size === 0;
+    return !this.#awaitsAnswers && !this.#awaitsEvents && this.#requests.unsent + this.#startingWatches.size === 0;
   }
 
   /** Allows the next dial immediately, even after a recent failure. */
@@ -157,7 +157,7 @@ export class NodeLink {
   /** Cancels a request without calling its callbacks. Returns whether it had been sent. */
   cancel(request: LinkRequest): boolean {
     if (this.#requests.deleteUnsent(request)) return false;
-    if (!this.#requests.inFlight.delete(request.linkId)) return false;
+    if (!this.#requests.deleteSent(request.linkId)) return false;
     if (this.#connection !== undefined) {
       this.#requests.writer.cancel(request.linkId);
       this.#schedule();
@@ -347,7 +347,6 @@ export class NodeLink {
       writer.mayRelay = this.relays && watch.mayRelay === true;
       writer.watch(watch.begin(id));
       writer.mayRelay = false;
-      this.#monitor.expect('events');
     }
     try {
       this.#requests.flush(connection);
@@ -356,6 +355,7 @@ export class NodeLink {
       connection.destroy(toFlotillaError(error));
     }
     if (this.#awaitsAnswers) this.#monitor.expect('answers');
+    else if (this.#awaitsEvents) this.#monitor.expect('events');
   }
 
   #write(request: LinkRequest, writer: ClientFrameWriter): number {
@@ -367,7 +367,11 @@ export class NodeLink {
   }
 
   get #awaitsAnswers(): boolean {
-    return this.#requests.inFlight.size + this.#laneRequests.size > 0 || this.#requests.isHolding;
+    return this.#requests.due + this.#laneRequests.size > 0 || this.#requests.isHolding;
+  }
+
+  get #awaitsEvents(): boolean {
+    return this.#watches.size > 0 || this.#requests.inFlight.size > this.#requests.due;
   }
 
   #frames(connection: Connection, frames: readonly Uint8Array[]): void {
@@ -394,7 +398,7 @@ export class NodeLink {
     if (message.kind === 'answer') {
       const request = this.#requests.inFlight.get(id);
       if (request === undefined) return;
-      this.#requests.inFlight.delete(id);
+      this.#requests.deleteSent(id);
       request.answered(message.body);
       return;
     }

@@ -16,6 +16,8 @@ export interface LinkRequest {
   readonly orderKey?: number | undefined;
   /** It does not wait for the limit of requests in flight. */
   readonly isUrgent?: boolean;
+  /** Its answer may wait for a change, as the events of a watch do. So it leaves its room in flight to others. */
+  readonly isLongPoll?: boolean;
   /** Appends the request; called once for each time that it is sent. */
   write(writer: ClientFrameWriter, id: number): void;
   /** The body of the answer. */
@@ -42,6 +44,8 @@ export class RequestQueue {
   readonly inFlight: Map<number, LinkRequest> = new Map();
   readonly #inFlightMax: number;
   readonly #write: WriteRequest;
+  /** The ids of the long polls in flight. */
+  readonly #polls = new Set<number>();
   readonly #urgent = new Set<LinkRequest>();
   readonly #waiting = new Set<LinkRequest>();
   /** Those that the scheduler holds, by a number that tells this turn in it from a cancelled one. */
@@ -57,6 +61,11 @@ export class RequestQueue {
   /** Requests that are not sent yet. */
   get unsent(): number {
     return this.#urgent.size + this.#waiting.size + this.#held.size;
+  }
+
+  /** Requests in flight whose answers are due. */
+  get due(): number {
+    return this.inFlight.size - this.#polls.size;
   }
 
   /** Whether requests wait for room on the link. */
@@ -78,6 +87,12 @@ export class RequestQueue {
     return this.#waiting.delete(request) || this.#held.delete(request) || this.#urgent.delete(request);
   }
 
+  /** Returns false if no request in flight has this id. */
+  deleteSent(id: number): boolean {
+    this.#polls.delete(id);
+    return this.inFlight.delete(id);
+  }
+
   /** Sends what may be sent now. @throws {FlotillaError} LimitExceeded if the transport can never take a frame */
   flush(connection: Connection): void {
     const scheduler = (this.#scheduler ??= new FrameScheduler(connection));
@@ -85,7 +100,7 @@ export class RequestQueue {
     for (const request of this.#urgent) this.#start(request, scheduler);
     this.#urgent.clear();
     for (const request of this.#waiting) {
-      if (this.inFlight.size + this.#held.size >= this.#inFlightMax) break;
+      if (this.due + this.#held.size >= this.#inFlightMax) break;
       this.#waiting.delete(request);
       this.#start(request, scheduler);
       if (this.writer.length >= CLIENT_FRAME_BYTES_TARGET) scheduler.flush(this.writer.take());
@@ -95,16 +110,22 @@ export class RequestQueue {
 
   #start(request: LinkRequest, scheduler: FrameScheduler): void {
     const bytes = REQUEST_BYTES + (request.bytes ?? 0);
-    if (scheduler.admit(bytes)) return void this.inFlight.set(this.#write(request, this.writer), request);
+    if (scheduler.admit(bytes)) return this.#send(request);
     const hold = ++this.#holds;
     this.#held.set(request, hold);
     scheduler.hold(request.orderKey ?? -hold, bytes, () => {
       if (this.#held.get(request) !== hold) return undefined;
       this.#held.delete(request);
       // The collected frame has just been sent, so the writer is empty.
-      this.inFlight.set(this.#write(request, this.writer), request);
+      this.#send(request);
       return this.writer.take();
     });
+  }
+
+  #send(request: LinkRequest): void {
+    const id = this.#write(request, this.writer);
+    this.inFlight.set(id, request);
+    if (request.isLongPoll === true) this.#polls.add(id);
   }
 
   /** Hands the held requests to the connection, which is about to close. */
@@ -116,6 +137,7 @@ export class RequestQueue {
   takeSent(): LinkRequest[] {
     const sent = [...this.inFlight.values()];
     this.inFlight.clear();
+    this.#polls.clear();
     this.#scheduler = undefined;
     this.writer.take();
     return sent;

@@ -23,6 +23,11 @@ export interface Destination {
   readonly splits?: number | undefined;
   /** The caller can do without cluster level 3, so the command fails at once instead of waiting for that level. */
   readonly hasFallback?: boolean;
+  /**
+   * For a followed query: how long the server may wait with its answer, in ms. Above 0 it is a long poll, which ends with
+   * its first lost attempt, so that the follower learns of an outage.
+   */
+  readonly waitMs?: number | undefined;
 }
 
 export function groupWide(group: number): Destination {
@@ -160,7 +165,7 @@ export class Caller {
       };
       return gate.lacksName(command.keyspace) ? gate.lookUpNames().then(sendAdmitted) : sendAdmitted();
     }
-    const { vshard, group, near = 0, splits, hasFallback = false } = to;
+    const { vshard, group, near = 0, splits, hasFallback = false, waitMs } = to;
     const bytes = encodeCommand(splits === undefined ? command : { ...command, splits });
     checkCommand(command, bytes.length);
     const timeoutMs = options?.timeoutMs ?? this.#parts.timeoutMs;
@@ -175,6 +180,7 @@ export class Caller {
         near,
         splits,
         hasFallback,
+        waitMs,
         shared,
         expects: command.operation.kind,
         read,

@@ -13,11 +13,20 @@ export interface CallerParts {
   readonly settings: OrderSettings;
   /** Whether the cluster is known to be at level 5, whose leaders take a call as a trial. */
   readonly takesTrials: () => boolean;
+  /** Aborts when the client begins to close. */
+  readonly closing: () => AbortSignal;
 }
 
 /** The one place where machines take a client apart. */
 export function callerPartsOf(client: Keyspace): CallerParts {
   const { caller, services } = coreOf(client);
   const { runtime, settings, view } = services.parts;
-  return { client, sender: caller, runtime, settings, takesTrials: () => view.generations.hasAny };
+  return {
+    client,
+    sender: caller,
+    runtime,
+    settings,
+    takesTrials: () => view.generations.hasAny,
+    closing: () => services.coordination.long.closing,
+  };
 }

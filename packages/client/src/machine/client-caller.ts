@@ -27,6 +27,7 @@ const IS_QUERY = new Uint8Array(0);
 /** Calls one machine without its code. It asks the members for all that it cannot know. */
 export class ClientCaller implements MachineCaller {
   readonly order: CallOrder;
+  readonly version: number = ANY_VERSION;
   readonly #sender: Caller;
   readonly #timeoutMs: number;
   readonly #runtime: Runtime;

@@ -11,6 +11,7 @@ export interface MachineTypes {
 /** A machine whose type is not given. Its instances have methods of any name. */
 export interface UntypedMachine extends MachineTypes {
   readonly commands: Readonly<Record<string, (state: never, ...args: unknown[]) => unknown>>;
+  readonly queries: UntypedMachine['commands'];
 }
 
 /** The user's functions without their first parameter, as asynchronous methods. */
@@ -22,6 +23,22 @@ type Methods<Functions> = {
 
 /** One instance of a machine: its commands and queries, as methods. */
 export type Instance<M extends MachineTypes> = Methods<M['commands']> & Methods<M['queries']>;
+
+/** Options for following a query. `args` may be left out if the query needs none. */
+export type FollowQueryOptions<M extends MachineTypes, Name extends keyof M['queries']> = FollowOptions & {
+  readonly query: Name;
+} & (M['queries'][Name] extends (state: never, ...args: infer Args) => unknown
+    ? [] extends Args
+      ? { readonly args?: Readonly<Args> }
+      : { readonly args: Readonly<Args> }
+    : never);
+
+/** What a query of a machine returns. */
+export type QueryResult<M extends MachineTypes, Name extends keyof M['queries']> = M['queries'][Name] extends (
+  ...args: never
+) => infer Result
+  ? Result
+  : never;
 
 /** Options for the calls of an instance. */
 export interface InstanceOptions {
@@ -66,6 +83,14 @@ export interface Instances<M extends MachineTypes> {
    * be applied.
    */
   of(key?: string, options?: InstanceOptions): Instance<M>;
+  /**
+   * Yields the result of a query, and another whenever it differs. A token needs only the grant for that query. A slow
+   * reader skips results. It ends with what the query throws.
+   */
+  follow<Name extends keyof M['queries'] & string>(
+    key: string | undefined,
+    options: FollowQueryOptions<M, Name>,
+  ): Live<QueryResult<M, Name>>;
   /** Yields a copy of an instance's state, and another whenever the state has changed. A slow reader skips states. */
   follow(key?: string, options?: FollowOptions): Live<Readonly<ReturnType<M['initial']>>>;
   /** Deletes an instance with its timers; its next command starts from the initial state. Resolves to whether it existed. */

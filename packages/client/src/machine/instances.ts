@@ -1,4 +1,5 @@
 import {
+  badArgument,
   checkOptionNames,
   checkOptions,
   DURATION,
@@ -11,8 +12,10 @@ import { type Call, headKeyOf, instancesPrefix, textOfBytes } from '@flotilla/kv
 import { callOf, settle } from '@flotilla/machine-format/internal';
 import type { Keyspace } from '../core/scoped-client.js';
 import { liveOf } from '../live/follow-store.js';
+import type { FollowOptions, Live } from '../live/live-api.js';
 import type { CallOrder } from './call-order.js';
 import { type CallerParts, callerPartsOf } from './caller-parts.js';
+import { followQuery } from './followed-query.js';
 import { Followers } from './followers.js';
 import type { StateReader } from './instance-reader.js';
 import type { Instance, InstanceOptions, InstanceReport, Instances, MachineTypes } from './instances-api.js';
@@ -22,8 +25,12 @@ import { removalBy } from './removal.js';
 /** What differs between a member, which has the machine's code, and a client, which has not. */
 export interface MachineCaller {
   readonly order: CallOrder;
+  /** See `Batch.version`. */
+  readonly version: number;
   /** Resolves to the outcome of a command or a query. */
   call(headKey: string, call: Call, options: InstanceOptions): Promise<Uint8Array>;
+  /** Resolves to the outcome of a query. It runs no command, whatever the name. */
+  query(headKey: string, call: Call, options: InstanceOptions): Promise<Uint8Array>;
   readerOf(headKey: string): StateReader;
 }
 
@@ -44,6 +51,7 @@ interface Connected {
   readonly followers: Followers;
 }
 
+type AnyFollowOptions = FollowOptions & { readonly query?: unknown; readonly args?: unknown };
 type Method = (...args: unknown[]) => Promise<unknown>;
 
 const REMOVE: Call = { name: 'remove', args: new Uint8Array(0) };
@@ -75,14 +83,18 @@ export function instancesFrom<M extends MachineTypes>(given: InstancesParts): In
             send(headKey, name, args, options),
       ) as Instance<M>;
     },
-    follow(key, options = {}) {
+    follow(key?: string, options: AnyFollowOptions = {}): Live<never> {
       const headKey = headKeyOf(key, machine);
-      checkRules(options, FOLLOW_RULES);
+      checkOptionNames(options, [...Object.keys(FOLLOW_RULES), 'query', 'args']);
+      checkOptions(options, FOLLOW_RULES);
+      const call = followedCall(options);
       return liveOf(async function* (given) {
         const { signal } = given;
-        const { followers } = await connect(signal ? { signal } : NO_OPTIONS, async (connected) => connected);
-        yield* followers.statesOf(headKey, given) as AsyncIterable<State>;
-      }, options);
+        const { parts, caller, followers } = await connect(signal ? { signal } : NO_OPTIONS, async (each) => each);
+        yield* call === undefined
+          ? followers.statesOf(headKey, given)
+          : followQuery(parts, caller, headKey, call, given);
+      }, options) as Live<never>;
     },
     async remove(key, options = {}) {
       const headKey = headKeyOf(key, machine);
@@ -112,6 +124,14 @@ export function instancesFrom<M extends MachineTypes>(given: InstancesParts): In
       return report as InstanceReport<State> | undefined;
     },
   };
+}
+
+/** Undefined if the whole state is followed. */
+function followedCall({ query, args }: AnyFollowOptions): Call | undefined {
+  if (query === undefined && args === undefined) return undefined;
+  if (typeof query !== 'string') throw badArgument('query', 'be the name of a query', query);
+  if (args !== undefined && !Array.isArray(args)) throw badArgument('args', 'be an array', args);
+  return callOf(query, args ?? []);
 }
 
 /** Without `names`, every property is a method, except `then`, which no machine may have. */

@@ -15,16 +15,18 @@ export interface InstanceRequest {
   readonly body: Uint8Array;
   /** The node that serves a local query; 0 for any. */
   readonly near: number;
+  /** See `Destination.waitMs`. */
+  readonly waitMs?: number;
 }
 
 /** Commands that ran on an outdated state were not applied, so their reply has no outcomes. */
 export async function sendCalls(
   caller: Caller,
-  { kind, headKey, name, body, near }: InstanceRequest,
+  { kind, headKey, name, body, near, waitMs }: InstanceRequest,
   options: InstanceOptions,
 ): Promise<Reply> {
   const key = utf8Encode(headKey);
-  const to = { vshard: keyDestination(0, key).vshard, group: 0, near };
+  const to = { vshard: keyDestination(0, key).vshard, group: 0, near, waitMs };
   const command = { keyspace: 0, operation: { kind, key, body } };
   try {
     return await (kind === 'call'

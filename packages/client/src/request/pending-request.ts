@@ -53,6 +53,8 @@ export interface RequestSpec {
   readonly splits?: number | undefined;
   /** See `Destination.hasFallback`. */
   readonly hasFallback?: boolean;
+  /** See `Destination.waitMs`. */
+  readonly waitMs?: number | undefined;
   /** Replaces the client's own session. */
   readonly shared?: SharedSession | undefined;
   /** The kind of answer that `read` takes; undefined for a registration. */
@@ -138,6 +140,10 @@ export class PendingRequest implements LinkRequest {
 
   get isUrgent(): boolean {
     return this.spec.expects === 'leaseKeepAlive';
+  }
+
+  get isLongPoll(): boolean {
+    return (this.spec.waitMs ?? 0) > 0;
   }
 
   /** Its present attempt was handed to a connection. */

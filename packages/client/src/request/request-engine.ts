@@ -22,7 +22,7 @@ import type { NodeLink } from '../connection/node-link.js';
 import { ClientSessions, type Session } from '../session/client-sessions.js';
 import { acceptLateSuccess, extensionMs } from './late-attempts.js';
 import { PendingRequest, type RequestOwner, type RequestSpec } from './pending-request.js';
-import { failsBelowLevel3, failureKind, isBelowLevel3, limitWaitMs, mayRepeat } from './retry-rules.js';
+import { exceedsWatches, failsBelowLevel3, failureKind, isBelowLevel3, limitWaitMs, mayRepeat } from './retry-rules.js';
 
 /** Consecutive redirects that are followed at once. Later ones back off, since nodes may redirect in a circle. */
 const PROMPT_REDIRECTS = 3;
@@ -49,6 +49,8 @@ export class RequestEngine implements RequestOwner {
   /** Requests that wait for a leader, and are retried when one becomes known. */
   readonly #leaderless = new Set<PendingRequest>();
   #pendingBytes = 0;
+  /** The long polls among the pending requests. They take no room from the others. */
+  #longPolls = 0;
   readonly #deadlines: DeadlineSweep;
   #closed = false;
 
@@ -84,7 +86,7 @@ export class RequestEngine implements RequestOwner {
     const { operation, signal } = spec;
     if (this.#closed) return spec.reject(clientClosed(operation, 'definite'));
     if (signal?.aborted === true) return spec.reject(callAborted(operation, signal.reason, 'definite'));
-    if (this.#pending.size >= pendingRequestsMax) {
+    if (this.#pending.size - this.#longPolls >= pendingRequestsMax) {
       return spec.reject(clientOverloaded('requests of this client without an outcome', pendingRequestsMax));
     }
     if (this.#pending.size > 0 && this.#pendingBytes + spec.command.length > pendingBytesMax) {
@@ -101,6 +103,7 @@ export class RequestEngine implements RequestOwner {
 
   #admit(request: PendingRequest): void {
     this.#pending.add(request);
+    if (request.isLongPoll) this.#longPolls++;
     this.#pendingBytes += request.spec.command.length;
     this.#deadlines.by(request.spec.deadline);
     this.#attempt(request);
@@ -179,7 +182,7 @@ export class RequestEngine implements RequestOwner {
       this.#settings.attemptTimeoutMs * (request.consistency === 'follower' ? FOLLOWER_SHARE : 1);
     const limitMs = link.isOpen ? attemptTimeoutMs : Math.min(attemptTimeoutMs, DIAL_ATTEMPT_MS);
     request.attemptLimitMs = attemptLimitMs(limitMs, request.attempts);
-    request.attemptDeadline = this.#runtime.now() + request.attemptLimitMs + 2 * link.roundTripMs;
+    request.attemptDeadline = this.#runtime.now() + (spec.waitMs ?? 0) + request.attemptLimitMs + 2 * link.roundTripMs;
     this.#deadlines.by(request.attemptDeadline);
     link.send(request);
   }
@@ -260,6 +263,7 @@ export class RequestEngine implements RequestOwner {
     const repeatable = !unknown || mayRepeat(request.spec.kind, request.session !== undefined);
     if (kind === 'refused' || !repeatable) return this.#reject(request, withOutcome(error, this.#outcome(request)));
     const redirected = this.#learnFrom(request, error);
+    if (exceedsWatches(error) || (request.isLongPoll && kind !== 'busy')) return this.#reject(request, error);
     if (redirected && request.failures < PROMPT_REDIRECTS) {
       request.failures++;
       return this.#attempt(request);
@@ -350,7 +354,7 @@ export class RequestEngine implements RequestOwner {
   #forget(request: PendingRequest): void {
     const { spec } = request;
     request.settled = true;
-    this.#pending.delete(request);
+    if (this.#pending.delete(request) && request.isLongPoll) this.#longPolls--;
     this.#leaderless.delete(request);
     this.#pendingBytes -= spec.command.length;
     request.retryTimer?.cancel();

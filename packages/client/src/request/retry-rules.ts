@@ -67,6 +67,11 @@ export function exceedsCount(error: FlotillaError, count: 'connections' | 'watch
   return isFlotillaError(error, 'Overloaded') && error.details.resource === count;
 }
 
+/** Whether a server has refused because the subject, or the connection, has too many watches. */
+export function exceedsWatches(error: FlotillaError): boolean {
+  return isFlotillaError(error, 'Overloaded') && error.details.resource.startsWith('watches');
+}
+
 /** How long a limit of the token's subject will refuse a request at least, in ms. Undefined for every other error. */
 export function limitWaitMs(error: FlotillaError): number | undefined {
   if (exceedsCount(error, 'requestsInFlight') || exceedsCount(error, 'connections')) return 0;

@@ -74,7 +74,7 @@ export async function replicate<M extends AnyMachine>(options: ReplicateOptions<
   }
   return {
     of: (key, given) => instances.of(key, given),
-    follow: (key, given) => instances.follow(key, given),
+    follow: instances.follow.bind(instances),
     remove: (key, given) => instances.remove(key, given),
     list: (given) => instances.list(given),
     show: (key, given) => instances.show(key, given),

@@ -1,4 +1,4 @@
-import type { FollowOptions, Live } from '@flotilla/client';
+import type { FollowOptions, FollowQueryOptions, Live, QueryResult } from '@flotilla/client';
 import { liveOf } from '@flotilla/client/internal/machine';
 import { FlotillaError, isFlotillaError, type Outcome } from '@flotilla/errors';
 import { check, SIGNAL, toFlotillaError } from '@flotilla/errors/internal';
@@ -51,10 +51,15 @@ export class TabInstances<M extends AnyMachine> implements Instances<M> {
     return Object.fromEntries(methods) as Instance<M>;
   }
 
-  follow(key?: string, options: FollowOptions = {}): Live<Readonly<StateOf<M>>> {
+  follow<Name extends keyof M['queries'] & string>(
+    key: string | undefined,
+    options: FollowQueryOptions<M, Name>,
+  ): Live<QueryResult<M, Name>>;
+  follow(key?: string, options?: FollowOptions): Live<Readonly<StateOf<M>>>;
+  follow(key?: string, options: FollowOptions = {}): Live<unknown> {
     // Only checks the arguments, since nothing iterates it.
     this.#current().instances.follow(key, options);
-    return liveOf((given) => this.#statesOf(key, given), options);
+    return liveOf((given) => this.#valuesOf(key, given), options);
   }
 
   remove(key?: string, options?: Omit<InstanceOptions, 'consistency'>): Promise<boolean> {
@@ -99,19 +104,19 @@ export class TabInstances<M extends AnyMachine> implements Instances<M> {
   }
 
   /** Ends without an error if the page asks for it, as the clean-up of a component does. */
-  async *#statesOf(key: string | undefined, options: FollowOptions): AsyncGenerator<Readonly<StateOf<M>>> {
+  async *#valuesOf(key: string | undefined, options: FollowOptions): AsyncGenerator {
     const { signal } = options;
-    let last: unknown;
+    let last: { readonly value: unknown } | undefined;
     while (!this.#stopped.aborted && signal?.aborted !== true) {
       const { instances, ended } = this.#current();
       const interrupted = either(ended, signal);
       this.#host.activity.wakeAll();
       try {
-        // The first state from another tab's replica may be the last one from the former's.
+        // The first value from another tab's replica may be the last one from the former's.
         let mayRepeat = true;
-        for await (const state of instances.follow(key, { ...options, signal: interrupted })) {
+        for await (const value of instances.follow(key, { ...options, signal: interrupted })) {
           if (interrupted.aborted) break;
-          if (!mayRepeat || !isEqual(state, last)) yield (last = state);
+          if (!mayRepeat || last === undefined || !isEqual(value, last.value)) yield (last = { value }).value;
           mayRepeat = false;
         }
         if (!interrupted.aborted) return;

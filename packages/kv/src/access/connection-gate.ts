@@ -21,7 +21,7 @@ import { TokenGate } from './token-gate.js';
 const ANONYMOUS_MS = 5_000;
 
 /** A read that the gate has decoded is not decoded again. */
-export type GatedRead = ReadMessage & { readonly decoded?: Command };
+export type GatedRead = ReadMessage & { readonly decoded?: Command | undefined; readonly isLongPoll?: boolean };
 type Gated = ProposeMessage | GatedRead | WatchMessage;
 
 /** The connection behind a gate. */
@@ -158,6 +158,16 @@ export class ConnectionGate {
     }
   }
 
+  /** Why a long poll may not be answered, if the token has been renewed without its grant. */
+  refusalOfPoll(command: Command): FlotillaError | undefined {
+    try {
+      this.#subject?.gate.authorize({ kind: 'command', command });
+      return undefined;
+    } catch (error) {
+      return toFlotillaError(error);
+    }
+  }
+
   /**
    * Calls `serve` or `refuse`: at once, unless the name of the message's keyspace must be looked up first. In both cases,
    * call `requestEnded`, or for a watch `ended`, when it is over.
@@ -181,13 +191,15 @@ export class ConnectionGate {
     else serve(checked);
   }
 
-  #count({ kind, id }: Gated): void {
+  #count(message: Gated): void {
     if (this.#subject === undefined) return;
+    const { kind, id } = message;
     const { gate, open } = this.#subject;
     const count = kind === 'watch' ? 'watches' : 'requestsInFlight';
     // Otherwise any number of requests could share one id, and count as one.
     if (open[count].has(id)) throw this.#shutOut(unauthorized(`the id ${id} is in use`));
-    open[count].set(id, gate.open(count));
+    // A long poll lasts as a watch does, and must not take the room of commands.
+    open[count].set(id, gate.open(kind === 'read' && message.isLongPoll === true ? 'watches' : count));
   }
 
   ended(count: keyof Subject['open'], id: number): void {
@@ -220,12 +232,10 @@ export class ConnectionGate {
       return message;
     }
     if (message.kind === 'read') {
-      const command = decodeCommand(message.command);
+      const command = message.decoded ?? decodeCommand(message.command);
       if (gate?.lacksName(command.keyspace) === true) return this.#afterLookup(message, command.keyspace, mayLookUp);
       const decoded = this.#admitted(message.id, command, undefined);
-      if (decoded !== command) return { ...message, command: encodeCommand(decoded) };
-      const { kind, id, group, consistency } = message;
-      return { kind, id, group, consistency, command: message.command, decoded };
+      return decoded === command ? message : { ...message, command: encodeCommand(decoded), decoded };
     }
     const envelope = decodeSessionEnvelope(message.envelope);
     if (this.#subject !== undefined) claimSessions(envelope, this.#subject.sessionPrefix);

@@ -120,11 +120,11 @@ export class TokenGate {
   #checkedAsSubject<O extends CallOperation | QueryOperation>(
     keyspace: number,
     sent: O,
-    { calls, question }: Pick<Batch, 'calls' | 'question'>,
+    { calls, question, seen }: Pick<Batch, 'calls' | 'question' | 'seen'>,
   ): O {
     const operation = {
       ...sent,
-      body: encodeBatch({ version: ANY_VERSION, question, caller: this.token.subject, calls }),
+      body: encodeBatch({ version: ANY_VERSION, question, seen, caller: this.token.subject, calls }),
     };
     this.authorize({ kind: 'command', command: { keyspace, operation } });
     return operation;

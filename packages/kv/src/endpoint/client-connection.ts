@@ -5,6 +5,7 @@ import type { Connection } from '@flotilla/transport';
 import { hasCapability } from '@flotilla/wire/internal';
 import { ConnectionGate, type GatedRead } from '../access/connection-gate.js';
 import type { EndpointAccess } from '../access/endpoint-access.js';
+import { inspectRead } from '../protocol/call-batch.js';
 import {
   type ClientMessage,
   type ProposeMessage,
@@ -12,7 +13,8 @@ import {
   type ReadMessage,
   type WatchMessage,
 } from '../protocol/client-frame.js';
-import type { CommandAnswer } from '../protocol/operation.js';
+import { decodeCommand } from '../protocol/command-codec.js';
+import type { Command, CommandAnswer } from '../protocol/operation.js';
 import { RELAY_ANNOUNCEMENT_ID } from '../protocol/greeting.js';
 import { ConnectionWatch } from './connection-watch.js';
 import { type EndpointContext, overloaded } from './endpoint-context.js';
@@ -51,9 +53,11 @@ export class ClientConnection implements Requester {
   readonly #buffer: SendBuffer;
   readonly #gate: ConnectionGate;
   readonly #watches = new Map<number, ServedWatch>();
+  /** The commands of the long polls that have no answer yet. They count as watches. */
+  readonly #polls = new Map<number, Command>();
   readonly #onMessage = (message: ClientMessage, mayRelay: boolean): void => this.#dispatch(message, mayRelay);
   #relay: ConnectionRelay | undefined;
-  /** Requests without an answer. */
+  /** Other requests without an answer. */
   #inFlight = 0;
   #progressTimer: Timer | undefined;
   #isGreeted = false;
@@ -136,12 +140,11 @@ export class ClientConnection implements Requester {
     const { id } = message;
     switch (message.kind) {
       case 'propose':
-      case 'read':
         return this.#request(message, mayRelay);
+      case 'read':
+        return this.#read(message, mayRelay);
       case 'cancel':
-        this.#relay?.cancel(id);
-        this.#services.proposals.cancel(this, id);
-        return this.#services.reads.cancel(this, id);
+        return this.#cancel(id);
       case 'watch':
         return this.#watch(message, mayRelay);
       case 'unwatch':
@@ -152,7 +155,34 @@ export class ClientConnection implements Requester {
     }
   }
 
-  #request(message: ProposeMessage | ReadMessage, mayRelay: boolean): void {
+  #cancel(id: number): void {
+    this.#relay?.cancel(id);
+    this.#services.proposals.cancel(this, id);
+    this.#services.reads.cancel(this, id);
+  }
+
+  #read({ kind, id, group, consistency, command }: ReadMessage, mayRelay: boolean): void {
+    const read = inspectRead(command);
+    if (read?.isLongPoll !== true || this.#polls.has(id) || this.#services.adminOnly === true)
+      return this.#request({ kind, id, group, consistency, command, decoded: read?.decoded }, mayRelay);
+    // Copy the bytes: they are a view of a whole frame, which the poll would keep in memory.
+    const copy = new Uint8Array(command);
+    const decoded = decodeCommand(copy);
+    const refusal = this.#refusalOfAnotherWatch();
+    this.#polls.set(id, decoded);
+    if (refusal !== undefined) return this.fail(id, refusal);
+    const poll = { kind, id, group, consistency, command: copy, decoded, isLongPoll: true };
+    this.#gate.admit(poll, mayRelay ? this.#serveOrRelay : this.#serve, this.#refuse);
+  }
+
+  #refusalOfAnotherWatch(): FlotillaError | undefined {
+    const { watchesMax } = this.#services.limits;
+    const count = this.#watches.size + this.#polls.size;
+    const isFull = count >= watchesMax && (!this.#isHop || count >= watchesMax * CLIENTS_OF_HOP);
+    return isFull ? overloaded('watches on one connection', watchesMax) : undefined;
+  }
+
+  #request(message: ProposeMessage | GatedRead, mayRelay: boolean): void {
     const { adminOnly = false, limits } = this.#services;
     const { requestsInFlightMax } = limits;
     if (++this.#inFlight > requestsInFlightMax || adminOnly) {
@@ -180,12 +210,15 @@ export class ClientConnection implements Requester {
 
   /** Returns whether the client can still get the answer. */
   #ended(id: number, outcome: Uint8Array | FlotillaError): boolean {
-    this.#inFlight--;
+    if (!this.#polls.delete(id)) this.#inFlight--;
     this.#gate.requestEnded(id, outcome);
     return !this.closed;
   }
 
   answer(id: number, body: Uint8Array): void {
+    const poll = this.#polls.get(id);
+    const refusal = poll && this.#gate.refusalOfPoll(poll);
+    if (refusal !== undefined) return this.fail(id, refusal);
     if (!this.#ended(id, body)) return;
     // A full buffer ends the connection, although a client on a slow link does read. A hop must keep room for many clients.
     const { fullness } = this.#buffer;
@@ -207,16 +240,13 @@ export class ClientConnection implements Requester {
 
   #watch(received: WatchMessage, mayRelay: boolean): void {
     const { id, range } = received;
-    const { watches, limits, adminOnly = false } = this.#services;
+    const { watches, adminOnly = false } = this.#services;
     if (this.#watches.has(id)) {
       throw malformedFrame('an id that is taken', { message: `watch id ${id} is already in use on this connection` });
     }
-    const { size } = this.#watches;
-    if (adminOnly || (size >= limits.watchesMax && (!this.#isHop || size >= limits.watchesMax * CLIENTS_OF_HOP))) {
-      this.#buffer.writer.watchEnded(
-        id,
-        adminOnly ? noKeys() : overloaded('watches on one connection', limits.watchesMax),
-      );
+    const refusal = adminOnly ? noKeys() : this.#refusalOfAnotherWatch();
+    if (refusal !== undefined) {
+      this.#buffer.writer.watchEnded(id, refusal);
       this.#buffer.written();
       return;
     }
@@ -247,11 +277,14 @@ export class ClientConnection implements Requester {
       watch.cancel();
       watch.ended(refusal);
     }
+    // The client asks again, and is then refused.
+    for (const [id, poll] of this.#polls) if (this.#gate.refusalOfPoll(poll) !== undefined) this.#cancel(id);
   }
 
   /** Events stop at once. The connection lasts another turn, for the reply that says why. */
   #shutOut(): void {
     for (const watch of this.#watches.values()) watch.cancel();
+    for (const id of this.#polls.keys()) this.#cancel(id);
     this.#services.runtime.nextTurn(() => void this.close());
   }
 

@@ -64,7 +64,7 @@ export class Reads implements ReadSink {
   readonly #replayed = new Set<number>();
   readonly #startedAt: number;
   /** Queries that the machine has not answered, and that are still wanted. */
-  readonly #queries = new Set<Read>();
+  readonly #queries = new WeakMap<Requester, Set<Read>>();
   #scans: Scan[] = [];
   #stepping = false;
   readonly #step = (): void => this.#stepScans();
@@ -194,7 +194,6 @@ export class Reads implements ReadSink {
   }
 
   #fail(read: Read, error: unknown): void {
-    this.#queries.delete(read);
     this.#context.meter.failed(read, error);
     read.requester.fail(read.id, error);
   }
@@ -228,22 +227,38 @@ export class Reads implements ReadSink {
   }
 
   #query(read: Read, operation: QueryOperation, revision: number): void {
-    const { group, command } = read;
-    const { calls, groups, node } = this.#context;
+    const { requester, id, group, command } = read;
+    const { calls, groups, node, meter } = this.#context;
     if (calls === undefined) throw noMachine();
     // A local query asks no other replica, and this one may have stopped because its state differs.
     const { stopped } = node.groupStatus(group);
     if (stopped !== undefined) throw groupStopped(group, new Error(stopped));
+    const wanted = this.#queries.get(requester) ?? new Set();
+    this.#queries.set(requester, wanted.add(read));
+    let isMetered = false;
     const store = (): KvStore => {
-      if (read.requester.closed || !this.#queries.has(read)) throw aborted('the read was cancelled');
+      if (requester.closed || !wanted.has(read)) throw aborted('the read was cancelled');
       return storeFor(groups, group, command);
     };
-    const answer = (result: Uint8Array): void => {
-      this.#queries.delete(read);
-      this.#answer(read, { revision, answer: { kind: 'query', result } });
+    const countAsServed = (): void => {
+      if (!isMetered) meter.ended(read, 'ok');
+      isMetered = true;
     };
-    this.#queries.add(read);
-    calls.query({ group, operation, store, answer, fail: (error) => this.#fail(read, error) });
+    const answer = (result: Uint8Array): void => {
+      wanted.delete(read);
+      countAsServed();
+      requester.readAnswer(id, { revision, answer: { kind: 'query', result } });
+    };
+    const fail = (error: unknown): void => {
+      wanted.delete(read);
+      if (!isMetered) meter.failed(read, error);
+      requester.fail(id, error);
+    };
+    try {
+      calls.query({ group, operation, store, answer, fail, defer: countAsServed });
+    } catch (error) {
+      fail(error);
+    }
   }
 
   /** A checkpoint that follows a split does not reach the leases that have left. */
@@ -282,7 +297,8 @@ export class Reads implements ReadSink {
   /** Cancels a long scan, or a query that waits for its turn. Short reads run to completion. */
   cancel(requester: Requester, id: number): void {
     for (const scan of this.#scans) if (scan.requester === requester && scan.id === id) scan.cancelled = true;
-    for (const read of this.#queries) if (read.requester === requester && read.id === id) this.#queries.delete(read);
+    const wanted = this.#queries.get(requester);
+    for (const read of wanted ?? []) if (read.id === id) wanted?.delete(read);
   }
 
   #scheduleStep(): void {

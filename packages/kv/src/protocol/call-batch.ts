@@ -2,7 +2,8 @@
 import type { ByteReader, ByteWriter } from '@flotilla/bytes';
 import { decode } from '@flotilla/bytes/internal';
 import { malformed } from '@flotilla/errors/internal';
-import { encodeWith } from './command-codec.js';
+import { decodeCommand, encodeWith } from './command-codec.js';
+import type { Command } from './operation.js';
 
 /** A command or a query, with its arguments as an encoded array. */
 export interface Call {
@@ -15,7 +16,7 @@ export const ANY_VERSION = 0;
 export const BATCH_CALLS_MAX = 256;
 
 /** Their places are their numbers on the wire. */
-const QUESTIONS = [undefined, 'kind', 'state'] as const;
+const QUESTIONS = [undefined, 'kind', 'state', 'change'] as const;
 
 /** Calls to one instance, which run in their order. A query has one. */
 export interface Batch {
@@ -27,8 +28,13 @@ export interface Batch {
    * What a caller without the code asks in place of a query. `kind`: whether the call's name is a command or a query.
    * `state`: what `initial` or `migrate` makes of the state whose id is the call's argument. A proposal with `kind` is a
    * trial: the leader runs it if the name is a command, and otherwise refuses it before the log.
+   *
+   * `change`, which members ask too, is a long poll: the query is answered once its result is another than `seen`.
+   * Release 0.4 refuses it as malformed.
    */
   readonly question?: (typeof QUESTIONS)[number];
+  /** For `change`: what the last reply said. Without it, the answer comes at once. */
+  readonly seen?: string | undefined;
   /** The subject of the sender's token. The gate that checked the token writes it. */
   readonly caller?: string | undefined;
   readonly calls: readonly Call[];
@@ -37,12 +43,13 @@ export interface Batch {
 const FORMAT = 2;
 const NOT_A_CALL = /* @__PURE__ */ malformed('a call');
 
-function write(writer: ByteWriter, { version, isExact = false, question, caller = '', calls }: Batch): void {
+function write(writer: ByteWriter, { version, isExact = false, question, caller = '', seen = '', calls }: Batch): void {
   writer.u8(FORMAT);
   writer.varint(version);
   writer.boolean(isExact);
   writer.u8(QUESTIONS.indexOf(question));
   writer.string(caller);
+  if (question === 'change') writer.string(seen);
   for (const { name, args } of calls) {
     writer.string(name);
     writer.bytes(args);
@@ -56,10 +63,11 @@ function read(reader: ByteReader): Batch {
   const question = reader.u8();
   if (question >= QUESTIONS.length) reader.fail('unknown question');
   const caller = reader.string() || undefined;
+  const seen = QUESTIONS[question] === 'change' ? reader.string() : '';
   const calls = [];
   do calls.push({ name: reader.string(), args: reader.bytes() });
   while (reader.remaining > 0 && calls.length < BATCH_CALLS_MAX);
-  return { version, isExact, question: QUESTIONS[question], caller, calls };
+  return { version, isExact, question: QUESTIONS[question], caller, calls, ...(seen !== '' && { seen }) };
 }
 
 export function encodeBatch(batch: Batch): Uint8Array {
@@ -69,4 +77,19 @@ export function encodeBatch(batch: Batch): Uint8Array {
 /** @throws {FlotillaError} MalformedFrame */
 export function decodeBatch(bytes: Uint8Array): Batch {
   return decode({ read }, bytes, NOT_A_CALL);
+}
+
+/** Decodes the command of a read, and says whether it follows a query. Undefined if it is malformed. */
+export function inspectRead(
+  bytes: Uint8Array,
+): { readonly decoded: Command; readonly isLongPoll: boolean } | undefined {
+  try {
+    const decoded = decodeCommand(bytes);
+    const { operation } = decoded;
+    const isBatch = operation.kind === 'query' && operation.body[0] === FORMAT;
+    return { decoded, isLongPoll: isBatch && decodeBatch(operation.body).question === 'change' };
+  } catch {
+    // Whoever serves the read refuses it.
+    return undefined;
+  }
 }

@@ -34,6 +34,8 @@ export interface CallRequest extends HandledRequest<CallOperation> {
 
 export interface QueryRequest extends HandledRequest<QueryOperation> {
   readonly answer: (result: Uint8Array) => void;
+  /** Says that the answer waits for a change, which is no part of the request's duration in the metrics. */
+  readonly defer: () => void;
 }
 
 /** What a member knows to be wrong with its machines. It is the field `machines` of its status. Survives JSON. */

@@ -40,6 +40,7 @@ export interface EarlierFormats {
  */
 export class MemberCaller implements MachineCaller {
   readonly order: CallOrder;
+  readonly version: number;
   readonly #machine: AnyMachine;
   readonly #code: MachineCode;
   readonly #parts: CallerParts;
@@ -49,6 +50,7 @@ export class MemberCaller implements MachineCaller {
   /** @param localNode The node that serves local queries; 0 for any */
   constructor(machine: AnyMachine, parts: CallerParts, formats: EarlierFormats, localNode: () => number) {
     this.#machine = machine;
+    this.version = machine.version;
     this.#code = new MachineCode(machine);
     this.#parts = parts;
     this.#formats = formats;
@@ -59,11 +61,11 @@ export class MemberCaller implements MachineCaller {
   call(headKey: string, call: Call, options: InstanceOptions): Promise<Uint8Array> {
     return Object.hasOwn(this.#machine.commands, call.name)
       ? this.order.add(headKey, call, options, this.#sendCommands)
-      : this.#query(headKey, call, options);
+      : this.query(headKey, call, options);
   }
 
-  async #query(headKey: string, call: Call, options: InstanceOptions): Promise<Uint8Array> {
-    const { version } = this.#machine;
+  async query(headKey: string, call: Call, options: InstanceOptions): Promise<Uint8Array> {
+    const { version } = this;
     const reply = await this.#send('query', headKey, { version, calls: [call] }, options);
     if (reply.kind === 'bare') return reply.outcome;
     // The serving member lacks this query.

@@ -17,6 +17,7 @@ import { printTimerFailure, type TimerFailure } from '../timers/timer-failure.js
 import { TimerKeeper } from '../timers/timer-keeper.js';
 import { CheckedClock } from './checked-clock.js';
 import { CommittedStates, type LegacyStateOf } from './committed-states.js';
+import { FollowedQueries } from './followed-queries.js';
 import { JobQueues } from './job-queues.js';
 import { MachineMonitor } from './machine-monitor.js';
 import { MachineTable } from './machine-table.js';
@@ -58,6 +59,7 @@ export class MachineHandler {
   readonly machines: MachineTable;
   readonly proposer: Proposer;
   readonly timers: TimerKeeper;
+  readonly followed: FollowedQueries;
   readonly #member: MemberNode;
   readonly #earlier: EarlierLevel;
   readonly #runsTimers: boolean;
@@ -94,6 +96,7 @@ export class MachineHandler {
       ...parts,
       migrate: (group, ...rest) => this.#proposerFor(group).migrate(group, ...rest),
     });
+    this.followed = new FollowedQueries({ ...parts, queries: this.#queries });
     this.#monitor = new MachineMonitor({ ...parts, timers: this.timers }, [...machines.keys()]);
   }
 
@@ -104,11 +107,13 @@ export class MachineHandler {
     this.machines.survey(groups);
     this.members.refresh();
     if (this.#runsTimers && node.mayUse(FeatureLevel.machineChanges)) this.timers.check();
+    this.followed.tick();
     this.#monitor.tick();
   }
 
   stop(): void {
     this.timers.stop();
+    this.followed.stop();
     this.#monitor.stop();
   }
 
@@ -117,7 +122,11 @@ export class MachineHandler {
   }
 
   query(request: QueryRequest, batch: ReceivedBatch): void {
-    this.#queries.answer(request, addressOf(request.operation.key), batch);
+    (batch.question === 'change' ? this.followed : this.#queries).answer(
+      request,
+      addressOf(request.operation.key),
+      batch,
+    );
   }
 
   report(): MachinesReport {

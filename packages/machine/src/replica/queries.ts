@@ -52,15 +52,28 @@ export class Queries {
   }
 
   answer(request: QueryRequest, address: InstanceAddress, batch: ReceivedBatch): void {
+    this.enqueue(address, this.#answer(request, address, batch), request.fail);
+  }
+
+  /** The queries of one instance run one after another, since they share its decoded state. */
+  enqueue({ stored }: InstanceAddress, steps: Steps, fail: (error: unknown) => void): void {
+    this.#parts.jobs.add(`queries${stored}`, steps, fail);
+  }
+
+  *#answer(request: QueryRequest, address: InstanceAddress, batch: ReceivedBatch): Steps {
+    request.answer(yield* this.replyTo(request, address, batch));
+  }
+
+  /** Only for steps that were enqueued. The batch's `caller` is read only if the reply depends on it. */
+  replyTo(request: QueryRequest, address: InstanceAddress, batch: ReceivedBatch): Steps<Uint8Array> {
     // A local query needs no majority, so no query waits for the check.
     void this.#parts.clock.check(request.group);
     const isClient = batch.version === ANY_VERSION && batch.wantsBareOutcome !== true;
-    const steps = isClient ? this.#forClient(request, address, batch) : this.#forMember(request, address, batch);
-    this.#parts.jobs.add(`queries${address.stored}`, steps, request.fail);
+    return isClient ? this.#forClient(request, address, batch) : this.#forMember(request, address, batch);
   }
 
   /** A member is answered in its own version, unless the instance has a later one. */
-  *#forMember(request: QueryRequest, address: InstanceAddress, batch: ReceivedBatch): Steps {
+  *#forMember(request: QueryRequest, address: InstanceAddress, batch: ReceivedBatch): Steps<Uint8Array> {
     const { machines, members } = this.#parts;
     const store = request.store();
     const hasQuery =
@@ -68,17 +81,18 @@ export class Queries {
       members.isFit(address.machine);
     // The caller has the code, and runs the query itself.
     if (!hasQuery && batch.wantsBareOutcome !== true)
-      return request.answer(encodeReply({ kind: 'otherVersion', version: ANY_VERSION }));
+      return encodeReply({ kind: 'otherVersion', version: ANY_VERSION });
     const code = machines.require(request.group, store, address);
     const outcome = yield* this.#withState(store, address, (state) => {
       const version = Math.max(state.current.version, Math.min(batch.version, code.version));
-      return this.#run(code, address, state, { version, calls: batch.calls });
+      return this.#run(code, address, state, version, { calls: batch.calls });
     });
-    request.answer(batch.wantsBareOutcome === true ? throwIfRefused(outcome) : outcome);
+    return batch.wantsBareOutcome === true ? throwIfRefused(outcome) : outcome;
   }
 
   /** A client is answered in the version in which commands run. */
-  *#forClient(request: QueryRequest, address: InstanceAddress, { calls, question, caller }: Batch): Steps {
+  *#forClient(request: QueryRequest, address: InstanceAddress, batch: Batch): Steps<Uint8Array> {
+    const { calls, question } = batch;
     const { machines, members, leadership } = this.#parts;
     const [store, call] = [request.store(), calls[0] as Call];
     const head = headIn(store, address.stored);
@@ -89,35 +103,42 @@ export class Queries {
       head.legacy === undefined &&
       members.runnersOf(address.machine).length === 0
     ) {
-      return request.answer(returned({ version: ANY_VERSION } satisfies StateAnswer));
+      return returned({ version: ANY_VERSION } satisfies StateAnswer);
     }
     const code = machines.require(request.group, store, address);
     const choice = members.choice(address.machine);
     if (!choice.isFit) leadership.handOverTo(request.group, choice.fitMembers);
-    if (question === 'kind') return request.answer(returned(kindOfName(code, choice, address, call.name)));
+    if (question === 'kind') return returned(kindOfName(code, choice, address, call.name));
     const version = Math.max(choice.version, head.version);
     if (question === undefined)
-      return request.answer(
-        yield* this.#withState(store, address, (state) => this.#run(code, address, state, { version, calls, caller })),
-      );
+      return yield* this.#withState(store, address, (state) => this.#run(code, address, state, version, batch));
     if (needsConversion(head, version, call)) {
-      const outcome = yield* this.#withState(store, address, (state) => convertedState(code, state, version, caller));
-      if (outcome !== undefined) return request.answer(outcome);
+      const outcome = yield* this.#withState(store, address, (state) =>
+        convertedState(code, state, version, batch.caller),
+      );
+      if (outcome !== undefined) return outcome;
       yield this.#parts.migrate(request.group, store, address, version);
     }
-    request.answer(returned({ version } satisfies StateAnswer));
+    return returned({ version } satisfies StateAnswer);
   }
 
   #run(
     code: MachineCode,
     address: InstanceAddress,
     state: InstanceState,
-    { version, calls, caller }: Batch,
+    version: number,
+    batch: Pick<Batch, 'calls' | 'caller'>,
   ): Uint8Array {
     const { runtime, clock, meter } = this.#parts;
     const begun = runtime.now();
-    const context = { key: address.userKey, now: timeAfter(state.head.timeMs, clock.nowMs()), caller };
-    const outcome = code.query(state, version, calls[0] as Call, context);
+    const context = {
+      key: address.userKey,
+      now: timeAfter(state.head.timeMs, clock.nowMs()),
+      get caller() {
+        return batch.caller;
+      },
+    };
+    const outcome = code.query(state, version, batch.calls[0] as Call, context);
     meter.ran(address.machine, 'query', begun, isReturned(outcome));
     return outcome;
   }

@@ -1,0 +1,105 @@
+import { equals } from '@flotilla/bytes';
+import { isFlotillaError } from '@flotilla/errors';
+import { type Call, encodeBatch } from '@flotilla/kv/internal/protocol';
+import { LONG_POLL_MS, settle } from '@flotilla/machine-format/internal';
+import { onAbort } from '@flotilla/runtime';
+import { microtask } from '@flotilla/runtime/internal';
+import { callAborted, clientClosed } from '../client-errors.js';
+import { backoffMs, WATCH_BACKOFF } from '../connection/backoff.js';
+import type { FollowOptions } from '../live/live-api.js';
+import { DONE, linkedAbort, pause } from '../request/long-calls.js';
+import { failureKind, limitWaitMs } from '../request/retry-rules.js';
+import type { CallerParts } from './caller-parts.js';
+import type { MachineCaller } from './instances.js';
+import { sendCalls } from './send-calls.js';
+
+const OPERATION = 'following the query';
+/** A leader that cannot wait for a change is asked this often, in ms. */
+const FALLBACK_MS = 1_000;
+/** A long result on a slow link must not time out, and each attempt has a limit of its own (ms). */
+const TIMEOUT_MS = 3_600_000;
+
+/** An outcome, which is empty if it is the last one. Without `seen`, the leader cannot wait for the next. */
+interface Answer {
+  readonly outcome: Uint8Array;
+  readonly seen?: string;
+}
+
+/**
+ * Yields the results of a query, by long polls of the instance's leader. So only results leave the servers, and a slow
+ * reader or link gets fewer of them. The first one has every command that was answered before.
+ */
+export async function* followQuery(
+  parts: CallerParts,
+  caller: MachineCaller,
+  headKey: string,
+  call: Call,
+  { signal: given, onConnection }: FollowOptions,
+): AsyncGenerator<unknown, void, undefined> {
+  const { runtime } = parts;
+  if (parts.closing().aborted) throw clientClosed(OPERATION, 'definite');
+  const end = linkedAbort(given, parts.closing());
+  const { signal } = end;
+  let wasConnected = false;
+  const report = (isConnected: boolean): void => {
+    if (isConnected !== wasConnected && onConnection !== undefined) microtask(() => onConnection(isConnected));
+    wasConnected = isConnected;
+  };
+  onAbort(signal, () => report(false));
+  let seen: string | undefined;
+  let last: Uint8Array | undefined;
+  try {
+    for (let failures = 0; !signal.aborted;) {
+      let answer: Answer;
+      try {
+        answer = await ask(parts, caller, headKey, call, seen, signal);
+      } catch (error) {
+        if (signal.aborted) break;
+        if (!isFlotillaError(error)) throw error;
+        // After a lost poll, a question that does not wait finds out whether the failure lasts.
+        const limitMs = limitWaitMs(error);
+        if (seen === undefined && error.code !== 'Timeout' && limitMs === undefined) throw error;
+        if (failureKind(error) !== 'busy') report(false);
+        seen = undefined;
+        await pause(runtime, limitMs ?? backoffMs(runtime, WATCH_BACKOFF, ++failures), signal);
+        continue;
+      }
+      if (signal.aborted) break;
+      if (seen !== undefined) failures = 0;
+      const { outcome } = answer;
+      seen = answer.seen;
+      report(true);
+      if (outcome.length > 0 && (last === undefined || !equals(last, outcome))) {
+        // A copy: the outcome is a view of a whole frame, and the reader may edit the bytes in a result.
+        last = new Uint8Array(outcome);
+        yield settle(outcome);
+      }
+      if (seen === undefined) await pause(runtime, FALLBACK_MS, signal);
+    }
+    if (given?.aborted === true) throw callAborted(OPERATION, given.reason, 'definite');
+  } finally {
+    end.abort(DONE);
+  }
+}
+
+async function ask(
+  { sender }: CallerParts,
+  caller: MachineCaller,
+  headKey: string,
+  call: Call,
+  seen: string | undefined,
+  signal: AbortSignal,
+): Promise<Answer> {
+  const body = encodeBatch({ version: caller.version, question: 'change', seen, calls: [call] });
+  // The leader may be late, since it spreads the answers to many followers.
+  const waitMs = seen === undefined ? 0 : 1.5 * LONG_POLL_MS;
+  try {
+    const request = { kind: 'query', headKey, name: call.name, body, near: 0, waitMs } as const;
+    const reply = await sendCalls(sender, request, { signal, timeoutMs: TIMEOUT_MS });
+    if (reply.kind === 'change' || reply.kind === 'bare') return reply;
+  } catch (error) {
+    if (!isFlotillaError(error) || !isFlotillaError(error.cause, 'MalformedFrame')) throw error;
+  }
+  // The server is of an earlier release, or it lacks a query that this member has.
+  return { outcome: await caller.query(headKey, call, { signal }) };
+}

@@ -14,7 +14,8 @@ const ERROR = v.object({
 
 /** It has no type: generators of clients apply this schema to the whole text, and validators to each parsed event. */
 const EVENTS = {
-  description: 'Server-sent events. Their data is JSON: a pair for put and delete, an Error for error.',
+  description:
+    'Server-sent events. Their data is JSON: a pair for put and delete, the answer of a query for result, an Error for error.',
 };
 
 const ERRORS = {

@@ -97,14 +97,23 @@ export function bodyOf({ body }: Route, bytes: Uint8Array): unknown {
   if (body === undefined && bytes.length > 0) throw badRequest('this request takes no body; parameters go in the URL');
   if (body === undefined || body === BYTES) return bytes;
   let text: string;
-  let json: unknown;
   try {
     text = new TextDecoder('utf-8', { fatal: true }).decode(bytes);
-    json = JSON.parse(text);
   } catch (error) {
     throw badRequest(`the body must be JSON: ${(error as Error).message}`);
   }
-  const fields = checked(body, json, 'the body');
+  return jsonIn(body, text, 'the body');
+}
+
+/** @throws {Refusal} */
+export function jsonIn<T>(schema: v.GenericSchema<T>, text: string, place: string): T {
+  let json: unknown;
+  try {
+    json = JSON.parse(text);
+  } catch (error) {
+    throw badRequest(`${place} must be JSON: ${(error as Error).message}`);
+  }
+  const fields = checked(schema, json, place);
   const [rounded] = roundedNumbersIn(text);
   if (rounded === undefined) return fields;
   const advice = 'A JSON number keeps 15 digits; add, min and max take a longer integer as a string';

@@ -1,7 +1,7 @@
 import { equals } from '@flotilla/bytes';
 import { isFlotillaError } from '@flotilla/errors';
 import { type Call, encodeBatch } from '@flotilla/kv/internal/protocol';
-import { LONG_POLL_MS, settle } from '@flotilla/machine-format/internal';
+import { LONG_POLL_MS } from '@flotilla/machine-format/internal';
 import { onAbort } from '@flotilla/runtime';
 import { microtask } from '@flotilla/runtime/internal';
 import { callAborted, clientClosed } from '../client-errors.js';
@@ -26,7 +26,7 @@ interface Answer {
 }
 
 /**
- * Yields the results of a query, by long polls of the instance's leader. So only results leave the servers, and a slow
+ * Yields each other outcome of a query, by long polls of the instance's leader. So only results leave the servers, and a slow
  * reader or link gets fewer of them. The first one has every command that was answered before.
  */
 export async function* followQuery(
@@ -35,7 +35,7 @@ export async function* followQuery(
   headKey: string,
   call: Call,
   { signal: given, onConnection }: FollowOptions,
-): AsyncGenerator<unknown, void, undefined> {
+): AsyncGenerator<Uint8Array, void, undefined> {
   const { runtime } = parts;
   if (parts.closing().aborted) throw clientClosed(OPERATION, 'definite');
   const end = linkedAbort(given, parts.closing());
@@ -72,7 +72,7 @@ export async function* followQuery(
       if (outcome.length > 0 && (last === undefined || !equals(last, outcome))) {
         // A copy: the outcome is a view of a whole frame, and the reader may edit the bytes in a result.
         last = new Uint8Array(outcome);
-        yield settle(outcome);
+        yield outcome;
       }
       if (seen === undefined) await pause(runtime, FALLBACK_MS, signal);
     }

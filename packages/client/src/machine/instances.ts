@@ -91,9 +91,8 @@ export function instancesFrom<M extends MachineTypes>(given: InstancesParts): In
       return liveOf(async function* (given) {
         const { signal } = given;
         const { parts, caller, followers } = await connect(signal ? { signal } : NO_OPTIONS, async (each) => each);
-        yield* call === undefined
-          ? followers.statesOf(headKey, given)
-          : followQuery(parts, caller, headKey, call, given);
+        if (call === undefined) return yield* followers.statesOf(headKey, given);
+        for await (const outcome of followQuery(parts, caller, headKey, call, given)) yield settle(outcome);
       }, options) as Live<never>;
     },
     async remove(key, options = {}) {

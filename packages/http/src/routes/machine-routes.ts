@@ -1,9 +1,13 @@
-import { callerPartsOf, ClientCaller } from '@flotilla/client/internal/machine';
+import { linkedAbort } from '@flotilla/client/internal';
+import { callerPartsOf, ClientCaller, followQuery } from '@flotilla/client/internal/machine';
+import { shutdown } from '@flotilla/errors/internal';
 import { headKeyOf, MACHINE_NAME_PATTERN } from '@flotilla/kv/internal/protocol';
-import { callOf, isError, isThrown, jsonFormOf, settle } from '@flotilla/machine-format/internal';
+import { callOf, isError, isReturned, isThrown, jsonFormOf, settle } from '@flotilla/machine-format/internal';
 import * as v from 'valibot';
-import { jsonReply, type Reply } from '../exchange.js';
-import { type Route, route } from '../route.js';
+import { jsonLine, jsonReply, type Reply } from '../exchange.js';
+import { jsonIn, type Route, route } from '../route.js';
+import { optional } from './fields.js';
+import { DURATION, type Events, streamReply } from './server-events.js';
 
 const CALL = {
   machine: v.optional(
@@ -54,18 +58,70 @@ export const MACHINE_ROUTES: readonly Route[] = [
       return replyOf(await caller.query(headKeyOf(key, machine), callOf(name, args), { consistency }));
     },
   }),
+  route({
+    id: 'follow',
+    method: 'GET',
+    path: '/v1/follow',
+    summary:
+      'Streams the results of a query as server-sent events: result whenever it differs, and error before an end.',
+    input: v.strictObject({
+      ...CALL,
+      args: optional(v.string(), 'The arguments, as a JSON array.'),
+      durationMs: DURATION,
+    }),
+    answer: 'events',
+    async run({ visitor, input: { machine, key, name, args = '[]', durationMs } }) {
+      const parts = callerPartsOf(visitor.client);
+      const call = callOf(name, jsonIn(v.array(v.unknown()), args, 'args'));
+      return await streamReply(visitor, durationMs, async ({ signal, onConnection }) => {
+        const end = linkedAbort(signal);
+        const options = { signal: end.signal, onConnection };
+        const outcomes = followQuery(parts, new ClientCaller(parts), headKeyOf(key, machine), call, options);
+        const { value: first } = await outcomes.next();
+        if (first === undefined) throw shutdown('this server is stopping');
+        return isReturned(first) ? resultEvents(first, outcomes, end, signal) : replyOf(first);
+      });
+    },
+  }),
 ];
+
+/** @param end Ends the outcomes. Unless `failed` has aborted too, that is no error. */
+function resultEvents(
+  first: Uint8Array,
+  outcomes: AsyncIterator<Uint8Array, void>,
+  end: AbortController,
+  failed: AbortSignal,
+): Events {
+  const eventOf = (outcome: Uint8Array): string => {
+    if (!isReturned(outcome)) end.abort();
+    return `event: ${isReturned(outcome) ? 'result' : 'error'}\ndata: ${jsonLine(answerOf(outcome))}\n\n`;
+  };
+  return {
+    first: eventOf(first),
+    end: () => end.abort(),
+    async read() {
+      const step = await outcomes.next().catch((error: unknown) => {
+        if (failed.aborted || !end.signal.aborted) throw error;
+      });
+      return step?.value === undefined ? undefined : eventOf(step.value);
+    },
+  };
+}
 
 /** What the function threw is its answer, and is kept for repeats as a result is. */
 function replyOf(outcome: Uint8Array): Reply {
+  return jsonReply(answerOf(outcome), isThrown(outcome) ? 422 : 200);
+}
+
+function answerOf(outcome: Uint8Array): object {
   try {
-    return jsonReply({ result: jsonFormOf(settle(outcome)) });
+    return { result: jsonFormOf(settle(outcome)) };
   } catch (error) {
     if (!isThrown(outcome)) throw error;
     const message = isError(error) ? error.message : 'the function threw a value that is not an Error';
     const details = isError(error)
       ? { ...Object.fromEntries(Object.entries(error)), name: error.name }
       : { value: error };
-    return jsonReply({ error: { code: 'Thrown', message, outcome: 'definite', details: jsonFormOf(details) } }, 422);
+    return { error: { code: 'Thrown', message, outcome: 'definite', details: jsonFormOf(details) } };
   }
 }

@@ -10,6 +10,7 @@ import { RESTART } from './groups/restart-command.js';
 import { SNAPSHOT } from './groups/snapshot-command.js';
 import { LOCKS } from './locks/locks-command.js';
 import { MACHINE_ENTRIES } from './machines/entries-command.js';
+import { MACHINE_FOLLOWERS } from './machines/followers-command.js';
 import { MACHINES } from './machines/machines-command.js';
 import { MACHINE_TIMERS } from './machines/timers-command.js';
 import { DATA } from './puts/data-command.js';
@@ -32,6 +33,7 @@ export const MEASUREMENTS: readonly Measurement[] = [
   MACHINES,
   MACHINE_ENTRIES,
   MACHINE_TIMERS,
+  MACHINE_FOLLOWERS,
   GROUPS,
   FAILOVER,
   SNAPSHOT,

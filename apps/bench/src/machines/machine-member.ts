@@ -12,6 +12,7 @@ import { connect } from '../processes/local-servers.js';
 import { answerCalls } from '../processes/remote.js';
 
 export type Write = 'command' | 'put';
+export type FollowedQuery = 'shared' | 'own';
 
 /** The calls that the benchmark makes to this process. */
 export interface MachineMember {
@@ -22,6 +23,10 @@ export interface MachineMember {
   load(write: Write, keys: number, callers: number, seconds: number): Promise<Load>;
   /** Creates the first `keys` instances, each with this many timers that are due in a day. */
   remind(keys: number, timers: number): Promise<void>;
+  /** In place of `start`: connects clients that follow a query of the first instance, and waits for their first results. */
+  follow(endpoints: readonly string[], query: FollowedQuery, clients: number): Promise<void>;
+  /** How many results they have got after those. */
+  results(): Promise<number>;
   /** Creates an instance with this many users. */
   enrol(users: number): Promise<void>;
   /** The mean processor time of a call about a random user of that instance, in µs. */
@@ -53,7 +58,13 @@ const warehouse = defineMachine({
       return user && ++user.credits;
     },
   },
-  queries: { user: (state, id: string) => state.users?.get(id) },
+  queries: {
+    user: (state, id: string) => state.users?.get(id),
+    shared: (state) => state.stock,
+    own(state) {
+      return { caller: this.caller, stock: state.stock };
+    },
+  },
 });
 
 const ITEMS = ['apple', 'pear', 'plum', 'cherry'];
@@ -61,6 +72,7 @@ const ITEMS = ['apple', 'pear', 'plum', 'cherry'];
 const VALUE = new Uint8Array(64);
 const FILLERS = 128;
 
+let results = 0;
 let instances: Instances<typeof warehouse>;
 let writes: Record<Write, (key: number) => Promise<unknown>>;
 
@@ -93,6 +105,16 @@ answerCalls<MachineMember>({
     instances = instancesOf(warehouse, client);
     writes = writesOf(client);
   },
+  follow: (endpoints, query, clients) =>
+    forEachKey(0, clients, async () => {
+      const live = (await connect(endpoints)).machine<typeof warehouse>().follow('warehouse-0', { query });
+      const iterator = live[Symbol.asyncIterator]();
+      await iterator.next();
+      void (async () => {
+        while ((await iterator.next()).done !== true) results++;
+      })();
+    }),
+  results: async () => results,
   enrol: (users) => instances.of(`${users} users`, { timeoutMs: 60_000 }).enrol(users),
   cost: async (name, users, calls) => {
     const instance = instances.of(`${users} users`);

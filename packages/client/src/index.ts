@@ -67,7 +67,7 @@ export type {
   QueryResult,
   UntypedMachine,
 } from './machine/instances-api.js';
-export type { FailedTimer, ScheduledCommand } from '@flotilla/machine-format';
+export type { FailedTimer, Failure, OutboxItem, ScheduledCommand } from '@flotilla/machine-format';
 export type { RegisterOptions, Registration } from './presence/kept-registration.js';
 export type { ConnectedWatch, Watch, WatchBatch, WatchedEvent, WatchOptions } from './watch/watch-api.js';
 export type {

@@ -19,3 +19,4 @@ export { machineStatus } from './state-machine/kv-groups.js';
 export type { ClockReadings } from './expiry/key-clock.js';
 export { readWallClocks } from './endpoint/wall-clocks.js';
 export { growthRefusal } from './quota/storage-quota.js';
+export { storeFor } from './endpoint/refusals.js';

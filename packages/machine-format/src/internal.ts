@@ -12,6 +12,17 @@ export {
 } from './calls.js';
 export { decodeHead, encodeHead, type Head, intactHead, NO_HEAD } from './stored/head.js';
 export { absentState, type InstanceState, loadState, type ShapedState, stateOf } from './stored/instance-state.js';
+export {
+  AWAITED_PREFIX,
+  decodeOutboxItem,
+  type Failure,
+  FAILURES_SUFFIX,
+  keyWithSuffix,
+  MAILBOX,
+  OUTBOX_PREFIX,
+  type OutboxItem,
+  RECEIPT_PREFIX,
+} from './stored/outbox-format.js';
 export { inSlices, SLICE_MS, type Steps } from './stored/steps.js';
 export {
   END_SUFFIX,

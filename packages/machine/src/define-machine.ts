@@ -9,12 +9,14 @@ export interface QueryContext {
   readonly key: string | undefined;
   /** The time in ms since 1970. It goes back only when a clock that was wrong by over 30 s is corrected. */
   readonly now: number;
-  /** The subject of the caller's token. Undefined for a caller without a token, and in a timer. */
+  /** The subject of the caller's token. Undefined for a caller without a token, in a timer, a message, `done` and `failed`. */
   readonly caller: string | undefined;
 }
 
 /** `this` in a command. Its time and random numbers are those of the member's runtime, so tests can control them. */
 export interface CommandContext extends QueryContext {
+  /** The instance whose message runs this command; otherwise undefined. */
+  readonly sender: Pick<Receiver, 'machine' | 'key'> | undefined;
   /** A number from 0 to below 1. Not for secrets. */
   random(): number;
   /**
@@ -24,9 +26,64 @@ export interface CommandContext extends QueryContext {
   schedule(at: number | Date, command: string, ...args: unknown[]): string;
   /** Cancels a timer of this instance. Returns whether it was still waiting. */
   cancel(id: string | undefined): boolean;
-  /** Deletes the instance with all its timers when this command returns. The caller still gets the result. */
+  /** Runs one of the machine's `effects` at least once, after this command has committed. Returns its id. */
+  effect(name: string, args?: readonly unknown[], options?: EffectOptions): string;
+  /**
+   * Runs a command of another instance exactly once, after this command has committed, and after this instance's earlier
+   * messages to it. Returns an id.
+   */
+  send(machine: string, key: string | undefined, command: string, ...args: unknown[]): string;
+  send(receiver: Receiver, command: string, ...args: unknown[]): string;
+  /**
+   * Deletes the instance with all its timers when this command returns. The caller still gets the result. Its effects
+   * and messages still run, without `done` and `failed`.
+   */
   remove(): void;
 }
+
+/** Options for `this.effect`. Exactly one of `done` and `failed` runs, once, and gets the effect's arguments last. */
+export interface EffectOptions<Command = string> {
+  /** The command for its result: `(state, result, ...args)`. */
+  readonly done?: Command | undefined;
+  /** The command for its final error: `(state, { name, message }, ...args)`. */
+  readonly failed?: Command | undefined;
+  /** How often it may throw (default 10, at most 10,000). An error with `retry: false` is final at once. */
+  readonly attempts?: number | undefined;
+  /** How long one attempt may take, in ms (default 60,000, at most a day). */
+  readonly timeoutMs?: number | undefined;
+}
+
+/** The instance that gets a message. */
+export interface Receiver<Command = string> {
+  /** Its name in `machines`, or `default`. */
+  readonly machine: string;
+  readonly key?: string | undefined;
+  /** The sender's command for a refusal: `(state, { name, message }, ...args)`. */
+  readonly failed?: Command | undefined;
+}
+
+/** `this` in an effect. */
+export interface EffectContext {
+  /** 32 hexadecimal digits, the same in each attempt, and in no other effect. Use it as an idempotency key. */
+  readonly id: string;
+  /** The instance's key. */
+  readonly key: string | undefined;
+  /** 1, and one more for each attempt that has thrown. */
+  readonly attempt: number;
+  /** Aborts when the attempt times out, or this member stops leading the instance. */
+  readonly signal: AbortSignal;
+}
+
+export type Effects = Readonly<Record<string, (...args: never[]) => unknown>>;
+
+/** Functions that a test runs in place of a machine's effects. */
+export type StandIns<M extends AnyMachine> = {
+  readonly [Name in keyof NonNullable<M['effects']>]?: NonNullable<M['effects']>[Name] extends (
+    ...args: infer Args
+  ) => infer Result
+    ? (this: EffectContext, ...args: Args) => Result | Awaited<Result>
+    : never;
+};
 
 export type Commands<State> = Readonly<
   Record<string, (this: CommandContext, state: State, ...args: never[]) => unknown>
@@ -41,11 +98,26 @@ type ArgumentsOf<Functions, Name> = Name extends keyof Functions
     : unknown[]
   : unknown[];
 
+/** The arguments of an effect. If its type is not known yet, it takes any. */
+type EffectArguments<Effect> = Effect extends (...args: infer Args) => void
+  ? Readonly<{ [At in keyof Args]: [Args[At]] extends [never] ? unknown : Args[At] }>
+  : never;
+
 /**
  * `this` inside `defineMachine`, where `schedule` checks what is known: a name unless it is any string, and arguments
  * unless they are spread from an array.
  */
-interface CheckedContext<Names, Functions> extends Omit<CommandContext, 'schedule'> {
+interface CheckedContext<Names, Functions, E> extends Omit<CommandContext, 'schedule' | 'effect' | 'send'> {
+  /** See {@link CommandContext.effect}. */
+  effect<Name extends keyof E & string>(
+    name: Name,
+    ...rest: [] extends EffectArguments<E[Name]>
+      ? [args?: EffectArguments<E[Name]>, options?: EffectOptions<Names>]
+      : [args: EffectArguments<E[Name]>, options?: EffectOptions<Names>]
+  ): string;
+  /** See {@link CommandContext.send}. */
+  send(machine: string, key: string | undefined, command: string, ...args: unknown[]): string;
+  send(receiver: Receiver<Names>, command: string, ...args: unknown[]): string;
   /** See {@link CommandContext.schedule}. */
   schedule<Name extends string, Args extends unknown[]>(
     at: number | Date,
@@ -62,8 +134,8 @@ interface CheckedContext<Names, Functions> extends Omit<CommandContext, 'schedul
  * Infers the commands a second time, for `this`. If a command returns something of `this`, TypeScript needs its type
  * before it has seen all commands. `Functions` then stays unknown, and only the names are checked.
  */
-interface WithCheckedContext<Names extends PropertyKey, Functions> {
-  readonly commands: Functions & Record<Names, unknown> & ThisType<CheckedContext<Names, Functions>>;
+interface WithCheckedContext<Names extends PropertyKey, Functions, E> {
+  readonly commands: Functions & Record<Names, unknown> & ThisType<CheckedContext<Names, Functions, E>>;
 }
 
 /** The commands with a type for `this`, so that an edited copy of the type `typeof machine.commands` can use it. */
@@ -82,12 +154,13 @@ export type ArgumentSchemas<Functions> = {
 };
 
 /** What `defineMachine` returns. */
-export interface Machine<State, C, Q> {
+export interface Machine<State, C, Q, E = Effects> {
   /** 1, or one more than that of `previous`. */
   readonly version: number;
   readonly initial: () => State;
   readonly commands: C;
   readonly queries: Q;
+  readonly effects?: E | undefined;
   readonly schemas?: Readonly<Record<string, StandardSchema<unknown, unknown> | undefined>> | undefined;
   readonly previous: AnyMachine | undefined;
   readonly migrate: ((state: never) => State) | undefined;
@@ -100,7 +173,7 @@ export type AnyMachine = Machine<object, Commands<never>, Queries<never>>;
 export type StateOf<M extends AnyMachine> = ReturnType<M['initial']>;
 
 /** The argument of `defineMachine`. */
-export interface MachineDefinition<State, C, Q, Previous extends AnyMachine> {
+export interface MachineDefinition<State, C, Q, Previous extends AnyMachine, E = Effects> {
   /** The state of a new instance: an object, an array, a Map or a Set. */
   readonly initial: () => State;
   /**
@@ -110,6 +183,8 @@ export interface MachineDefinition<State, C, Q, Previous extends AnyMachine> {
   readonly commands: C;
   /** Functions that only read the state. */
   readonly queries?: Q & Queries<State> & ThisType<QueryContext>;
+  /** Asynchronous functions for `this.effect`. They get no state, and may run more than once. */
+  readonly effects?: E & ThisType<EffectContext>;
   /**
    * Standard Schemas by the name of a command or query, such as `{ hold: z.tuple([z.string()]) }`. Each checks the array
    * of arguments before the function runs, and must be synchronous. A token's holder can send any value.
@@ -144,21 +219,24 @@ export function defineMachine<
   Previous extends AnyMachine = AnyMachine,
   Names extends PropertyKey = string,
   Functions = unknown,
+  E extends Effects = Effects,
 >(
-  definition: MachineDefinition<State, C, Q, Previous> & WithCheckedContext<Names, Functions>,
-): Machine<State, WithContext<C>, Q> {
+  definition: MachineDefinition<State, C, Q, Previous, E> & WithCheckedContext<Names, Functions, E>,
+): Machine<State, WithContext<C>, Q, E> {
   checkOptionNames(record('definition', definition), [
     'initial',
     'commands',
     'queries',
+    'effects',
     'schemas',
     'previous',
     'migrate',
   ]);
-  const { initial, commands, queries = {} as Q, schemas, previous, migrate } = definition;
+  const { initial, commands, queries = {} as Q, effects, schemas, previous, migrate } = definition;
   check('initial', initial, FUNCTION);
   checkFunctions('commands', commands);
   checkFunctions('queries', queries);
+  if (effects !== undefined) checkEffects(effects);
   const twice = Object.keys(queries).find((name) => Object.hasOwn(commands, name));
   if (twice !== undefined) throw invalidArgument('queries', `${twice} is both a command and a query`);
   if (schemas !== undefined) checkSchemas(schemas, { ...commands, ...queries });
@@ -172,6 +250,7 @@ export function defineMachine<
     initial,
     commands: commands as WithContext<C>,
     queries,
+    effects,
     schemas,
     previous,
     migrate,
@@ -186,6 +265,23 @@ function checkFunctions(argument: string, functions: unknown): void {
     if (Object.prototype.toString.call(value) === '[object Function]') continue;
     throw invalidArgument(path, `${path} must be a plain, synchronous function; do what must wait before the call`);
   }
+}
+
+function checkEffects(effects: unknown): void {
+  for (const [name, effect] of Object.entries(record('effects', effects))) check(`effects.${name}`, effect, FUNCTION);
+}
+
+/** The names of the effects in all versions of some machines. */
+export function effectNamesOf(machines: Iterable<AnyMachine>): string[] {
+  return [...new Set([...machines].flatMap(versionsOf).flatMap(({ effects = {} }) => Object.keys(effects)))];
+}
+
+/** A misspelt name would let a test run the real effect. @throws {FlotillaError} InvalidArgument */
+export function checkStandIns(standIns: unknown, machines: Iterable<AnyMachine>): void {
+  checkEffects(standIns);
+  const known = effectNamesOf(machines);
+  const unknown = Object.keys(standIns as object).find((name) => !known.includes(name));
+  if (unknown !== undefined) throw invalidArgument(`effects.${unknown}`, `no machine has an effect ${unknown}`);
 }
 
 /** A misspelt name would leave its function unchecked. */

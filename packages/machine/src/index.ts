@@ -3,18 +3,24 @@ export {
   type ArgumentSchemas,
   type CommandContext,
   defineMachine,
+  type EffectContext,
+  type EffectOptions,
   type Machine,
   type MachineDefinition,
   type QueryContext,
+  type Receiver,
+  type StandIns,
   type StateOf,
 } from './define-machine.js';
 export type {
   FailedTimer,
+  Failure,
   Instance,
   InstanceOptions,
   InstanceReport,
   Instances,
   ListInstancesOptions,
+  OutboxItem,
   ScheduledCommand,
 } from '@flotilla/client';
 export type { Member, MemberOfMachines } from './member.js';

@@ -1,12 +1,14 @@
 // For the other packages of Flotilla only. These names may change in any release.
-export { checkMachine, isMachine, versionsOf } from './define-machine.js';
+export { checkMachine, checkStandIns, effectNamesOf, isMachine, versionsOf } from './define-machine.js';
 export { instancesOf } from './instances.js';
 export { groupsThatDeferCalls } from './legacy/logged-calls.js';
 export { memberOf } from './member.js';
 export { groupsOfMachine, storesOfMachines } from './stores.js';
 export { type MachinesByName, machinesByName } from './named-machines.js';
-export type { Commands, Queries } from './define-machine.js';
+export type { Commands, Effects, Queries } from './define-machine.js';
 export { argumentsOf } from './instance/arguments.js';
 export { type ChangeEntry, decodeEntry } from './instance/change-entry.js';
 export { runContext } from './instance/run-context.js';
 export { isEqual } from '@flotilla/machine-format/internal';
+export { checkName, messageOf } from './outbox/outgoing.js';
+export { failureOf } from './timers/timer-trace.js';

@@ -9,7 +9,7 @@ interface MachineStores {
   readonly groups: KvGroups;
   /** Waits briefly until no restart can run calls of cluster level 3 again. Never rejects. */
   readonly finishUpgrade: () => Promise<void>;
-  /** When the first timer of any replica is due, in ms since 1970; Infinity if there is none. */
+  /** When the first timer of any replica is due, in ms since 1970; Infinity if there is none. 0 while an outbox has work. */
   readonly firstTimerMs: () => number;
 }
 
@@ -20,7 +20,7 @@ export function storesOfMachines(machines: MachinesByName, options: TimerOptions
   return {
     groups,
     finishUpgrade: () => handler.finishUpgrade(),
-    firstTimerMs: () => handler.next?.timers.firstMs ?? Infinity,
+    firstTimerMs: () => (handler.next?.outbox.keeper.isIdle === false ? 0 : (handler.next?.timers.firstMs ?? Infinity)),
   };
 }
 

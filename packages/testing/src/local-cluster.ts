@@ -26,10 +26,11 @@ import type {
   InstanceOptions,
   Instances,
   Machines,
+  StandIns,
   StateOf,
   TimerFailure,
 } from '@flotilla/machine';
-import { instancesOf, machinesByName } from '@flotilla/machine/internal';
+import { checkStandIns, type Effects, instancesOf, machinesByName } from '@flotilla/machine/internal';
 import { groupOfVshard, METADATA_GROUP, vshardOfKey } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
 import { isClockStopped } from '@flotilla/runtime/internal';
@@ -50,6 +51,8 @@ export interface LocalClusterOptions<M extends AnyMachine = AnyMachine> {
   readonly machines?: Machines;
   /** Called for each timer whose command threw. Default: the failure goes to the console. */
   readonly onTimerFailed?: (failure: TimerFailure) => void;
+  /** Functions that run in place of the machines' effects with these names. The other effects run as they are. */
+  readonly effects?: NoInfer<StandIns<M>> & Effects;
   /** Number of nodes to start (default 3). Their names are n1, n2, … */
   readonly nodes?: number;
   /** Configuration of all nodes, except addresses and seeds. */
@@ -95,6 +98,7 @@ export class LocalCluster<M extends AnyMachine = AnyMachine> implements AsyncDis
       'machine',
       'machines',
       'onTimerFailed',
+      'effects',
       'nodes',
       'config',
       'runtime',
@@ -106,6 +110,7 @@ export class LocalCluster<M extends AnyMachine = AnyMachine> implements AsyncDis
     const { machine, machines } = options;
     const isTyped = machines !== undefined || (machine !== undefined && typeof machine !== 'function');
     this.#newestMachine = isTyped ? machinesByName(options) : (machine as ByteMachineFactory | undefined);
+    if (options.effects !== undefined) checkStandIns(options.effects, isTyped ? machinesByName(options).values() : []);
     this.#options = options;
     if (options.runtime === undefined && isClockStopped()) {
       throw invalidArgument('runtime', 'these fake timers stop the clock: use real ones, or give a virtual runtime');
@@ -356,7 +361,7 @@ export class LocalCluster<M extends AnyMachine = AnyMachine> implements AsyncDis
         runtime: this.#runtime,
         onEvent: (event) => this.#options.onEvent?.(name, event),
       }),
-      this.#options.onTimerFailed,
+      { onTimerFailed: this.#options.onTimerFailed, standIns: this.#options.effects },
     );
   }
 

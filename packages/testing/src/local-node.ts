@@ -1,7 +1,6 @@
 import { ClusterNode, SessionStateMachine, type StateMachine } from '@flotilla/cluster';
 import { type Gateway, startGateway } from '@flotilla/gateway';
 import { type KvNode, type KvNodeOptions, startKvNode } from '@flotilla/kv/endpoint';
-import type { TimerFailure } from '@flotilla/machine';
 import { type MachinesByName, storesOfMachines } from '@flotilla/machine/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { InProcessNode } from './in-process-cluster.js';
@@ -10,7 +9,7 @@ import type { LocalDisk } from './local-disk.js';
 /** Creates the machine over bytes of one group, in its first state. */
 export type ByteMachineFactory = (group: number) => StateMachine;
 
-type OnTimerFailed = (failure: TimerFailure) => void;
+type MachineOptions = Parameters<typeof storesOfMachines>[1];
 
 /** A node, and its endpoint for clients if it has the key-value store. */
 type Serving = Pick<KvNode, 'node' | 'stop'> & Partial<Pick<KvNode, 'endpoint'>> & { readonly gateway?: Gateway };
@@ -22,10 +21,10 @@ export class LocalNode extends InProcessNode<Serving, LocalDisk> {
   /** The code for the next start. */
   machine: MachinesByName | ByteMachineFactory | undefined;
 
-  start(options: () => KvNodeOptions, onTimerFailed?: OnTimerFailed): Promise<void> {
+  start(options: () => KvNodeOptions, forMachines?: MachineOptions): Promise<void> {
     return this.startProcess(async () => {
       const storage = await this.disk.open();
-      this.serving = await serve(this.machine, { ...options(), storage }, onTimerFailed);
+      this.serving = await serve(this.machine, { ...options(), storage }, forMachines);
       return this.serving;
     });
   }
@@ -51,11 +50,11 @@ export class LocalNode extends InProcessNode<Serving, LocalDisk> {
 async function serve(
   machine: LocalNode['machine'],
   options: KvNodeOptions,
-  onTimerFailed?: OnTimerFailed,
+  forMachines?: MachineOptions,
 ): Promise<Serving> {
   if (machine === undefined) return serveKeys(options);
   if (typeof machine === 'object')
-    return serveKeys({ ...options, groups: storesOfMachines(machine, { onTimerFailed }).groups });
+    return serveKeys({ ...options, groups: storesOfMachines(machine, forMachines).groups });
   const node = await ClusterNode.start({
     ...options,
     stateMachine: (group) => new SessionStateMachine(machine(group)),

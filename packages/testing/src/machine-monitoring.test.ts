@@ -17,6 +17,8 @@ const counter = defineMachine({
   queries: { sum: (state) => state.sum },
 });
 
+const NONE_SENT = { 'default effect': 0, 'default message': 0 };
+
 test('metrics count runs and failures by their kind', () =>
   withCluster(
     counter,
@@ -29,8 +31,8 @@ test('metrics count runs and failures by their kind', () =>
         samplesOf(node, 'flotilla_machine_runs_total'),
         samplesOf(node, 'flotilla_machine_failures_total'),
       ]).toEqual([
-        { 'default command': 3, 'default query': 1, 'default timer': 1 },
-        { 'default command': 1, 'default query': 0, 'default timer': 1 },
+        { ...NONE_SENT, 'default command': 3, 'default query': 1, 'default timer': 1 },
+        { ...NONE_SENT, 'default command': 1, 'default query': 0, 'default timer': 1 },
       ]);
       expect(samplesOf(node, 'flotilla_machine_run_seconds')).toHaveProperty(['default command +Inf'], 3);
     },
@@ -55,10 +57,8 @@ test('the members together count each instance once, after removals, a split and
   }));
 
 test('members report the machines in which they differ, until all have the same', () =>
-  withCluster(counter, async ({ cluster, wait }) => {
+  withCluster(counter, async ({ cluster, wait, report }) => {
     const machines = { other: defineMachine({ initial, commands: {} }) };
-    const report = async () =>
-      (await cluster.client.admin.nodeStatus(cluster.node('n1').status().addresses[0]!))['machines'];
     await cluster.restart('n1', { machine: counter, machines });
     await wait(2_000);
     const variants = [

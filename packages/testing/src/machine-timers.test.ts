@@ -150,7 +150,7 @@ test.each<[string, AnyMachine]>([
         const mended = await cluster.restart('n1', { machine: nextVersion((old) => old) });
         await wait(3_000);
         expect(await mended.show('a')).toMatchObject({ state: { rung: ['later'] }, timerCount: 0, failedTimers: [] });
-        expect([failures, await overdue()]).toEqual([[], { overdue: [], differences: [] }]);
+        expect([failures, await overdue()]).toEqual([[], { overdue: [], outbox: [], differences: [] }]);
       },
       { nodes: 1, onTimerFailed: (failure) => failures.push(failure) },
     );

@@ -9,6 +9,8 @@ interface Scene<M extends AnyMachine> {
   /** The error of each replica that has stopped, by node. */
   readonly stopped: Map<string, string>;
   readonly wait: (ms: number) => Promise<void>;
+  /** What the first node knows to be wrong with its machines. */
+  readonly report: () => Promise<unknown>;
   /** Makes a node the leader of the one group. */
   readonly lead: (name: string) => Promise<void>;
 }
@@ -17,7 +19,7 @@ interface Scene<M extends AnyMachine> {
 export function withCluster<M extends AnyMachine>(
   machine: M,
   steps: (scene: Scene<M>) => Promise<void>,
-  options: Pick<LocalClusterOptions, 'nodes' | 'config' | 'machines' | 'onTimerFailed'> = {},
+  options: Pick<LocalClusterOptions<NoInfer<M>>, 'nodes' | 'config' | 'machines' | 'onTimerFailed' | 'effects'> = {},
 ): Promise<void> {
   const world = new VirtualWorld({ seed: 1 });
   const runtime = world.createRuntime();
@@ -35,9 +37,11 @@ export function withCluster<M extends AnyMachine>(
       await cluster.until('a known leader', () => cluster.node(name).leaderHint(1) !== undefined);
       await cluster.node(name).transfer(1, cluster.node(name).nodeId);
     };
-    await steps({ cluster, stopped, lead, wait: (ms) => delay(runtime, ms) });
+    const report = async (): Promise<unknown> =>
+      (await cluster.client.admin.nodeStatus(cluster.node('n1').status().addresses[0]!))['machines'];
+    await steps({ cluster, stopped, lead, report, wait: (ms) => delay(runtime, ms) });
   };
-  return world.settle(run());
+  return world.settle(run(), { deadlineMs: 600_000 });
 }
 
 /** The first state that a follower sees. */

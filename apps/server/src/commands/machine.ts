@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import type { FailedTimer, FlotillaClient, InstanceReport } from '@flotilla/client';
+import type { FailedTimer, FlotillaClient, InstanceReport, OutboxItem } from '@flotilla/client';
 import { listInstances } from '@flotilla/client/internal/machine';
 import { type InstanceName, RESERVED_PREFIX } from '@flotilla/kv/internal/protocol';
 import { jsonFormOf } from '@flotilla/machine-format/internal';
@@ -52,7 +52,10 @@ async function* instancesIn(
 }
 
 function showCommand(): Command {
-  return clusterCommand('show', 'print the state, the next timers and the failed timers of an instance')
+  return clusterCommand(
+    'show',
+    'print the state of an instance, and its timers, effects and messages that wait or failed',
+  )
     .argument('<machine>', MACHINE_HELP)
     .argument('[key]', 'the key of the instance, if it has one')
     .action(async (machine: string, key: string | undefined, options: ConnectionOptions) => {
@@ -66,7 +69,8 @@ function showCommand(): Command {
     });
 }
 
-function printReport({ state, version, changedAtMs, timerCount, timers, failedTimers }: InstanceReport<object>): void {
+function printReport(report: InstanceReport<object>): void {
+  const { state, version, changedAtMs, timerCount, timers, failedTimers, outbox, outboxFailures } = report;
   line(
     `version ${version}, changed at ${new Date(changedAtMs).toJSON()}, ${timerCount} ${timerCount === 1 ? 'timer' : 'timers'}`,
   );
@@ -78,6 +82,15 @@ function printReport({ state, version, changedAtMs, timerCount, timers, failedTi
       `${new Date(failedAtMs).toJSON()}  ${callText(timer)} failed: ${printable(`${error.name}: ${error.message}`)}`,
     );
   }
+  for (const item of outbox)
+    line(itemText(item, item.failures > 0 ? `waits after ${item.failures} failed attempts` : 'waits'));
+  for (const item of outboxFailures) line(itemText(item, 'failed'));
+}
+
+function itemText({ id, name, args, to, createdAtMs, error }: OutboxItem, state: string): string {
+  const kind = to === undefined ? `effect ${id}` : `message to ${to.machine} ${to.key ?? ''}`.trimEnd();
+  const why = error === undefined ? '' : `: ${error.name}: ${error.message}`;
+  return `${new Date(createdAtMs).toJSON()}  ${printable(`${kind}: ${callText({ command: name, args })} ${state}${why}`)}`;
 }
 
 function callText({ command, args }: Pick<FailedTimer, 'command' | 'args'>): string {

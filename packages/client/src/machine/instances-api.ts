@@ -1,4 +1,4 @@
-import type { FailedTimer, ScheduledCommand } from '@flotilla/machine-format';
+import type { FailedTimer, OutboxItem, ScheduledCommand } from '@flotilla/machine-format';
 import type { FollowOptions, Live } from '../live/live-api.js';
 
 /** What a caller needs of a machine's type. Write `typeof machine` for it. */
@@ -71,6 +71,10 @@ export interface InstanceReport<State> {
   readonly timers: readonly ScheduledCommand[];
   /** The last timers that failed, at most 10, the oldest first. */
   readonly failedTimers: readonly FailedTimer[];
+  /** The effects and messages that have not ended, at most 100. */
+  readonly outbox: readonly OutboxItem[];
+  /** The last effects that have failed for good and messages that were refused, at most 10, the oldest first. */
+  readonly outboxFailures: readonly OutboxItem[];
 }
 
 /** The instances of a machine in a cluster. Each method takes the key of one; a program with one instance gives none. */
@@ -97,6 +101,6 @@ export interface Instances<M extends MachineTypes> {
   remove(key?: string, options?: Omit<InstanceOptions, 'consistency'>): Promise<boolean>;
   /** Yields the keys of the instances that exist, in pages. The instance without a key is `undefined`. */
   list(options?: ListInstancesOptions): AsyncIterable<string | undefined>;
-  /** The state and the timers of an instance; undefined if it does not exist. */
+  /** The state, timers, effects and messages of an instance; undefined if it does not exist. */
   show(key?: string, options?: InstanceOptions): Promise<InstanceReport<ReturnType<M['initial']>> | undefined>;
 }

@@ -1,9 +1,16 @@
 // What the keys of the store tell about machines and their instances.
+import { isFlotillaError } from '@flotilla/errors';
 import { type InstanceName, instanceOfHead } from '@flotilla/kv/internal/protocol';
 import {
+  decodeOutboxItem,
   decodeTimer,
   decodeTrace,
+  decodeValue,
   failedTimerOf,
+  FAILURES_SUFFIX,
+  keyWithSuffix,
+  OUTBOX_PREFIX,
+  type OutboxItem,
   scheduledCommandOf,
   TIMER_PREFIX,
   TRACE_SUFFIX,
@@ -12,7 +19,8 @@ import type { Keyspace } from '../core/scoped-client.js';
 import { fetchPairs, headAmong, readOptionsOf, type StateReader } from './instance-reader.js';
 import type { InstanceOptions, InstanceReport } from './instances-api.js';
 
-const TIMERS_SHOWN_MAX = 100;
+/** Of timers, and of effects and messages. */
+const SHOWN_MAX = 100;
 
 /** The instances whose keys in the store begin with a prefix. */
 export async function* listInstances(
@@ -33,10 +41,12 @@ export async function showInstance(
 ): Promise<InstanceReport<object> | undefined> {
   const prefix = reader.range.key + TIMER_PREFIX;
   for (;;) {
-    const [pairs, { kvs }, trace] = await Promise.all([
+    const [pairs, { kvs }, trace, outbox, failures] = await Promise.all([
       fetchPairs(client, reader.range, options),
-      client.range({ prefix }, { ...readOptionsOf(options), limit: TIMERS_SHOWN_MAX }),
+      client.range({ prefix }, { ...readOptionsOf(options), limit: SHOWN_MAX }),
       client.get(reader.range.key + TRACE_SUFFIX, readOptionsOf(options)),
+      outboxOf(client, reader.range.key, options),
+      client.get(reader.range.key + FAILURES_SUFFIX, readOptionsOf(options)),
     ]);
     const head = headAmong(pairs, reader.range.key);
     if (head.id === 0) return undefined;
@@ -44,6 +54,20 @@ export async function showInstance(
     if (state === undefined) continue;
     const timers = kvs.map((pair) => scheduledCommandOf(pair.keyText().slice(prefix.length), decodeTimer(pair.value)));
     const failedTimers = trace === undefined ? [] : decodeTrace(trace.value).map(failedTimerOf);
-    return { state, version: head.version, changedAtMs: head.timeMs, timerCount: head.timers, timers, failedTimers };
+    const outboxFailures = failures === undefined ? [] : (decodeValue(failures.value) as OutboxItem[]);
+    const { version, timeMs: changedAtMs, timers: timerCount } = head;
+    return { state, version, changedAtMs, timerCount, timers, failedTimers, outbox, outboxFailures };
+  }
+}
+
+async function outboxOf(client: Keyspace, headKey: string, options: InstanceOptions): Promise<OutboxItem[]> {
+  try {
+    const prefix = keyWithSuffix(headKey, OUTBOX_PREFIX);
+    const { kvs } = await client.range({ prefix }, { ...readOptionsOf(options), limit: SHOWN_MAX });
+    return kvs.map(({ value }) => decodeOutboxItem(value));
+  } catch (error) {
+    // A grant for the keys of single instances does not cover their mailboxes.
+    if (isFlotillaError(error, 'PermissionDenied')) return [];
+    throw error;
   }
 }

@@ -47,6 +47,13 @@ export interface MachinesReport {
     readonly lateMs: number;
     readonly reason: string | null;
   }[];
+  /** Effects and messages that have not got on for a while, or have lately failed without a command to hear of it. */
+  readonly outbox?: readonly {
+    readonly machine: string;
+    readonly state: 'stuck' | 'failed';
+    readonly items: number;
+    readonly reason: string;
+  }[];
   /** The members of a variant have the same versions and commands of the machine. Version 0: they lack it. */
   readonly differences: readonly {
     readonly machine: string;

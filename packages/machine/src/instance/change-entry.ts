@@ -3,7 +3,7 @@ import { blob, decode, list, optional, struct, utf8 } from '@flotilla/bytes/inte
 import { malformed } from '@flotilla/errors/internal';
 import { encodeWith } from '@flotilla/kv/internal/protocol';
 
-/** A key of an instance, by what follows the key of its head, with its new value. */
+/** A key of an instance, by its suffix, with its new value. One in the mailbox that ends with `/` gets a position there. */
 export interface Put {
   readonly suffix: string;
   readonly value: Uint8Array;
@@ -16,11 +16,11 @@ export interface Put {
 export interface ChangeEntry {
   /** The id of the state on which the commands ran. The entry applies to no other. */
   readonly baseId: number;
-  /** Keys that earlier entries have staged for this one. It applies only if all exist. */
+  /** Keys that earlier entries have staged for this one, or that it rewrites. It applies only if all exist. */
   readonly staged: readonly string[];
   /** If set, the instance's other keys are deleted, except timers and those that begin with this suffix. */
   readonly keepOnly: string | undefined;
-  /** The keys of timers that have run or are cancelled. The entry applies only if all exist. */
+  /** The keys of timers, effects, messages and receipts that have ended. The entry applies only if all exist. */
   readonly deletes: readonly string[];
   /** All keys of the instance are deleted, before the puts. */
   readonly removesInstance: boolean;

@@ -18,13 +18,13 @@ import type { Changes } from '../draft/comparison.js';
 import { Draft } from '../draft/draft.js';
 import { argumentsOf } from './arguments.js';
 import { STATE_BYTES_MAX } from './state-limit.js';
-import { type Circumstances, type Effects, runContext } from './run-context.js';
+import { type Circumstances, type Actions, runContext } from './run-context.js';
 
 type UserFunction = (this: unknown, ...args: unknown[]) => unknown;
 export type CallKind = 'commands' | 'queries';
 
 /** A run of a command that has returned. It has changed nothing yet. */
-export interface Run extends Changes, Readonly<Pick<Effects, 'timers' | 'removesInstance'>> {
+export interface Run extends Changes, Readonly<Pick<Actions, 'timers' | 'outgoing' | 'removesInstance'>> {
   readonly outcome: Uint8Array;
   /** The state that the changes are for. */
   readonly base: ShapedState;
@@ -52,21 +52,26 @@ export class MachineCode {
     return Object.hasOwn(this.#versions[version - 1]?.[kind] ?? {}, name);
   }
 
+  hasInAnyVersion(command: string): boolean {
+    return this.#versions.some(({ commands }) => Object.hasOwn(commands, command));
+  }
+
   command(state: InstanceState, version: number, call: Call, circumstances: Circumstances): Run {
     const command = this.#function('commands', version, call.name);
-    const { commands, schemas } = this.#machine(version);
+    const machine = this.#machine(version);
     const base = this.stateIn(version, state);
     const draft = new Draft(base.value);
     return draft.run((value) => {
       // The arguments of a timer come from the machine itself.
-      const args = argumentsOf(call, circumstances.dueTimer === undefined ? schemas : undefined);
-      const { context, effects } = runContext(circumstances, commands);
+      const args = argumentsOf(call, circumstances.dueTimer === undefined ? machine.schemas : undefined);
+      const { context, actions } = runContext(circumstances, machine);
       try {
         const outcome = outcomeOf(command, context, value, args);
         const { patch, growth } = draft.changes();
-        return { outcome, base, patch, growth, timers: effects.timers, removesInstance: effects.removesInstance };
+        const { timers, outgoing, removesInstance } = actions;
+        return { outcome, base, patch, growth, timers, outgoing, removesInstance };
       } catch (error) {
-        throw effects.refusal !== undefined && thrownBy(error) === effects.refusal ? effects.refusal : error;
+        throw actions.refusal !== undefined && thrownBy(error) === actions.refusal ? actions.refusal : error;
       }
     });
   }
@@ -86,6 +91,7 @@ export class MachineCode {
       patch: undefined,
       growth: 0,
       timers: undefined,
+      outgoing: undefined,
       removesInstance: false,
     };
   }

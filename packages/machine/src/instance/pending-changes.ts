@@ -1,3 +1,4 @@
+import type { Call } from '@flotilla/kv/internal/protocol';
 import {
   applyPatch,
   checkSize,
@@ -7,6 +8,7 @@ import {
   SMALL_BYTES_MAX,
 } from '@flotilla/machine-format/internal';
 import { TimerChanges, type Timers } from '../timers/timer-changes.js';
+import type { Put } from './change-entry.js';
 import type { Run } from './machine-code.js';
 import { STATE_BYTES_MAX } from './state-limit.js';
 
@@ -14,8 +16,8 @@ import { STATE_BYTES_MAX } from './state-limit.js';
 const PATCH_BYTES_MAX = 1_200 * 1_024;
 
 /** By how many bytes a run makes its instance grow, with its creation or migration. */
-export function growthOf({ current }: InstanceState, { base, growth, timers, removesInstance }: Run): number {
-  return (removesInstance ? 0 : base.size + growth + (timers?.growth ?? 0)) - current.size;
+export function growthOf({ current }: InstanceState, { base, growth, timers, outgoing, removesInstance }: Run): number {
+  return (removesInstance ? 0 : base.size + growth + (timers?.growth ?? 0)) + (outgoing?.bytes ?? 0) - current.size;
 }
 
 /** The runs that have changed a state in memory, and are not in an entry yet. */
@@ -34,6 +36,13 @@ export class PendingChanges {
   timers: Timers;
   /** The new value of the instance's trace, if a timer has failed. */
   trace: Uint8Array | undefined;
+  /** What becomes of the keys of effects and messages. The entry applies only if those in `deletes` and `required` exist. */
+  readonly puts: Put[] = [];
+  readonly deletes: string[] = [];
+  readonly required: string[] = [];
+  /** The new effects and messages. */
+  outgoing = 0;
+  #outgoingBytes = 0;
 
   /** @param timerOf The timers that belong to the state; by default, none is known */
   constructor(state: InstanceState, timerOf: Timers['timerOf'] = () => undefined) {
@@ -43,9 +52,9 @@ export class PendingChanges {
     this.patches = state.head.legacy === undefined ? [] : undefined;
   }
 
-  /** The bytes of patches and timers. */
+  /** The bytes of patches, timers, effects and messages. */
   get bytes(): number {
-    return this.patchBytes + (this.timerChanges?.bytes ?? 0);
+    return this.patchBytes + this.#outgoingBytes + (this.timerChanges?.bytes ?? 0);
   }
 
   /** Lets a run count. @throws {FlotillaError} LimitExceeded, and then changes nothing */
@@ -54,9 +63,21 @@ export class PendingChanges {
     if (run.removesInstance) this.removesInstance = true;
     else this.#changeState(run);
     if (run.timers !== undefined) this.#changeTimers(run.timers);
+    if (run.outgoing !== undefined) {
+      this.puts.push(...run.outgoing.puts);
+      this.outgoing += run.outgoing.count;
+      this.#outgoingBytes += run.outgoing.bytes;
+    }
     if (this.bytes > PATCH_BYTES_MAX) this.patches = undefined;
     this.growth += growth;
     this.timeMs = timeMs;
+  }
+
+  /** Sets a timer that no command has asked for. @throws {FlotillaError} LimitExceeded */
+  setTimer(atMs: number, call: Call): void {
+    const changes = new TimerChanges(this.timers);
+    changes.set(atMs, call);
+    this.#changeTimers(changes);
   }
 
   /** Deletes a timer whose command does not count. */

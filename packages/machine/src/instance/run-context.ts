@@ -1,18 +1,22 @@
 import { badArgument } from '@flotilla/errors/internal';
 import { callOf, kindOf } from '@flotilla/machine-format/internal';
-import type { CommandContext } from '../define-machine.js';
+import type { AnyMachine, CommandContext } from '../define-machine.js';
+import { Outgoing, type Post } from '../outbox/outgoing.js';
 import { TimerChanges, type Timers } from '../timers/timer-changes.js';
 
 /** What a command runs with, beside the state and its arguments. */
 export interface Circumstances extends Pick<CommandContext, 'key' | 'now' | 'caller'> {
   readonly random: () => number;
   readonly timers: Timers;
+  readonly post: Post;
+  readonly sender?: CommandContext['sender'];
   /** The id of the timer for which the command runs. */
   readonly dueTimer?: string | undefined;
 }
 
 /** What a run has done beside changing the state. */
-export interface Effects {
+export interface Actions {
+  outgoing: Outgoing | undefined;
   timers: TimerChanges | undefined;
   removesInstance: boolean;
   /** The last error that `this` has thrown into the command. It is Flotilla's, although it comes back from user code. */
@@ -25,22 +29,29 @@ const PLAUSIBLE_MS_MIN = 1e11;
 
 /** `this` for one run of a command. It only collects what the command does, since the run may not count. */
 export function runContext(
-  { key, now, caller, random, timers, dueTimer }: Circumstances,
-  commands: object,
-): { readonly context: CommandContext; readonly effects: Effects } {
-  const effects: Effects = { timers: undefined, removesInstance: false, refusal: undefined };
-  const changeTimers = <T>(change: (changes: TimerChanges) => T): T => {
+  { key, now, caller, random, timers, post, sender, dueTimer }: Circumstances,
+  machine: Pick<AnyMachine, 'commands' | 'effects'>,
+): { readonly context: CommandContext; readonly actions: Actions } {
+  const { commands } = machine;
+  const actions: Actions = { outgoing: undefined, timers: undefined, removesInstance: false, refusal: undefined };
+  const refusing = <T>(act: () => T): T => {
     try {
-      return change((effects.timers ??= new TimerChanges(timers)));
+      return act();
     } catch (error) {
-      throw (effects.refusal = error);
+      throw (actions.refusal = error);
     }
   };
+  const changeTimers = <T>(change: (changes: TimerChanges) => T): T =>
+    refusing(() => change((actions.timers ??= new TimerChanges(timers))));
+  const outgoing = (): Outgoing => (actions.outgoing ??= new Outgoing(machine, post, now));
   const context: CommandContext = {
     key,
     now,
     caller,
+    sender,
     random,
+    effect: (...given) => refusing(() => outgoing().effect(...given)),
+    send: (...given: unknown[]) => refusing(() => outgoing().send(given)),
     schedule: (at, command, ...args) =>
       changeTimers((changes) => {
         if (typeof command !== 'string' || !Object.hasOwn(commands, command)) {
@@ -53,10 +64,10 @@ export function runContext(
         if (id !== undefined && typeof id !== 'string') throw badArgument('id', 'be a result of schedule', id);
         return id !== undefined && changes.delete(id);
       }),
-    remove: () => void (effects.removesInstance = true),
+    remove: () => void (actions.removesInstance = true),
   };
   if (dueTimer !== undefined) context.cancel(dueTimer);
-  return { context, effects };
+  return { context, actions };
 }
 
 function msOf(at: number | Date, now: number): number {

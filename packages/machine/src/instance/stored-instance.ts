@@ -6,6 +6,8 @@ import {
   END_SUFFIX,
   type Head,
   intactHead,
+  keyWithSuffix,
+  MAILBOX,
   NO_HEAD,
   REPLY_PREFIX,
   STALE_REPLY,
@@ -42,17 +44,25 @@ export function suffixesFromTimers(store: KvStore, key: string, countMax: number
  * @throws {FlotillaError} `staleRun` if it was computed from another state, unless the entry `repliesIfStale`
  */
 export function applyEntry(store: KvStore, key: string, entry: ChangeEntry): Uint8Array {
-  const isMissing = (suffix: string): boolean => store.latest(key + suffix) === undefined;
+  const isMissing = (suffix: string): boolean => store.latest(keyWithSuffix(key, suffix)) === undefined;
   if (headForEntry(store, key).id !== entry.baseId || entry.staged.some(isMissing) || entry.deletes.some(isMissing)) {
     if (entry.repliesIfStale) return encodeReply(STALE_REPLY);
     throw staleRun();
   }
   const reply = entry.staged.length === 0 ? entry.reply : takeReply(store, key, entry);
-  for (const suffix of entry.deletes) store.delete(key + suffix);
+  for (const suffix of entry.deletes) store.delete(keyWithSuffix(key, suffix));
   if (entry.removesInstance) deleteKeys(store, key, key + END_SUFFIX);
   if (entry.keepOnly !== undefined) deleteKeys(store, `${key}/`, key + TIMER_PREFIX, key + entry.keepOnly);
-  for (const { suffix, value } of entry.puts) store.put(key + suffix, value, 0);
+  for (const [at, { suffix, value }] of entry.puts.entries()) {
+    const isQueued = suffix.startsWith(MAILBOX) && suffix.endsWith('/');
+    store.put(keyWithSuffix(key, isQueued ? suffix + positionOf(store.revision, at) : suffix), value, 0);
+  }
   return reply;
+}
+
+/** Sorts by the order of the log. Revisions rise through removals, splits and restores, so it never repeats. */
+function positionOf(revision: number, put: number): string {
+  return `${revision.toString(36).padStart(11, '0')}-${put.toString(36).padStart(4, '0')}`;
 }
 
 /** Takes the staged parts of a long reply out of the store. */

@@ -4,6 +4,7 @@ import {
   encodeChecked,
   encodeHead,
   type Head,
+  MAILBOX,
   NO_HEAD,
   partSuffix,
   piecesOf,
@@ -63,10 +64,12 @@ export class EntryWriter {
     for (; reply.length > PART_BYTES; reply = reply.subarray(PART_BYTES)) {
       yield this.#stagePart(`${REPLY_PREFIX}${this.#id}/${this.#staged.length}`, reply.subarray(0, PART_BYTES));
     }
-    const { removesInstance, timerChanges, trace, state } = this.#changes;
+    const { removesInstance, timerChanges, trace, state, puts, required } = this.#changes;
     const changed = [...(timerChanges?.changed ?? [])];
     const deletes = changed.filter(([, value]) => value === undefined).map(([id]) => TIMER_PREFIX + id);
-    const entry = { ...emptyEntry(this.#base.id, reply), staged: this.#staged, deletes };
+    deletes.push(...this.#changes.deletes);
+    const mailbox = puts.filter(({ suffix }) => suffix.startsWith(MAILBOX));
+    const entry = { ...emptyEntry(this.#base.id, reply), staged: this.#staged, deletes, puts: mailbox };
     if (removesInstance) {
       Object.assign(state, absentState());
       if (!mayLeaveTimers || this.#base.timers <= DELETES_PER_STEP) return { ...entry, removesInstance };
@@ -74,10 +77,12 @@ export class EntryWriter {
     }
     for (const [id, value] of changed) if (value !== undefined) this.#puts.push({ suffix: TIMER_PREFIX + id, value });
     if (trace !== undefined) this.#puts.push({ suffix: TRACE_SUFFIX, value: trace });
+    this.#puts.push(...puts.filter(({ suffix }) => !suffix.startsWith(MAILBOX)));
     const keepOnly = yield* this.#writeState();
     // The leader has deleted the timers of a predecessor that it knew of. One whose store lagged may have missed some.
     const startsClean = this.#base.id === 0 && this.#puts.length > 0 && this.#staged.length === 0;
-    return { ...entry, keepOnly, removesInstance: startsClean, puts: this.#puts };
+    const staged = [...this.#staged, ...required];
+    return { ...entry, staged, keepOnly, removesInstance: startsClean, puts: [...mailbox, ...this.#puts] };
   }
 
   /** Returns the entry's `keepOnly`. */

@@ -1,4 +1,4 @@
-import { ByteReader } from '@flotilla/bytes';
+import { ByteReader, toHex } from '@flotilla/bytes';
 import type { ClusterNode, ProposalSink } from '@flotilla/cluster';
 import { invalidArgument, notReady } from '@flotilla/errors/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
@@ -21,6 +21,8 @@ import type { InstanceAddress } from '../instance/instance-address.js';
 import { PendingChanges } from '../instance/pending-changes.js';
 import type { ReceivedBatch } from '../instance/received-batch.js';
 import { suffixesFromTimers } from '../instance/stored-instance.js';
+import type { Place } from '../outbox/outbox-keeper.js';
+import type { OutboxLevel } from '../outbox/outbox-level.js';
 import type { CheckedClock } from '../replica/checked-clock.js';
 import type { CommittedStates } from '../replica/committed-states.js';
 import type { JobQueues } from '../replica/job-queues.js';
@@ -31,7 +33,7 @@ import type { ChangedTimers } from '../timers/timer-changes.js';
 import { dueTimers } from '../timers/timer-index.js';
 import type { TimersRun } from '../timers/timer-keeper.js';
 import { traceWith } from '../timers/timer-trace.js';
-import { BatchRunner, type Plan } from './batch-runner.js';
+import { BatchRunner, type Message, type MessagesRun, type Plan } from './batch-runner.js';
 import { DELETES_PER_STEP, EntryWriter } from './entry-writer.js';
 import type { Leadership } from './leadership.js';
 import { type Pipeline, Pipelines, proposedTimer } from './pipelines.js';
@@ -39,6 +41,8 @@ import { RecentRequests } from './recent-requests.js';
 
 /** After a run of this length, the others may have elected another leader (ms). */
 const LONG_RUN_MS = 150;
+
+const ID_BYTES = 16;
 
 const NO_TIMER_CHANGES: ChangedTimers = new Map();
 
@@ -58,6 +62,9 @@ export interface ProposerParts {
   readonly members: MemberCode;
   readonly committed: CommittedStates;
   readonly jobs: JobQueues;
+  readonly level: OutboxLevel;
+  /** The committed effects and messages of an instance. */
+  readonly outboxCount: (group: number, address: InstanceAddress) => number;
 }
 
 /**
@@ -74,7 +81,13 @@ export class Proposer {
 
   constructor(parts: ProposerParts) {
     this.#parts = parts;
-    this.#runner = new BatchRunner(parts.runtime, parts.clock, parts.meter);
+    this.#runner = new BatchRunner({
+      ...parts,
+      post: {
+        newId: () => toHex(parts.runtime.randomBytes(ID_BYTES)),
+        checkReceiver: (machine, command) => parts.machines.checkReceiver(machine, command),
+      },
+    });
     this.#pipelines = new Pipelines(parts.committed);
     const random = new ByteReader(parts.runtime.randomBytes(8));
     this.#lastId = (random.u32() >>> 12) * 2 ** 32 + random.u32();
@@ -142,7 +155,7 @@ export class Proposer {
   }
 
   #plan(group: number, pipeline: Pipeline, { code, choice }: Pick<Plan, 'code' | 'choice'>, caller?: string): Plan {
-    const { groups, members } = this.#parts;
+    const { groups, members, outboxCount } = this.#parts;
     const { address, state } = pipeline;
     members.noteStored(address.machine, state.current.version);
     return {
@@ -152,6 +165,7 @@ export class Proposer {
       changes: new PendingChanges(state, (id) => proposedTimer(pipeline, id)),
       version: Math.max(choice.version, state.current.version),
       quotaRefusal: growthRefusal(groups.quota, group, caller !== undefined),
+      waiting: outboxCount(group, address),
     };
   }
 
@@ -161,16 +175,11 @@ export class Proposer {
   }
 
   *#runTimers(group: number, pipeline: Pipeline, untilMs: number): ReturnType<OwnChange<TimersRun>> {
-    const { node, clock, machines, members, leadership } = this.#parts;
+    const { node, clock } = this.#parts;
     const { store, address } = pipeline;
-    const code = machines.require(group, store, address);
-    const choice = members.choice(address.machine);
     const due = dueTimers(store, address.stored, untilMs);
     const [first] = due.values();
-    const better = first === undefined ? [] : choice.betterMembersForTimer(first.name);
-    leadership.handOverTo(group, better);
-    if (better.length > 0) throw notReady('the members that have the command of a timer are down');
-    const plan = this.#plan(group, pipeline, { code, choice });
+    const plan = this.#planForAccepted(group, pipeline, first);
     const run = yield* this.#runner.runTimers(plan, due);
     const { changes } = plan;
     if (run.failures.length > 0 && node.mayUse(FeatureLevel.timerTraces)) {
@@ -178,6 +187,42 @@ export class Proposer {
       changes.trace = traceWith(store.latest(address.stored + TRACE_SUFFIX)?.value, run.failures, clock.nowMs());
     }
     return [changes.timerChanges && changes, run];
+  }
+
+  /** The plan for timers or messages. @throws {FlotillaError} NotReady if another member should run the first */
+  #planForAccepted(group: number, pipeline: Pipeline, first: Call | undefined): Plan {
+    const { machines, members, leadership } = this.#parts;
+    const code = machines.require(group, pipeline.store, pipeline.address);
+    const choice = members.choice(pipeline.address.machine);
+    const better = first === undefined ? [] : choice.betterMembersForTimer(first.name);
+    leadership.handOverTo(group, better);
+    if (better.length > 0) throw notReady('the members that have the command of a timer or a message are down');
+    return this.#plan(group, pipeline, { code, choice });
+  }
+
+  /** Runs the first of some messages. Resolves once that is applied. @param beforeLog Ends right before the proposal */
+  deliver(
+    { group, store, address }: Place,
+    messages: readonly Message[],
+    beforeLog: () => Steps,
+  ): Promise<MessagesRun> {
+    return this.#change(group, store, address, (pipeline) => this.#runMessages(group, pipeline, messages), beforeLog);
+  }
+
+  *#runMessages(group: number, pipeline: Pipeline, messages: readonly Message[]): ReturnType<OwnChange<MessagesRun>> {
+    const plan = this.#planForAccepted(group, pipeline, messages[0]?.call);
+    const run = yield* this.#runner.runMessages(plan, messages);
+    return [run.refusals.length > 0 ? plan.changes : undefined, run];
+  }
+
+  /** Changes keys of an instance without its code. A full quota does not hold that up. */
+  edit({ group, store, address }: Place, edit: (changes: PendingChanges) => void): Promise<void> {
+    return this.#change(group, store, address, function* (pipeline) {
+      const changes = new PendingChanges(pipeline.state, (id) => proposedTimer(pipeline, id));
+      edit(changes);
+      yield;
+      return [changes, undefined];
+    });
   }
 
   /** Stores an instance anew, in today's format. */
@@ -201,9 +246,19 @@ export class Proposer {
   }
 
   /** Makes a change that no caller has asked for, in turn with the commands. Resolves once it is applied. */
-  #change<T>(group: number, store: KvStore, address: InstanceAddress, make: OwnChange<T>): Promise<T> {
+  #change<T>(
+    group: number,
+    store: KvStore,
+    address: InstanceAddress,
+    make: OwnChange<T>,
+    beforeLog?: () => Steps,
+  ): Promise<T> {
     return new Promise((resolve, reject) => {
-      this.#parts.jobs.add(address.stored, this.#proposeChange(group, store, address, make, resolve), reject);
+      this.#parts.jobs.add(
+        address.stored,
+        this.#proposeChange(group, store, address, make, beforeLog, resolve),
+        reject,
+      );
     });
   }
 
@@ -212,6 +267,7 @@ export class Proposer {
     store: KvStore,
     address: InstanceAddress,
     make: OwnChange<T>,
+    beforeLog: (() => Steps) | undefined,
     proposed: (applied: T | Promise<T>) => void,
   ): Steps {
     const { leadership, runtime } = this.#parts;
@@ -226,6 +282,7 @@ export class Proposer {
       }
       if (runtime.now() - begun > LONG_RUN_MS) yield leadership.regain(group);
       const entry = yield* this.#write(group, pipeline, changes, new Uint8Array(0));
+      if (beforeLog !== undefined) yield* beforeLog();
       const ended = (isCommitted: boolean): void => this.#pipelines.ended(pipeline, isCommitted);
       const logged = this.#log(group, operationOf(address, entry, netGrowthOf(changes)), ended);
       proposed(logged.then((isApplied) => (isApplied ? result : Promise.reject(staleRun()))));

@@ -169,9 +169,16 @@ class Context implements CommandContext {
 
   readonly random = (): number => (this.#numbers ??= new Prng(this.#seed)).float();
   readonly caller = undefined;
+  readonly sender = undefined;
+  readonly effect = refuseBelowLevel5;
+  readonly send = refuseBelowLevel5;
   readonly schedule = refuseBelowLevel4;
   readonly cancel = refuseBelowLevel4;
   readonly remove = refuseBelowLevel4;
+}
+
+function refuseBelowLevel5(): never {
+  throw new TypeError('effect and send need cluster level 5: upgrade all members first');
 }
 
 function refuseBelowLevel4(): never {

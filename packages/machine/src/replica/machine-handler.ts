@@ -6,6 +6,7 @@ import type { CallRequest, MachinesReport, QueryRequest } from '@flotilla/kv/int
 import { type CallOperation, FeatureLevel } from '@flotilla/kv/internal/protocol';
 import { decodeHead, type Head } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
+import type { Effects } from '../define-machine.js';
 import { decodeEntry } from '../instance/change-entry.js';
 import { addressOf, addressOfStored, storedKeyOf } from '../instance/instance-address.js';
 import type { ReceivedBatch } from '../instance/received-batch.js';
@@ -13,6 +14,8 @@ import { applyEntry, headForEntry } from '../instance/stored-instance.js';
 import { Leadership } from '../leader/leadership.js';
 import { Proposer } from '../leader/proposer.js';
 import type { MachinesByName } from '../named-machines.js';
+import { type Outbox, outboxOf } from '../outbox/outbox.js';
+import { OutboxLevel } from '../outbox/outbox-level.js';
 import { printTimerFailure, type TimerFailure } from '../timers/timer-failure.js';
 import { TimerKeeper } from '../timers/timer-keeper.js';
 import { CheckedClock } from './checked-clock.js';
@@ -29,7 +32,11 @@ import { visitHeads } from './stored-keys.js';
 export interface TimerOptions {
   /** Default: the failure goes to the console. */
   readonly onTimerFailed?: ((failure: TimerFailure) => void) | undefined;
-  /** False for replicas whose writes are not kept (default true). */
+  /** Whether an effect or a message that fails without a `failed` command goes to the console (default true). */
+  readonly printsFailures?: boolean;
+  /** Run in place of the effects with their names. */
+  readonly standIns?: Effects | undefined;
+  /** False for replicas whose writes are not kept (default true). They run no effects and messages either. */
   readonly runsTimers?: boolean;
 }
 
@@ -60,6 +67,7 @@ export class MachineHandler {
   readonly proposer: Proposer;
   readonly timers: TimerKeeper;
   readonly followed: FollowedQueries;
+  readonly outbox: Outbox;
   readonly #member: MemberNode;
   readonly #earlier: EarlierLevel;
   readonly #runsTimers: boolean;
@@ -83,10 +91,12 @@ export class MachineHandler {
       jobs: (this.#jobs = new JobQueues(runtime)),
       clock: new CheckedClock(node, runtime),
       meter: new RunMeter(machines.keys(), runtime),
+      level: new OutboxLevel(node, peers),
     };
     this.#earlier = earlier;
     this.#runsTimers = runsTimers;
-    this.proposer = new Proposer(parts);
+    this.outbox = outboxOf({ ...parts, machines, proposerFor: (group) => this.#proposerFor(group) }, options);
+    this.proposer = new Proposer({ ...parts, outboxCount: (...instance) => this.outbox.keeper.countOf(...instance) });
     this.timers = new TimerKeeper({
       ...parts,
       run: (group, ...rest) => this.#proposerFor(group).runTimers(group, ...rest),
@@ -106,14 +116,18 @@ export class MachineHandler {
     for (const group of groups.groups()) this.#survey(group);
     this.machines.survey(groups);
     this.members.refresh();
-    if (this.#runsTimers && node.mayUse(FeatureLevel.machineChanges)) this.timers.check();
     this.followed.tick();
+    if (this.#runsTimers && node.mayUse(FeatureLevel.machineChanges)) {
+      this.timers.check();
+      this.outbox.keeper.check();
+    }
     this.#monitor.tick();
   }
 
   stop(): void {
     this.timers.stop();
     this.followed.stop();
+    this.outbox.keeper.stop();
     this.#monitor.stop();
   }
 
@@ -130,7 +144,7 @@ export class MachineHandler {
   }
 
   report(): MachinesReport {
-    return this.#monitor.report();
+    return { ...this.#monitor.report(), outbox: this.outbox.monitor.report() };
   }
 
   #proposerFor(group: number): Proposer {

@@ -47,6 +47,19 @@ export class MachineTable {
     throw invalidConfig('machine', 'is missing', { message: `${KEEP_DEFAULT_MACHINE}. Nothing was changed` });
   }
 
+  /** @throws {FlotillaError} InvalidArgument if no member is known to take such a message */
+  checkReceiver(machine: string, command: string): void {
+    const code = this.#codes.get(machine);
+    if (code === undefined && !this.#members.mayBeRun(machine)) throw this.#noMachine(machine);
+    if (code?.hasInAnyVersion(command) !== false) return;
+    throw invalidArgument('command', `the machine ${shown(machine)} has no command ${shown(command)}`);
+  }
+
+  #noMachine(machine: string): Error {
+    const known = [...this.#codes.keys()].join(', ');
+    return invalidArgument('machine', `the members run no machine ${shown(machine)}; they run ${known}`);
+  }
+
   /** Like `find`. @throws {FlotillaError} NotReady if another member has the machine, and otherwise InvalidArgument */
   require(group: number, store: KvStore, address: InstanceAddress): MachineCode {
     const code = this.find(store, address);
@@ -55,7 +68,6 @@ export class MachineTable {
     this.#leadership.handOverTo(group, runners);
     if (runners.length > 0)
       throw notReady(`no live member of group ${group} runs the machine ${shown(address.machine)}`);
-    const known = [...this.#codes.keys()].join(', ');
-    throw invalidArgument('machine', `the members run no machine ${shown(address.machine)}; they run ${known}`);
+    throw this.#noMachine(address.machine);
   }
 }

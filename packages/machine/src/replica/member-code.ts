@@ -139,6 +139,11 @@ export class MemberCode {
     return [...this.#codesOf(machine).keys()];
   }
 
+  /** False only if all members have told their code, and none has the machine. */
+  mayBeRun(machine: string): boolean {
+    return this.#codesOf(machine).size > 0 || [...this.#members].some((node) => !this.#others.has(node));
+  }
+
   /** The machines whose versions or commands differ between these members, as far as they have told this one. */
   differences(nodes: readonly number[]): MachinesReport['differences'] {
     const known = nodes.filter((node) => node === this.#peers.nodeId || (this.#isKnown(node) && this.isAlive(node)));

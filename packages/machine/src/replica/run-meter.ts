@@ -2,7 +2,7 @@ import { DurationHistogram, type MetricSample, type MetricsRegistry } from '@flo
 import { histogramSamples } from '@flotilla/cluster/internal';
 import type { Runtime } from '@flotilla/runtime';
 
-const KINDS = ['command', 'query', 'timer'] as const;
+const KINDS = ['command', 'query', 'timer', 'message', 'effect'] as const;
 type Kind = (typeof KINDS)[number];
 
 interface Series {
@@ -39,7 +39,7 @@ export class RunMeter {
     metrics.register(
       'counter',
       'flotilla_machine_runs_total',
-      'Commands, queries and timers that this member has run.',
+      'Commands, queries, timers, messages and attempts of effects that this member has run.',
       each(({ durations }) => durations.count),
     );
     metrics.register(

@@ -1,5 +1,12 @@
 import { shown } from '@flotilla/errors/internal';
-import { decodeTrace, encodeChecked, encodeTrace, isError, type TraceRecord } from '@flotilla/machine-format/internal';
+import {
+  decodeTrace,
+  encodeChecked,
+  encodeTrace,
+  type Failure,
+  isError,
+  type TraceRecord,
+} from '@flotilla/machine-format/internal';
 import type { TimerFailure } from './timer-failure.js';
 
 /** The trace of an instance after more of its timers have failed. */
@@ -13,7 +20,7 @@ export function traceWith(
     command,
     args: encodeChecked(args),
     failedAtMs: Math.max(0, Math.floor(nowMs)),
-    error: described(error),
+    error: failureOf(error),
   }));
   return encodeTrace([...recordsIn(stored), ...added]);
 }
@@ -27,7 +34,16 @@ function recordsIn(stored: Uint8Array | undefined): readonly TraceRecord[] {
   }
 }
 
-function described(thrown: unknown): TraceRecord['error'] {
+const TEXT_LENGTH_MAX = 1_000;
+
+/** What is stored of a thrown value. */
+export function failureOf(thrown: unknown): Failure {
+  const { name, message } = described(thrown);
+  const cut = (text: string): string => text.slice(0, TEXT_LENGTH_MAX).toWellFormed();
+  return { name: cut(name), message: cut(message) };
+}
+
+function described(thrown: unknown): Failure {
   try {
     if (isError(thrown)) return { name: `${thrown.name}`, message: `${thrown.message}` };
     return { name: 'Error', message: `the command threw ${shown(thrown)}` };

@@ -3,17 +3,20 @@ import type { MachinesReport } from '@flotilla/kv/internal/endpoint';
 import { type Problem, problem } from './problem.js';
 
 type NameOf = (node: number) => string;
+type OutboxFinding = NonNullable<MachinesReport['outbox']>[number] & { readonly node: number };
 
-/** One problem for each machine with overdue timers, and one for each in which the members differ. */
+/** For each machine: a problem for overdue timers, for stuck and for failed effects and messages, and for members that differ. */
 export function machineProblems(reports: readonly NodeReport[], nameOf: NameOf): readonly Problem[] {
   const known = reports.map((report) => ({ node: report.id, ...(report['machines'] as MachinesReport | undefined) }));
   const overdue = known.flatMap(({ node, overdue: own = [] }) => own.map((each) => ({ ...each, node })));
+  const outbox = known.flatMap(({ node, outbox: own = [] }) => own.map((each) => ({ ...each, node })));
   const differences = new Map(known.flatMap(({ differences: own = [] }) => own).map((each) => [each.machine, each]));
   return [
     ...Array.from(
       Map.groupBy(overdue, ({ machine }) => machine),
       ([machine, each]) => overdueProblem(machine, each),
     ),
+    ...Array.from(Map.groupBy(outbox, ({ machine, state }) => `${state} ${machine}`).values(), outboxProblem),
     ...Array.from(differences.values(), (each) => differenceProblem(each, nameOf)),
   ];
 }
@@ -29,6 +32,14 @@ function overdueProblem(
   return problem('timers_overdue', reason ? `${message}: ${reason}` : message, {
     nodes: found.map(({ node }) => node),
   });
+}
+
+function outboxProblem(found: readonly OutboxFinding[]): Problem {
+  const { machine, state, reason } = found[0] as OutboxFinding;
+  const count = found.reduce((sum, { items }) => sum + items, 0);
+  const items = `${count} ${state} ${count === 1 ? 'effect or message' : 'effects or messages'}`;
+  const nodes = found.map(({ node }) => node);
+  return problem(`outbox_${state}`, `the machine "${machine}" has ${items}: ${reason}`, { nodes });
 }
 
 function differenceProblem({ machine, variants }: MachinesReport['differences'][number], nameOf: NameOf): Problem {

@@ -27,6 +27,8 @@ export const SEVERITIES = {
   failure_domain: 'warning',
   // A rolling restart waits for `healthy`, and is how both of these are mended.
   timers_overdue: 'warning',
+  outbox_stuck: 'warning',
+  outbox_failed: 'warning',
   machines_differ: 'warning',
 } as const;
 

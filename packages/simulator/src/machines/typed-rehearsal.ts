@@ -1,7 +1,7 @@
 // Runs a typed machine without a cluster: from its initial state, and from states of each earlier version.
 import type { AnyMachine } from '@flotilla/machine';
 import { checkState, decodeValue, encodeValue } from '@flotilla/machine-format/internal';
-import { runContext, versionsOf } from '@flotilla/machine/internal';
+import { checkName, failureOf, runContext, versionsOf } from '@flotilla/machine/internal';
 import type { Prng } from '@flotilla/runtime/virtual';
 import { InvariantViolation, violated } from '../invariants/invariant.js';
 import type { DrawnCall } from './call-outcome.js';
@@ -12,6 +12,7 @@ import type { TimerModel } from './timer-model.js';
 import { REHEARSED_CALLS } from './trial.js';
 import { messageOf, valueText } from './value-text.js';
 import { FIXED_OUTSIDE, type Run, runCommand, runOrError, type WatchedMachine } from './watched-machine.js';
+import { attempt, deliveryOf, reportOf, type Sent } from './watched-outbox.js';
 
 /** The time between two commands is below one of these, so that short and long deadlines pass (ms). */
 const GAPS_MS = [1, 100, 1_000, 1_000, 60_000, 86_400_000];
@@ -20,6 +21,10 @@ const EARLIER_CALLS = 30;
 /** The timers that run between two commands. One that sets itself again must not fill a gap of a day. */
 const TIMERS_PER_GAP = 20;
 
+/** The same for effects and messages, and the attempts of one effect. */
+const SENT_PER_GAP = 20;
+const ATTEMPTS_MAX = 10;
+
 /** Its methods throw InvariantViolation. */
 export class TypedRehearsal {
   readonly #watched: WatchedMachine;
@@ -27,6 +32,8 @@ export class TypedRehearsal {
   readonly #prng: Prng;
   #now = FIXED_OUTSIDE.now;
   #timersSet = 0;
+  /** The effects and messages on their way, the oldest first. */
+  #sent: Sent[] = [];
 
   constructor(watched: WatchedMachine, test: MachineTest, prng: Prng) {
     this.#watched = watched;
@@ -34,11 +41,11 @@ export class TypedRehearsal {
     this.#prng = prng;
   }
 
-  run(tally: CallTally): void {
-    this.#makeCalls(new MachineModel(this.#watched, this.#test, tally));
+  async run(tally: CallTally): Promise<void> {
+    await this.#makeCalls(new MachineModel(this.#watched, this.#test, tally), true);
     for (const earlier of versionsOf(this.#watched.original).slice(0, -1)) {
       try {
-        this.#upgradeFrom(earlier);
+        await this.#upgradeFrom(earlier);
       } catch (error) {
         if (!(error instanceof InvariantViolation)) throw error;
         violated('upgrade', `an instance of version ${earlier.version} fails. ${error.message}`);
@@ -46,28 +53,67 @@ export class TypedRehearsal {
     }
   }
 
-  #makeCalls(model: MachineModel): void {
+  /** @param isWhole Whether the model has seen all that the instances have sent */
+  async #makeCalls(model: MachineModel, isWhole: boolean): Promise<void> {
+    this.#sent = [];
     for (let calls = 0; calls < REHEARSED_CALLS; calls++) {
       const call = model.draw(this.#prng, this.#prng.pick(this.#test.keys));
       if (call.isCommand) this.#applyAfterGap(model, call);
       else model.answer(call);
+      // A result may be late, so commands sometimes come before it.
+      for (let count = 0; count < SENT_PER_GAP && this.#sent.length > 0 && this.#prng.chance(0.7); count++) {
+        await this.#end(model, this.#sent[0] as Sent);
+      }
+      if (isWhole && this.#sent.length === 0) model.checkAtRest();
     }
+  }
+
+  /** Runs the oldest effect or message, and the command that hears of it. */
+  async #end(model: MachineModel, oldest: Sent): Promise<void> {
+    const { error, result } =
+      oldest.to === undefined
+        ? await this.#runEffect(oldest)
+        : { error: this.#apply(model, deliveryOf(oldest, this.#watched.name)).failure, result: undefined };
+    // The message may have removed its own sender.
+    const sent = this.#sent.shift() as Sent;
+    const command = error === undefined ? sent.done : sent.failed;
+    if (command !== undefined) this.#apply(model, reportOf(sent, command, error ?? result));
+  }
+
+  async #runEffect(sent: Sent): Promise<{ readonly error?: unknown; readonly result?: unknown }> {
+    const context = { id: sent.number.toString(16).padStart(32, '0'), key: sent.from, signal: new AbortController().signal };
+    for (let number = 1; ; number++) {
+      try {
+        return { result: await attempt(this.#watched.standIns, { ...context, attempt: number }, sent) };
+      } catch (error) {
+        if (number === ATTEMPTS_MAX || (error as { retry?: unknown } | undefined)?.retry === false) return { error: failureOf(error) };
+      }
+    }
+  }
+
+  #apply(model: MachineModel, call: DrawnCall): Run {
+    const run = this.#command(this.#watched.original, model.state(call.key), call, model.timersOf(call.key));
+    model.apply(call, run);
+    const { sent, removesInstance } = run as Run;
+    this.#sent.push(...sent);
+    if (removesInstance) {
+      this.#sent = this.#sent.map((each) => (each.from === call.key ? { ...each, done: undefined, failed: undefined } : each));
+    }
+    return run as Run;
   }
 
   #applyAfterGap(model: MachineModel, call: DrawnCall): void {
     const timers = model.timersOf(call.key);
-    const apply = (each: DrawnCall): unknown =>
-      model.apply(each, this.#command(this.#watched.original, model.state(each.key), each, timers));
     const until = this.#now + this.#gapMs();
     for (let count = 0; count < TIMERS_PER_GAP; count++) {
       const [first] = timers.waiting;
       // A timer may be late, so a command sometimes comes before it.
       if (first === undefined || first.atMs > until || this.#prng.chance(0.1)) break;
       this.#now = Math.max(this.#now, first.atMs);
-      apply(timers.take(first.id, this.#now).call);
+      this.#apply(model, timers.take(first.id, this.#now).call);
     }
     this.#now = until;
-    apply(call);
+    this.#apply(model, call);
   }
 
   #gapMs(): number {
@@ -83,15 +129,16 @@ export class TypedRehearsal {
       now: this.#now,
       random: () => this.#prng.float(),
       timers,
+      post: { newId: () => `${this.#prng.float()}`, checkReceiver: (_: string, name: string) => checkName('command', name, machine.commands) },
     };
-    const { context, effects } = runContext(circumstances, machine.commands);
-    const run = runOrError(() => runCommand(machine, context, state, call));
-    this.#timersSet = effects.timers?.timersSet ?? this.#timersSet;
+    const { context, actions } = runContext(circumstances, machine);
+    const run = runOrError(() => runCommand(machine, context, state, call, { name: this.#watched.name, isEnding: false }));
+    this.#timersSet = actions.timers?.timersSet ?? this.#timersSet;
     return run;
   }
 
   /** The earlier version gets the calls that it has too. Each of its states must migrate, and the last one is used on. */
-  #upgradeFrom(earlier: AnyMachine): void {
+  async #upgradeFrom(earlier: AnyMachine): Promise<void> {
     const tally = new CallTally();
     const model = new MachineModel(this.#watched, this.#test, tally);
     const initial = encodeValue(withSeededOutside(FIXED_OUTSIDE, earlier.initial));
@@ -107,7 +154,7 @@ export class TypedRehearsal {
         if (!(run instanceof Error)) state = run.removesInstance ? initial : run.after;
       }
     }
-    this.#makeCalls(model);
+    await this.#makeCalls(model, false);
     // A command may rightly refuse an instance that was used before.
     tally.check(({ isTypeError }) => isTypeError === true);
   }

@@ -58,4 +58,6 @@ export const FeatureLevel = {
   spiffeIds: 5,
   /** Groups have generations of sessions, and a command that names one opens its own session. */
   sessionGenerations: 5,
+  /** An instance of a machine has a mailbox, with its effects and messages, and the receipts of those that it got. */
+  outboxes: 5,
 } as const;

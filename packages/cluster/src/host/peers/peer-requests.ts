@@ -48,6 +48,9 @@ export const RequestId = {
   LearnMetadata: 30,
   WallClock: 35,
   AllMachines: 40,
+  OfferMessages: 41,
+  FetchMessages: 42,
+  WantOutboxes: 43,
   SessionGenerations: 54,
 } as const;
 

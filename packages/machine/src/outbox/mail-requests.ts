@@ -1,0 +1,123 @@
+// What the leaders of a sender and a receiver ask each other.
+import { blob, type Codec, list, optional, struct, utf8 } from '@flotilla/bytes/internal';
+import type { ClusterNode } from '@flotilla/cluster';
+import { type Peers, RequestId, type RequestKind } from '@flotilla/cluster/internal';
+import { isFlotillaError } from '@flotilla/errors';
+import { notReady } from '@flotilla/errors/internal';
+import type { KvGroups } from '@flotilla/kv';
+import { storeFor } from '@flotilla/kv/internal/endpoint';
+import type { Failure } from '@flotilla/machine-format/internal';
+import { groupOfVshard, vshardOfKey } from '@flotilla/routing';
+import type { Runtime } from '@flotilla/runtime';
+import { addressOf } from '../instance/instance-address.js';
+import type { Place } from './outbox-keeper.js';
+
+/** A request for the instance whose head has this key. */
+interface Addressed {
+  readonly to: Uint8Array;
+}
+
+/** Names the first messages that one instance has for another. */
+export interface Offer extends Addressed {
+  readonly from: Uint8Array;
+  readonly messages: readonly { readonly id: string; readonly suffix: string }[];
+}
+
+export interface Delivery {
+  /** For the first messages, which have run now or earlier: the error, if the command has refused. */
+  readonly refusals: readonly (Failure | undefined)[];
+  /** Why the next one cannot run yet. */
+  readonly wait: string | undefined;
+}
+
+/** Asks for items of an outbox. */
+export interface Fetch extends Addressed {
+  readonly suffixes: readonly string[];
+}
+
+const TEXT = utf8();
+export const FAILURE: Codec<Failure | undefined> = optional(struct<Failure>({ name: TEXT, message: TEXT }));
+
+export const OFFER_MESSAGES: RequestKind<Offer, Delivery> = {
+  id: RequestId.OfferMessages,
+  name: 'offer messages to an instance',
+  question: struct<Offer>({
+    to: blob(),
+    from: blob(),
+    messages: list(struct<Offer['messages'][number]>({ id: TEXT, suffix: TEXT })),
+  }),
+  answer: struct<Delivery>({ refusals: list(FAILURE), wait: optional(TEXT) }),
+};
+
+/** A linearizable read. An item that has been recorded is undefined, and never comes back. */
+export const FETCH_MESSAGES: RequestKind<Fetch, readonly (Uint8Array | undefined)[]> = {
+  id: RequestId.FetchMessages,
+  name: 'fetch messages from an instance',
+  question: struct<Fetch>({ to: blob(), suffixes: list(TEXT) }),
+  answer: list(optional(blob())),
+};
+
+interface RouterParts {
+  readonly node: ClusterNode;
+  readonly peers: Peers;
+  readonly groups: KvGroups;
+  readonly runtime: Runtime;
+}
+
+type Handler<Question, Answer> = (question: Question) => Promise<Answer>;
+
+/** Takes requests to the member that leads an instance, which may be this one. */
+export class MailRouter {
+  readonly #parts: RouterParts;
+
+  constructor(parts: RouterParts) {
+    this.#parts = parts;
+  }
+
+  /** Answers the requests of one kind, and returns the function that makes one attempt to send such a request. */
+  connect<Question extends Addressed, Answer>(
+    kind: RequestKind<Question, Answer>,
+    answer: Handler<Question, Answer>,
+  ): Handler<Question, Answer> {
+    const { node, peers } = this.#parts;
+    peers.handle(kind, answer);
+    return async (question) => {
+      const group = this.groupOf(question.to);
+      const ask = (member: number): Promise<Answer> =>
+        member === node.nodeId ? answer(question) : peers.call(member, kind, question, { group });
+      try {
+        return await ask(this.#memberFor(group));
+      } catch (error) {
+        if (!isFlotillaError(error, 'NotLeader') || error.details.leader === undefined) throw error;
+        return ask(error.details.leader);
+      }
+    };
+  }
+
+  /** @throws {FlotillaError} NotReady */
+  groupOf(head: Uint8Array): number {
+    const group = groupOfVshard(this.#parts.node.routing(), vshardOfKey(head));
+    if (group === undefined) throw notReady('the instance belongs to no group that this member knows of');
+    return group;
+  }
+
+  /** @throws {FlotillaError} GroupNotFound, or WrongOwner if a split has taken the instance */
+  placeOf(group: number, key: Uint8Array): Place {
+    const operation = { kind: 'query', key, body: key } as const;
+    return { group, store: storeFor(this.#parts.groups, group, { keyspace: 0, operation }), address: addressOf(key) };
+  }
+
+  #memberFor(group: number): number {
+    const { node, peers, runtime } = this.#parts;
+    const leader = node.leaderHint(group)?.node;
+    if (leader !== undefined && peers.isAlive(leader)) return leader;
+    const alive =
+      node
+        .routing()
+        .groups.get(group)
+        ?.voters.filter((voter) => peers.isAlive(voter)) ?? [];
+    const voter = alive[Math.floor(runtime.random() * alive.length)];
+    if (voter === undefined) throw notReady(`no voter of group ${group} can be reached`);
+    return voter;
+  }
+}

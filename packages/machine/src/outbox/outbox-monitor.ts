@@ -1,0 +1,90 @@
+import type { MetricsRegistry } from '@flotilla/cluster';
+import { shown } from '@flotilla/errors/internal';
+import type { MachinesReport } from '@flotilla/kv/internal/endpoint';
+import type { OutboxItem } from '@flotilla/machine-format/internal';
+import type { Runtime } from '@flotilla/runtime';
+import type { OutboxKeeper, Turn } from './outbox-keeper.js';
+
+declare const console: { error(...parts: unknown[]): void };
+
+/** An election or a single failed attempt holds an item up for less (ms). */
+const STUCK_MS = 10_000;
+/** How long the health of the cluster shows a failure that no command was told of (ms). */
+const SHOWN_MS = 300_000;
+
+const KINDS = ['effect', 'message'] as const;
+
+type Report = NonNullable<MachinesReport['outbox']>;
+
+/** What operators see of effects and messages. They count on the leader of their group. */
+export class OutboxMonitor {
+  readonly #keeper: OutboxKeeper;
+  readonly #runtime: Runtime;
+  /** By kind and machine. */
+  readonly #failures = new Map<string, number>();
+  /** By machine, the failures without a `failed` command since it last had none for a while. */
+  readonly #unheard = new Map<string, { readonly count: number; readonly name: string; readonly at: number }>();
+
+  constructor(keeper: OutboxKeeper, runtime: Runtime, metrics: MetricsRegistry, machines: readonly string[]) {
+    this.#keeper = keeper;
+    this.#runtime = runtime;
+    const series = machines.flatMap((machine) => KINDS.map((kind) => ({ machine, kind })));
+    metrics.register(
+      'gauge',
+      'flotilla_machine_outbox_items',
+      'Effects and messages that have not ended, in the groups that this member leads.',
+      () => {
+        const pools = keeper.ledPools();
+        return series.map((labels) => {
+          const own = pools.filter(({ machine, kind }) => machine === labels.machine && kind === labels.kind);
+          return { labels, value: own.reduce((sum, { size }) => sum + size, 0) };
+        });
+      },
+    );
+    metrics.register(
+      'counter',
+      'flotilla_machine_outbox_failures_total',
+      'Effects that have failed for good, and messages that were refused.',
+      () => series.map((labels) => ({ labels, value: this.#failures.get(`${labels.kind} ${labels.machine}`) ?? 0 })),
+    );
+  }
+
+  /** An item has failed for good. */
+  failed({ address: { machine }, lane }: Turn, { name, failed }: OutboxItem): void {
+    const series = `${lane.kind} ${machine}`;
+    this.#failures.set(series, (this.#failures.get(series) ?? 0) + 1);
+    if (failed !== undefined) return;
+    const count = (this.#recent(machine)?.count ?? 0) + 1;
+    this.#unheard.set(machine, { count, name: `the ${lane.kind} ${shown(name)}`, at: this.#runtime.now() });
+  }
+
+  report(): Report {
+    const until = this.#runtime.now() - STUCK_MS;
+    const stuck = [...this.#keeper.troubles].filter(([{ kind }, { since }]) => kind !== 'receipt' && since <= until);
+    const waiting = Array.from(
+      Map.groupBy(stuck, ([{ machine }]) => machine),
+      ([machine, lanes]): Report[number] => ({
+        machine,
+        state: 'stuck',
+        items: lanes.reduce((sum, [{ keys }]) => sum + keys.size, 0),
+        reason: lanes[0]?.[1].reason ?? '',
+      }),
+    );
+    const failed = [...this.#unheard.keys()].flatMap((machine): Report => {
+      const recent = this.#recent(machine);
+      return recent ? [{ machine, state: 'failed', items: recent.count, reason: recent.name }] : [];
+    });
+    return [...waiting, ...failed];
+  }
+
+  #recent(machine: string): { readonly count: number; readonly name: string } | undefined {
+    const last = this.#unheard.get(machine);
+    return last !== undefined && this.#runtime.now() < last.at + SHOWN_MS ? last : undefined;
+  }
+}
+
+export function printFailure({ address: { machine, userKey }, lane }: Turn, { name, error }: OutboxItem): void {
+  // The first argument is a format, so the key must not be in it.
+  const what = `${shown(name)} of ${shown(userKey)} of ${shown(machine)}:`;
+  console.error(`flotilla: ${lane.kind === 'effect' ? 'an effect has failed' : 'a message was refused'}:`, what, error);
+}

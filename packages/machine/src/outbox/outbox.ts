@@ -1,0 +1,53 @@
+import type { Leadership } from '../leader/leadership.js';
+import type { Proposer } from '../leader/proposer.js';
+import type { CheckedClock } from '../replica/checked-clock.js';
+import type { JobQueues } from '../replica/job-queues.js';
+import type { MemberNode, TimerOptions } from '../replica/machine-handler.js';
+import type { RunMeter } from '../replica/run-meter.js';
+import { Courier } from './courier.js';
+import { EffectRunner } from './effect-runner.js';
+import { MailRouter } from './mail-requests.js';
+import { OutboxKeeper } from './outbox-keeper.js';
+import type { OutboxLevel } from './outbox-level.js';
+import { OutboxMonitor, printFailure } from './outbox-monitor.js';
+import { Recorder } from './recorder.js';
+
+interface OutboxParts extends MemberNode {
+  readonly jobs: JobQueues;
+  readonly clock: CheckedClock;
+  readonly meter: RunMeter;
+  readonly leadership: Leadership;
+  readonly level: OutboxLevel;
+  /** @throws {FlotillaError} NotReady while the group may not log changes */
+  readonly proposerFor: (group: number) => Proposer;
+}
+
+export interface Outbox {
+  readonly keeper: OutboxKeeper;
+  readonly monitor: OutboxMonitor;
+}
+
+/** Puts together the parts of a member that run effects and messages. */
+export function outboxOf(parts: OutboxParts, { standIns, printsFailures = true }: TimerOptions): Outbox {
+  const { node, runtime, machines } = parts;
+  const recorder = new Recorder({
+    ...parts,
+    onFailed(turn, item) {
+      monitor.failed(turn, item);
+      if (printsFailures && item.failed === undefined) printFailure(turn, item);
+    },
+  });
+  const effects = new EffectRunner({ ...parts, recorder }, machines, standIns);
+  const courier = new Courier({ ...parts, recorder, router: new MailRouter(parts) });
+  const keeper = new OutboxKeeper({
+    ...parts,
+    mayRun: () => parts.level.demand() === undefined,
+    work: {
+      effect: (turn) => effects.run(turn),
+      message: (turn) => courier.send(turn),
+      receipt: (turn) => courier.dropReceipts(turn),
+    },
+  });
+  const monitor: OutboxMonitor = new OutboxMonitor(keeper, runtime, node.metrics, [...machines.keys()]);
+  return { keeper, monitor };
+}

@@ -16,6 +16,10 @@ export interface DrawnCall {
   readonly caller?: string | undefined;
   /** A timer makes it, and no client. */
   readonly isTimer?: boolean;
+  /** Set if a message makes it. */
+  readonly sender?: { readonly machine: string; readonly key: Key };
+  /** See `Sent`. */
+  readonly depth?: number;
 }
 
 /** What a call returned or threw. Equal outcomes have equal bytes. */
@@ -47,7 +51,7 @@ export function outcomeText({ bytes, isThrown }: Outcome): string {
 
 /** Such as `the command add("apple", 3) on the key "berlin"`. */
 export function callText(call: DrawnCall): string {
-  const kind = call.isCommand ? 'command' : 'query';
+  const kind = call.sender === undefined ? (call.isCommand ? 'command' : 'query') : 'message';
   const place = call.key === undefined ? '' : ` on the key ${valueText(call.key)}`;
   return `the ${call.isTimer === true ? 'timer' : kind} ${invocationText(call)}${place}`;
 }

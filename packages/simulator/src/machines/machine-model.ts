@@ -17,16 +17,18 @@ import type { CallTally } from './call-tally.js';
 import { TimerModel } from './timer-model.js';
 import { brokenInvariant, type Invariants } from './user-invariants.js';
 import { valueText } from './value-text.js';
-import { type Run, runQuery, type WatchedMachine } from './watched-machine.js';
+import { type OutboxTest, type Run, runQuery, type WatchedMachine } from './watched-machine.js';
 
 /** What a user wants to have tested. */
-export interface MachineTest {
+export interface MachineTest extends OutboxTest {
   readonly keys: readonly Key[];
   /** What calls see as `this.caller` (default: undefined). */
   readonly callers?: readonly string[] | undefined;
   /** By command or query: draws its arguments. */
   readonly calls: Readonly<Record<string, (random: Prng, state: never) => unknown>>;
   readonly invariants: Invariants<[state: never, key: Key]>;
+  /** Rules for all instances together, while no effect and no message is on its way. */
+  readonly atRest?: Invariants<[states: never]> | undefined;
 }
 
 /** A failure shows this many of the commands that led to it. */
@@ -58,8 +60,25 @@ export class MachineModel {
     this.#timers.set(key, new TimerModel());
   }
 
+  /** The keys of the test, and those that messages have reached. */
+  get keys(): readonly Key[] {
+    return [...this.#instances.keys()];
+  }
+
   timersOf(key: Key): TimerModel {
+    this.#reach(key);
     return this.#timers.get(key) as TimerModel;
+  }
+
+  #reach(key: Key): void {
+    if (!this.#instances.has(key)) this.start(key, this.#watched.initial, 'initial()');
+  }
+
+  checkAtRest(): void {
+    const states = new Map(this.keys.map((key) => [key, this.state(key)]));
+    const broken = brokenInvariant(this.#test.atRest ?? {}, states as never);
+    if (broken === undefined) return;
+    violated('invariant', `${broken} when all effects and messages have ended.\nThe states: ${valueText(states)}`);
   }
 
   /** Draws a call with the user's functions. */
@@ -75,6 +94,7 @@ export class MachineModel {
 
   /** A copy of the present state. */
   state(key: Key): unknown {
+    this.#reach(key);
     return decodeValue(this.#instances.get(key)?.state as Uint8Array);
   }
 
@@ -82,6 +102,7 @@ export class MachineModel {
   apply(call: DrawnCall, run: Run | Error): Outcome {
     const what = callText(call);
     if (run instanceof Error) return violated('storable', `${what} is refused: ${run.message}`);
+    this.#reach(call.key);
     const { state, recent = [] } = this.#instances.get(call.key) ?? {};
     if (!equals(run.before, state as Uint8Array)) {
       const [seen, present] = [decodeValue(run.before), this.state(call.key)].map(valueText);

@@ -1,5 +1,5 @@
 import type { StateMachine } from '@flotilla/cluster';
-import type { AnyMachine, StateOf } from '@flotilla/machine';
+import type { AnyMachine, StandIns, StateOf } from '@flotilla/machine';
 import type { Prng } from '@flotilla/runtime/virtual';
 import type { Invariants } from './user-invariants.js';
 
@@ -21,6 +21,15 @@ export interface SimulateMachineOptions<M extends Testable> {
   readonly keys?: readonly string[] | undefined;
   /** Names from which each call of a typed machine draws its `this.caller` (default: it is undefined). */
   readonly callers?: readonly string[] | undefined;
+  /**
+   * A stand-in for each effect of a typed machine. It must not wait for real time or the network. The simulator fails
+   * some attempts, before or after the stand-in has run, and some effects for good.
+   */
+  readonly effects?: M extends AnyMachine ? NoInfer<StandIns<M>> : never;
+  /** The machine's name in `this.send` (default `default`). Messages to other machines are accepted, and go nowhere. */
+  readonly name?: string | undefined;
+  /** Rules by name for the states of all instances, checked when no effect and no message is on its way. */
+  readonly atRest?: M extends AnyMachine ? Invariants<[states: ReadonlyMap<string, StateOf<M>>]> : never;
   /** Runs the seeds from 1 to this number (default 3). Each is one cluster with its own calls and faults. */
   readonly seeds?: number | undefined;
   /** Runs only this seed, to repeat a failure. */

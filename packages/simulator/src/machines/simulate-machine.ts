@@ -48,7 +48,11 @@ export class SimulationFailure extends Error {
   }
 }
 
-type UncheckedOptions = Readonly<Partial<Record<'machine' | 'calls' | 'invariants' | 'keys' | 'callers', unknown>>>;
+const ONLY_TYPED = ['keys', 'callers', 'name', 'effects', 'atRest'] as const;
+
+type UncheckedOptions = Readonly<
+  Partial<Record<'machine' | 'calls' | 'invariants' | (typeof ONLY_TYPED)[number], unknown>>
+>;
 
 const SEEDS = 3;
 
@@ -62,7 +66,7 @@ const SEEDS = 3;
 export async function simulateMachine<M extends Testable>(
   options: SimulateMachineOptions<M>,
 ): Promise<SimulateMachineResult> {
-  checkOptionNames(options, ['machine', 'calls', 'invariants', 'keys', 'callers', 'seeds', 'seed']);
+  checkOptionNames(options, ['machine', 'calls', 'invariants', ...ONLY_TYPED, 'seeds', 'seed']);
   checkOptions(options, { seeds: POSITIVE, seed: WHOLE });
   const { seed: only, seeds = SEEDS, invariants = {} } = options;
   if (only !== undefined && options.seeds !== undefined) throw invalidArgument('seed', 'give seed or seeds, not both');
@@ -77,12 +81,12 @@ export async function simulateMachine<M extends Testable>(
 }
 
 function trialOf(options: UncheckedOptions, tally: CallTally, report: (violation: InvariantViolation) => void): Trial {
-  const { machine, calls, callers, invariants = {}, keys = BUSY_INSTANCES } = options;
-  if (isMachine(machine)) return typedTrial(machine, { calls, callers, invariants, keys } as MachineTest, tally);
+  const { machine, calls, invariants = {}, keys = BUSY_INSTANCES } = options;
+  if (isMachine(machine)) return typedTrial(machine, { ...options, invariants, keys } as MachineTest, tally);
   if (typeof machine !== 'function')
     throw badArgument('machine', 'be the result of defineMachine, or a function that creates a StateMachine', machine);
-  if (options.keys !== undefined) throw invalidArgument('keys', 'only a typed machine has keys');
-  if (callers !== undefined) throw invalidArgument('callers', 'only a typed machine has callers');
+  const misplaced = ONLY_TYPED.find((option) => options[option] !== undefined);
+  if (misplaced !== undefined) throw invalidArgument(misplaced, `only a typed machine has ${misplaced}`);
   check('calls', calls, FUNCTION);
   return byteTrial({ create: machine, invariants, report } as ByteChecks<StateMachine>, calls as () => Uint8Array);
 }

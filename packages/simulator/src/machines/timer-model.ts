@@ -22,6 +22,11 @@ export class TimerModel {
     return this.#waiting.has(id);
   }
 
+  /** Adds a timer that no command has set. */
+  add(timer: WaitingTimer): void {
+    this.#waiting.set(timer.id, timer);
+  }
+
   /** Takes a waiting timer out because it runs. @param clockMs The latest time that any clock has shown */
   take(id: string, clockMs: number): WaitingTimer {
     const timer = this.#waiting.get(id) as WaitingTimer;

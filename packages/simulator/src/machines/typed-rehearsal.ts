@@ -81,12 +81,17 @@ export class TypedRehearsal {
   }
 
   async #runEffect(sent: Sent): Promise<{ readonly error?: unknown; readonly result?: unknown }> {
-    const context = { id: sent.number.toString(16).padStart(32, '0'), key: sent.from, signal: new AbortController().signal };
+    const context = {
+      id: sent.number.toString(16).padStart(32, '0'),
+      key: sent.from,
+      signal: new AbortController().signal,
+    };
     for (let number = 1; ; number++) {
       try {
         return { result: await attempt(this.#watched.standIns, { ...context, attempt: number }, sent) };
       } catch (error) {
-        if (number === ATTEMPTS_MAX || (error as { retry?: unknown } | undefined)?.retry === false) return { error: failureOf(error) };
+        if (number === ATTEMPTS_MAX || (error as { retry?: unknown } | undefined)?.retry === false)
+          return { error: failureOf(error) };
       }
     }
   }
@@ -97,7 +102,9 @@ export class TypedRehearsal {
     const { sent, removesInstance } = run as Run;
     this.#sent.push(...sent);
     if (removesInstance) {
-      this.#sent = this.#sent.map((each) => (each.from === call.key ? { ...each, done: undefined, failed: undefined } : each));
+      this.#sent = this.#sent.map((each) =>
+        each.from === call.key ? { ...each, done: undefined, failed: undefined } : each,
+      );
     }
     return run as Run;
   }
@@ -129,10 +136,15 @@ export class TypedRehearsal {
       now: this.#now,
       random: () => this.#prng.float(),
       timers,
-      post: { newId: () => `${this.#prng.float()}`, checkReceiver: (_: string, name: string) => checkName('command', name, machine.commands) },
+      post: {
+        newId: () => `${this.#prng.float()}`,
+        checkReceiver: (_: string, name: string) => checkName('command', name, machine.commands),
+      },
     };
     const { context, actions } = runContext(circumstances, machine);
-    const run = runOrError(() => runCommand(machine, context, state, call, { name: this.#watched.name, isEnding: false }));
+    const run = runOrError(() =>
+      runCommand(machine, context, state, call, { name: this.#watched.name, isEnding: false }),
+    );
     this.#timersSet = actions.timers?.timersSet ?? this.#timersSet;
     return run;
   }

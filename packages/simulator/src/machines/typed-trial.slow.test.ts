@@ -148,3 +148,48 @@ test('a timer that outlives its hold is found, with the callers that led to it',
   });
   await expect(simulation).rejects.toThrow(/"sold once" does not hold after the command buy\(\) by "/);
 });
+
+function shopWith(refundsTwice: boolean) {
+  return defineMachine({
+    initial: () => ({ cents: 100, spent: 0 }),
+    commands: {
+      give(state, key: string) {
+        state.cents -= 5;
+        this.send('shop', key, 'take', 5);
+      },
+      take: (state, cents: number) => void (state.cents += cents),
+      buy(state) {
+        state.cents -= 1;
+        this.effect('charge', [1], { done: 'paid', failed: 'declined' });
+      },
+      paid: (state, cents: number) => void (state.spent += cents),
+      declined: (state) => void (state.cents += refundsTwice ? 2 : 1),
+    },
+    effects: { charge: (cents: number): Promise<number> => Promise.reject(new Error(`really charged ${cents}`)) },
+  });
+}
+
+test('stand-ins are repeated and failed, messages arrive, and rules hold for all instances at rest', async () => {
+  const ids: string[] = [];
+  const run = (machine: ReturnType<typeof shopWith>) =>
+    simulateMachine({
+      machine,
+      name: 'shop',
+      keys: ['a', 'b'],
+      calls: { give: (random) => [random.pick(['a', 'b', 'c'])], buy: () => [] },
+      effects: {
+        charge(cents) {
+          ids.push(this.id);
+          return cents;
+        },
+      },
+      atRest: { sum: (all) => [...all.values()].reduce((sum, { cents, spent }) => sum + cents + spent - 100, 0) === 0 },
+      seeds: 1,
+    });
+  await run(shopWith(false));
+  expect(new Set(ids).size).toBeLessThan(ids.length);
+  await expect(run(shopWith(true))).rejects.toThrow(/"sum".* when all effects and messages have ended/);
+  await expect(simulateMachine({ machine: shopWith(false), calls: { buy: () => [] } })).rejects.toThrow(
+    'a stand-in for charge',
+  );
+});

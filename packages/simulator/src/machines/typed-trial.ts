@@ -1,6 +1,7 @@
 import { badArgument, check, FUNCTION, invalidArgument, record } from '@flotilla/errors/internal';
-import { headKeyOf } from '@flotilla/kv/internal/protocol';
+import { headKeyOf, MACHINE_NAME } from '@flotilla/kv/internal/protocol';
 import type { AnyMachine } from '@flotilla/machine';
+import { checkStandIns } from '@flotilla/machine/internal';
 import { machineSubject } from '../subjects/machine-subject.js';
 import type { CallTally } from './call-tally.js';
 import type { MachineTest } from './machine-model.js';
@@ -11,12 +12,22 @@ import { WatchedMachine } from './watched-machine.js';
 /** The trial of a typed machine. @throws {FlotillaError} InvalidArgument */
 export function typedTrial(machine: AnyMachine, test: MachineTest, tally: CallTally): Trial {
   checkTest(machine, test);
-  const watched = new WatchedMachine(machine);
+  checkOutboxTest(machine, test);
+  const watched = new WatchedMachine(machine, [], test);
   return {
     rehearse: (prng) => new TypedRehearsal(watched, test, prng).run(tally),
     subject: machineSubject(watched, test),
     faults: ['split', 'crash-in-split'],
   };
+}
+
+/** A simulation must never reach a real service, so each effect needs a stand-in. */
+function checkOutboxTest(machine: AnyMachine, { name, effects = {}, atRest = {} }: MachineTest): void {
+  if (name !== undefined) check('name', name, MACHINE_NAME);
+  for (const [rule, holds] of Object.entries(record('atRest', atRest))) check(`atRest.${rule}`, holds, FUNCTION);
+  checkStandIns(effects, [machine]);
+  const missing = Object.keys(machine.effects ?? {}).find((effect) => !Object.hasOwn(effects, effect));
+  if (missing !== undefined) throw invalidArgument('effects', `effects needs a stand-in for ${missing}`);
 }
 
 function checkTest({ commands, queries }: AnyMachine, { calls, keys, callers = [''] }: MachineTest): void {

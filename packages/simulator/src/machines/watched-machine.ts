@@ -1,9 +1,24 @@
 import { isFlotillaError } from '@flotilla/errors';
-import { type AnyMachine, type CommandContext, defineMachine } from '@flotilla/machine';
+import {
+  type AnyMachine,
+  type CommandContext,
+  defineMachine,
+  type EffectContext,
+  type Failure,
+} from '@flotilla/machine';
 import { callOf, decodeValue, encodeValue } from '@flotilla/machine-format/internal';
-import { argumentsOf } from '@flotilla/machine/internal';
+import { argumentsOf, effectNamesOf, type Effects, failureOf } from '@flotilla/machine/internal';
 import { type DrawnCall, type Outcome, returned, thrown } from './call-outcome.js';
 import { withSeededOutside } from './outside-reads.js';
+import {
+  attempt,
+  deliveryOf,
+  errorWith,
+  recordingOutbox,
+  reportOf,
+  type Sent,
+  type Surroundings,
+} from './watched-outbox.js';
 
 type UserFunction = (this: unknown, ...args: unknown[]) => unknown;
 
@@ -22,7 +37,10 @@ export interface Run {
   readonly localTime: string | undefined;
   /** Empty if it threw. */
   readonly timerSteps: readonly TimerStep[];
+  readonly sent: readonly Sent[];
   readonly removesInstance: boolean;
+  /** Set if it threw. */
+  readonly failure?: Failure;
 }
 
 /** What a watched command returns or throws in place of its result. */
@@ -30,6 +48,12 @@ export interface RunMark {
   readonly run: number;
   /** The number of the call. */
   readonly call: number;
+}
+
+/** What a user gives for the effects and messages of a machine. */
+export interface OutboxTest {
+  readonly name?: string | undefined;
+  readonly effects?: Effects | undefined;
 }
 
 /** What `initial`, `migrate` and queries see of the outside, so that they give the same everywhere. */
@@ -59,14 +83,19 @@ export function runQuery(code: Code, state: unknown, call: DrawnCall): unknown {
 /**
  * Runs a command on a state. The timers that it sets have their whole call as their only argument.
  *
- * @param isEnding New timers are never due, so that the cluster comes to rest
  * @throws {FlotillaError} InvalidArgument if a value cannot be stored
  */
-export function runCommand(code: Code, real: CommandContext, state: unknown, call: DrawnCall, isEnding = false): Run {
+export function runCommand(
+  code: Code,
+  real: CommandContext,
+  state: unknown,
+  call: DrawnCall,
+  surroundings: Surroundings,
+): Run {
   const before = encodeValue(state, 'state');
   const { now } = real;
   const outside = { now, seed: Math.floor(real.random() * 2 ** 32) };
-  const { context, effects } = recordingContext(real, call, isEnding);
+  const { context, actions } = recordingContext(real, call, surroundings);
   let localTime: string | undefined;
   let result: unknown;
   try {
@@ -76,20 +105,24 @@ export function runCommand(code: Code, real: CommandContext, state: unknown, cal
       (name) => (localTime ??= name),
     );
   } catch (error) {
-    return { now, before, after: before, outcome: thrown(error), localTime, timerSteps: [], removesInstance: false };
+    const nothing = { after: before, timerSteps: [], sent: [], removesInstance: false };
+    return { now, before, outcome: thrown(error), localTime, failure: failureOf(error), ...nothing };
   }
-  return { now, before, after: encodeValue(state, 'state'), outcome: returned(result), localTime, ...effects };
+  return { now, before, after: encodeValue(state, 'state'), outcome: returned(result), localTime, ...actions };
 }
 
 function recordingContext(
   real: CommandContext,
-  { key, caller }: DrawnCall,
-  isEnding: boolean,
-): { readonly context: CommandContext; readonly effects: Pick<Run, 'timerSteps' | 'removesInstance'> } {
-  const effects = { timerSteps: [] as TimerStep[], removesInstance: false };
+  running: DrawnCall,
+  surroundings: Surroundings,
+): { readonly context: CommandContext; readonly actions: Pick<Run, 'timerSteps' | 'sent' | 'removesInstance'> } {
+  const [{ key, caller, sender }, { isEnding }] = [running, surroundings];
+  const actions = { timerSteps: [] as TimerStep[], sent: [] as Sent[], removesInstance: false };
   const context: CommandContext = {
     ...real,
+    ...recordingOutbox(real, running, surroundings, actions.sent),
     caller,
+    sender,
     schedule(given, name, ...args) {
       const [at, number] = [isEnding ? NEVER_MS : given, Math.floor(real.random() * 2 ** 52)];
       const call = {
@@ -101,30 +134,32 @@ function recordingContext(
         args: argumentsOf(callOf(name, args), undefined),
       };
       const id = real.schedule(at, name, call);
-      effects.timerSteps.push({ kind: 'schedule', id, atMs: Math.max(real.now, Math.ceil(Number(at))), call });
+      actions.timerSteps.push({ kind: 'schedule', id, atMs: Math.max(real.now, Math.ceil(Number(at))), call });
       return id;
     },
     cancel(id) {
       const wasWaiting = real.cancel(id);
-      effects.timerSteps.push({ kind: 'cancel', id: id ?? '', wasWaiting });
+      actions.timerSteps.push({ kind: 'cancel', id: id ?? '', wasWaiting });
       return wasWaiting;
     },
     remove() {
       real.remove();
-      effects.removesInstance = true;
+      actions.removesInstance = true;
     },
   };
-  return { context, effects };
+  return { context, actions };
 }
 
 /**
  * The newest version of a user's typed machine, as the simulator's members run it. A command may give another result
  * each time, so each run is recorded, and its outcome names the record. The log then shows which runs count.
  *
- * The log has no outcomes of timers. So the run of a timer leaves a receipt: a timer with its mark, which is never due.
+ * The log has no outcomes of timers and messages. So their runs leave a receipt: a timer with the mark, which is never due.
  */
-export class WatchedMachine {
+export class WatchedMachine implements Surroundings {
   readonly original: AnyMachine;
+  readonly name: string;
+  readonly standIns: Effects;
   /** The machine and its edited forms. Their functions take one argument: the whole `DrawnCall`. */
   readonly editions: readonly AnyMachine[];
   /** The initial state, encoded. */
@@ -133,19 +168,31 @@ export class WatchedMachine {
   readonly runs: Map<number, Run | Error> = new Map();
   /** All runs of each timer, by the number of its call. */
   readonly runsOfTimers: Map<number, readonly (Run | Error)[]> = new Map();
-  /** See `runCommand`. */
+  /** The calls that messages have made, by their numbers. */
+  readonly deliveries: Map<number, DrawnCall> = new Map();
   isEnding: boolean = false;
+  /** Whether an effect or a message was left out, so that the cluster comes to rest. */
+  wasCut: boolean = false;
+  readonly onCut = (): void => void (this.wasCut = true);
 
   /** @param edits Other commands with the same names, which a member may have after a restart */
-  constructor(original: AnyMachine, edits: readonly AnyMachine['commands'][] = []) {
+  constructor(
+    original: AnyMachine,
+    edits: readonly AnyMachine['commands'][] = [],
+    { name = 'default', effects: standIns = {} }: OutboxTest = {},
+  ) {
     this.original = original;
+    this.name = name;
+    this.standIns = standIns;
+    const effects = Object.fromEntries(effectNamesOf([original]).map((each) => [each, attempting(this)]));
     this.initial = encodeValue(withSeededOutside(FIXED_OUTSIDE, original.initial));
-    const queries = allAs(original.queries, (state, call) => runQuery(original, state, call as DrawnCall));
+    const queries = allAs(original.queries, () => (state, call) => runQuery(original, state, call as DrawnCall));
     this.editions = [original.commands, ...edits].map((commands) =>
       defineMachine({
         initial: () => decodeValue(this.initial) as object,
-        commands: allAs(commands, recording({ ...original, commands }, this)),
+        commands: allAs(commands, (command) => recording({ ...original, commands }, command, this)),
         queries,
+        effects,
       }),
     );
   }
@@ -154,21 +201,50 @@ export class WatchedMachine {
   reset(): void {
     this.runs.clear();
     this.runsOfTimers.clear();
-    this.isEnding = false;
+    this.deliveries.clear();
+    this.isEnding = this.wasCut = false;
   }
 }
 
-function recording(code: Code, watched: WatchedMachine): UserFunction {
-  return function recorded(this: unknown, state, given): RunMark {
-    const [context, call] = [this as CommandContext, given as DrawnCall];
+function attempting(watched: WatchedMachine): (this: EffectContext, sent: Sent) => Promise<unknown> {
+  return async function attempted(sent) {
+    try {
+      return await attempt(watched.standIns, this, sent);
+    } catch (error) {
+      // Long pauses would keep the cluster from coming to rest.
+      throw watched.isEnding ? Object.assign(errorWith(failureOf(error)), { retry: false }) : error;
+    }
+  };
+}
+
+/** The call that a command's arguments stand for. */
+function callIn(
+  { sender }: CommandContext,
+  name: string,
+  [given, ended]: unknown[],
+  watched: WatchedMachine,
+): DrawnCall {
+  if (ended !== undefined) return reportOf(ended as Sent, name, given);
+  if (sender === undefined) return given as DrawnCall;
+  const call = deliveryOf(given as Sent, watched.name);
+  watched.deliveries.set(call.number, call);
+  return call;
+}
+
+function recording(code: Code, name: string, watched: WatchedMachine): UserFunction {
+  return function recorded(this: unknown, state, ...given): RunMark {
+    const context = this as CommandContext;
+    const call = callIn(context, name, given, watched);
     const mark = { run: Math.floor(context.random() * 2 ** 52), call: call.number };
-    const run = runOrError(() => runCommand(code, context, state, call, watched.isEnding));
+    const run = runOrError(() => runCommand(code, context, state, call, watched));
     watched.runs.set(mark.run, run);
     if (call.isTimer === true) {
       watched.runsOfTimers.set(call.number, [...(watched.runsOfTimers.get(call.number) ?? []), run]);
-      context.schedule(NEVER_MS, call.name, mark);
     }
+    if (call.isTimer === true || call.sender !== undefined) context.schedule(NEVER_MS, call.name, mark);
     if (!(run instanceof Error) && !run.outcome.isThrown) return mark;
+    // The sender's `failed` gets this.
+    if (call.sender !== undefined) throw errorWith(run instanceof Error ? run : (run.failure as Failure));
     // Without a stack, the log has the same bytes on every computer.
     throw Object.assign(new Error('the command threw'), mark, { stack: '' });
   };
@@ -184,6 +260,6 @@ export function runOrError(run: () => Run): Run | Error {
   }
 }
 
-function allAs(functions: object, run: UserFunction): Record<string, UserFunction> {
-  return Object.fromEntries(Object.keys(functions).map((name) => [name, run]));
+function allAs(functions: object, runOf: (name: string) => UserFunction): Record<string, UserFunction> {
+  return Object.fromEntries(Object.keys(functions).map((name) => [name, runOf(name)]));
 }

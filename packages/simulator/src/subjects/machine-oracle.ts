@@ -10,6 +10,7 @@ import type { Run, RunMark, WatchedMachine } from '../machines/watched-machine.j
 import type { Observation } from '../observation/observation.js';
 import { type AppliedEntry, envelopeOf, FirstApplied, sessionCommandKey } from '../observation/session-entry.js';
 import { isFromBrokenDeploy } from './broken-deploys.js';
+import { OutboxOracle } from './outbox-oracle.js';
 import { applyTimerEntry } from './timer-oracle.js';
 
 /** A command, and what is known about it. */
@@ -30,6 +31,7 @@ interface Tracked {
  * model's answer at some moment between its start and its end.
  */
 export class MachineOracle {
+  readonly outbox: OutboxOracle;
   readonly #model: MachineModel;
   readonly #watched: WatchedMachine;
   readonly #clocks: () => readonly number[];
@@ -47,6 +49,7 @@ export class MachineOracle {
     this.#watched = watched;
     this.#clocks = clocks;
     this.#model = model;
+    this.outbox = new OutboxOracle(model, watched);
   }
 
   /** Call it before the request is sent. */
@@ -75,6 +78,10 @@ export class MachineOracle {
     if (decoded.kind !== 'call' || this.#logged.has(id)) return;
     this.#logged.add(id);
     const reply = decodeReply(decoded.result);
+    const { operation } = decodeCommand(envelope.command);
+    const hasApplied = reply.kind === 'outcomes' && reply.outcomes.length > 0;
+    if (hasApplied && operation.kind === 'call' && operation.effect !== undefined)
+      this.outbox.count(decodeEntry(operation.body));
     for (const mark of reply.kind === 'outcomes' ? reply.outcomes.map(markOf) : [])
       if (mark !== undefined) this.#count(mark);
   }
@@ -83,10 +90,10 @@ export class MachineOracle {
     const { operation } = decodeCommand(command);
     if (operation.kind !== 'call' || operation.effect === undefined) return;
     const key = instanceOfHead(operation.key)?.key;
-    applyTimerEntry(
-      { model: this.#model, watched: this.#watched, key, clockMs: this.#clockMs },
-      decodeEntry(operation.body),
-    );
+    const entry = decodeEntry(operation.body);
+    this.outbox.count(entry);
+    if (!this.outbox.apply(key, entry))
+      applyTimerEntry({ model: this.#model, watched: this.#watched, key, clockMs: this.#clockMs }, entry);
     this.#changed(key);
   }
 

@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import type { Invariant } from '../invariants/invariant.js';
 import { simulate, type SimulateOptions } from '../simulate.js';
 import type { SimulationResult } from '../simulation.js';
+import { bankSubject } from './bank-subject.js';
 import type { Access } from './machine-subject.js';
 import { warehouseSubject } from './warehouse-subject.js';
 
@@ -54,6 +55,13 @@ test.each([3, 5])('timers outlast broken deploys and clocks that jump in both di
   });
   expect(result.violations.map(({ violation }) => violation)).toEqual([]);
   expect(Math.min(...['kill-all', 'wall-clock-jump'].map((kind) => result.counts.get(kind) ?? 0))).toBeGreaterThan(0);
+});
+
+test('money that moves by messages and effects keeps its sum', async () => {
+  const workload = { clients: 2, pauseMs: 200 };
+  const result = await simulate({ ...BUSY, seeds: { from: 2, to: 2 }, workload, subject: bankSubject() });
+  expect(result.violations.map(({ violation }) => violation)).toEqual([]);
+  expect(result.counts.get('split')).toBeGreaterThan(0);
 });
 
 async function firstViolation(access: Access): Promise<SimulationResult['violation']> {

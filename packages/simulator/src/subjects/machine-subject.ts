@@ -33,9 +33,9 @@ interface SubjectOptions {
 export function machineSubject(watched: WatchedMachine, test: MachineTest, options: SubjectOptions = {}): Subject {
   const { editions } = watched;
   const editionAt = (chance: number): AnyMachine => editions[Math.floor(chance * editions.length)] as AnyMachine;
-  // The oracle checks the timers that throw.
+  // The oracle checks the timers that throw, and the simulator itself fails effects.
   const groupsOf = (machine: AnyMachine): KvGroups =>
-    storesOfMachines(machinesByName({ machine }), { onTimerFailed: () => undefined }).groups;
+    storesOfMachines(machinesByName({ machine }), { onTimerFailed: () => undefined, printsFailures: false }).groups;
   return {
     ...kvSubject,
     raisesLevelAtOnce: true,
@@ -52,6 +52,8 @@ export function machineSubject(watched: WatchedMachine, test: MachineTest, optio
 const TIMEOUTS_MS = [300, 2_000, 10_000];
 /** Probes must eventually succeed, so their timeout is long. */
 const PROBE_TIMEOUT_MS = 60_000;
+/** It outlasts the longest pause of an effect (virtual ms). */
+const OUTBOX_TIMEOUT_MS = 90_000;
 /** Pause before a probe is repeated (virtual ms). */
 const RETRY_MS = 100;
 /** Errors that no fault explains: a value of the machine cannot be stored, or is too large. */
@@ -204,10 +206,25 @@ class MachineWorkload implements Workload {
 
   async check(): Promise<void> {
     if (this.#failure !== undefined) throw this.#failure;
+    await this.#awaitOutboxes();
     for (const key of this.#keys) {
       await this.#awaitDueTimers(key);
       await this.#checkStored(key);
     }
+  }
+
+  /** All effects and messages must end, and leave no key behind. The commands that hear of them are due timers. */
+  async #awaitOutboxes(): Promise<void> {
+    const hasDueTimer = (key: Key): boolean =>
+      (this.#model.timersOf(key).waiting[0]?.atMs ?? Infinity) <= Math.max(...this.#clocks());
+    for (let waitedMs = 0; this.#oracle.outbox.keys > 0 || this.#model.keys.some(hasDueTimer); waitedMs += RETRY_MS) {
+      if (waitedMs >= OUTBOX_TIMEOUT_MS) {
+        if (this.#oracle.outbox.keys === 0) return;
+        violated('outbox', `${this.#oracle.outbox.keys} effects, messages or receipts never end`);
+      }
+      await delay(this.#context.cluster.director, RETRY_MS);
+    }
+    if (!this.#watched.wasCut) this.#model.checkAtRest();
   }
 
   /** The timers that are due by all clocks must run. */

@@ -39,7 +39,7 @@ export function applyTimerEntry(place: Place, entry: ChangeEntry): void {
 }
 
 /** The runs that count, by the numbers of their calls. */
-function receiptsIn({ puts }: ChangeEntry): Map<number, number> {
+export function receiptsIn({ puts }: ChangeEntry): Map<number, number> {
   const given = puts
     .filter(({ suffix }) => suffix.startsWith(TIMER_PREFIX))
     .flatMap(({ value }) => decodeValue(decodeTimer(value).args) as (RunMark | DrawnCall)[]);

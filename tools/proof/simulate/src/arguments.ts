@@ -1,5 +1,5 @@
 import type { SeedRange, Subject } from '@flotilla/simulator';
-import { kvSubject, warehouseSubject } from '@flotilla/simulator/internal';
+import { bankSubject, kvSubject, warehouseSubject } from '@flotilla/simulator/internal';
 import { InvalidArgumentError } from 'commander';
 
 /** `7`: an integer of 0 or more. */
@@ -41,14 +41,15 @@ export function mode(text: string): 'safety' | 'liveness' {
 }
 
 /** What runs on the nodes: the key-value store, or a typed machine. */
-export type SubjectName = 'kv' | 'machine';
+export type SubjectName = 'kv' | 'machine' | 'bank';
 
 export function subjectName(text: string): SubjectName {
-  if (text === 'kv' || text === 'machine') return text;
-  throw new InvalidArgumentError('Expected kv or machine.');
+  if (text === 'kv' || text === 'machine' || text === 'bank') return text;
+  throw new InvalidArgumentError('Expected kv, machine or bank.');
 }
 
 export function subjectOf(name: SubjectName | undefined): Subject {
+  if (name === 'bank') return bankSubject();
   return name === 'machine' ? warehouseSubject() : kvSubject;
 }
 

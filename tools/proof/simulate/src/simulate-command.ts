@@ -45,7 +45,11 @@ interface SimulateFlags extends PlanFlags {
 /** Adds the options that change plans. */
 export function withPlanFlags(command: Command): Command {
   return command
-    .option('--subject <subject>', 'kv, the key-value store (default), or machine, a typed state machine', subjectName)
+    .option(
+      '--subject <subject>',
+      'kv, the key-value store (default), machine, a typed state machine, or bank, one that moves money',
+      subjectName,
+    )
     .option('--mode <mode>', 'safety or liveness (default: chosen by each seed)', mode)
     .option('--nodes <count>', 'number of machines at the start (default: chosen by each seed)', wholeNumber)
     .option('--faults <kinds>', 'kinds of fault, such as crash,cut, or none (default: chosen by each seed)', faultKinds)

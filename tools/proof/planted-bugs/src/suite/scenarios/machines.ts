@@ -1,4 +1,4 @@
-import { warehouseSubject } from '@flotilla/simulator/internal';
+import { bankSubject, warehouseSubject } from '@flotilla/simulator/internal';
 import type { Scenarios } from './scenario.js';
 
 export const MACHINE_SCENARIOS: Scenarios = {
@@ -16,6 +16,18 @@ export const MACHINE_SCENARIOS: Scenarios = {
         run.transfer(leader, follower);
         await run.wait(300);
         for (const client of run.clients) run.network.heal(leader.name, client);
+      }
+    },
+  },
+  // The leader changes between the run of a message and its record, so the next one offers the message again.
+  'messages-at-the-next-leader': {
+    subject: bankSubject,
+    faultsMs: 6_000,
+    workload: { clients: 4, pauseMs: 20 },
+    async play(run) {
+      for (let round = 0; round < 8; round++) {
+        const { leader, follower } = await run.roles(500);
+        run.transfer(leader, follower);
       }
     },
   },

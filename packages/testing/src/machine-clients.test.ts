@@ -106,6 +106,25 @@ test.each([1, 10_000, 100_000])('what a follower does to a state of %i bytes rea
   ),
 );
 
+test('many followers share the copy of a state, and an edit still reaches no later follower or state', () =>
+  withCluster(
+    rows,
+    async ({ cluster, wait }) => {
+      await cluster.of().fill(10_000);
+      const followers = Array.from({ length: 10 }, () => cluster.follow()[Symbol.asyncIterator]());
+      const next = () =>
+        Promise.all(followers.map(async (each) => (await each.next()).value as ReturnType<typeof rows.initial>));
+      await next();
+      for (const votes of [1, 2]) {
+        const [states] = await Promise.all([next(), wait(10).then(() => cluster.of().vote())]);
+        expect([new Set(states).size, states[0]!.rows[0]!.votes]).toEqual([1, votes]);
+        states[0]!.rows.reverse();
+        expect((await firstOf(cluster.follow())).rows[0]!.votes).toBe(votes);
+      }
+    },
+    { nodes: 1 },
+  ));
+
 test('a follower gets nothing for a command that changes only timers', () =>
   withCluster(
     list,

@@ -7,6 +7,9 @@ import type { Keyspace } from '../core/scoped-client.js';
 import type { FollowOptions } from '../live/live-api.js';
 import type { Pairs, StateReader } from './instance-reader.js';
 
+/** With more followers, those that get a state at the same time share its copy. A copy for each would stall them all. */
+const OWN_COPIES_MAX = 4;
+
 /** One watch of an instance, and its newest state. */
 interface Feed {
   readonly closed: AbortController;
@@ -14,6 +17,10 @@ interface Feed {
   readonly followers: Set<() => void>;
   /** Later states are patched from it, so followers get only copies. */
   state?: object;
+  /** The copy of that state which is being made, if its followers share one. */
+  sharedCopy?: Promise<object> | undefined;
+  /** The last comparison of a follower's state with that one, since most followers have the same. */
+  compared?: { readonly with: object; readonly isEqual: boolean } | undefined;
   /** The revision of that state's head; 0 if the instance does not exist. */
   revision?: number;
   isConnected?: boolean;
@@ -26,7 +33,7 @@ export class Followers {
   readonly #runtime: Runtime;
   readonly #readerOf: (headKey: string) => StateReader;
   readonly #feeds = new Map<string, Feed>();
-  /** The last copy of a large state that was started. */
+  /** The last copy in turn that was started. */
   #copying: Promise<unknown> = Promise.resolve();
 
   constructor(client: Keyspace, runtime: Runtime, readerOf: (headKey: string) => StateReader) {
@@ -62,9 +69,11 @@ export class Followers {
         if (feed.end !== undefined && 'error' in feed.end) throw feed.end.error;
         if (feed.end !== undefined) return;
         if (feed.state === last || (last === undefined && (await isCurrent?.()) === false)) continue;
-        const isNew = last === undefined || !isEqual(last, feed.state);
+        const isNew = last === undefined || !isEqualToNewest(feed, last);
         last = feed.state as object;
-        if (isNew) yield isLarge(last) ? await this.#copyOfLarge(last) : copyOf(last);
+        if (!isNew) continue;
+        if (feed.followers.size > OWN_COPIES_MAX) yield await this.#sharedCopy(feed, last);
+        else yield isLarge(last) ? await this.#copyInTurn(last) : copyOf(last);
       }
     } finally {
       forgetSignal?.();
@@ -72,8 +81,16 @@ export class Followers {
     }
   }
 
+  /** A copy that has been handed out may be edited, so later followers get another. */
+  #sharedCopy(feed: Feed, state: object): Promise<object> {
+    const copy: Promise<object> = (feed.sharedCopy ??= this.#copyInTurn(state).finally(() => {
+      if (feed.sharedCopy === copy) feed.sharedCopy = undefined;
+    }));
+    return copy;
+  }
+
   /** One copy at a time and with pauses, so that many followers do not stall their process. */
-  #copyOfLarge(state: object): Promise<object> {
+  #copyInTurn(state: object): Promise<object> {
     const copy = this.#copying.then(() => turn(this.#runtime)).then(() => inSlices(this.#runtime, copyInSteps(state)));
     this.#copying = copy.then(() => undefined);
     return copy;
@@ -117,6 +134,7 @@ export class Followers {
         const state = revision === feed.revision ? undefined : await patientStateOf(reader, pairs, signal);
         if (state === undefined) continue;
         feed.state = state;
+        feed.sharedCopy = feed.compared = undefined;
         feed.revision = revision;
         for (const wake of feed.followers) wake();
       }
@@ -132,6 +150,11 @@ export class Followers {
     if (this.#feeds.get(headKey) === feed) this.#feeds.delete(headKey);
     feed.closed.abort();
   }
+}
+
+function isEqualToNewest(feed: Feed, state: object): boolean {
+  if (feed.compared?.with !== state) feed.compared = { with: state, isEqual: isEqual(state, feed.state) };
+  return feed.compared.isEqual;
 }
 
 /** Like the watch, it waits through an outage. */

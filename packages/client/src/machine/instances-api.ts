@@ -95,7 +95,10 @@ export interface Instances<M extends MachineTypes> {
     key: string | undefined,
     options: FollowQueryOptions<M, Name>,
   ): Live<QueryResult<M, Name>>;
-  /** Yields a copy of an instance's state, and another whenever the state has changed. A slow reader skips states. */
+  /**
+   * Yields a copy of an instance's state, and another whenever the state has changed. A slow reader skips states.
+   * If a process has more than four followers of an instance, those that get a state at the same time share its copy.
+   */
   follow(key?: string, options?: FollowOptions): Live<Readonly<ReturnType<M['initial']>>>;
   /** Deletes an instance with its timers; its next command starts from the initial state. Resolves to whether it existed. */
   remove(key?: string, options?: Omit<InstanceOptions, 'consistency'>): Promise<boolean>;

@@ -269,12 +269,18 @@ describe.skipIf(findChromium() === undefined)('a machine shared by tabs', () => 
       `join('store').then(() => member.follow('key').subscribe((next) => (globalThis.shown = next)))`,
     );
     await becomes(reader, `shown.connected && shown.value.counts.size === 0`);
+    await reader.evaluate(
+      `void member.follow('key', { query: 'count', args: ['other'] }).subscribe((next) => (globalThis.counted = next))`,
+    );
+    await becomes(reader, `counted.connected && counted.value === 0`);
     await open(`join('store').then(() => counter.add('other'))`);
+    await becomes(reader, `counted.value === 1`);
     await becomes(reader, `shown.value.counts.get('other') === 1`);
     await becomes(reader, `performance.now() - lastSentMs > 1_500`);
-    expect(await reader.evaluate('shown.connected')).toBe(true);
+    expect(await reader.evaluate('shown.connected && counted.connected')).toBe(true);
     await reader.evaluate('member.stop()');
     await becomes(reader, `!shown.connected && shown.error === undefined && shown.value.counts.size === 1`);
+    await becomes(reader, `!counted.connected && counted.error === undefined`);
   });
 
   test('an abort or a stop ends follow without an error, and the last stop leaves no lock', async () => {

@@ -38,8 +38,10 @@ async function compare(
     const audience = Remote.start<MachineMember>([MEMBER]);
     try {
       await audience.call('follow', endpoints, query, followers);
+      await rateOf(members, load, WARM_UP_SECONDS);
+      const before = await audience.call('results');
       runs.followed.push(await rateOf(members, load, seconds));
-      runs.results.push(await audience.call('results'));
+      runs.results.push((await audience.call('results')) - before);
     } finally {
       await audience.kill();
     }

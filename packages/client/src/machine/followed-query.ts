@@ -10,12 +10,15 @@ import type { FollowOptions } from '../live/live-api.js';
 import { DONE, linkedAbort, pause } from '../request/long-calls.js';
 import { failureKind, limitWaitMs } from '../request/retry-rules.js';
 import type { CallerParts } from './caller-parts.js';
+import type { InstanceOptions } from './instances-api.js';
 import type { MachineCaller } from './instances.js';
 import { sendCalls } from './send-calls.js';
 
 const OPERATION = 'following the query';
 /** A leader that cannot wait for a change is asked this often, in ms. */
 const FALLBACK_MS = 1_000;
+/** Without long polls, only a late answer shows an outage (ms). */
+const OUTAGE_MS = 5_000;
 /** A long result on a slow link must not time out, and each attempt has a limit of its own (ms). */
 const TIMEOUT_MS = 3_600_000;
 
@@ -52,7 +55,8 @@ export async function* followQuery(
     for (let failures = 0; !signal.aborted;) {
       let answer: Answer;
       try {
-        answer = await ask(parts, caller, headKey, call, seen, signal);
+        const timeoutMs = wasConnected && seen === undefined ? OUTAGE_MS : TIMEOUT_MS;
+        answer = await ask(parts, caller, headKey, call, seen, { signal, timeoutMs });
       } catch (error) {
         if (signal.aborted) break;
         if (!isFlotillaError(error)) throw error;
@@ -88,18 +92,18 @@ async function ask(
   headKey: string,
   call: Call,
   seen: string | undefined,
-  signal: AbortSignal,
+  options: InstanceOptions,
 ): Promise<Answer> {
   const body = encodeBatch({ version: caller.version, question: 'change', seen, calls: [call] });
   // The leader may be late, since it spreads the answers to many followers.
   const waitMs = seen === undefined ? 0 : 1.5 * LONG_POLL_MS;
   try {
     const request = { kind: 'query', headKey, name: call.name, body, near: 0, waitMs } as const;
-    const reply = await sendCalls(sender, request, { signal, timeoutMs: TIMEOUT_MS });
+    const reply = await sendCalls(sender, request, options);
     if (reply.kind === 'change' || reply.kind === 'bare') return reply;
   } catch (error) {
     if (!isFlotillaError(error) || !isFlotillaError(error.cause, 'MalformedFrame')) throw error;
   }
   // The server is of an earlier release, or it lacks a query that this member has.
-  return { outcome: await caller.query(headKey, call, { signal }) };
+  return { outcome: await caller.query(headKey, call, options) };
 }

@@ -37,7 +37,7 @@ function seenOf(results: AsyncIterable<unknown>): unknown[] {
   return seen;
 }
 
-test('members and clients get each other result of a query, also before and after the life of its instance', () =>
+test('members and clients get the result of a query whenever it differs, also before and after the life of its instance', () =>
   withCluster(list, async ({ cluster, wait }) => {
     const lists = cluster.client.machine<typeof list>();
     const found = lists.follow('k', { query: 'find', args: ['a'] });

@@ -11,7 +11,6 @@ import { DONE, linkedAbort, pause } from '../request/long-calls.js';
 import { failureKind, limitWaitMs } from '../request/retry-rules.js';
 import type { CallerParts } from './caller-parts.js';
 import type { InstanceOptions } from './instances-api.js';
-import type { MachineCaller } from './instances.js';
 import { sendCalls } from './send-calls.js';
 
 const OPERATION = 'following the query';
@@ -22,6 +21,14 @@ const OUTAGE_MS = 5_000;
 /** A long result on a slow link must not time out, and each attempt has a limit of its own (ms). */
 const TIMEOUT_MS = 3_600_000;
 
+/** A member or a client, as far as a follower needs it. */
+export interface QueryCaller {
+  /** See `Batch.version`. */
+  readonly version: number;
+  /** Resolves to the outcome of a query. It runs no command, whatever the name. */
+  query(headKey: string, call: Call, options: InstanceOptions): Promise<Uint8Array>;
+}
+
 /** An outcome, which is empty if it is the last one. Without `seen`, the leader cannot wait for the next. */
 interface Answer {
   readonly outcome: Uint8Array;
@@ -29,12 +36,12 @@ interface Answer {
 }
 
 /**
- * Yields each other outcome of a query, by long polls of the instance's leader. So only results leave the servers, and a slow
- * reader or link gets fewer of them. The first one has every command that was answered before.
+ * Yields the outcome of a query whenever it differs, by long polls of the instance's leader. So only results leave the
+ * servers, and a slow reader or link gets fewer of them. The first one has every command that was answered before.
  */
 export async function* followQuery(
   parts: CallerParts,
-  caller: MachineCaller,
+  caller: QueryCaller,
   headKey: string,
   call: Call,
   { signal: given, onConnection }: FollowOptions,
@@ -88,7 +95,7 @@ export async function* followQuery(
 
 async function ask(
   { sender }: CallerParts,
-  caller: MachineCaller,
+  caller: QueryCaller,
   headKey: string,
   call: Call,
   seen: string | undefined,

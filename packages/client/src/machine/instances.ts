@@ -15,7 +15,7 @@ import { liveOf } from '../live/follow-store.js';
 import type { FollowOptions, Live } from '../live/live-api.js';
 import type { CallOrder } from './call-order.js';
 import { type CallerParts, callerPartsOf } from './caller-parts.js';
-import { followQuery } from './followed-query.js';
+import { followQuery, type QueryCaller } from './followed-query.js';
 import { Followers } from './followers.js';
 import type { StateReader } from './instance-reader.js';
 import type { Instance, InstanceOptions, InstanceReport, Instances, MachineTypes } from './instances-api.js';
@@ -23,14 +23,10 @@ import { listInstances, showInstance } from './listing.js';
 import { removalBy } from './removal.js';
 
 /** What differs between a member, which has the machine's code, and a client, which has not. */
-export interface MachineCaller {
+export interface MachineCaller extends QueryCaller {
   readonly order: CallOrder;
-  /** See `Batch.version`. */
-  readonly version: number;
   /** Resolves to the outcome of a command or a query. */
   call(headKey: string, call: Call, options: InstanceOptions): Promise<Uint8Array>;
-  /** Resolves to the outcome of a query. It runs no command, whatever the name. */
-  query(headKey: string, call: Call, options: InstanceOptions): Promise<Uint8Array>;
   readerOf(headKey: string): StateReader;
 }
 

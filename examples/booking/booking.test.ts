@@ -1,4 +1,7 @@
 import { execFile } from 'node:child_process';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { json } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { commandLine, findChromium, freePorts, program, Subprocess, temporaryFolder, until } from '@flotilla/fleet';
 import { build } from 'esbuild';
@@ -14,27 +17,25 @@ const PERMISSIONS = [
 ];
 const CONTESTED = ['B', 'C'].flatMap((row) => [...'12345678'].map((number) => row + number));
 
-/** Clicks each of these seats until it is sold. Resolves to those that this page has got. */
+/** Clicks each of these seats until it is sold to this page or taken by another. Resolves to those that this page has got. */
 function buyAll(page: Page, seats: readonly string[]): Promise<string[]> {
   return page.evaluate(async (ids) => {
-    const bought = [];
-    for (const button of ids.map((id) => document.getElementById(id)!)) {
-      while (!button.title.startsWith('sold')) {
-        const isPurchase = button.title === 'held by you';
-        await button.onclick?.(new PointerEvent('click'));
-        if (isPurchase && document.querySelector('output')!.value === '') bought.push(button.id);
+    const buttons = ids.map((id) => document.getElementById(id)!);
+    for (const button of buttons) {
+      while (button.title !== 'taken' && button.title !== 'sold to you') {
+        if (button.title !== 'held while you pay') await button.onclick?.(new PointerEvent('click'));
         await new Promise((resolve) => setTimeout(resolve, 20));
       }
     }
-    return bought;
+    return buttons.filter(({ title }) => title === 'sold to you').map(({ id }) => id);
   }, seats);
 }
 
-test.skipIf(findChromium() === undefined)('two pages book seats while the leading server is killed', async () => {
+test.skipIf(findChromium() === undefined)('two pages book seats while servers are killed after a charge', async () => {
   await using folder = await temporaryFolder();
   await using running = new AsyncDisposableStack();
   const cwd = folder.path;
-  const base = (await freePorts(9))[0]! - 1;
+  const base = (await freePorts(10))[0]! - 1;
   await build({
     entryPoints: [`${HERE}/main.ts`],
     bundle: true,
@@ -44,7 +45,26 @@ test.skipIf(findChromium() === undefined)('two pages book seats while the leadin
     outdir: `${cwd}/data`,
   });
   const { command, args } = commandLine('deno', PERMISSIONS, `${HERE}/server.ts`);
-  const servers = [1, 2, 3].map((id) => running.use(new Subprocess(command, [...args, `${id}`, `${base}`], { cwd })));
+  const start = (id: number): Subprocess =>
+    running.use(new Subprocess(command, [...args, `${id}`, `${base}`, `http://127.0.0.1:${base + 10}/${id}`], { cwd }));
+  const servers = [1, 2, 3].map(start);
+
+  // The payment service. After the first charge for a fatal seat, the server that asked dies before it can record it.
+  const charges: { seat: string; id: string }[] = [];
+  const fatal = new Set(['B2', 'A7']);
+  const payments = createServer(async (request, response) => {
+    const [{ seat }, at] = [(await json(request)) as { seat: string }, Number(request.url!.slice(1)) - 1];
+    if (seat === 'A1') return void response.writeHead(402).end('declined');
+    const id = request.headers['idempotency-key'] as string;
+    charges.push({ seat, id });
+    if (fatal.delete(seat)) {
+      await servers[at]!.end('SIGKILL');
+      servers[at] = start(at + 1);
+    }
+    response.end(`receipt ${id}`);
+  });
+  running.defer(() => payments.close().closeAllConnections());
+  await once(payments.listen(base + 10, '127.0.0.1'), 'listening');
   const endpoints = [1, 2, 3].map((id) => `ws://127.0.0.1:${base + id}`);
   const flotilla = async (words: string): Promise<string> => {
     const all = [program, ...words.split(' '), '--endpoints', endpoints.join(), '--timeout-ms', '60000'];
@@ -53,8 +73,7 @@ test.skipIf(findChromium() === undefined)('two pages book seats while the leadin
   for (const server of servers) await server.until('it listens', () => server.stderr.includes('Listening'));
   await flotilla('token key create --out data/token-key.json');
   const { group } = JSON.parse(await flotilla('locate {friday} --json'));
-  const members = async (): Promise<{ addresses: string[]; voterOf: number[]; leaderOf: number[] }[]> =>
-    JSON.parse(await flotilla('members list --json'));
+  const members = async (): Promise<{ voterOf: number[] }[]> => JSON.parse(await flotilla('members list --json'));
   await until(
     'all servers vote',
     async () => (await members()).filter(({ voterOf }) => voterOf.includes(0) && voterOf.includes(group)).length === 3,
@@ -62,35 +81,49 @@ test.skipIf(findChromium() === undefined)('two pages book seats while the leadin
 
   await using browser = await chromium.launch({ executablePath: findChromium() ?? '', args: ['--no-sandbox'] });
   const errors: string[] = [];
+  const received: Record<string, string> = {};
   const visit = async (guest: string, id: number): Promise<Page> => {
     const page = await browser.newPage();
     page.setDefaultTimeout(60_000);
+    page.on('websocket', (socket) =>
+      socket.on('framereceived', ({ payload }) => void (received[guest] += payload.toString())),
+    );
     page.on('pageerror', (error) => errors.push(error.message));
     await page.goto(`http://127.0.0.1:${base + 6 + id}/?guest=${guest}`);
     await page.locator('#A7[title=free]').waitFor();
     return page;
   };
   const [ada, bob] = await Promise.all([visit('ada', 1), visit('bob', 2)]);
-  const leader = await until('a leader', async () =>
-    (await members()).find(({ leaderOf }) => leaderOf.includes(group)),
-  );
-  await Promise.all([bob.locator('#A7[title="held by ada"]').waitFor(), ada.locator('#A7').click()]);
-  expect(await bob.locator('#A7').getAttribute('data-left')).toMatch(/^\d+ s$/);
+  await Promise.all([bob.locator('#A7[title=taken]').waitFor(), ada.locator('#A7').click()]);
+  expect(await ada.locator('#A7[title="held by you"]').getAttribute('data-left')).toMatch(/^\d+ s$/);
 
-  const purchases = Promise.all([ada, bob].map((page) => buyAll(page, CONTESTED)));
-  await ada.locator('#B2[title^=sold]').waitFor();
-  await servers[endpoints.indexOf(leader.addresses[0]!)]!.end('SIGKILL');
-  const [byAda = [], byBob = []] = await purchases;
+  const [byAda = [], byBob = []] = await Promise.all([ada, bob].map((page) => buyAll(page, CONTESTED)));
   expect([...byAda, ...byBob].toSorted()).toEqual(CONTESTED);
 
   // The next leader ends the hold that the dead one has made.
   await bob.locator('#A7[title=free]').waitFor();
   expect(await buyAll(bob, ['A7'])).toEqual(['A7']);
+  await ada.locator('#A1').click();
+  await ada.locator('#A1[title="held by you"]').click();
+  await ada.locator('#A1[title=free]').waitFor();
+
+  const sold = [...CONTESTED, 'A7'];
+  const idsOf = (seat: string): string[] => charges.filter((each) => each.seat === seat).map(({ id }) => id);
+  expect(sold.map((seat) => new Set(idsOf(seat)).size)).toEqual(sold.map(() => 1));
+  expect(Math.min(idsOf('B2').length, idsOf('A7').length)).toBeGreaterThan(1);
   expect(await flotilla('machine list')).toBe('hall\tfriday\n');
-  expect(JSON.parse(await flotilla('machine show hall friday --json'))).toMatchObject({
-    state: [...CONTESTED, 'A7'].map((seat) => [seat, { guest: byAda.includes(seat) ? 'ada' : 'bob' }]),
-    timerCount: 0,
+  const bookingOf = (seat: string) => ({
+    guest: byAda.includes(seat) ? 'ada' : 'bob',
+    receipt: `receipt ${idsOf(seat)[0]}`,
   });
+  expect(JSON.parse(await flotilla('machine show hall friday --json'))).toMatchObject({
+    state: { seats: sold.map((seat) => [seat, bookingOf(seat)]), takings: 2_500 * sold.length },
+    timerCount: 0,
+    outbox: [],
+    outboxFailures: [{ name: 'charge', args: ['A1', 'ada'], error: { message: '402 declined' } }],
+  });
+  const receiptsSeenBy = (guest: string): string[] => sold.filter((seat) => received[guest]!.includes(idsOf(seat)[0]!));
+  expect([receiptsSeenBy('ada'), receiptsSeenBy('bob')]).toEqual([byAda, [...byBob, 'A7']]);
 
   await bob.getByText('Live for bob').waitFor();
   await Promise.all(servers.map((server) => server.end('SIGKILL')));

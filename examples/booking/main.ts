@@ -1,5 +1,5 @@
 import { connect } from 'flotilla/client';
-import type { hall } from './hall.ts';
+import type { Hall } from './hall.ts';
 
 const login = async (): Promise<{ subject: string; token: string; servers: string[]; now: number }> =>
   (await fetch(`/login${location.search}`)).json();
@@ -11,15 +11,16 @@ document.querySelector('main')?.append(...buttons);
 
 const { subject, servers, now } = await login();
 const behindMs = now - Date.now(); // The guest's clock may be wrong.
-const halls = (await connect(servers, { token: async () => (await login()).token })).machine<typeof hall>('hall');
-const [{ hold, buy }, friday] = [halls.of('friday'), halls.follow('friday')];
+const halls = (await connect(servers, { token: async () => (await login()).token })).machine<Hall>('hall');
+const [{ hold, buy }, friday] = [halls.of('friday'), halls.follow('friday', { query: 'view' })];
 
 function drawSeats(): void {
   const seats = friday.getSnapshot().value;
   for (const button of seats ? buttons : []) {
-    const { guest, timer, until } = seats?.get(button.id) ?? {};
-    const isMine = guest === subject;
-    button.title = guest === undefined ? 'free' : `${timer ? 'held by' : 'sold to'} ${isMine ? 'you' : guest}`;
+    const booking = seats?.get(button.id) ?? 'free';
+    const isMine = typeof booking === 'object';
+    const { until, receipt } = isMine ? booking : {};
+    button.title = isMine ? (receipt ? 'sold to you' : until ? 'held by you' : 'held while you pay') : booking;
     button.dataset['left'] = until ? `${Math.max(0, Math.ceil((until - behindMs - Date.now()) / 1_000))} s` : '';
     button.onclick = () => (say(''), (isMine ? buy : hold)(button.id).catch((error: Error) => say(error.message)));
   }

@@ -1,23 +1,26 @@
 import { readFile } from 'node:fs/promises';
 import { replicate } from 'flotilla';
 import { signToken } from 'flotilla/tokens';
-import { hall } from './hall.ts';
+import { hallWith } from './hall.ts';
 
 const [id = 1, base = 7_600] = Deno.args.map(Number);
+const hall = hallWith(Deno.args[2] ?? `http://127.0.0.1:${base + id + 6}/charge`);
 const address = (offset: number): string => `ws://127.0.0.1:${base + offset}`;
 const forPages = { listenPages: address(id + 3), allowedOrigins: ['http://127.0.0.1:*'] };
 const seeds = [1, 2, 3].map(address);
 await replicate({ machines: { hall }, folder: `data/${id}`, listen: address(id), seeds, ...forPages });
 
-Deno.serve({ hostname: '127.0.0.1', port: base + id + 6 }, async ({ url }) => {
+Deno.serve({ hostname: '127.0.0.1', port: base + id + 6 }, async ({ url, headers }) => {
   const { pathname, searchParams } = new URL(url);
   if (pathname === '/') return file(`${import.meta.dirname}/index.html`, 'text/html');
   if (pathname === '/style.css') return file(`${import.meta.dirname}/style.css`, 'text/css');
   if (pathname === '/main.js') return file('data/main.js', 'text/javascript');
+  // Stands for your payment service: here, every charge succeeds.
+  if (pathname === '/charge') return new Response(`receipt ${headers.get('idempotency-key')}`);
   if (pathname !== '/login') return new Response('not found', { status: 404 });
   // Stands for your login: here, guests are who they say they are.
   const subject = searchParams.get('guest') || 'ada';
-  const grants = [{ machine: 'hall', prefix: 'friday', commands: ['hold', 'buy'], follow: true }];
+  const grants = [{ machine: 'hall', prefix: 'friday', commands: ['hold', 'buy'], queries: ['view'] }];
   const token = await signToken(await readFile('data/token-key.json', 'utf8'), { subject, grants });
   return Response.json({ subject, token, servers: [4, 5, 6].map(address), now: Date.now() });
 });

@@ -9,6 +9,7 @@ import { IDLE } from './groups/idle-command.js';
 import { RESTART } from './groups/restart-command.js';
 import { SNAPSHOT } from './groups/snapshot-command.js';
 import { LOCKS } from './locks/locks-command.js';
+import { MACHINE_EFFECTS } from './machines/effects-command.js';
 import { MACHINE_ENTRIES } from './machines/entries-command.js';
 import { MACHINE_FOLLOWERS } from './machines/followers-command.js';
 import { MACHINES } from './machines/machines-command.js';
@@ -33,6 +34,7 @@ export const MEASUREMENTS: readonly Measurement[] = [
   MACHINES,
   MACHINE_ENTRIES,
   MACHINE_TIMERS,
+  MACHINE_EFFECTS,
   MACHINE_FOLLOWERS,
   GROUPS,
   FAILOVER,

@@ -34,10 +34,20 @@ test('a majority of the seeds takes calls without waiting for the others', async
   const places = [await newPlace(), await newPlace()];
   // The absent seed must not be the smallest, which founds the cluster.
   const seeds = [...places.map(({ listen }) => listen), `ws://127.0.0.2:${await freePort()}`];
-  const options = { machine, numGroups: 1, seeds };
+  const sender = defineMachine({
+    initial: () => ({}),
+    commands: {
+      add() {
+        this.send('default', 'b', 'add', 2);
+      },
+    },
+  });
+  const options = { machine, machines: { sender }, numGroups: 1, seeds };
   await using first = await replicate({ ...options, ...places[0]! });
   await using _second = await replicate({ ...options, ...places[1]! });
   expect(await first.of('a', { timeoutMs: 25_000 }).add(1)).toBe(1);
+  await first.machine('sender').of().add();
+  await expect.poll(() => first.of('b').total(), { timeout: 25_000 }).toBe(2);
 });
 
 test('a replica that stops is reported to onFailed', async () => {
@@ -145,6 +155,38 @@ test('at a full quota, timers that add nothing run, and one that adds data waits
   expect(await jars.show('grows')).toMatchObject({ state: { text: '' }, timerCount: 1 });
   await jars.of('ballast').close();
   await expect.poll(() => jars.of('grows').bytes(), { timeout: 60_000 }).toBe(1_000);
+});
+
+test('at a full quota, effects and messages drain, and results and messages that add data wait for room', async () => {
+  const release = Promise.withResolvers<void>();
+  const relay = defineMachine({
+    initial: () => ({ text: 'x'.repeat(2_000) }),
+    commands: {
+      start(_, done: 'grow' | 'pass') {
+        this.effect('wait', [], { done });
+      },
+      grow: (state) => void (state.text += 'x'.repeat(1_000)),
+      pass(state) {
+        state.text = '';
+        this.send('jar', 'shrinks', 'fill', 0);
+        this.send('jar', 'grows', 'fill', 1_000);
+      },
+    },
+    effects: { wait: () => release.promise },
+  });
+  const options = { ...QUICK, ...(await newPlace()), quotaBytes: 1_000_000 };
+  await using member = await replicate({ ...options, machines: { jar, relay } });
+  const [jars, relays] = [member.machine('jar'), member.machine('relay')];
+  await Promise.all([jars.of('shrinks').fill(100), relays.of('a').start('grow'), relays.of('b').start('pass')]);
+  await Promise.allSettled([jars.of('ballast').fill(1_200_000)]);
+  await expect(relays.of('a').start('grow')).rejects.toMatchObject({ code: 'QuotaExceeded' });
+  release.resolve();
+  await expect.poll(() => jars.of('shrinks').bytes(), { timeout: 60_000 }).toBe(0);
+  await expect.poll(() => relays.show('a'), { timeout: 60_000 }).toMatchObject({ outbox: [], timerCount: 1 });
+  await expect.poll(() => relays.show('b'), { timeout: 60_000 }).toMatchObject({ outbox: [{ to: { key: 'grows' } }] });
+  await jars.of('ballast').close();
+  await expect.poll(() => jars.of('grows').bytes(), { timeout: 60_000 }).toBe(1_000);
+  await expect.poll(async () => (await relays.show('a'))?.state.text.length, { timeout: 60_000 }).toBe(3_000);
 });
 
 test('the quota of visitors stops their commands that add data, and no others', async () => {

@@ -1,6 +1,6 @@
 // The formats of cluster level 4. Released bytes never change.
 import { toHex } from '@flotilla/bytes';
-import { decode as decodeBy } from '@flotilla/bytes/internal';
+import { type Codec, decode as decodeBy } from '@flotilla/bytes/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { malformed } from '@flotilla/errors/internal';
 import { decodeBatch, encodeBatch, encodeWith, headKeyOf } from '@flotilla/kv/internal/protocol';
@@ -15,7 +15,10 @@ import {
   encodeTimer,
   encodeTrace,
   encodeValue,
+  FAILURES_SUFFIX,
+  keyWithSuffix,
   partSuffix,
+  RECEIPT_PREFIX,
   REMOVAL,
   staleRun,
   TIMER_PREFIX,
@@ -25,6 +28,9 @@ import {
 import { expect, test } from 'vitest';
 import { Draft } from './draft/draft.js';
 import { decodeEntry, encodeEntry } from './instance/change-entry.js';
+import { FETCH_MESSAGES, OFFER_MESSAGES } from './outbox/mail-requests.js';
+import { Outgoing } from './outbox/outgoing.js';
+import { decodeReceipt, encodeReceipt } from './outbox/receipt-format.js';
 import { ALL_MACHINES } from './replica/code-exchange.js';
 import fc from 'fast-check';
 
@@ -65,7 +71,17 @@ const reply = { kind: 'outcomes', outcomes: [byte] } as const;
 const poll = { ...batch, question: 'change', calls: [timer], seen: 's' } as const;
 const change = { kind: 'change', seen: 's', outcome: byte } as const;
 
-const FORMATS: [string, object, Uint8Array, (bytes: Uint8Array) => unknown][] = [
+const refusal = { name: 'n', message: 'm' };
+const receipt = { from: byte, suffix: 's', refusal };
+
+type Format = [string, object, Uint8Array, (bytes: Uint8Array) => unknown];
+
+function formatOf<T extends object>(name: string, codec: Codec<T>, value: T): Format {
+  const encoded = encodeWith((writer) => codec.write(writer, value), undefined);
+  return [name, value, encoded, (bytes) => decodeBy(codec, bytes, malformed(name))];
+}
+
+const FORMATS: Format[] = [
   ['head', head, encodeHead(head), (bytes) => decodeHead(bytes, 0)],
   ['entry', entry, encodeEntry(entry), decodeEntry],
   ['entry of level 5', replying, encodeEntry(replying), decodeEntry],
@@ -81,6 +97,11 @@ const FORMATS: [string, object, Uint8Array, (bytes: Uint8Array) => unknown][] = 
     encodeWith((writer) => ALL_MACHINES.question.write(writer, facts), undefined),
     (bytes) => decodeBy(ALL_MACHINES.answer, bytes, malformed('machines')),
   ],
+  ['receipt', receipt, encodeReceipt(receipt), decodeReceipt],
+  formatOf('offer', OFFER_MESSAGES.question, { to: byte, from: byte, messages: [{ id: 'i', suffix: 's' }] }),
+  formatOf('delivery', OFFER_MESSAGES.answer, { refusals: [undefined, refusal], wait: 'w' }),
+  formatOf('fetch', FETCH_MESSAGES.question, { to: byte, suffixes: ['s'] }),
+  formatOf('list of fetched items', FETCH_MESSAGES.answer, [byte, undefined]),
 ];
 
 test('heads, entries, batches, replies, timers and lists of machines keep their bytes', () => {
@@ -96,6 +117,11 @@ test('heads, entries, batches, replies, timers and lists of machines keep their 
       "reply to a long poll 1201730109",
       "timer 0161028101",
       "list of machines 01016d020101610002",
+      "receipt 0109017301016e016d",
+      "offer 010901090101690173",
+      "delivery 020001016e016d010177",
+      "fetch 0109010173",
+      "list of fetched items 0201010900",
     ]
   `);
 });
@@ -113,6 +139,24 @@ test('the key of a trace, the call that removes, and the error of a stale run at
     callOf('then', []),
     { reason: 'the command ran on a state that is not the present one' },
   ]);
+});
+
+test('effects and messages keep their keys and bytes', () => {
+  const machine = { commands: { d() {} }, effects: { e() {} } };
+  const outgoing = new Outgoing(machine, { newId: () => 'i', checkReceiver() {} }, 1);
+  outgoing.effect('e', [1], { done: 'd' });
+  outgoing.send(['m', 'k', 'c', 1]);
+  const keyOf = (suffix: string): string => keyWithSuffix(headKeyOf('a', 'hall'), suffix);
+  const puts = outgoing.puts.map(({ suffix, value }) => `${keyOf(suffix)} ${toHex(value)}`);
+  expect([...puts, keyOf(RECEIPT_PREFIX), keyOf(FAILURES_SUFFIX)]).toMatchInlineSnapshot(`
+    [
+      "_machine/hall/~{a}/out/effect/ a96269646169646e616d6561656461726773810164646f6e656164666661696c6564f768617474656d7074730a6974696d656f75744d7319ea606b6372656174656441744d7301686661696c7572657300",
+      "_machine/hall/{a}/waits/i ",
+      "_machine/hall/~{a}/out/to-wkf6cs/ a76269646169646e616d6561636461726773810162746fa2676d616368696e65616d636b6579616b666661696c6564f76b6372656174656441744d7301686661696c7572657300",
+      "_machine/hall/~{a}/got/",
+      "_machine/hall/{a}/unsuccessful",
+    ]
+  `);
 });
 
 test('patches keep their bytes', () => {

@@ -27,6 +27,10 @@ export interface MachineMember {
   follow(endpoints: readonly string[], query: FollowedQuery, clients: number): Promise<void>;
   /** How many results they have got after those. */
   results(): Promise<number>;
+  /** Starts effects on random ones of the first `keys` instances, one at a time. */
+  notify(keys: number, effects: number): Promise<void>;
+  /** For each effect that has started here since the last call: the time since its call was made, in ms. */
+  effectDelays(): Promise<number[]>;
   /** Creates an instance with this many users. */
   enrol(users: number): Promise<void>;
   /** The mean processor time of a call about a random user of that instance, in µs. */
@@ -39,6 +43,10 @@ interface User {
   credits: number;
 }
 
+/** The processes of one computer share this clock. In ms. */
+const sharedNow = (): number => Number(process.hrtime.bigint() / 1_000n) / 1_000;
+const effectDelays: number[] = [];
+
 const warehouse = defineMachine({
   initial: (): { stock: Map<string, number>; users?: Map<string, User> } => ({ stock: new Map() }),
   commands: {
@@ -47,6 +55,9 @@ const warehouse = defineMachine({
     },
     remind(_state, timers: number) {
       for (let n = 0; n < timers; n++) this.schedule(this.now + 86_400_000, 'add', 'apple', 1);
+    },
+    notify(_state, calledAt: number) {
+      this.effect('mail', [calledAt]);
     },
     enrol(state, count: number) {
       state.users = new Map();
@@ -65,6 +76,7 @@ const warehouse = defineMachine({
       return { caller: this.caller, stock: state.stock };
     },
   },
+  effects: { mail: (calledAt: number) => effectDelays.push(sharedNow() - calledAt) },
 });
 
 const ITEMS = ['apple', 'pear', 'plum', 'cherry'];
@@ -123,6 +135,11 @@ answerCalls<MachineMember>({
     const { user, system } = process.cpuUsage(before);
     return (user + system) / calls;
   },
+  notify: async (keys, effects) => {
+    for (let n = 0; n < effects; n++)
+      await instances.of(`warehouse-${Math.floor(runtime.random() * keys)}`).notify(sharedNow());
+  },
+  effectDelays: async () => effectDelays.splice(0),
   fill: (write, from, to) => forEachKey(from, to, writes[write]),
   remind: (keys, timers) =>
     forEachKey(0, keys, (key) => instances.of(`warehouse-${key}`, { timeoutMs: 60_000 }).remind(timers)),

@@ -109,6 +109,8 @@ const instance = route({
       v.array(v.object({ id: v.string(), atMs: v.number(), command: v.string(), args: v.array(v.unknown()) })),
       'Those that are due first, at most 100.',
     ),
+    outbox: described(v.array(v.unknown()), 'The effects and messages that have not ended, at most 100.'),
+    outboxFailures: described(v.array(v.unknown()), 'The last 10 that have failed for good or were refused.'),
   }),
   async run({ visitor: { client }, input: { machine, key } }) {
     const reader = new ClientCaller(callerPartsOf(client)).readerOf(headKeyOf(key, machine));

@@ -8,6 +8,15 @@ function problemsOf(...reports: (Partial<MachinesReport> | undefined)[]) {
   return machineProblems(all, (node) => `n${node}`).map(({ kind, message, nodes }) => [kind, message, nodes]);
 }
 
+test('stuck and failed effects and messages are a problem each, for all members together', () => {
+  const stuck = { machine: 'shop', state: 'stuck', items: 2, reason: 'the effect "charge" fails' } as const;
+  const failed = { machine: 'shop', state: 'failed', items: 1, reason: 'the message "credit"' } as const;
+  expect(problemsOf({ outbox: [stuck, failed] }, undefined, { outbox: [stuck] })).toEqual([
+    ['outbox_stuck', 'the machine "shop" has 4 stuck effects or messages: the effect "charge" fails', [1, 3]],
+    ['outbox_failed', 'the machine "shop" has 1 failed effect or message: the message "credit"', [1]],
+  ]);
+});
+
 test('the overdue timers of a machine are one problem, whichever members lead them', () => {
   const overdue = { machine: 'shop', timers: 2, lateMs: 12_000, reason: null };
   expect(

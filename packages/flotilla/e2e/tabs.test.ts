@@ -219,6 +219,14 @@ describe.skipIf(findChromium() === undefined)('a machine shared by tabs', () => 
     await becomes(tab, `followed.get('a') === 1`);
   });
 
+  test('an effect runs in a tab, and its result sends a message', async () => {
+    const commands = `{ ...machine.commands, ask() { this.effect('pick', [], { done: 'tell' }); }, tell(_, name) { this.send('default', this.key, 'add', name); } }`;
+    const tab = await open(
+      `join('effect', withCode({ commands: ${commands}, effects: { pick: async () => 'a' } })).then(() => counter.ask())`,
+    );
+    await becomes(tab, `followed.get('a') === 1`);
+  });
+
   test('destroy stops all tabs, also a frozen one, and the next tab starts afresh', async () => {
     const frozen = await open(`join('logout').then(() => counter.add('a'))`);
     await hasThreeVoters(frozen);

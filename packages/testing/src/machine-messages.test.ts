@@ -97,15 +97,15 @@ test('large messages arrive once over a slow link, through a crash', () =>
     async ({ cluster, wait }) => {
       await cluster.settled();
       cluster.network.setLatency(100);
-      cluster.network.setBandwidth(32_000);
+      cluster.network.setBandwidth(12_000);
       const values = numbers(4).map((n) => `${n}`.repeat(n === 1 ? 120_000 : 10_000));
       const keys = ['b', 'c', 'd'];
       for (const key of keys) await cluster.of('a', { timeoutMs: 120_000 }).tell(key, ...values);
       const leader = await cluster.leader('{a}');
       await cluster.crash(leader);
       await cluster.restart(leader);
-      await wait(120_000);
-      for (const key of keys) expect(await cluster.of(key, { timeoutMs: 60_000 }).got()).toEqual(values);
+      await wait(200_000);
+      for (const key of keys) expect(await cluster.of(key, { timeoutMs: 120_000 }).got()).toEqual(values);
     },
     { config: { numGroups: 4 } },
   ));

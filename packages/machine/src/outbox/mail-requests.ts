@@ -57,6 +57,9 @@ export const FETCH_MESSAGES: RequestKind<Fetch, readonly (Uint8Array | undefined
   answer: list(optional(blob())),
 };
 
+/** The largest message crosses a link of 3 KB/s in this time (ms). A lost connection ends a request sooner. */
+const TIMEOUT_MS = 60_000;
+
 interface RouterParts {
   readonly node: ClusterNode;
   readonly peers: Peers;
@@ -84,7 +87,9 @@ export class MailRouter {
     return async (question) => {
       const group = this.groupOf(question.to);
       const ask = (member: number): Promise<Answer> =>
-        member === node.nodeId ? answer(question) : peers.call(member, kind, question, { group });
+        member === node.nodeId
+          ? answer(question)
+          : peers.call(member, kind, question, { group, timeoutMs: TIMEOUT_MS });
       try {
         return await ask(this.#memberFor(group));
       } catch (error) {

@@ -25,6 +25,8 @@ export interface PeerCallOptions {
   /** The group that the request is about, for the event of a failure (default 0). */
   readonly group?: number;
   readonly signal?: AbortSignal | undefined;
+  /** For a request that carries much data (default 5,000). */
+  readonly timeoutMs?: number;
 }
 
 /** The other members of the cluster: their connections, their liveness, and requests to them. */
@@ -90,7 +92,7 @@ export class Peers {
   /** Sends a request to a connected member. Rejects as `PeerRequests.call` does. */
   call<Q, A>(node: number, kind: RequestKind<Q, A>, question: Q, options: PeerCallOptions = {}): Promise<A> {
     const { requests, stopping } = this.#options;
-    const { group = 0, signal = stopping } = options;
-    return requests.call(node, kind, question, { timeoutMs: REQUEST_TIMEOUT_MS, group, signal });
+    const { group = 0, signal = stopping, timeoutMs = REQUEST_TIMEOUT_MS } = options;
+    return requests.call(node, kind, question, { timeoutMs, group, signal });
   }
 }

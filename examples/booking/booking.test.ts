@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { createServer } from 'node:http';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { commandLine, findChromium, freePorts, program, Subprocess, temporaryFolder, until } from '@flotilla/fleet';
@@ -52,7 +52,7 @@ test.skipIf(findChromium() === undefined)('two pages book seats while servers ar
   // The payment service. After the first charge for a fatal seat, the server that asked dies before it can record it.
   const charges: { seat: string; id: string }[] = [];
   const fatal = new Set(['B2', 'A7']);
-  const payments = createServer(async (request, response) => {
+  const charge = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const [{ seat }, at] = [(await json(request)) as { seat: string }, Number(request.url!.slice(1)) - 1];
     if (seat === 'A1') return void response.writeHead(402).end('declined');
     const id = request.headers['idempotency-key'] as string;
@@ -62,7 +62,8 @@ test.skipIf(findChromium() === undefined)('two pages book seats while servers ar
       servers[at] = start(at + 1);
     }
     response.end(`receipt ${id}`);
-  });
+  };
+  const payments = createServer((request, response) => void charge(request, response).catch(() => response.destroy()));
   running.defer(() => payments.close().closeAllConnections());
   await once(payments.listen(base + 10, '127.0.0.1'), 'listening');
   const endpoints = [1, 2, 3].map((id) => `ws://127.0.0.1:${base + id}`);

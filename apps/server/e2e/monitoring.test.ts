@@ -109,7 +109,7 @@ describe('metrics of a cluster with certificates', () => {
     for (const name of families.keys()) if (/^flotilla_(process|nodejs)_/.test(name)) families.delete(name);
     const rows = [...families.keys()].toSorted().map((name) => metricRow(families.get(name)!, page));
     const table = `| metric | type | labels | meaning |\n| --- | --- | --- | --- |\n${rows.join('')}`;
-    await expect(page.slice(0, page.indexOf('| metric ')) + table).toMatchFileSnapshot(join(repository, METRICS_PAGE));
+    await expect(page.slice(0, page.indexOf('| metric |')) + table).toMatchFileSnapshot(join(repository, METRICS_PAGE));
   });
 
   test('no alert fires on a healthy cluster; without a majority, an alert names the groups that have no leader', async () => {

@@ -157,7 +157,7 @@ export type {
   TokensReport,
   VshardReport,
 } from '@flotilla/kv/protocol';
-export type { Commands, Queries } from '@flotilla/machine/internal';
+export type { Commands, Effects, Queries } from '@flotilla/machine/internal';
 export type { LogLevel } from '@flotilla/node/internal';
 export type {
   ConfState,

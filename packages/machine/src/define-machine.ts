@@ -74,6 +74,7 @@ export interface EffectContext {
   readonly signal: AbortSignal;
 }
 
+/** The effects of any machine, by name. */
 export type Effects = Readonly<Record<string, (...args: never[]) => unknown>>;
 
 /** Functions that a test runs in place of a machine's effects. */

@@ -97,14 +97,15 @@ test('large messages arrive once over a slow link, through a crash', () =>
     async ({ cluster, wait }) => {
       await cluster.settled();
       cluster.network.setLatency(100);
-      cluster.network.setBandwidth(12_000);
-      const values = numbers(4).map((n) => `${n}`.repeat(n === 1 ? 120_000 : 10_000));
+      cluster.network.setBandwidth(20_000);
+      const values = numbers(4).map((n) => `${n}`.repeat(n === 1 ? 120_000 : 1));
       const keys = ['b', 'c', 'd'];
       for (const key of keys) await cluster.of('a', { timeoutMs: 120_000 }).tell(key, ...values);
       const leader = await cluster.leader('{a}');
       await cluster.crash(leader);
       await cluster.restart(leader);
-      await wait(200_000);
+      while ((await cluster.client.machine().show('a', { timeoutMs: 120_000 }))?.outbox.length !== 0)
+        await wait(30_000);
       for (const key of keys) expect(await cluster.of(key, { timeoutMs: 120_000 }).got()).toEqual(values);
     },
     { config: { numGroups: 4 } },

@@ -5,6 +5,9 @@ import { CLIENT_FRAME_BYTES_TARGET, ServerFrameWriter } from '../protocol/client
 import { overloaded } from './endpoint-context.js';
 
 const RESOLVED = Promise.resolve();
+/** Shares of the queue. They are far apart, because a watch that resumes may have to read a long revision again. */
+const BUSY_PAUSE_SHARE = 3 / 4;
+const RESUME_SHARE = 1 / 4;
 
 /**
  * The outgoing messages of a connection. Messages of one turn are sent in one frame. Those for which the link has no room
@@ -39,7 +42,8 @@ export class SendBuffer {
   /** Whether a watch must pause until `drained` returns true. Busy watches pause first, so that quiet ones go on. */
   pauses(id: number): boolean {
     const { heldBytes } = this.#scheduler;
-    const pauses = heldBytes > this.#queueBytes / 2 && (heldBytes > this.#queueBytes || this.#scheduler.holds(id));
+    const pauses =
+      heldBytes > this.#queueBytes * BUSY_PAUSE_SHARE && (heldBytes > this.#queueBytes || this.#scheduler.holds(id));
     this.#hasPaused ||= pauses;
     return pauses;
   }
@@ -77,7 +81,7 @@ export class SendBuffer {
   drained(): boolean {
     this.#scheduler.drained();
     this.flush();
-    if (!this.#hasPaused || this.#scheduler.heldBytes > this.#queueBytes / 2) return false;
+    if (!this.#hasPaused || this.#scheduler.heldBytes > this.#queueBytes * RESUME_SHARE) return false;
     this.#hasPaused = false;
     return true;
   }

@@ -34,8 +34,10 @@ test('nodes without a replica report that all replicas of a group are down, and 
 
 test('a learner is not ready if its group has no quorum, even if it remembers a leader', async () => {
   const world = new ClusterWorld({ config: { numGroups: 1, rebalanceIntervalMs: 0 } });
-  const nodes = await world.startCluster('a', 'b', 'c', 'd', 'e', 'f');
-  await world.until(() => world.settled(3) && world.leader(0)?.node.groupStatus(0).members.length === 5, 180_000);
+  // The fourth node stays a learner of group 0, which would otherwise have an even number of voters.
+  const nodes = await world.startCluster('a', 'b', 'c', 'd');
+  await world.until(() => world.settled(3));
+  await world.virtual.advance(1_000);
   const learner = nodes.find(({ node }) => node.groupStatus(0).role === 'learner') as ClusterWorldNode;
   const leader = world.leader(0);
   for (const node of nodes.filter((one) => one !== learner && one !== leader)) node.crash();

@@ -29,7 +29,7 @@ const disturbed = defineMachine({
   initial: () => ({ text: '' }),
   commands: {
     grow(state): number {
-      if (++runs === 1) void cluster.client.delete({ prefix: '_machine/disturbed/{public/http}' });
+      runs++;
       return (state.text += 'x'.repeat(8_000_000)).length;
     },
   },
@@ -151,6 +151,13 @@ test('commands and queries work over HTTP, with the same rights', async () => {
 
 test('a command with an Idempotency-Key counts once, although its first run was discarded', async () => {
   const token = await tokenOf('bob', { machine: 'disturbed', commands: ['grow'] });
+  const parts = { prefix: '_machine/disturbed/{public/http}' };
+  const watch = cluster.client.watch(parts);
+  await watch.started;
+  const disturbance = (async () => {
+    for await (const _ of watch.events()) return await cluster.client.delete(parts);
+    throw new Error('no part was staged');
+  })();
   const grow = () =>
     post(
       'command',
@@ -158,5 +165,6 @@ test('a command with an Idempotency-Key counts once, although its first run was 
       { authorization: `Bearer ${token}`, 'idempotency-key': 'k' },
     );
   for (const answer of [await grow(), await grow()]) expect(answer).toEqual([200, { result: 8_000_000 }]);
+  await disturbance;
   expect(runs).toBeGreaterThan(1);
 });

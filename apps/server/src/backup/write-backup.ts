@@ -39,7 +39,7 @@ interface BackupSource {
 export async function writeBackup(options: WriteBackupOptions): Promise<WrittenBackup> {
   const { client, consistency, runtime } = options;
   const isStale = consistency === 'stale';
-  const time = runtime.wallClock();
+  const time = Math.floor(runtime.wallClock());
   let source = await sourceOf(options);
   const writer = new BackupWriter(
     source.answers.some((each) => each.reachable && (each.report.clusterLevel ?? 1) >= FeatureLevel.keyExpiry),

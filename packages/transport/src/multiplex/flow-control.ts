@@ -114,7 +114,8 @@ export class FlowControl implements ConnectionFlow {
 
   #wakeWhenRoom(ms: number): void {
     this.#timer?.cancel();
-    this.#timer = ms > 0 && ms < Infinity ? this.#host.runtime.setTimer(ms, () => this.#wakeWhenRoom(0)) : undefined;
+    this.#timer =
+      ms > 0 && ms < Infinity ? this.#host.runtime.setTimer(Math.ceil(ms), () => this.#wakeWhenRoom(0)) : undefined;
     if (ms > 0) return;
     this.#isWaiting = false;
     this.#outlet.wake();

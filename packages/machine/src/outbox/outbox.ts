@@ -1,8 +1,13 @@
+import type { ClusterNode } from '@flotilla/cluster';
+import type { Peers } from '@flotilla/cluster/internal';
+import type { KvGroups } from '@flotilla/kv';
+import type { Runtime } from '@flotilla/runtime';
+import type { Effects } from '../define-machine.js';
 import type { Leadership } from '../leader/leadership.js';
 import type { Proposer } from '../leader/proposer.js';
+import type { MachinesByName } from '../named-machines.js';
 import type { CheckedClock } from '../replica/checked-clock.js';
 import type { JobQueues } from '../replica/job-queues.js';
-import type { MemberNode, TimerOptions } from '../replica/machine-handler.js';
 import type { RunMeter } from '../replica/run-meter.js';
 import { Courier } from './courier.js';
 import { EffectRunner } from './effect-runner.js';
@@ -12,7 +17,19 @@ import type { OutboxLevel } from './outbox-level.js';
 import { OutboxMonitor, printFailure } from './outbox-monitor.js';
 import { Recorder } from './recorder.js';
 
-interface OutboxParts extends MemberNode {
+export interface OutboxOptions {
+  /** Whether an effect or a message that fails without a `failed` command goes to the console (default true). */
+  readonly printsFailures?: boolean;
+  /** Run in place of the effects with their names. */
+  readonly standIns?: Effects | undefined;
+}
+
+interface OutboxParts {
+  readonly node: ClusterNode;
+  readonly peers: Peers;
+  readonly runtime: Runtime;
+  readonly groups: KvGroups;
+  readonly machines: MachinesByName;
   readonly jobs: JobQueues;
   readonly clock: CheckedClock;
   readonly meter: RunMeter;
@@ -28,7 +45,7 @@ export interface Outbox {
 }
 
 /** Puts together the parts of a member that run effects and messages. */
-export function outboxOf(parts: OutboxParts, { standIns, printsFailures = true }: TimerOptions): Outbox {
+export function outboxOf(parts: OutboxParts, { standIns, printsFailures = true }: OutboxOptions): Outbox {
   const { node, runtime, machines } = parts;
   const recorder = new Recorder({
     ...parts,

@@ -6,7 +6,6 @@ import type { CallRequest, MachinesReport, QueryRequest } from '@flotilla/kv/int
 import { type CallOperation, FeatureLevel } from '@flotilla/kv/internal/protocol';
 import { decodeHead, type Head } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
-import type { Effects } from '../define-machine.js';
 import { decodeEntry } from '../instance/change-entry.js';
 import { addressOf, addressOfStored, storedKeyOf } from '../instance/instance-address.js';
 import type { ReceivedBatch } from '../instance/received-batch.js';
@@ -14,7 +13,7 @@ import { applyEntry, headForEntry } from '../instance/stored-instance.js';
 import { Leadership } from '../leader/leadership.js';
 import { Proposer } from '../leader/proposer.js';
 import type { MachinesByName } from '../named-machines.js';
-import { type Outbox, outboxOf } from '../outbox/outbox.js';
+import { type Outbox, outboxOf, type OutboxOptions } from '../outbox/outbox.js';
 import { OutboxLevel } from '../outbox/outbox-level.js';
 import { printTimerFailure, type TimerFailure } from '../timers/timer-failure.js';
 import { TimerKeeper } from '../timers/timer-keeper.js';
@@ -29,13 +28,9 @@ import { Queries } from './queries.js';
 import { RunMeter } from './run-meter.js';
 import { visitHeads } from './stored-keys.js';
 
-export interface TimerOptions {
+export interface TimerOptions extends OutboxOptions {
   /** Default: the failure goes to the console. */
   readonly onTimerFailed?: ((failure: TimerFailure) => void) | undefined;
-  /** Whether an effect or a message that fails without a `failed` command goes to the console (default true). */
-  readonly printsFailures?: boolean;
-  /** Run in place of the effects with their names. */
-  readonly standIns?: Effects | undefined;
   /** False for replicas whose writes are not kept (default true). They run no effects and messages either. */
   readonly runsTimers?: boolean;
 }

@@ -87,9 +87,9 @@ function ownProblems(report: NodeReport, name: string): readonly Problem[] {
   if (use !== undefined && state === 'low')
     add('quota_low', `${Math.round((100 * use.used) / use.limit)} % of ${use.quota} quota`);
   const certificate = (report['certificate'] ?? {}) as Partial<CertificateStatus>;
-  const { expiresInSeconds: seconds = Infinity, notBefore = '', notAfter = '' } = certificate;
-  // An SVID lasts about an hour. Servers before 0.5 do not report the start.
-  const lastQuarterSeconds = (Date.parse(notAfter) - Date.parse(notBefore)) / 4_000 || Infinity;
+  const { expiresInSeconds: seconds = Infinity, notBefore = '', notAfter = '', spiffeId } = certificate;
+  // An SVID lasts about an hour, and is renewed by itself.
+  const lastQuarterSeconds = spiffeId === undefined ? Infinity : (Date.parse(notAfter) - Date.parse(notBefore)) / 4_000;
   if (seconds <= 0) add('certificate_expired', 'certificate EXPIRED');
   else if (seconds <= Math.min(CERTIFICATE_WARNING_SECONDS, lastQuarterSeconds))
     add('certificate', `certificate expires in ${timeLeft(seconds)}`);

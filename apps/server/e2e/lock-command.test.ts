@@ -253,7 +253,7 @@ describe.skipIf(process.platform !== 'linux')('flotilla lock', () => {
 
   test('the crontab line of the manual runs a job once per tick, also if it lasts into the next tick', async () => {
     const desk = await Desk.open('node');
-    const [crontab = ''] = await commandsOf('guide/locks.md', 'A job on one machine, once per tick');
+    const [crontab = ''] = await commandsOf('guide/locks.md', 'A job on one computer, once per tick');
     const line = /^\* \* \* \* \* +(.*)$/m.exec(crontab)?.[1] ?? '';
     await desk.write('write-report.sh', `#!/bin/sh\n${WORK}`);
     await desk.write(

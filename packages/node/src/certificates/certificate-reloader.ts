@@ -242,8 +242,7 @@ export class CertificateReloader implements Disposable {
     const { sha256, commonName, notBefore, notAfter } = facts;
     const left = notAfter.getTime() - now;
     const lifetime = notAfter.getTime() - notBefore.getTime();
-    const isSvid = this.#options.identity.certificate.spiffeId !== undefined;
-    if (left > Math.min(WARN_BEFORE_MS, isSvid ? lifetime / WARN_PART : Infinity)) return;
+    if (left > Math.min(WARN_BEFORE_MS, lifetime / WARN_PART)) return;
     const last = this.#warned.get(sha256);
     const hasExpiredSince = left <= 0 && last !== undefined && last < notAfter.getTime();
     if (last !== undefined && Math.abs(now - last) < DAY_MS && !hasExpiredSince) return;

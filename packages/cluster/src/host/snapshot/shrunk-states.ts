@@ -24,14 +24,19 @@ interface Sizes {
  */
 export class ShrunkStates {
   readonly #runtime: Runtime;
+  readonly #shrunkBytesMin: number;
   readonly #release: (group: Group) => Promise<unknown>;
   /** The groups that are large enough to shrink. */
   readonly #groups = new Map<Group, Sizes>();
   #timer: Timer | undefined;
   #isStopped = false;
 
-  /** @param release - Replaces the snapshot and the log. If it rejects, it is called again later */
-  constructor(runtime: Runtime, release: (group: Group) => Promise<unknown>) {
+  /**
+   * @param logBytesMax - The policy's limit for a log. A node that keeps very short logs also releases smaller states
+   * @param release - Replaces the snapshot and the log. If it rejects, it is called again later
+   */
+  constructor(runtime: Runtime, logBytesMax: number, release: (group: Group) => Promise<unknown>) {
+    this.#shrunkBytesMin = Math.min(SHRUNK_BYTES_MIN, Math.max(4 * logBytesMax, QUIET_BYTES));
     this.#runtime = runtime;
     this.#release = release;
   }
@@ -42,7 +47,7 @@ export class ShrunkStates {
   }
 
   #recordSize(group: Group, bytes: number): void {
-    if (bytes < SHRUNK_BYTES_MIN) return;
+    if (bytes < this.#shrunkBytesMin) return;
     const sizes = this.#groups.get(group);
     if (sizes === undefined) this.#groups.set(group, { peak: bytes, state: Infinity, commands: 0 });
     else sizes.peak = Math.max(sizes.peak, bytes);
@@ -69,7 +74,7 @@ export class ShrunkStates {
     const isQuiet = Math.abs(state - sizes.state) < QUIET_BYTES && Math.abs(commands - sizes.commands) < QUIET_BYTES;
     sizes.state = state;
     sizes.commands = commands;
-    if (!isQuiet || peak - state < Math.max(SHRUNK_BYTES_MIN, peak * SHRUNK_SHARE)) return;
+    if (!isQuiet || peak - state < Math.max(this.#shrunkBytesMin, peak * SHRUNK_SHARE)) return;
     sizes.peak = state;
     this.#release(group).catch(() => this.#recordSize(group, peak));
   }

@@ -35,7 +35,7 @@ export class SnapshotTaker {
     this.#sender = sender;
     this.#slots = new Semaphore(context.options.takesMax);
     this.#followers = new FollowerNeeds(context.runtime);
-    this.shrunk = new ShrunkStates(context.runtime, (group) => this.#release(group));
+    this.shrunk = new ShrunkStates(context.runtime, context.options.policy.bytesMax, (group) => this.#release(group));
   }
 
   /** Takes a snapshot if the policy says so. Call it after the group applied entries. */

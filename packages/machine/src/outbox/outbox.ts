@@ -6,7 +6,6 @@ import type { Effects } from '../define-machine.js';
 import type { Leadership } from '../leader/leadership.js';
 import type { Proposer } from '../leader/proposer.js';
 import type { MachinesByName } from '../named-machines.js';
-import type { CheckedClock } from '../replica/checked-clock.js';
 import type { JobQueues } from '../replica/job-queues.js';
 import type { RunMeter } from '../replica/run-meter.js';
 import { Courier } from './courier.js';
@@ -31,7 +30,6 @@ interface OutboxParts {
   readonly groups: KvGroups;
   readonly machines: MachinesByName;
   readonly jobs: JobQueues;
-  readonly clock: CheckedClock;
   readonly meter: RunMeter;
   readonly leadership: Leadership;
   readonly level: OutboxLevel;

@@ -11,7 +11,7 @@ import {
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { PendingChanges } from '../instance/pending-changes.js';
 import type { Proposer } from '../leader/proposer.js';
-import type { CheckedClock } from '../replica/checked-clock.js';
+import { AT_ONCE } from '../timers/timer-index.js';
 import { waitAfter } from '../timers/timer-waits.js';
 import type { Turn } from './outbox-keeper.js';
 
@@ -34,7 +34,6 @@ export interface Ending extends StoredItem {
 
 interface RecorderParts {
   readonly runtime: Runtime;
-  readonly clock: CheckedClock;
   readonly proposerFor: (group: number) => Proposer;
   readonly onFailed: (turn: Turn, item: OutboxItem) => void;
 }
@@ -90,7 +89,7 @@ export class Recorder {
     changes.deletes.push(awaited);
     const command = error === undefined ? item.done : item.failed;
     if (command === undefined) return;
-    changes.setTimer(Math.floor(this.#parts.clock.nowMs()), callOf(command, [error ?? result, ...(item.args ?? [])]));
+    changes.setTimer(AT_ONCE, callOf(command, [error ?? result, ...(item.args ?? [])]));
   }
 
   /** Tries until the item is gone or another member leads, since a result that is dropped costs another run. */

@@ -1,7 +1,7 @@
 import type { MachinesReport } from '@flotilla/kv/internal/endpoint';
 import { type Steps, timeOfTimer } from '@flotilla/machine-format/internal';
 import { machineOfStored } from '../instance/instance-address.js';
-import { storedTimers, type TimerIndex } from './timer-index.js';
+import { AT_ONCE, storedTimers, type TimerIndex } from './timer-index.js';
 
 /** An election or a burst makes timers late by less (ms). */
 const OVERDUE_MS = 10_000;
@@ -17,8 +17,11 @@ export function* overdueTimers(indexes: readonly TimerIndex[], nowMs: number): S
       const machine = machineOfStored(key);
       let [timers, lateMs] = [0, 0];
       for (const id of storedTimers(index.store, key)) {
-        if (timeOfTimer(id) > untilMs) break;
-        if (timers++ === 0) lateMs = Math.round(nowMs - timeOfTimer(id));
+        const atMs = timeOfTimer(id);
+        if (atMs > untilMs) break;
+        // A timer without a time has no age. It is overdue if something holds it up.
+        if (atMs !== AT_ONCE) lateMs ||= Math.round(nowMs - atMs);
+        if (atMs !== AT_ONCE || reason !== undefined) timers++;
       }
       if (machine !== undefined && timers > 0) {
         const known = found.get(machine);

@@ -7,6 +7,9 @@ import type { StoreIndex } from '../replica/store-indexes.js';
 import { isHeadKey, visitKeys } from '../replica/stored-keys.js';
 import type { Wait } from './timer-waits.js';
 
+/** The time of a timer that is due by every clock, however wrong. */
+export const AT_ONCE = 0;
+
 /** An instance that has timers. */
 interface Item {
   /** The key of its head in the store. */

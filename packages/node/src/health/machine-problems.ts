@@ -28,7 +28,8 @@ function overdueProblem(
   const count = found.reduce((sum, { timers }) => sum + timers, 0);
   const seconds = Math.round(Math.max(...found.map(({ lateMs }) => lateMs)) / 1_000);
   const reason = found.find((each) => each.reason !== null)?.reason;
-  const message = `the machine "${machine}" has ${count} overdue ${count === 1 ? 'timer' : 'timers'}, up to ${seconds} s late`;
+  const late = seconds > 0 ? `, up to ${seconds} s late` : '';
+  const message = `the machine "${machine}" has ${count} overdue ${count === 1 ? 'timer' : 'timers'}${late}`;
   return problem('timers_overdue', reason ? `${message}: ${reason}` : message, {
     nodes: found.map(({ node }) => node),
   });

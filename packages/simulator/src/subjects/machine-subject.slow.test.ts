@@ -64,6 +64,13 @@ test('money that moves by messages and effects keeps its sum', async () => {
   expect(result.counts.get('split')).toBeGreaterThan(0);
 });
 
+test('a wrong clock does not delay the command that hears how an effect or message ended', async () => {
+  const seeds = { from: 8, to: 8 };
+  const result = await simulate({ seeds, faultsMs: 15_000, minimiseRuns: 0, subject: bankSubject() });
+  expect(result.violations.map(({ violation }) => violation)).toEqual([]);
+  expect(result.counts.get('wall-clock-jump')).toBeGreaterThan(0);
+});
+
 async function firstViolation(access: Access): Promise<SimulationResult['violation']> {
   const found = new AbortController();
   const { violations } = await simulate({

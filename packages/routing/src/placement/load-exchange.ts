@@ -17,7 +17,7 @@ export interface PieceMove {
 
 /** When a node is hot. */
 export interface LoadThresholds {
-  /** A node with no more requests per second than this is never hot. */
+  /** A node counts as hot only above this many requests per second. */
   readonly loadMin: number;
   /**
    * A node is hot if its load exceeds the mean by this fraction. The margin keeps small changes of load from moving

@@ -102,7 +102,7 @@ export interface ClusterNodeConfig {
   readonly rebalanceBusyMovesMax?: number;
   /** Leaders and replicas move by load if a node's requests exceed the mean by this percentage (default 20). */
   readonly rebalanceImbalancePercent?: number;
-  /** Nothing moves by load off a node with no more requests than this (default 100). */
+  /** A node counts as hot only above this many requests per second (default 100). */
   readonly rebalanceRequestsPerSecond?: number;
   /** The rebalancer splits a group that takes more memory than this (default 256 MiB); 0: never. */
   readonly splitBytes?: number;

@@ -40,6 +40,7 @@ export class LeadershipHandover {
     const before = this.#led();
     const end = new AbortController();
     const work = this.#moveAll(timeoutMs, end.signal);
+    // A delay rejects only when `end` aborts, which just stops its timer.
     await Promise.race([work, delay(this.#options.runtime, timeoutMs, end.signal).catch(() => undefined)]);
     end.abort();
     await work;
@@ -61,6 +62,7 @@ export class LeadershipHandover {
         runtime.now(),
       );
       const waitMs = Math.min(config.electionTimeoutMs, timeoutMs / 2);
+      // An abort rejects the delay, and also ends the loop below.
       await Promise.race([asked, delay(runtime, waitMs, signal).catch(() => undefined)]);
     }
     while (!signal.aborted) {

@@ -133,7 +133,8 @@ describe('repairing a group that lost its quorum', () => {
     // The new log never reaches its disk, while it keeps voting in group 0.
     (chosen.machines.get(1) as { snapshot(): unknown }).snapshot = () => expect.unreachable('no snapshot');
     const repairing = e.node.repair().catch((error: unknown) => error);
-    await world.until(() => e.node.routing().groups.get(0)?.voters.length === 3);
+    const votersOfGroup0 = () => e.node.routing().groups.get(0)?.voters ?? [];
+    await world.until(() => votersOfGroup0().length === 4 && votersOfGroup0().includes(f.node.nodeId));
     await lose(world, chosen);
     expect(await world.settle(repairing)).toMatchObject({ code: 'QuorumLost', outcome: 'unknown' });
     expect(await world.settle(e.node.repair())).toMatchObject({
@@ -141,6 +142,8 @@ describe('repairing a group that lost its quorum', () => {
       groups: [{ node: other.node.nodeId }],
     });
     await converged(world, [other, e, f, g], ['before']);
+    // The rebalancer is off, so the repair itself has filled the places in group 0.
+    expect(votersOfGroup0()).toEqual([other, e, f, g].map(({ node }) => node.nodeId));
   });
 
   test('an online repair is impossible while group 0 has no quorum', async () => {

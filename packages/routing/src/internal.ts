@@ -38,7 +38,7 @@ export { targetAfterStep } from './placement/membership-plan.js';
 export { isShortOfMemory } from './placement/memory-ledger.js';
 export { type GroupTarget, targetsAfter } from './placement/replica-move.js';
 export { planReplicaLoad, type ReplicaLoadPlanInput } from './placement/replica-plan.js';
-export { hasSpareHome, planMigration, planReplicaCount } from './placement/requested-plans.js';
+export { hasSpareHome, planMetadataRefill, planMigration, planReplicaCount } from './placement/requested-plans.js';
 export {
   createRoutingTable,
   EMPTY_ROUTING_TABLE,

@@ -48,3 +48,18 @@ export function planReplicaCount(input: PlacementInput, mustFit: boolean): Group
   }
   return targetsAfter(targets, moves);
 }
+
+/** The target that gives group 0 its least number of voters again; none if it has them, or no further node is reachable. */
+export function planMetadataRefill(input: PlacementInput): GroupTarget[] {
+  const group = METADATA_GROUP;
+  const rule = new PlacementRule(input);
+  const moves: ReplicaMove[] = [];
+  while (rule.votersOf(group).length < rule.votersMin(group)) {
+    const to = rule.bestNode(group, undefined);
+    if (to === undefined) break;
+    const move = { group, from: undefined, to };
+    rule.apply(move);
+    moves.push(move);
+  }
+  return targetsAfter(input.targets, moves);
+}

@@ -1,5 +1,5 @@
 import type { GroupPlacement } from '@flotilla/routing';
-import { planReplicaCount, withNodeState } from '@flotilla/routing/internal';
+import { planMetadataRefill, planReplicaCount, withNodeState } from '@flotilla/routing/internal';
 import type { RepairEntry } from '../metadata/metadata-entry.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { inputOfLoads } from '../rebalancer/node-facts.js';
@@ -29,7 +29,8 @@ export function repairEntry(
   }
   const topology = lostNodes.reduce((nodes, id) => withNodeState(nodes, id, 'decommissioned'), state.topology);
   const after = { ...state, topology, targets, routing: { ...state.routing, groups } };
-  for (const target of planReplicaCount(inputOfLoads(after, loads), false)) {
+  const input = inputOfLoads(after, loads);
+  for (const target of [...planMetadataRefill(input), ...planReplicaCount(input, false)]) {
     targets.set(target.group, { ...(targets.get(target.group) as GroupPlacement), ...target });
   }
   // A group that has no place elsewhere stays on the voters that it has.

@@ -161,6 +161,11 @@ export class ClusterView {
     this.#leaders.set(group, hint);
   }
 
+  /** A node has answered as the leader. If it was forgotten, the next request need not guess. */
+  confirmLeader(group: number, node: number): void {
+    if (node !== 0 && !this.#leaders.has(group)) this.#leaders.set(group, { node, address: undefined });
+  }
+
   /** The link to a group's leader; undefined if the leader is unknown or unreachable. */
   leaderLink(group: number): NodeLink | undefined {
     const hint = this.#leaders.get(group);

@@ -25,12 +25,13 @@ export function extensionMs(request: PendingRequest, view: ClusterView): number 
  * slower, and that answer then comes before the one to any retry.
  */
 export function acceptLateSuccess(request: PendingRequest, link: NodeLink): void {
-  const { group, session, sequence, targetNode } = request;
+  const { group, session, sequence, targetNode, mayRelay } = request;
   link.abandon(request, (body) => {
     const isSame = request.group === group && request.session === session && request.sequence === sequence;
     if (request.settled || !isSame || refusalOf(body) !== undefined || errorOfAnswer(answerOf(body)) !== undefined)
       return;
     request.targetNode = targetNode;
+    request.mayRelay = mayRelay;
     request.answered(body);
   });
 }

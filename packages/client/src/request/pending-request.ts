@@ -142,6 +142,10 @@ export class PendingRequest implements LinkRequest {
     return this.spec.expects === 'leaseKeepAlive';
   }
 
+  get needsLeader(): boolean {
+    return this.spec.kind !== 'read' || this.consistency === 'linearizable';
+  }
+
   get isLongPoll(): boolean {
     return (this.spec.waitMs ?? 0) > 0;
   }

@@ -198,10 +198,9 @@ export class RequestEngine implements RequestOwner {
 
   /** Prefers an open link to a node that can serve the request, then a relay, then a link that is being dialled. */
   #route(request: PendingRequest): NodeLink | undefined {
-    const { kind, near } = request.spec;
-    const { group, consistency } = request;
+    const { near } = request.spec;
+    const { group, needsLeader: toLeader } = request;
     const view = this.#view;
-    const toLeader = kind !== 'read' || consistency === 'linearizable';
     const nearLink = !toLeader && near !== 0 && request.attempts === 0 ? view.linkOf(near) : undefined;
     const leader = toLeader ? view.leaderLink(group) : undefined;
     const link = nearLink ?? leader ?? view.replicaLink(group, !toLeader);
@@ -224,6 +223,7 @@ export class RequestEngine implements RequestOwner {
     try {
       const failure = refusalOf(body);
       if (failure !== undefined) return this.failed(request, failure, true);
+      if (request.needsLeader && !request.mayRelay) this.#view.confirmLeader(request.group, request.targetNode);
       const inner = answerOf(body);
       if (request.spec.kind === 'register') return this.#settle(request, undefined);
       this.#sessions.answered(request);

@@ -10,8 +10,8 @@ function group() {
   const requester = {} as Requester;
   const admitted: AdmittedWrite[] = [];
   const log: (number | string)[] = [];
-  const write = (id: number, bytes: number, vshard = id) => {
-    const made = { requester, id, group: 1, bytes };
+  const write = (id: number, bytes: number, vshard = id, toGroup = 1) => {
+    const made = { requester, id, group: toGroup, bytes };
     const proceed = (error?: { code: string }) => {
       if (error === undefined) admitted.push(made);
       log.push(error === undefined ? id : `${id} ${error.code}`);
@@ -31,6 +31,15 @@ test('long writes wait for room, and shorter ones pass them', () => {
   expect(log).toEqual([0, 3]);
   commitAll();
   expect(log).toEqual([0, 3, 2, 1]);
+});
+
+test('groups with writes in flight share the room', () => {
+  const admitted = (groups: number) => {
+    const { log, write } = group();
+    for (let id = 0; id < 30; id++) write(id, 10_000, id, 1 + (id % groups));
+    return log.length;
+  };
+  expect([admitted(1), admitted(3)]).toEqual([8, 9]);
 });
 
 test('the writes of a connection to one vShard stay in order', () => {

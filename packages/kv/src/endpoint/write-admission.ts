@@ -6,8 +6,8 @@ import type { FullNode } from './endpoint-node.js';
 import type { Requester } from './pending-requests.js';
 
 /**
- * A group's window is what its links carry in this time. A write that fills the window alone leaves them idle for one
- * round trip in four.
+ * The groups that have writes in flight share what the links carry in this time. A write that fills a window alone leaves
+ * them idle for one round trip in four.
  */
 const WINDOW_ROUND_TRIPS = 3;
 const DISK_MS = 150;
@@ -92,7 +92,8 @@ export class WriteAdmission {
     // Without a quorum, the leader steps down soon and fails what it has admitted.
     if (link === undefined) return true;
     const windowMs = WINDOW_ROUND_TRIPS * link.roundTripMs + DISK_MS;
-    window.limitBytes = Math.max((link.bytesPerSecond * windowMs) / 1_000, WINDOW_BYTES_MIN);
+    const bytesPerMs = link.bytesPerSecond / 1_000 / this.#windows.size;
+    window.limitBytes = Math.max(bytesPerMs * windowMs, WINDOW_BYTES_MIN);
     return window.bytes < window.limitBytes;
   }
 

@@ -21,6 +21,8 @@ export interface SlowLinkPlan {
   readonly values: number;
 }
 
+export const FAST_LINK: SlowLink = { mbit: 1_000, roundTripMs: 1 };
+
 const MBITS = [1, 2, 5, 20, 100, 1_000];
 const SERVER_ROUND_TRIPS_MS = [1, 20, 80, 150, 300];
 const CLIENT_ROUND_TRIPS_MS = [1, 100, 100, 600, 2_000];

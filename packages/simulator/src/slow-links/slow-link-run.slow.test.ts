@@ -1,9 +1,8 @@
 import { expect, test } from 'vitest';
-import { drawSlowLinkPlan, type SlowLinkPlan } from './slow-link-plan.js';
+import { drawSlowLinkPlan, FAST_LINK as FAST, type SlowLinkPlan } from './slow-link-plan.js';
 import { SlowLinkRun } from './slow-link-run.js';
 
 const MIB = 1_048_576;
-const FAST = { mbit: 1_000, roundTripMs: 1 };
 
 /** The corners of the plans. `.ci/run --full` draws many more. */
 test.for<readonly [string, Partial<SlowLinkPlan>]>([

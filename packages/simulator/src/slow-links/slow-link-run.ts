@@ -9,7 +9,7 @@ import { RunDriver, type Wait } from '../run/run-driver.js';
 import type { Workload } from '../subjects/subject.js';
 import { kvApplication } from '../world/application.js';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
-import { bytesPerMs, type SlowLink, type SlowLinkPlan } from './slow-link-plan.js';
+import { bytesPerMs, FAST_LINK, type SlowLink, type SlowLinkPlan } from './slow-link-plan.js';
 
 /** The result of a run. */
 export interface SlowLinkResult {
@@ -78,7 +78,7 @@ export class SlowLinkRun {
   /** Call once. Never rejects. */
   async run(): Promise<SlowLinkResult> {
     await this.#driver.run(async () => {
-      if (!this.#plan.slowsDown) this.#slowDown();
+      this.#setLinks(this.#plan.slowsDown ? { betweenServers: FAST_LINK, toClient: FAST_LINK } : this.#plan);
       this.#cluster.background('start', this.#cluster.start());
       await this.#rest();
       await this.#driver.advance(SETTLE_MS);
@@ -88,16 +88,16 @@ export class SlowLinkRun {
     return { violation: this.#driver.checker.violation, shares: this.#shares };
   }
 
-  #slowDown(): void {
+  #setLinks({ betweenServers, toClient }: Pick<SlowLinkPlan, 'betweenServers' | 'toClient'>): void {
     const { names, network } = this.#cluster;
     const set = (from: string, to: string, link: SlowLink): void => {
       network.setLatency(uniformDelay(link.roundTripMs * (0.5 - JITTER), link.roundTripMs / 2), from, to);
       network.setBandwidth(bytesPerMs(link) * 1_000, from, to);
     };
     for (const name of names) {
-      for (const other of names) set(name, other, this.#plan.betweenServers);
-      set(name, 'far', this.#plan.toClient);
-      set('far', name, this.#plan.toClient);
+      for (const other of names) set(name, other, betweenServers);
+      set(name, 'far', toClient);
+      set('far', name, toClient);
     }
   }
 
@@ -117,7 +117,7 @@ export class SlowLinkRun {
     const lock = await far.lock('job');
     if (slowsDown) {
       await Promise.all((await this.#upload(far, values)).map((key) => far.get(key)));
-      this.#slowDown();
+      this.#setLinks(this.#plan);
     }
     const terms = this.#terms();
     const over = new AbortController();

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { Net, type Side } from '../../test/memory-net.js';
+import { uniformDelay } from '../memory.js';
 
 const text = (letter: string, bytes: number) => new TextEncoder().encode(letter.repeat(bytes));
 
@@ -75,6 +76,26 @@ test('a transfer adapts when its link becomes slower and farther, and when it re
     await net.world.advance(40_000 / mbit / 2);
     expect(before - a.connection.queued.frames, `${mbit} Mbit/s`).toBeGreaterThanOrEqual(8);
   }
+});
+
+test('delays that vary on a far link are not taken for a queue', async () => {
+  const { net, a, b, msUntil } = await link(100, 2_000);
+  net.network.setLatency(uniformDelay(900, 1_000));
+  for (let frame = 0; frame < 24; frame++) a.connection.sendFrame(text('x', 250_000), 'bulk');
+  expect(await msUntil(b, 24)).toBeLessThan(4 * 2_000);
+});
+
+test('a fast link that suddenly falls to 1 Mbit/s has taken only a few seconds of data', async () => {
+  const { net, a, b, msUntil } = await link(1_000, 1);
+  const fill = () => Array.from({ length: 20 }, () => a.connection.sendFrame(text('x', 250_000), 'bulk'));
+  fill();
+  await msUntil(b, 20);
+  net.network.setBandwidth(125_000);
+  fill();
+  await net.world.advance(100);
+  a.connection.sendFrame(text('!', 1), 'urgent');
+  await net.world.runUntil(() => b.received.includes('!'), { deadlineMs: 7_000 });
+  expect(b.received.length).toBeLessThan(25);
 });
 
 test('ordinary frames overtake a bulk frame, and a bulk frame overtakes none', async () => {

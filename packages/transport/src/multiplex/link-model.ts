@@ -2,9 +2,15 @@ import { Queue } from './queue.js';
 
 /** How much may wait in front of the link, in ms. An urgent frame waits behind about this much. */
 const QUEUE_MS = 60;
+/** However fast a link is, no more waits in front of it. If it suddenly falls to 1 Mbit/s, this takes 4 s. */
+const QUEUE_BYTES_MAX = 512 * 1_024;
+/** The delay of a link may vary by this share of its round trip without any queue. */
+const JITTER_SHARE = 1 / 8;
 /** The rate of a link that was not measured lately, in bytes per ms (2 Mbit/s). Its first burst is about that of TCP. */
 const FIRST_RATE = 250;
 const RATE_MIN = 4;
+/** 10 Gbit/s. With a coarse clock, every transfer seems to take no time. */
+const RATE_MAX = 1_250_000;
 /** One measurement raises the rate by this factor at most. */
 const GROWTH_MAX = 8;
 /** Without a measurement for this long, the rate returns halfway to the first one, in ms. */
@@ -91,7 +97,12 @@ export class LinkModel {
 
   /** Half of what may be queued. A sender that has run out of room resumes with this much. */
   get burstBytes(): number {
-    return Math.max((this.#rate * QUEUE_MS) / 2, MESSAGE_BYTES_MIN);
+    return Math.max(Math.min(this.#rate * QUEUE_MS, QUEUE_BYTES_MAX) / 2, MESSAGE_BYTES_MIN);
+  }
+
+  /** A delay up to this is no sign of a full link, in ms. */
+  get #toleratedMs(): number {
+    return Math.max(QUEUE_MS, this.roundTripMs * JITTER_SHARE);
   }
 
   /** The bytes that may be sent now. */
@@ -108,7 +119,8 @@ export class LinkModel {
 
   /** What may be added without an acknowledgement. The prediction alone would keep feeding a dead link. */
   get #windowBytes(): number {
-    return IDLE_BYTES + 2 * this.#rate * (this.roundTripMs + QUEUE_MS) - this.inFlightBytes;
+    const queueBytes = Math.min(2 * this.#rate * this.#toleratedMs, QUEUE_BYTES_MAX);
+    return IDLE_BYTES + 2 * this.#rate * this.roundTripMs + queueBytes - this.inFlightBytes;
   }
 
   /** The time until there is room for a burst, in ms. Infinity if that takes an acknowledgement. */
@@ -170,7 +182,7 @@ export class LinkModel {
     if (first !== undefined) {
       const busyMs = arrivedAtMs - Math.max(this.#arrivedAtMs, first.atMs + this.#baseDelayMs);
       const bytes = last.total - first.total + first.bytes;
-      if (busyMs > (2 * bytes) / this.#rate + MESSAGE_MS && this.queuedMs > QUEUE_MS) this.#drain(nowMs);
+      if (busyMs > (2 * bytes) / this.#rate + MESSAGE_MS && this.queuedMs > this.#toleratedMs) this.#drain(nowMs);
       this.#measureRate(nowMs, bytes, busyMs, first.wasLimited || last.wasLimited);
     }
     this.#arrivedAtMs = arrivedAtMs;
@@ -189,12 +201,12 @@ export class LinkModel {
   #drain(nowMs: number): void {
     if (nowMs < this.#drainAgainAtMs || this.#limitedBytes <= this.#acknowledgedBytes) return;
     this.#drainToBytes = this.#limitedBytes;
-    this.#drainAgainAtMs = nowMs + DRAIN_EVERY_ROUND_TRIPS * (this.roundTripMs + QUEUE_MS);
+    this.#drainAgainAtMs = nowMs + DRAIN_EVERY_ROUND_TRIPS * (this.roundTripMs + this.#toleratedMs);
   }
 
   #measureDelay(delayMs: number, wasAlone: boolean): void {
     // A much longer delay without a queue means another path, whose rate is unknown.
-    if (wasAlone && delayMs > this.#baseDelayMs + QUEUE_MS) this.#rate = Math.min(this.#rate, FIRST_RATE);
+    if (wasAlone && delayMs > this.#baseDelayMs + this.#toleratedMs) this.#rate = Math.min(this.#rate, FIRST_RATE);
     if (wasAlone || delayMs < this.#baseDelayMs) this.#baseDelayMs = delayMs;
     this.queuedMs = delayMs - this.#baseDelayMs;
   }
@@ -211,15 +223,15 @@ export class LinkModel {
     sample.bytes += bytes;
     sample.busyMs += Math.max(0, busyMs);
     sample.wasLimited ||= wasLimited;
-    if (sample.bytes < this.burstBytes && sample.busyMs < QUEUE_MS) return;
+    if (sample.bytes < this.burstBytes && sample.busyMs < this.#toleratedMs) return;
     this.#sample = { bytes: 0, busyMs: 0, wasLimited: false };
     this.#measuredAtMs = nowMs;
     const rate = sample.bytes / sample.busyMs;
     if (rate > this.#rate) {
       // A receiver that catches up after a pause seems very fast. A long queue shows that the link is not.
-      const growth = Math.min(Math.max(QUEUE_MS / this.queuedMs, 1.25), GROWTH_MAX);
-      this.#rate = Math.min(rate, this.#rate * growth);
-    } else if (sample.wasLimited || this.queuedMs > QUEUE_MS) {
+      const growth = Math.min(Math.max(this.#toleratedMs / this.queuedMs, 1.25), GROWTH_MAX);
+      this.#rate = Math.min(rate, this.#rate * growth, RATE_MAX);
+    } else if (sample.wasLimited || this.queuedMs > this.#toleratedMs) {
       this.#rate = Math.max(Math.sqrt(rate * this.#rate), RATE_MIN);
     }
   }

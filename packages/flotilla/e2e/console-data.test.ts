@@ -19,8 +19,15 @@ const hall = defineMachine({
     hold(seats, seat: string, guest: string) {
       seats.set(seat, guest);
       this.schedule(this.now + 7_230_000, 'release', seat);
+      this.effect('mail', [guest], { attempts: 1, failed: 'ignore' });
+      this.effect('print', [seat], { timeoutMs: 600_000 });
     },
     release: (seats, seat: string) => seats.delete(seat),
+    ignore() {},
+  },
+  effects: {
+    mail: (guest: string) => Promise.reject(new Error(`no address for ${guest}`)),
+    print: (_seat: string) => new Promise(() => {}),
   },
 });
 
@@ -48,6 +55,7 @@ describe.skipIf(findChromium() === undefined)("the console's views of data", () 
     ]);
     db.lock(MARKUP, { value: 'worker 2', ttlMs: 600_000 }).catch(() => {});
     await until('the second one waits', async () => (await db.contenders(MARKUP)).length === 2);
+    await until('the mail fails', async () => (await db.machine('hall').show(MARKUP))?.outboxFailures.length === 1);
     return { db, url: `${http}/console` };
   }
 
@@ -117,11 +125,13 @@ describe.skipIf(findChromium() === undefined)("the console's views of data", () 
         .waitFor();
     }));
 
-  test('show the state and the timers of an instance', () =>
+  test('show the state, the timers and the effects of an instance', () =>
     visit(`${local}#machines`, async (page) => {
       await page.getByText(MARKUP).click();
       expect(JSON.parse(await page.locator('.state').innerText())).toEqual([['A7', MARKUP]]);
       expect(await rowWith(page, 'release("A7")').innerText()).toMatch(/in (2 h|1 h 59 min)$/);
+      await rowWith(page, 'print("A7")').waitFor();
+      expect(await rowWith(page, 'mail(').innerText()).toContain(`Error: no address for ${MARKUP}`);
     }));
 
   test('show what a token may read, and nothing without one', async () => {

@@ -75,7 +75,8 @@ function printReport(report: InstanceReport<object>): void {
     `version ${version}, changed at ${new Date(changedAtMs).toJSON()}, ${timerCount} ${timerCount === 1 ? 'timer' : 'timers'}`,
   );
   for (const text of inspect(state, WHOLE).split('\n')) line(text);
-  for (const timer of timers) line(`${new Date(timer.atMs).toJSON()}  ${callText(timer)}`);
+  for (const timer of timers)
+    line(`${timer.atMs === 0 ? 'at once' : new Date(timer.atMs).toJSON()}  ${callText(timer)}`);
   if (timerCount > timers.length) line(`and ${timerCount - timers.length} later timers`);
   for (const { failedAtMs, error, ...timer } of failedTimers) {
     line(

@@ -13,16 +13,39 @@ interface InstanceName {
   readonly key?: string;
 }
 
+interface Failure {
+  readonly name: string;
+  readonly message: string;
+}
+
+/** `args` is missing from a failure if they were too long to keep. */
+interface Timer {
+  readonly atMs: number;
+  readonly command: string;
+  readonly args?: readonly unknown[];
+}
+
+/** An effect, or with `to` a message. */
+interface OutboxItem extends Pick<Timer, 'args'> {
+  readonly name: string;
+  readonly to?: InstanceName;
+  readonly createdAtMs: number;
+  readonly error?: Failure;
+}
+
 /** An instance as the HTTP API shows it. */
 interface Report {
   readonly state: unknown;
   readonly version: number;
   readonly changedAtMs: number;
   readonly timerCount: number;
-  readonly timers: readonly { readonly atMs: number; readonly command: string; readonly args: readonly unknown[] }[];
+  readonly timers: readonly Timer[];
+  readonly failedTimers: readonly (Timer & { readonly failedAtMs: number; readonly error: Failure })[];
+  readonly outbox: readonly OutboxItem[];
+  readonly outboxFailures: readonly OutboxItem[];
 }
 
-/** The instances of typed machines. Each opens to its state and timers. */
+/** The instances of typed machines. Each opens to its state, timers, effects and messages. */
 export function MachinesView({ api }: { readonly api: ApiReader }): VNode {
   const read = async (
     { machine, prefix }: Search,
@@ -56,21 +79,25 @@ function Instance({ api, name }: { readonly api: ApiReader; readonly name: Insta
       <summary>
         <span class="note">{name.machine}</span> <code class="stored">{printable(name.key ?? '')}</code>
       </summary>
-      {isOpen ? <StateAndTimers api={api} name={name} /> : null}
+      {isOpen ? <InstanceReport api={api} name={name} /> : null}
     </details>
   );
 }
 
-function StateAndTimers({ api, name }: { readonly api: ApiReader; readonly name: InstanceName }): VNode {
+function InstanceReport({ api, name }: { readonly api: ApiReader; readonly name: InstanceName }): VNode {
   const reading = useReading((signal) => api.get<Report>('instance', { ...name }, signal), []);
   const { answer, atMs: nowMs = 0 } = reading;
   if (answer === undefined) return <Outcome reading={reading}>{null}</Outcome>;
-  const { state, version, changedAtMs, timerCount, timers } = answer;
-  const rows = timers.map(({ atMs, command, args }) => [
-    <StoredText text={`${command}(${JSON.stringify(args).slice(1, -1)})`} />,
-    new Date(atMs).toLocaleString(),
-    atMs >= nowMs ? `in ${durationText(atMs - nowMs)}` : `${durationText(nowMs - atMs)} ago`,
+  const { state, version, changedAtMs, timerCount, timers, failedTimers, outbox, outboxFailures } = answer;
+  const due = timers.map(({ atMs, command, args }) => [
+    <StoredText text={callText(command, args)} />,
+    atMs === 0 ? '' : new Date(atMs).toLocaleString(),
+    dueText(atMs, nowMs),
   ]);
+  const failed = [
+    ...failedTimers.map(({ command, args, failedAtMs, error }) => rowOf(callText(command, args), failedAtMs, error)),
+    ...outboxFailures.map(rowOfItem),
+  ];
   return (
     <div class="report">
       <p class="note">
@@ -80,7 +107,30 @@ function StateAndTimers({ api, name }: { readonly api: ApiReader; readonly name:
       <div class="state">
         <StoredText text={jsonText(state)} previewCharacters={STATE_PREVIEW_CHARACTERS} />
       </div>
-      {rows.length === 0 ? null : <Rows titles={['Timer', 'Time', 'Due']} rows={rows} />}
+      {due.length === 0 ? null : <Rows titles={['Timer', 'Time', 'Due']} rows={due} />}
+      {outbox.length === 0 ? null : (
+        <Rows titles={['Effect or message', 'Since', 'Last error']} rows={outbox.map(rowOfItem)} />
+      )}
+      {failed.length === 0 ? null : <Rows titles={['Failed', 'Time', 'Error']} rows={failed} />}
     </div>
   );
+}
+
+function callText(name: string, args: Timer['args']): string {
+  return `${name}(${args ? JSON.stringify(args).slice(1, -1) : '…'})`;
+}
+
+function dueText(atMs: number, nowMs: number): string {
+  if (atMs === 0) return 'at once';
+  return atMs >= nowMs ? `in ${durationText(atMs - nowMs)}` : `${durationText(nowMs - atMs)} ago`;
+}
+
+function rowOfItem({ name, args, to, createdAtMs, error }: OutboxItem): (VNode | string)[] {
+  const receiver = to === undefined ? '' : ` to ${to.machine} ${to.key ?? ''}`.trimEnd();
+  return rowOf(callText(name, args) + receiver, createdAtMs, error);
+}
+
+function rowOf(call: string, atMs: number, error: Failure | undefined): (VNode | string)[] {
+  const why = error ? <StoredText text={`${error.name}: ${error.message}`} /> : '';
+  return [<StoredText text={call} />, new Date(atMs).toLocaleString(), why];
 }

@@ -17,13 +17,13 @@ const ALLOWED_SKIPS: readonly AllowedSkip[] = [
 ];
 
 /**
- * Whether CI may skip a test. FLOTILLA_ALLOWED_SKIPS adds the skips of one kind of machine: each line is a file, which
+ * Whether CI may skip a test. FLOTILLA_ALLOWED_SKIPS adds the skips of one kind of computer: each line is a file, which
  * may be followed by ` > ` and a part of a title.
  */
 export function isAllowedSkip(path: string, fullTitle: string): boolean {
-  const ofMachine = (process.env['FLOTILLA_ALLOWED_SKIPS'] ?? '').split('\n').map((line) => {
+  const ofComputer = (process.env['FLOTILLA_ALLOWED_SKIPS'] ?? '').split('\n').map((line) => {
     const [file, ...titles] = line.trim().split(' > ');
     return { file, title: titles.join(' > ') };
   });
-  return [...ALLOWED_SKIPS, ...ofMachine].some(({ file, title }) => file === path && fullTitle.includes(title));
+  return [...ALLOWED_SKIPS, ...ofComputer].some(({ file, title }) => file === path && fullTitle.includes(title));
 }

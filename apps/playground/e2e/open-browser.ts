@@ -2,7 +2,7 @@ import { CHROMIUM_FLAGS, findChromium } from '@flotilla/fleet';
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright';
 import { type PageServer, servePages } from './page-server.js';
 
-/** Time limit for a wait in a page, generous for a busy machine. */
+/** Time limit for a wait in a page, generous for a busy computer. */
 export const DEADLINE_MS = 90_000;
 
 /** Chromium with the built page, and the errors that its pages reported. */

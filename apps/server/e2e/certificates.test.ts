@@ -172,7 +172,7 @@ describe('identities in a cluster with mutual TLS', () => {
       expect(await reader.client.get('role')).toBeUndefined();
       expect(await greet(scheme, files, await second())).toMatch(/not a node's/);
       expect(await run(['cert', 'revoke', files.tlsCert, ...flags()])).toMatchObject({ code: 0 });
-      // A slow machine also causes timeouts, so only one that names the revocation counts.
+      // A slow computer also causes timeouts, so only one that names the revocation counts.
       await until('the reader is cut off for its revoked key', async () => {
         const failure = await reader.client
           .get('role', { timeoutMs: 500 })

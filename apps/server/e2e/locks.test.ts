@@ -9,7 +9,7 @@ import { run, start } from './harness/program.js';
 
 /** For a holder whose lease the test lets expire. It needs the lease only for its first write. */
 const EXPIRING_MS = 3_000;
-/** For a holder that must keep its lease, however slow the machine is. */
+/** For a holder that must keep its lease, however slow the computer is. */
 const LASTING_MS = 600_000;
 const HOLDER = fileURLToPath(new URL('harness/lock-holder.ts', import.meta.url));
 

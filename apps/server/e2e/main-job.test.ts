@@ -62,7 +62,7 @@ test('a user runs flotilla dev, uses the cluster, breaks it and runs it again', 
     },
   );
 
-  await step('pages of this machine may connect, and no others', async () => {
+  await step('pages of this computer may connect, and no others', async () => {
     const statusFor = async (origin: string): Promise<number | undefined> => {
       const headers = { origin, connection: 'upgrade', upgrade: 'websocket' };
       const [answer] = (await once(get(`http://127.0.0.1:${basePort}`, { headers }), 'response')) as [IncomingMessage];

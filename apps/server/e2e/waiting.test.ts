@@ -45,7 +45,7 @@ describe.each(runtimesInUse)('a server on %s waits at startup for', (runtime) =>
     return server;
   };
 
-  test('an address that this machine does not have yet, until it is interrupted', async () => {
+  test('an address that this computer does not have yet, until it is interrupted', async () => {
     // An address reserved for documentation (RFC 5737).
     const listen = ['ws://192.0.2.1:7101'];
     const server = await startWaiting(

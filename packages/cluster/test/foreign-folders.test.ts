@@ -9,8 +9,8 @@ import { RecordingMachine } from './world/recording-machine.js';
 
 const ADDRESS = 'mem://a:1';
 
-/** One machine, whose folder is opened by different kinds of node in turn. */
-class Machine {
+/** One computer, whose folder is opened by different kinds of node in turn. */
+class Computer {
   readonly world = new VirtualWorld({ seed: 3 });
   readonly runtime = this.world.createRuntime();
   readonly files = new MemoryFiles();
@@ -37,37 +37,37 @@ class Machine {
 
 describe('a data folder of another kind of node', () => {
   test('a ClusterNode rejects the folder of a RaftNode and leaves its data intact', async () => {
-    const machine = new Machine();
-    const { world } = machine;
-    const node = await machine.raftNode();
+    const computer = new Computer();
+    const { world } = computer;
+    const node = await computer.raftNode();
     await world.settle(node.propose(utf8Encode('x')));
     await world.settle(node.stop());
-    await expect(machine.clusterNode()).rejects.toMatchObject({
+    await expect(computer.clusterNode()).rejects.toMatchObject({
       code: 'InvalidConfig',
       message: expect.stringContaining('RaftNode'),
     });
-    const again = await machine.raftNode();
+    const again = await computer.raftNode();
     expect((await world.settle(again.propose(utf8Encode('y')))).index).toBeGreaterThan(2);
     await world.settle(again.stop());
   });
 
   test('RaftNode and MultiRaft reject the folder of a ClusterNode', async () => {
-    const machine = new Machine();
-    const { world } = machine;
-    const node = await machine.clusterNode();
+    const computer = new Computer();
+    const { world } = computer;
+    const node = await computer.clusterNode();
     await world.settle(node.whenReady());
     await world.settle(node.stop());
     const refusal = { code: 'InvalidConfig', message: expect.stringContaining('ClusterNode') };
-    await expect(machine.raftNode()).rejects.toMatchObject(refusal);
-    const parts = await machine.parts();
+    await expect(computer.raftNode()).rejects.toMatchObject(refusal);
+    const parts = await computer.parts();
     const members = new Map([[1, ADDRESS]]);
     const many = new MultiRaft({ id: 1, members, stateMachine: () => new RecordingMachine(), ...parts });
     await expect(world.settle(many.start())).rejects.toMatchObject(refusal);
   });
 
   test('storage must be passed in exactly one way', async () => {
-    const machine = new Machine();
-    const { storage, ...parts } = await machine.parts();
+    const computer = new Computer();
+    const { storage, ...parts } = await computer.parts();
     const options = { config: { listen: [ADDRESS] }, stateMachine: () => new RecordingMachine(), ...parts };
     const refusal = { code: 'InvalidArgument', details: { argument: 'storage' } };
     await expect(ClusterNode.start(options)).rejects.toMatchObject(refusal);

@@ -36,8 +36,8 @@ describe('a read lease', () => {
 });
 
 describe('the lease clock', () => {
-  /** A machine whose monotonic clock and wall clock are set by the test. */
-  function machine() {
+  /** A computer whose monotonic clock and wall clock are set by the test. */
+  function computer() {
     const clocks = { now: 100, wall: 1_700_000_000_000 };
     const clock = suspendAwareClock({ now: () => clocks.now, wallClock: () => clocks.wall });
     const pass = (ms: number, wallMs = ms): number => {
@@ -48,8 +48,8 @@ describe('the lease clock', () => {
     return { clock, pass };
   }
 
-  test('includes time during which the machine was suspended, so that a lease expires during a suspension', () => {
-    const { clock, pass } = machine();
+  test('includes time during which the computer was suspended, so that a lease expires during a suspension', () => {
+    const { clock, pass } = computer();
     const lease = new ReadLease({ enabled: true, electionTicks: 10, tickMs: 50, now: clock });
     lease.confirmed(3, clock());
     pass(100);
@@ -59,7 +59,7 @@ describe('the lease clock', () => {
   });
 
   test('is monotonic, even if the wall clock goes back', () => {
-    const { pass } = machine();
+    const { pass } = computer();
     expect(pass(50)).toBe(150);
     expect(pass(50, -3_600_000)).toBe(200);
     expect(pass(50)).toBe(250);

@@ -1,6 +1,6 @@
 import type { ClusterNode } from '@flotilla/cluster';
 import {
-  type MachineOptions,
+  type ComputerOptions,
   TestCluster,
   type TestClusterOptions,
   TestNode,
@@ -25,7 +25,7 @@ export class KvWorldNode extends TestNode {
     this.#options = world.options;
   }
 
-  protected async startNode({ config, runtime, storage, transport }: MachineOptions): Promise<ClusterNode> {
+  protected async startNode({ config, runtime, storage, transport }: ComputerOptions): Promise<ClusterNode> {
     const { node, groups, endpoint } = await startKvNode({
       config: { nodeName: this.name, ...config },
       transports: [transport],
@@ -66,7 +66,7 @@ export class KvWorld extends TestCluster<KvWorldNode> {
     return `client${++this.#clients}`;
   }
 
-  protected createMachine(name: string): KvWorldNode {
+  protected createComputer(name: string): KvWorldNode {
     return new KvWorldNode(this, name);
   }
 }

@@ -22,7 +22,7 @@ describe.skipIf(!isThere)('graded histories from other projects (LINEARIZABILITY
     test.each(names)(`${subfolder}/%s`, (name) => {
       const { model, history } = parseHistory(format, readFileSync(join(folder, subfolder, name), 'utf8'));
       const expected = LINEARIZABLE.test(name) ? 'linearizable' : 'not-linearizable';
-      // A bound on steps is the same on every machine: a million take a second or so.
+      // A bound on steps is the same on every computer: a million take a second or so.
       const budget = { steps: 5_000_000 };
       expect(checkLinearizability(model, history, { budget }).verdict).toBe(expected);
       // The search alone, without the short cut for values that are written once.

@@ -82,7 +82,7 @@ export class Disk implements Storage {
     return this.#survivors;
   }
 
-  /** The machine has crashed and this is what it finds. */
+  /** The computer has crashed and this is what it finds. */
   recover(image: DiskImage): void {
     this.#put(image, true);
   }

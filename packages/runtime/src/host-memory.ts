@@ -7,7 +7,7 @@ export interface HostMemory {
   readonly heapLimitBytes: number;
   /** Current size of the old generation in bytes, including garbage that has not been collected. */
   readonly heapUsedBytes: number;
-  /** Memory of the container or machine, in bytes; undefined on Deno without `--allow-sys=systemMemoryInfo`. */
+  /** Memory of the container or computer, in bytes; undefined on Deno without `--allow-sys=systemMemoryInfo`. */
   readonly totalBytes: number | undefined;
 }
 
@@ -18,7 +18,7 @@ interface HostProcess {
   getBuiltinModule(name: 'node:fs'): { readFileSync(path: string, encoding: 'utf8'): string };
   readonly execArgv?: readonly string[];
   readonly env?: Readonly<Record<string, string | undefined>>;
-  /** Memory limit of the container; 0, or more than the machine has, if there is none. */
+  /** Memory limit of the container; 0, or more than the computer has, if there is none. */
   constrainedMemory?(): number;
 }
 
@@ -68,11 +68,11 @@ function flagsOfProcess(): string {
   return [inherited, readFile('/proc/self/cmdline')].join(' ');
 }
 
-/** The memory of the machine, or of the process's own cgroup, as the host sees it. */
+/** The memory of the computer, or of the process's own cgroup, as the host sees it. */
 function reportedBytes(): number | undefined {
   if (!isAllowed({ name: 'sys', kind: 'systemMemoryInfo' })) return undefined;
-  const machine = host.process?.getBuiltinModule?.('node:os').totalmem();
-  return machine && Math.min(machine, host.process?.constrainedMemory?.() || Infinity);
+  const computer = host.process?.getBuiltinModule?.('node:os').totalmem();
+  return computer && Math.min(computer, host.process?.constrainedMemory?.() || Infinity);
 }
 
 function readFile(path: string): string | undefined {

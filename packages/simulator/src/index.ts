@@ -17,7 +17,12 @@ export type { SimulateMachineOptions } from './machines/machine-options.js';
 export { simulateMachine, type SimulateMachineResult, SimulationFailure } from './machines/simulate-machine.js';
 export type { NodeEnd, Observation, ObservationKind, Observer, ReplicaId } from './observation/observation.js';
 export { ObservedCluster } from './observation/observed-cluster.js';
-export type { ObservedGroup, ObservedMachine, ObservedReplica } from './observation/observed-state.js';
+export type {
+  ObservedComputer,
+  /** @deprecated Use `ObservedComputer`. */ ObservedComputer as ObservedMachine,
+  ObservedGroup,
+  ObservedReplica,
+} from './observation/observed-state.js';
 export { drawPlan, type PlanOverrides } from './plan/draw-plan.js';
 export type {
   PlannedConfig,

@@ -25,7 +25,7 @@ describe('a simulation', () => {
     expect(new Set(first.map(({ hash }) => hash)).size).toBe(3);
   });
 
-  test('passes with one machine and no faults', async () => {
+  test('passes with one computer and no faults', async () => {
     const [run] = await runs({ seeds: { from: 1, to: 1 }, ...SHORT, nodes: 1, mode: 'safety', faults: [] });
     expect(run?.violation).toBeUndefined();
     expect(run?.counts.size).toBe(0);
@@ -51,7 +51,7 @@ describe('a simulation', () => {
     expect(story).toMatch(/queue: [1-9]\d* uses of keyspaces, [1-9]\d* atomic ranges, [1-9]\d* guarded writes/);
   });
 
-  test('ends with a placement that respects zones and a machine with little memory', async () => {
+  test('ends with a placement that respects zones and a computer with little memory', async () => {
     const layout = { zones: 'aaabc', small: { machine: 'n1', replicas: 1 } };
     const config = { numGroups: 5, replicationFactor: 3 };
     const faults = ['disk-missing'];
@@ -73,7 +73,7 @@ describe('a simulation', () => {
     ['a range that ends before it begins', { seeds: { from: 2, to: 1 } }],
     ['a seed that is not an integer', { seeds: { from: 0.5, to: 1 } }],
     ['an unknown fault', { seeds: { from: 1, to: 1 }, faults: ['meteor'] }],
-    ['no machines', { seeds: { from: 1, to: 1 }, nodes: 0 }],
+    ['no computers', { seeds: { from: 1, to: 1 }, nodes: 0 }],
   ])('rejects %s', async (_, options) => {
     await expect(simulate(options)).rejects.toMatchObject({ code: 'InvalidArgument' });
   });

@@ -90,7 +90,7 @@ export class Simulation {
     this.#plan = plan;
     this.#driver = new RunDriver({
       seed: plan.seed,
-      cluster: machinesOf(plan),
+      cluster: computersOf(plan),
       subject,
       workload: plan.workload,
       invariants: [...invariants(bounds), ...(subject.invariants?.() ?? [])],
@@ -185,28 +185,28 @@ export class Simulation {
 
   /** Writes once to every group. */
   async #write(names: readonly string[], wait: Wait): Promise<void> {
-    const machines = names.map((name) => this.#cluster.node(name));
-    await this.#driver.settle('a command of group 0', proposeMetadata(this.#cluster, machines), wait);
+    const computers = names.map((name) => this.#cluster.node(name));
+    await this.#driver.settle('a command of group 0', proposeMetadata(this.#cluster, computers), wait);
     await this.#driver.settle('a write of every group', this.#driver.workload.probe(), wait);
   }
 
   /** The cluster must settle, answer reads before any write, accept writes, and settle again. */
   async #serve(names: readonly string[], wait: Wait): Promise<void> {
-    const machines = names.map((name) => this.#cluster.node(name));
-    await this.#driver.until(() => unrest(this.#cluster, machines), wait);
-    await this.#driver.settle('a read of every replica', readEveryReplica(this.#cluster, machines), wait);
+    const computers = names.map((name) => this.#cluster.node(name));
+    await this.#driver.until(() => unrest(this.#cluster, computers), wait);
+    await this.#driver.settle('a read of every replica', readEveryReplica(this.#cluster, computers), wait);
     await this.#driver.settle('a write and a read of every group', this.#driver.workload.probe(), wait);
     // Requests may stay pending while a part of the cluster is still broken.
     const whole = [...this.#cluster.nodes.values()].every(({ name, isUp }) => !isUp || names.includes(name));
     const whyUnstable = (): string | undefined =>
-      unrest(this.#cluster, machines) ?? (whole ? whyRequestsPending(machines) : undefined);
+      unrest(this.#cluster, computers) ?? (whole ? whyRequestsPending(computers) : undefined);
     await this.#driver.until(whyUnstable, wait);
     this.#poll();
     this.#driver.checker.checkSettled(names);
-    await this.#driver.settle('digests of all states', digestStates(machines, this.#driver.checker), wait);
+    await this.#driver.settle('digests of all states', digestStates(computers, this.#driver.checker), wait);
   }
 
-  /** Checks that the broken machines do not disrupt the core's leaders. */
+  /** Checks that the broken computers do not disrupt the core's leaders. */
   async #checkStability(names: readonly string[], wait: Wait): Promise<void> {
     const { preVote, checkQuorum, electionTimeoutMs } = this.#plan.config;
     if (preVote === false || checkQuorum === false) return;
@@ -234,7 +234,7 @@ export class Simulation {
     return terms;
   }
 
-  /** Heals all faults and starts all machines. The cluster must settle and serve. */
+  /** Heals all faults and starts all computers. The cluster must settle and serve. */
   async #healAndSettle(): Promise<void> {
     this.#heal();
     await this.#driver.until(() => this.#whyUnsettled(), SETTLE);
@@ -268,8 +268,8 @@ export class Simulation {
   }
 }
 
-/** The machines of a plan, with their network, disks and clocks. */
-function machinesOf(plan: SimulationPlan): RunDriverOptions['cluster'] {
+/** The computers of a plan, with their network, disks and clocks. */
+function computersOf(plan: SimulationPlan): RunDriverOptions['cluster'] {
   const { seed, nodes, config, layout, segmentBytes, latency, diskLatency, driftPpmMax } = plan;
   const clocks = new Prng(`${seed}/clocks`);
   return {

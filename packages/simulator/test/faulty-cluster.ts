@@ -119,7 +119,7 @@ export class FaultyCluster {
     void faultOf(action.kind).heal?.(this.cluster, action);
   }
 
-  /** Waits until all machines run, and each group has a leader and its full, odd number of voters. */
+  /** Waits until all computers run, and each group has a leader and its full, odd number of voters. */
   isHealthy(): boolean {
     const { cluster } = this;
     const nodes = [...cluster.nodes.values()];

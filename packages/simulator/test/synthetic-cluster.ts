@@ -43,7 +43,7 @@ export type EventWithoutId<E extends TraceEvent = TraceEvent> = E extends TraceE
 
 /**
  * Hand-written observations of three or more nodes of one group. A test creates them step by step, and the invariants
- * receive them as in a run. Machine `n3` holds node 3, unless it was wiped.
+ * receive them as in a run. Computer `n3` holds node 3, unless it was wiped.
  */
 export class SyntheticCluster {
   readonly observed: ObservedCluster = new ObservedCluster();
@@ -85,8 +85,8 @@ export class SyntheticCluster {
     return this;
   }
 
-  /** Runs the checks of a settled cluster. By default, the core is all observed machines. */
-  settled(core: readonly string[] = [...this.observed.machines.keys()]): this {
+  /** Runs the checks of a settled cluster. By default, the core is all observed computers. */
+  settled(core: readonly string[] = [...this.observed.computers.keys()]): this {
     this.#set.settled(core);
     return this;
   }
@@ -108,7 +108,7 @@ export class SyntheticCluster {
 
   /** A restart that finds all that was durable. */
   restarts(node: number, configuration: ConfState = conf(this.voters)): this {
-    const image = this.observed.machines.get(`n${node}`)?.disk.get(GROUP);
+    const image = this.observed.computers.get(`n${node}`)?.disk.get(GROUP);
     if (image === undefined || !image.isWritten) return this.ends(node).starts(node).opens(node, { configuration });
     const { hardState, snapshotMark, log } = image;
     const entries = [...log.entries];
@@ -243,7 +243,7 @@ export class SyntheticCluster {
       if (ownTerm < term) this.role(node, Role.Follower, term, { leader });
       const entries = log.entries.slice(from - log.firstIndex);
       if (node !== leader && entries.length > 0) this.hearsAppend(node, leader, entries);
-      const disk = this.replica(node).machine.disk.get(GROUP)?.log;
+      const disk = this.replica(node).computer.disk.get(GROUP)?.log;
       const unwritten = log.entries.filter(
         ({ index }) => index > (disk?.baseIndex ?? 0) && disk?.termAt(index) !== log.termAt(index),
       );
@@ -299,7 +299,7 @@ export class SyntheticCluster {
 
   /** A replica installs the newest snapshot of another. */
   installs(node: number, from: number): this {
-    const mark = this.replica(from).machine.disk.get(GROUP)?.snapshotMark;
+    const mark = this.replica(from).computer.disk.get(GROUP)?.snapshotMark;
     if (mark === undefined) throw new Error(`node ${from} has no snapshot`);
     const { index, term, confState } = mark;
     const snapshot = { ...mark, data: new Uint8Array(0) };

@@ -33,7 +33,7 @@ interface Process<Node> {
   stopping?: Promise<void>;
 }
 
-/** A machine with a disk and at most one process, which can stop, crash and restart. A subclass says what it runs. */
+/** A computer with a disk and at most one process, which can stop, crash and restart. A subclass says what it runs. */
 export abstract class InProcessNode<Node, Disk extends NodeDisk = NodeDisk> {
   readonly name: string;
   readonly disk: Disk;
@@ -88,7 +88,7 @@ export abstract class InProcessNode<Node, Disk extends NodeDisk = NodeDisk> {
   }
 
   /**
-   * Starts a process, unless there is one. If `open` rejects, the machine is down again. If it resolves to undefined,
+   * Starts a process, unless there is one. If `open` rejects, the computer is down again. If it resolves to undefined,
    * the process stays up without a node.
    */
   protected async startProcess(open: () => Promise<Node | undefined>): Promise<void> {
@@ -133,43 +133,43 @@ export abstract class InProcessNode<Node, Disk extends NodeDisk = NodeDisk> {
 /** The part of a replica's status that identifies a leader. */
 export type ReplicaRole = Pick<GroupStatus, 'group' | 'role' | 'term'>;
 
-/** The machines of a cluster, by name. */
-export abstract class InProcessCluster<Machine extends InProcessNode<unknown>> {
-  protected readonly machines: Map<string, Machine> = new Map();
+/** The computers of a cluster, by name. */
+export abstract class InProcessCluster<Computer extends InProcessNode<unknown>> {
+  protected readonly computers: Map<string, Computer> = new Map();
 
-  /** All machines by name, in order of creation. */
-  get nodes(): ReadonlyMap<string, Machine> {
-    return this.machines;
+  /** All computers by name, in order of creation. */
+  get nodes(): ReadonlyMap<string, Computer> {
+    return this.computers;
   }
 
-  /** The names of all machines, in order of creation. */
+  /** The names of all computers, in order of creation. */
   get names(): readonly string[] {
-    return [...this.machines.keys()];
+    return [...this.computers.keys()];
   }
 
   /** @throws {Error} for an unknown name */
-  node(name: string): Machine {
-    const machine = this.machines.get(name);
-    if (machine === undefined) throw new Error(`there is no machine ${name}; there are ${this.names.join(', ')}`);
-    return machine;
+  node(name: string): Computer {
+    const computer = this.computers.get(name);
+    if (computer === undefined) throw new Error(`there is no computer ${name}; there are ${this.names.join(', ')}`);
+    return computer;
   }
 
-  /** The machine that claims to lead a group in the highest term. */
-  leader(group: number): Machine | undefined {
-    let leader: Machine | undefined;
+  /** The computer that claims to lead a group in the highest term. */
+  leader(group: number): Computer | undefined {
+    let leader: Computer | undefined;
     let highest = -1;
-    for (const machine of this.machines.values()) {
-      for (const status of this.replicasOn(machine)) {
+    for (const computer of this.computers.values()) {
+      for (const status of this.replicasOn(computer)) {
         if (status.group !== group || status.role !== 'leader' || status.term <= highest) continue;
-        leader = machine;
+        leader = computer;
         highest = status.term;
       }
     }
     return leader;
   }
 
-  /** The replicas that run on a machine; none while it is down. */
-  protected abstract replicasOn(machine: Machine): readonly ReplicaRole[];
+  /** The replicas that run on a computer; none while it is down. */
+  protected abstract replicasOn(computer: Computer): readonly ReplicaRole[];
 }
 
 /** The address of a host on the memory network. */

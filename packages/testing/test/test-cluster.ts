@@ -10,7 +10,7 @@ import { type Delay, MemoryNetwork } from '@flotilla/transport/memory';
 import { InProcessCluster, InProcessNode, type ProcessExit } from '../src/in-process-cluster.js';
 import { FilesDisk } from '../src/local-disk.js';
 
-/** What each process gets from its machine. */
+/** What each process gets from its computer. */
 export interface ProcessResources {
   readonly runtime: Runtime;
   readonly storage: NodeStorage;
@@ -23,7 +23,7 @@ interface Surroundings {
   readonly network: MemoryNetwork;
 }
 
-/** A machine in virtual time, on a memory network, with the real storage engine on files in memory. */
+/** A computer in virtual time, on a memory network, with the real storage engine on files in memory. */
 export class VirtualNode<Node extends { stop(): Promise<void> }> extends InProcessNode<Node, FilesDisk> {
   /** The runtime of the current or latest process. */
   runtime!: VirtualRuntime;
@@ -82,8 +82,8 @@ export class VirtualNode<Node extends { stop(): Promise<void> }> extends InProce
   }
 }
 
-/** Machines in virtual time. A subclass says what they run, and which network connects them. */
-export abstract class VirtualCluster<Machine extends InProcessNode<unknown>> extends InProcessCluster<Machine> {
+/** Computers in virtual time. A subclass says what they run, and which network connects them. */
+export abstract class VirtualCluster<Computer extends InProcessNode<unknown>> extends InProcessCluster<Computer> {
   readonly virtual: VirtualWorld;
   /** The default time limit of `until` and `settle`, in virtual ms. */
   protected readonly deadlineMs: number = 60_000;
@@ -93,20 +93,20 @@ export abstract class VirtualCluster<Machine extends InProcessNode<unknown>> ext
     this.virtual = new VirtualWorld({ seed });
   }
 
-  /** The machine with this name or id. It is created at the first call. */
-  override node(nameOrId: string | number): Machine {
+  /** The computer with this name or id. It is created at the first call. */
+  override node(nameOrId: string | number): Computer {
     const name = String(nameOrId);
-    if (!this.machines.has(name)) this.machines.set(name, this.createMachine(name));
+    if (!this.computers.has(name)) this.computers.set(name, this.createComputer(name));
     return super.node(name);
   }
 
-  /** All machines, in order of creation. */
-  get all(): Machine[] {
-    return [...this.machines.values()];
+  /** All computers, in order of creation. */
+  get all(): Computer[] {
+    return [...this.computers.values()];
   }
 
-  /** The machines whose node is running. */
-  get running(): Machine[] {
+  /** The computers whose node is running. */
+  get running(): Computer[] {
     return this.all.filter(({ running }) => running !== undefined);
   }
 
@@ -125,12 +125,12 @@ export abstract class VirtualCluster<Machine extends InProcessNode<unknown>> ext
     return this.settle(promise.catch((error: unknown) => error as Error));
   }
 
-  async awaitLeader(group: number): Promise<Machine> {
+  async awaitLeader(group: number): Promise<Computer> {
     await this.until(() => this.leader(group) !== undefined);
-    return this.leader(group) as Machine;
+    return this.leader(group) as Computer;
   }
 
-  protected abstract createMachine(name: string): Machine;
+  protected abstract createComputer(name: string): Computer;
 }
 
 /** Options for `TestCluster`. */
@@ -142,10 +142,10 @@ export interface TestClusterOptions {
   readonly latency?: Delay;
 }
 
-/** The options of a `ClusterNode` that come from its machine. */
-export type MachineOptions = Pick<ClusterNodeOptions, 'config'> & ProcessResources;
+/** The options of a `ClusterNode` that come from its computer. */
+export type ComputerOptions = Pick<ClusterNodeOptions, 'config'> & ProcessResources;
 
-/** A machine that runs a `ClusterNode`. A subclass supplies the state machines. */
+/** A computer that runs a `ClusterNode`. A subclass supplies the state machines. */
 export abstract class TestNode extends VirtualNode<ClusterNode> {
   /** Its own configuration. A restart uses it again by default. */
   config: Partial<ClusterNodeConfig> = {};
@@ -172,11 +172,11 @@ export abstract class TestNode extends VirtualNode<ClusterNode> {
     return this.running?.groupStatuses().some((status) => status.group === group && status.role === 'leader') === true;
   }
 
-  protected abstract startNode(options: MachineOptions): Promise<ClusterNode>;
+  protected abstract startNode(options: ComputerOptions): Promise<ClusterNode>;
 }
 
 /** `ClusterNode`s in virtual time, on a memory network. */
-export abstract class TestCluster<Machine extends TestNode> extends VirtualCluster<Machine> {
+export abstract class TestCluster<Computer extends TestNode> extends VirtualCluster<Computer> {
   readonly network: MemoryNetwork;
   /** The configuration that all nodes get at their next start. */
   readonly config: Partial<ClusterNodeConfig>;
@@ -188,7 +188,7 @@ export abstract class TestCluster<Machine extends TestNode> extends VirtualClust
   }
 
   /** Starts the nodes in turn, each with all of them as seeds, and waits until they are ready. */
-  async startCluster(...names: string[]): Promise<Machine[]> {
+  async startCluster(...names: string[]): Promise<Computer[]> {
     const nodes = names.map((name) => this.node(name));
     const seeds = nodes.map(({ address }) => address);
     for (const node of nodes) await node.start({ seeds });
@@ -196,12 +196,12 @@ export abstract class TestCluster<Machine extends TestNode> extends VirtualClust
     return nodes;
   }
 
-  allReady(...nodes: Machine[]): Promise<void> {
+  allReady(...nodes: Computer[]): Promise<void> {
     return this.until(() => nodes.every(({ node }) => node.lifecycle.phase === 'ready'));
   }
 
   /** The only node that claims to lead a group. Undefined if none does, or several do. */
-  override leader(group: number): Machine | undefined {
+  override leader(group: number): Computer | undefined {
     const leaders = this.all.filter((node) => node.leads(group));
     return leaders.length === 1 ? leaders[0] : undefined;
   }
@@ -241,7 +241,7 @@ export abstract class TestCluster<Machine extends TestNode> extends VirtualClust
     );
   }
 
-  protected replicasOn({ running }: Machine): readonly GroupStatus[] {
+  protected replicasOn({ running }: Computer): readonly GroupStatus[] {
     return running?.groupStatuses() ?? [];
   }
 }

@@ -80,7 +80,7 @@ class PortTransport extends ListeningTransport<Listener> implements MessagePortT
   }
 }
 
-/** A port connects contexts of one browser or process, so it is local to this machine. */
+/** A port connects contexts of one browser or process, so it is local to this computer. */
 function identity(address: string): RemoteIdentity {
   return { address, tls: undefined, loopback: true };
 }

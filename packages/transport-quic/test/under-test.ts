@@ -15,7 +15,7 @@ export async function underTest(
 ): Promise<TransportUnderTest> {
   const { tls } = await cluster;
   const silent = await silentPort();
-  // A hundred dials at once, on a machine that has other things to do.
+  // A hundred dials at once, on a computer that has other things to do.
   const options = { runtime: systemRuntime, limits: { handshakeTimeoutMs: 10_000, ...limits }, tls };
   return {
     dialler: quicTransport(options),

@@ -7,7 +7,7 @@ import { describe, expect, test } from 'vitest';
 import { rawPeer } from './raw-peers.js';
 import { codeOf, dial, listen, observed, serves } from './sides.js';
 
-/** An address of this machine that others could reach, if it has one. */
+/** An address of this computer that others could reach, if it has one. */
 const ownAddress = Object.values(networkInterfaces())
   .flat()
   .find((each) => each?.family === 'IPv4' && !isLoopbackAddress(each.address))?.address;
@@ -42,7 +42,7 @@ describe('plain WebSocket is for loopback only', () => {
     ]) {
       await using side = observed();
       const listener = await listen(side.transport, address).catch((error: unknown) => {
-        // A machine without IPv6 cannot show this.
+        // A computer without IPv6 cannot show this.
         if (address.includes('[') && String(error).includes('EADDRNOTAVAIL')) return undefined;
         throw error;
       });

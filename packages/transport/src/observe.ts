@@ -13,7 +13,7 @@ export type TransportEvent =
   | { readonly type: 'callback-failed'; readonly address: string; readonly error: Error }
   /** A listener could not accept a socket, or its system socket failed. */
   | { readonly type: 'listener-failed'; readonly address: string; readonly error: Error }
-  /** Unencrypted data leaves this machine, or may do so, because the configuration explicitly allows it. */
+  /** Unencrypted data leaves this computer, or may do so, because the configuration explicitly allows it. */
   | { readonly type: 'insecure-plain'; readonly address: string };
 
 /** Counters of a transport. All except the gauge only increase. */

@@ -23,7 +23,7 @@ export interface RemoteIdentity {
   readonly tlsUnseen?: true;
   /** It came to a listener for pages without a proof. It can only be a client, and has no rights without a token. */
   readonly anonymous?: true;
-  /** Whether the connection is local to this machine. */
+  /** Whether the connection is local to this computer. */
   readonly loopback: boolean;
 }
 

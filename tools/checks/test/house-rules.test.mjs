@@ -26,7 +26,7 @@ const deterministic = linesOf(
         path,
       ),
     )
-    // The simulator names these sources when it finds them in a user's machine.
+    // The simulator names these sources when it finds them in a user's computer.
     .filter((path) => !/\.test\.ts$|\/testdata\/|\/outside-reads\.ts$/.test(path)),
 ).filter(({ text }) => !/^\s*(\*|\/\/|\/\*)/.test(text));
 
@@ -48,7 +48,7 @@ const everything = linesOf(files);
 
 test.each([
   ['the host name of a registry', /registry\.npmjs|npmjs\.org|proxy\.golang|pypi\.org|deb\.debian/],
-  ['a path of one machine', /(^|[\s"'`(=])\/(work|root|home)\/[a-z]/],
+  ['a path of one computer', /(^|[\s"'`(=])\/(work|root|home)\/[a-z]/],
   ['a test that is focused, missing or expected to fail', /\b(describe|test|it)\.(only|todo|fails)\(/],
 ])('no file contains %s', (_, pattern) => {
   expect(placesOf(pattern, everything)).toEqual([]);

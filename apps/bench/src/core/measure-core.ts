@@ -23,7 +23,7 @@ export function measureCore(shape: CoreShape): readonly number[] {
 }
 
 /**
- * Runs turns for this many seconds of CPU time. Other load on the machine prolongs the run, but does not change the
+ * Runs turns for this many seconds of CPU time. Other load on the computer prolongs the run, but does not change the
  * result.
  */
 function drive(groups: readonly CoreGroup[], { batch, mode, payload }: CoreShape, seconds: number): number {

@@ -72,7 +72,7 @@ export class LiveCluster {
   }
 
   /**
-   * Machines whose disk was emptied and whose former node still has a vote. Two of three: the data is lost. Kept over a
+   * Computers whose disk was emptied and whose former node still has a vote. Two of three: the data is lost. Kept over a
    * reload.
    */
   get lost(): readonly string[] {
@@ -195,7 +195,7 @@ export class LiveCluster {
     return this.#place === 0 ? `playground-${name}` : `playground-${this.#place}-${name}`;
   }
 
-  /** The machine gets an empty disk, and joins as a new node, which takes the place of the old one. */
+  /** The computer gets an empty disk, and joins as a new node, which takes the place of the old one. */
   async #wipe(name: string): Promise<void> {
     this.#kill(name);
     this.#setLost([...new Set([...this.lost, name])]);
@@ -245,7 +245,7 @@ export class LiveCluster {
   }
 
   /**
-   * The operator's part: the node that a machine was before it lost its disk gives its place to the one that it is now.
+   * The operator's part: the node that a computer was before it lost its disk gives its place to the one that it is now.
    */
   async #replaceFormer(name: string, nodeId: number): Promise<void> {
     const isCurrent = (): boolean => this.#workers.has(name) && this.lost.includes(name);

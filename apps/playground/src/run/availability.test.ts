@@ -1,7 +1,7 @@
 import { type ClusterState, EMPTY_STATE, stateAfter } from '@flotilla/console/run/cluster-state';
 import type { ProcessState, Role, RunEvent } from '@flotilla/console/run/run-event';
 import { describe, expect, test } from 'vitest';
-import { lostMachines, availabilityOf } from './availability.js';
+import { lostComputers, availabilityOf } from './availability.js';
 
 /** Three servers with one group. */
 function cluster(
@@ -24,7 +24,7 @@ function cluster(
   return [...events, ...known].reduce(stateAfter, EMPTY_STATE);
 }
 
-const availability = (state: ClusterState): string => availabilityOf(state, lostMachines(state)).kind;
+const availability = (state: ClusterState): string => availabilityOf(state, lostComputers(state)).kind;
 
 describe('whether writes are possible', () => {
   test('yes with a leader, also while one server is down', () => {
@@ -55,7 +55,7 @@ describe('whether writes are possible', () => {
 
   test('never again once a majority of the disks is lost', () => {
     const state = cluster(['up', 'up', 'up'], ['follower'], ['n1', 'old n2', 'old n3']);
-    expect(lostMachines(state)).toEqual(['n2', 'n3']);
+    expect(lostComputers(state)).toEqual(['n2', 'n3']);
     expect(availability(state)).toBe('lost');
   });
 });

@@ -8,13 +8,13 @@ export interface Availability {
   readonly more: string;
 }
 
-/** Machines that lost their disk and were not replaced: they are still voters of a group, but hold none of its data. */
-export function lostMachines({ nodes, members }: ClusterState): readonly string[] {
+/** Computers that lost their disk and were not replaced: they are still voters of a group, but hold none of its data. */
+export function lostComputers({ nodes, members }: ClusterState): readonly string[] {
   const lost = new Set<string>();
   for (const { voters } of members.values()) {
     for (const voter of voters) {
-      const name = machineOf(voter);
-      // A machine with other replicas has its disk: it has only not applied a split yet.
+      const name = computerOf(voter);
+      // A computer with other replicas has its disk: it has only not applied a split yet.
       if (name !== voter || (nodes.get(name)?.replicas.size ?? 0) === 0) lost.add(name);
     }
   }
@@ -24,7 +24,7 @@ export function lostMachines({ nodes, members }: ClusterState): readonly string[
 /**
  * Says what can be written, which is what a group has a leader for: a leader without a majority steps down within a second.
  *
- * @param lost Machines whose disk was emptied and whose place is not filled
+ * @param lost Computers whose disk was emptied and whose place is not filled
  */
 export function availabilityOf(state: ClusterState, lost: readonly string[]): Availability {
   const groups = [...new Set(state.routing)].sort((a, b) => a - b);
@@ -79,12 +79,12 @@ function allUp(state: ClusterState, groups: readonly number[]): string {
 
 /** Whether more than half of a group's voters are so. */
 function hasMajority({ members }: ClusterState, group: number, isSo: (name: string) => boolean): boolean {
-  const voters = (members.get(group)?.voters ?? []).map(machineOf);
+  const voters = (members.get(group)?.voters ?? []).map(computerOf);
   return voters.filter(isSo).length > voters.length / 2;
 }
 
-/** The machine of a member, which may have lost the disk with which it was that member. */
-function machineOf(member: string): string {
+/** The computer of a member, which may have lost the disk with which it was that member. */
+function computerOf(member: string): string {
   return member.replace(/^old /, '');
 }
 

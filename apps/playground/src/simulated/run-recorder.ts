@@ -64,7 +64,7 @@ export class RunRecorder implements Observer {
   readonly #stallMs: number;
   readonly #showsReads: boolean;
   readonly #observed = new ObservedCluster();
-  /** Names of machines by the ids that their nodes have, or had. */
+  /** Names of computers by the ids that their nodes have, or had. */
   readonly #names = new Map<number, string>();
   /** Groups whose members were reported. */
   readonly #announced = new Set<number>();
@@ -80,7 +80,7 @@ export class RunRecorder implements Observer {
     readonly emit: (event: RunEvent) => void;
     /** The name that the cluster knows for a node that has not said anything yet. */
     readonly nameInTopology: (nodeId: number) => string | undefined;
-    /** How long a busy machine may delay a server (ms). Default 0, as in virtual time. */
+    /** How long a busy computer may delay a server (ms). Default 0, as in virtual time. */
     readonly stallMs?: number;
     /** Whether heartbeats that confirm a read are told apart from the others. */
     readonly showsReads?: boolean;
@@ -95,9 +95,9 @@ export class RunRecorder implements Observer {
   /** Tells the state as it is, and from now on everything that happens. */
   begin(): void {
     this.#begun = true;
-    for (const machine of this.#observed.machines.values()) {
-      this.#process(machine.name, machine.isUp ? 'up' : 'down');
-      for (const replica of machine.replicas.values()) if (replica.group.id > 0) this.#recordReplica(replica);
+    for (const computer of this.#observed.computers.values()) {
+      this.#process(computer.name, computer.isUp ? 'up' : 'down');
+      for (const replica of computer.replicas.values()) if (replica.group.id > 0) this.#recordReplica(replica);
     }
     for (const { id } of this.#observed.groups.values()) this.#members(id);
   }
@@ -141,7 +141,7 @@ export class RunRecorder implements Observer {
   }
 
   #process(node: string, state: 'up' | 'down' | 'paused'): void {
-    this.#event({ kind: 'process', node, nodeId: this.#observed.machines.get(node)?.nodeId ?? 0, state });
+    this.#event({ kind: 'process', node, nodeId: this.#observed.computers.get(node)?.nodeId ?? 0, state });
   }
 
   #ended(node: string, isWiped: boolean): void {
@@ -150,7 +150,7 @@ export class RunRecorder implements Observer {
     this.#lose(({ to }) => to === node);
     if (!isWiped) return;
     // No node of this cluster is left, and the next cluster reuses its ids.
-    if ([...this.#observed.machines.values()].every(({ nodeId }) => nodeId === 0)) this.#names.clear();
+    if ([...this.#observed.computers.values()].every(({ nodeId }) => nodeId === 0)) this.#names.clear();
     for (const { id } of this.#observed.groups.values()) if (id > 0) this.#event({ kind: 'closed', node, group: id });
   }
 
@@ -192,16 +192,16 @@ export class RunRecorder implements Observer {
   }
 
   #recordReplica(replica: ObservedReplica): void {
-    const { machine, group } = replica;
-    this.#event({ kind: 'replica', node: machine.name, group: group.id, facts: this.#facts(replica) });
+    const { computer, group } = replica;
+    this.#event({ kind: 'replica', node: computer.name, group: group.id, facts: this.#facts(replica) });
     this.#log(replica, replica.log.firstIndex);
   }
 
-  #log({ machine, group, log }: ObservedReplica, from: number): void {
+  #log({ computer, group, log }: ObservedReplica, from: number): void {
     const entries = log.entries.slice(Math.max(0, from - log.firstIndex));
     this.#event({
       kind: 'log',
-      node: machine.name,
+      node: computer.name,
       group: group.id,
       first: log.firstIndex,
       from,
@@ -241,7 +241,7 @@ export class RunRecorder implements Observer {
         entries: entries.map((entry) => loggedEntry(entry, (nodeId) => this.#memberName(nodeId))),
       },
     });
-    const isUp = this.#observed.machines.get(to)?.isUp === true;
+    const isUp = this.#observed.computers.get(to)?.isUp === true;
     if (!isUp || this.#cut.has(linkKey(from, to))) return this.#event({ kind: 'lost', message: id });
     if (isAboutRest(message)) return this.#event({ kind: 'received', message: id });
     const sentMs = this.#now();
@@ -284,7 +284,7 @@ export class RunRecorder implements Observer {
     return this.#names.get(nodeId) ?? this.#nameInTopology(nodeId) ?? `node ${nodeId}`;
   }
 
-  /** A machine that lost its disk has been two members: the younger one has the higher id. */
+  /** A computer that lost its disk has been two members: the younger one has the higher id. */
   #memberName(nodeId: number): string {
     const name = this.#nameOf(nodeId);
     const isOld = [...this.#names].some(([id, other]) => id > nodeId && other === name);

@@ -146,7 +146,7 @@ export class VirtualRun {
     this.events.push({ atMs: this.now(), kind: 'done', action: { ...action, atMs: this.now() } as TimedAction });
     switch (action.kind) {
       case 'add': {
-        const node = this.#cluster.addMachine();
+        const node = this.#cluster.addComputer();
         return this.#start(node.name);
       }
       case 'split':
@@ -160,11 +160,11 @@ export class VirtualRun {
       case 'delete':
         return this.#call(action);
       default:
-        if (this.#cluster.nodes.has(action.node)) this.#machine(action.kind, action.node);
+        if (this.#cluster.nodes.has(action.node)) this.#computer(action.kind, action.node);
     }
   }
 
-  #machine(kind: 'kill' | 'start' | 'wipe' | 'pause' | 'resume', name: string): void {
+  #computer(kind: 'kill' | 'start' | 'wipe' | 'pause' | 'resume', name: string): void {
     const node = this.#cluster.node(name);
     switch (kind) {
       case 'kill':
@@ -172,7 +172,7 @@ export class VirtualRun {
       case 'start':
         return this.#start(name);
       case 'wipe':
-        // An operator puts in an empty disk; the machine joins as a new node, which takes the place of the old one.
+        // An operator puts in an empty disk; the computer joins as a new node, which takes the place of the old one.
         return this.#cluster.operator.replace(name);
       case 'pause':
       case 'resume':

@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import type { Player } from '../player/player.js';
 import { usePlayer } from '../player/use-player.js';
-import { lostMachines, availabilityOf } from '../run/availability.js';
+import { lostComputers, availabilityOf } from '../run/availability.js';
 import { CONTENTS, MANUAL } from '../scenarios/contents.js';
 
 /** Describes the current step in one sentence, with a button for the next. */
@@ -69,7 +69,7 @@ function Notice(props: { readonly role: 'alert' | 'status'; readonly says: strin
 /** In free play, the card describes what the cluster can still do. */
 function FreePlay({ player }: { readonly player: Player }): VNode {
   const state = usePlayer(player, ({ record, timeMs }) => record.stateAt(timeMs));
-  const { kind, says, more } = availabilityOf(state, lostMachines(state));
+  const { kind, says, more } = availabilityOf(state, lostComputers(state));
   return (
     <section class={`story availability ${kind}`} aria-label="State">
       <div role="status" data-testid="standing">

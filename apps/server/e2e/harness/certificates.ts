@@ -22,7 +22,7 @@ export interface CertificateReport {
   readonly valid: boolean;
 }
 
-/** An authority in a folder, made by the program, and certificates that it signs for this machine. */
+/** An authority in a folder, made by the program, and certificates that it signs for this computer. */
 export class Certificates {
   readonly folder: string;
 

@@ -9,7 +9,7 @@ export interface TestClient extends AsyncDisposable {
 }
 
 /**
- * Connects as an application does, but with patience: the machine may be busy with other tests. `tls` is for `wss:` and
+ * Connects as an application does, but with patience: the computer may be busy with other tests. `tls` is for `wss:` and
  * `quic:` addresses.
  */
 export async function connect(

@@ -21,7 +21,7 @@ esac`;
 export class StatefulSet implements AsyncDisposable {
   readonly folder: string;
   readonly #removal: AsyncDisposable;
-  /** All of 127.0.0.0/8 is this machine, so each pod can have the ports of the manifest. */
+  /** All of 127.0.0.0/8 is this computer, so each pod can have the ports of the manifest. */
   readonly #network = `127.${randomInt(16, 250)}.${randomInt(1, 250)}`;
   readonly #running = new Map<number, Subprocess>();
 

@@ -32,7 +32,7 @@ const REPLACE_EVERY_MS = 250;
 
 /**
  * Detects that a node stopped answering while requests or watches wait for it. An open connection proves nothing: the
- * operating system keeps it open for a process that is frozen, and for a while for a machine that is gone.
+ * operating system keeps it open for a process that is frozen, and for a while for a computer that is gone.
  */
 export class LinkMonitor {
   /** The node did not answer, and was not heard since. */

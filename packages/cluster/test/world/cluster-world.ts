@@ -1,7 +1,7 @@
 import { unreachable } from '@flotilla/errors/internal';
 import type { Transport } from '@flotilla/transport';
 import {
-  type MachineOptions,
+  type ComputerOptions,
   TestCluster,
   type TestClusterOptions,
   TestNode,
@@ -34,7 +34,7 @@ export class ClusterWorldNode extends TestNode {
     return this.events.filter((event): event is Extract<ClusterEvent, { name: N }> => event.name === name);
   }
 
-  protected startNode({ config, runtime, storage, transport }: MachineOptions): Promise<ClusterNode> {
+  protected startNode({ config, runtime, storage, transport }: ComputerOptions): Promise<ClusterNode> {
     const { wrap, nodeOptions } = this.world.options;
     this.machines = new Map();
     return ClusterNode.start({
@@ -78,7 +78,7 @@ export class ClusterWorld extends TestCluster<ClusterWorldNode> {
     this.options = options;
   }
 
-  protected createMachine(name: string): ClusterWorldNode {
+  protected createComputer(name: string): ClusterWorldNode {
     return new ClusterWorldNode(this, name);
   }
 }

@@ -9,11 +9,11 @@ import { RecordingMachine } from './recording-machine.js';
 /** The addresses of members, by id. */
 export const membersOf = (...ids: number[]): Map<number, string> => new Map(ids.map((id) => [id, `mem://${id}:1`]));
 
-/** The test cluster for nodes whose members the caller lists. Each machine is named by its node id. */
+/** The test cluster for nodes whose members the caller lists. Each computer is named by its node id. */
 export class StaticCluster<Node extends RaftNode | MultiRaft> extends VirtualCluster<VirtualNode<Node>> {
   readonly network = new MemoryNetwork({ runtime: this.virtual.createRuntime(), latency: 1 });
 
-  /** Creates the node of a machine and starts it. */
+  /** Creates the node of a computer and starts it. */
   run(id: number, create: (resources: ProcessResources) => Node | Promise<Node>): Promise<Node> {
     const starting = this.node(id).run(async (resources) => {
       const node = await create(resources);
@@ -24,10 +24,10 @@ export class StaticCluster<Node extends RaftNode | MultiRaft> extends VirtualClu
   }
 
   async stopAll(): Promise<void> {
-    for (const machine of this.all) await machine.stop();
+    for (const computer of this.all) await computer.stop();
   }
 
-  protected createMachine(name: string): VirtualNode<Node> {
+  protected createComputer(name: string): VirtualNode<Node> {
     return new VirtualNode(this, name);
   }
 

@@ -123,7 +123,7 @@ export class RaftWorldNode extends InProcessNode<RaftLoop, FakeDisk> {
 
 /**
  * The test cluster for the Raft loop alone, below transports and storage: tests can delay, drop and inspect single
- * frames and log batches. Each machine is named by its node id.
+ * frames and log batches. Each computer is named by its node id.
  */
 export class RaftWorld extends VirtualCluster<RaftWorldNode> {
   readonly network = new DirectNetwork(this.virtual.createRuntime());
@@ -157,7 +157,7 @@ export class RaftWorld extends VirtualCluster<RaftWorldNode> {
     return node;
   }
 
-  protected createMachine(name: string): RaftWorldNode {
+  protected createComputer(name: string): RaftWorldNode {
     return new RaftWorldNode(this, name);
   }
 

@@ -7,7 +7,7 @@ export interface ReplicaState extends ReplicaFacts {
   readonly log: readonly LoggedEntry[];
 }
 
-/** A machine and what runs on it. */
+/** A computer and what runs on it. */
 export interface NodeState {
   readonly name: string;
   readonly process: ProcessState;
@@ -16,7 +16,7 @@ export interface NodeState {
 }
 
 /**
- * The members of a group, by name. A member whose disk was lost is called `old n3` once the machine has joined again.
+ * The members of a group, by name. A member whose disk was lost is called `old n3` once the computer has joined again.
  */
 export interface GroupMembers {
   readonly voters: readonly string[];

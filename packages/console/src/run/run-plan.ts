@@ -1,7 +1,7 @@
 /** An action of a visitor or a scenario on a simulated cluster. */
 export type Action =
   | { readonly kind: 'kill' | 'start' | 'wipe' | 'pause' | 'resume'; readonly node: string }
-  /** One more machine joins the cluster. */
+  /** One more computer joins the cluster. */
   | { readonly kind: 'add' }
   /** A group gives half of its vShards to a new one. */
   | { readonly kind: 'split'; readonly group: number }
@@ -48,7 +48,7 @@ const VARIANTS = ['single-entries', 'read-index'] as const;
  */
 export type Variant = (typeof VARIANTS)[number];
 
-/** Everything that decides a run: the same plan is the same run, on every machine. */
+/** Everything that decides a run: the same plan is the same run, on every computer. */
 export interface RunPlan extends RunSetup {
   /** In order of time. */
   readonly actions: readonly TimedAction[];

@@ -10,16 +10,16 @@ beforeEach(async () => {
 
 const on = (node: string): Pick<FaultAction, 'target'> => ({ target: { kind: 'node', node } });
 
-/** How far a machine's clock advances in one virtual second. */
-async function secondOf(machine: string): Promise<number> {
-  const before = faulty.node(machine).runtime?.now() ?? 0;
+/** How far a computer's clock advances in one virtual second. */
+async function secondOf(computer: string): Promise<number> {
+  const before = faulty.node(computer).runtime?.now() ?? 0;
   await faulty.run(1_000);
-  return (faulty.node(machine).runtime?.now() ?? 0) - before;
+  return (faulty.node(computer).runtime?.now() ?? 0) - before;
 }
 
-/** How far a machine's wall clock is from the world's. */
-function wallOffset(machine: string): number {
-  return (faulty.node(machine).runtime?.wallClock() ?? 0) - faulty.cluster.director.wallClock();
+/** How far a computer's wall clock is from the world's. */
+function wallOffset(computer: string): number {
+  return (faulty.node(computer).runtime?.wallClock() ?? 0) - faulty.cluster.director.wallClock();
 }
 
 test('clock-drift: a clock runs 20 % too fast, also after a restart, until the fault is healed', async () => {

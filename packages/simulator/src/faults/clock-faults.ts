@@ -1,7 +1,7 @@
 import type { Prng } from '@flotilla/runtime/virtual';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 import type { SimulatedNode } from '../world/simulated-node.js';
-import { drawLogUniform, isUp, machineFault } from './define-fault.js';
+import { drawLogUniform, isUp, computerFault } from './define-fault.js';
 import type { Fault } from './fault.js';
 
 /** 20 %, which is more than any working clock drifts. */
@@ -10,7 +10,7 @@ const STROBE_MS = 200;
 
 export const CLOCK_FAULTS: readonly Fault[] = [
   // A clock runs too fast or too slow.
-  machineFault({
+  computerFault({
     kind: 'clock-drift',
     family: 'clock',
     everyMs: 10_000,
@@ -25,7 +25,7 @@ export const CLOCK_FAULTS: readonly Fault[] = [
     },
   }),
   // The monotonic clock jumps ahead, as after an unnoticed pause. Overdue timers fire at once.
-  machineFault({
+  computerFault({
     kind: 'clock-jump',
     family: 'clock',
     everyMs: 8_000,
@@ -38,7 +38,7 @@ export const CLOCK_FAULTS: readonly Fault[] = [
     },
   }),
   // The wall clock jumps, ahead or back, by up to hours.
-  machineFault({
+  computerFault({
     kind: 'wall-clock-jump',
     family: 'clock',
     everyMs: 8_000,
@@ -52,7 +52,7 @@ export const CLOCK_FAULTS: readonly Fault[] = [
     },
   }),
   // The wall clock jumps back and forth several times a second (Jepsen's strobe).
-  machineFault({
+  computerFault({
     kind: 'clock-strobe',
     family: 'clock',
     everyMs: 20_000,

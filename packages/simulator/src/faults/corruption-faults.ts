@@ -4,7 +4,7 @@ import type { FilesCall, Survival } from '@flotilla/storage/memory';
 import type { OverwrittenRange, SimulatedDisk } from '../world/simulated-disk.js';
 import type { SimulatedNode } from '../world/simulated-node.js';
 import type { DamagedBytes } from './active/damaged-disks.js';
-import { isUpAndNotPaused, lasting, type MachineFault, machineFault, mayLoseData } from './define-fault.js';
+import { isUpAndNotPaused, lasting, type ComputerFault, computerFault, mayLoseData } from './define-fault.js';
 import type { Fault } from './fault.js';
 import type { Injection } from './injection.js';
 
@@ -21,8 +21,8 @@ export const CORRUPTION_FAULTS: readonly Fault[] = [
   lasting(500, 10_000, corruption('garbled-write', garbleWrite)),
 ];
 
-function corruption(kind: string, inject: MachineFault['inject']): Fault {
-  return machineFault({ kind, family: 'disk', everyMs: 25_000, lastsMs: [100, 10_000], when: mayLoseData, inject });
+function corruption(kind: string, inject: ComputerFault['inject']): Fault {
+  return computerFault({ kind, family: 'disk', everyMs: 25_000, lastsMs: [100, 10_000], when: mayLoseData, inject });
 }
 
 /** A batch of the log is written over earlier batches of its segment instead of at its own position. */
@@ -63,7 +63,7 @@ function recordDamage(fault: Injection, node: SimulatedNode, bytes?: DamagedByte
   cluster.story.note(`disk damaged: ${action.kind}`, { node: node.name });
   // Only a restart makes the process read its whole disk.
   fault.onHeal(() => {
-    if (!active.damage.machines.has(node.name) || cluster.operator.lost.has(node.name)) return;
+    if (!active.damage.computers.has(node.name) || cluster.operator.lost.has(node.name)) return;
     node.kill();
     fault.startAgain(node.name);
   });

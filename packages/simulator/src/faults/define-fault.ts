@@ -8,7 +8,7 @@ const LEADER_CHANCE = 0.35;
 
 /** A kind of fault, and how its actions are drawn. */
 export interface FaultShape extends Pick<Fault, 'kind' | 'family' | 'everyMs'> {
-  /** Default: the whole cluster, or `drawMachine` for a fault of one machine. */
+  /** Default: the whole cluster, or `drawComputer` for a fault of one computer. */
   readonly target?: (scope: FaultScope, prng: Prng) => FaultTarget;
   /** Minimum and exclusive maximum duration, in virtual ms. Without it, the fault is instantaneous. */
   readonly lastsMs?: readonly [number, number];
@@ -33,19 +33,19 @@ export function defineFault(definition: FaultShape & { readonly inject: (fault: 
   };
 }
 
-export interface MachineFault extends FaultShape {
-  /** The fault is skipped unless its machine meets this condition. */
+export interface ComputerFault extends FaultShape {
+  /** The fault is skipped unless its computer meets this condition. */
   readonly when?: (node: SimulatedNode, fault: Injection) => boolean;
   readonly inject: (fault: Injection, node: SimulatedNode) => void;
 }
 
-/** Defines a fault of one machine. It is skipped if its target does not exist now. */
-export function machineFault({ when = () => true, inject, ...shape }: MachineFault): Fault {
+/** Defines a fault of one computer. It is skipped if its target does not exist now. */
+export function computerFault({ when = () => true, inject, ...shape }: ComputerFault): Fault {
   return defineFault({
-    target: drawMachine,
+    target: drawComputer,
     ...shape,
     inject: (fault) => {
-      const node = fault.machine;
+      const node = fault.computer;
       if (node !== undefined && when(node, fault)) inject(fault, node);
     },
   });
@@ -71,18 +71,18 @@ export function isListening(node: SimulatedNode): boolean {
   return node.running !== undefined;
 }
 
-/** Whether the fault model allows the machine's disk to be damaged or lost now. */
+/** Whether the fault model allows the computer's disk to be damaged or lost now. */
 export function mayLoseData(node: SimulatedNode, { active }: Injection): boolean {
   return node.life > 0 && active.damage.allows(node.name);
 }
 
-/** A named machine, or the leader of a group. */
-export function drawMachine(scope: FaultScope, prng: Prng): FaultTarget {
-  return prng.chance(LEADER_CHANCE) ? drawLeader(scope, prng) : drawNamedMachine(scope, prng);
+/** A named computer, or the leader of a group. */
+export function drawComputer(scope: FaultScope, prng: Prng): FaultTarget {
+  return prng.chance(LEADER_CHANCE) ? drawLeader(scope, prng) : drawNamedComputer(scope, prng);
 }
 
-/** A machine, whatever its role. */
-export function drawNamedMachine(scope: FaultScope, prng: Prng): FaultTarget {
+/** A computer, whatever its role. */
+export function drawNamedComputer(scope: FaultScope, prng: Prng): FaultTarget {
   return { kind: 'node', node: prng.pick(scope.nodes) };
 }
 

@@ -11,16 +11,16 @@ beforeEach(async () => {
 }, 60_000);
 
 afterEach(async () => {
-  await faulty.until(() => faulty.isHealthy() && activeFaults(faulty.cluster).damage.machines.size === 0);
+  await faulty.until(() => faulty.isHealthy() && activeFaults(faulty.cluster).damage.computers.size === 0);
   await faulty.serves();
   expect(faulty.crashes).toEqual([]);
 }, 60_000);
 
 const on = (node: string): Pick<FaultAction, 'target'> => ({ target: { kind: 'node', node } });
 
-/** Bytes of every file of a machine. */
-function contents(machine: string): Map<string, Uint8Array> {
-  const { files } = faulty.node(machine).disk;
+/** Bytes of every file of a computer. */
+function contents(computer: string): Map<string, Uint8Array> {
+  const { files } = faulty.node(computer).disk;
   return new Map(files.paths().map((path) => [path, files.peek(path) ?? new Uint8Array(0)]));
 }
 
@@ -110,7 +110,7 @@ describe('slow disks', () => {
   test.each([
     ['which reserves space', 0.9],
     ['which copies on write', 0.1],
-  ])('full-disk %s on all machines: writes are refused until there is space again', async (_, choice) => {
+  ])('full-disk %s on all computers: writes are refused until there is space again', async (_, choice) => {
     const actions = ['n1', 'n2', 'n3'].map((name) => faulty.action('full-disk', { ...on(name), choice }));
     const before = faulty.count('full-disk');
     for (const action of actions) faulty.inject(action);
@@ -194,11 +194,11 @@ describe('disk damage is either harmless, or detected and repaired', () => {
     faulty.inject(faulty.action('wipe', on('n2')));
     faulty.inject(faulty.action('stale-sector', on('n3')));
     expect(faulty.count('wipe')).toBe(wipes);
-    expect([...activeFaults(faulty.cluster).damage.machines]).toEqual(['n1']);
+    expect([...activeFaults(faulty.cluster).damage.computers]).toEqual(['n1']);
     faulty.heal(first);
   });
 
-  test('a machine counts as damaged while a damaged snapshot exists, even if it serves again', async () => {
+  test('a computer counts as damaged while a damaged snapshot exists, even if it serves again', async () => {
     const { damage } = activeFaults(faulty.cluster);
     const node = faulty.node('n3');
     await faulty.until(() => node.disk.files.paths().some((each) => each.endsWith('.snapshot')));
@@ -209,10 +209,10 @@ describe('disk damage is either harmless, or detected and repaired', () => {
     await faulty.world.settle(node.start());
     await faulty.until(() => node.running?.lifecycle.phase === 'ready');
     await faulty.run(600);
-    expect(node.disk.files.paths().includes(path)).toBe(damage.machines.has('n3'));
+    expect(node.disk.files.paths().includes(path)).toBe(damage.computers.has('n3'));
     await faulty.until(() => !node.disk.files.paths().includes(path));
     await faulty.run(600);
-    expect(damage.machines.has('n3')).toBe(false);
+    expect(damage.computers.has('n3')).toBe(false);
   });
 
   test('no disk is damaged if a group has too few voters to survive it', async () => {

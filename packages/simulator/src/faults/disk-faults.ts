@@ -1,6 +1,6 @@
 import { SECTOR_BYTES } from '@flotilla/storage/internal';
 import type { FilesCall, FilesFault, Survival } from '@flotilla/storage/memory';
-import { drawLogUniform, isUpAndNotPaused, machineFault } from './define-fault.js';
+import { drawLogUniform, isUpAndNotPaused, computerFault } from './define-fault.js';
 import type { Fault } from './fault.js';
 
 /** Faults of disk calls. None of them damages data that was durable. */
@@ -17,7 +17,7 @@ export const DISK_FAULTS: readonly Fault[] = [
   failing('failing-open', ({ operation }) => operation === 'open'),
   failing('failing-read', ({ operation }) => operation === 'readAt'),
   // Every call of a disk takes longer, up to a second.
-  machineFault({
+  computerFault({
     kind: 'slow-disk',
     family: 'disk',
     everyMs: 10_000,
@@ -34,7 +34,7 @@ export const DISK_FAULTS: readonly Fault[] = [
     },
   }),
   // Writes and syncs hang until the fault is healed or the process ends.
-  machineFault({
+  computerFault({
     kind: 'hanging-sync',
     family: 'disk',
     everyMs: 10_000,
@@ -53,7 +53,7 @@ export const DISK_FAULTS: readonly Fault[] = [
     },
   }),
   // A disk is nearly full for a while. In half of the cases the file system copies on write, so overwrites fail too.
-  machineFault({
+  computerFault({
     kind: 'full-disk',
     family: 'disk',
     everyMs: 12_000,
@@ -67,7 +67,7 @@ export const DISK_FAULTS: readonly Fault[] = [
       }),
   }),
   // The power fails during a write, so that only some of its sectors reach the disk.
-  machineFault({
+  computerFault({
     kind: 'torn-write',
     family: 'disk',
     everyMs: 8_000,
@@ -92,7 +92,7 @@ function failing(
   matches: (call: FilesCall) => boolean,
   failure: (call: FilesCall, choice: number) => FilesFault = () => ({ kind: 'fail' }),
 ): Fault {
-  return machineFault({
+  return computerFault({
     kind,
     family: 'disk',
     everyMs: 8_000,

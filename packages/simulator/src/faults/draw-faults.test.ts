@@ -73,9 +73,9 @@ test('fault kinds have unique names, and an unknown name is refused', () => {
   expect(() => faultOf('earthquake')).toThrow('there is no fault earthquake');
 });
 
-describe('a fault does nothing while no machine is running', () => {
+describe('a fault does nothing while no computer is running', () => {
   test.each(FAULTS.map(({ kind }) => kind))('%s', async (kind) => {
-    // Machines exist, and nothing was ever started on them.
+    // Computers exist, and nothing was ever started on them.
     const faulty = new FaultyCluster(kind.length % 2 === 0 ? 1 : 3);
     const { cluster } = faulty;
     const few = { nodes: cluster.names, groups: 2, durationMs: 1_000 };

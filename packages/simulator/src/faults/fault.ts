@@ -3,7 +3,7 @@ import type { SimulatedCluster } from '../world/simulated-cluster.js';
 
 /** The shape of a run, for drawing its faults. */
 export interface FaultScope {
-  /** Machines that exist from the start, such as `n1`, `n2`, `n3`. */
+  /** Computers that exist from the start, such as `n1`, `n2`, `n3`. */
   readonly nodes: readonly string[];
   /** The number of groups, including group 0. */
   readonly groups: number;
@@ -30,7 +30,7 @@ export interface FaultAction {
   readonly choice: number;
 }
 
-/** The target of a fault. Names such as `n1` are machines. `leader` is the group's leader at the time of injection. */
+/** The target of a fault. Names such as `n1` are computers. `leader` is the group's leader at the time of injection. */
 export type FaultTarget =
   | { readonly kind: 'node'; readonly node: string }
   | { readonly kind: 'leader'; readonly group: number }

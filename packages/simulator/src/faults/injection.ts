@@ -18,8 +18,8 @@ export class Injection {
     this.active = activeFaults(cluster);
   }
 
-  /** The machine that the action targets now, if any. */
-  get machine(): SimulatedNode | undefined {
+  /** The computer that the action targets now, if any. */
+  get computer(): SimulatedNode | undefined {
     const { target } = this.action;
     if (target.kind === 'leader') return this.cluster.leader(target.group);
     return target.kind === 'node' ? this.cluster.nodes.get(target.node) : undefined;
@@ -47,12 +47,12 @@ export class Injection {
     this.active.undoLater(this.action, undo);
   }
 
-  /** Undoes the action, and starts the machines that only it kept down. Idempotent. */
+  /** Undoes the action, and starts the computers that only it kept down. Idempotent. */
   heal(): void {
     const { active, action } = this;
     active.undo(action);
     active.links.heal(action);
-    for (const machine of active.downs.release(action.number)) this.startAgain(machine);
+    for (const computer of active.downs.release(action.number)) this.startAgain(computer);
   }
 
   /** Sets a timer that healing cancels. */
@@ -66,7 +66,7 @@ export class Injection {
     this.onHeal(() => disk.relieve(this.action.number));
   }
 
-  /** Ends a machine's process, if it has one, and keeps it down. Without `survival`, only the process dies. */
+  /** Ends a computer's process, if it has one, and keeps it down. Without `survival`, only the process dies. */
   takeDown(node: SimulatedNode, survival?: Survival): void {
     if (!node.isUp) return;
     this.active.downs.hold(this.action.number, node.name);
@@ -75,19 +75,19 @@ export class Injection {
     this.tookEffect();
   }
 
-  /** Cuts the power of all machines at once, except for `spared`. */
+  /** Cuts the power of all computers at once, except for `spared`. */
   cutAllPower(spared?: SimulatedNode): void {
     for (const [at, node] of [...this.cluster.nodes.values()].entries()) {
       if (node !== spared) this.takeDown(node, this.survival(at));
     }
   }
 
-  /** Which unsynced data of a machine survives a power cut. `amount` 0: none; 1: all; otherwise a random part. */
-  survival(machine = 0): Survival {
+  /** Which unsynced data of a computer survives a power cut. `amount` 0: none; 1: all; otherwise a random part. */
+  survival(computer = 0): Survival {
     const { amount, number, choice } = this.action;
     if (amount === 0) return 'none';
     if (amount === 1) return 'all';
-    const prng = new Prng(`survival/${number}/${machine}/${choice}`);
+    const prng = new Prng(`survival/${number}/${computer}/${choice}`);
     return randomSurvival(() => prng.float());
   }
 
@@ -107,11 +107,11 @@ export class Injection {
     });
   }
 
-  /** Starts a machine, unless a fault keeps it down. */
-  startAgain(machine: string): void {
-    if (this.active.downs.isHeld(machine)) return;
-    const node = this.cluster.nodes.get(machine);
+  /** Starts a computer, unless a fault keeps it down. */
+  startAgain(computer: string): void {
+    if (this.active.downs.isHeld(computer)) return;
+    const node = this.cluster.nodes.get(computer);
     // The node that ran without the disk is lost when the disk returns.
-    if (node !== undefined) this.cluster.background(`start of ${machine}`, node.start());
+    if (node !== undefined) this.cluster.background(`start of ${computer}`, node.start());
   }
 }

@@ -13,7 +13,7 @@ const activeIds = (): number[] => {
 };
 
 describe('membership changes', () => {
-  test('join: a new machine becomes a member, up to a limit of machines', async () => {
+  test('join: a new computer becomes a member, up to a limit of computers', async () => {
     for (let joined = 1; joined <= 4; joined++) {
       faulty.inject(faulty.action('join'));
       await faulty.until(() => faulty.count('join') === Math.min(joined, 2));
@@ -23,7 +23,7 @@ describe('membership changes', () => {
     await faulty.serves();
   });
 
-  test('short-visit: a new machine joins and dies permanently, and its node is removed', async () => {
+  test('short-visit: a new computer joins and dies permanently, and its node is removed', async () => {
     for (const [number, aliveMs] of [20, 300, 3_000].entries()) {
       const action = faulty.action('short-visit', { number });
       faulty.inject(action);
@@ -37,17 +37,17 @@ describe('membership changes', () => {
   });
 
   test.each(['remove', 'remove-leader'])(
-    '%s: a member is removed, and its machine joins as a new node',
+    '%s: a member is removed, and its computer joins as a new node',
     async (kind) => {
-      const machine = kind === 'remove' ? 'n2' : (faulty.cluster.leaderOf(1) ?? '');
-      const { nodeId } = faulty.node(machine);
+      const computer = kind === 'remove' ? 'n2' : (faulty.cluster.leaderOf(1) ?? '');
+      const { nodeId } = faulty.node(computer);
       const target =
         kind === 'remove' ? ({ kind: 'node', node: 'n2' } as const) : ({ kind: 'leader', group: 1 } as const);
       faulty.inject(faulty.action(kind, { target }));
       await faulty.until(() => faulty.count(kind) === 1);
       await faulty.until(() => !activeIds().includes(nodeId ?? 0));
       await faulty.until(() => {
-        const id = faulty.node(machine).nodeId;
+        const id = faulty.node(computer).nodeId;
         return id !== undefined && id !== nodeId && activeIds().includes(id);
       });
       await faulty.serves();
@@ -55,7 +55,7 @@ describe('membership changes', () => {
     },
   );
 
-  test('replace: a new machine takes the place of a member in every group', async () => {
+  test('replace: a new computer takes the place of a member in every group', async () => {
     faulty.inject(faulty.action('replace', { target: { kind: 'node', node: 'n3' } }));
     await faulty.until(() => faulty.count('replace') === 1);
     await faulty.until(() => !activeIds().includes(3));
@@ -95,9 +95,9 @@ describe('membership changes', () => {
 
 describe('snapshots', () => {
   test('held-back-follower: a follower is isolated until the leader has compacted, then catches up by snapshot', async () => {
-    const machine = faulty.cluster.leaderOf(1) === 'n3' ? 'n2' : 'n3';
-    const node = faulty.node(machine);
-    const action = faulty.action('held-back-follower', { target: { kind: 'node', node: machine } });
+    const computer = faulty.cluster.leaderOf(1) === 'n3' ? 'n2' : 'n3';
+    const node = faulty.node(computer);
+    const action = faulty.action('held-back-follower', { target: { kind: 'node', node: computer } });
     faulty.inject(action);
     const last = node.running?.groupStatus(1).lastIndex ?? 0;
     await faulty.until(() => faulty.count('held-back-follower') === 1);

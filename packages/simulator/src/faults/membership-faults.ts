@@ -3,12 +3,12 @@ import { METADATA_GROUP, vshardOfKey } from '@flotilla/routing';
 import { delay } from '@flotilla/runtime';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 import type { SimulatedNode } from '../world/simulated-node.js';
-import { defineFault, drawLeader, drawNamedMachine, isListening, lasting, machineFault } from './define-fault.js';
+import { defineFault, drawLeader, drawNamedComputer, isListening, lasting, computerFault } from './define-fault.js';
 import type { Fault, FaultAction } from './fault.js';
 import type { Injection } from './injection.js';
 
-/** Maximum number of machines added during a run. */
-const MORE_MACHINES_MAX = 2;
+/** Maximum number of computers added during a run. */
+const MORE_COMPUTERS_MAX = 2;
 /** Removals must leave enough members for groups of three voters. */
 const MEMBERS_LEFT_MIN = 3;
 const POLL_MS = 250;
@@ -22,26 +22,26 @@ const BUSY_KEYS = ['key 0', 'key 1', 'key 2', 'key 7', '{pair}', '{lock/job}'];
 const family = 'membership';
 
 export const MEMBERSHIP_FAULTS: readonly Fault[] = [
-  // A new machine joins as a learner, and becomes a voter in groups that lack one.
+  // A new computer joins as a learner, and becomes a voter in groups that lack one.
   defineFault({
     kind: 'join',
     family,
     everyMs: 30_000,
     inject: (fault) => {
-      const node = newMachine(fault.cluster);
+      const node = newComputer(fault.cluster);
       if (node !== undefined) fault.countWhenDone(`join of ${node.name}`, startNew(node));
     },
   }),
   // Removes a member, which then rejoins with an empty disk and a new id.
-  machineFault({ kind: 'remove', family, everyMs: 30_000, target: drawNamedMachine, inject: removeMember }),
-  machineFault({ kind: 'remove-leader', family, everyMs: 30_000, target: drawLeader, inject: removeMember }),
-  // A new machine joins and replaces a member, with one joint change per group.
-  machineFault({
+  computerFault({ kind: 'remove', family, everyMs: 30_000, target: drawNamedComputer, inject: removeMember }),
+  computerFault({ kind: 'remove-leader', family, everyMs: 30_000, target: drawLeader, inject: removeMember }),
+  // A new computer joins and replaces a member, with one joint change per group.
+  computerFault({
     kind: 'replace',
     family,
     everyMs: 40_000,
     inject: ({ cluster, tookEffect }, { nodeId: old }) => {
-      const node = old === undefined ? undefined : spareMachine(cluster);
+      const node = old === undefined ? undefined : spareComputer(cluster);
       if (node === undefined || old === undefined) return;
       const replace = async (): Promise<void> => {
         await startNew(node);
@@ -53,7 +53,7 @@ export const MEMBERSHIP_FAULTS: readonly Fault[] = [
     },
   }),
   // Transfers the leadership of a group to another voter.
-  machineFault({
+  computerFault({
     kind: 'transfer',
     family,
     everyMs: 3_000,
@@ -68,7 +68,7 @@ export const MEMBERSHIP_FAULTS: readonly Fault[] = [
       fault.countWhenDone(`transfer of group ${group} to node ${to}`, fault.cluster.admin.transfer(group, to));
     },
   }),
-  // A new machine joins and soon dies permanently. An operator removes it.
+  // A new computer joins and soon dies permanently. An operator removes it.
   defineFault({
     kind: 'short-visit',
     family,
@@ -78,8 +78,8 @@ export const MEMBERSHIP_FAULTS: readonly Fault[] = [
       const { cluster, active, action } = fault;
       // A second dead voter would leave no room for other faults.
       if (!cluster.groups.every((group) => cluster.leaderOf(group) !== undefined) || !cluster.operator.isIdle) return;
-      if (active.damage.machines.size + cluster.withoutDisk.size + cluster.visitors.size > 0) return;
-      const { name } = cluster.addMachine(`visitor-${action.number}`);
+      if (active.damage.computers.size + cluster.withoutDisk.size + cluster.visitors.size > 0) return;
+      const { name } = cluster.addComputer(`visitor-${action.number}`);
       cluster.visitors.add(name);
       fault.startAgain(name);
       fault.onHeal(() => {
@@ -89,11 +89,11 @@ export const MEMBERSHIP_FAULTS: readonly Fault[] = [
     },
   }),
   // The removal of a member starts and is then cancelled.
-  machineFault({
+  computerFault({
     kind: 'called-off-removal',
     family,
     everyMs: 30_000,
-    target: drawNamedMachine,
+    target: drawNamedComputer,
     lastsMs: [10, 2_000],
     inject: (fault, { nodeId: id }) => {
       const { cluster, action } = fault;
@@ -184,10 +184,10 @@ function removeMember({ cluster, tookEffect }: Injection, { nodeId: id }: Simula
   cluster.background(`removal of node ${id}`, remove());
 }
 
-/** Adds a machine first if a removal would leave too few members. */
+/** Adds a computer first if a removal would leave too few members. */
 async function makeRoom(cluster: SimulatedCluster): Promise<void> {
   if (hasSpareMember(cluster)) return;
-  const node = newMachine(cluster);
+  const node = newComputer(cluster);
   if (node === undefined) return;
   await startNew(node);
   // The node that is asked must already know the new member.
@@ -213,22 +213,22 @@ function hasSpareMember(cluster: SimulatedCluster): boolean {
   return [...members].filter(({ state }) => state === 'active').length > MEMBERS_LEFT_MIN;
 }
 
-/** Adds a machine, unless the limit is reached. */
-function newMachine(cluster: SimulatedCluster): SimulatedNode | undefined {
-  if (cluster.names.length >= cluster.endpoints.length + MORE_MACHINES_MAX) return undefined;
-  return cluster.addMachine();
+/** Adds a computer, unless the limit is reached. */
+function newComputer(cluster: SimulatedCluster): SimulatedNode | undefined {
+  if (cluster.names.length >= cluster.endpoints.length + MORE_COMPUTERS_MAX) return undefined;
+  return cluster.addComputer();
 }
 
-/** A member without replicas, or else a new machine. */
-function spareMachine(cluster: SimulatedCluster): SimulatedNode | undefined {
+/** A member without replicas, or else a new computer. */
+function spareComputer(cluster: SimulatedCluster): SimulatedNode | undefined {
   for (const node of cluster.nodes.values()) {
     const { running } = node;
     if (running?.lifecycle.phase === 'ready' && running.groupStatuses().length === 0) return node;
   }
-  return newMachine(cluster);
+  return newComputer(cluster);
 }
 
-/** Starts a machine, and resolves when its node is ready. */
+/** Starts a computer, and resolves when its node is ready. */
 async function startNew(node: SimulatedNode): Promise<void> {
   await node.start();
   await node.running?.whenReady();

@@ -131,7 +131,7 @@ describe('a degraded link affects messages until it is healed', () => {
   });
 
   test.each(['connection-reset', 'reordering-reset'])(
-    '%s breaks the connections of two machines, which connect again',
+    '%s breaks the connections of two computers, which connect again',
     async (kind) => {
       const effects = await effectsOf(faulty.action(kind, { target: link('n1', 'n2') }), 100);
       expect(directionsOf(effects, 'broken').every((direction) => ['n1>n2', 'n2>n1'].includes(direction))).toBe(true);

@@ -4,10 +4,10 @@ import type { LinkFault } from './active/link-faults.js';
 import {
   defineFault,
   drawLogUniform,
-  drawMachine,
-  drawNamedMachine,
+  drawComputer,
+  drawNamedComputer,
   type FaultShape,
-  machineFault,
+  computerFault,
 } from './define-fault.js';
 import type { Fault, FaultScope, FaultTarget } from './fault.js';
 import type { Injection } from './injection.js';
@@ -18,22 +18,22 @@ const CUT_MS = [40, 20_000] as const;
 type Link = Pick<LinkFault, 'from' | 'to'>;
 
 export const NETWORK_FAULTS: readonly Fault[] = [
-  // Partitions the machines into two sides.
+  // Partitions the computers into two sides.
   partition('symmetric-partition', { everyMs: 8_000, target: splitInTwo }, betweenSides),
-  // Cuts one direction between two machines.
+  // Cuts one direction between two computers.
   partition('one-way-cut', { everyMs: 4_000, target: drawLink }, targetedLinks),
-  // A machine can send but not receive. Such a leader must step down (check-quorum).
-  partition('deaf-node', { everyMs: 10_000, target: drawMachine }, (fault) =>
-    targetedLinks(fault).filter(({ to }) => to === fault.machine?.name),
+  // A computer can send but not receive. Such a leader must step down (check-quorum).
+  partition('deaf-node', { everyMs: 10_000, target: drawComputer }, (fault) =>
+    targetedLinks(fault).filter(({ to }) => to === fault.computer?.name),
   ),
-  // A machine can receive but not send.
-  partition('mute-node', { everyMs: 10_000, target: drawMachine }, (fault) =>
-    targetedLinks(fault).filter(({ from }) => from === fault.machine?.name),
+  // A computer can receive but not send.
+  partition('mute-node', { everyMs: 10_000, target: drawComputer }, (fault) =>
+    targetedLinks(fault).filter(({ from }) => from === fault.computer?.name),
   ),
-  // Two sides that are only connected through one machine.
+  // Two sides that are only connected through one computer.
   partition('bridge', { everyMs: 10_000, target: splitAroundOne }, betweenSides),
-  // Each machine receives from a different majority: itself and its predecessors on a ring (Jepsen's majorities-ring).
-  // With three machines, each loses one incoming link.
+  // Each computer receives from a different majority: itself and its predecessors on a ring (Jepsen's majorities-ring).
+  // With three computers, each loses one incoming link.
   partition('majority-ring', { everyMs: 10_000, target: drawRing }, (fault) => ringCuts(sidesOf(fault).flat())),
   // A few random links are cut in both directions.
   partition(
@@ -49,8 +49,8 @@ export const NETWORK_FAULTS: readonly Fault[] = [
       return pairs.slice(0, Math.max(1, Math.floor(pairs.length * fault.action.amount))).flat();
     },
   ),
-  // Cuts one machine off from all peers and clients.
-  machineFault({
+  // Cuts one computer off from all peers and clients.
+  computerFault({
     kind: 'isolation',
     family: 'network',
     everyMs: 8_000,
@@ -58,7 +58,7 @@ export const NETWORK_FAULTS: readonly Fault[] = [
     inject: ({ active, action, tookEffect }, node) => active.links.isolate(action, node.name, tookEffect),
   }),
   delayed('constant-delay', [5, 400], (ms) => ms),
-  // Connections between the same machines overtake each other.
+  // Connections between the same computers overtake each other.
   delayed('uniform-delay', [10, 600], (ms) => uniformDelay(0, ms)),
   delayed('exponential-delay', [5, 200], (ms) => exponentialDelay(ms, { maxMs: 20 * ms })),
   // Links that are fast, except that a few messages take up to a thousand times as long.
@@ -84,7 +84,7 @@ export const NETWORK_FAULTS: readonly Fault[] = [
   reset('reordering-reset', 'delivered'),
   // Holds back the messages of some links, then delivers them all at once.
   degraded('clog', { everyMs: 5_000, lastsMs: [50, 5_000] }, () => ({ clogged: true })),
-  // Clogs the outgoing links of some machines one by one and releases them in another order (FoundationDB's
+  // Clogs the outgoing links of some computers one by one and releases them in another order (FoundationDB's
   // swizzle-clogging), which mixes old and new messages.
   defineFault({
     kind: 'swizzle-clog',
@@ -117,10 +117,10 @@ function partition(kind: string, shape: LinkFaultShape, links: (fault: Injection
   return defineFault({ kind, family: 'network', lastsMs: CUT_MS, ...shape, inject });
 }
 
-/** A fault that degrades one direction, all links of one machine, or all links. */
+/** A fault that degrades one direction, all links of one computer, or all links. */
 function degraded(kind: string, shape: LinkFaultShape, effect: (amount: number) => Partial<LinkFault>): Fault {
   const target = (scope: FaultScope, prng: Prng): FaultTarget =>
-    [drawLink, drawNamedMachine][prng.integer(0, 3)]?.(scope, prng) ?? { kind: 'cluster' };
+    [drawLink, drawNamedComputer][prng.integer(0, 3)]?.(scope, prng) ?? { kind: 'cluster' };
   const inject = (fault: Injection): void => applyTo(fault, targetedLinks(fault), effect(fault.action.amount));
   return defineFault({ kind, family: 'network', lastsMs: [500, 30_000], target, ...shape, inject });
 }
@@ -130,7 +130,7 @@ function delayed(kind: string, rangeMs: readonly [number, number], delay: (ms: n
   return degraded(kind, { everyMs: 12_000, amount }, (ms) => ({ latency: delay(ms) }));
 }
 
-/** A fault that resets all connections between two machines. */
+/** A fault that resets all connections between two computers. */
 function reset(kind: string, inFlight: 'dropped' | 'delivered'): Fault {
   return defineFault({
     kind,
@@ -151,7 +151,7 @@ function applyTo({ active, action }: Injection, links: readonly Link[], effect: 
   active.links.inject(action, faults);
 }
 
-/** Draws a directed link. With only one machine, it is a loop that no fault affects. */
+/** Draws a directed link. With only one computer, it is a loop that no fault affects. */
 function drawLink(scope: FaultScope, prng: Prng): FaultTarget {
   const [from = '', to = from] = prng.shuffled(scope.nodes);
   return { kind: 'link', from, to };
@@ -167,7 +167,7 @@ function splitInTwo(scope: Pick<FaultScope, 'nodes'>, prng: Prng): FaultTarget {
   return { kind: 'split', sides: [shuffled.slice(0, first), shuffled.slice(first)] };
 }
 
-/** Splits all machines but one into two sides. */
+/** Splits all computers but one into two sides. */
 function splitAroundOne(scope: FaultScope, prng: Prng): FaultTarget {
   return splitInTwo({ nodes: prng.shuffled(scope.nodes).slice(1) }, prng);
 }
@@ -176,13 +176,13 @@ function sidesOf({ action: { target } }: Injection): readonly (readonly string[]
   return target.kind === 'split' ? target.sides : [];
 }
 
-/** The link that an action targets, all links of its machine, or all links of the cluster. */
-function targetedLinks({ cluster: { names }, action: { target }, machine }: Injection): Link[] {
+/** The link that an action targets, all links of its computer, or all links of the cluster. */
+function targetedLinks({ cluster: { names }, action: { target }, computer }: Injection): Link[] {
   if (target.kind === 'link') return [{ from: target.from, to: target.to }];
   const links = linksBetween(names, names);
   return target.kind === 'cluster'
     ? links
-    : links.filter(({ from, to }) => from === machine?.name || to === machine?.name);
+    : links.filter(({ from, to }) => from === computer?.name || to === computer?.name);
 }
 
 function linksBetween(senders: readonly string[], receivers: readonly string[]): Link[] {
@@ -199,7 +199,7 @@ function bothWays(a: string, b: string): Link[] {
   return linksBetween([a, b], [a, b]);
 }
 
-/** The links from machines that are too far back on the ring. */
+/** The links from computers that are too far back on the ring. */
 function ringCuts(ring: readonly string[]): Link[] {
   const majority = Math.floor(ring.length / 2) + 1;
   return ring.flatMap((to, at) => {

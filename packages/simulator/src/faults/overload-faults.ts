@@ -3,7 +3,7 @@ import type { Prng } from '@flotilla/runtime/virtual';
 import type { Handshake } from '@flotilla/transport';
 import type { MessageSocket } from '@flotilla/transport/memory';
 import { decodeRefusal, encodeHello, encodeRefusal, type Hello, WIRE_VERSIONS } from '@flotilla/wire';
-import { isListening, machineFault } from './define-fault.js';
+import { isListening, computerFault } from './define-fault.js';
 import type { Fault } from './fault.js';
 import type { Injection } from './injection.js';
 
@@ -18,7 +18,7 @@ const INCARNATION_DIGITS = 16;
 
 export const OVERLOAD_FAULTS: readonly Fault[] = [
   // An outsider sends garbage: random bytes, oversized messages, or a broken handshake.
-  machineFault({
+  computerFault({
     kind: 'garbage-frames',
     family: 'overload',
     everyMs: 6_000,
@@ -33,7 +33,7 @@ export const OVERLOAD_FAULTS: readonly Fault[] = [
     },
   }),
   // Opens many connections that stay silent.
-  machineFault({
+  computerFault({
     kind: 'connection-flood',
     family: 'overload',
     everyMs: 20_000,
@@ -45,7 +45,7 @@ export const OVERLOAD_FAULTS: readonly Fault[] = [
     },
   }),
   // A node of another cluster, or one with a member's id and another disk, dials as a peer. It must be refused.
-  machineFault({
+  computerFault({
     kind: 'foreign-peer',
     family: 'overload',
     everyMs: 8_000,

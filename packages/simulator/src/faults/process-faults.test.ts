@@ -18,22 +18,22 @@ const on = (node: string): Pick<FaultAction, 'target'> => ({ target: { kind: 'no
 const states = (): string[] => [...faulty.cluster.nodes.values()].map(({ state }) => state);
 const lives = (): number[] => [...faulty.cluster.nodes.values()].map(({ life }) => life);
 
-/** Whether any peer still has an open connection to a machine. */
-function isBelievedIn(machine: string): boolean {
-  const others = [...faulty.cluster.nodes.values()].filter(({ name }) => name !== machine);
+/** Whether any peer still has an open connection to a computer. */
+function isBelievedIn(computer: string): boolean {
+  const others = [...faulty.cluster.nodes.values()].filter(({ name }) => name !== computer);
   return others.some(({ running }) =>
-    running?.status().peers.some(({ name, connected }) => name === machine && connected),
+    running?.status().peers.some(({ name, connected }) => name === computer && connected),
   );
 }
 
-describe('a machine goes down, and restarts when the fault is healed', () => {
+describe('a computer goes down, and restarts when the fault is healed', () => {
   test.each(['kill', 'power-cut', 'half-open'])('%s', async (kind) => {
     const action = faulty.action(kind, { ...on('n2'), amount: 2 });
     faulty.inject(action);
     expect(states()).toEqual(['running', 'down', 'running']);
     expect(faulty.count(kind)).toBe(1);
     await faulty.run(50);
-    // Peers notice a killed process at once, but not a machine that has lost power.
+    // Peers notice a killed process at once, but not a computer that has lost power.
     expect(isBelievedIn('n2')).toBe(kind !== 'kill');
     await faulty.run(5_000);
     expect(states()).toEqual(['running', 'down', 'running']);
@@ -53,7 +53,7 @@ describe('a machine goes down, and restarts when the fault is healed', () => {
     expect(lives()).toEqual([2, 2, 2]);
   });
 
-  test('a machine that two faults keep down restarts when both are healed', async () => {
+  test('a computer that two faults keep down restarts when both are healed', async () => {
     const first = faulty.action('kill', on('n1'));
     const all = faulty.action('kill-all');
     faulty.inject(all);
@@ -71,7 +71,7 @@ describe('a machine goes down, and restarts when the fault is healed', () => {
     faulty.heal(cut);
   });
 
-  test('a fault that targets the leader restarts the same machine afterwards', async () => {
+  test('a fault that targets the leader restarts the same computer afterwards', async () => {
     const leader = faulty.cluster.leaderOf(1);
     const action = faulty.action('kill', { target: { kind: 'leader', group: 1 } });
     faulty.inject(action);
@@ -174,7 +174,7 @@ describe('missing disks', () => {
   const clusterIds = (): (string | undefined)[] =>
     [...faulty.cluster.nodes.values()].map(({ running }) => running?.clusterId);
 
-  test('lost-disk-starts-first: the empty machine waits for the others, and joins their cluster', async () => {
+  test('lost-disk-starts-first: the empty computer waits for the others, and joins their cluster', async () => {
     const [before] = clusterIds();
     const action = faulty.action('lost-disk-starts-first', on('n1'));
     faulty.inject(action);

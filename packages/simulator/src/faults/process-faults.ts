@@ -1,13 +1,13 @@
 import type { Prng } from '@flotilla/runtime/virtual';
 import { type FilesCall, randomSurvival } from '@flotilla/storage/memory';
 import type { SimulatedNode } from '../world/simulated-node.js';
-import { defineFault, drawMachine, isUpAndNotPaused, machineFault, mayLoseData } from './define-fault.js';
+import { defineFault, drawComputer, isUpAndNotPaused, computerFault, mayLoseData } from './define-fault.js';
 import type { Fault, FaultScope, FaultTarget } from './fault.js';
 import type { Injection } from './injection.js';
 
 /** From a quick restart to an outage long enough for logs to be compacted. */
 const DOWN_MS = [100, 30_000] as const;
-/** How long a disk is missing, or how much later the other machines start. */
+/** How long a disk is missing, or how much later the other computers start. */
 const LATE_MS = [500, 30_000] as const;
 const family = 'process';
 
@@ -15,12 +15,12 @@ const family = 'process';
 export const EARLIER_RELEASE = 'earlier-release';
 
 export const PROCESS_FAULTS: readonly Fault[] = [
-  // Pauses the process and its monotonic clock, like a suspended virtual machine. That counts as a clock fault.
+  // Pauses the process and its monotonic clock, like a suspended virtual computer. That counts as a clock fault.
   pausing({ kind: 'suspend', family: 'clock', everyMs: 10_000 }, 'stands-still'),
   // Pauses the process while its clock keeps running, like SIGSTOP.
   pausing({ kind: 'pause', family, everyMs: 5_000 }, 'goes-on'),
   // Kills the process and restarts it later. Peers see the connections close, and all writes survive.
-  machineFault({
+  computerFault({
     kind: 'kill',
     family,
     everyMs: 6_000,
@@ -28,7 +28,7 @@ export const PROCESS_FAULTS: readonly Fault[] = [
     inject: (fault, node) => fault.takeDown(node),
   }),
   // Peers are not notified, and each unsynced sector may or may not survive.
-  machineFault({
+  computerFault({
     kind: 'power-cut',
     family,
     everyMs: 8_000,
@@ -36,8 +36,8 @@ export const PROCESS_FAULTS: readonly Fault[] = [
     amount: drawSurvival,
     inject: (fault, node) => fault.takeDown(node, fault.survival()),
   }),
-  // The machine vanishes for longer than the peers' idle timeout, which leaves half-open connections.
-  machineFault({
+  // The computer vanishes for longer than the peers' idle timeout, which leaves half-open connections.
+  computerFault({
     kind: 'half-open',
     family,
     everyMs: 15_000,
@@ -54,7 +54,7 @@ export const PROCESS_FAULTS: readonly Fault[] = [
       for (const node of fault.cluster.nodes.values()) fault.takeDown(node);
     },
   }),
-  // All machines lose their power at once: every write that was acknowledged must still be there.
+  // All computers lose their power at once: every write that was acknowledged must still be there.
   defineFault({
     kind: 'power-cut-all',
     family,
@@ -63,7 +63,7 @@ export const PROCESS_FAULTS: readonly Fault[] = [
     amount: drawSurvival,
     inject: (fault) => fault.cutAllPower(),
   }),
-  machineFault({ kind: 'restart', family, everyMs: 10_000, inject: restartGracefully }),
+  computerFault({ kind: 'restart', family, everyMs: 10_000, inject: restartGracefully }),
   // Restarts all nodes gracefully, one at a time, as in an upgrade.
   defineFault({
     kind: 'rolling-restart',
@@ -77,7 +77,7 @@ export const PROCESS_FAULTS: readonly Fault[] = [
     },
   }),
   // The process is killed and restarted, and the power fails during recovery.
-  machineFault({
+  computerFault({
     kind: 'crash-during-start',
     family,
     everyMs: 12_000,
@@ -91,7 +91,7 @@ export const PROCESS_FAULTS: readonly Fault[] = [
     },
   }),
   // The power fails during a call that changes the disk.
-  machineFault({
+  computerFault({
     kind: 'crash-at-disk-call',
     family,
     everyMs: 8_000,
@@ -100,8 +100,8 @@ export const PROCESS_FAULTS: readonly Fault[] = [
     when: isUpAndNotPaused,
     inject: (fault, node) => crashAtNthCall(fault, node, changesDisk),
   }),
-  // A machine loses its disk. Its old node must never vote again, and is replaced under a new id.
-  machineFault({
+  // A computer loses its disk. Its old node must never vote again, and is replaced under a new id.
+  computerFault({
     kind: 'wipe',
     family,
     everyMs: 40_000,
@@ -111,8 +111,8 @@ export const PROCESS_FAULTS: readonly Fault[] = [
       loseDisk(fault, node);
     },
   }),
-  // All machines lose power. One loses its disk too and starts before the others. It must not found a second cluster.
-  machineFault({
+  // All computers lose power. One loses its disk too and starts before the others. It must not found a second cluster.
+  computerFault({
     kind: 'lost-disk-starts-first',
     family,
     everyMs: 60_000,
@@ -125,22 +125,22 @@ export const PROCESS_FAULTS: readonly Fault[] = [
       loseDisk(fault, first);
     },
   }),
-  // A machine starts without its disk, as when a mount is late. Later it restarts with the disk, as its original node.
-  machineFault({
+  // A computer starts without its disk, as when a mount is late. Later it restarts with the disk, as its original node.
+  computerFault({
     kind: 'disk-missing',
     family,
     everyMs: 60_000,
     target: drawSeed,
     lastsMs: LATE_MS,
     when: ({ isUp, name }, { active, cluster }) =>
-      isUp && active.damage.machines.size === 0 && cluster.operator.canLose(name),
+      isUp && active.damage.computers.size === 0 && cluster.operator.canLose(name),
     inject: (fault, node) => {
       fault.takeDown(node, fault.survival());
       fault.cluster.startWithoutDisk(node.name);
       fault.onHeal(() => fault.cluster.returnDisk(node.name));
     },
   }),
-  // All machines start without their disks and with `existingCluster`, so none may found a cluster. Then the disks
+  // All computers start without their disks and with `existingCluster`, so none may found a cluster. Then the disks
   // return.
   defineFault({
     kind: 'all-disks-missing',
@@ -150,11 +150,11 @@ export const PROCESS_FAULTS: readonly Fault[] = [
     amount: drawSurvival,
     inject: (fault) => {
       const { cluster, active, action } = fault;
-      if (cluster.withoutDisk.size > 0 || active.damage.machines.size > 0) return;
+      if (cluster.withoutDisk.size > 0 || active.damage.computers.size > 0) return;
       const started = [...cluster.nodes.values()].filter(({ life }) => life > 0);
       fault.cutAllPower();
       for (const { name } of started) {
-        // A machine may be down already, and its other fault must not restart it now.
+        // A computer may be down already, and its other fault must not restart it now.
         active.downs.hold(action.number, name);
         cluster.startWithoutDisk(name, { existingCluster: true });
         fault.onHeal(() => cluster.returnDisk(name));
@@ -162,7 +162,7 @@ export const PROCESS_FAULTS: readonly Fault[] = [
     },
   }),
   // Downgrades a node to an earlier release for a while, unless the cluster level has been raised.
-  machineFault({
+  computerFault({
     kind: EARLIER_RELEASE,
     family,
     everyMs: 40_000,
@@ -182,7 +182,7 @@ export const PROCESS_FAULTS: readonly Fault[] = [
 ];
 
 function pausing(kind: Pick<Fault, 'kind' | 'family' | 'everyMs'>, clock: 'goes-on' | 'stands-still'): Fault {
-  return machineFault({
+  return computerFault({
     ...kind,
     lastsMs: [100, 15_000],
     when: isUpAndNotPaused,
@@ -192,7 +192,7 @@ function pausing(kind: Pick<Fault, 'kind' | 'family' | 'everyMs'>, clock: 'goes-
       node.pause(clock);
       fault.tookEffect();
       fault.onHeal(() => {
-        for (const machine of active.pauses.release(action.number)) cluster.node(machine).resume();
+        for (const computer of active.pauses.release(action.number)) cluster.node(computer).resume();
       });
     },
   });
@@ -206,7 +206,7 @@ function drawSurvival(prng: Prng): number {
 /** Often the smallest seed, which founds clusters. */
 function drawSeed(scope: FaultScope, prng: Prng): FaultTarget {
   const [smallest = ''] = scope.nodes;
-  return prng.chance(0.5) ? { kind: 'node', node: smallest } : drawMachine(scope, prng);
+  return prng.chance(0.5) ? { kind: 'node', node: smallest } : drawComputer(scope, prng);
 }
 
 /** Stops a running node gracefully, and starts it again at once. */

@@ -1,6 +1,6 @@
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 import type { SimulatedNode } from '../world/simulated-node.js';
-import { drawNamedMachine, isListening, isUp, machineFault } from './define-fault.js';
+import { drawNamedComputer, isListening, isUp, computerFault } from './define-fault.js';
 import type { Fault } from './fault.js';
 
 const POLL_MS = 100;
@@ -9,11 +9,11 @@ const APART_MS = 40;
 
 export const SNAPSHOT_FAULTS: readonly Fault[] = [
   // Isolates a follower until it needs a snapshot to catch up, or until a timeout.
-  machineFault({
+  computerFault({
     kind: 'held-back-follower',
     family: 'snapshot',
     everyMs: 20_000,
-    target: drawNamedMachine,
+    target: drawNamedComputer,
     lastsMs: [5_000, 60_000],
     when: isUp,
     inject: (fault, node) => {
@@ -28,7 +28,7 @@ export const SNAPSHOT_FAULTS: readonly Fault[] = [
     },
   }),
   // Forces two snapshots in quick succession, so that the first may still be in transfer.
-  machineFault({
+  computerFault({
     kind: 'snapshot-now',
     family: 'snapshot',
     everyMs: 5_000,
@@ -45,7 +45,7 @@ export const SNAPSHOT_FAULTS: readonly Fault[] = [
   }),
 ];
 
-/** Whether some leader has compacted entries that this machine lacks. */
+/** Whether some leader has compacted entries that this computer lacks. */
 function isBehindCompaction(cluster: SimulatedCluster, node: SimulatedNode): boolean {
   for (const { group, lastIndex } of node.running?.groupStatuses() ?? []) {
     const leader = cluster.leader(group);

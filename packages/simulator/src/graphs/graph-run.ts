@@ -7,7 +7,7 @@ import { kvSubject } from '../subjects/kv-subject.js';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 import { dutyOf, type GraphDuty, type LinkGraph } from './link-graph.js';
 
-/** A graph, and the leader at the time of the cut. Without a leader, all machines were isolated before. */
+/** A graph, and the leader at the time of the cut. Without a leader, all computers were isolated before. */
 export interface GraphCase {
   readonly graph: LinkGraph;
   readonly leader: string | undefined;
@@ -126,7 +126,7 @@ export class GraphRun {
     for (const [from, to] of this.#case.graph.cut) cluster.network.cut(from, to);
   }
 
-  /** Makes one machine the leader of all groups. */
+  /** Makes one computer the leader of all groups. */
   async #makeLeader(name: string): Promise<void> {
     const cluster = this.#cluster;
     const id = cluster.node(name).nodeId ?? 0;
@@ -143,7 +143,7 @@ export class GraphRun {
     return group === undefined ? undefined : `group ${group} is not led by ${name}`;
   }
 
-  /** Isolates all machines until there is no leader. They reconnect when the graph is applied. */
+  /** Isolates all computers until there is no leader. They reconnect when the graph is applied. */
   async #removeLeaders(): Promise<void> {
     const { network, names } = this.#cluster;
     for (const name of names) network.isolate(name);
@@ -228,7 +228,7 @@ export class GraphRun {
     return unrest(this.#cluster, [...this.#cluster.nodes.values()]);
   }
 
-  /** The machines that claim to lead each group. */
+  /** The computers that claim to lead each group. */
   #leaders(): string[] {
     return [...this.#cluster.nodes.values()].flatMap(({ name, running }) =>
       (running?.groupStatuses() ?? []).flatMap(({ group, role, term }) =>

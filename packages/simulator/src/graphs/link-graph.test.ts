@@ -4,7 +4,7 @@ import { CLOUDFLARE, directedCuts, dutyOf, fiveNodeGraphs, HOWARD_ABRAHAM, type 
 const countOf = (graphs: readonly LinkGraph[], duty: string): number =>
   graphs.filter((graph) => dutyOf(graph) === duty).length;
 
-test('three machines have 64 distinct sets of cut directions', () => {
+test('three computers have 64 distinct sets of cut directions', () => {
   const graphs = directedCuts();
   expect(new Set(graphs.map(({ name }) => name)).size).toBe(64);
   expect(graphs.map(({ cut }) => cut.length).toSorted((a, b) => a - b)).toEqual(
@@ -13,7 +13,7 @@ test('three machines have 64 distinct sets of cut directions', () => {
 });
 
 describe('what a cluster must do with permanently cut links', () => {
-  test('three machines must serve if two are connected both ways, and otherwise have no leader', () => {
+  test('three computers must serve if two are connected both ways, and otherwise have no leader', () => {
     const graphs = directedCuts();
     // Each of the three pairs has four states, and three of them are not connected both ways. So 3^3 graphs have no
     // such pair.
@@ -35,14 +35,14 @@ describe('what a cluster must do with permanently cut links', () => {
     expect(dutyOf(ring)).toBe('refuse');
   });
 
-  test('five machines must serve if three are fully connected, or if one reaches two others and the logs are equal', () => {
+  test('five computers must serve if three are fully connected, or if one reaches two others and the logs are equal', () => {
     expect([dutyOf(HOWARD_ABRAHAM), dutyOf(CLOUDFLARE)]).toEqual(['serve', 'serve']);
     const star = fiveNodeGraphs().find(({ name }) => name === '1-2 1-3 1-4 1-5');
     expect(star && dutyOf(star)).toBe('serve-if-level');
   });
 });
 
-test('31 of the 34 graphs of five machines have a connected majority', () => {
+test('31 of the 34 graphs of five computers have a connected majority', () => {
   const graphs = fiveNodeGraphs();
   expect(graphs).toHaveLength(31);
   // Shapes by number of links. Complements make the counts symmetric, except for the three shapes that are left out.

@@ -1,27 +1,27 @@
-/** Machines n1, n2, … and the directed links between them that are permanently cut. */
+/** Computers n1, n2, … and the directed links between them that are permanently cut. */
 export interface LinkGraph {
   /** The name in tables. */
   readonly name: string;
-  /** Machines. */
+  /** Computers. */
   readonly nodes: readonly string[];
   /** The cut links, as sender and receiver. */
   readonly cut: readonly (readonly [from: string, to: string])[];
 }
 
-/** Whether two machines are connected in both directions. */
+/** Whether two computers are connected in both directions. */
 function areLinked({ cut }: LinkGraph, a: string, b: string): boolean {
   return !cut.some(([from, to]) => (from === a && to === b) || (from === b && to === a));
 }
 
 /**
- * What a cluster must do on a graph, if all machines are voters and pre-vote and check-quorum are on:
+ * What a cluster must do on a graph, if all computers are voters and pre-vote and check-quorum are on:
  *
- * - `serve`: a majority of the machines are all connected to each other. The one with the newest log wins their votes.
- *   No other machine can depose it, since nodes with a live leader refuse pre-votes. A machine that can only send
+ * - `serve`: a majority of the computers are all connected to each other. The one with the newest log wins their votes.
+ *   No other computer can depose it, since nodes with a live leader refuse pre-votes. A computer that can only send
  *   cannot win, and steps down within two election timeouts. One that can only receive follows, or campaigns in vain.
- * - `serve-if-level`: there is no such majority, but one machine is connected to enough others to form one. It cannot
+ * - `serve-if-level`: there is no such majority, but one computer is connected to enough others to form one. It cannot
  *   be elected if it lacks an entry of a neighbour, so it must serve only if all logs were equal at the cut.
- * - `refuse`: no machine is connected to a majority. There must be no leader once check-quorum has taken effect.
+ * - `refuse`: no computer is connected to a majority. There must be no leader once check-quorum has taken effect.
  */
 export type GraphDuty = 'serve' | 'serve-if-level' | 'refuse';
 
@@ -36,7 +36,7 @@ export function dutyOf(graph: LinkGraph): GraphDuty {
   return hasClique(graph, nodes, [], quorum) ? 'serve' : 'serve-if-level';
 }
 
-/** Whether `chosen` can be extended from `rest` to `size` machines that are all connected to each other. */
+/** Whether `chosen` can be extended from `rest` to `size` computers that are all connected to each other. */
 function hasClique(graph: LinkGraph, rest: readonly string[], chosen: readonly string[], size: number): boolean {
   if (chosen.length === size) return true;
   return rest.some(
@@ -46,9 +46,9 @@ function hasClique(graph: LinkGraph, rest: readonly string[], chosen: readonly s
   );
 }
 
-/** All 64 sets of cut directions between three machines. */
+/** All 64 sets of cut directions between three computers. */
 export function directedCuts(): LinkGraph[] {
-  const nodes = machines(3);
+  const nodes = computers(3);
   const links = nodes.flatMap((from) => nodes.filter((to) => to !== from).map((to) => [from, to] as const));
   return Array.from({ length: 1 << links.length }, (_, set) => {
     const cut = links.filter((_link, at) => (set & (1 << at)) !== 0);
@@ -69,7 +69,7 @@ export const HOWARD_ABRAHAM: LinkGraph = symmetric('howard-abraham', 5, [
 ]);
 
 /**
- * The outage of Cloudflare's control plane in November 2020, with five machines: only the link between a follower (1)
+ * The outage of Cloudflare's control plane in November 2020, with five computers: only the link between a follower (1)
  * and the leader (5) is cut. Without pre-vote, the follower keeps forcing elections.
  */
 export const CLOUDFLARE: LinkGraph = symmetric(
@@ -97,7 +97,7 @@ export function fiveNodeGraphs(): LinkGraph[] {
 
 type Pair = readonly [number, number];
 
-function machines(count: number): string[] {
+function computers(count: number): string[] {
   return Array.from({ length: count }, (_, at) => `n${at + 1}`);
 }
 
@@ -113,7 +113,7 @@ function symmetric(name: string, count: number, linked: readonly Pair[]): LinkGr
   const cut = pairsOf(count)
     .filter(([a, b]) => !has(a, b))
     .flatMap(([a, b]) => [[`n${a}`, `n${b}`] as const, [`n${b}`, `n${a}`] as const]);
-  return { name, nodes: machines(count), cut };
+  return { name, nodes: computers(count), cut };
 }
 
 /** A text that is the same for all isomorphic graphs of five nodes: the smallest among all renamings of the nodes. */

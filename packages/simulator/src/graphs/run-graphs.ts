@@ -6,14 +6,14 @@ export interface RunGraphsOptions {
   readonly seed?: number;
   /**
    * The leader at the time of the cut. `first` (default): n1, which covers all three-node cases by symmetry; five-node
-   * graphs also run without a leader. `all`: each machine, and no leader.
+   * graphs also run without a leader. `all`: each computer, and no leader.
    */
   readonly leaders?: 'first' | 'all';
   /** Called with each outcome. */
   readonly onOutcome?: (outcome: GraphOutcome) => void;
 }
 
-/** All 64 sets of cut directions between three machines. */
+/** All 64 sets of cut directions between three computers. */
 export function runLinkCuts(options: RunGraphsOptions = {}): Promise<readonly GraphOutcome[]> {
   const leaders = options.leaders === 'all' ? ['n1', 'n2', 'n3', undefined] : ['n1'];
   return runAll(casesOf(directedCuts(), leaders, options.seed ?? 1), options);
@@ -27,7 +27,7 @@ export interface RunFiveNodeGraphsOptions extends RunGraphsOptions {
   readonly graphs?: 'named' | 'all';
 }
 
-/** Symmetric graphs of five machines. */
+/** Symmetric graphs of five computers. */
 export function runFiveNodeGraphs(options: RunFiveNodeGraphsOptions = {}): Promise<readonly GraphOutcome[]> {
   const graphs = [HOWARD_ABRAHAM, CLOUDFLARE, ...(options.graphs === 'all' ? fiveNodeGraphs() : [])];
   const leaders = options.leaders === 'all' ? ['n1', 'n2', 'n3', 'n4', 'n5', undefined] : ['n1', 'n5', undefined];

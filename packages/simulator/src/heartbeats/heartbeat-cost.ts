@@ -41,7 +41,7 @@ export async function measureHeartbeats(nodes: number, seed: number): Promise<He
     await world.advance(ms);
     if (crashes[0] !== undefined) throw crashes[0];
   };
-  while (cluster.nodes.size < nodes) cluster.addMachine();
+  while (cluster.nodes.size < nodes) cluster.addComputer();
   cluster.background('start', cluster.start());
   try {
     await untilIdle(cluster, advance);
@@ -58,9 +58,9 @@ export async function measureHeartbeats(nodes: number, seed: number): Promise<He
 }
 
 async function untilIdle(cluster: SimulatedCluster, advance: (ms: number) => Promise<void>): Promise<void> {
-  const machines = [...cluster.nodes.values()];
+  const computers = [...cluster.nodes.values()];
   const logs = (): string =>
-    machines
+    computers
       .map(({ running }) =>
         running
           ?.groupStatuses()
@@ -71,7 +71,7 @@ async function untilIdle(cluster: SimulatedCluster, advance: (ms: number) => Pro
   for (let quietMs = 0; quietMs < QUIET_MS;) {
     const before = logs();
     await advance(STEP_MS);
-    const why = unrest(cluster, machines) ?? (logs() === before ? undefined : 'logs still grow');
+    const why = unrest(cluster, computers) ?? (logs() === before ? undefined : 'logs still grow');
     if (why !== undefined && cluster.world.now() > SETTLE_MS) throw new Error(`the cluster is not idle: ${why}`);
     quietMs = why === undefined ? quietMs + STEP_MS : 0;
   }

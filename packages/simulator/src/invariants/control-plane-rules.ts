@@ -8,8 +8,8 @@ import { InvariantViolation } from './invariant.js';
  */
 export const oneCluster: InvariantFactory = defineInvariant('one-cluster', ({ on, fail }) => {
   let first: { readonly id: string; readonly node: string } | undefined;
-  /** The machine of each node id. */
-  const machines = new Map<number, string>();
+  /** The computer of each node id. */
+  const computers = new Map<number, string>();
   const checkCluster = (node: string, id: string): void => {
     first ??= { id, node };
     if (id !== first.id) fail(`${node} belongs to cluster ${id}, and ${first.node} to ${first.id}`);
@@ -21,9 +21,9 @@ export const oneCluster: InvariantFactory = defineInvariant('one-cluster', ({ on
     const { clusterId, id } = figures.status;
     if (clusterId === null) return;
     checkCluster(node, clusterId);
-    const other = machines.get(id) ?? node;
+    const other = computers.get(id) ?? node;
     if (id !== 0 && other !== node) fail(`${node} and ${other} are both node ${id}; an id is never given twice`);
-    machines.set(id, node);
+    computers.set(id, node);
   });
 });
 

@@ -2,7 +2,7 @@ import type { TraceEvent, TraceKind } from '@flotilla/raft-core';
 import type { GroupWrite } from '@flotilla/storage';
 import type { Observation, ObservationKind, ObservationOf } from '../observation/observation.js';
 import type { ObservedCluster } from '../observation/observed-cluster.js';
-import type { ObservedMachine, ObservedReplica } from '../observation/observed-state.js';
+import type { ObservedComputer, ObservedReplica } from '../observation/observed-state.js';
 import { type Invariant, violated } from './invariant.js';
 
 /** Creates an invariant for one run. */
@@ -25,7 +25,9 @@ export interface InvariantHooks {
     handler: (replica: ObservedReplica, event: TraceEvent & { readonly kind: K }) => void,
   ) => void;
   /** For each group's part of a batch that is handed to a log. */
-  readonly onWrite: (handler: (machine: ObservedMachine, write: GroupWrite, cluster: ObservedCluster) => void) => void;
+  readonly onWrite: (
+    handler: (computer: ObservedComputer, write: GroupWrite, cluster: ObservedCluster) => void,
+  ) => void;
   /** See {@link Invariant.check}. */
   readonly onCheck: (handler: (cluster: ObservedCluster) => void) => void;
   /** See {@link Invariant.settled}. */
@@ -57,7 +59,7 @@ export function defineInvariant(name: string, subscribe: (hooks: InvariantHooks)
       },
       onWrite: (handler) =>
         on('append', ({ batch }, cluster) => {
-          if (cluster.machine !== undefined) for (const write of batch) handler(cluster.machine, write, cluster);
+          if (cluster.computer !== undefined) for (const write of batch) handler(cluster.computer, write, cluster);
         }),
       onCheck: (handler) => (fullChecks.check = handler),
       onSettled: (handler) => (fullChecks.settled = handler),

@@ -40,8 +40,8 @@ export const promiseAfterDurable: InvariantFactory = defineInvariant('promise-af
 });
 
 /** The durable state of a replica. */
-function imageOf({ machine, group }: ObservedReplica): DiskImage {
-  return machine.disk.get(group.id) ?? new DiskImage(group.id);
+function imageOf({ computer, group }: ObservedReplica): DiskImage {
+  return computer.disk.get(group.id) ?? new DiskImage(group.id);
 }
 
 /** The promises that a node's messages made for one group. */
@@ -55,15 +55,15 @@ interface Promised {
 
 /**
  * After a restart, term and vote are consistent with all messages the node has sent. That includes the messages of
- * dropped replicas. Only a wiped machine starts without promises.
+ * dropped replicas. Only a wiped computer starts without promises.
  */
 export const restartKeepsPromises: InvariantFactory = defineInvariant('restart-keeps-promises', (hooks) => {
   const { on, onReplica, fail } = hooks;
-  /** By machine and group. */
+  /** By computer and group. */
   const promises = new Map<string, Promised[]>();
-  const promisedBy = ({ machine, group }: ObservedReplica): Promised => {
-    const groups = promises.get(machine.name) ?? [];
-    promises.set(machine.name, groups);
+  const promisedBy = ({ computer, group }: ObservedReplica): Promised => {
+    const groups = promises.get(computer.name) ?? [];
+    promises.set(computer.name, groups);
     return (groups[group.id] ??= { term: 0, candidate: NO_NODE, acknowledgedIn: 0 });
   };
   onReplica('message-leaves', (replica, { message }) => {
@@ -96,9 +96,9 @@ export const restartKeepsPromises: InvariantFactory = defineInvariant('restart-k
  */
 export const restartFromDisk: InvariantFactory = defineInvariant('restart-from-disk', (hooks) => {
   const { on, onTrace, onReplica, fail } = hooks;
-  on('recovered', ({ groups }, { machine }) => {
-    if (machine === undefined) return;
-    const { diskBefore, inFlightBefore, life, name } = machine;
+  on('recovered', ({ groups }, { computer }) => {
+    if (computer === undefined) return;
+    const { diskBefore, inFlightBefore, life, name } = computer;
     const difference = firstDifference(diskBefore, groups);
     if (difference === undefined) return;
     const images = new Map([...diskBefore].map(([group, image]) => [group, image.copy()]));

@@ -11,11 +11,11 @@ export const electionSafety: InvariantFactory = defineInvariant('election-safety
   /** By group and term. */
   const leaders = new Map<string, string>();
   onTrace([TraceKind.RoleChanged], (replica) => {
-    const { role, configuration, term, nodeId, group, machine, life } = replica;
+    const { role, configuration, term, nodeId, group, computer, life } = replica;
     if (role !== Role.Leader) return;
     const other = leaders.get(`${group.id}/${term}`);
     if (other !== undefined) fail(`${replica.toString()} was elected, but so was ${other}`);
-    leaders.set(`${group.id}/${term}`, `the replica on ${machine.name} (node ${nodeId}, life ${life})`);
+    leaders.set(`${group.id}/${term}`, `the replica on ${computer.name} (node ${nodeId}, life ${life})`);
     const few = missingQuorum(configuration, (id) => group.disks.get(id)?.mayHaveVoted(term, nodeId) === true);
     if (few !== undefined) fail(`${replica.toString()} was elected, and ${few} have voted for it durably`);
   });
@@ -47,7 +47,7 @@ export const oneVoteATerm: InvariantFactory = defineInvariant('one-vote-a-term',
  */
 export const monotonicTermAndVote: InvariantFactory = defineInvariant('monotonic-term-and-vote', (hooks) => {
   const { on, onTrace, onWrite, fail } = hooks;
-  /** The last hard state that each machine wrote, by group. */
+  /** The last hard state that each computer wrote, by group. */
   const written = new Map<string, Map<number, HardState>>();
   const checkVote = (replica: ObservedReplica): void => {
     const { term, previousTerm, vote, previousVote } = replica;
@@ -142,10 +142,10 @@ const LEADER_MESSAGES: ReadonlySet<MessageType> = new Set([
 export const oneAppendSenderATerm: InvariantFactory = defineInvariant('one-append-sender-a-term', (hooks) => {
   /** By group and term. */
   const senders = new Map<string, string>();
-  hooks.onTrace([TraceKind.MessageSent], ({ group, life, machine }, { message: { type, term, from } }) => {
+  hooks.onTrace([TraceKind.MessageSent], ({ group, life, computer }, { message: { type, term, from } }) => {
     if (!LEADER_MESSAGES.has(type)) return;
     const key = `term ${term} of group ${group.id}`;
-    const sender = `node ${from} in life ${life} of ${machine.name}`;
+    const sender = `node ${from} in life ${life} of ${computer.name}`;
     const other = senders.get(key);
     if (other === undefined) senders.set(key, sender);
     else if (other !== sender) hooks.fail(`in ${key} ${sender} sends as its leader, and ${other} has`);

@@ -62,25 +62,25 @@ export interface QueueBounds {
 export function boundedQueues(bounds: QueueBounds = {}): Invariant {
   const { proposalsMax = 16_384, readsMax = 65_536, logEntriesMax = Infinity } = bounds;
   return defineInvariant('bounded-queues', ({ on, onSettled, fail }) => {
-    on('polled', ({ node, figures: { loads, status } }, { machine }) => {
+    on('polled', ({ node, figures: { loads, status } }, { computer }) => {
       // A failed node stops in the middle of a turn, so a core may have taken a snapshot that its log never learns of.
       if (status.lifecycle === 'failed') return;
       for (const { group, proposals, reads, logEntries } of loads) {
         const where = `group ${group} on ${node}`;
         if (proposals > proposalsMax) fail(`${proposals} proposals wait in ${where}`);
         if (reads > readsMax) fail(`${reads} reads wait in ${where}`);
-        const replica = machine?.replicas.get(group);
+        const replica = computer?.replicas.get(group);
         const known = replica?.log.entries.length ?? 0;
         if (replica?.isStarted === true && replica.stopped === undefined && logEntries > known) {
           fail(`${where} holds ${logEntries} entries in memory, and its log has ${known} since it was compacted`);
         }
       }
     });
-    onSettled(({ machines }, core) => {
+    onSettled(({ computers }, core) => {
       // Requests may stay pending while a part of the cluster is still broken.
-      if ([...machines.values()].some(({ isUp, name }) => isUp && !core.includes(name))) return;
+      if ([...computers.values()].some(({ isUp, name }) => isUp && !core.includes(name))) return;
       for (const name of core) {
-        for (const { group, proposals, reads, logEntries } of machines.get(name)?.figures?.loads ?? []) {
+        for (const { group, proposals, reads, logEntries } of computers.get(name)?.figures?.loads ?? []) {
           const where = `group ${group} on ${name}`;
           if (proposals + reads > 0) fail(`at rest ${proposals} proposals and ${reads} reads wait in ${where}`);
           if (logEntries > logEntriesMax) {

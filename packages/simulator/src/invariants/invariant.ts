@@ -16,7 +16,7 @@ export interface Invariant {
   /** A full check, run periodically and at the end. @throws {InvariantViolation} */
   check?(cluster: ObservedCluster): void;
   /**
-   * Called once the cluster has settled. `core` names the machines that are up and connected, which have a majority of
+   * Called once the cluster has settled. `core` names the computers that are up and connected, which have a majority of
    * every group.
    * @throws {InvariantViolation}
    */

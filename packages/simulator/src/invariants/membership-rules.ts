@@ -98,10 +98,10 @@ function same(a: readonly number[], b: readonly number[]): boolean {
  * zombies).
  */
 export const noZombie: InvariantFactory = defineInvariant('no-zombie', ({ onSettled, fail }) => {
-  onSettled(({ groups, machines }, core) => {
+  onSettled(({ groups, computers }, core) => {
     for (const { id, configuration, replicas } of groups.values()) {
       if (configuration === undefined) continue;
-      for (const { name, nodeId, isUp } of core.flatMap((each) => machines.get(each) ?? [])) {
+      for (const { name, nodeId, isUp } of core.flatMap((each) => computers.get(each) ?? [])) {
         const runs = replicas.get(name)?.isStarted === true;
         const isMember = isVoter(configuration, nodeId) || configuration.learners.includes(nodeId);
         if (!isUp || runs === isMember) continue;
@@ -117,8 +117,8 @@ const METADATA_VOTERS_MAX = 5;
 
 /** No data group settles above the replication factor, and group 0 not above five voters. */
 export const replicationFactor: InvariantFactory = defineInvariant('replication-factor', ({ onSettled, fail }) => {
-  onSettled(({ groups, machines }, core) => {
-    const factor = Math.max(0, ...core.map((name) => machines.get(name)?.figures?.status.replicationFactor ?? 0));
+  onSettled(({ groups, computers }, core) => {
+    const factor = Math.max(0, ...core.map((name) => computers.get(name)?.figures?.status.replicationFactor ?? 0));
     if (factor === 0) return;
     for (const { id, configuration } of groups.values()) {
       const most = id === METADATA_GROUP ? METADATA_VOTERS_MAX : factor;

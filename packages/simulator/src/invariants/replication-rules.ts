@@ -123,8 +123,8 @@ export const logMatching: InvariantFactory = defineInvariant('log-matching', ({ 
   };
   onTrace([TraceKind.EntriesAppended], (replica, { entries }) => checkEntries(replica, entries));
   onTrace([TraceKind.NodeStarted], (replica) => checkEntries(replica, replica.log.entries));
-  onWrite((machine, { group, entries = [] }) => {
-    const replica = machine.replicas.get(group);
+  onWrite((computer, { group, entries = [] }) => {
+    const replica = computer.replicas.get(group);
     if (replica === undefined) return;
     for (const entry of entries) {
       if (replica.log.entryAt(entry.index) === entry) continue;

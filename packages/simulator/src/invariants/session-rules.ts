@@ -63,9 +63,9 @@ export const oneOwnerPerVshard: InvariantFactory = defineInvariant(
         if (vshard !== undefined) claim(entry.group, vshard, entry.group);
       }
     });
-    onSettled(({ machines }, core) => {
+    onSettled(({ computers }, core) => {
       for (const name of core) {
-        for (const { group, vshardCount } of machines.get(name)?.figures?.status.groups ?? []) {
+        for (const { group, vshardCount } of computers.get(name)?.figures?.status.groups ?? []) {
           const owned = [...owners.values()].filter((owner) => owner === group).length;
           if (!children.has(group) || owned === vshardCount) continue;
           fail(`${name} routes ${vshardCount} vShards to group ${group}, which owns ${owned}`);

@@ -1,19 +1,19 @@
 import { Prng } from '@flotilla/runtime/virtual';
 import { describe, expect, test } from 'vitest';
 import { ObservedCluster } from '../observation/observed-cluster.js';
-import { ObservedGroup, ObservedMachine } from '../observation/observed-state.js';
+import { ObservedGroup, ObservedComputer } from '../observation/observed-state.js';
 import { drawCore, whyNoQuorum } from './core.js';
 
-/** Machines n1, n2, … with nodes 1, 2, …, and a group of the voters given, one configuration after another. */
+/** Computers n1, n2, … with nodes 1, 2, …, and a group of the voters given, one configuration after another. */
 function observed(
-  machines: number,
+  computers: number,
   ...configurations: readonly (readonly number[] | readonly number[][])[]
 ): ObservedCluster {
   const cluster = new ObservedCluster();
-  for (let id = 1; id <= machines; id++) {
-    const machine = new ObservedMachine(`n${id}`);
-    machine.nodeId = id;
-    cluster.machines.set(machine.name, machine);
+  for (let id = 1; id <= computers; id++) {
+    const computer = new ObservedComputer(`n${id}`);
+    computer.nodeId = id;
+    cluster.computers.set(computer.name, computer);
   }
   const group = new ObservedGroup(1);
   for (const [at, halves] of configurations.entries()) {
@@ -25,7 +25,7 @@ function observed(
   return cluster;
 }
 
-describe('the machines that stay healthy in a liveness run', () => {
+describe('the computers that stay healthy in a liveness run', () => {
   test('has a majority of the voters', () => {
     const cluster = observed(5, [1, 2, 3, 4, 5]);
     expect(whyNoQuorum(cluster, ['n1', 'n3', 'n5'])).toBeUndefined();
@@ -47,16 +47,16 @@ describe('the machines that stay healthy in a liveness run', () => {
     expect(whyNoQuorum(cluster, ['n1', 'n2'])).toBeUndefined();
   });
 
-  test('counts a machine by its current node id, and does not count a wiped machine', () => {
+  test('counts a computer by its current node id, and does not count a wiped computer', () => {
     const cluster = observed(3, [1, 2, 3]);
-    const wiped = cluster.machines.get('n2');
+    const wiped = cluster.computers.get('n2');
     if (wiped !== undefined) wiped.nodeId = 7;
     expect(whyNoQuorum(cluster, ['n1', 'n2'])).toContain('there are 1 7');
   });
 
-  test('is a random subset with a quorum, or undefined if even all machines lack one', () => {
+  test('is a random subset with a quorum, or undefined if even all computers lack one', () => {
     const cluster = observed(5, [1, 2, 3, 4, 5]);
-    const names = [...cluster.machines.keys()];
+    const names = [...cluster.computers.keys()];
     const cores = Array.from({ length: 50 }, (_, seed) => drawCore(cluster, names, new Prng(seed)));
     for (const core of cores) {
       expect(core && whyNoQuorum(cluster, core.inside)).toBeUndefined();

@@ -4,38 +4,38 @@ import type { ObservedCluster } from '../observation/observed-cluster.js';
 
 /** A part of a cluster that can serve without the rest. */
 export interface Core {
-  /** Names of its machines. */
+  /** Names of its computers. */
   readonly inside: readonly string[];
   /** Names of all others. */
   readonly outside: readonly string[];
 }
 
-/** Probability that a dispensable machine is left out of the core. */
+/** Probability that a dispensable computer is left out of the core. */
 const OUTSIDE_CHANCE = 0.85;
 
 /**
- * Draws a subset of the machines that has a majority of every group's voters, in both halves of a joint configuration.
- * Returns undefined if even all machines lack one, as while a lost disk is being replaced.
+ * Draws a subset of the computers that has a majority of every group's voters, in both halves of a joint configuration.
+ * Returns undefined if even all computers lack one, as while a lost disk is being replaced.
  */
-export function drawCore(observed: ObservedCluster, machines: readonly string[], prng: Prng): Core | undefined {
-  if (whyNoQuorum(observed, machines) !== undefined) return undefined;
-  let inside = [...machines];
-  for (const name of prng.shuffled(machines)) {
+export function drawCore(observed: ObservedCluster, computers: readonly string[], prng: Prng): Core | undefined {
+  if (whyNoQuorum(observed, computers) !== undefined) return undefined;
+  let inside = [...computers];
+  for (const name of prng.shuffled(computers)) {
     const without = inside.filter((other) => other !== name);
     if (whyNoQuorum(observed, without) === undefined && prng.chance(OUTSIDE_CHANCE)) inside = without;
   }
-  return { inside, outside: machines.filter((name) => !inside.includes(name)) };
+  return { inside, outside: computers.filter((name) => !inside.includes(name)) };
 }
 
 /**
- * Explains why these machines lack a quorum, or returns undefined. The two newest configurations of each group count,
+ * Explains why these computers lack a quorum, or returns undefined. The two newest configurations of each group count,
  * since some replicas may not have applied the last one.
  */
-export function whyNoQuorum(observed: ObservedCluster, machines: readonly string[]): string | undefined {
+export function whyNoQuorum(observed: ObservedCluster, computers: readonly string[]): string | undefined {
   const present = new Set<number>();
-  for (const name of machines) {
-    const machine = observed.machines.get(name);
-    if (machine !== undefined && machine.nodeId !== 0) present.add(machine.nodeId);
+  for (const name of computers) {
+    const computer = observed.computers.get(name);
+    if (computer !== undefined && computer.nodeId !== 0) present.add(computer.nodeId);
   }
   for (const { id, configurations } of observed.groups.values()) {
     for (const { configuration } of configurations.records.slice(-2)) {

@@ -6,10 +6,10 @@ import type { SimulatedCluster } from '../world/simulated-cluster.js';
 import type { SimulatedNode } from '../world/simulated-node.js';
 import type { Core } from './core.js';
 
-/** The range of latencies of a `slow` machine (virtual ms). */
+/** The range of latencies of a `slow` computer (virtual ms). */
 const SLOW_MS = [3_000, 9_000] as const;
 
-/** The permanent fault of a machine outside the core. */
+/** The permanent fault of a computer outside the core. */
 type Breakage = 'down' | 'without-power' | 'isolated' | 'deaf' | 'mute' | 'paused' | 'slow' | 'hung-disk';
 
 const BREAKAGES: readonly Breakage[] = [
@@ -23,13 +23,13 @@ const BREAKAGES: readonly Breakage[] = [
   'hung-disk',
 ];
 
-/** An action number for each machine, distinct from those of the plan, so that its fault can be undone separately. */
+/** An action number for each computer, distinct from those of the plan, so that its fault can be undone separately. */
 function outsideNumber(cluster: SimulatedCluster, name: string): number {
   return -1 - cluster.names.indexOf(name);
 }
 
 /**
- * Breaks each machine outside the core until `healAll`. Returns whether groups need a write to notice: an idle leader
+ * Breaks each computer outside the core until `healAll`. Returns whether groups need a write to notice: an idle leader
  * with a hung disk keeps leading.
  */
 export function breakOutside(cluster: SimulatedCluster, core: Core, prng: Prng): boolean {
@@ -38,12 +38,12 @@ export function breakOutside(cluster: SimulatedCluster, core: Core, prng: Prng):
     const breakage = prng.pick(BREAKAGES);
     needsWrites ||= breakage === 'hung-disk';
     cluster.story.note(`outside the core from now on: ${breakage}`, { node: name });
-    breakMachine(cluster, cluster.node(name), breakage, core.inside, prng.fork(name));
+    breakComputer(cluster, cluster.node(name), breakage, core.inside, prng.fork(name));
   }
   return needsWrites;
 }
 
-function breakMachine(
+function breakComputer(
   cluster: SimulatedCluster,
   node: SimulatedNode,
   breakage: Breakage,
@@ -85,7 +85,7 @@ function breakMachine(
   }
 }
 
-/** Restores all links and disks, resumes paused machines, and starts those that are down. */
+/** Restores all links and disks, resumes paused computers, and starts those that are down. */
 export function healAll(cluster: SimulatedCluster, latency: Delay): void {
   const { nodes, network } = cluster;
   network.restore();

@@ -1,7 +1,7 @@
 import { METADATA_GROUP } from '@flotilla/routing';
 import { votersAtRest, votersMax } from '@flotilla/routing/internal';
 import { FeatureLevel } from '@flotilla/wire/internal';
-import { rackOf, zoneOf } from '../world/machine-layout.js';
+import { rackOf, zoneOf } from '../world/computer-layout.js';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 
 /** With fewer failure domains, one of them holds a majority of every group. */
@@ -13,55 +13,55 @@ const DOMAINS_MIN = 3;
  * make that number even is a learner.
  *
  * From cluster level 2, losing one zone or rack must not stop a group if that can be avoided; group 0 may have three
- * voters for that. A small machine holds no more than fits. The other machines of a rack vote in equally many data
+ * voters for that. A small computer holds no more than fits. The other computers of a rack vote in equally many data
  * groups, within one.
  */
 export function whyMisplaced(cluster: SimulatedCluster, replicationFactor: number): string | undefined {
-  const machines = new Map<number, string>();
+  const computers = new Map<number, string>();
   for (const { name, running } of cluster.nodes.values()) {
     const state = running?.topology().nodes.get(running.nodeId)?.state;
     if (running === undefined || state !== 'active') return `${name} is ${state ?? 'not a member'}`;
-    machines.set(running.nodeId, name);
+    computers.set(running.nodeId, name);
   }
   const isBalanced = [...cluster.nodes.values()].every(
     ({ running }) => running?.mayUse(FeatureLevel.rebalancing) === true,
   );
-  const replicas = new Map([...machines.values()].map((name) => [name, 0]));
+  const replicas = new Map([...computers.values()].map((name) => [name, 0]));
   for (const group of cluster.groups) {
     const leader = cluster.leader(group)?.running;
     if (leader === undefined) return `group ${group} has no leader`;
     const { members, learners } = leader.groupStatus(group);
-    const wanted = votersAtRest(group, machines.size, replicationFactor);
-    const waiting = Math.min(votersMax(group, replicationFactor), machines.size) - wanted;
-    const unknownVoter = members.find((id) => !machines.has(id));
+    const wanted = votersAtRest(group, computers.size, replicationFactor);
+    const waiting = Math.min(votersMax(group, replicationFactor), computers.size) - wanted;
+    const unknownVoter = members.find((id) => !computers.has(id));
     if (unknownVoter !== undefined) return `group ${group} has the voter ${unknownVoter}, which is not a node`;
     const mayHaveThree = group === METADATA_GROUP && cluster.layout.zones !== undefined && replicationFactor <= 3;
     // A group that shrank from three voters to two keeps both.
-    const isRight = [wanted, machines.size === 2 ? 2 : wanted, mayHaveThree ? 3 : wanted].includes(members.length);
+    const isRight = [wanted, computers.size === 2 ? 2 : wanted, mayHaveThree ? 3 : wanted].includes(members.length);
     if (!isRight) return `group ${group} has ${members.length} voters of ${wanted}`;
     if (learners.length > waiting) return `group ${group} has the learners ${learners.join(' ')}`;
-    const voters = members.map((id) => machines.get(id) ?? '');
+    const voters = members.map((id) => computers.get(id) ?? '');
     const fewest = mayHaveThree ? Math.min(3, voters.length) : voters.length;
-    const exposed = isBalanced ? exposure(cluster, [...machines.values()], voters, fewest) : undefined;
+    const exposed = isBalanced ? exposure(cluster, [...computers.values()], voters, fewest) : undefined;
     if (exposed !== undefined) return `group ${group} would stop with ${exposed}`;
     if (group !== METADATA_GROUP) for (const name of voters) replicas.set(name, (replicas.get(name) ?? 0) + 1);
   }
-  return machines.size >= replicationFactor && isBalanced ? whyUneven(cluster, replicas) : undefined;
+  return computers.size >= replicationFactor && isBalanced ? whyUneven(cluster, replicas) : undefined;
 }
 
 /** The widest domain that holds half of the voters, although `fewest` voters could be placed without such a domain. */
 function exposure(
   { layout }: SimulatedCluster,
-  machines: readonly string[],
+  computers: readonly string[],
   voters: readonly string[],
   fewest: number,
 ): string | undefined {
   if (layout.zones === undefined || fewest < DOMAINS_MIN) return undefined;
-  const roomy = machines.filter((name) => name !== layout.small?.machine);
+  const roomy = computers.filter((name) => name !== layout.small?.machine);
   for (const domainOf of [zoneOf, rackOf]) {
     const countIn = (domain: string, names: readonly string[]): number =>
       names.filter((name) => domainOf(layout, name) === domain).length;
-    const domains = [...new Set(machines.map((name) => domainOf(layout, name)))];
+    const domains = [...new Set(computers.map((name) => domainOf(layout, name)))];
     const tolerated = Math.floor((fewest - 1) / 2);
     const safePlaces = domains.reduce((sum, domain) => sum + Math.min(tolerated, countIn(domain, roomy)), 0);
     const crowded = domains.find((domain) => countIn(domain, voters) * 2 >= voters.length);

@@ -10,21 +10,21 @@ import { stateDigest } from '../world/observed-state-machine.js';
 const RETRY_MS = 200;
 
 /**
- * Retries until each machine has served a linearizable read of each of its groups, and group 0 has accepted a command.
+ * Retries until each computer has served a linearizable read of each of its groups, and group 0 has accepted a command.
  * Dropped replicas are skipped. The reads come first, to expose a leader that has committed nothing in its term.
  */
-export async function readEveryReplica(cluster: SimulatedCluster, machines: readonly SimulatedNode[]): Promise<void> {
-  for (const { running } of machines) {
+export async function readEveryReplica(cluster: SimulatedCluster, computers: readonly SimulatedNode[]): Promise<void> {
+  for (const { running } of computers) {
     for (const { group } of running?.groupStatuses() ?? []) {
       await retryUntilDone(cluster, async () => running?.readIndex(group));
     }
   }
-  await proposeMetadata(cluster, machines);
+  await proposeMetadata(cluster, computers);
 }
 
-/** Proposes a command to group 0 on one of these machines, and retries until it is applied. */
-export async function proposeMetadata(cluster: SimulatedCluster, machines: readonly SimulatedNode[]): Promise<void> {
-  await retryUntilDone(cluster, async () => machines[0]?.running?.metadata.propose(new Uint8Array(1)));
+/** Proposes a command to group 0 on one of these computers, and retries until it is applied. */
+export async function proposeMetadata(cluster: SimulatedCluster, computers: readonly SimulatedNode[]): Promise<void> {
+  await retryUntilDone(cluster, async () => computers[0]?.running?.metadata.propose(new Uint8Array(1)));
 }
 
 async function retryUntilDone(cluster: SimulatedCluster, request: () => Promise<unknown>): Promise<void> {
@@ -40,9 +40,9 @@ async function retryUntilDone(cluster: SimulatedCluster, request: () => Promise<
   }
 }
 
-/** Emits a state digest for each data replica on these machines, at its applied index. */
-export async function digestStates(machines: readonly SimulatedNode[], observer: Observer): Promise<void> {
-  for (const { name, life, running } of machines) {
+/** Emits a state digest for each data replica on these computers, at its applied index. */
+export async function digestStates(computers: readonly SimulatedNode[], observer: Observer): Promise<void> {
+  for (const { name, life, running } of computers) {
     if (running === undefined) continue;
     const { nodeId } = running;
     for (const { group, appliedIndex } of running.groupStatuses()) {

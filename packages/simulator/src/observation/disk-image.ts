@@ -12,7 +12,7 @@ export class DiskImage {
   readonly log: EntryLog = new EntryLog();
   /** False until the first write, while the image has the initial state of a group. */
   isWritten = false;
-  /** The machine was wiped or the replica dropped. The image keeps its last contents. */
+  /** The computer was wiped or the replica dropped. The image keeps its last contents. */
   isGone = false;
   /** The image of the node's previous replica of this group, whose promises still count. */
   former: DiskImage | undefined = undefined;

@@ -3,13 +3,13 @@ import type { Message, TraceEvent } from '@flotilla/raft-core';
 import type { LogBatch, RecoveredGroup } from '@flotilla/storage';
 
 /**
- * One replica of one group, in one life of its machine. A life is one run of the process, from a start to the next stop
+ * One replica of one group, in one life of its computer. A life is one run of the process, from a start to the next stop
  * or crash.
  */
 export interface ReplicaId {
-  /** Name of the machine, such as `n1`; it stays when the node on it is wiped and joins under a new id. */
+  /** Name of the computer, such as `n1`; it stays when the node on it is wiped and joins under a new id. */
   readonly node: string;
-  /** 1 for the first start of a process on the machine. */
+  /** 1 for the first start of a process on the computer. */
   readonly life: number;
   /** Id of the node in its cluster. */
   readonly nodeId: number;

@@ -2,28 +2,38 @@ import { type Entry, EntryType, MessageType, type TraceEvent, TraceKind } from '
 import type { GroupWrite, LogBatch } from '@flotilla/storage';
 import { DiskImage } from './disk-image.js';
 import type { Observation, ObservationOf, ReplicaId } from './observation.js';
-import { ObservedGroup, ObservedMachine, ObservedReplica } from './observed-state.js';
+import { ObservedGroup, ObservedComputer, ObservedReplica } from './observed-state.js';
 
 /**
  * The cluster as reconstructed from observations: each replica's state, each disk's durable contents, and the committed
  * history. Later reports never overwrite that history, so invariants can compare them with it.
  */
 export class ObservedCluster {
-  /** All machines by name, in the order in which they were first seen. */
-  readonly machines: Map<string, ObservedMachine> = new Map();
+  /** All computers by name, in the order in which they were first seen. */
+  readonly computers: Map<string, ObservedComputer> = new Map();
   /** All groups by id, in the order in which they were first seen. */
   readonly groups: Map<number, ObservedGroup> = new Map();
   /** How many observations there were. */
   observations = 0;
   /** The replica of the current observation, if it has one. */
   subject: ObservedReplica | undefined = undefined;
-  /** The machine of the current observation, if it has one. */
-  machine: ObservedMachine | undefined = undefined;
+  /** The computer of the current observation, if it has one. */
+  computer: ObservedComputer | undefined = undefined;
+
+  /** @deprecated Use `computers`. */
+  get machines(): Map<string, ObservedComputer> {
+    return this.computers;
+  }
+
+  /** @deprecated Use `computer`. */
+  get machine(): ObservedComputer | undefined {
+    return this.computer;
+  }
 
   observe(observation: Observation): void {
     this.observations++;
     this.subject = undefined;
-    this.machine = undefined;
+    this.computer = undefined;
     switch (observation.kind) {
       case 'trace':
         return this.#traced(observation.replica, observation.event);
@@ -57,22 +67,22 @@ export class ObservedCluster {
       case 'node-ended':
         return this.#ended(observation);
       case 'polled':
-        this.#machine(observation.node).figures = observation.figures;
+        this.#computer(observation.node).figures = observation.figures;
         return;
       case 'cluster-event':
-        this.#machine(observation.node);
+        this.#computer(observation.node);
         if (observation.event.name === 'split.begun') this.#reserved(observation.event.child);
         return;
       case 'acknowledged':
     }
   }
 
-  /** Finds or creates a machine. */
-  #machine(name: string): ObservedMachine {
-    let machine = this.machines.get(name);
-    if (machine === undefined) this.machines.set(name, (machine = new ObservedMachine(name)));
-    this.machine = machine;
-    return machine;
+  /** Finds or creates a computer. */
+  #computer(name: string): ObservedComputer {
+    let computer = this.computers.get(name);
+    if (computer === undefined) this.computers.set(name, (computer = new ObservedComputer(name)));
+    this.computer = computer;
+    return computer;
   }
 
   #group(id: number): ObservedGroup {
@@ -82,12 +92,12 @@ export class ObservedCluster {
   }
 
   #subject({ node, life, nodeId, group: id }: ReplicaId): ObservedReplica {
-    const machine = this.#machine(node);
-    let replica = machine.replicas.get(id);
+    const computer = this.#computer(node);
+    let replica = computer.replicas.get(id);
     if (replica === undefined) {
       const group = this.#group(id);
-      replica = new ObservedReplica(machine, group, life, nodeId);
-      machine.replicas.set(id, replica);
+      replica = new ObservedReplica(computer, group, life, nodeId);
+      computer.replicas.set(id, replica);
       group.replicas.set(node, replica);
     }
     this.subject = replica;
@@ -96,7 +106,7 @@ export class ObservedCluster {
 
   /** A dropped leader sends a last heartbeat to wake its followers. That does not make it a replica again. */
   #sent({ replica, message }: ObservationOf<'message-leaves'>): void {
-    const isHeld = this.#machine(replica.node).replicas.has(replica.group);
+    const isHeld = this.#computer(replica.node).replicas.has(replica.group);
     if (isHeld || message.type !== MessageType.Heartbeat) this.#subject(replica);
   }
 
@@ -158,12 +168,12 @@ export class ObservedCluster {
 
   /** A core starts from its disk's contents. An invariant checks that they match. */
   #coreStarted(replica: ObservedReplica, event: Extract<TraceEvent, { kind: typeof TraceKind.NodeStarted }>): void {
-    const { machine, group } = replica;
+    const { computer, group } = replica;
     replica.nodeId = event.id;
     replica.isStarted = true;
-    machine.nodeId = event.id;
-    const image = this.#imageOf(machine, group.id);
-    this.#registerDisk(machine, image);
+    computer.nodeId = event.id;
+    const image = this.#imageOf(computer, group.id);
+    this.#registerDisk(computer, image);
     if (event.lastIndex > 0) replica.log.copy(image.log);
     replica.log.compact(Math.min(event.firstIndex - 1, replica.log.lastIndex));
     register(replica, replica.log.entries);
@@ -225,23 +235,23 @@ export class ObservedCluster {
 
   #dropped(id: ReplicaId): void {
     const replica = this.#subject(id);
-    replica.machine.replicas.delete(id.group);
+    replica.computer.replicas.delete(id.group);
     if (replica.group.replicas.get(id.node) === replica) replica.group.replicas.delete(id.node);
   }
 
   // The disk
 
-  #imageOf(machine: ObservedMachine, group: number): DiskImage {
-    let image = machine.disk.get(group);
+  #imageOf(computer: ObservedComputer, group: number): DiskImage {
+    let image = computer.disk.get(group);
     if (image === undefined) {
-      machine.disk.set(group, (image = new DiskImage(group)));
-      this.#registerDisk(machine, image);
+      computer.disk.set(group, (image = new DiskImage(group)));
+      this.#registerDisk(computer, image);
     }
     return image;
   }
 
-  /** Registers the image as the disk of the machine's node, replacing any earlier one. */
-  #registerDisk({ nodeId }: ObservedMachine, image: DiskImage): void {
+  /** Registers the image as the disk of the computer's node, replacing any earlier one. */
+  #registerDisk({ nodeId }: ObservedComputer, image: DiskImage): void {
     if (nodeId === 0) return;
     const { disks } = this.#group(image.group);
     const former = disks.get(nodeId);
@@ -251,16 +261,16 @@ export class ObservedCluster {
   }
 
   #submitted({ node, batch }: ObservationOf<'append' | 'durable'>): void {
-    const machine = this.#machine(node);
+    const computer = this.#computer(node);
     // A batch is submitted again after a full disk.
-    if (machine.inFlight.includes(batch)) machine.inFlight = machine.inFlight.filter((other) => other !== batch);
-    machine.inFlight.push(batch);
+    if (computer.inFlight.includes(batch)) computer.inFlight = computer.inFlight.filter((other) => other !== batch);
+    computer.inFlight.push(batch);
     for (const write of batch) {
       const mark = write.resetLog === true ? write.snapshotMark : undefined;
       const group = this.groups.get(write.group);
       if (mark?.index === 1 && group?.foundingEntries === 1)
         group.configurations.add({ index: 1, configuration: mark.confState });
-      const replica = machine.replicas.get(write.group);
+      const replica = computer.replicas.get(write.group);
       if (replica === undefined) continue;
       if (write.snapshotMark !== undefined) {
         replica.snapshotIndex = Math.max(replica.snapshotIndex, write.snapshotMark.index);
@@ -270,67 +280,67 @@ export class ObservedCluster {
   }
 
   #durable({ node, batch }: ObservationOf<'append' | 'durable'>): void {
-    const machine = this.#machine(node);
+    const computer = this.#computer(node);
     // Writes complete in order, so all earlier ones are durable too.
-    const at = machine.inFlight.indexOf(batch);
-    const done: readonly LogBatch[] = at < 0 ? [batch] : machine.inFlight.splice(0, at + 1);
-    for (const each of done) for (const write of each) this.#written(machine, write);
+    const at = computer.inFlight.indexOf(batch);
+    const done: readonly LogBatch[] = at < 0 ? [batch] : computer.inFlight.splice(0, at + 1);
+    for (const each of done) for (const write of each) this.#written(computer, write);
   }
 
-  #written(machine: ObservedMachine, write: GroupWrite): void {
+  #written(computer: ObservedComputer, write: GroupWrite): void {
     if (write.removed === true) {
-      const lost = machine.disk.get(write.group);
+      const lost = computer.disk.get(write.group);
       if (lost !== undefined) lost.isGone = true;
-      machine.disk.delete(write.group);
+      computer.disk.delete(write.group);
       const { removed: _removed, group: _group, ...rest } = write;
       if (Object.keys(rest).length === 0) return;
     }
-    this.#imageOf(machine, write.group).apply(write);
+    this.#imageOf(computer, write.group).apply(write);
   }
 
   #recovered({ node, groups }: ObservationOf<'recovered'>): void {
-    const machine = this.#machine(node);
-    machine.diskBefore = new Map(machine.disk);
-    machine.inFlightBefore = machine.inFlight;
-    machine.inFlight = [];
-    machine.disk.clear();
+    const computer = this.#computer(node);
+    computer.diskBefore = new Map(computer.disk);
+    computer.inFlightBefore = computer.inFlight;
+    computer.inFlight = [];
+    computer.disk.clear();
     for (const group of groups) {
       const image = new DiskImage(group.group);
       image.recovered(group);
-      machine.disk.set(group.group, image);
-      this.#registerDisk(machine, image);
+      computer.disk.set(group.group, image);
+      this.#registerDisk(computer, image);
     }
-    for (const [group, image] of machine.diskBefore) image.isGone = !machine.disk.has(group);
+    for (const [group, image] of computer.diskBefore) image.isGone = !computer.disk.has(group);
   }
 
   // The process
 
   #started({ node, life }: ObservationOf<'node-started'>): void {
-    const machine = this.#machine(node);
-    this.#closeAll(machine);
-    machine.life = life;
-    machine.isUp = true;
-    machine.figures = undefined;
+    const computer = this.#computer(node);
+    this.#closeAll(computer);
+    computer.life = life;
+    computer.isUp = true;
+    computer.figures = undefined;
   }
 
   #ended({ node, how }: ObservationOf<'node-ended'>): void {
-    const machine = this.#machine(node);
-    this.#closeAll(machine);
-    machine.isUp = false;
-    machine.ended = how;
-    machine.figures = undefined;
+    const computer = this.#computer(node);
+    this.#closeAll(computer);
+    computer.isUp = false;
+    computer.ended = how;
+    computer.figures = undefined;
     if (how !== 'wiped') return;
-    for (const image of machine.disk.values()) image.isGone = true;
-    machine.disk.clear();
-    machine.inFlight = [];
-    machine.nodeId = 0;
+    for (const image of computer.disk.values()) image.isGone = true;
+    computer.disk.clear();
+    computer.inFlight = [];
+    computer.nodeId = 0;
   }
 
-  #closeAll(machine: ObservedMachine): void {
-    for (const replica of machine.replicas.values()) {
-      if (replica.group.replicas.get(machine.name) === replica) replica.group.replicas.delete(machine.name);
+  #closeAll(computer: ObservedComputer): void {
+    for (const replica of computer.replicas.values()) {
+      if (replica.group.replicas.get(computer.name) === replica) replica.group.replicas.delete(computer.name);
     }
-    machine.replicas.clear();
+    computer.replicas.clear();
   }
 }
 

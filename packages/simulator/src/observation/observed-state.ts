@@ -8,10 +8,10 @@ import { EntryLog } from './entry-log.js';
 import { EntryRegister } from './entry-register.js';
 import type { NodeEnd, NodeFigures } from './observation.js';
 
-/** The observed state of one machine, its disk and its processes. */
-export class ObservedMachine {
+/** The observed state of one computer, its disk and its processes. */
+export class ObservedComputer {
   readonly name: string;
-  /** The number of the current or last process on this machine. 0 before the first start. */
+  /** The number of the current or last process on this computer. 0 before the first start. */
   life = 0;
   isUp = false;
   /** How the last process ended, if one has. */
@@ -44,7 +44,7 @@ export class ObservedGroup {
   readonly configurations: ConfigurationHistory = new ConfigurationHistory();
   /** Disk images by node id, including those of wiped disks and dropped replicas. */
   readonly disks: Map<number, DiskImage> = new Map();
-  /** Replicas that are open, by name of their machine. */
+  /** Replicas that are open, by name of their computer. */
   readonly replicas: Map<string, ObservedReplica> = new Map();
   /**
    * The number of initial membership entries, one per founder, or 0 if not observed. Founders apply them at once, and
@@ -76,7 +76,7 @@ export function newestLeader(group: ObservedGroup): ObservedReplica | undefined 
  * writes its fields.
  */
 export class ObservedReplica {
-  readonly machine: ObservedMachine;
+  readonly computer: ObservedComputer;
   readonly group: ObservedGroup;
   /** The number of the process that holds the replica. */
   readonly life: number;
@@ -119,11 +119,16 @@ export class ObservedReplica {
   /** `machineIndex` before the current observation. */
   previousMachineIndex = 0;
 
-  constructor(machine: ObservedMachine, group: ObservedGroup, life: number, nodeId: number) {
-    this.machine = machine;
+  constructor(computer: ObservedComputer, group: ObservedGroup, life: number, nodeId: number) {
+    this.computer = computer;
     this.group = group;
     this.life = life;
     this.nodeId = nodeId;
+  }
+
+  /** @deprecated Use `computer`. */
+  get machine(): ObservedComputer {
+    return this.computer;
   }
 
   get isLeader(): boolean {
@@ -132,8 +137,8 @@ export class ObservedReplica {
 
   /** Such as `group 1 on n2 (node 2, life 1, leader of term 3)`. */
   toString(): string {
-    const { machine, group, nodeId, life, role, term } = this;
-    return `group ${group.id} on ${machine.name} (node ${nodeId}, life ${life}, ${ROLE_WORDS[role]} in term ${term})`;
+    const { computer, group, nodeId, life, role, term } = this;
+    return `group ${group.id} on ${computer.name} (node ${nodeId}, life ${life}, ${ROLE_WORDS[role]} in term ${term})`;
   }
 }
 

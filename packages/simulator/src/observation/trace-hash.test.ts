@@ -28,7 +28,7 @@ describe('the trace hash', () => {
     `);
   });
 
-  test('changes with the order, time, data or machine of an observation', () => {
+  test('changes with the order, time, data or computer of an observation', () => {
     const other: Observation = { ...APPLIED, results: [Uint8Array.of(8)] };
     const hashes = [
       hashOf([STARTED, APPLIED]),

@@ -40,7 +40,7 @@ describe('a plan', () => {
     expect([...kinds].toSorted()).toEqual(FAULTS.map(({ kind }) => kind).toSorted());
   });
 
-  test('has at least three machines, pre-vote and check-quorum in liveness mode', () => {
+  test('has at least three computers, pre-vote and check-quorum in liveness mode', () => {
     for (const { mode, nodes, config } of PLANS) {
       if (mode !== 'liveness') continue;
       expect(nodes).toBeGreaterThanOrEqual(3);

@@ -1,7 +1,7 @@
 import { Prng } from '@flotilla/runtime/virtual';
 import { drawFaults } from '../faults/draw-faults.js';
 import type { Fault, FaultScope } from '../faults/fault.js';
-import type { MachineLayout } from '../world/machine-layout.js';
+import type { ComputerLayout } from '../world/computer-layout.js';
 import { burstTime, drawBursts, timeInBursts } from './bursts.js';
 import type { PlannedConfig, PlannedDelay, SimulationMode, SimulationPlan, WorkloadPlan } from './simulation-plan.js';
 import type { PlannedStart } from '../world/simulated-cluster.js';
@@ -15,7 +15,7 @@ export interface PlanOverrides {
   /** Duration of the faults, in virtual ms. */
   readonly faultsMs?: number | undefined;
   readonly config?: PlannedConfig;
-  readonly layout?: MachineLayout;
+  readonly layout?: ComputerLayout;
   readonly workload?: Partial<WorkloadPlan>;
 }
 
@@ -80,7 +80,7 @@ function drawDuration(prng: Prng, { expiringKeys }: WorkloadPlan): number {
   return prng.pick([60_000, 120_000, 240_000, 360_000]) * (expiringKeys === 0 ? 1 : 0.75);
 }
 
-/** The machines of a new cluster start at different times, and may lose their disks before the cluster exists. */
+/** The computers of a new cluster start at different times, and may lose their disks before the cluster exists. */
 function drawStarts(prng: Prng, nodes: number): PlannedStart[] {
   const spreadMs = prng.pick([0, 0, 100, 2_000, 20_000]);
   return Array.from({ length: nodes }, () => {
@@ -110,8 +110,8 @@ function drawConfig(prng: Prng, nodes: number, mode: SimulationMode): PlannedCon
   };
 }
 
-/** Zones matter only if there is a choice of machines. */
-function drawLayout(prng: Prng, nodes: number): MachineLayout {
+/** Zones matter only if there is a choice of computers. */
+function drawLayout(prng: Prng, nodes: number): ComputerLayout {
   return nodes > 3 && prng.chance(0.3) ? { zones: prng.pick(['abc', 'aabc', 'aaabc', 'aabb']) } : {};
 }
 

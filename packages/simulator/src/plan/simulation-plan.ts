@@ -1,11 +1,11 @@
 import type { ClusterNodeConfig } from '@flotilla/cluster';
 import { type Delay, exponentialDelay, uniformDelay } from '@flotilla/transport/memory';
 import type { FaultAction } from '../faults/fault.js';
-import type { MachineLayout } from '../world/machine-layout.js';
+import type { ComputerLayout } from '../world/computer-layout.js';
 import type { PlannedStart, SimulatedClusterOptions } from '../world/simulated-cluster.js';
 
 /**
- * What a run checks. `safety`: faults affect all machines, and all are healed at the end. `liveness`: at first only a
+ * What a run checks. `safety`: faults affect all computers, and all are healed at the end. `liveness`: at first only a
  * majority of every group is healed, and must serve while the rest stays broken.
  */
 export type SimulationMode = 'safety' | 'liveness';
@@ -62,16 +62,16 @@ export type PlannedConfig = Pick<
 export interface SimulationPlan {
   readonly seed: number;
   readonly mode: SimulationMode;
-  /** Machines at the start. */
+  /** Computers at the start. */
   readonly nodes: number;
-  /** One for each machine. By default, all start at once. */
+  /** One for each computer. By default, all start at once. */
   readonly starts?: readonly PlannedStart[];
   readonly config: PlannedConfig;
-  /** By default, the machines have no labels and unlimited memory. */
-  readonly layout?: MachineLayout;
+  /** By default, the computers have no labels and unlimited memory. */
+  readonly layout?: ComputerLayout;
   /** Size at which a log begins a new segment, in bytes. */
   readonly segmentBytes: number;
-  /** The latency of messages between machines. */
+  /** The latency of messages between computers. */
   readonly latency: PlannedDelay;
   /** The latency of disk writes and syncs. */
   readonly diskLatency: PlannedDelay;

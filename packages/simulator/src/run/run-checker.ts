@@ -18,7 +18,7 @@ export interface Violation {
   readonly message: string;
   /** Virtual ms since the run began. */
   readonly atMs: number;
-  /** The affected machine and group, if known. */
+  /** The affected computer and group, if known. */
   readonly node?: string;
   readonly group?: number;
 }
@@ -78,9 +78,9 @@ export class RunChecker implements Observer {
     this.#checked(() => this.#invariants.check());
   }
 
-  /** Checks the at-rest invariants on a set of machines with a quorum. @throws {RunEnded} */
-  checkSettled(machines: readonly string[]): void {
-    this.#checked(() => this.#invariants.settled(machines));
+  /** Checks the at-rest invariants on a set of computers with a quorum. @throws {RunEnded} */
+  checkSettled(computers: readonly string[]): void {
+    this.#checked(() => this.#invariants.settled(computers));
   }
 
   #checked(check: () => void): void {

@@ -78,7 +78,7 @@ export class RunDriver {
     this.workload = subject.workload({ cluster: this.cluster, plan: workload, prng: new Prng(`${seed}/workload`) });
   }
 
-  /** Runs the steps until their end or the first violation, and then kills all machines. Never rejects. */
+  /** Runs the steps until their end or the first violation, and then kills all computers. Never rejects. */
   async run(steps: () => Promise<void>): Promise<void> {
     try {
       await steps();

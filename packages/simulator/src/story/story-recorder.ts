@@ -7,7 +7,7 @@ const ROLES: ReadonlyMap<number, string> = new Map(Object.entries(Role).map(([na
 /** Adds the notable observations to a story: starts and stops, roles, configurations, snapshots and failed groups. */
 export class StoryRecorder implements Observer {
   readonly #story: Story;
-  /** Roles by machine and group, and configurations by group, so that each change is recorded once. */
+  /** Roles by computer and group, and configurations by group, so that each change is recorded once. */
   readonly #roles = new Map<string, Role>();
   readonly #configurations = new Map<number, number>();
 

@@ -8,7 +8,7 @@ const GROUP_WIDTH = 6;
 /** Only this many final lines of a story are shown, plus all faults. */
 const LINES_MAX = 150;
 
-/** Formats a story as columns (virtual ms, machine, group, event), followed by the violation and the replay command. */
+/** Formats a story as columns (virtual ms, computer, group, event), followed by the violation and the replay command. */
 export function storyText(result: SimulationResult): string {
   const { plan, violation, story } = result;
   const lines = [header(plan.nodes, result), row('ms', 'node', 'group', 'what')];
@@ -24,7 +24,7 @@ export function storyText(result: SimulationResult): string {
 function header(nodes: number, { plan }: SimulationResult): string {
   const { config, latency, diskLatency, mode, seed } = plan;
   return [
-    `seed ${seed}: ${mode}, ${nodes} machines, ${config.numGroups ?? 0} data groups of ${config.replicationFactor ?? 0}`,
+    `seed ${seed}: ${mode}, ${nodes} computers, ${config.numGroups ?? 0} data groups of ${config.replicationFactor ?? 0}`,
     `tick ${config.tickMs} ms, heartbeat ${config.heartbeatMs} ms, election ${config.electionTimeoutMs} ms`,
     `compaction after ${config.compaction?.entries} entries, network ${latency.kind}, disk ${diskLatency.kind}`,
     `${plan.actions.length} faults`,

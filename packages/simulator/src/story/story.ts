@@ -2,7 +2,7 @@
 export interface StoryLine {
   /** Virtual ms since the run began. */
   readonly atMs: number;
-  /** The name of the machine. Empty if the event affects several. */
+  /** The name of the computer. Empty if the event affects several. */
   readonly node: string;
   readonly group: number | undefined;
   readonly what: string;

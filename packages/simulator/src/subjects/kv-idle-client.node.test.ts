@@ -46,7 +46,7 @@ test.each([
       ['n3', 'n6'],
     ] as const) {
       const before = cluster.node(old).nodeId ?? 0;
-      const joined = cluster.addMachine(fresh);
+      const joined = cluster.addComputer(fresh);
       await world.settle(joined.start());
       await world.settle(joined.running?.whenReady() ?? Promise.resolve());
       // The node that is asked may be the one being removed, and may never answer.

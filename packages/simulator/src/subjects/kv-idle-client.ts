@@ -7,7 +7,7 @@ import type { VirtualRuntime } from '@flotilla/runtime/virtual';
 import { violated } from '../invariants/invariant.js';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 
-/** For this client, a machine is turned off this long after its node was removed (virtual ms). */
+/** For this client, a computer is turned off this long after its node was removed (virtual ms). */
 const TURNED_OFF_AFTER_MS = 30_000;
 const POLL_MS = 1_000;
 /** A cluster at rest answers within this long (virtual ms). */
@@ -26,7 +26,7 @@ export interface KvIdleClientOptions {
 
 /**
  * A client that connects and then stays idle until the cluster has settled. Meanwhile all members may be replaced, and
- * their machines become unreachable for it. It must have learned of the new members on its own.
+ * their computers become unreachable for it. It must have learned of the new members on its own.
  */
 export class KvIdleClient {
   readonly #cluster: SimulatedCluster;
@@ -34,11 +34,11 @@ export class KvIdleClient {
   readonly #host: string;
   readonly #runtime: VirtualRuntime;
   readonly #watch: ConnectedWatch | undefined;
-  /** The node that ran on each machine when the client connected. */
+  /** The node that ran on each computer when the client connected. */
   readonly #initialNodes = new Map<string, number>();
-  /** When each machine's node was first seen to be removed. */
+  /** When each computer's node was first seen to be removed. */
   readonly #removedAt = new Map<string, number>();
-  /** Machines that this client cannot reach. New nodes may run on them, and lead groups. */
+  /** Computers that this client cannot reach. New nodes may run on them, and lead groups. */
   readonly #turnedOff = new Set<string>();
   #isOver = false;
 
@@ -52,7 +52,7 @@ export class KvIdleClient {
       if (nodeId !== undefined) this.#initialNodes.set(name, nodeId);
   }
 
-  /** Turns machines off for the client until it is used. */
+  /** Turns computers off for the client until it is used. */
   async run(): Promise<void> {
     while (!this.#isOver) {
       this.#turnOff();
@@ -69,7 +69,7 @@ export class KvIdleClient {
       if ((members.get(id)?.state ?? 'decommissioned') !== 'decommissioned') continue;
       const removedAt = this.#removedAt.get(name) ?? now;
       this.#removedAt.set(name, removedAt);
-      // Removed machines rejoin at their old addresses, so some member must run on a machine that the client did not
+      // Removed computers rejoin at their old addresses, so some member must run on a computer that the client did not
       // know.
       const isServed = [...nodes.values()].some((node) => !this.#initialNodes.has(node.name) && isMember(node));
       if (now - removedAt < TURNED_OFF_AFTER_MS || !isServed) continue;
@@ -80,7 +80,7 @@ export class KvIdleClient {
     }
   }
 
-  /** A removed machine that joined again is a member like any other, and may lead a group. */
+  /** A removed computer that joined again is a member like any other, and may lead a group. */
   #turnOnAgain(): void {
     const { nodes, network } = this.#cluster;
     for (const name of this.#removedAt.keys()) {

@@ -46,7 +46,7 @@ const MIX: Mix = {
   compact: 2,
 };
 const TIMEOUTS_MS = [300, 2_000, 10_000];
-/** The checker's budget is counted in steps, so that a run has the same result on every machine. */
+/** The checker's budget is counted in steps, so that a run has the same result on every computer. */
 const BUDGET = { steps: 2_000_000, configurations: 500_000 };
 /** Probes must eventually succeed, so their timeout is long. */
 const PROBE_TIMEOUT_MS = 60_000;

@@ -13,7 +13,7 @@ export interface Application {
 
 /** The process that an instance is created for. */
 export interface ApplicationLife {
-  /** Name of the machine. */
+  /** Name of the computer. */
   readonly node: string;
   readonly runtime: Runtime;
   /** The node forwards for clients that cannot reach a leader (default false). */

@@ -24,14 +24,14 @@ export class FastestClock {
     return nowMs + this.#aheadMs + (nowMs - this.#sinceMs) * (this.#rate - 1);
   }
 
-  /** Call it whenever the drift of a machine changes. */
-  follow(machines: Iterable<{ readonly driftPpm: number }>): void {
+  /** Call it whenever the drift of a computer changes. */
+  follow(computers: Iterable<{ readonly driftPpm: number }>): void {
     this.#aheadMs = this.now() - this.#trueTime();
     this.#sinceMs = this.#trueTime();
-    this.#rate = 1 + Math.max(0, ...Array.from(machines, ({ driftPpm }) => driftPpm)) / 1_000_000;
+    this.#rate = 1 + Math.max(0, ...Array.from(computers, ({ driftPpm }) => driftPpm)) / 1_000_000;
   }
 
-  /** The monotonic clock of a machine has jumped ahead. */
+  /** The monotonic clock of a computer has jumped ahead. */
   jumped(ms: number): void {
     this.#aheadMs += Math.min(ms, UNNOTICED_JUMP_MS);
   }

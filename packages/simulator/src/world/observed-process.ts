@@ -20,7 +20,7 @@ export interface ObservedProcessOptions {
   readonly name: string;
   /** The host name on the network. */
   readonly host: string;
-  /** 1 for the first process of the machine. */
+  /** 1 for the first process of the computer. */
   readonly number: number;
   readonly runtime: VirtualRuntime;
   readonly network: MemoryNetwork;

@@ -53,9 +53,9 @@ export interface OperatedCluster extends AdminTarget {
  */
 export class Operator<Cluster extends OperatedCluster> {
   readonly cluster: Cluster;
-  /** Machines whose former node may still be in some configuration. */
+  /** Computers whose former node may still be in some configuration. */
   readonly #lost = new Set<string>();
-  /** Machines that never come back, whose nodes may still be members. */
+  /** Computers that never come back, whose nodes may still be members. */
   readonly #abandoned = new Set<string>();
   #isCheckScheduled = false;
   #busy = false;
@@ -65,7 +65,7 @@ export class Operator<Cluster extends OperatedCluster> {
     this.cluster = cluster;
   }
 
-  /** Machines that lost their disk, and whose former node may still be in some configuration. */
+  /** Computers that lost their disk, and whose former node may still be in some configuration. */
   get lost(): ReadonlySet<string> {
     return this.#lost;
   }
@@ -83,8 +83,8 @@ export class Operator<Cluster extends OperatedCluster> {
   }
 
   /**
-   * Whether a machine may lose its disk now within Raft's fault model: no other disk is lost or missing, including an
-   * earlier one of this machine, and every group in which the node may vote has at least three voters.
+   * Whether a computer may lose its disk now within Raft's fault model: no other disk is lost or missing, including an
+   * earlier one of this computer, and every group in which the node may vote has at least three voters.
    */
   canLose(name: string): boolean {
     if (!this.isIdle || this.cluster.withoutDisk.size + this.cluster.visitors.size > 0) return false;
@@ -103,10 +103,10 @@ export class Operator<Cluster extends OperatedCluster> {
     return groups.every((group) => seen.has(group));
   }
 
-  /** The process of a machine failed. */
+  /** The process of a computer failed. */
   failed(node: SimulatedNode, error: FlotillaError): void {
     const { cluster } = this;
-    // The cluster level rose just as this machine was downgraded to an earlier release.
+    // The cluster level rose just as this computer was downgraded to an earlier release.
     if (error.code === 'IncompatibleVersion' && cluster.startedHeldBack.has(node.name)) {
       cluster.heldBack.delete(node.name);
       const violation = levelRaisedEarly(cluster, node);
@@ -135,14 +135,14 @@ export class Operator<Cluster extends OperatedCluster> {
     this.#start(node);
   }
 
-  /** The machine gets an empty disk. Its node joins with a new id and replaces the former node. */
+  /** The computer gets an empty disk. Its node joins with a new id and replaces the former node. */
   replace(name: string): void {
     this.#lost.add(name);
     this.rejoin(name);
     this.#scheduleCheck();
   }
 
-  /** The machine gets an empty disk, and its node joins under a new id. */
+  /** The computer gets an empty disk, and its node joins under a new id. */
   rejoin(name: string): void {
     const node = this.cluster.node(name);
     // Two empty seeds can be a majority, which would found a second cluster (docs/guide/deploy.md).
@@ -155,13 +155,13 @@ export class Operator<Cluster extends OperatedCluster> {
     this.#start(node);
   }
 
-  /** The disk of a machine is back with its original node. The node that ran there meanwhile is removed. */
+  /** The disk of a computer is back with its original node. The node that ran there meanwhile is removed. */
   diskReturned(name: string): void {
     this.#lost.add(name);
     this.#scheduleCheck();
   }
 
-  /** A machine never returns, so its node is removed. */
+  /** A computer never returns, so its node is removed. */
   abandoned(name: string): void {
     this.#abandoned.add(name);
     this.#scheduleCheck();
@@ -182,10 +182,10 @@ export class Operator<Cluster extends OperatedCluster> {
     });
   }
 
-  /** Advances the replacement of a wiped machine: once its new node is active, it replaces the former ones. */
+  /** Advances the replacement of a wiped computer: once its new node is active, it replaces the former ones. */
   #advance(name: string): void {
     const { cluster } = this;
-    // The machine was abandoned meanwhile, and `#removeAbandoned` removes all its nodes.
+    // The computer was abandoned meanwhile, and `#removeAbandoned` removes all its nodes.
     if (!cluster.nodes.has(name)) return void this.#lost.delete(name);
     const fresh = cluster.node(name).nodeId;
     const known = cluster.readyNode()?.topology();
@@ -201,7 +201,7 @@ export class Operator<Cluster extends OperatedCluster> {
     else if (!this.#hasFormerMember(name, fresh)) this.#recovered(name);
   }
 
-  /** The admission of an abandoned machine may be committed, or become known, long after it died. */
+  /** The admission of an abandoned computer may be committed, or become known, long after it died. */
   #watchForLateJoin(name: string): void {
     this.#later(10 * CHECK_MS, () => {
       const nodes = this.cluster.readyNode()?.topology().nodes.values() ?? [];
@@ -283,7 +283,7 @@ export class Operator<Cluster extends OperatedCluster> {
     this.#later(10 * CHECK_MS, check);
   }
 
-  /** Whether any replica still has a former node of this machine in its configuration. */
+  /** Whether any replica still has a former node of this computer in its configuration. */
   #hasFormerMember(name: string, fresh: number): boolean {
     for (const { running } of this.cluster.nodes.values()) {
       const nodes = running?.topology().nodes;

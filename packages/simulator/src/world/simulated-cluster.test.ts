@@ -15,7 +15,7 @@ interface Watched {
   readonly crashes: Error[];
 }
 
-/** Three machines at rest. */
+/** Three computers at rest. */
 async function started(seed: number, nodes = 3): Promise<Watched> {
   const world = new VirtualWorld({ seed });
   const observations: Observation[] = [];
@@ -91,7 +91,7 @@ describe('a simulated cluster', () => {
     expect(totals(cluster, 2)).toEqual([4, 4, 4]);
   });
 
-  test('a machine that loses its disk rejoins with a new id and replaces its former node', async () => {
+  test('a computer that loses its disk rejoins with a new id and replaces its former node', async () => {
     const { cluster, observations, crashes } = await started(3);
     await add(cluster, 1, 9);
     const before = cluster.node('n1').nodeId;
@@ -107,7 +107,7 @@ describe('a simulated cluster', () => {
     expect(cluster.operator.canLose('n2')).toBe(true);
   });
 
-  test('a disk may not be lost in a cluster of one or two machines', async () => {
+  test('a disk may not be lost in a cluster of one or two computers', async () => {
     const { cluster } = await started(4, 1);
     expect(cluster.operator.canLose('n1')).toBe(false);
     const two = await started(4, 2);
@@ -142,10 +142,10 @@ describe('a simulated cluster', () => {
     expect(unrest(cluster, nodes.slice(0, 1))).toBe('group 0: no leader');
   });
 
-  test('duplicate and unknown machine names are rejected', async () => {
+  test('duplicate and unknown computer names are rejected', async () => {
     const { cluster } = await started(8, 1);
-    expect(() => cluster.addMachine('n1')).toThrow('already');
-    expect(() => cluster.node('n9')).toThrow('there is no machine n9; there are n1');
-    expect(cluster.addMachine().name).toBe('n2');
+    expect(() => cluster.addComputer('n1')).toThrow('already');
+    expect(() => cluster.node('n9')).toThrow('there is no computer n9; there are n1');
+    expect(cluster.addComputer().name).toBe('n2');
   });
 });

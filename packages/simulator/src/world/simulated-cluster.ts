@@ -10,13 +10,13 @@ import type { Story } from '../story/story.js';
 import type { Application } from './application.js';
 import { ClusterAdmin } from './cluster-admin.js';
 import { FastestClock } from './fastest-clock.js';
-import { type MachineLayout, rackOf, withMemoryReports } from './machine-layout.js';
+import { type ComputerLayout, rackOf, withMemoryReports } from './computer-layout.js';
 import { Operator } from './operator.js';
 import { SimulatedDisk } from './simulated-disk.js';
 import { SimulatedNode } from './simulated-node.js';
 import { WrongWallClocks } from './wrong-wall-clocks.js';
 
-/** How a machine starts for the first time. */
+/** How a computer starts for the first time. */
 export interface PlannedStart {
   /** Virtual ms after the beginning of the run. */
   readonly atMs: number;
@@ -29,18 +29,18 @@ export interface SimulatedClusterOptions {
   readonly world: VirtualWorld;
   /** Seeds the randomness of network, disks, clocks and faults. */
   readonly seed: number | string;
-  /** Machines at the start: n1, n2, … */
+  /** Computers at the start: n1, n2, … */
   readonly nodes: number;
   /** Configuration shared by all nodes, without addresses, seeds and names. */
   readonly config: Partial<ClusterNodeConfig>;
-  readonly layout?: MachineLayout | undefined;
+  readonly layout?: ComputerLayout | undefined;
   /** Size at which a log begins a new segment, in bytes. */
   readonly segmentBytes: number;
   /** Message latency, in ms. */
   readonly latency: Delay;
   /** Latency of disk calls, in ms. Undefined: none. */
   readonly diskLatencyMs: ((call: FilesCall, prng: Prng) => number) | undefined;
-  /** Clocks of a machine. */
+  /** Clocks of a computer. */
   readonly clock: (name: string) => VirtualRuntimeOptions;
   readonly application: Application;
   readonly observer: Observer;
@@ -49,7 +49,7 @@ export interface SimulatedClusterOptions {
   readonly onCrash: (error: Error, place: { readonly node?: string }) => void;
 }
 
-/** A whole cluster in virtual time: machines, a network, and the faults injected into them. */
+/** A whole cluster in virtual time: computers, a network, and the faults injected into them. */
 export class SimulatedCluster extends InProcessCluster<SimulatedNode> {
   readonly world: VirtualWorld;
   readonly network: MemoryNetwork;
@@ -62,26 +62,26 @@ export class SimulatedCluster extends InProcessCluster<SimulatedNode> {
   /** Bounds the time that any node can have measured. */
   readonly fastestClock: FastestClock;
   readonly wrongWallClocks: WrongWallClocks;
-  /** The cluster level of the release that the machines in `heldBack` run. */
+  /** The cluster level of the release that the computers in `heldBack` run. */
   earlierLevel: number = 1;
   /** Restarts and replaces failed nodes. */
   readonly operator: Operator<SimulatedCluster>;
   /** Makes admin calls on the cluster. */
   readonly admin: ClusterAdmin;
   #groups: readonly number[];
-  /** Machines that will be abandoned. They may become voters first, so their disks already count as lost. */
+  /** Computers that will be abandoned. They may become voters first, so their disks already count as lost. */
   readonly visitors: Set<string> = new Set();
   readonly #options: SimulatedClusterOptions;
   readonly #withoutDisk = new Map<string, SimulatedNode>();
   #startsWithoutDisk = 0;
   readonly #counts = new Map<string, number>();
-  /** Machines that behave like an earlier release from their next start on: they support only its cluster level. */
+  /** Computers that behave like an earlier release from their next start on: they support only its cluster level. */
   readonly heldBack: Set<string> = new Set();
-  /** Machines that have run this release. */
+  /** Computers that have run this release. */
   readonly upgraded: Set<string> = new Set();
-  /** Machines whose latest process started with an earlier release. */
+  /** Computers whose latest process started with an earlier release. */
   readonly startedHeldBack: Set<string> = new Set();
-  /** Machines that the operator starts with `existingCluster`, as an error message or the manual advises. */
+  /** Computers that the operator starts with `existingCluster`, as an error message or the manual advises. */
   readonly neverFounding: Set<string> = new Set();
   readonly #seeds: readonly string[];
   readonly #recoveries: ((name: string) => void)[] = [];
@@ -103,36 +103,46 @@ export class SimulatedCluster extends InProcessCluster<SimulatedNode> {
     this.#groups = Array.from({ length: 1 + (options.config.numGroups ?? 1) }, (_, group) => group);
     const names = Array.from({ length: options.nodes }, (_, at) => `n${at + 1}`);
     this.#seeds = names.map(addressOf);
-    for (const name of names) this.addMachine(name);
+    for (const name of names) this.addComputer(name);
   }
 
-  get layout(): MachineLayout {
+  /** @deprecated Use `nodes`. */
+  protected get machines(): Map<string, SimulatedNode> {
+    return this.computers;
+  }
+
+  get layout(): ComputerLayout {
     return this.#options.layout ?? {};
   }
 
   /** Ids of all groups that any node knows, ascending, 0 included. */
   get groups(): readonly number[] {
-    for (const { running } of this.machines.values()) {
+    for (const { running } of this.computers.values()) {
       const known = running?.routing().groups;
       if (known !== undefined && known.size > this.#groups.length) this.#groups = [...known.keys()];
     }
     return this.#groups;
   }
 
-  /** The addresses of the initial machines. */
+  /** The addresses of the initial computers. */
   get endpoints(): readonly string[] {
     return this.#seeds;
   }
 
-  /** Adds a machine with an empty disk and no process. Its name must be new, and defaults to the next `n<k>`. */
-  addMachine(name: string = this.#freeName()): SimulatedNode {
-    if (this.machines.has(name)) throw new Error(`there is a machine ${name} already`);
+  /** Adds a computer with an empty disk and no process. Its name must be new, and defaults to the next `n<k>`. */
+  addComputer(name: string = this.#freeName()): SimulatedNode {
+    if (this.computers.has(name)) throw new Error(`there is a computer ${name} already`);
     return this.#add(name, name, {});
   }
 
+  /** @deprecated Use `addComputer`. */
+  addMachine(name?: string): SimulatedNode {
+    return this.addComputer(name);
+  }
+
   #freeName(): string {
-    let number = this.machines.size - this.#withoutDisk.size + 1;
-    while (this.machines.has(`n${number}`)) number++;
+    let number = this.computers.size - this.#withoutDisk.size + 1;
+    while (this.computers.has(`n${number}`)) number++;
     return `n${number}`;
   }
 
@@ -150,18 +160,18 @@ export class SimulatedCluster extends InProcessCluster<SimulatedNode> {
       observer,
       onFailed: (failed, error) => this.#failed(failed, error),
     });
-    this.machines.set(name, node);
-    this.fastestClock.follow(this.machines.values());
+    this.computers.set(name, node);
+    this.fastestClock.follow(this.computers.values());
     return node;
   }
 
   /**
-   * Starts a process on a machine that is down and whose disk is missing, as when a mount failed: it writes to an empty
-   * one. It is another node at the same address, and is observed as a machine of its own, since nothing that it does
+   * Starts a process on a computer that is down and whose disk is missing, as when a mount failed: it writes to an empty
+   * one. It is another node at the same address, and is observed as a computer of its own, since nothing that it does
    * concerns the missing disk.
    *
    * @param config Extra configuration for this process
-   * @throws {Error} while a process runs on the machine
+   * @throws {Error} while a process runs on the computer
    */
   startWithoutDisk(name: string, config: Partial<ClusterNodeConfig> = {}): SimulatedNode {
     if (this.node(name).isUp || this.#withoutDisk.has(name)) throw new Error(`${name} is up`);
@@ -171,22 +181,22 @@ export class SimulatedCluster extends InProcessCluster<SimulatedNode> {
     return bare;
   }
 
-  /** Kills the process of a machine whose disk is missing, and returns the disk. Does nothing if it is not missing. */
+  /** Kills the process of a computer whose disk is missing, and returns the disk. Does nothing if it is not missing. */
   returnDisk(name: string): void {
     const bare = this.#withoutDisk.get(name);
     if (bare === undefined) return;
     bare.wipe();
     this.#withoutDisk.delete(name);
-    this.machines.delete(bare.name);
+    this.computers.delete(bare.name);
     this.operator.diskReturned(name);
   }
 
-  /** Machines whose disk is missing, with the node that runs there meanwhile. */
+  /** Computers whose disk is missing, with the node that runs there meanwhile. */
   get withoutDisk(): ReadonlyMap<string, SimulatedNode> {
     return this.#withoutDisk;
   }
 
-  /** A machine gets the same seeds at every start, whatever happened to its disk, as from a configuration file. */
+  /** A computer gets the same seeds at every start, whatever happened to its disk, as from a configuration file. */
   #configOf(name: string): ClusterNodeConfig {
     this.startedHeldBack.delete(name);
     (this.heldBack.has(name) ? this.startedHeldBack : this.upgraded).add(name);
@@ -204,19 +214,19 @@ export class SimulatedCluster extends InProcessCluster<SimulatedNode> {
 
   /**
    * A sole seed is its own majority. Once its cluster grows, it is configured as docs/guide/deploy.md says. So is a
-   * machine that was removed, since all seeds may have been.
+   * computer that was removed, since all seeds may have been.
    */
   #seedsOf(name: string): Pick<ClusterNodeConfig, 'seeds' | 'existingCluster'> {
-    const machines = this.names.filter((machine) => /^n\d+$/.test(machine));
-    const hasGrown = name === 'n1' && this.#seeds.length === 1 && machines.length > 1;
-    if (hasGrown || this.neverFounding.has(name)) return { seeds: machines.map(addressOf), existingCluster: true };
+    const computers = this.names.filter((computer) => /^n\d+$/.test(computer));
+    const hasGrown = name === 'n1' && this.#seeds.length === 1 && computers.length > 1;
+    if (hasGrown || this.neverFounding.has(name)) return { seeds: computers.map(addressOf), existingCluster: true };
     return { seeds: this.#seeds, existingCluster: false };
   }
 
-  /** The machine is never started again, and the operator removes its node. */
+  /** The computer is never started again, and the operator removes its node. */
   abandon(name: string): void {
     this.node(name).wipe();
-    this.machines.delete(name);
+    this.computers.delete(name);
     this.visitors.delete(name);
     this.operator.abandoned(name);
   }
@@ -231,9 +241,9 @@ export class SimulatedCluster extends InProcessCluster<SimulatedNode> {
     this.#options.onCrash(error, place);
   }
 
-  /** Starts all machines that are down, at once or as `starts` says. Resolves when each listens or has failed. */
+  /** Starts all computers that are down, at once or as `starts` says. Resolves when each listens or has failed. */
   async start(starts: readonly PlannedStart[] = []): Promise<void> {
-    await Promise.all([...this.machines.values()].map((node, at) => this.#startAt(node, starts[at])));
+    await Promise.all([...this.computers.values()].map((node, at) => this.#startAt(node, starts[at])));
   }
 
   async #startAt(node: SimulatedNode, { atMs, diskLostAfterMs }: PlannedStart = { atMs: 0 }): Promise<void> {
@@ -257,16 +267,21 @@ export class SimulatedCluster extends InProcessCluster<SimulatedNode> {
 
   /** The first node that is ready and not paused. */
   readyNode(): ClusterNode | undefined {
-    for (const { running, isPaused } of this.machines.values()) {
+    for (const { running, isPaused } of this.computers.values()) {
       if (running?.lifecycle.phase === 'ready' && !isPaused) return running;
     }
     return undefined;
   }
 
-  /** The machine on which the node with an id runs; undefined while none does. */
-  machineOf(nodeId: number): string | undefined {
-    for (const { name, running } of this.machines.values()) if (running?.nodeId === nodeId) return name;
+  /** The computer on which the node with an id runs; undefined while none does. */
+  computerOf(nodeId: number): string | undefined {
+    for (const { name, running } of this.computers.values()) if (running?.nodeId === nodeId) return name;
     return undefined;
+  }
+
+  /** @deprecated Use `computerOf`. */
+  machineOf(nodeId: number): string | undefined {
+    return this.computerOf(nodeId);
   }
 
   /** Runs work in the background. Expected errors are noted in the story, and others are violations. */

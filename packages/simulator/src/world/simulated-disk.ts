@@ -3,7 +3,7 @@ import type { Prng } from '@flotilla/runtime/virtual';
 import { type NodeStorage, openStorage } from '@flotilla/storage';
 import { type FilesCall, type FilesFault, MemoryFiles, type Survival } from '@flotilla/storage/memory';
 
-/** How the disk of one machine behaves without faults. */
+/** How the disk of one computer behaves without faults. */
 export interface SimulatedDiskOptions {
   readonly prng: Prng;
   /** Size at which the log begins a new segment, in bytes. */
@@ -40,7 +40,7 @@ export interface OverwrittenRange {
 /** The number of recent writes that are kept, with the bytes that they replaced. */
 const REMEMBERED_WRITES_MAX = 64;
 
-/** The disk of one machine. It outlives the machine's processes. */
+/** The disk of one computer. It outlives the computer's processes. */
 export class SimulatedDisk {
   /** Consulted on every call, before any other fault. Survives restarts. */
   onCall: ((call: FilesCall) => FilesFault | undefined) | undefined;
@@ -159,7 +159,7 @@ export class SimulatedDisk {
     }
   }
 
-  /** Replaces its contents, as restoring a backup would. The machine must be down. */
+  /** Replaces its contents, as restoring a backup would. The computer must be down. */
   replaceBy(files: MemoryFiles): void {
     this.wipe();
     this.#files = files;

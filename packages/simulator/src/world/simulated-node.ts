@@ -11,7 +11,7 @@ import type { SimulatedDisk } from './simulated-disk.js';
 export interface SimulatedNodeOptions {
   /** Its name in all observations. */
   readonly name: string;
-  /** Its host on the network: `name`, unless it runs on a machine whose own disk is missing. */
+  /** Its host on the network: `name`, unless it runs on a computer whose own disk is missing. */
   readonly host: string;
   readonly world: VirtualWorld;
   readonly network: MemoryNetwork;
@@ -29,7 +29,7 @@ export interface SimulatedNodeOptions {
 /** See `SimulatedNode.state`. */
 export type SimulatedNodeState = 'down' | 'starting' | 'running' | 'failed';
 
-/** A machine with a disk, a clock, and the process of a node, which may die and start again. */
+/** A computer with a disk, a clock, and the process of a node, which may die and start again. */
 export class SimulatedNode extends InProcessNode<ClusterNode, SimulatedDisk> {
   readonly #options: SimulatedNodeOptions;
   #process: ObservedProcess | undefined;

@@ -1,19 +1,19 @@
-/** The wall clock of a machine starts at most this far from the true time, in ms. */
+/** The wall clock of a computer starts at most this far from the true time, in ms. */
 export const WALL_CLOCK_OFFSET_MS_MAX = 5_000;
 
 /** Tracks the steps of wall clocks. A step that a majority of a group seems to share cannot be told from downtime. */
 export class WrongWallClocks {
-  readonly #machines = new Set<string>();
-  readonly #hasOneMachine: boolean;
+  readonly #computers = new Set<string>();
+  readonly #hasOneComputer: boolean;
   #steppedMs = 0;
 
-  /** @param machines - The number of machines at the start */
-  constructor(machines: number) {
-    this.#hasOneMachine = machines === 1;
+  /** @param computers - The number of computers at the start */
+  constructor(computers: number) {
+    this.#hasOneComputer = computers === 1;
   }
 
-  stepped(machine: string, ms: number): void {
-    this.#machines.add(machine);
+  stepped(computer: string, ms: number): void {
+    this.#computers.add(computer);
     this.#steppedMs += Math.abs(ms);
   }
 
@@ -22,7 +22,7 @@ export class WrongWallClocks {
    * by a node that was away and must use the origin of another. Then the offsets of the two clocks count.
    */
   get earlyMs(): number {
-    const isOutvoted = this.#machines.size === 1 && !this.#hasOneMachine;
+    const isOutvoted = this.#computers.size === 1 && !this.#hasOneComputer;
     return isOutvoted ? Math.min(this.#steppedMs, 2 * WALL_CLOCK_OFFSET_MS_MAX) : this.#steppedMs;
   }
 }

@@ -47,7 +47,7 @@ describe('election safety', () => {
     expect(() => leads(late, 1, 2)).not.toThrow();
   });
 
-  test('counts the vote of a machine that was wiped afterwards', () => {
+  test('counts the vote of a computer that was wiped afterwards', () => {
     const c = cluster();
     vote(2, 2, 1)(c);
     vote(1, 2, 1)(c);

@@ -64,7 +64,7 @@ describe('no invariant reports a violation when', () => {
   test('a crash loses or keeps the writes that were in flight', () => {
     for (const survives of [false, true]) {
       const cluster = busy();
-      const written = cluster.replica(1).machine.disk.get(GROUP);
+      const written = cluster.replica(1).computer.disk.get(GROUP);
       const more = cluster.proposes(1, 'under way');
       cluster.hands(1, { entries: [more] });
       cluster.ends(1, 'power');
@@ -110,7 +110,7 @@ describe('no invariant reports a violation when', () => {
     expect(() => cluster.leaves(2, { type: MessageType.AppResp, to: 1, term: 2, index: 5 })).not.toThrow();
   });
 
-  test('members change by joint consensus, and a wiped machine returns under a new id', () => {
+  test('members change by joint consensus, and a wiped computer returns under a new id', () => {
     const cluster = busy();
     const joint = conf([1, 2, 4], { votersOutgoing: [1, 2, 3], autoLeave: true });
     cluster.starts(4).opens(4, { configuration: conf([]) });

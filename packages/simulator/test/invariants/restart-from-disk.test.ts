@@ -59,7 +59,7 @@ describe('a restart resumes from the disk', () => {
     );
   });
 
-  test('accepts that a wiped machine or a dropped replica recovers nothing', () => {
+  test('accepts that a wiped computer or a dropped replica recovers nothing', () => {
     expect(() => cluster().ends(1, 'wiped').starts(1)).not.toThrow();
     expect(() => cluster().writes(1, { removed: true }).ends(1).starts(1)).not.toThrow();
   });

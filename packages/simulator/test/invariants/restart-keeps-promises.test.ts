@@ -44,7 +44,7 @@ describe('a restart keeps what the node promised', () => {
     expect(finds(1, 0)(dropped)).toThrow(/took part in term 4/);
   });
 
-  test('a rejected vote is not a promise, and a wiped machine has no promises', () => {
+  test('a rejected vote is not a promise, and a wiped computer has no promises', () => {
     const refused = new SyntheticCluster(restartKeepsPromises()).opened();
     refused.leaves(2, { type: MessageType.VoteResp, to: 1, term: 3, reject: true });
     expect(finds(2, 0)(refused)).not.toThrow();

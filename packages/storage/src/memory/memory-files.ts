@@ -172,7 +172,7 @@ export class MemoryFiles implements Files {
   }
 
   /**
-   * Ends the process, and also the machine unless `survive` is `process`. Returns what the next process finds: a new
+   * Ends the process, and also the computer unless `survive` is `process`. Returns what the next process finds: a new
    * MemoryFiles with the given options and call numbers from 1. This one can no longer be used, but can crash again
    * from the same state with another outcome.
    */

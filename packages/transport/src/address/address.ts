@@ -53,7 +53,7 @@ function mappedIpv4(groups: readonly number[]): readonly number[] {
 }
 
 /**
- * Whether a numeric address is local to this machine: 127.0.0.0/8, ::1 and their IPv4-mapped forms. For a name, first
+ * Whether a numeric address is local to this computer: 127.0.0.0/8, ::1 and their IPv4-mapped forms. For a name, first
  * resolve it and check the result.
  */
 export function isLoopbackAddress(ip: string): boolean {

@@ -73,7 +73,7 @@ export function listeningTests(test: SuiteTest, supports: TransportConformanceOp
 
   test(
     'a silent dialler is disconnected at the deadline, without affecting others',
-    // Long enough for the other connections on a busy machine: QUIC's handshake takes several turns on both sides.
+    // Long enough for the other connections on a busy computer: QUIC's handshake takes several turns on both sides.
     { handshakeTimeoutMs: 1_000 },
     async (under) => {
       if (under.connectRaw === undefined) return;

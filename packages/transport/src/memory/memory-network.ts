@@ -221,7 +221,7 @@ export class MemoryNetwork {
 
   /**
    * Ends all transports of a node immediately. `reset`: the process died, and its system notifies the peers. `silence`:
-   * the machine lost power, so the peers are not notified; dials time out, and old connections are noticed only when
+   * the computer lost power, so the peers are not notified; dials time out, and old connections are noticed only when
    * they are used after the node has restarted.
    */
   crash(node: string, options: { readonly peers?: 'reset' | 'silence' } = {}): void {

@@ -46,7 +46,7 @@ describe('origins of pages (RFC 6454)', () => {
   }
 });
 
-test('the origins of this machine match any port, and no other site', () => {
+test('the origins of this computer match any port, and no other site', () => {
   const allows = originMatcher([...LOCAL_ORIGINS, 'https://App.Example']);
   const allowed = [
     'http://localhost',

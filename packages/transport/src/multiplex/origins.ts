@@ -1,6 +1,6 @@
 import { invalidConfig } from './carrier-options.js';
 
-/** The pages of this machine, on any port. A site whose name resolves to this machine still sends its own origin. */
+/** The pages of this computer, on any port. A site whose name resolves to this computer still sends its own origin. */
 export const LOCAL_ORIGINS: readonly string[] = /* @__PURE__ */ ['localhost', '127.0.0.1', '[::1]'].flatMap((host) => [
   `http://${host}:*`,
   `https://${host}:*`,

@@ -2,7 +2,7 @@ import { fileDamages } from './flips/damage.js';
 import { allDamages, type DamagedReplica, testDamages } from './flips/flips.js';
 import { nodeReplica, QUIET_MOMENTS, scriptReplica } from './flips/folders.js';
 import { damagedMembers, rolledBackMembers } from './node/damaged-member.js';
-import { machineCrashes, powerCuts } from './node/node-crashes.js';
+import { computerCrashes, powerCuts } from './node/node-crashes.js';
 import { type Scenario, scenarioNamed, SCENARIOS } from './node/scenarios.js';
 import type { Layer, Tally } from './report/tally.js';
 import type { Size } from './size.js';
@@ -16,8 +16,8 @@ export interface RunOptions {
   readonly scenarios?: readonly Scenario[] | undefined;
 }
 
-/** Machines whose folders are damaged after a scenario, the most interesting first: one that received a snapshot. */
-const FOLDERS: readonly (readonly [scenario: string, machine: string])[] = [
+/** Computers whose folders are damaged after a scenario, the most interesting first: one that received a snapshot. */
+const FOLDERS: readonly (readonly [scenario: string, computer: string])[] = [
   ['snapshot', 'n3'],
   ['single', 'n1'],
   ['removal', 'n4'],
@@ -45,7 +45,7 @@ export async function crashPoints(
   await part('flips', 'restarting a member', () => membersWithDamage(seed, size, tally));
   for (const scenario of scenarios) {
     await part('node', `scenario ${scenario.name}`, async () => {
-      await machineCrashes(scenario, { seed, ...size.node }, tally);
+      await computerCrashes(scenario, { seed, ...size.node }, tally);
       await powerCuts(scenario, { seed, ...size.node }, tally);
     });
   }
@@ -69,15 +69,15 @@ async function membersWithDamage(seed: number, size: Size, tally: Tally): Promis
 /** The folder of the script and the folders of some nodes. */
 async function foldersOf(seed: number, nodes: number): Promise<DamagedReplica[]> {
   const replicas = [await scriptReplica(SCRIPT_ROUNDS)];
-  for (const [scenario, machine] of FOLDERS.slice(0, nodes)) {
-    replicas.push(await replicaNamed(`${scenario}-${machine}`, seed));
+  for (const [scenario, computer] of FOLDERS.slice(0, nodes)) {
+    replicas.push(await replicaNamed(`${scenario}-${computer}`, seed));
   }
   return replicas;
 }
 
 /** @throws {RangeError} if there is no such folder */
 export async function replicaNamed(name: string, seed: number): Promise<DamagedReplica> {
-  const [scenario = '', machine = '', moment] = name.split('-');
-  if (scenario === 'script') return scriptReplica(Number(machine), moment === undefined ? undefined : Number(moment));
-  return nodeReplica(scenarioNamed(scenario), machine, seed);
+  const [scenario = '', computer = '', moment] = name.split('-');
+  if (scenario === 'script') return scriptReplica(Number(computer), moment === undefined ? undefined : Number(moment));
+  return nodeReplica(scenarioNamed(scenario), computer, seed);
 }

@@ -2,7 +2,7 @@ import { replicaNamed } from './crash-points.js';
 import { damageNamed } from './flips/damage.js';
 import { testDamages } from './flips/flips.js';
 import { damagedMember, rolledBackMember } from './node/damaged-member.js';
-import { machineCrash, powerCut } from './node/node-crashes.js';
+import { computerCrash, powerCut } from './node/node-crashes.js';
 import type { Moment, Step } from './node/crash-point.js';
 import { scenarioNamed } from './node/scenarios.js';
 import type { Layer, Tally } from './report/tally.js';
@@ -15,9 +15,9 @@ export interface ReplayOptions {
   readonly layer: Layer;
   readonly rounds?: number;
   readonly scenario?: string;
-  /** A machine, or `all`. */
+  /** A computer, or `all`. */
   readonly node?: string;
-  /** A number; with `all`, a machine and a number, such as `n2:17`. */
+  /** A number; with `all`, a computer and a number, such as `n2:17`. */
   readonly call?: string;
   readonly event?: string;
   readonly when?: string;
@@ -64,11 +64,11 @@ function replayNode(options: ReplayOptions, tally: Tally): Promise<void> {
   const kind: Step['kind'] = options.event === undefined ? 'call' : 'event';
   const at = needed(options.event ?? options.call, 'call or --event');
   if (node !== 'all') {
-    const step: Step = { machine: needed(node, 'node'), kind, number: Number(at) };
-    return machineCrash(scenario, seed, { step, ...point, second }, tally);
+    const step: Step = { computer: needed(node, 'node'), kind, number: Number(at) };
+    return computerCrash(scenario, seed, { step, ...point, second }, tally);
   }
-  const [machine = '', number = ''] = at.split(':');
-  return powerCut(scenario, seed, { step: { machine, kind, number: Number(number) }, ...point }, tally);
+  const [computer = '', number = ''] = at.split(':');
+  return powerCut(scenario, seed, { step: { computer, kind, number: Number(number) }, ...point }, tally);
 }
 
 function momentOf(when: string | undefined): Moment {

@@ -2,7 +2,7 @@ import type { FlipOptions } from './flips/flips.js';
 import type { NodeCrashOptions } from './node/node-crashes.js';
 import type { StorageCrashOptions } from './storage/storage-crashes.js';
 
-/** How many states to test. These are fixed numbers, so that a seed tests the same states on every machine. */
+/** How many states to test. These are fixed numbers, so that a seed tests the same states on every computer. */
 export interface Size {
   readonly storage: Omit<StorageCrashOptions, 'seed'>;
   readonly node: Omit<NodeCrashOptions, 'seed'>;

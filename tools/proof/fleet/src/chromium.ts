@@ -22,7 +22,7 @@ export function findChromium(): string | undefined {
   return named;
 }
 
-/** Flags for every Chromium of the tests: it runs as root, and contacts nothing beyond this machine by itself. */
+/** Flags for every Chromium of the tests: it runs as root, and contacts nothing beyond this computer by itself. */
 export const CHROMIUM_FLAGS: readonly string[] = [
   '--no-sandbox',
   '--no-first-run',

@@ -20,7 +20,7 @@ export type HuntResult =
     }
   /** No findings. */
   | { readonly kind: 'clean'; readonly seeds: number; readonly seconds: number }
-  /** The process hung or was killed. The machine may be the cause, so the bug is neither found nor missed. */
+  /** The process hung or was killed. The computer may be the cause, so the bug is neither found nor missed. */
   | { readonly kind: 'stopped'; readonly seeds: number; readonly seconds: number; readonly message: string };
 
 /** A process that reports nothing for this long is stopped (ms). A run takes seconds. */

@@ -12,7 +12,7 @@ export interface SearchLimits {
   /** First seed. */
   readonly from: number;
   readonly seeds: number;
-  /** Processor time. With this limit, the result depends on the machine. */
+  /** Processor time. With this limit, the result depends on the computer. */
   readonly seconds?: number;
 }
 

@@ -12,7 +12,7 @@ test('under every kind of fault, no acknowledged write is lost, histories are li
   expect(code, stdout).toBe(0);
   expect(last).toMatch(/^seed continuous integration; .* operations .*; PASSED$/);
   for (const kind of NEMESIS_KINDS) {
-    expect(last).toMatch(new RegExp(`\\b${kind} [1-9]|skipped on this machine: .*\\b${kind}\\b`));
+    expect(last).toMatch(new RegExp(`\\b${kind} [1-9]|skipped on this computer: .*\\b${kind}\\b`));
   }
-  context.skip(last.includes('skipped on this machine'), 'passed, but this machine cannot fill a disk');
+  context.skip(last.includes('skipped on this computer'), 'passed, but this computer cannot fill a disk');
 }, 900_000);

@@ -14,7 +14,7 @@ const LIGHT_SLOWDOWN = 30;
 
 const { latency, light } = new Command('growth')
   .description('real servers grow, heal, split and shrink under load; checks the results and latency of their clients')
-  .option('--no-latency', 'do not measure or check latency, as on a busy machine')
+  .option('--no-latency', 'do not measure or check latency, as on a busy computer')
   .option('--light', 'a few hundred requests per second instead of a few thousand', false)
   .showHelpAfterError()
   .parse()

@@ -77,7 +77,7 @@ function httpLine({ http: { answered, interrupted, repeated, refused, events, re
 function lastLine(report: TortureReport, seed: string, minutes: number, kinds: readonly NemesisKind[]): string {
   const { operations, failed, indeterminate, events, compared, faults, skipped, problems, memoryPeak } = report;
   const injected = faults.text(kinds.filter((kind) => !skipped.includes(kind)));
-  const notHere = skipped.length === 0 ? '' : `; skipped on this machine: ${skipped.join(', ')}`;
+  const notHere = skipped.length === 0 ? '' : `; skipped on this computer: ${skipped.join(', ')}`;
   const verdict = problems.length === 0 ? 'PASSED' : `FAILED (${problems.length})`;
   return [
     `seed ${seed}`,

@@ -51,7 +51,7 @@ export function withPlanFlags(command: Command): Command {
       subjectName,
     )
     .option('--mode <mode>', 'safety or liveness (default: chosen by each seed)', mode)
-    .option('--nodes <count>', 'number of machines at the start (default: chosen by each seed)', wholeNumber)
+    .option('--nodes <count>', 'number of computers at the start (default: chosen by each seed)', wholeNumber)
     .option('--faults <kinds>', 'kinds of fault, such as crash,cut, or none (default: chosen by each seed)', faultKinds)
     .option('--faults-ms <ms>', 'duration of the faults, in virtual ms', wholeNumber);
 }
@@ -85,7 +85,7 @@ export function simulateCommand(): Command {
     .option('--slow-links', 'run the seeds without faults, on links that stay slow or far')
     .option(
       '--graphs [extent]',
-      'instead of seeds: test all ways to cut links between three machines, and some between five (all: every shape)',
+      'instead of seeds: test all ways to cut links between three computers, and some between five (all: every shape)',
       extent,
     )
     .option(

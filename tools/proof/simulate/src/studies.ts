@@ -17,7 +17,7 @@ import {
 const WITHIN_999 = 0.999;
 
 /**
- * Runs clusters with links cut for good: all cuts between three machines, and some between five. `all` tests every
+ * Runs clusters with links cut for good: all cuts between three computers, and some between five. `all` tests every
  * leader and every shape. Resolves with the exit code.
  */
 export async function studyGraphs(extent: 'named' | 'all', seed: number): Promise<number> {

@@ -32,7 +32,7 @@ async function bindOnNode(hostname: string, port: number, onPacket: OnPacket): P
   socket.bind(port, hostname);
   await once(socket, 'listening');
   socket.on('error', () => undefined); // lost, as on a real network
-  // A busy machine reads its sockets late. The system would then drop packets that the seed did not choose. The system
+  // A busy computer reads its sockets late. The system would then drop packets that the seed did not choose. The system
   // may grant a smaller buffer.
   socket.setRecvBufferSize(4 * 1024 * 1024);
   socket.setSendBufferSize(4 * 1024 * 1024);

@@ -3,26 +3,26 @@ import type { FaultAction } from '../fault.js';
 import { DamagedDisks } from './damaged-disks.js';
 import { LinkFaults } from './link-faults.js';
 
-/** Tracks which actions keep a machine in some state. The state ends when the last action releases it. */
+/** Tracks which actions keep a computer in some state. The state ends when the last action releases it. */
 class Holds {
   readonly #held = new Map<number, Set<string>>();
 
-  /** Records that an action holds a machine. */
-  hold(action: number, machine: string): void {
-    const machines = this.#held.get(action) ?? new Set();
-    machines.add(machine);
-    this.#held.set(action, machines);
+  /** Records that an action holds a computer. */
+  hold(action: number, computer: string): void {
+    const computers = this.#held.get(action) ?? new Set();
+    computers.add(computer);
+    this.#held.set(action, computers);
   }
 
-  /** Releases an action's machines, and returns those that no other action holds. */
+  /** Releases an action's computers, and returns those that no other action holds. */
   release(action: number): string[] {
-    const machines = this.#held.get(action) ?? new Set();
+    const computers = this.#held.get(action) ?? new Set();
     this.#held.delete(action);
-    return [...machines].filter((machine) => !this.isHeld(machine));
+    return [...computers].filter((computer) => !this.isHeld(computer));
   }
 
-  isHeld(machine: string): boolean {
-    for (const machines of this.#held.values()) if (machines.has(machine)) return true;
+  isHeld(computer: string): boolean {
+    for (const computers of this.#held.values()) if (computers.has(computer)) return true;
     return false;
   }
 }
@@ -42,26 +42,26 @@ class Drifts {
     this.#cluster = cluster;
   }
 
-  add(action: number, machine: string, ppm: number): void {
-    const node = this.#cluster.node(machine);
-    const drifts = this.#drifts.get(machine) ?? [];
-    if (drifts.length === 0) this.#natural.set(machine, node.driftPpm);
+  add(action: number, computer: string, ppm: number): void {
+    const node = this.#cluster.node(computer);
+    const drifts = this.#drifts.get(computer) ?? [];
+    if (drifts.length === 0) this.#natural.set(computer, node.driftPpm);
     drifts.push({ action, ppm });
-    this.#drifts.set(machine, drifts);
-    this.#set(machine, ppm);
+    this.#drifts.set(computer, drifts);
+    this.#set(computer, ppm);
   }
 
   remove(action: number): void {
-    for (const [machine, drifts] of this.#drifts) {
+    for (const [computer, drifts] of this.#drifts) {
       const left = drifts.filter((drift) => drift.action !== action);
       if (left.length === drifts.length) continue;
-      this.#drifts.set(machine, left);
-      this.#set(machine, left.at(-1)?.ppm ?? this.#natural.get(machine) ?? 0);
+      this.#drifts.set(computer, left);
+      this.#set(computer, left.at(-1)?.ppm ?? this.#natural.get(computer) ?? 0);
     }
   }
 
-  #set(machine: string, ppm: number): void {
-    this.#cluster.node(machine).driftPpm = ppm;
+  #set(computer: string, ppm: number): void {
+    this.#cluster.node(computer).driftPpm = ppm;
     this.#cluster.fastestClock.follow(this.#cluster.nodes.values());
   }
 }
@@ -69,11 +69,11 @@ class Drifts {
 /** The active faults of one cluster. */
 export class ActiveFaults {
   readonly links: LinkFaults;
-  /** Machines kept down. */
+  /** Computers kept down. */
   readonly downs: Holds = new Holds();
-  /** Machines whose process is kept paused. */
+  /** Computers whose process is kept paused. */
   readonly pauses: Holds = new Holds();
-  /** Machines with a damaged disk. */
+  /** Computers with a damaged disk. */
   readonly damage: DamagedDisks;
   /** Clocks that run too fast or too slow. */
   readonly drifts: Drifts;

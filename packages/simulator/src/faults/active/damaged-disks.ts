@@ -1,6 +1,6 @@
 import type { SimulatedCluster } from '../../world/simulated-cluster.js';
 
-/** Interval between checks of a machine with a damaged disk, in virtual ms. */
+/** Interval between checks of a computer with a damaged disk, in virtual ms. */
 const POLL_MS = 250;
 const SNAPSHOTS = 'snapshots/';
 
@@ -22,7 +22,7 @@ interface Damage {
  * Tracks damaged disks. Raft only survives the loss of a minority, so at most one disk is damaged or lost at a time,
  * and only in ways that storage can detect.
  *
- * A machine is healthy again once a restarted process serves without finding damage, or once it has been replaced in
+ * A computer is healthy again once a restarted process serves without finding damage, or once it has been replaced in
  * all groups. A damaged snapshot counts for as long as it exists, because it is only read when sent or restored.
  */
 export class DamagedDisks {
@@ -35,24 +35,24 @@ export class DamagedDisks {
     cluster.onRecovered((name) => this.#damaged.delete(name));
   }
 
-  /** Machines that are damaged now. */
-  get machines(): ReadonlySet<string> {
+  /** Computers that are damaged now. */
+  get computers(): ReadonlySet<string> {
     return new Set(this.#damaged.keys());
   }
 
-  /** Whether the disk of a machine may be damaged or lost now. */
-  allows(machine: string): boolean {
-    for (const other of this.#damaged.keys()) if (other !== machine) return false;
-    return this.#cluster.operator.canLose(machine);
+  /** Whether the disk of a computer may be damaged or lost now. */
+  allows(computer: string): boolean {
+    for (const other of this.#damaged.keys()) if (other !== computer) return false;
+    return this.#cluster.operator.canLose(computer);
   }
 
   /** Records damage, with its `bytes` if known. The next process must either detect it or serve correctly. */
-  note(machine: string, bytes?: DamagedBytes): void {
-    const { life, disk } = this.#cluster.node(machine);
-    const before = this.#damaged.get(machine)?.unread ?? [];
+  note(computer: string, bytes?: DamagedBytes): void {
+    const { life, disk } = this.#cluster.node(computer);
+    const before = this.#damaged.get(computer)?.unread ?? [];
     disk.isDamaged = true;
     const unread = bytes !== undefined && bytes.path.includes(SNAPSHOTS) ? [...before, bytes] : before;
-    this.#damaged.set(machine, { life: life + 1, unread });
+    this.#damaged.set(computer, { life: life + 1, unread });
     this.#poll();
   }
 

@@ -60,21 +60,21 @@ export class LinkFaults {
     }
   }
 
-  /** Cuts a machine off from all others, and from clients. `lost` is notified of every message that is lost by it. */
-  isolate(action: Pick<FaultAction, 'number'>, machine: string, lost: () => void): void {
-    const isolations = this.#isolations.get(machine) ?? [];
+  /** Cuts a computer off from all others, and from clients. `lost` is notified of every message that is lost by it. */
+  isolate(action: Pick<FaultAction, 'number'>, computer: string, lost: () => void): void {
+    const isolations = this.#isolations.get(computer) ?? [];
     isolations.push({ action: action.number, lost });
-    this.#isolations.set(machine, isolations);
-    this.#network.isolate(machine);
+    this.#isolations.set(computer, isolations);
+    this.#network.isolate(computer);
   }
 
   /** Removes all of an action's faults. */
   heal(action: Pick<FaultAction, 'number'>): void {
-    for (const [machine, isolations] of this.#isolations) {
+    for (const [computer, isolations] of this.#isolations) {
       const left = isolations.filter((isolation) => isolation.action !== action.number);
       if (left.length === isolations.length) continue;
-      if (left.length > 0) this.#isolations.set(machine, left);
-      else this.#rejoin(machine);
+      if (left.length > 0) this.#isolations.set(computer, left);
+      else this.#rejoin(computer);
     }
     for (const held of this.#faults.values()) {
       const own = held.find((fault) => fault.action.number === action.number);
@@ -93,20 +93,20 @@ export class LinkFaults {
     this.#apply(from, to, left);
   }
 
-  /** Whether messages from one machine to another are dropped. */
+  /** Whether messages from one computer to another are dropped. */
   isCut(from: string, to: string): boolean {
     if (this.#isolations.has(from) || this.#isolations.has(to)) return true;
     return (this.#faults.get(keyOf(from, to)) ?? []).some((fault) => fault.cut === true);
   }
 
-  #rejoin(machine: string): void {
-    this.#isolations.delete(machine);
-    this.#network.rejoin(machine);
+  #rejoin(computer: string): void {
+    this.#isolations.delete(computer);
+    this.#network.rejoin(computer);
     // This also healed links that other actions still cut.
     for (const other of this.#isolations.keys()) this.#network.isolate(other);
     for (const held of this.#faults.values()) {
       const cut = held.find((fault) => fault.cut === true);
-      if (cut !== undefined && (cut.from === machine || cut.to === machine)) this.#network.cut(cut.from, cut.to);
+      if (cut !== undefined && (cut.from === computer || cut.to === computer)) this.#network.cut(cut.from, cut.to);
     }
   }
 
@@ -138,8 +138,8 @@ export class LinkFaults {
     const has = EFFECTS[effect];
     for (const fault of this.#faults.get(keyOf(from, to)) ?? []) if (has(fault)) this.#tookEffect(fault.action);
     if (effect !== 'lost' || this.#isolations.size === 0) return;
-    for (const machine of [from, to]) {
-      for (const isolation of this.#isolations.get(machine) ?? []) isolation.lost();
+    for (const computer of [from, to]) {
+      for (const isolation of this.#isolations.get(computer) ?? []) isolation.lost();
     }
   }
 }

@@ -35,18 +35,18 @@ export async function scriptReplica(rounds: number, moment: number = QUIET_MOMEN
   return { name: `script-${rounds}-${moment}`, ...taken, open: openEngines, marksAreStored: false };
 }
 
-/** The folder of one machine after a scenario without crashes. */
-export function nodeReplica(scenario: Scenario, machine: string, seed: number): Promise<DamagedReplica> {
+/** The folder of one computer after a scenario without crashes. */
+export function nodeReplica(scenario: Scenario, computer: string, seed: number): Promise<DamagedReplica> {
   return withCluster(scenario, seed, async (run) => {
     const { note, history } = fileHistory();
-    const { disk } = run.cluster.node(machine);
+    const { disk } = run.cluster.node(computer);
     watchSteps(run, (step) => {
-      if (step.machine === machine && step.number % 25 === 0) note(disk.files);
+      if (step.computer === computer && step.number % 25 === 0) note(disk.files);
     });
     await scenario.body(run);
     const runtime = { now: () => 0, randomBytes: (length: number) => new Uint8Array(length) };
     return {
-      name: `${scenario.name}-${machine}`,
+      name: `${scenario.name}-${computer}`,
       files: disk.files.fork('all'),
       open: (files) => openStorage({ files, segmentBytes: SEGMENT_BYTES, runtime }),
       partials: [],

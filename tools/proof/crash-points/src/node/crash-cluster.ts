@@ -15,7 +15,7 @@ import { VirtualWorld } from '@flotilla/runtime/virtual';
 
 /** Small, so that a scenario fills and reuses several segments. */
 export const SEGMENT_BYTES = 8192;
-/** Time until a crashed machine restarts, in virtual ms. */
+/** Time until a crashed computer restarts, in virtual ms. */
 const RESTART_MS = 300;
 /** Time limit for the cluster to settle, including joins and their retries, in virtual ms. */
 const SETTLE_MS = 180_000;
@@ -61,14 +61,14 @@ export class CrashCluster {
   readonly world: VirtualWorld;
   readonly cluster: SimulatedCluster;
   writes: Counters;
-  /** Called for each event of a machine. */
-  onEvent: ((machine: string, text: string) => void) | undefined;
+  /** Called for each event of a computer. */
+  onEvent: ((computer: string, text: string) => void) | undefined;
   readonly #rules: InvariantSet;
   readonly #tolerated: 'nothing' | 'refusal';
   readonly #nodes: number;
   readonly #problems: string[] = [];
   readonly #story: Story;
-  /** Machines that have left the cluster and are no longer checked. */
+  /** Computers that have left the cluster and are no longer checked. */
   readonly #gone = new Set<string>();
   readonly #leaving = new Set<string>();
   #client: FlotillaClient | undefined;
@@ -98,8 +98,8 @@ export class CrashCluster {
     });
   }
 
-  /** Machines that belong to the cluster. */
-  get machines(): SimulatedNode[] {
+  /** Computers that belong to the cluster. */
+  get computers(): SimulatedNode[] {
     return [...this.cluster.nodes.values()].filter(({ name }) => !this.#gone.has(name));
   }
 
@@ -137,25 +137,25 @@ export class CrashCluster {
     }
   }
 
-  #event(machine: string, text: string): void {
-    this.onEvent?.(machine, text);
-    if (text === 'lifecycle.changed failed' && this.#leaving.has(machine)) this.switchOff(machine);
+  #event(computer: string, text: string): void {
+    this.onEvent?.(computer, text);
+    if (text === 'lifecycle.changed failed' && this.#leaving.has(computer)) this.switchOff(computer);
   }
 
-  /** Starts the named machines, or all that are down, without waiting for them. */
+  /** Starts the named computers, or all that are down, without waiting for them. */
   start(...names: readonly string[]): void {
     for (const name of names.length === 0 ? this.cluster.names : names) {
       this.cluster.background(`starting ${name}`, this.cluster.node(name).start());
     }
   }
 
-  /** Starts all machines that are down, and runs the world until the cluster has settled. */
+  /** Starts all computers that are down, and runs the world until the cluster has settled. */
   startAll(voters?: number): Promise<void> {
     this.start();
     return this.untilSettled(voters);
   }
 
-  /** Stops a machine gracefully. Resolves when it is down or has crashed while stopping. */
+  /** Stops a computer gracefully. Resolves when it is down or has crashed while stopping. */
   async stop(name: string): Promise<void> {
     const node = this.cluster.node(name);
     const { life } = node;
@@ -163,7 +163,7 @@ export class CrashCluster {
     await this.until(`stopping ${name}`, () => !node.isUp || node.life !== life);
   }
 
-  /** Crashes a machine or its process. It restarts after `RESTART_MS`. */
+  /** Crashes a computer or its process. It restarts after `RESTART_MS`. */
   crash(name: string, survival: Survival): void {
     const node = this.cluster.node(name);
     if (!node.isUp) return;
@@ -174,12 +174,12 @@ export class CrashCluster {
     });
   }
 
-  /** Announces that a machine is being removed. It is switched off as soon as its node learns that it was removed. */
+  /** Announces that a computer is being removed. It is switched off as soon as its node learns that it was removed. */
   expectRemoval(name: string): void {
     this.#leaving.add(name);
   }
 
-  /** The machine has left the cluster; it is switched off. */
+  /** The computer has left the cluster; it is switched off. */
   switchOff(name: string): void {
     this.#gone.add(name);
     this.cluster.node(name).kill();
@@ -195,13 +195,13 @@ export class CrashCluster {
   }
 
   /**
-   * Runs the world until all machines are ready and every group has settled. `voters` is the expected number of voters
+   * Runs the world until all computers are ready and every group has settled. `voters` is the expected number of voters
    * of each group.
    */
   async untilSettled(voters?: number): Promise<void> {
     let why: string | undefined;
     const isSettled = (): boolean => {
-      why = unrest(this.cluster, this.machines) ?? this.#missingVoters(voters);
+      why = unrest(this.cluster, this.computers) ?? this.#missingVoters(voters);
       return why === undefined;
     };
     await this.until('settling', isSettled).catch((error: unknown) => {
@@ -247,7 +247,7 @@ export class CrashCluster {
 
   /**
    * Checks that the cluster serves requests, acknowledged writes are present, replicas are equal, nothing failed, and
-   * there is one cluster, which admitted each machine once unless `mayRejoin` is set.
+   * there is one cluster, which admitted each computer once unless `mayRejoin` is set.
    *
    * @throws {Error}
    */
@@ -258,14 +258,14 @@ export class CrashCluster {
     await this.write(2);
     await this.#checkWrites();
     await this.untilSettled(voters);
-    const clusterIds = new Set(this.machines.map(({ running }) => running?.clusterId ?? 'none'));
+    const clusterIds = new Set(this.computers.map(({ running }) => running?.clusterId ?? 'none'));
     if (clusterIds.size !== 1) throw new Error(`expected one cluster, got ${[...clusterIds].join(' and ')}`);
-    const lastNodeId = this.machines[0]?.running?.topology().lastNodeId;
+    const lastNodeId = this.computers[0]?.running?.topology().lastNodeId;
     if (!mayRejoin && lastNodeId !== this.#nodes)
-      throw new Error(`expected ${this.#nodes} admitted machines, but node ids go up to ${lastNodeId}`);
+      throw new Error(`expected ${this.#nodes} admitted computers, but node ids go up to ${lastNodeId}`);
     await this.#checkStates();
     this.#recordViolation(() => this.#rules.check());
-    this.#recordViolation(() => this.#rules.settled(this.machines.map(({ name }) => name)));
+    this.#recordViolation(() => this.#rules.settled(this.computers.map(({ name }) => name)));
     const text = this.#problemText();
     if (text !== '') throw new Error(text);
   }
@@ -275,7 +275,7 @@ export class CrashCluster {
     if (problems.length > 0) throw new Error(problems.join('; '));
   }
 
-  /** Kills all machines, so that nothing of this run continues. */
+  /** Kills all computers, so that nothing of this run continues. */
   [Symbol.dispose](): void {
     for (const node of this.cluster.nodes.values()) node.kill();
   }
@@ -295,7 +295,7 @@ export class CrashCluster {
   async #checkStates(): Promise<void> {
     for (const group of this.cluster.groups.filter((id) => id !== 0)) {
       let first: Uint8Array | undefined;
-      for (const { name, running } of this.machines) {
+      for (const { name, running } of this.computers) {
         if (running === undefined || !running.groupStatuses().some((status) => status.group === group)) continue;
         const state = await snapshotOf(running.stateMachine(group));
         if (first !== undefined && !equals(first, state))

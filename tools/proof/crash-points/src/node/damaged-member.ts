@@ -44,7 +44,7 @@ export async function damagedMember(scenario: Scenario, seed: number, damage: Da
  * stops and is replaced, or nothing acknowledged is missing and it continues. In both cases the cluster must recover.
  */
 export async function rolledBackMembers(scenario: Scenario, seed: number, count: number, tally: Tally): Promise<void> {
-  const calls = (await stepsOf(scenario, seed)).filter(({ machine, kind }) => machine === VICTIM && kind === 'call');
+  const calls = (await stepsOf(scenario, seed)).filter(({ computer, kind }) => computer === VICTIM && kind === 'call');
   for (let at = 0; at < count; at++) {
     await rolledBackMember(scenario, seed, Math.floor((at * calls.length) / count) + 1, tally);
   }
@@ -57,7 +57,7 @@ export async function rolledBackMember(scenario: Scenario, seed: number, number:
     let copy: MemoryFiles | undefined;
     const { disk } = run.cluster.node(VICTIM);
     const stop = watchSteps(run, (step) => {
-      if (step.machine === VICTIM && step.kind === 'call' && step.number === number) copy = disk.files.fork('all');
+      if (step.computer === VICTIM && step.kind === 'call' && step.number === number) copy = disk.files.fork('all');
     });
     await filesAfter(scenario, run);
     stop();
@@ -81,14 +81,14 @@ async function filesAfter(scenario: Scenario, run: CrashCluster): Promise<Memory
 
 /**
  * Starts the member on its damaged disk, writes after `idleMs`, and checks the cluster. As an operator would, it
- * replaces the machine once one of its groups has stopped.
+ * replaces the computer once one of its groups has stopped.
  */
 async function restartVictim(run: CrashCluster, idleMs: number): Promise<FlipOutcome> {
   const { cluster } = run;
   let outcome: FlipOutcome = 'same';
   cluster.node(VICTIM).disk.isDamaged = true;
-  run.onEvent = (machine, text) => {
-    if (machine !== VICTIM || outcome === 'refused') return;
+  run.onEvent = (computer, text) => {
+    if (computer !== VICTIM || outcome === 'refused') return;
     const hasStopped = text.startsWith('group-stopped');
     if (hasStopped || text === 'lifecycle.changed failed') outcome = 'refused';
     if (hasStopped) cluster.director.setTimer(1_000, () => cluster.operator.replace(VICTIM));

@@ -12,31 +12,31 @@ const RECOVERY_SEED = 1_000_003;
 
 export interface NodeCrashOptions {
   readonly seed: number;
-  /** Number of steps per scenario at which one machine crashes. */
+  /** Number of steps per scenario at which one computer crashes. */
   readonly steps: number;
-  /** Number of steps per scenario at which all machines lose power. */
+  /** Number of steps per scenario at which all computers lose power. */
   readonly powerCuts: number;
   /** One crash in this many is followed by others during the recovery. */
   readonly secondEvery: number;
 }
 
-/** Crashes one machine at a time at the steps of a scenario while the others keep running. */
-export async function machineCrashes(scenario: Scenario, options: NodeCrashOptions, tally: Tally): Promise<void> {
+/** Crashes one computer at a time at the steps of a scenario while the others keep running. */
+export async function computerCrashes(scenario: Scenario, options: NodeCrashOptions, tally: Tally): Promise<void> {
   const steps = await stepsOf(scenario, options.seed);
   const prng = new Prng(`${options.seed}/machines/${scenario.name}`);
   const chosen = sample(steps, options.steps, prng);
-  tally.points(`node, ${scenario.name}, one machine`, chosen.length, steps.length);
+  tally.points(`node, ${scenario.name}, one computer`, chosen.length, steps.length);
   for (const [at, step] of chosen.entries()) {
     const point = drawPoint(step, at, options, prng);
-    await machineCrash(scenario, options.seed, point, tally);
+    await computerCrash(scenario, options.seed, point, tally);
   }
 }
 
-/** Repeats one crash of one machine. */
-export async function machineCrash(scenario: Scenario, seed: number, point: CrashPoint, tally: Tally): Promise<void> {
+/** Repeats one crash of one computer. */
+export async function computerCrash(scenario: Scenario, seed: number, point: CrashPoint, tally: Tally): Promise<void> {
   const { step, when, survival, second } = point;
   const replay =
-    `--only node --scenario ${scenario.name} --seed ${seed} --node ${step.machine} --${step.kind} ${step.number}` +
+    `--only node --scenario ${scenario.name} --seed ${seed} --node ${step.computer} --${step.kind} ${step.number}` +
     ` --when ${when} --choices ${survival}${second === undefined ? '' : ` --second ${second}`}`;
   const test = async (run: CrashCluster): Promise<void> => {
     const { fired } = armCrash(run, point);
@@ -60,13 +60,13 @@ interface PowerCut {
   readonly writes: Counters;
 }
 
-/** Cuts the power of all machines at once at the steps of a scenario. */
+/** Cuts the power of all computers at once at the steps of a scenario. */
 export async function powerCuts(scenario: Scenario, options: NodeCrashOptions, tally: Tally): Promise<void> {
   const { seed } = options;
   const steps = await stepsOf(scenario, seed);
   const prng = new Prng(`${seed}/power/${scenario.name}`);
   const chosen = sample(steps, options.powerCuts, prng);
-  tally.points(`node, ${scenario.name}, all machines`, chosen.length, steps.length);
+  tally.points(`node, ${scenario.name}, all computers`, chosen.length, steps.length);
   for (const cut of await cutsAt(scenario, seed, chosen)) {
     const names = cut.when === 'before' ? ['none'] : ['none', 'all', 'process'];
     for (const survival of [...names, drawOutcomes(prng), drawOutcomes(prng)]) {
@@ -75,7 +75,7 @@ export async function powerCuts(scenario: Scenario, options: NodeCrashOptions, t
   }
 }
 
-/** Repeats one power cut of all machines. */
+/** Repeats one power cut of all computers. */
 export async function powerCut(
   scenario: Scenario,
   seed: number,
@@ -96,7 +96,7 @@ async function recoverAll(
   tally: Tally,
 ): Promise<void> {
   const replay =
-    `--only node --scenario ${scenario.name} --seed ${seed} --node all --${step.kind} ${step.machine}:${step.number}` +
+    `--only node --scenario ${scenario.name} --seed ${seed} --node all --${step.kind} ${step.computer}:${step.number}` +
     ` --when ${when} --choices ${survival}`;
   await tally.crashState('node', replay, async () => {
     // A different seed: with the same random numbers, the new client would have the id of a session that is already in
@@ -142,8 +142,8 @@ function cutsAt(scenario: Scenario, seed: number, chosen: readonly Step[]): Prom
   });
 }
 
-function keyOf({ machine, kind, number }: Step): string {
-  return `${machine} ${kind} ${number}`;
+function keyOf({ computer, kind, number }: Step): string {
+  return `${computer} ${kind} ${number}`;
 }
 
 function sample<T>(items: readonly T[], count: number, prng: Prng): readonly T[] {

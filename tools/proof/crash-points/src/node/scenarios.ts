@@ -15,7 +15,7 @@ export interface Scenario {
   finish?(run: CrashCluster): Promise<void>;
 }
 
-/** Prepares a new cluster for a scenario, lets `use` run it, and then kills all machines. */
+/** Prepares a new cluster for a scenario, lets `use` run it, and then kills all computers. */
 export async function withCluster<T>(
   scenario: Scenario,
   seed: number,
@@ -79,7 +79,7 @@ export const SCENARIOS: readonly Scenario[] = [
       await run.write(2, 1);
     },
   },
-  // A fourth machine joins and the first one is removed: groups are opened on one node and removed from the other.
+  // A fourth computer joins and the first one is removed: groups are opened on one node and removed from the other.
   {
     name: 'removal',
     nodes: 4,
@@ -104,12 +104,12 @@ export function scenarioNamed(name: string): Scenario {
   throw new RangeError(`unknown scenario '${name}'; expected one of ${SCENARIOS.map((one) => one.name).join(', ')}`);
 }
 
-/** Removes machine n1 from the cluster; the request is repeated until it succeeds. */
+/** Removes computer n1 from the cluster; the request is repeated until it succeeds. */
 async function removeFounder(run: CrashCluster): Promise<void> {
   const { cluster } = run;
   run.expectRemoval('n1');
   const isOut = (): boolean =>
-    run.machines.some(
+    run.computers.some(
       ({ name, running }) =>
         name !== 'n1' &&
         running?.lifecycle.phase === 'ready' &&

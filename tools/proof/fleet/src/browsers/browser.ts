@@ -1,6 +1,6 @@
 import { until } from '../wait.js';
 
-/** Time limit for one step of a browser, generous for a busy machine. */
+/** Time limit for one step of a browser, generous for a busy computer. */
 export const STEP_TIMEOUT_MS = 120_000;
 
 /** A running browser of any engine, with an empty profile that all its tabs share. */

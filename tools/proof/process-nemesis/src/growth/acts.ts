@@ -7,7 +7,7 @@ import { PutProbe } from './latency.js';
 
 /** Keys with this tag are in the hot vShard. */
 export const HOT_TAG = '{hot}';
-/** Time limit for anything that the story waits for, in ms. Generous, for a busy machine. */
+/** Time limit for anything that the story waits for, in ms. Generous, for a busy computer. */
 export const TIMEOUT_MS = 180_000;
 /** Options for `until`: requests may fail while the cluster changes. */
 export const RETRYING: UntilOptions = { timeoutMs: TIMEOUT_MS, retryErrors: true };
@@ -33,7 +33,7 @@ export const ACTS: ReadonlyMap<string, (scene: Scene) => Promise<string>> = new 
 async function grow(scene: Scene): Promise<string> {
   const { fleet } = scene;
   const seeds = fleet.endpoints;
-  // One after the other: loading the program takes a whole core, and the other servers share this machine.
+  // One after the other: loading the program takes a whole core, and the other servers share this computer.
   for (const server of fleet.list.filter(({ isRunning }) => !isRunning)) {
     server.start({ seeds });
     await until(`starting ${server.name}`, () => server.status(), RETRYING);

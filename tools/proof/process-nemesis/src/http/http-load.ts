@@ -19,7 +19,7 @@ import { Sum } from './sum.js';
 const CALLERS = 12;
 /** The first caller often exceeds this, so that some writes definitely fail. */
 const TIGHT = { writesPerSecond: 4 };
-/** That many adds at once exceed it on a slow machine too. */
+/** That many adds at once exceed it on a slow computer too. */
 const BURST = 30;
 const OPERATIONS = ['get', 'get', 'get', 'put', 'put', 'replace', 'replace', 'delete', 'add', 'add', 'add'] as const;
 const SUMS = 3;

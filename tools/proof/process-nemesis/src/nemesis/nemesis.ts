@@ -11,7 +11,7 @@ export interface NemesisContext {
   readonly electionTimeoutMs: number;
   /** Writes large values until the signal aborts, so that the logs of the servers grow fast. */
   fillLogs(signal: AbortSignal): Promise<void>;
-  /** Whether a kill lasts until the servers are ready again. On a slow machine, few requests get through otherwise. */
+  /** Whether a kill lasts until the servers are ready again. On a slow computer, few requests get through otherwise. */
   readonly awaitsRestarts?: boolean;
   /** Aborts when the time for faults is over. */
   readonly signal: AbortSignal;

@@ -9,7 +9,7 @@ const DISK_MIB = 384;
 /** How a disk is filled: by a file on a small separate file system, or by a limit on the file sizes of the process. */
 export type DiskKind = 'file-system' | 'file-size-limit' | 'none';
 
-/** The kind that this machine allows: `mount` requires root, `prlimit` requires Linux. */
+/** The kind that this computer allows: `mount` requires root, `prlimit` requires Linux. */
 export function diskKind(folder: string): DiskKind {
   try {
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=1m', 'tmpfs', folder], { stdio: 'ignore' });

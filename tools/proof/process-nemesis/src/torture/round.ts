@@ -10,7 +10,7 @@ import { settle } from '../nemesis/settle.js';
 import type { NemesisKind } from '../plan/plan.js';
 import type { Testbed } from '../processes/testbed.js';
 
-/** Time for the cluster to settle after the faults, in ms. Includes joins and snapshots on a busy machine. */
+/** Time for the cluster to settle after the faults, in ms. Includes joins and snapshots on a busy computer. */
 const SETTLE_MS = 120_000;
 /** Time limit in ms for a watch to start, and to end. */
 const WATCH_MS = 60_000;

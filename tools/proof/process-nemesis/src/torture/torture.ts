@@ -46,7 +46,7 @@ export interface TortureReport extends RoundTotals {
   readonly memoryPeak: number;
   readonly faults: FaultTally;
   readonly http: HttpCounts;
-  /** Requested kinds of fault that this machine does not support. */
+  /** Requested kinds of fault that this computer does not support. */
   readonly skipped: readonly NemesisKind[];
   /** Empty if the run passed. */
   readonly problems: readonly string[];
@@ -63,7 +63,7 @@ export async function torture(options: TortureOptions): Promise<TortureReport> {
   const disk = diskKind(folder);
   const skipped = options.kinds.filter((kind) => kind === 'disk-full' && disk === 'none');
   const kinds = options.kinds.filter((kind) => !skipped.includes(kind));
-  if (skipped.length > 0) say('disk-full is skipped: this machine allows neither mounting a file system nor prlimit');
+  if (skipped.length > 0) say('disk-full is skipped: this computer allows neither mounting a file system nor prlimit');
   await using fleet = await Testbed.create({
     folder,
     program: options.program,

@@ -9,7 +9,7 @@ export const CLIENT_SCENARIOS: Scenarios = {
     faultsMs: 10_000,
     workload: { clients: 6 },
     async play(run) {
-      const links = run.machines.flatMap(({ name }) => run.clients.map((client) => [name, client] as const));
+      const links = run.computers.flatMap(({ name }) => run.clients.map((client) => [name, client] as const));
       for (let round = 0; round < 8; round++) {
         await run.wait(900);
         for (const link of links) run.network.cut(...link);

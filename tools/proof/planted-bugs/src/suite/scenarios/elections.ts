@@ -59,12 +59,12 @@ export const ELECTION_SCENARIOS: Scenarios = {
     },
   },
 
-  // Cloudflare, November 2020; thesis, section 4.2.3. Three machines in a row: the leader is at one end and cannot be
-  // heard at the other. The machine in the middle hears both and must keep following the leader.
+  // Cloudflare, November 2020; thesis, section 4.2.3. Three computers in a row: the leader is at one end and cannot be
+  // heard at the other. The computer in the middle hears both and must keep following the leader.
   'half-seen-leader': {
     seed: 2,
     faultsMs: 40_000,
-    // There are few writes, so that the machine at the other end has a complete log and could be elected.
+    // There are few writes, so that the computer at the other end has a complete log and could be elected.
     workload: { clients: 1, pauseMs: 30_000, keys: 1 },
     async play(run) {
       const { leader, follower } = await run.roles(3_000);
@@ -107,15 +107,15 @@ export const ELECTION_SCENARIOS: Scenarios = {
     config: { replicationFactor: 3, leaseReads: false },
     workload: { clients: 1, pauseMs: 8_000, keys: 1 },
     async play(run) {
-      // Afterwards the machines reach each other, but no client reaches them.
-      for (const { name } of run.machines) run.network.isolate(name);
-      run.rejoin(...run.machines);
+      // Afterwards the computers reach each other, but no client reaches them.
+      for (const { name } of run.computers) run.network.isolate(name);
+      run.rejoin(...run.computers);
       const { leader, leaving, staying, spare } = await run.replacement();
       const followers = [leaving, staying];
       const isQuiescent = (): boolean => followers.every((node) => statusOf(node)?.quiescent === true);
       await run.expectWithin(20_000, isQuiescent, 'the group does not become quiescent');
       leader.powerCut('all');
-      // The balancer pauses as long as a machine keeps restarting.
+      // The balancer pauses as long as a computer keeps restarting.
       for (let restarts = 0; restarts < RESTARTS_MAX && !followers.some(leads); restarts++) {
         spare.kill();
         await spare.start();

@@ -2,13 +2,13 @@ import type { SimulatedNode } from '@flotilla/simulator';
 import { expect, hasLearner, hasUnapplied, idOf, isLogWrite, statusOf } from './scenario-run.js';
 import type { Scenario, Scenarios } from './scenario.js';
 
-const FOUR_MACHINES: Pick<Scenario, 'nodes' | 'config'> = { nodes: 4, config: { replicationFactor: 3 } };
+const FOUR_COMPUTERS: Pick<Scenario, 'nodes' | 'config'> = { nodes: 4, config: { replicationFactor: 3 } };
 
 export const MEMBERSHIP_SCENARIOS: Scenarios = {
   // etcd/raft #456, #469: a follower knows that a membership change is committed, but cannot apply it because its disk
   // hangs. It must not campaign with the old configuration.
   'change-on-a-hung-disk': {
-    ...FOUR_MACHINES,
+    ...FOUR_COMPUTERS,
     faultsMs: 40_000,
     workload: { clients: 1, pauseMs: 300 },
     async play(run) {
@@ -28,7 +28,7 @@ export const MEMBERSHIP_SCENARIOS: Scenarios = {
   // etcd #12136: one voter is replaced by another. All followers have entered the joint configuration, but the leader
   // has not, as its disk hangs. It therefore cannot propose to leave it, and is then lost. Its successor must do that.
   'joint-leader-lost': {
-    ...FOUR_MACHINES,
+    ...FOUR_COMPUTERS,
     faultsMs: 60_000,
     workload: { clients: 1, pauseMs: 200 },
     async play(run) {
@@ -48,7 +48,7 @@ export const MEMBERSHIP_SCENARIOS: Scenarios = {
   // Raft paper, section 6: one voter is replaced by another. During the joint configuration, the leader and the leaving
   // voter are lost. The remaining two are a majority of the new configuration only and must not elect a leader.
   'joint-without-the-old-half': {
-    ...FOUR_MACHINES,
+    ...FOUR_COMPUTERS,
     faultsMs: 90_000,
     workload: { clients: 1, pauseMs: 200 },
     async play(run) {
@@ -59,7 +59,7 @@ export const MEMBERSHIP_SCENARIOS: Scenarios = {
           run.cutOff(leader, leaving);
           await run.wait(4_000);
         }
-        run.rejoin(...run.machines);
+        run.rejoin(...run.computers);
         await run.wait(12_000);
       }
     },
@@ -74,7 +74,7 @@ export const MEMBERSHIP_SCENARIOS: Scenarios = {
     workload: { clients: 1, pauseMs: 300 },
     async play(run) {
       const { leader, follower } = await run.roles(2_000);
-      const joining = run.cluster.addMachine();
+      const joining = run.cluster.addComputer();
       await joining.start();
       // The node has received its answer, but the others do not know yet that it is ready.
       await run.expectWithin(10_000, () => joining.running?.clusterId !== undefined, 'the node did not join');
@@ -96,14 +96,14 @@ export const MEMBERSHIP_SCENARIOS: Scenarios = {
   },
 
   // RedisRaft #17; dragonboat #256. A follower starts with an empty disk and asks for its old id, as a configuration
-  // file with a fixed `nodeId` makes it do. The cluster must refuse it. Machines of random runs have no fixed ids.
+  // file with a fixed `nodeId` makes it do. The cluster must refuse it. Computers of random runs have no fixed ids.
   'wiped-member-returns': {
     faultsMs: 20_000,
     workload: { clients: 1, pauseMs: 200, keys: 1 },
     async play(run) {
       const { leader } = await run.roles(2_000);
-      const [follower] = run.except(leader, await run.leader(run.machines, 0));
-      expect(follower !== undefined, 'no machine follows in both groups');
+      const [follower] = run.except(leader, await run.leader(run.computers, 0));
+      expect(follower !== undefined, 'no computer follows in both groups');
       const nodeId = idOf(follower);
       follower.kill();
       const wiped = run.cluster.startWithoutDisk(follower.name, { nodeId, existingCluster: true });
@@ -117,6 +117,6 @@ export const MEMBERSHIP_SCENARIOS: Scenarios = {
   },
 };
 
-function isJoint(machine: SimulatedNode): boolean {
-  return (statusOf(machine)?.confState.votersOutgoing.length ?? 0) > 0;
+function isJoint(computer: SimulatedNode): boolean {
+  return (statusOf(computer)?.confState.votersOutgoing.length ?? 0) > 0;
 }

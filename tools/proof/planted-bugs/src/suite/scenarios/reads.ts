@@ -24,7 +24,7 @@ export const READ_SCENARIOS: Scenarios = {
     },
   },
 
-  // Thesis, section 6.4.1; YugaByte. The machine of a leader is suspended, and its clock stops too. When it resumes,
+  // Thesis, section 6.4.1; YugaByte. The computer of a leader is suspended, and its clock stops too. When it resumes,
   // another leader has committed entries, although by its own clock no time has passed. It must not serve a read.
   'frozen-leader': {
     faultsMs: 10_000,
@@ -113,7 +113,7 @@ export const READ_SCENARIOS: Scenarios = {
     workload: { clients: 0 },
     async play(run) {
       const { leader, follower, third } = await run.roles();
-      // A node serves clients only after it has heard from the leader of group 0, so that must be another machine.
+      // A node serves clients only after it has heard from the leader of group 0, so that must be another computer.
       if (run.cluster.leader(0) !== third) await run.cluster.admin.transfer(0, idOf(third));
       for (const { name } of run.except(follower)) run.network.disconnect(READER, name);
       await leader.node.proposeToGroup(GROUP, putEntry('key', 'written'));

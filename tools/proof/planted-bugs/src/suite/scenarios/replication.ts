@@ -3,7 +3,7 @@ import { expect, GROUP, progressOf, type ScenarioRun } from './scenario-run.js';
 import { NO_COMPACTION, type Scenarios } from './scenario.js';
 
 export const REPLICATION_SCENARIOS: Scenarios = {
-  // Raft paper, figure 8, with five machines.
+  // Raft paper, figure 8, with five computers.
   'figure-8': {
     nodes: 5,
     faultsMs: 60_000,
@@ -17,7 +17,7 @@ export const REPLICATION_SCENARIOS: Scenarios = {
     async play(run) {
       for (let round = 0; round < 4; round++) {
         await playFigure8(run);
-        run.rejoin(...run.machines);
+        run.rejoin(...run.computers);
         await run.cluster.start();
         await run.wait(3_000);
       }
@@ -68,23 +68,23 @@ export const REPLICATION_SCENARIOS: Scenarios = {
 async function playFigure8(run: ScenarioRun): Promise<void> {
   const { leader: first, follower: helper } = await run.roles();
   const rest = run.except(first, helper);
-  // (a) A leader replicates entries to one other machine.
+  // (a) A leader replicates entries to one other computer.
   for (const { name } of rest) run.network.disconnect(first.name, name);
   await run.wait(300);
   const committed = progressOf(first, 'commitIndex');
-  // (b) It crashes. A third machine becomes leader, and appends only its own empty entry.
+  // (b) It crashes. A third computer becomes leader, and appends only its own empty entry.
   first.kill();
   run.cutOff(helper);
   const third = await run.leader(rest);
   run.cutOff(third);
   await run.wait(50);
-  // (c) That one crashes. One of the first two leads, and replicates the old entries to one more machine: three in all.
+  // (c) That one crashes. One of the first two leads, and replicates the old entries to one more computer: three in all.
   third.kill();
   run.rejoin(helper, first);
   await first.start();
   const second = await run.leader([first, helper]);
   await run.until(2_000, () => progressOf(second, 'commitIndex') > committed);
-  // (d) It crashes before an entry of its own term is on three machines, and the third machine leads again.
+  // (d) It crashes before an entry of its own term is on three computers, and the third computer leads again.
   run.cutOff(second);
   second.kill();
   run.cutOff(first, helper);

@@ -16,13 +16,13 @@ export function expect(holds: boolean, otherwise: string): asserts holds {
 type GroupStatus = ReturnType<SimulatedNode['node']['groupStatus']>;
 type DiskCall = Parameters<NonNullable<SimulatedNode['disk']['onCall']>>[0];
 
-/** The machines of a group of three voters, in a cluster of four. */
+/** The computers of a group of three voters, in a cluster of four. */
 interface Replacement {
   readonly leader: SimulatedNode;
   /** The follower that is to be replaced, and the other one. */
   readonly leaving: SimulatedNode;
   readonly staying: SimulatedNode;
-  /** The machine without a replica. */
+  /** The computer without a replica. */
   readonly spare: SimulatedNode;
 }
 
@@ -40,12 +40,12 @@ export class ScenarioRun {
     this.clients = Array.from({ length: clients }, (_, at) => `client${at + 1}`);
   }
 
-  get machines(): SimulatedNode[] {
+  get computers(): SimulatedNode[] {
     return [...this.cluster.nodes.values()];
   }
 
-  except(...machines: readonly (SimulatedNode | undefined)[]): SimulatedNode[] {
-    return this.machines.filter((machine) => !machines.includes(machine));
+  except(...computers: readonly (SimulatedNode | undefined)[]): SimulatedNode[] {
+    return this.computers.filter((computer) => !computers.includes(computer));
   }
 
   wait(ms: number): Promise<void> {
@@ -66,21 +66,21 @@ export class ScenarioRun {
     expect(await this.until(withinMs, holds), otherwise);
   }
 
-  /** Waits until one of these machines leads a group. */
-  async leader(among: readonly SimulatedNode[] = this.machines, group: number = GROUP): Promise<SimulatedNode> {
-    const find = (): SimulatedNode | undefined => among.find((machine) => machine === this.cluster.leader(group));
+  /** Waits until one of these computers leads a group. */
+  async leader(among: readonly SimulatedNode[] = this.computers, group: number = GROUP): Promise<SimulatedNode> {
+    const find = (): SimulatedNode | undefined => among.find((computer) => computer === this.cluster.leader(group));
     await this.until(30_000, () => find() !== undefined);
     const leader = find();
     expect(leader !== undefined, `group ${group} has no leader`);
     return leader;
   }
 
-  /** Waits for `afterMs` and then for a leader. Resolves with that leader and two other machines. */
+  /** Waits for `afterMs` and then for a leader. Resolves with that leader and two other computers. */
   async roles(afterMs = 0): Promise<Record<'leader' | 'follower' | 'third', SimulatedNode>> {
     if (afterMs > 0) await this.wait(afterMs);
     const leader = await this.leader();
     const [follower, third] = this.except(leader);
-    expect(follower !== undefined && third !== undefined, 'there are fewer than three machines');
+    expect(follower !== undefined && third !== undefined, 'there are fewer than three computers');
     return { leader, follower, third };
   }
 
@@ -88,10 +88,10 @@ export class ScenarioRun {
   async replacement(afterMs = 0): Promise<Replacement> {
     const { leader } = await this.roles(afterMs);
     const members = statusOf(leader)?.members ?? [];
-    const [leaving, staying] = this.except(leader).filter((machine) => members.includes(idOf(machine)));
+    const [leaving, staying] = this.except(leader).filter((computer) => members.includes(idOf(computer)));
     const [spare] = this.except(leader, leaving, staying);
     const isComplete = leaving !== undefined && staying !== undefined && spare !== undefined;
-    expect(isComplete && members.length === 3, `group ${GROUP} does not have three voters and a spare machine`);
+    expect(isComplete && members.length === 3, `group ${GROUP} does not have three voters and a spare computer`);
     return { leader, leaving, staying, spare };
   }
 
@@ -105,26 +105,26 @@ export class ScenarioRun {
     this.cluster.background('transfer', leader.node.transfer(GROUP, idOf(to)));
   }
 
-  /** Starts a linearizable read on a machine. */
+  /** Starts a linearizable read on a computer. */
   read({ node }: SimulatedNode): void {
     this.cluster.background('read', node.readIndex(GROUP));
   }
 
-  /** Cuts both directions between each of these machines and all others. Clients can still reach them. */
-  cutOff(...machines: readonly SimulatedNode[]): void {
-    for (const one of machines) for (const { name } of this.except(one)) this.network.disconnect(one.name, name);
+  /** Cuts both directions between each of these computers and all others. Clients can still reach them. */
+  cutOff(...computers: readonly SimulatedNode[]): void {
+    for (const one of computers) for (const { name } of this.except(one)) this.network.disconnect(one.name, name);
   }
 
   /** Heals the links that `cutOff` cut. */
-  rejoin(...machines: readonly SimulatedNode[]): void {
-    for (const one of machines) for (const { name } of this.except(one)) this.network.reconnect(one.name, name);
+  rejoin(...computers: readonly SimulatedNode[]): void {
+    for (const one of computers) for (const { name } of this.except(one)) this.network.reconnect(one.name, name);
   }
 
-  /** Cuts a machine off for a while. */
-  async cutOffFor(ms: number, machine: SimulatedNode): Promise<void> {
-    this.cutOff(machine);
+  /** Cuts a computer off for a while. */
+  async cutOffFor(ms: number, computer: SimulatedNode): Promise<void> {
+    this.cutOff(computer);
     await this.wait(ms);
-    this.rejoin(machine);
+    this.rejoin(computer);
   }
 
   /** Drops all messages of its peers to a leader, until it steps down or the time is over. */
@@ -149,7 +149,7 @@ export class ScenarioRun {
 
   /** Ends all faults of disks, and completes the calls that hang. */
   releaseDisks(): void {
-    for (const { disk } of this.machines) disk.onCall = undefined;
+    for (const { disk } of this.computers) disk.onCall = undefined;
     for (const release of this.#hungDisks.splice(0)) release();
   }
 }
@@ -158,33 +158,33 @@ export function isLogWrite({ operation, path }: DiskCall): boolean {
   return operation === 'writeAt' && path.includes('segment-');
 }
 
-/** The node id of a machine, or 0 if it has none. */
+/** The node id of a computer, or 0 if it has none. */
 export function idOf({ nodeId }: SimulatedNode): number {
   return nodeId ?? 0;
 }
 
-/** The status of a group on a machine; `undefined` if the machine is down or has no replica. */
+/** The status of a group on a computer; `undefined` if the computer is down or has no replica. */
 export function statusOf({ running }: SimulatedNode, group: number = GROUP): GroupStatus | undefined {
   return running?.groupStatuses().find((status) => status.group === group);
 }
 
-/** A number from the status of the group on a machine; 0 if it has no status. */
+/** A number from the status of the group on a computer; 0 if it has no status. */
 export function progressOf(
-  machine: SimulatedNode,
+  computer: SimulatedNode,
   field: 'term' | 'firstIndex' | 'lastIndex' | 'commitIndex' | 'appliedIndex',
 ): number {
-  return statusOf(machine)?.[field] ?? 0;
+  return statusOf(computer)?.[field] ?? 0;
 }
 
-export function leads(machine: SimulatedNode): boolean {
-  return statusOf(machine)?.role === 'leader';
+export function leads(computer: SimulatedNode): boolean {
+  return statusOf(computer)?.role === 'leader';
 }
 
 export function hasLearner(leader: SimulatedNode, learner: SimulatedNode): boolean {
   return statusOf(leader)?.learners.includes(idOf(learner)) === true;
 }
 
-/** Whether a machine knows of committed entries that it has not applied. */
-export function hasUnapplied(machine: SimulatedNode): boolean {
-  return progressOf(machine, 'commitIndex') > progressOf(machine, 'appliedIndex');
+/** Whether a computer knows of committed entries that it has not applied. */
+export function hasUnapplied(computer: SimulatedNode): boolean {
+  return progressOf(computer, 'commitIndex') > progressOf(computer, 'appliedIndex');
 }

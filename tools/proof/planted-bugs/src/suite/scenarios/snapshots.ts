@@ -114,7 +114,7 @@ export const SNAPSHOT_SCENARIOS: Scenarios = {
       run.replace(leaving, spare);
       await run.expectWithin(3_000, hasHung, 'no membership change was waiting to be applied');
       const committed = progressOf(hung, 'commitIndex');
-      const hasSnapshot = (machine: SimulatedNode): boolean => progressOf(machine, 'firstIndex') > committed + 1;
+      const hasSnapshot = (computer: SimulatedNode): boolean => progressOf(computer, 'firstIndex') > committed + 1;
       run.cutOff(hung);
       await run.until(1_000, () => hasSnapshot(leader));
       run.rejoin(hung);

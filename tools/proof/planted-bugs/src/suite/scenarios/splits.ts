@@ -44,9 +44,9 @@ export const SPLIT_SCENARIOS: Scenarios = {
     ...TWO_GROUPS,
     async play(run) {
       await run.wait(3_000);
-      await stallSplit(run, run.machines);
-      for (const { node } of run.machines) await node.snapshotNow(GROUP);
-      for (const machine of run.machines) machine.powerCut('none');
+      await stallSplit(run, run.computers);
+      for (const { node } of run.computers) await node.snapshotNow(GROUP);
+      for (const computer of run.computers) computer.powerCut('none');
       run.releaseDisks();
       await run.cluster.start();
     },
@@ -58,15 +58,15 @@ export const SPLIT_SCENARIOS: Scenarios = {
     async play(run) {
       await run.wait(3_000);
       await stallSplit(run, run.except(run.cluster.leader(0)));
-      await run.cluster.addMachine().start();
+      await run.cluster.addComputer().start();
       await run.wait(5_000);
     },
   },
 };
 
-/** Splits the group, while these machines cannot write the snapshot of the child. */
-async function stallSplit(run: ScenarioRun, machines: readonly SimulatedNode[]): Promise<void> {
-  for (const machine of machines) run.hangDisk(machine, ({ path }) => path.includes('snapshots/3-'));
+/** Splits the group, while these computers cannot write the snapshot of the child. */
+async function stallSplit(run: ScenarioRun, computers: readonly SimulatedNode[]): Promise<void> {
+  for (const computer of computers) run.hangDisk(computer, ({ path }) => path.includes('snapshots/3-'));
   run.cluster.background('split', run.cluster.admin.split(GROUP));
   await run.wait(1_000);
 }

@@ -59,13 +59,18 @@ test('a distant client connects and writes in three round trips, and takes and r
     expect(await roundTripsOf(async () => (await visit).db.lock('l', () => undefined))).toBe(2);
   }));
 
-test('a client with a token gets the map with the answer to its token', () =>
+test.for([
+  ['short', 0, 3],
+  ['too long for the hello', 5_000, 4],
+] as const)('a distant client connects and writes with a token that is %s', ([, padding, roundTrips]) =>
   withGenerations(async (world) => {
     const { server } = world.farFrom('key0');
     const begun = farNextClient(world, server);
-    await world.visit([server], { token: world.sign('ada') });
-    expect(Math.round((world.runtime.now() - begun) / 200)).toBe(3);
-  }));
+    const { db } = await world.visit([server], { token: world.sign('ada') + 'c'.repeat(padding) });
+    await db.put('key0', 'x');
+    expect(Math.round((world.runtime.now() - begun) / 200)).toBe(roundTrips);
+  }),
+);
 
 test.each(['before', 'after'])('a first write is applied once if its leader dies %s the others have it', (when) =>
   withGenerations(async (world) => {

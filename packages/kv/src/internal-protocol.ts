@@ -116,7 +116,7 @@ export {
   type VerifiedToken,
 } from './access/rights.js';
 export { parseKey, readPublicTokenKey, SUBJECT, textOfBytes, TOKEN_KEY_NAME } from './protocol/token-keys.js';
-export { decodeGreeting, RELAY_ANNOUNCEMENT_ID } from './protocol/greeting.js';
+export { decodeGreeting, isGreeting, RELAY_ANNOUNCEMENT_ID } from './protocol/greeting.js';
 export { encodeRelayRequest } from './protocol/request-lane.js';
 export { FeatureLevel } from '@flotilla/wire/internal';
 export type { CallOperation } from './protocol/operation.js';

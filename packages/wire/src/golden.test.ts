@@ -179,9 +179,12 @@ describe('golden bytes of cluster level 5', () => {
     expect(decodeSessionEnvelope(fromHex(hex))).toEqual(value);
   });
 
-  test('a hello with a greeting', () => {
-    const value = { ...VALUES.hello, greeting: Uint8Array.of(7, 8) };
-    const hex = `${GOLDEN_V1.hello.slice(0, -2)}0102020708`;
+  test.for([
+    ['greeting', '02'],
+    ['token', '03'],
+  ] as const)('a hello with a %s', ([field, tag]) => {
+    const value = { ...VALUES.hello, [field]: Uint8Array.of(7, 8) };
+    const hex = `${GOLDEN_V1.hello.slice(0, -2)}01${tag}020708`;
     expect(toHex(encodeHello(value))).toBe(hex);
     expect(decodeHello(fromHex(hex))).toEqual(value);
   });

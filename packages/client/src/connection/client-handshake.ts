@@ -1,8 +1,12 @@
+import { utf8Encode } from '@flotilla/bytes';
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { decodeGreeting } from '@flotilla/kv/internal/protocol';
 import type { Handshake } from '@flotilla/transport';
 import { decodeHello, decodeRefusal, encodeHello, encodeRefusal, WIRE_VERSIONS } from '@flotilla/wire';
 import { ClientCapability, isLaterIncarnation, levelCapabilities } from '@flotilla/wire/internal';
+
+/** A hello has at most 4 KiB. */
+const TOKEN_IN_HELLO_BYTES_MAX = 4_000;
 
 /** The cluster that a client belongs to; undefined until a node reports it. */
 export interface ClusterIdentity {
@@ -64,9 +68,10 @@ function wrongCluster(address: string, theirs: string, { clusterId }: ClusterIde
   });
 }
 
-/** A client's hello, which now says that a token will follow. */
-export function helloWithToken(bytes: Uint8Array): Uint8Array {
+/** A client's hello, which now says that a token will follow. A short one also travels ahead in it. */
+export function helloWithToken(bytes: Uint8Array, token: string): Uint8Array {
   const hello = decodeHello(bytes);
   const [level = 0, client = 0] = hello.capabilities;
-  return encodeHello({ ...hello, capabilities: [level, client | ClientCapability.hasToken] });
+  const ahead = token.length <= TOKEN_IN_HELLO_BYTES_MAX && { token: utf8Encode(token) };
+  return encodeHello({ ...hello, capabilities: [level, client | ClientCapability.hasToken], ...ahead });
 }

@@ -1,6 +1,7 @@
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { invalidConfig, isError, toFlotillaError, unauthorized, unreachable } from '@flotilla/errors/internal';
-import { decodeJsonReply, encodeTokenRequest, TOKEN_BYTES_MAX } from '@flotilla/kv/internal/protocol';
+import { decodeJsonReply, encodeTokenRequest, isGreeting, TOKEN_BYTES_MAX } from '@flotilla/kv/internal/protocol';
+import { readServerFrame } from '@flotilla/kv/protocol';
 import { type Runtime, type Timer, withDeadline } from '@flotilla/runtime';
 import type { CloseReason, Connection, ConnectionEvents, Handshake, Transport } from '@flotilla/transport';
 import { noAnswer } from '../client-errors.js';
@@ -50,13 +51,18 @@ export class ClientToken {
     // Without connections, nothing has renewed it.
     if (this.#connections.size === 0 && this.#expiresAt !== Infinity) this.#forget();
     const token = await this.#get();
-    const connection = await transport.dial(address, { ...options, handshake: anonymous(options.handshake) });
-    const later = attachLater(connection, () => this.#closed(connection));
-    try {
-      await this.#present(connection, token, options.signal);
-    } catch (error) {
+    const connection = await transport.dial(address, { ...options, handshake: anonymous(options.handshake, token) });
+    const greeted = Promise.withResolvers<void>();
+    const later = attachLater(connection, greeted.resolve, () => this.#closed(connection));
+    const presented = this.#present(connection, token, options.signal).catch((error: unknown) => {
       connection.destroy(toFlotillaError(error));
       this.#current = undefined;
+      throw error;
+    });
+    try {
+      // A server greets once it has accepted the token. If that was in the hello, the reply comes a round trip later.
+      await Promise.race([presented, greeted.promise]);
+    } catch (error) {
       // A function that has worked may return a fresh token later. Unauthorized would end the watches for good.
       const isStale = isFlotillaError(error, 'Unauthorized') && error.details.reason.endsWith('expired');
       if (!isStale || !this.#wasAccepted || typeof this.#source === 'string') throw error;
@@ -127,11 +133,11 @@ export class ClientToken {
 }
 
 /** The token replaces a certificate. */
-function anonymous(handshake: Handshake): Handshake {
+function anonymous(handshake: Handshake, token: string): Handshake {
   return {
     ...handshake,
     anonymous: true,
-    hello: (remote) => helloWithToken(handshake.hello(remote)),
+    hello: (remote) => helloWithToken(handshake.hello(remote), token),
     refused: (bytes, remote) => withoutTokens(handshake.refused(bytes, remote), remote.address),
   };
 }
@@ -160,13 +166,17 @@ function leftMsIn(reply: Uint8Array, address: string): number {
 }
 
 /** A connection must be attached at once, but its owner gets it only after the token. */
-function attachLater(connection: Connection, closed: () => void): Connection {
+function attachLater(connection: Connection, greeted: () => void, closed: () => void): Connection {
   let owner: ConnectionEvents | undefined;
   let end: CloseReason | undefined;
   /** Until then a server sends two frames at most: the announcement of its relay, and its greeting. */
   let early: readonly Uint8Array[] = [];
   connection.attach({
-    frames: (frames) => (owner === undefined ? void (early = [...early, ...frames].slice(-2)) : owner.frames(frames)),
+    frames: (frames) => {
+      if (owner !== undefined) return owner.frames(frames);
+      early = [...early, ...frames].slice(-2);
+      for (const frame of frames) readServerFrame(frame, (message) => isGreeting(message) && greeted());
+    },
     request: (body, signal) => owner?.request(body, signal) ?? Promise.reject(unauthorized('no requests are served')),
     stream: (stream) => owner?.stream(stream),
     drained: () => owner?.drained(),

@@ -1,33 +1,19 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { connectionClosed, invalidArgument, toFlotillaError } from '@flotilla/errors/internal';
-import { type ClientFrameWriter, readServerFrame, type ServerMessage, type WatchMessage } from '@flotilla/kv/protocol';
-import { decodeGreeting, encodePing, RELAY_ANNOUNCEMENT_ID } from '@flotilla/kv/internal/protocol';
+import { type ClientFrameWriter, readServerFrame, type ServerMessage } from '@flotilla/kv/protocol';
+import { decodeGreeting, encodePing, isGreeting, RELAY_ANNOUNCEMENT_ID } from '@flotilla/kv/internal/protocol';
 import type { CloseReason, Connection } from '@flotilla/transport';
 import { decodeHello } from '@flotilla/wire';
 import { noAnswer } from '../client-errors.js';
 import { type DialTarget, LinkDial } from './link-dial.js';
 import { LinkMonitor } from './link-monitor.js';
+import { type LinkWatch, LinkWatches } from './link-watches.js';
 import { type LinkRequest, RequestQueue } from './request-queue.js';
 
 export type { LinkRequest };
 
 /** Less than this may stay unacknowledged on an idle link. */
 const BACKLOG_BYTES_MIN = 16 * 1024;
-
-/** A message from the node about a watch. */
-export type WatchReply = Exclude<ServerMessage, { kind: 'answer' }>;
-
-/** A watch on a link. */
-export interface LinkWatch {
-  /** The node may forward it. */
-  readonly mayRelay?: boolean;
-  /** The message that starts the watch under this id. */
-  begin(id: number): WatchMessage;
-  /** Called for each message of this watch. `watchEnded` is the last one. */
-  received(message: WatchReply): void;
-  /** The connection is gone or silent, or could not be made. */
-  lost(error: FlotillaError): void;
-}
 
 export interface NodeLinkOptions extends DialTarget {
   readonly inFlightMax: number;
@@ -49,10 +35,7 @@ export class NodeLink {
   relays = false;
   readonly #options: NodeLinkOptions;
   readonly #requests: RequestQueue;
-  readonly #watches = new Map<number, LinkWatch>();
-  /** Watches that wait for the connection. */
-  readonly #startingWatches = new Set<LinkWatch>();
-  readonly #watchIds = new Map<LinkWatch, number>();
+  readonly #watches = new LinkWatches();
   /** The reject functions of the requests in flight on the request lane. */
   readonly #laneRequests = new Set<(error: FlotillaError) => void>();
   readonly #closing = new AbortController();
@@ -132,7 +115,7 @@ export class NodeLink {
 
   /** Whether nothing is queued or in flight. */
   get isIdle(): boolean {
-    return !this.#awaitsAnswers && !this.#awaitsEvents && this.#requests.unsent + this.#startingWatches.size === 0;
+    return !this.#awaitsAnswers && !this.#awaitsEvents && this.#requests.unsent + this.#watches.unsent.size === 0;
   }
 
   /** Allows the next dial immediately, even after a recent failure. */
@@ -176,23 +159,21 @@ export class NodeLink {
   watch(watch: LinkWatch): void {
     const refusal = this.#ensureDialled();
     if (refusal !== undefined) return watch.lost(refusal);
-    this.#startingWatches.add(watch);
+    this.#watches.unsent.add(watch);
     this.#schedule();
   }
 
   /** Cancels a watch without calling its callbacks. */
   unwatch(watch: LinkWatch): void {
-    if (this.#startingWatches.delete(watch)) return;
-    const id = this.#watchIds.get(watch);
+    const id = this.#watches.delete(watch);
     if (id === undefined) return;
-    this.#forgetWatch(id, watch);
     this.#requests.writer.unwatch(id);
     this.#schedule();
   }
 
   /** Requests a progress message for a watch. */
   requestProgress(watch: LinkWatch): void {
-    const id = this.#watchIds.get(watch);
+    const id = this.#watches.idOf(watch);
     if (id === undefined) return;
     this.#requests.writer.progress(id);
     this.#schedule();
@@ -299,11 +280,8 @@ export class NodeLink {
   #becameSilent(): void {
     const error = noAnswer(this.address);
     this.#options.changed(this);
-    const watches = [...this.#watches];
-    for (const [id, watch] of watches) {
-      this.#forgetWatch(id, watch);
-      this.#requests.writer.unwatch(id);
-    }
+    const watches = this.#watches.takeSent();
+    for (const id of watches.keys()) this.#requests.writer.unwatch(id);
     for (const reject of this.#laneRequests) reject(error);
     for (const request of this.#requests.started()) request.unanswered();
     for (const [, watch] of watches) watch.lost(error);
@@ -317,10 +295,7 @@ export class NodeLink {
     this.relays = false;
     const sent = this.#requests.takeSent();
     const queued = this.#requests.takeUnsent();
-    const watches = [...this.#watches.values(), ...this.#startingWatches];
-    this.#watches.clear();
-    this.#watchIds.clear();
-    this.#startingWatches.clear();
+    const watches = this.#watches.takeAll();
     if (next === undefined) this.#options.changed(this);
     else this.#adopt(next);
     for (const request of sent) request.lost(error, true);
@@ -339,11 +314,9 @@ export class NodeLink {
     const connection = this.#connection;
     if (connection === undefined) return;
     const { writer } = this.#requests;
-    for (const watch of this.#startingWatches) {
-      this.#startingWatches.delete(watch);
+    for (const watch of this.#watches.unsent) {
       const id = ++this.#lastId;
-      this.#watches.set(id, watch);
-      this.#watchIds.set(watch, id);
+      this.#watches.sent(watch, id);
       writer.mayRelay = this.relays && watch.mayRelay === true;
       writer.watch(watch.begin(id));
       writer.mayRelay = false;
@@ -371,7 +344,7 @@ export class NodeLink {
   }
 
   get #awaitsEvents(): boolean {
-    return this.#watches.size > 0 || this.#requests.inFlight.size > this.#requests.due;
+    return this.#watches.sentCount > 0 || this.#requests.inFlight.size > this.#requests.due;
   }
 
   #frames(connection: Connection, frames: readonly Uint8Array[]): void {
@@ -391,26 +364,15 @@ export class NodeLink {
   #received(message: ServerMessage): void {
     const { id } = message;
     if (id === RELAY_ANNOUNCEMENT_ID) {
-      if (message.kind === 'answer' && message.body.length > 0) this.#greeted(message.body);
+      if (isGreeting(message)) this.#greeted(message.body);
       else this.relays = true;
       return this.#options.changed(this);
     }
-    if (message.kind === 'answer') {
-      const request = this.#requests.inFlight.get(id);
-      if (request === undefined) return;
-      this.#requests.deleteSent(id);
-      request.answered(message.body);
-      return;
-    }
-    const watch = this.#watches.get(id);
-    if (watch === undefined) return;
-    if (message.kind === 'watchEnded') this.#forgetWatch(id, watch);
-    watch.received(message);
-  }
-
-  #forgetWatch(id: number, watch: LinkWatch): void {
-    this.#watches.delete(id);
-    this.#watchIds.delete(watch);
+    if (message.kind !== 'answer') return this.#watches.received(message);
+    const request = this.#requests.inFlight.get(id);
+    if (request === undefined) return;
+    this.#requests.deleteSent(id);
+    request.answered(message.body);
   }
 }
 

@@ -60,6 +60,8 @@ export class ConnectionGate {
   #subject: Subject | undefined;
   /** Stops waiting for the first token, or for the end of the present one. */
   #stopWaiting: (() => void) | undefined;
+  /** The token of the hello, until the client presents it. */
+  #ahead: { readonly text: string; readonly adopted: Promise<void> } | undefined;
   #isVerifying = false;
   #isClosed = false;
 
@@ -74,6 +76,12 @@ export class ConnectionGate {
     this.#stopWaiting = () => timer.cancel();
   }
 
+  /** Saves a round trip. A refusal waits for the client's `present`, since only the reply to that can say why. */
+  presentAhead(text: string): void {
+    this.#ahead = { text, adopted: this.#verifyAndAdopt(text) };
+    this.#ahead.adopted.catch(() => undefined);
+  }
+
   /**
    * From now on the connection has the rights of this token and no others. Resolves to the time that it has left, in ms.
    * A refused token ends the connection.
@@ -82,8 +90,12 @@ export class ConnectionGate {
     // A verification costs more than a request, so a connection gets one at a time.
     if (this.#isVerifying) throw this.#shutOut(unauthorized('a token was presented before the last one was answered'));
     this.#isVerifying = true;
+    const ahead = this.#ahead;
+    this.#ahead = undefined;
     try {
-      return this.#adopt(new TokenGate(this.#access, text, await this.#access.tokens.verify(text)));
+      await ahead?.adopted;
+      if (ahead?.text !== text) await this.#verifyAndAdopt(text);
+      return this.#subject === undefined ? 0 : this.#subject.gate.token.expiresAtMs - this.#access.runtime.wallClock();
     } catch (error) {
       const isTransient = this.#subject !== undefined && isFlotillaError(error, 'NotReady');
       throw isTransient ? error : this.#shutOut(toFlotillaError(error));
@@ -92,10 +104,14 @@ export class ConnectionGate {
     }
   }
 
-  #adopt(gate: TokenGate): number {
-    if (this.#isClosed) return 0;
-    const { token } = gate;
-    this.#rights = { role: 'anonymous' };
+  /** Changes nothing if it rejects. */
+  async #verifyAndAdopt(text: string): Promise<void> {
+    const token = await this.#access.tokens.verify(text);
+    if (this.#isClosed) return;
+    if ((this.owner ?? token.owner) !== token.owner)
+      throw unauthorized('the new token has another subject; connect again');
+    const gate = new TokenGate(this.#access, text, token);
+    gate.chargeOverhead('lookupsPerSecond');
     this.#subject ??= {
       gate,
       sessionPrefix: sessionPrefixOf(token),
@@ -103,13 +119,11 @@ export class ConnectionGate {
       open: { watches: new Map(), requestsInFlight: new Map() },
       charges: new Map(),
     };
-    if (this.owner !== token.owner) throw unauthorized('the new token has another subject; connect again');
-    gate.chargeOverhead('lookupsPerSecond');
+    this.#rights = { role: 'anonymous' };
     this.#subject.gate = gate;
     this.#connection.rightsChanged();
     this.#stopWaiting?.();
     this.#stopWaiting = gate.onEnd((reason) => this.#shutOut(reason));
-    return token.expiresAtMs - this.#access.runtime.wallClock();
   }
 
   #shutOut(error: FlotillaError): FlotillaError {

@@ -2,6 +2,7 @@ import { FlotillaError } from '@flotilla/errors';
 import { invalidArgument, isError, malformedFrame, toFlotillaError } from '@flotilla/errors/internal';
 import type { Timer } from '@flotilla/runtime';
 import type { Connection } from '@flotilla/transport';
+import { decodeHello } from '@flotilla/wire';
 import { hasCapability } from '@flotilla/wire/internal';
 import { ConnectionGate, type GatedRead } from '../access/connection-gate.js';
 import type { EndpointAccess } from '../access/endpoint-access.js';
@@ -14,6 +15,7 @@ import {
   type WatchMessage,
 } from '../protocol/client-frame.js';
 import { decodeCommand } from '../protocol/command-codec.js';
+import { toOneByteString } from '../protocol/keyspace.js';
 import type { Command, CommandAnswer } from '../protocol/operation.js';
 import { RELAY_ANNOUNCEMENT_ID } from '../protocol/greeting.js';
 import { ConnectionWatch } from './connection-watch.js';
@@ -88,6 +90,8 @@ export class ClientConnection implements Requester {
       closed: () => this.#closed(),
     });
     this.announceRelay();
+    const { token } = decodeHello(connection.remoteHello);
+    if (token !== undefined) this.#gate.presentAhead(toOneByteString(token));
   }
 
   /** Tells a client that asks for it that this server relays, if it does. */
@@ -97,7 +101,7 @@ export class ClientConnection implements Requester {
     this.#buffer.flush();
   }
 
-  /** The hello could not tell a client with a token anything, so its greeting precedes the reply to the first token. */
+  /** The hello could not tell a client with a token anything, so it is greeted when its first token is accepted. */
   #greet(): void {
     const hello = this.#connection.remoteHello;
     if (this.#isGreeted || !hasCapability(hello, 'asksForGreeting')) return;

@@ -1,4 +1,5 @@
 import { decode, encode, flag, rest, struct } from '@flotilla/bytes/internal';
+import type { ServerMessage } from './client-frame.js';
 import { unreadable } from './command-codec.js';
 
 /**
@@ -27,4 +28,8 @@ export function encodeGreeting(greeting: Greeting): Uint8Array {
 /** @throws {FlotillaError} MalformedFrame */
 export function decodeGreeting(bytes: Uint8Array): Greeting {
   return decode(GREETING, bytes, unreadable('greeting'));
+}
+
+export function isGreeting(message: ServerMessage): message is ServerMessage & { readonly kind: 'answer' } {
+  return message.id === RELAY_ANNOUNCEMENT_ID && message.kind === 'answer' && message.body.length > 0;
 }

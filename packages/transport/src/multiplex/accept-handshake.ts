@@ -24,7 +24,7 @@ export interface Accepting {
 
 /**
  * The accepting side of the handshake: verifies the hello, answers with its own, and delivers the connection once the
- * dialler is ready.
+ * dialler is ready. That of an anonymous dialler is delivered at once.
  */
 export class AcceptedHello extends HelloExchange {
   readonly #accepting: Accepting;
@@ -92,17 +92,21 @@ export class AcceptedHello extends HelloExchange {
   }
 
   #verifyHello(reader: ByteReader): void {
-    this.#remoteHello = this.verifyHello(reader);
-    if (this.#remoteHello !== undefined) this.sendHello(this.#remoteHello.hello);
+    const remote = (this.#remoteHello = this.verifyHello(reader));
+    if (remote === undefined) return;
+    this.sendHello(remote.hello);
+    // Its hello may hold a token, whose answer can then follow this hello at once.
+    const isEarly = this.socket.channels === undefined && this.handshake.isAnonymous?.(remote.hello) === true;
+    if (isEarly && !this.over) this.#accept(remote, true);
   }
 
-  #accept(remote: RemoteHello): void {
+  #accept(remote: RemoteHello, awaitsReady: boolean = false): void {
     const verified = (): void => {
       this.#timer.cancel();
       this.#accepting.verified?.();
     };
     const probation = this.remote.anonymous === true ? new Probation(verified) : undefined;
-    const connection = (this.#connection = this.open(remote, () => this.#ended(), probation));
+    const connection = (this.#connection = this.open(remote, () => this.#ended(), { probation, awaitsReady }));
     try {
       if (probation === undefined) verified();
       this.#accepting.accept(connection);

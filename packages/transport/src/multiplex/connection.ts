@@ -46,6 +46,8 @@ export interface Opening {
   /** Called once, when the connection has ended. */
   ended(): void;
   readonly probation?: Probation | undefined;
+  /** The last message of the dialler's handshake is still to come. */
+  readonly awaitsReady?: boolean;
 }
 
 /** A missed probe may have been lost; the next one is retransmitted until it arrives. */
@@ -83,6 +85,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
   #state: 'open' | 'closing' | 'closed' = 'open';
   #events: ConnectionEvents | undefined;
   #probation: Probation | undefined;
+  #awaitsReady: boolean;
   /** Starts reading the channels, if there are any. */
   #listen: (() => void) | undefined;
   /** Messages that arrived before `attach`, and the end if it arrived too. */
@@ -100,6 +103,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
     this.#options = options;
     this.#opening = opening;
     this.#probation = opening.probation;
+    this.#awaitsReady = opening.awaitsReady === true;
     this.remote = opening.remote;
     this.address = opening.remote.address;
     this.remoteHello = opening.remoteHello;
@@ -278,6 +282,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
 
   #message(bytes: Uint8Array, inlet: Inlet): void {
     if (this.#state !== 'open') return;
+    if (this.#awaitsReady && bytes.length === 1 && bytes[0] === Piece.READY) return void (this.#awaitsReady = false);
     if (this.#events === undefined || this.#early.length > 0) {
       this.#early.push({ bytes, inlet });
       return;

@@ -2,11 +2,10 @@ import { ByteReader, ByteWriter } from '@flotilla/bytes';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { incompatibleVersion, timedOut, unreachable } from '@flotilla/errors/internal';
 import type { CloseReason, Handshake, RemoteIdentity, TransportLimits } from '../transport.js';
-import { MultiplexedConnection } from './connection.js';
+import { MultiplexedConnection, type Opening } from './connection.js';
 import { asError, limitExceeded, malformedBy, malformedFrame } from './errors.js';
 import type { MessageSocket } from './message-socket.js';
 import type { ConnectionOptions } from './options.js';
-import type { Probation } from './probation.js';
 import { FORMAT_VERSION_MAX, FORMAT_VERSION_MIN, HELLO_BYTES_MAX, MAGIC, Piece } from './pieces.js';
 
 /** A kind, the magic number, two versions, two limits. */
@@ -177,7 +176,11 @@ export abstract class HelloExchange {
   protected abstract failed(error: Error): void;
 
   /** Both hellos are verified: turns the socket into a connection. */
-  protected open(remote: RemoteHello, ended: () => void, probation?: Probation): MultiplexedConnection {
+  protected open(
+    remote: RemoteHello,
+    ended: () => void,
+    accepted?: Pick<Opening, 'probation' | 'awaitsReady'>,
+  ): MultiplexedConnection {
     this.end();
     return new MultiplexedConnection(this.socket, this.options, {
       dialled: this.#side === 'dialled',
@@ -187,7 +190,7 @@ export abstract class HelloExchange {
       version: remote.version,
       roundTripMs: this.options.runtime.now() - this.#sentAtMs,
       ended,
-      probation,
+      ...accepted,
     });
   }
 

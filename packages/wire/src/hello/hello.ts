@@ -38,6 +38,7 @@ const ADDRESS_BYTES_MAX = 512;
 const CAPABILITY_WORDS_MAX = 8;
 const FOLDERS_TAG = 1;
 const GREETING_TAG = 2;
+const TOKEN_TAG = 3;
 const FOLDER_ID_BYTES = 8;
 
 /** The purpose of a connection. */
@@ -70,6 +71,8 @@ export interface Hello {
   readonly folders?: ReadonlyMap<number, string>;
   /** From a server to a client that asked for it: what the client needs before its first request. */
   readonly greeting?: Uint8Array;
+  /** From a client: the token that it is about to present, in ASCII. The server may verify it ahead. */
+  readonly token?: Uint8Array;
 }
 
 /** The start of a hello, which is the same in all versions. */
@@ -87,15 +90,18 @@ const FOLDERS = pairsToEnd(varint, hexId(FOLDER_ID_BYTES));
 /** Earlier releases skip the tags that they do not know. */
 const EXTENSIONS = convert(
   list(struct({ tag: varint, body: blob() })),
-  (extensions): Pick<Hello, 'folders' | 'greeting'> => {
+  (extensions): Pick<Hello, 'folders' | 'greeting' | 'token'> => {
     const known = extensions.filter(({ tag }) => tag === FOLDERS_TAG);
     const folders = known.map(({ body }) => decode(FOLDERS, body)).at(-1);
-    const greeting = extensions.findLast(({ tag }) => tag === GREETING_TAG)?.body;
-    return { ...(folders && { folders }), ...(greeting && { greeting }) };
+    const [greeting, token] = [GREETING_TAG, TOKEN_TAG].map(
+      (own) => extensions.findLast(({ tag }) => tag === own)?.body,
+    );
+    return { ...(folders && { folders }), ...(greeting && { greeting }), ...(token && { token }) };
   },
-  ({ folders, greeting }) => [
+  ({ folders, greeting, token }) => [
     ...(folders === undefined ? [] : [{ tag: FOLDERS_TAG, body: encode(FOLDERS, folders) }]),
     ...(greeting === undefined ? [] : [{ tag: GREETING_TAG, body: greeting }]),
+    ...(token === undefined ? [] : [{ tag: TOKEN_TAG, body: token }]),
   ],
 );
 

@@ -30,6 +30,14 @@ test('without seeds, one member is a cluster that keeps its state and can grow',
   expect(await second.of('a').add(2)).toBe(42);
 });
 
+test('a member without seeds may listen on any free port, also after a restart', async () => {
+  const place = { ...(await newPlace()), listen: 'ws://127.0.0.1:0' };
+  for (const total of [1, 2]) {
+    await using member = await replicate({ ...QUICK, ...place });
+    expect(await member.of().add(1)).toBe(total);
+  }
+});
+
 test('a majority of the seeds takes calls without waiting for the others', async () => {
   const places = [await newPlace(), await newPlace()];
   // The absent seed must not be the smallest, which founds the cluster.

@@ -62,7 +62,9 @@ export class ClusterBootstrap {
   constructor(options: ClusterBootstrapOptions) {
     this.#options = options;
     const { config, addresses, listening } = options;
-    this.#own = new Set(config.seeds.filter((seed) => addresses.includes(seed) || listening.includes(seed)));
+    // `config.listen` differs from `listening` if it has the port 0.
+    const own = [...addresses, ...listening, ...config.listen];
+    this.#own = new Set(config.seeds.filter((seed) => own.includes(seed)));
   }
 
   /**

@@ -39,6 +39,21 @@ export const SPLIT_SCENARIOS: Scenarios = {
     },
   },
 
+  // A few keys are written so often that the parent applies writes to them together with the fork.
+  'splits-of-hot-keys': {
+    faultsMs: 2_500,
+    config: { splitRequestsPerSecond: 0 },
+    workload: { clients: 10, pauseMs: 1, keys: 4 },
+    async play(run) {
+      await run.wait(1_200);
+      for (const key of ['key 0', 'key 1', 'key 2', 'key 3']) {
+        const { node } = await run.leader();
+        run.cluster.background('split', node.split(GROUP, { vshards: [vshardOfKey(utf8Encode(key))] }));
+        await run.wait(300);
+      }
+    },
+  },
+
   // The parent takes a snapshot after its fork, and the power fails before any disk has the child.
   'power-cut-in-a-split': {
     ...TWO_GROUPS,

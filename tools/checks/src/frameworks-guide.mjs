@@ -5,7 +5,7 @@ import { pathToFileURL } from 'node:url';
 import { Fleet } from '@flotilla/fleet';
 import { inject } from 'vitest';
 import { namedFiles } from './examples.mjs';
-import { emptyFolder, projectWith } from './user-machine.mjs';
+import { emptyFolder, projectWith } from './user-computer.mjs';
 import { read, root } from './workspace.mjs';
 
 /** One server that lets in local pages, as `flotilla dev` does. */

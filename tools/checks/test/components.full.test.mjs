@@ -1,11 +1,11 @@
 // The components and routes of the guide, from the tarball: in Next.js, and with React, Svelte and Vue alone.
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { answersOk, findChromium, freePort, PlainChromium, until } from '@flotilla/fleet';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { guideProject, startServer, tokenFor } from '../src/frameworks-guide.mjs';
 import { run, start } from '../src/processes.mjs';
-import { environment } from '../src/user-machine.mjs';
+import { environment } from '../src/user-computer.mjs';
 
 const PACKAGES = ['next@16.5.3', 'react@19.3.1', 'react-dom@19.3.1', 'svelte@5.63.0', 'vue@3.5.48'];
 const HELPERS = ['mobx@7.1.8', 'immer@11.2.26', 'esbuild@0.28.2'];
@@ -70,4 +70,33 @@ test('components render on a server, and follow their keys through an outage', a
   await fleet.at(1).ready();
   expect((await post('/todos')).status).toBe(201);
   await allShow('2 to do, live');
+});
+
+test('under next dev, edited code keeps using the one client', async () => {
+  const route = join(project.cwd, 'app/reload/route.js');
+  mkdirSync(dirname(route), { recursive: true });
+  const port = await freePort();
+  const next = start(process.execPath, [NEXT, 'dev', '-H', '127.0.0.1', '-p', String(port)], project);
+  for (const edit of [1, 2]) {
+    appendFileSync(join(project.cwd, 'lib/db.js'), `// edit ${edit}\n`);
+    writeFileSync(
+      route,
+      `import { getDb } from '../../lib/db.js';
+      export async function POST() {
+        const db = await getDb();
+        await db.put('edit', '${edit}');
+        return new Response('edit ${edit}, clients ' + (globalThis.clients ??= new Set()).add(db).size);
+      }`,
+    );
+    const answer = await next.until(
+      `edit ${edit} runs`,
+      async () => {
+        const response = await fetch(`http://127.0.0.1:${port}/reload`, { method: 'POST' }).catch(() => undefined);
+        const text = await response?.text();
+        return text?.startsWith(`edit ${edit}`) && text;
+      },
+      120_000,
+    );
+    expect(answer).toBe(`edit ${edit}, clients 1`);
+  }
 });

@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { examples, pages, saveExamples } from '../src/pages.mjs';
 import { run } from '../src/processes.mjs';
 import { registryFetches } from '../src/registry-fetches.mjs';
-import { environment } from '../src/user-machine.mjs';
+import { environment } from '../src/user-computer.mjs';
 import { exists, filesBelow, read, root } from '../src/workspace.mjs';
 
 test('every relative link leads to a file, and to a heading if it names one', () => {

@@ -5,7 +5,7 @@ import { fetchNode } from '../src/fetch-tool.mjs';
 import { hasHistory } from '../src/git.mjs';
 import { run, type } from '../src/processes.mjs';
 import { expectGreeting, installPage, readme, startCluster } from '../src/readme.mjs';
-import { emptyFolder, environment } from '../src/user-machine.mjs';
+import { emptyFolder, environment } from '../src/user-computer.mjs';
 import { root } from '../src/workspace.mjs';
 
 beforeEach((context) => context.skip(!hasHistory, 'there is no git history to clone'));

@@ -17,7 +17,7 @@ import {
   startCluster,
   withTarball,
 } from '../src/readme.mjs';
-import { deno, emptyFolder, environment } from '../src/user-machine.mjs';
+import { deno, emptyFolder, environment } from '../src/user-computer.mjs';
 import { bundleForWeb, runInIsolate, runInPage } from '../src/web-example.mjs';
 import { exists, read } from '../src/workspace.mjs';
 

@@ -7,7 +7,7 @@ import { withScopedImports } from '../src/examples.mjs';
 import { run, start } from '../src/processes.mjs';
 import { firstProgram } from '../src/readme.mjs';
 import { stageForJsr } from '../src/stage-jsr.mjs';
-import { deno, environment } from '../src/user-machine.mjs';
+import { deno, environment } from '../src/user-computer.mjs';
 import { exists, root } from '../src/workspace.mjs';
 
 describe.skipIf(!exists(deno))('the packages for JSR', () => {

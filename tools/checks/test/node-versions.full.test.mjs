@@ -5,7 +5,7 @@ import { beforeAll, describe, expect, inject, test } from 'vitest';
 import { fetchNode } from '../src/fetch-tool.mjs';
 import { examples, saveExamples } from '../src/pages.mjs';
 import { run, start, untilPrinted } from '../src/processes.mjs';
-import { emptyFolder, environment, projectWith } from '../src/user-machine.mjs';
+import { emptyFolder, environment, projectWith } from '../src/user-computer.mjs';
 
 const flotilla = inject('flotilla');
 const server = inject('scoped').find(({ name }) => name === '@flotilla/server');

@@ -7,7 +7,7 @@ import { beforeAll, describe, expect, inject, test } from 'vitest';
 import { commands, withScopedImports } from '../src/examples.mjs';
 import { run, type } from '../src/processes.mjs';
 import { firstProgram, withTarball } from '../src/readme.mjs';
-import { deno, emptyFolder, environment } from '../src/user-machine.mjs';
+import { deno, emptyFolder, environment } from '../src/user-computer.mjs';
 import { bundleForWeb, runInIsolate, runInPage } from '../src/web-example.mjs';
 import { exists, read, root } from '../src/workspace.mjs';
 

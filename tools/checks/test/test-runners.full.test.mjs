@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { COMMON_JS_EXAMPLE } from '../src/examples.mjs';
 import { guideProject, startServer } from '../src/frameworks-guide.mjs';
 import { start } from '../src/processes.mjs';
-import { environment } from '../src/user-machine.mjs';
+import { environment } from '../src/user-computer.mjs';
 
 const JEST = ['node_modules/jest/bin/jest.js', '--ci'];
 const VITEST = ['node_modules/vitest/vitest.mjs', 'run'];

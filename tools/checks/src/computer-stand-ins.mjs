@@ -1,5 +1,5 @@
-// Replacements for the system commands in docs/guide/deno.md. Instead of a machine they change its folder, which is in
-// MACHINE.
+// Replacements for the system commands in docs/guide/deno.md. Instead of a computer they change its folder, which is in
+// COMPUTER.
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -17,7 +17,7 @@ export function makeStandIns(folder, { deno }) {
 # scp [-r] SOURCE root@HOST:PATH
 [ "$1" != -r ] || shift
 host=\${2#*@}; path=\${host#*:}; host=\${host%%:*}
-to=$(${process.execPath} -p 'JSON.parse(process.env.MACHINES)[process.argv[1]]' "$host")$path
+to=$(${process.execPath} -p 'JSON.parse(process.env.COMPUTERS)[process.argv[1]]' "$host")$path
 cp -r "$1" "$to"
 `,
     curl: node(`const { setTimeout: pause } = require('node:timers/promises');
@@ -39,17 +39,17 @@ if (url === 'https://deno.land/install.sh') {
     systemctl: node(`const { execFileSync, spawn } = require('node:child_process');
 const { mkdirSync, openSync, readFileSync, rmSync, writeFileSync } = require('node:fs');
 const { join } = require('node:path');
-const machine = process.env.MACHINE;
+const computer = process.env.COMPUTER;
 const [verb] = process.argv.slice(2);
-const pidFile = join(machine, 'flotilla.pid');
+const pidFile = join(computer, 'flotilla.pid');
 if (verb === 'enable') {
-  const unit = readFileSync(join(machine, 'etc/systemd/system/flotilla.service'), 'utf8').replaceAll(/\\\\\\n/g, ' ');
+  const unit = readFileSync(join(computer, 'etc/systemd/system/flotilla.service'), 'utf8').replaceAll(/\\\\\\n/g, ' ');
   const value = (key) => [...unit.matchAll(new RegExp('^' + key + '=(.*)$', 'gm'))].at(-1)?.[1];
-  mkdirSync(join(machine, 'var/lib', value('StateDirectory')), { recursive: true, mode: 0o700 });
-  mkdirSync(join(machine, 'var/cache', value('CacheDirectory')), { recursive: true });
+  mkdirSync(join(computer, 'var/lib', value('StateDirectory')), { recursive: true, mode: 0o700 });
+  mkdirSync(join(computer, 'var/cache', value('CacheDirectory')), { recursive: true });
   const environment = Object.fromEntries(value('Environment').split(' ').map((pair) => pair.split('=')));
   const [command, ...args] = value('ExecStart').split(/\\s+/);
-  const log = openSync(join(machine, 'flotilla.log'), 'a');
+  const log = openSync(join(computer, 'flotilla.log'), 'a');
   // A service gets its environment from its unit, not from the shell that started it.
   const child = spawn(command, args, { stdio: ['ignore', log, log], detached: true, env: { PATH: process.env.PATH, ...environment } });
   writeFileSync(pidFile, String(child.pid));
@@ -61,7 +61,7 @@ if (verb === 'enable') {
   const end = Date.now() + 60_000;
   while (isThere() && Date.now() < end) execFileSync('sleep', ['0.1']);
   if (!isThere()) rmSync(pidFile);
-  const stopped = readFileSync(join(machine, 'flotilla.log'), 'utf8').includes('server.stopped');
+  const stopped = readFileSync(join(computer, 'flotilla.log'), 'utf8').includes('server.stopped');
   process.exit(isThere() || !stopped ? 1 : 0);
 }
 `),

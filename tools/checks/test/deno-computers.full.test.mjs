@@ -1,4 +1,4 @@
-// Types the commands of docs/guide/deno.md on three empty machines. A machine is a folder and a loopback address. Its system
+// Types the commands of docs/guide/deno.md on three empty computers. A computer is a folder and a loopback address. Its system
 // commands are stand-ins; Deno and the package are real.
 import { spawnSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
@@ -6,31 +6,31 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, inject, onTestFinished, test } from 'vitest';
 import { commands } from '../src/examples.mjs';
-import { makeStandIns } from '../src/machine-stand-ins.mjs';
+import { makeStandIns } from '../src/computer-stand-ins.mjs';
 import { run } from '../src/processes.mjs';
-import { deno, emptyFolder, projectWith } from '../src/user-machine.mjs';
+import { deno, emptyFolder, projectWith } from '../src/user-computer.mjs';
 import { exists, read } from '../src/workspace.mjs';
 
-// On Linux, all of 127.0.0.0/8 belongs to this machine. A random part of it keeps parallel runs apart.
+// On Linux, all of 127.0.0.0/8 belongs to this computer. A random part of it keeps parallel runs apart.
 const network = `127.${randomInt(16, 250)}.${randomInt(1, 250)}`;
-const machines = [1, 2, 3].map((number) => ({ own: `${network}.${number}`, root: emptyFolder() }));
+const computers = [1, 2, 3].map((number) => ({ own: `${network}.${number}`, root: emptyFolder() }));
 const standIns = emptyFolder();
 
-test.skipIf(process.platform !== 'linux' || !exists(deno))('three empty machines become a cluster', async () => {
+test.skipIf(process.platform !== 'linux' || !exists(deno))('three empty computers become a cluster', async () => {
   onTestFinished(({ task }) => {
-    for (const machine of machines) {
-      const pidFile = join(machine.root, 'flotilla.pid');
+    for (const computer of computers) {
+      const pidFile = join(computer.root, 'flotilla.pid');
       if (exists(pidFile)) spawnSync('kill', ['-9', readFileSync(pidFile, 'utf8')]);
-      if (task.result?.state === 'fail') process.stderr.write(logOf(machine).slice(-3_000));
+      if (task.result?.state === 'fail') process.stderr.write(logOf(computer).slice(-3_000));
     }
   });
-  for (const { root } of machines) {
+  for (const { root } of computers) {
     for (const folder of ['etc/systemd/system', 'usr/local', 'opt', 'var'])
       mkdirSync(join(root, folder), { recursive: true });
   }
   makeStandIns(standIns, { deno });
   const project = { own: `${network}.9`, root: projectWith(inject('flotilla').tarball) };
-  const places = { project: [project], each: machines, first: machines.slice(0, 1) };
+  const places = { project: [project], each: computers, first: computers.slice(0, 1) };
 
   let said = '';
   for (const { attributes, code } of commands(
@@ -38,30 +38,30 @@ test.skipIf(process.platform !== 'linux' || !exists(deno))('three empty machines
     'From an empty computer to a cluster of three',
   )) {
     expect(Object.keys(places), 'a block must say where it runs').toContain(attributes);
-    for (const machine of places[attributes]) said += await typeOn(machine, code);
+    for (const computer of places[attributes]) said += await typeOn(computer, code);
   }
   expect(said).toMatch(/3 of 3 nodes reachable; all \d+ groups have a leader/);
   expect(said).toMatch(/^OK \(revision \d+ of group \d+\)\nhello$/m);
 
-  for (const machine of machines) {
-    await typeOn(machine, 'systemctl stop flotilla');
-    expect(logOf(machine)).not.toMatch(/NotCapable|Requires \w+ access/);
+  for (const computer of computers) {
+    await typeOn(computer, 'systemctl stop flotilla');
+    expect(logOf(computer)).not.toMatch(/NotCapable|Requires \w+ access/);
   }
 });
 
-function typeOn(machine, code) {
+function typeOn(computer, code) {
   const env = {
-    HOME: machine.root,
-    PATH: [standIns, join(machine.root, 'usr/local/bin'), '/usr/bin:/bin'].join(':'),
+    HOME: computer.root,
+    PATH: [standIns, join(computer.root, 'usr/local/bin'), '/usr/bin:/bin'].join(':'),
     DENO_NO_UPDATE_CHECK: '1',
     NO_COLOR: '1',
-    MACHINE: machine.root,
-    MACHINES: JSON.stringify(Object.fromEntries(machines.map(({ own, root }) => [own, root]))),
+    COMPUTER: computer.root,
+    COMPUTERS: JSON.stringify(Object.fromEntries(computers.map(({ own, root }) => [own, root]))),
   };
-  return run('/bin/sh', ['-eu', '-c', placed(code, machine)], { cwd: machine.root, env });
+  return run('/bin/sh', ['-eu', '-c', placed(code, computer)], { cwd: computer.root, env });
 }
 
-/** The commands with the paths and addresses of this machine. A path after a colon is on another machine. */
+/** The commands with the paths and addresses of this computer. A path after a colon is on another computer. */
 function placed(code, { own, root }) {
   return code
     .replaceAll(/(?<![\w./:])\/(?:etc\/|opt\/|usr\/local|var\/lib\/|var\/cache\/)/g, (path) => root + path)

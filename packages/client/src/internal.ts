@@ -16,6 +16,7 @@ export { LockKeys } from './lock/lock-keys.js';
 export { readLockNames } from './lock/queue-readers.js';
 export { linkedAbort } from './request/long-calls.js';
 export type { SharedSession } from './request/pending-request.js';
+export type { ClientParts } from './core/client-services.js';
 export type { ClusterView } from './cluster-view/cluster-view.js';
 export type { LinkWatch, WatchReply } from './connection/link-watches.js';
 export type { LinkRequest, NodeLink } from './connection/node-link.js';

@@ -66,7 +66,7 @@ export class Api {
   constructor(client: FlotillaClient, { access, allowedOrigins, answered, failed }: ApiOptions) {
     this.#visitors = new Visitors(client, access);
     this.#level = new ClusterLevel(client);
-    this.#copies = new DirectoryCopies(client, this.#level);
+    this.#copies = new DirectoryCopies(client, this.#level, access.runtime);
     this.#isAllowedOrigin = originMatcher(allowedOrigins);
     this.#answered = answered;
     this.#failed = failed;
@@ -148,7 +148,7 @@ export class Api {
       route.run({ request, visitor: sender, input, body, lock, db: inScope(sender.client, { keyspace, guard: lock }) });
     if (key === undefined && !usesLocks) return runAs(visitor);
     const run = async (claim?: SessionClaim): Promise<Reply> => {
-      const own = new Visitor(client, visitor.gate, claim);
+      const own = new Visitor(client, visitor.runtime, visitor.gate, claim);
       try {
         return await runAs(own, input.lock === undefined ? undefined : await lockOf(own, input.lock));
       } finally {

@@ -48,7 +48,7 @@ export function httpApi(client: FlotillaClient, options: HttpApiOptions = {}): (
   const { named, parts } = coreOf(client).services;
   const { runtime } = parts;
   const sources: AccessSources = {
-    tokens: remoteVerifier(client),
+    tokens: remoteVerifier(parts),
     keyspace: (name, create) => named.entry(name, create),
     log: (refusal) => log?.(`access.refused ${JSON.stringify({ ...refusal, address: undefined })}`),
   };

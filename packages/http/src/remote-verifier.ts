@@ -1,5 +1,4 @@
-import type { FlotillaClient } from '@flotilla/client';
-import { coreOf } from '@flotilla/client/internal';
+import type { ClientParts } from '@flotilla/client/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { notReady, unauthorized } from '@flotilla/errors/internal';
 import {
@@ -16,8 +15,7 @@ const TOKENS_MAX = 4_096;
 const VERIFIED_MS = 2_000;
 
 /** Has the servers verify tokens, for a handler that runs outside them. */
-export function remoteVerifier(client: FlotillaClient): TokenVerifier {
-  const { links, view, runtime, settings } = coreOf(client).services.parts;
+export function remoteVerifier({ links, view, runtime, settings }: ClientParts): TokenVerifier {
   const verified = new BoundedCache<string, { readonly token: VerifiedToken; readonly at: number }>(TOKENS_MAX);
   // Requests that arrive together share one verification.
   const running = new Map<string, Promise<VerifiedToken>>();

@@ -17,8 +17,8 @@ export class Visitors {
   constructor(client: FlotillaClient, access: EndpointAccess) {
     this.client = client;
     this.access = access;
-    this.#trusted = new Visitor(client, undefined);
-    this.runtime = this.#trusted.runtime;
+    this.runtime = access.runtime;
+    this.#trusted = new Visitor(client, access.runtime, undefined);
   }
 
   /** A token counts even where none is needed. Rejects with Unauthorized. */
@@ -26,7 +26,8 @@ export class Visitors {
     const header = request.header('authorization') ?? '';
     if (BEARER.test(header)) {
       const text = header.replace(BEARER, '');
-      return new Visitor(this.client, new RequestGate(this.access, text, await this.access.tokens.verify(text)));
+      const gate = new RequestGate(this.access, text, await this.access.tokens.verify(text));
+      return new Visitor(this.client, this.runtime, gate);
     }
     if (!/^Bearer$/i.test(header) && request.isTrusted()) return this.#trusted;
     throw unauthorized('this request needs a token, in the header "Authorization: Bearer TOKEN"');
@@ -41,11 +42,11 @@ export class Visitor {
   readonly client: Keyspace;
   readonly runtime: Runtime;
 
-  constructor(server: Keyspace, gate: RequestGate | undefined, claim?: SessionClaim) {
+  constructor(server: Keyspace, runtime: Runtime, gate: RequestGate | undefined, claim?: SessionClaim) {
     this.gate = gate;
     this.token = gate?.token;
     this.client = inScope(server, { principal: { gate, claim } });
-    this.runtime = coreOf(server).services.parts.runtime;
+    this.runtime = runtime;
   }
 
   /** Ends the leases that its client took, and has not handed over. */

@@ -1,9 +1,8 @@
 import type { FlotillaClient } from '@flotilla/client';
-import { coreOf } from '@flotilla/client/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { timedOut } from '@flotilla/errors/internal';
 import { DIRECTORY_KEYSPACE, FeatureLevel } from '@flotilla/kv/internal/protocol';
-import { withDeadline } from '@flotilla/runtime';
+import { type Runtime, withDeadline } from '@flotilla/runtime';
 import type { ClusterLevel } from './cluster-level.js';
 import { type RecordName, StoredRecord } from './stored-record.js';
 
@@ -18,13 +17,15 @@ const DEADLINE = { ms: PATIENCE_MS, expired: () => timedOut('asking group 1', PA
 export class DirectoryCopies {
   readonly #client: FlotillaClient;
   readonly #level: ClusterLevel;
+  readonly #runtime: Runtime;
   /** Until group 1 answers again, no request waits for it. */
   #isDown = false;
   #isRetrying = false;
 
-  constructor(client: FlotillaClient, level: ClusterLevel) {
+  constructor(client: FlotillaClient, level: ClusterLevel, runtime: Runtime) {
     this.#client = client;
     this.#level = level;
+    this.#runtime = runtime;
   }
 
   /** Runs a step on the copy of a record. Resolves to undefined if the request must do without. */
@@ -33,7 +34,7 @@ export class DirectoryCopies {
     if (this.#isDown) return this.#skip(copy);
     const result = step(copy);
     try {
-      return await withDeadline(coreOf(this.#client).services.parts.runtime, DEADLINE, () => result);
+      return await withDeadline(this.#runtime, DEADLINE, () => result);
     } catch (error) {
       // A server of release 0.3 may get the repeat.
       if (!(await this.#level.isAtLeast(FeatureLevel.recordsInEveryGroup))) return result;

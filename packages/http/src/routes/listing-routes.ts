@@ -95,7 +95,7 @@ const instance = route({
   id: 'showInstance',
   method: 'GET',
   path: '/v1/instance',
-  summary: 'Reads the state and the next timers of an instance of a typed machine.',
+  summary: 'Reads the state, timers, effects and messages of an instance of a typed machine.',
   input: v.strictObject({
     machine: optional(MACHINE, 'Default: the machine of replicate({ machine }).'),
     key: optional(NOT_EMPTY, 'The key of the instance, if it has one.'),
@@ -109,6 +109,7 @@ const instance = route({
       v.array(v.object({ id: v.string(), atMs: v.number(), command: v.string(), args: v.array(v.unknown()) })),
       'Those that are due first, at most 100.',
     ),
+    failedTimers: described(v.array(v.unknown()), 'The last 10 timers that failed.'),
     outbox: described(v.array(v.unknown()), 'The effects and messages that have not ended, at most 100.'),
     outboxFailures: described(v.array(v.unknown()), 'The last 10 that have failed for good or were refused.'),
   }),

@@ -49,17 +49,21 @@ async function withKeys(test: (scene: Scene) => Promise<void>, nodes: number = 1
 
 const count = async (client: FlotillaClient) => (await client.range({ prefix: '' }, { countOnly: true })).count;
 
-/** Resolves after the first step of a delete. */
-async function firstStep(client: FlotillaClient): Promise<void> {
+/** Resolves after the first steps of a delete, to the keys that were gone after each. */
+async function firstSteps(client: FlotillaClient, steps: number): Promise<number[]> {
   const { cursor } = await client.range(OLD, { keysOnly: true });
-  for await (const { events } of client.watch(OLD, { cursor: cursor! })) if (events.length > 0) return;
+  const gone: number[] = [];
+  for await (const { events } of client.watch(OLD, { cursor: cursor! })) {
+    if (events.length > 0 && gone.push((gone.at(-1) ?? 0) + events.length) === steps) break;
+  }
+  return gone;
 }
 
 describe('a delete that is too large for one command', () => {
   it('runs in steps and reports each key once, even if the group splits meanwhile', () =>
     withKeys(async ({ cluster, client }) => {
       await client.put('old/5', new Uint8Array(MIB));
-      const split = firstStep(client).then(() => cluster.node('n1').split(1));
+      const split = firstSteps(client, 1).then(() => cluster.node('n1').split(1));
       const { deleted, prevKvs } = await client.delete(OLD, { prevKv: true });
       await split;
       expect(prevKvs.map((pair) => pair.keyText())).toEqual([...KEYS, 'old/5'].toSorted());
@@ -78,11 +82,14 @@ describe('a delete that is too large for one command', () => {
   it('reports how many keys it deleted if it is aborted', () =>
     withKeys(async ({ client }) => {
       const abort = new AbortController();
-      void firstStep(client).then(() => abort.abort());
+      const steps = firstSteps(client, 2).finally(() => abort.abort());
       const error = await client.delete(OLD, { prevKv: true, signal: abort.signal }).catch((cause: unknown) => cause);
-      const deleted = 61 - (await count(client));
-      expect(error).toMatchObject({ code: 'Aborted', outcome: 'unknown', details: { deleted } });
-      expect(String(error)).toContain(`partly done: ${deleted} keys were deleted`);
+      expect(error).toMatchObject({ code: 'Aborted', outcome: 'unknown' });
+      // The short event of the second step may pass its long answer.
+      const { deleted } = (error as { details: { deleted: number } }).details;
+      expect(await steps).toContain(deleted);
+      expect(61 - (await count(client))).toBe((await steps).at(-1));
+      expect(String(error)).toMatch(new RegExp(`partly done: (at least )?${deleted} keys were deleted`));
     }, 3));
 
   it('is rejected in a transaction, with advice on what to do instead', () =>

@@ -45,7 +45,7 @@ describe.for([
     const start = net.world.now();
     a.connection.sendFrame(text('!', 1), 'urgent');
     await net.world.runUntil(() => b.received.includes('!'));
-    expect(net.world.now() - start).toBeLessThan(roundTripMs / 2 + 100);
+    expect(net.world.now() - start).toBeLessThan(roundTripMs / 2 + Math.max(100, roundTripMs / 8));
   });
 
   test('both sides hear each other throughout a transfer, and know the round trip', async () => {
@@ -82,7 +82,7 @@ test('delays that vary on a far link are not taken for a queue', async () => {
   const { net, a, b, msUntil } = await link(100, 2_000);
   net.network.setLatency(uniformDelay(900, 1_000));
   for (let frame = 0; frame < 24; frame++) a.connection.sendFrame(text('x', 250_000), 'bulk');
-  expect(await msUntil(b, 24)).toBeLessThan(4 * 2_000);
+  expect(await msUntil(b, 24)).toBeLessThan(6 * 2_000);
 });
 
 test('a fast link that suddenly falls to 1 Mbit/s has taken only a few seconds of data', async () => {

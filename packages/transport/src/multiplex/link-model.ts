@@ -2,12 +2,14 @@ import { Queue } from './queue.js';
 
 /** How much may wait in front of the link, in ms. An urgent frame waits behind about this much. */
 const QUEUE_MS = 60;
+/** On a far link it is this share of the round trip. Its delay varies so much that a shorter burst would measure nothing. */
+const QUEUE_SHARE = 1 / 8;
 /** However fast a link is, no more waits in front of it. If it suddenly falls to 1 Mbit/s, this takes 4 s. */
 const QUEUE_BYTES_MAX = 512 * 1_024;
-/** The delay of a link may vary by this share of its round trip without any queue. */
-const JITTER_SHARE = 1 / 8;
 /** The rate of a link that was not measured lately, in bytes per ms (2 Mbit/s). Its first burst is about that of TCP. */
 const FIRST_RATE = 250;
+/** On a far link it is lower: until the first measurement, a link of 1 Mbit/s gets only half a second too much. */
+const SLOW_LINK = { rate: 125, excessMs: 500 };
 const RATE_MIN = 4;
 /** 10 Gbit/s. With a coarse clock, every transfer seems to take no time. */
 const RATE_MAX = 1_250_000;
@@ -57,7 +59,7 @@ export class LinkModel {
   #sentBytes = 0;
   #acknowledgedBytes = 0;
   /** In bytes per ms. */
-  #rate = FIRST_RATE;
+  #rate: number;
   #measuredAtMs: number;
   /** The measurement in progress. */
   #sample = { bytes: 0, busyMs: 0, wasLimited: false };
@@ -75,7 +77,12 @@ export class LinkModel {
 
   constructor(nowMs: number, roundTripMs: number) {
     this.roundTripMs = Math.min(roundTripMs, ROUND_TRIP_MS_MAX);
+    this.#rate = this.#firstRate;
     this.#measuredAtMs = this.#freeAtMs = nowMs;
+  }
+
+  get #firstRate(): number {
+    return Math.min(FIRST_RATE, SLOW_LINK.rate * (1 + SLOW_LINK.excessMs / this.roundTripMs));
   }
 
   get bytesPerMs(): number {
@@ -97,12 +104,11 @@ export class LinkModel {
 
   /** Half of what may be queued. A sender that has run out of room resumes with this much. */
   get burstBytes(): number {
-    return Math.max(Math.min(this.#rate * QUEUE_MS, QUEUE_BYTES_MAX) / 2, MESSAGE_BYTES_MIN);
+    return Math.max(Math.min(this.#rate * this.#queueMs, QUEUE_BYTES_MAX) / 2, MESSAGE_BYTES_MIN);
   }
 
-  /** A delay up to this is no sign of a full link, in ms. */
-  get #toleratedMs(): number {
-    return Math.max(QUEUE_MS, this.roundTripMs * JITTER_SHARE);
+  get #queueMs(): number {
+    return Math.max(QUEUE_MS, this.roundTripMs * QUEUE_SHARE);
   }
 
   /** The bytes that may be sent now. */
@@ -119,7 +125,7 @@ export class LinkModel {
 
   /** What may be added without an acknowledgement. The prediction alone would keep feeding a dead link. */
   get #windowBytes(): number {
-    const queueBytes = Math.min(2 * this.#rate * this.#toleratedMs, QUEUE_BYTES_MAX);
+    const queueBytes = Math.min(2 * this.#rate * this.#queueMs, QUEUE_BYTES_MAX);
     return IDLE_BYTES + 2 * this.#rate * this.roundTripMs + queueBytes - this.inFlightBytes;
   }
 
@@ -136,7 +142,7 @@ export class LinkModel {
     const periods = Math.floor((nowMs - this.#measuredAtMs) / (RATE_AGE_MS + 2 * this.roundTripMs));
     if (periods < 1) return;
     this.#measuredAtMs = nowMs;
-    this.#rate = FIRST_RATE * (this.#rate / FIRST_RATE) ** (0.5 ** periods);
+    this.#rate = this.#firstRate * (this.#rate / this.#firstRate) ** (0.5 ** periods);
   }
 
   sent(nowMs: number, bytes: number, wasLimited: boolean): void {
@@ -182,7 +188,7 @@ export class LinkModel {
     if (first !== undefined) {
       const busyMs = arrivedAtMs - Math.max(this.#arrivedAtMs, first.atMs + this.#baseDelayMs);
       const bytes = last.total - first.total + first.bytes;
-      if (busyMs > (2 * bytes) / this.#rate + MESSAGE_MS && this.queuedMs > this.#toleratedMs) this.#drain(nowMs);
+      if (busyMs > (2 * bytes) / this.#rate + MESSAGE_MS && this.queuedMs > this.#queueMs) this.#drain(nowMs);
       this.#measureRate(nowMs, bytes, busyMs, first.wasLimited || last.wasLimited);
     }
     this.#arrivedAtMs = arrivedAtMs;
@@ -201,12 +207,12 @@ export class LinkModel {
   #drain(nowMs: number): void {
     if (nowMs < this.#drainAgainAtMs || this.#limitedBytes <= this.#acknowledgedBytes) return;
     this.#drainToBytes = this.#limitedBytes;
-    this.#drainAgainAtMs = nowMs + DRAIN_EVERY_ROUND_TRIPS * (this.roundTripMs + this.#toleratedMs);
+    this.#drainAgainAtMs = nowMs + DRAIN_EVERY_ROUND_TRIPS * (this.roundTripMs + this.#queueMs);
   }
 
   #measureDelay(delayMs: number, wasAlone: boolean): void {
     // A much longer delay without a queue means another path, whose rate is unknown.
-    if (wasAlone && delayMs > this.#baseDelayMs + this.#toleratedMs) this.#rate = Math.min(this.#rate, FIRST_RATE);
+    if (wasAlone && delayMs > this.#baseDelayMs + this.#queueMs) this.#rate = Math.min(this.#rate, this.#firstRate);
     if (wasAlone || delayMs < this.#baseDelayMs) this.#baseDelayMs = delayMs;
     this.queuedMs = delayMs - this.#baseDelayMs;
   }
@@ -223,15 +229,15 @@ export class LinkModel {
     sample.bytes += bytes;
     sample.busyMs += Math.max(0, busyMs);
     sample.wasLimited ||= wasLimited;
-    if (sample.bytes < this.burstBytes && sample.busyMs < this.#toleratedMs) return;
+    if (sample.bytes < this.burstBytes && sample.busyMs < this.#queueMs) return;
     this.#sample = { bytes: 0, busyMs: 0, wasLimited: false };
     this.#measuredAtMs = nowMs;
     const rate = sample.bytes / sample.busyMs;
     if (rate > this.#rate) {
       // A receiver that catches up after a pause seems very fast. A long queue shows that the link is not.
-      const growth = Math.min(Math.max(this.#toleratedMs / this.queuedMs, 1.25), GROWTH_MAX);
+      const growth = Math.min(Math.max(this.#queueMs / this.queuedMs, 1.25), GROWTH_MAX);
       this.#rate = Math.min(rate, this.#rate * growth, RATE_MAX);
-    } else if (sample.wasLimited || this.queuedMs > this.#toleratedMs) {
+    } else if (sample.wasLimited || this.queuedMs > this.#queueMs) {
       this.#rate = Math.max(Math.sqrt(rate * this.#rate), RATE_MIN);
     }
   }

@@ -2,7 +2,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 /** End-to-end tests that take far longer than the size of their files suggests. */
 const LONG =
-  /\/e2e\/(certificates|playground|simulation|nemesis|growth|growing-documented|kubernetes|upgrade)\.test\.ts$/;
+  /\/e2e\/(certificates|tabs|memory|engines|lock-command|playground|simulation|nemesis|growth|growing-documented|kubernetes|upgrade)\.test\.ts$/;
 
 /**
  * Without the durations of an earlier run, Vitest starts the largest files first. A short file with a long test would

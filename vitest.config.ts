@@ -40,7 +40,7 @@ function unitTests(runtime: 'node' | 'deno' | 'browser', { exclude = [], ...opti
     ssr: { resolve: { conditions: SOURCES } },
     test: {
       exclude: [...NOT_OURS, CHECKS, ...others, ...exclude],
-      setupFiles: ['tools/vitest/seed-properties.ts'],
+      setupFiles: ['tools/vitest/seed-properties.ts', 'tools/vitest/restore-globals.ts'],
       provide: { seed },
       // A worker loads each source once for all its files. Tests therefore undo what they change outside themselves.
       isolate: runtime === 'browser',

@@ -84,7 +84,12 @@ const chromium = (executablePath: string): Project =>
   unitTests('browser', {
     name: 'chromium',
     include: isFull ? ['packages/*/{src,test}/**/*.test.ts'] : ['**/*.browser.test.ts', ...DIFFERS_BY_RUNTIME],
-    exclude: ['packages/{storage-node,transport-ws,transport-quic,node,flotilla}/**'],
+    exclude: [
+      'packages/{storage-node,transport-ws,transport-quic,node,flotilla}/**',
+      // A page can neither set the header Origin, nor load a module twice.
+      'packages/http/test/routes.test.ts',
+      'packages/cluster/src/host/split/group-splits.test.ts',
+    ],
     globalSetup: ['packages/quic-transport-ponyfill/test/browser-servers.ts'],
     browser: {
       enabled: true,

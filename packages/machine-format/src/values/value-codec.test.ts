@@ -25,7 +25,8 @@ test('a date keeps its millisecond', () => {
 });
 
 test('bytes that were read are a copy, also of a Buffer', () => {
-  const stored = Buffer.from(encodeValue(Buffer.of(1, 2)));
+  const HostBytes = ((globalThis as { Buffer?: unknown }).Buffer as typeof Uint8Array | undefined) ?? Uint8Array;
+  const stored = HostBytes.from(encodeValue(HostBytes.of(1, 2)));
   (decodeValue(stored) as Uint8Array).fill(0);
   expect(decodeValue(stored)).toStrictEqual(Uint8Array.of(1, 2));
 });

@@ -4,7 +4,7 @@ import { Queue } from './queue.js';
 const QUEUE_MS = 60;
 /** On a far link it is this share of the round trip. Its delay varies so much that a shorter burst would measure nothing. */
 const QUEUE_SHARE = 1 / 8;
-/** However fast a link is, no more waits in front of it. If it suddenly falls to 1 Mbit/s, this takes 4 s. */
+/** The most that waits in front of any link. One that suddenly falls to 1 Mbit/s needs 4 s for it. */
 const QUEUE_BYTES_MAX = 512 * 1_024;
 /** The rate of a link that was not measured lately, in bytes per ms (2 Mbit/s). Its first burst is about that of TCP. */
 const FIRST_RATE = 250;

@@ -1,7 +1,7 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { utf8Decode } from '@flotilla/bytes/internal';
 import { ConfChangeType } from '@flotilla/raft-core';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { change, numbered, proposeAll } from './world/proposals.js';
 import { RaftWorld } from './world/raft-world.js';
 
@@ -35,6 +35,33 @@ describe('restart', () => {
     await world.awaitLeader(1);
     await world.until(() => world.running.every((node) => node.machine(1).applied.length === 30));
     for (const node of world.running) expect(node.machine(1).texts).toEqual(texts);
+  });
+
+  test('a node that was stopped applies all it had applied, also without a quorum', async () => {
+    const world = await RaftWorld.of(3, [1]);
+    await proposeAll(world, await world.elect(1, 1), 1, ['last']);
+    const survivor = world.node(3);
+    await world.until(() => survivor.machine(1).texts.includes('last'));
+    for (const id of [1, 2]) world.node(id).crash();
+    await world.settle(survivor.data.stop());
+    survivor.crash();
+    await survivor.start();
+    await world.virtual.advance(100);
+    expect(survivor.machine(1).texts).toEqual(['last']);
+  });
+
+  test('a stop stores no commit index for entries whose write fails', async () => {
+    const world = await RaftWorld.of(3, [1]);
+    const leader = await world.elect(1, 1);
+    const { log, data } = world.node(3);
+    const inFlight = Promise.withResolvers();
+    const append = vi.spyOn(log, 'append').mockReturnValue(inFlight.promise);
+    await proposeAll(world, leader, 1, ['lost']);
+    await world.until(() => world.node(3).groups.status(1).commitIndex === leader.groups.status(1).commitIndex);
+    const stop = data.stop();
+    inFlight.reject(new Error('the disk failed'));
+    await world.settle(stop);
+    expect(append).toHaveBeenCalledOnce();
   });
 
   test('term and vote survive: a restarted node does not vote twice in a term', async () => {

@@ -118,6 +118,16 @@ export class AppendQueue {
     if (queue.deferred !== undefined) this.#writeOf(queue);
   }
 
+  /** Takes all deferred commit indexes. They can be written after the batch in flight, without the queued writes. */
+  takeCommits(): LogBatch {
+    const writes: GroupWrite[] = [];
+    for (const queue of this.#groups.values()) {
+      if (queue.deferred !== undefined) writes.push({ group: queue.group, hardState: queue.deferred });
+      queue.deferred = undefined;
+    }
+    return writes;
+  }
+
   /** Queues the mark of a snapshot that this node took, and the compaction up to `compactTo` that it allows. */
   addSnapshotMark(group: number, mark: SnapshotMark, compactTo: number): void {
     const write = this.#writeOf(this.#queue(group));

@@ -1,6 +1,6 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import type { Runtime, Timer } from '@flotilla/runtime';
-import type { LogEngine } from '@flotilla/storage';
+import type { LogBatch, LogEngine } from '@flotilla/storage';
 import { asError } from '../errors.js';
 import type { AppendBatch, AppendQueue } from './append-queue.js';
 
@@ -38,8 +38,10 @@ const ROOM_RETRY_MS = 500;
 export class LogWriter {
   readonly #parts: LogWriterParts;
   #writing: Promise<void> | undefined;
+  #lastWrite: Promise<void> | undefined;
   #since = 0;
   #ended = false;
+  #hasFailed = false;
   /** The batch that the disk has no room for. */
   #awaitingRoom: AppendBatch | undefined;
   #retry: Timer | undefined;
@@ -52,7 +54,7 @@ export class LogWriter {
 
   /** The write in flight; never rejects. */
   get writing(): Promise<void> | undefined {
-    return this.#writing;
+    return this.#lastWrite ?? this.#writing;
   }
 
   get isSilent(): boolean {
@@ -131,6 +133,7 @@ export class LogWriter {
   }
 
   #failed(batch: AppendBatch, error: FlotillaError): void {
+    this.#hasFailed = true;
     this.#awaitingRoom = undefined;
     if (!this.#ended) this.#parts.failed(error);
     for (const waiter of batch.waiters) waiter.failed(error);
@@ -146,6 +149,13 @@ export class LogWriter {
         resolve();
       });
     });
+  }
+
+  /** Makes one more write after `end`, unless the one in flight fails. Its own failure is ignored. */
+  writeLast(writes: LogBatch): void {
+    this.#lastWrite = Promise.resolve(this.#writing)
+      .then(() => (this.#hasFailed ? undefined : this.#parts.log.append(writes)))
+      .catch(() => undefined);
   }
 
   /** Starts no more writes. A batch that waits for room fails with `error`. */

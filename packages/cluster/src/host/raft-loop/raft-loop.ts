@@ -213,7 +213,10 @@ export class RaftLoop implements AsyncDisposable {
   async stop(): Promise<void> {
     if (this.#state === 'running' && !this.isSilent) this.#outbox.drain(this.#epoch.current());
     if (this.#state !== 'failed') this.#state = 'stopped';
+    // After a restart without a quorum, nobody could tell the groups that their last entries are committed.
+    const commits = this.#appends.takeCommits();
     this.#halt(undefined);
+    if (commits.length > 0) this.#writer.writeLast(commits);
     await this.#writer.unlessStalled(this.#writer.writing ?? this.#opening);
     await this.#snapshots.stop();
   }

@@ -1,8 +1,9 @@
-import { statusesAt, temporaryFolder, until, whyUnsettled } from '@flotilla/fleet';
+import { get, statusesAt, temporaryFolder, until, whyUnsettled } from '@flotilla/fleet';
 import { describe, expect, test } from 'vitest';
 import { connect } from './harness/client.js';
 import { CountingLoad } from './harness/counters.js';
 import { commandsOf, DocumentedShell } from './harness/documented-shell.js';
+import { parsePrometheus } from './harness/prometheus.js';
 
 const GROUPS = 8;
 const HOUR_MS = 3_600_000;
@@ -19,6 +20,22 @@ async function settled({ http }: DocumentedShell, servers: readonly number[]): P
   await until('every group has three voters', async () => {
     const statuses = await statusesAt(servers.map((id) => `http://127.0.0.1:${http}${id}`));
     return statuses.length === servers.length && whyUnsettled(statuses, GROUPS, servers.length) === undefined;
+  });
+}
+
+/** A group writes its commit index when it falls idle, and a crash may come before that write has ended. */
+async function commitsStored({ http }: DocumentedShell, server: number): Promise<void> {
+  await until('all servers are idle', async () => {
+    const statuses = await statusesAt([1, 2, 3].map((id) => `http://127.0.0.1:${http}${id}`));
+    return statuses.length === 3 && statuses.every(({ groups }) => groups.every(({ quiescent }) => quiescent));
+  });
+  await until('no write is in flight', async () => {
+    const families = parsePrometheus((await get(`http://127.0.0.1:${http}${server}/metrics`)).text);
+    const begun = families.get('flotilla_raft_log_appends_total')?.samples[0];
+    const ended = families
+      .get('flotilla_log_write_duration_seconds')
+      ?.samples.find(({ name }) => name.endsWith('_count'));
+    return begun !== undefined && begun.value === ended?.value;
   });
 }
 
@@ -86,11 +103,8 @@ describe('the commands of the docs, run verbatim', () => {
     await using connected = await connect([1, 2, 3].map((id) => `ws://127.0.0.1:${shell.peers}${id}`));
     const { client } = connected;
     for (let key = 0; key < 50; key++) await client.put(`key ${key}`, String(key));
-    // Without a majority, a server reads only what its disk knows to be committed. An idle group has stored that.
-    await until('the survivor is idle', async () => {
-      const [status] = await statusesAt([`http://127.0.0.1:${shell.http}3`]);
-      return status?.groups.every(({ quiescent }) => quiescent);
-    });
+    // Without a majority, a server reads only what its disk knows to be committed.
+    await commitsStored(shell, 3);
     const former = client.clusterId;
     await shell.killAll();
     await type(shell, 'cp -r data/1 former-member');

@@ -49,6 +49,7 @@ const ENVELOPE_BYTES_MAX = REQUEST_BYTES_MAX + 64;
 export class Proposals implements ProposalSink {
   readonly #node: FullNode;
   readonly #groups: EndpointContext['groups'];
+  readonly #runtime: EndpointContext['runtime'];
   readonly #leaders: LeaderCache;
   readonly #meter: RequestMeter;
   readonly #calls: CallHandler | undefined;
@@ -61,7 +62,7 @@ export class Proposals implements ProposalSink {
   #operation: MeteredOperation = 'malformed';
 
   constructor(
-    { node, groups, leaders, meter, calls }: EndpointContext,
+    { node, groups, runtime, leaders, meter, calls }: EndpointContext,
     expiry: ExpiryKeeper,
     sessions: SessionTrimmer,
     leases: LeaseKeeper,
@@ -69,6 +70,7 @@ export class Proposals implements ProposalSink {
     this.#sessions = sessions;
     this.#expiry = expiry;
     this.#groups = groups;
+    this.#runtime = runtime;
     this.#leaders = leaders;
     this.#calls = calls;
     this.#node = node;
@@ -106,7 +108,6 @@ export class Proposals implements ProposalSink {
     };
     const slot = this.#waiting.put(waiting);
     if (checked === undefined) this.#node.submit(group, envelope, this, slot);
-    else if (checked.command.operation.kind === 'call') this.#call(group, checked, waiting, slot);
     else if (this.#admission.admit(waiting)) this.#admitted(checked, waiting, slot);
     else this.#awaitRoom(checked, waiting, slot);
   }
@@ -117,21 +118,26 @@ export class Proposals implements ProposalSink {
   }
 
   #awaitRoom(checked: Checked, waiting: Waiting, slot: number): void {
-    this.#admission.hold(waiting, vshardOfCommand(checked.command), (error) =>
-      error === undefined ? this.#admitted(checked, waiting, slot) : this.failed(slot, error),
-    );
+    this.#admission.hold(waiting, vshardOfCommand(checked.command), (error) => {
+      if (error !== undefined) this.failed(slot, error);
+      else if (checked.command.operation.kind !== 'call') this.#admitted(checked, waiting, slot);
+      // Room comes in the middle of the outcomes of applied entries. A command must build on all of them.
+      else this.#runtime.nextTurn(() => this.#admitted(checked, waiting, slot));
+    });
   }
 
   #admitted(checked: Checked, waiting: Waiting, slot: number): void {
     const { group } = waiting;
     waiting.isAdmitted = true;
     const backlogMs = this.#admission.backlogMs(group);
-    if (backlogMs < SLOW_LOG_MS) this.#write(group, checked, slot);
-    else this.#leases.beforeSlowWrite(group, backlogMs, () => this.#write(group, checked, slot));
+    if (backlogMs < SLOW_LOG_MS) this.#write(checked, waiting, slot);
+    else this.#leases.beforeSlowWrite(group, backlogMs, () => this.#write(checked, waiting, slot));
   }
 
-  #write(group: number, checked: Checked, slot: number): void {
-    if (this.#expiry.mayWrite(group, checked.command)) this.#submit(group, checked, slot);
+  #write(checked: Checked, waiting: Waiting, slot: number): void {
+    const { group } = waiting;
+    if (checked.command.operation.kind === 'call') this.#call(group, checked, waiting, slot);
+    else if (this.#expiry.mayWrite(group, checked.command)) this.#submit(group, checked, slot);
     else this.#hold(group, checked, slot);
   }
 

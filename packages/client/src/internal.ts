@@ -6,7 +6,7 @@ export { exactNumber, roundedNumbersIn } from './data/json-numbers.js';
 export { scanWithTtl } from './json-lines/export-lines.js';
 export { bytesOf } from './data/arguments.js';
 export { type Caller, keyDestination, type SessionClaim } from './data/call.js';
-export { coreOf, inScope } from './core/scoped-client.js';
+export { coreOf, inScope, keyspaceNames } from './core/scoped-client.js';
 export { requireNotDropped } from './keyspace/directory.js';
 export { checkKeyspaceName, isKeyspaceNumber } from './keyspace/keyspace-name.js';
 export { borrowLock, describeLock, handOverLock, holderOf } from './lock/borrowed-lock.js';

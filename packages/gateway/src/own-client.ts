@@ -1,5 +1,5 @@
 import { type CallOptions, FlotillaClient } from '@flotilla/client';
-import { OWN_ADDRESS } from '@flotilla/client/internal';
+import { type ClusterView, coreOf, OWN_ADDRESS } from '@flotilla/client/internal';
 import type { ClusterNode } from '@flotilla/cluster';
 import { aborted, shutdown, timedOut } from '@flotilla/errors/internal';
 import type { KvEndpoint } from '@flotilla/kv/endpoint';
@@ -24,6 +24,8 @@ const WATCHES_MAX = 65_536;
 /** A server's client. It connects at the first call, since the cluster may not be founded before. */
 export class OwnClient {
   connected: FlotillaClient | undefined;
+  /** That of the connected client. */
+  view: ClusterView | undefined;
   readonly #server: OwnClientOptions;
   readonly #closed = new AbortController();
   #connecting: Promise<FlotillaClient> | undefined;
@@ -46,13 +48,15 @@ export class OwnClient {
     const { signal } = this.#closed;
     try {
       await node.whenReady(signal);
-      return (this.connected = await FlotillaClient.connect({
+      const client = await FlotillaClient.connect({
         endpoints: [OWN_ADDRESS],
         transports: [...transports, ownTransport(node, endpoint)],
         runtime,
         signal,
         limits: { watchesMax: WATCHES_MAX },
-      }));
+      });
+      this.view = coreOf(client).services.parts.view;
+      return (this.connected = client);
     } catch (error) {
       this.#connecting = undefined;
       throw signal.aborted ? signal.reason : error;

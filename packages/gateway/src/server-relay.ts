@@ -1,4 +1,4 @@
-import { type ClusterView, coreOf } from '@flotilla/client/internal';
+import type { ClusterView } from '@flotilla/client/internal';
 import type { ClusterNode } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
 import { toFlotillaError } from '@flotilla/errors/internal';
@@ -43,18 +43,14 @@ export class ServerRelay implements Relay, Hop {
     this.stop = node.observe({
       leaderChanged: ({ group, leader }) => {
         if (leader === 0) return;
-        this.#view?.setLeader(group, { node: leader, address: undefined });
+        own.view?.setLeader(group, { node: leader, address: undefined });
         for (const request of this.#requests) request.leaderChanged(group, leader);
       },
     });
   }
 
-  get #view(): ClusterView | undefined {
-    return this.#own.connected && coreOf(this.#own.connected).services.parts.view;
-  }
-
   withView(use: (view: ClusterView) => void, failed: (error: FlotillaError) => void): void {
-    const view = this.#view;
+    const { view } = this.#own;
     if (view !== undefined) return use(view);
     this.#own.get().then(
       () => this.withView(use, failed),

@@ -1,5 +1,5 @@
 import type { FlotillaClient, Lock } from '@flotilla/client';
-import { inScope, type SessionClaim } from '@flotilla/client/internal';
+import { coreOf, inScope, type SessionClaim } from '@flotilla/client/internal';
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { VALUE_BYTES_MAX } from '@flotilla/kv/protocol';
 import type { EndpointAccess } from '@flotilla/kv/internal/protocol';
@@ -9,8 +9,9 @@ import { type ApiRequest, jsonReply, type Reply, reply } from './exchange.js';
 import { type Failure, failureOf, OTHER_ROUTE } from './failures.js';
 import { ClusterLevel } from './idempotency/cluster-level.js';
 import { DirectoryCopies } from './idempotency/directory-copies.js';
-import { groupOfKeys, groupOfWrite } from './idempotency/home-group.js';
+import { HomeGroups } from './idempotency/home-group.js';
 import { IDEMPOTENCY_KEY, IdempotentRequest } from './idempotency/idempotent-request.js';
+import type { RecordAccess } from './idempotency/stored-record.js';
 import { badRequest, errorReply, Refusal } from './refusals.js';
 import { bodyOf, BYTES, checked, checkHeaders, inputOf, type Route } from './route.js';
 import { lockOf, placeOfLock } from './routes/lock-routes.js';
@@ -56,6 +57,8 @@ export interface ApiOptions {
 /** Checks requests, in the order origin, route, token, parameters, body, and runs their routes. */
 export class Api {
   readonly #visitors: Visitors;
+  readonly #records: RecordAccess;
+  readonly #homes: HomeGroups;
   readonly #level: ClusterLevel;
   readonly #copies: DirectoryCopies;
   readonly #isAllowedOrigin: (origin: string) => boolean;
@@ -64,9 +67,12 @@ export class Api {
 
   /** @throws {FlotillaError} InvalidArgument, InvalidConfig */
   constructor(client: FlotillaClient, { access, allowedOrigins, answered, failed }: ApiOptions) {
+    const { caller, services } = coreOf(client);
     this.#visitors = new Visitors(client, access);
+    this.#records = { client, caller };
+    this.#homes = new HomeGroups(client, services.parts.view);
     this.#level = new ClusterLevel(client);
-    this.#copies = new DirectoryCopies(client, this.#level, access.runtime);
+    this.#copies = new DirectoryCopies(this.#records, this.#level, access.runtime);
     this.#isAllowedOrigin = originMatcher(allowedOrigins);
     this.#answered = answered;
     this.#failed = failed;
@@ -161,7 +167,7 @@ export class Api {
     gate?.chargeRead();
     const home = await this.#homeOf(route, visitor, input, body);
     const once = await IdempotentRequest.of(
-      { client, copies: this.#copies, level: this.#level, gate, home },
+      { ...this.#records, copies: this.#copies, level: this.#level, gate, home },
       request,
       bytes,
     );
@@ -175,10 +181,9 @@ export class Api {
 
   /** The group for the record of an `Idempotency-Key`: one that the request needs anyway. */
   async #homeOf(route: Route, visitor: Visitor, input: CommonInput, body: unknown): Promise<number> {
-    const { client } = this.#visitors;
-    if (route.rest === 'lock') return groupOfKeys(client, ...placeOfLock(visitor, input.lock as string));
-    const db = inScope(visitor.client, { keyspace: keyspaceOf(input) });
-    return groupOfWrite(client, db, route.keys?.(input, body) ?? keyOf(input.key as string));
+    if (route.rest === 'lock') return this.#homes.ofKeys(...placeOfLock(visitor, input.lock as string));
+    const db = visitor.core.with({ keyspace: keyspaceOf(input) });
+    return this.#homes.ofWrite(db, route.keys?.(input, body) ?? keyOf(input.key as string));
   }
 }
 

@@ -1,5 +1,5 @@
 import type { FlotillaClient, Keyspace } from '@flotilla/client';
-import { coreOf, inScope, linkedAbort, type SessionClaim } from '@flotilla/client/internal';
+import { type ClientCore, coreOf, inScope, linkedAbort, type SessionClaim } from '@flotilla/client/internal';
 import { unauthorized } from '@flotilla/errors/internal';
 import { type EndpointAccess, RequestGate, type VerifiedToken } from '@flotilla/kv/internal/protocol';
 import { onAbort, type Runtime } from '@flotilla/runtime';
@@ -40,18 +40,21 @@ export class Visitor {
   readonly gate: RequestGate | undefined;
   readonly token: VerifiedToken | undefined;
   readonly client: Keyspace;
+  /** That of `client`. */
+  readonly core: ClientCore;
   readonly runtime: Runtime;
 
   constructor(server: Keyspace, runtime: Runtime, gate: RequestGate | undefined, claim?: SessionClaim) {
     this.gate = gate;
     this.token = gate?.token;
     this.client = inScope(server, { principal: { gate, claim } });
+    this.core = coreOf(this.client);
     this.runtime = runtime;
   }
 
   /** Ends the leases that its client took, and has not handed over. */
   close(): Promise<void> {
-    return coreOf(this.client).services.close();
+    return this.core.services.close();
   }
 
   /** A controller that aborts with the reason when the token ends, or when `gone` aborts. Abort it after use. */

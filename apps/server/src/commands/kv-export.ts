@@ -1,5 +1,5 @@
 import type { ExportCounts, FlotillaClient } from '@flotilla/client';
-import { coreOf } from '@flotilla/client/internal';
+import { keyspaceNames } from '@flotilla/client/internal';
 import { printable, printableJson } from '@flotilla/node/internal';
 import { type Command, Option } from 'commander';
 import { interruption, withKeyspace } from '../cli/connection.js';
@@ -109,15 +109,13 @@ async function copy(
 }
 
 async function checkExists(client: FlotillaClient, name: string): Promise<void> {
-  if ((await coreOf(client).services.named.names({})).includes(name)) return;
+  if ((await keyspaceNames(client)).includes(name)) return;
   throw new NotFound(`the keyspace ${JSON.stringify(name)} does not exist; nothing was exported`);
 }
 
 /** A hint must not keep an export from running on older servers, or while another group is down. */
 async function namedKeyspaces(client: FlotillaClient): Promise<string[]> {
-  return await coreOf(client)
-    .services.named.names({ timeoutMs: HINT_MS })
-    .catch(() => []);
+  return await keyspaceNames(client, { timeoutMs: HINT_MS }).catch(() => []);
 }
 
 function summaryText({ exported, leased, machineKeys = 0 }: ExportCounts): string {

@@ -373,6 +373,11 @@ export function inScope(client: Keyspace, scope: Scope): Keyspace {
   return new ScopedClient(coreOf(client).with(scope));
 }
 
+/** Cheaper than `keyspaces.list`, which counts all keys. */
+export function keyspaceNames(client: Keyspace, call: CallOptions = {}): Promise<string[]> {
+  return coreOf(client).services.named.names(call);
+}
+
 /** Turns a synchronous error into a rejection. */
 function rejecting<T>(call: () => Promise<T>): Promise<T> {
   try {

@@ -1,10 +1,9 @@
-import type { FlotillaClient } from '@flotilla/client';
 import { isFlotillaError } from '@flotilla/errors';
 import { timedOut } from '@flotilla/errors/internal';
 import { DIRECTORY_KEYSPACE, FeatureLevel } from '@flotilla/kv/internal/protocol';
 import { type Runtime, withDeadline } from '@flotilla/runtime';
 import type { ClusterLevel } from './cluster-level.js';
-import { type RecordName, StoredRecord } from './stored-record.js';
+import { type RecordAccess, type RecordName, StoredRecord } from './stored-record.js';
 
 /** How long a request waits for group 1 before it does without, in ms. */
 const PATIENCE_MS = 1_000;
@@ -15,22 +14,22 @@ const DEADLINE = { ms: PATIENCE_MS, expired: () => timedOut('asking group 1', PA
  * group, or before a split, and release 0.3 knows no other record. Requests go on without it while group 1 is down or full.
  */
 export class DirectoryCopies {
-  readonly #client: FlotillaClient;
+  readonly #access: RecordAccess;
   readonly #level: ClusterLevel;
   readonly #runtime: Runtime;
   /** Until group 1 answers again, no request waits for it. */
   #isDown = false;
   #isRetrying = false;
 
-  constructor(client: FlotillaClient, level: ClusterLevel, runtime: Runtime) {
-    this.#client = client;
+  constructor(access: RecordAccess, level: ClusterLevel, runtime: Runtime) {
+    this.#access = access;
     this.#level = level;
     this.#runtime = runtime;
   }
 
   /** Runs a step on the copy of a record. Resolves to undefined if the request must do without. */
   async use<T>(name: RecordName, step: (copy: StoredRecord) => Promise<T>): Promise<T | undefined> {
-    const copy = new StoredRecord(this.#client, DIRECTORY_KEYSPACE, name);
+    const copy = new StoredRecord(this.#access, DIRECTORY_KEYSPACE, name);
     if (this.#isDown) return this.#skip(copy);
     const result = step(copy);
     try {

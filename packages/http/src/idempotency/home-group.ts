@@ -1,31 +1,41 @@
-import type { FlotillaClient, KeySelector, Keyspace } from '@flotilla/client';
-import { coreOf, rangeOf, requireNotDropped } from '@flotilla/client/internal';
+import type { FlotillaClient, KeySelector } from '@flotilla/client';
+import { type ClientCore, type ClusterView, rangeOf, requireNotDropped } from '@flotilla/client/internal';
 import { DIRECTORY_KEYSPACE, groupOfKeyspace, vshardOfRange } from '@flotilla/kv/internal/protocol';
 
 const DIRECTORY_GROUP = groupOfKeyspace(DIRECTORY_KEYSPACE) as number;
 
-/** The group of some keys; group 1 if they lie in all groups. */
-export function groupOfKeys(client: FlotillaClient, keyspace: number, keys: KeySelector): number {
-  const vshard = vshardOfRange(rangeOf(keys));
-  const { view } = coreOf(client).services.parts;
-  return groupOfKeyspace(keyspace) ?? (vshard === undefined ? undefined : view.groupOf(vshard)) ?? DIRECTORY_GROUP;
-}
+/** Finds the home of a record: a group that its request needs anyway. */
+export class HomeGroups {
+  readonly #client: FlotillaClient;
+  readonly #view: ClusterView;
 
-/**
- * The group in which a write to these keys is applied; group 1, whose directory it needs, if its keyspace is missing.
- *
- * @param db The keyspace, with the rights of the visitor
- */
-export function groupOfWrite(client: FlotillaClient, db: Keyspace, keys: KeySelector): Promise<number> {
-  const core = coreOf(db);
-  return core.run({
-    name: 'finding the keyspace',
-    options: {},
-    ifMissing: () => DIRECTORY_GROUP,
-    async send({ keyspace = 0 }: { readonly keyspace?: number }) {
-      // A recorded session cannot follow its command to a new keyspace of the same name, so a drop must show now.
-      if (typeof core.scope.keyspace === 'string') await requireNotDropped(client, keyspace);
-      return groupOfKeys(client, keyspace, keys);
-    },
-  });
+  constructor(client: FlotillaClient, view: ClusterView) {
+    this.#client = client;
+    this.#view = view;
+  }
+
+  /** The group of some keys; group 1 if they lie in all groups. */
+  ofKeys(keyspace: number, keys: KeySelector): number {
+    const vshard = vshardOfRange(rangeOf(keys));
+    const owner = vshard === undefined ? undefined : this.#view.groupOf(vshard);
+    return groupOfKeyspace(keyspace) ?? owner ?? DIRECTORY_GROUP;
+  }
+
+  /**
+   * The group in which a write to these keys is applied; group 1, whose directory it needs, if its keyspace is missing.
+   *
+   * @param db The keyspace, with the rights of the visitor
+   */
+  ofWrite(db: ClientCore, keys: KeySelector): Promise<number> {
+    return db.run({
+      name: 'finding the keyspace',
+      options: {},
+      ifMissing: () => DIRECTORY_GROUP,
+      send: async ({ keyspace = 0 }: { readonly keyspace?: number }) => {
+        // A recorded session cannot follow its command to a new keyspace of the same name, so a drop must show now.
+        if (typeof db.scope.keyspace === 'string') await requireNotDropped(this.#client, keyspace);
+        return this.ofKeys(keyspace, keys);
+      },
+    });
+  }
 }

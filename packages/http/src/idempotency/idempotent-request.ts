@@ -1,7 +1,6 @@
 import { concat, toHex, utf8Encode } from '@flotilla/bytes';
 import { fromHex } from '@flotilla/bytes/internal';
-import type { FlotillaClient } from '@flotilla/client';
-import { coreOf, type SessionClaim } from '@flotilla/client/internal';
+import type { SessionClaim } from '@flotilla/client/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { toFlotillaError } from '@flotilla/errors/internal';
 import { FeatureLevel, onlyReads, type TokenGate } from '@flotilla/kv/internal/protocol';
@@ -12,7 +11,7 @@ import type { ClusterLevel } from './cluster-level.js';
 import type { DirectoryCopies } from './directory-copies.js';
 import { KeyRecords } from './key-records.js';
 import { quotedKeyRecords, type Records, unquoted } from './quoted-key.js';
-import { type KeyRecord, REMEMBERED_MS } from './stored-record.js';
+import { type KeyRecord, type RecordAccess, REMEMBERED_MS } from './stored-record.js';
 
 /** The session outlives its record. */
 const SESSION_MS = REMEMBERED_MS + 60_000;
@@ -32,8 +31,7 @@ export const IDEMPOTENCY_KEY: v.GenericSchema<string> = v.pipe(
 /** Runs a request, with the visitor's own client. */
 type Run = (claim?: SessionClaim) => Promise<Reply>;
 
-interface RequestParts {
-  readonly client: FlotillaClient;
+interface RequestParts extends RecordAccess {
   readonly copies: DirectoryCopies;
   readonly level: ClusterLevel;
   readonly gate: TokenGate | undefined;
@@ -67,7 +65,7 @@ export class IdempotentRequest {
   }
 
   static async of(parts: RequestParts, sent: ApiRequest, body: Uint8Array): Promise<IdempotentRequest> {
-    const { client, copies, level, gate, home } = parts;
+    const { copies, level, gate, home } = parts;
     const token = gate?.token;
     const header = sent.header('idempotency-key') ?? '';
     const name = unquoted(header);
@@ -81,7 +79,7 @@ export class IdempotentRequest {
     const both = await digestOf(utf8Encode(key + request));
     const session = token === undefined ? both : token.owner.slice(HALF_ID) + both.slice(HALF_ID);
     const recordsOf = (digest: string): Records =>
-      new KeyRecords(client, copies, { owner: token?.owner, key: digest }, home);
+      new KeyRecords(parts, copies, { owner: token?.owner, key: digest }, home);
     let records = recordsOf(key);
     if (name !== header) {
       const isMixed = !(await level.isAtLeast(FeatureLevel.quotedIdempotencyKeys));
@@ -103,7 +101,7 @@ export class IdempotentRequest {
       if (isRead) return undefined;
       if (record === undefined) {
         this.#chargeRecord();
-        await coreOf(this.#parts.client).caller.register(to, fromHex(session), SESSION_MS);
+        await this.#parts.caller.register(to, fromHex(session), SESSION_MS);
         record = this.#earlier(await this.#records.create({ request, session })) ?? { request, session };
       }
       if (record.session === undefined) throw stillRunning();

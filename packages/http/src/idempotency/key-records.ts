@@ -1,8 +1,7 @@
-import type { FlotillaClient } from '@flotilla/client';
 import { isFlotillaError } from '@flotilla/errors';
 import { upkeepKeyspace } from '@flotilla/kv/internal/protocol';
 import type { DirectoryCopies } from './directory-copies.js';
-import { type KeyRecord, type RecordName, StoredRecord } from './stored-record.js';
+import { type KeyRecord, type RecordAccess, type RecordName, StoredRecord } from './stored-record.js';
 
 /** The record of one `Idempotency-Key` in its home, a group that the request needs anyway, together with its copy. */
 export class KeyRecords {
@@ -11,9 +10,9 @@ export class KeyRecords {
   readonly #copies: DirectoryCopies;
   readonly #name: RecordName;
 
-  constructor(client: FlotillaClient, copies: DirectoryCopies, name: RecordName, home: number) {
+  constructor(access: RecordAccess, copies: DirectoryCopies, name: RecordName, home: number) {
     this.#home = home;
-    this.#original = new StoredRecord(client, upkeepKeyspace(home), name);
+    this.#original = new StoredRecord(access, upkeepKeyspace(home), name);
     this.#copies = copies;
     this.#name = name;
   }

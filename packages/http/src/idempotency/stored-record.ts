@@ -1,7 +1,7 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { utf8Decode } from '@flotilla/bytes/internal';
 import type { FlotillaClient } from '@flotilla/client';
-import { coreOf, keyDestination } from '@flotilla/client/internal';
+import { type Caller, keyDestination } from '@flotilla/client/internal';
 import { type Compare, putOperation, rangeOperation } from '@flotilla/kv/protocol';
 import type { Reply } from '../exchange.js';
 
@@ -30,15 +30,24 @@ export interface RecordName {
   readonly key: string;
 }
 
+/** The server's way to the records. */
+export interface RecordAccess {
+  readonly client: FlotillaClient;
+  /** That of the client, for commands that its methods cannot express. */
+  readonly caller: Caller;
+}
+
 /** The place of one record in a reserved keyspace. */
 export class StoredRecord {
   readonly #client: FlotillaClient;
+  readonly #caller: Caller;
   readonly #keyspace: number;
   readonly #owner: string | undefined;
   readonly #key: Uint8Array;
 
-  constructor(client: FlotillaClient, keyspace: number, { owner, key }: RecordName) {
+  constructor({ client, caller }: RecordAccess, keyspace: number, { owner, key }: RecordName) {
     this.#client = client;
+    this.#caller = caller;
     this.#keyspace = keyspace;
     this.#owner = owner;
     this.#key = utf8Encode(`request/${owner ?? ''}/${key}`);
@@ -72,11 +81,17 @@ export class StoredRecord {
       failure: [rangeOperation({ key, end: undefined })],
     } as const;
     const command = { keyspace, operation, ...(owner !== undefined && { owner }) };
-    const { caller } = coreOf(this.#client);
     const to = keyDestination(keyspace, key);
-    return caller.send('write', 'recording the Idempotency-Key', command, to, undefined, ({ answers: [answer] }) => {
-      const other = answer?.kind === 'range' ? answer.kvs[0] : undefined;
-      return other && (JSON.parse(utf8Decode(other.value)) as KeyRecord);
-    });
+    return this.#caller.send(
+      'write',
+      'recording the Idempotency-Key',
+      command,
+      to,
+      undefined,
+      ({ answers: [answer] }) => {
+        const other = answer?.kind === 'range' ? answer.kvs[0] : undefined;
+        return other && (JSON.parse(utf8Decode(other.value)) as KeyRecord);
+      },
+    );
   }
 }

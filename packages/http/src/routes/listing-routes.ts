@@ -1,5 +1,5 @@
 // Routes that show what exists: locks, instances and keyspaces. They only read.
-import { bytesOf, coreOf, textField } from '@flotilla/client/internal';
+import { bytesOf, keyspaceNames, textField } from '@flotilla/client/internal';
 import { callerPartsOf, ClientCaller, showInstance } from '@flotilla/client/internal/machine';
 import {
   headKeyOf,
@@ -135,7 +135,7 @@ const keyspaces = route({
     gate?.chargeRead();
     const names =
       token === undefined
-        ? await coreOf(client).services.named.names({})
+        ? await keyspaceNames(client)
         : [...new Set(token.grants.map((grant) => 'keyspace' in grant && grant.keyspace))]
             .filter((keyspace) => typeof keyspace === 'string')
             .sort();

@@ -87,8 +87,8 @@ const chromium = (executablePath: string): Project =>
     exclude: [
       'packages/{storage-node,transport-ws,transport-quic,node,flotilla}/**',
       // A page can neither set the header Origin, nor load a module twice.
-      'packages/http/test/routes.test.ts',
-      'packages/cluster/src/host/split/group-splits.test.ts',
+      'packages/http/test/origins.test.ts',
+      'packages/cluster/src/host/split/second-copy.test.ts',
     ],
     globalSetup: ['packages/quic-transport-ponyfill/test/browser-servers.ts'],
     browser: {

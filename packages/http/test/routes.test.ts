@@ -17,8 +17,7 @@ interface World {
 async function served(body: (world: World) => Promise<void>) {
   const cluster = await RealCluster.start({ seed: 1, config: { numGroups: 2 } });
   const [db, other] = [await cluster.connect(), await cluster.connect()];
-  const callerOf = (client: FlotillaClient) =>
-    new Caller(httpApi(client, { auth: 'none', allowedOrigins: ['https://app.example'] }));
+  const callerOf = (client: FlotillaClient) => new Caller(httpApi(client, { auth: 'none' }));
   const runtime = cluster.virtual.createRuntime();
   await cluster.settle(body({ a: callerOf(db), b: callerOf(other), db, cluster, sleep: (ms) => delay(runtime, ms) }));
 }
@@ -128,7 +127,7 @@ test('ETags give compare-and-set; numbers, expiry and transactions work in a nam
     expect((await db.keyspace('bank').range({ prefix: '' })).count).toBe(1);
   }));
 
-test('a bad request, a slow sender and a foreign origin change nothing', () =>
+test('a bad request and a slow sender change nothing', () =>
   served(async ({ a, db }) => {
     const put = '{"op":"put","key":"a","value":""}';
     for (const [verdict, line, body] of [
@@ -152,9 +151,6 @@ test('a bad request, a slow sender and a foreign origin change nothing', () =>
       expect(await a.verdict(line, body), line).toBe(verdict);
     }
     expect(await a.with({ 'if-match': '*' }).verdict('POST /add/a', '1')).toBe('400 InvalidArgument');
-    expect(await a.with({ origin: 'https://other.example' }).verdict('POST /add/a', '1')).toBe('403 PermissionDenied');
-    const preflight = await a.with({ origin: 'https://app.example' }).fetch('OPTIONS /kv/a');
-    expect(preflight.headers.get('access-control-allow-origin')).toBe('https://app.example');
     expect((await db.range({ prefix: '' })).count).toBe(0);
   }));
 
@@ -236,13 +232,6 @@ test("Python's line readers get each event whole, and its booleans are understoo
     expect(stream.headers.get('content-type')).toBe('text/event-stream; charset=utf-8');
     expect(stream.headers.get('cache-control')).toBe('no-store, no-transform');
     expect(await stream.text()).toContain('"value":"Zoë\\u0085\\u2028\\u2029"');
-  }));
-
-test('a preflight allows the headers that it asks for', () =>
-  served(async ({ a }) => {
-    const page = a.with({ origin: 'https://app.example', 'access-control-request-headers': 'baggage,traceparent' });
-    const { headers } = await page.fetch('OPTIONS /kv/a');
-    expect(headers.get('access-control-allow-headers')).toMatch(/^authorization, .*, baggage, traceparent$/);
   }));
 
 test('a part of a value is refused, and HEAD has the length of GET (RFC 9110, 14.5 and 8.6)', () =>

@@ -1,42 +1,12 @@
-import { utf8Encode } from '@flotilla/bytes';
-import { encodeSessionEnvelope } from '@flotilla/wire';
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { RecordingMachine } from '../../../test/world/recording-machine.js';
 import { SessionStateMachine } from '../session/session-state-machine.js';
 import type { StateMachine } from '../state-machine.js';
 import { canFork } from './group-splits.js';
-import { encodeSplitCommand } from './split-command.js';
-
-/** The class as a second copy of this package has it. */
-async function secondCopy(): Promise<typeof SessionStateMachine> {
-  vi.resetModules();
-  const copy = await import('../session/session-state-machine.js');
-  expect(copy.SessionStateMachine).not.toBe(SessionStateMachine);
-  return copy.SessionStateMachine;
-}
 
 test('a group can be split only if its state machine has both fork and sessions', () => {
   const withoutFork: StateMachine = Object.assign(new RecordingMachine(), { fork: undefined as never });
   expect(canFork(new SessionStateMachine(new RecordingMachine()))).toBe(true);
   expect(canFork(new SessionStateMachine(withoutFork))).toBe(false);
   expect(canFork(new RecordingMachine())).toBe(false);
-});
-
-test('a parent from a second copy of the package forks, and a child of this copy restores its state', async () => {
-  const parent = new (await secondCopy())(new RecordingMachine());
-  expect(canFork(parent)).toBe(true);
-  const session = { clientId: new Uint8Array(16), vshard: 1 };
-  const log = [
-    encodeSessionEnvelope({ kind: 'register', ...session, ttlMs: 1_000 }),
-    encodeSessionEnvelope({ kind: 'command', ...session, sequence: 1, acknowledged: 0, command: utf8Encode('1') }),
-    encodeSplitCommand({ kind: 'fork', split: { child: 2, vshards: [1] } }),
-  ];
-  parent.apply(log.map((data, at) => ({ index: at + 1, term: 1, data })));
-
-  const inner = new RecordingMachine();
-  const child = new SessionStateMachine(inner);
-  const state = parent.heldFork!.pin();
-  expect(state.handOver?.(child)).toBe(false);
-  await child.restore(state.read());
-  expect([parent.sessions.size, child.sessions.size, inner.texts]).toEqual([0, 1, ['1']]);
 });

@@ -54,7 +54,7 @@ describe('restart', () => {
     const world = await RaftWorld.of(3, [1]);
     const leader = await world.elect(1, 1);
     const { log, data } = world.node(3);
-    const inFlight = Promise.withResolvers();
+    const inFlight = Promise.withResolvers<void>();
     const append = vi.spyOn(log, 'append').mockReturnValue(inFlight.promise);
     await proposeAll(world, leader, 1, ['lost']);
     await world.until(() => world.node(3).groups.status(1).commitIndex === leader.groups.status(1).commitIndex);

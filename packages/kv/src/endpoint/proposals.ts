@@ -27,8 +27,10 @@ import type { SessionTrimmer } from './session-trimmer.js';
 import { type AdmittedWrite, WriteAdmission } from './write-admission.js';
 
 interface Waiting extends Metered, AdmittedWrite {
+  /** For a call, those of its entry, once that is known. */
+  bytes: number;
   isAdmitted: boolean;
-  /** See `CallRequest.propose`. */
+  /** See `CallRequest.proposeWhenRoom`. */
   ended: ((isCommitted: boolean) => void) | undefined;
 }
 
@@ -49,7 +51,6 @@ const ENVELOPE_BYTES_MAX = REQUEST_BYTES_MAX + 64;
 export class Proposals implements ProposalSink {
   readonly #node: FullNode;
   readonly #groups: EndpointContext['groups'];
-  readonly #runtime: EndpointContext['runtime'];
   readonly #leaders: LeaderCache;
   readonly #meter: RequestMeter;
   readonly #calls: CallHandler | undefined;
@@ -62,7 +63,7 @@ export class Proposals implements ProposalSink {
   #operation: MeteredOperation = 'malformed';
 
   constructor(
-    { node, groups, runtime, leaders, meter, calls }: EndpointContext,
+    { node, groups, leaders, meter, calls }: EndpointContext,
     expiry: ExpiryKeeper,
     sessions: SessionTrimmer,
     leases: LeaseKeeper,
@@ -70,7 +71,6 @@ export class Proposals implements ProposalSink {
     this.#sessions = sessions;
     this.#expiry = expiry;
     this.#groups = groups;
-    this.#runtime = runtime;
     this.#leaders = leaders;
     this.#calls = calls;
     this.#node = node;
@@ -107,9 +107,11 @@ export class Proposals implements ProposalSink {
       ended: undefined,
     };
     const slot = this.#waiting.put(waiting);
-    if (checked === undefined) this.#node.submit(group, envelope, this, slot);
-    else if (this.#admission.admit(waiting)) this.#admitted(checked, waiting, slot);
-    else this.#awaitRoom(checked, waiting, slot);
+    if (checked === undefined) return this.#node.submit(group, envelope, this, slot);
+    if (checked.command.operation.kind === 'call') return this.#call(group, checked, waiting, slot);
+    this.#whenRoom(checked.command, waiting, (error) =>
+      error === undefined ? this.#write(group, checked, slot) : this.failed(slot, error),
+    );
   }
 
   /** Drops a proposal that still waits for room. */
@@ -117,27 +119,23 @@ export class Proposals implements ProposalSink {
     this.#admission.cancel(requester, id);
   }
 
-  #awaitRoom(checked: Checked, waiting: Waiting, slot: number): void {
-    this.#admission.hold(waiting, vshardOfCommand(checked.command), (error) => {
-      if (error !== undefined) this.failed(slot, error);
-      else if (checked.command.operation.kind !== 'call') this.#admitted(checked, waiting, slot);
-      // Room comes in the middle of the outcomes of applied entries. A command must build on all of them.
-      else this.#runtime.nextTurn(() => this.#admitted(checked, waiting, slot));
-    });
+  #whenRoom(command: Command, waiting: Waiting, proceed: (error?: FlotillaError) => void): void {
+    if (this.#admission.admit(waiting)) return this.#admitted(waiting, proceed);
+    this.#admission.hold(waiting, vshardOfCommand(command), (error) =>
+      error === undefined ? this.#admitted(waiting, proceed) : proceed(error),
+    );
   }
 
-  #admitted(checked: Checked, waiting: Waiting, slot: number): void {
+  #admitted(waiting: Waiting, write: () => void): void {
     const { group } = waiting;
     waiting.isAdmitted = true;
     const backlogMs = this.#admission.backlogMs(group);
-    if (backlogMs < SLOW_LOG_MS) this.#write(checked, waiting, slot);
-    else this.#leases.beforeSlowWrite(group, backlogMs, () => this.#write(checked, waiting, slot));
+    if (backlogMs < SLOW_LOG_MS) write();
+    else this.#leases.beforeSlowWrite(group, backlogMs, write);
   }
 
-  #write(checked: Checked, waiting: Waiting, slot: number): void {
-    const { group } = waiting;
-    if (checked.command.operation.kind === 'call') this.#call(group, checked, waiting, slot);
-    else if (this.#expiry.mayWrite(group, checked.command)) this.#submit(group, checked, slot);
+  #write(group: number, checked: Checked, slot: number): void {
+    if (this.#expiry.mayWrite(group, checked.command)) this.#submit(group, checked, slot);
     else this.#hold(group, checked, slot);
   }
 
@@ -146,6 +144,8 @@ export class Proposals implements ProposalSink {
     const { keyspace } = command;
     const operation = command.operation as CallOperation;
     const fail = (error: unknown): void => this.failed(slot, toFlotillaError(error));
+    const entryOf = (logged: CallOperation): Uint8Array =>
+      encodeSessionEnvelope({ ...envelope, command: encodeCommand({ keyspace, operation: logged }) });
     try {
       if (this.#calls === undefined) throw noMachine();
       if (keyspace !== SHARDED_KEYSPACE) throw invalidArgument('keyspace', 'instances are in keyspace 0');
@@ -157,16 +157,29 @@ export class Proposals implements ProposalSink {
         session: envelope.kind === 'command' ? envelope : undefined,
         isLeader: () => this.#leaders.leads(group),
         store: () => storeFor(this.#groups, group, command),
-        propose: (logged, ended) => {
+        propose: (logged) => this.#node.submit(group, entryOf(logged), this, slot),
+        proposeWhenRoom: (logged, ended) => {
           waiting.ended = ended;
-          const entry = encodeSessionEnvelope({ ...envelope, command: encodeCommand({ keyspace, operation: logged }) });
-          this.#node.submit(group, entry, this, slot);
+          return this.#submitWhenRoom(command, entryOf(logged), waiting, slot);
         },
         fail,
       });
     } catch (error) {
       fail(error);
     }
+  }
+
+  /** A call asks for room only now: while it waits for the processor, it must not keep other writes from the links. */
+  #submitWhenRoom(command: Command, entry: Uint8Array, waiting: Waiting, slot: number): Promise<void> | undefined {
+    const wait: { isOver: boolean; end?: () => void } = { isOver: false };
+    waiting.bytes = entry.length;
+    this.#whenRoom(command, waiting, (error) => {
+      if (error === undefined) this.#node.submit(waiting.group, entry, this, slot);
+      else this.failed(slot, error);
+      wait.isOver = true;
+      wait.end?.();
+    });
+    return wait.isOver ? undefined : new Promise((resolve) => (wait.end = resolve));
   }
 
   #hold(group: number, checked: Checked, slot: number): void {

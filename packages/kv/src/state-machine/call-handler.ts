@@ -28,8 +28,16 @@ export interface CallRequest extends HandledRequest<CallOperation> {
   readonly session: SessionCommand | undefined;
   /** Whether this node leads the group now. */
   readonly isLeader: () => boolean;
-  /** Logs an operation in place of the caller's, in its session. `ended` is called before the caller is answered. */
-  readonly propose: (operation: CallOperation, ended?: (isCommitted: boolean) => void) => void;
+  /** Logs an operation in place of the caller's, in its session. */
+  readonly propose: (operation: CallOperation) => void;
+  /**
+   * Like `propose`, but waits while the links between the servers are full. It then returns a promise for the end of
+   * that wait, which never rejects. `ended` is called before the caller is answered.
+   */
+  readonly proposeWhenRoom: (
+    operation: CallOperation,
+    ended: (isCommitted: boolean) => void,
+  ) => Promise<void> | undefined;
 }
 
 export interface QueryRequest extends HandledRequest<QueryOperation> {

@@ -117,7 +117,9 @@ export class Proposer {
       if (runtime.now() - begun > LONG_RUN_MS) yield leadership.regain(group);
       const entry = yield* this.#write(group, pipeline, changes, encodeReply(reply));
       const ended = (isCommitted: boolean): void => this.#pipelines.ended(pipeline, isCommitted);
-      request.propose(operationOf(address, forCaller(entry), netGrowthOf(changes)), ended);
+      const held = request.proposeWhenRoom(operationOf(address, forCaller(entry), netGrowthOf(changes)), ended);
+      // The next entry of the instance builds on this one, and must not pass it.
+      if (held !== undefined) yield held;
     } catch (error) {
       this.#pipelines.ended(pipeline, false);
       throw error;

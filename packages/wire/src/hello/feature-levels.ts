@@ -60,4 +60,6 @@ export const FeatureLevel = {
   sessionGenerations: 5,
   /** An instance of a machine has a mailbox, with its effects and messages, and the receipts of those that it got. */
   outboxes: 5,
+
+  // Level 6 is release 0.6.0.
 } as const;

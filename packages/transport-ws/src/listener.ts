@@ -135,7 +135,8 @@ export class WebSocketListener implements Listener {
       const onError = (error: NodeJS.ErrnoException): void =>
         reject(bindFailed(this.#address.url, error, error.code === 'EADDRINUSE'));
       this.#server.once('error', onError);
-      this.#server.listen({ host: bind.address, port: this.#address.port }, () => {
+      // Without `exclusive`, the workers of node:cluster would share the port, and each could found its own cluster.
+      this.#server.listen({ host: bind.address, port: this.#address.port, exclusive: true }, () => {
         this.#server.off('error', onError);
         this.#server.on('error', (error) => {
           this.#options.checked.observe({ type: 'listener-failed', address: this.#boundAddress, error });

@@ -136,6 +136,8 @@ export interface ConnectionFlow {
   isQueued(priority?: FramePriority): boolean;
   /** Asks for one call of `drained`, when all ordinary or all bulk frames have been sent. */
   awaitDrained(): void;
+  /** Asks the other side for a sign of life, on the path that frames take. The answer resets `silentMs`. */
+  ping?(): void;
 }
 
 /**

@@ -121,6 +121,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
       isPaced,
       roundTripMs: opening.roundTripMs,
       isQueued: (priority) => this.#frames.isQueued(priority),
+      ping: () => this.#ping(),
       heardAtMs: options.runtime.now(),
       partAtMs: -Infinity,
     };
@@ -327,7 +328,10 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
 
   #ask(missed: number): void {
     const probed = this.#socket.channels?.probe() === true;
-    if (probed && missed <= MISSED_PROBES) return;
+    if (!probed || missed > MISSED_PROBES) this.#ping();
+  }
+
+  #ping(): void {
     this.#main.outlet.control.push(Piece.PING);
     this.#main.outlet.wake();
   }

@@ -1,3 +1,4 @@
+import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Net, type Side } from '../../test/memory-net.js';
 import { uniformDelay } from '../memory.js';
@@ -114,4 +115,49 @@ test('a sender stops feeding a link that acknowledges nothing', async () => {
   a.connection.sendFrame(text('x', 4_000_000));
   await net.world.advance(60_000);
   expect(net.network.injected.held).toBeLessThan(30);
+});
+
+test('after any bursts and pauses every frame arrives, with no traffic the other way', async () => {
+  const burst = fc.record({
+    frames: fc.integer({ min: 1, max: 20 }),
+    bytes: fc.constantFrom(1, 700, 3_000, 50_000),
+    priority: fc.constantFrom(undefined, 'bulk', 'urgent'),
+    gapMs: fc.constantFrom(0, 2),
+    pauseMs: fc.constantFrom(0, 200, 10_000),
+    mbit: fc.constantFrom(1, 50, 10_000, 10_000),
+  });
+  // The window shrinks during the pause, below the bytes for which no acknowledgement was requested.
+  const shrinkingWindow = [
+    { frames: 20, bytes: 50_000, priority: undefined, gapMs: 0, pauseMs: 200, mbit: 10_000 },
+    { frames: 15, bytes: 3_000, priority: undefined, gapMs: 2, pauseMs: 10_000, mbit: 10_000 },
+    { frames: 1, bytes: 1, priority: undefined, gapMs: 0, pauseMs: 0, mbit: 10_000 },
+  ] as const;
+  const bursts = fc.array(burst, { minLength: 3, maxLength: 8 });
+  const property = fc.asyncProperty(fc.constantFrom(2, 40, 600), bursts, async (roundTripMs, steps) => {
+    const { net, a, b, msUntil } = await link(10_000, roundTripMs);
+    let sent = 0;
+    for (const { frames, bytes, priority, gapMs, pauseMs, mbit } of steps) {
+      net.network.setBandwidth(mbit * 125_000);
+      for (let frame = 0; frame < frames; frame++, sent++) {
+        a.connection.sendFrame(new Uint8Array(bytes), priority);
+        if (gapMs > 0) await net.world.advance(gapMs);
+      }
+      await net.world.advance(pauseMs);
+    }
+    await msUntil(b, sent);
+    expect(b.received).toHaveLength(sent);
+    // Requests for acknowledgements end too.
+    await net.world.advance(60_000);
+    expect(b.connection.flow?.silentMs).toBeGreaterThan(50_000);
+  });
+  await fc.assert(property, { numRuns: 40, examples: [[2, [...shrinkingWindow]]] });
+});
+
+test('a ping is answered, and does not count as a transfer', async () => {
+  const { net, a, b } = await link(100, 20);
+  await net.world.advance(5_000);
+  a.connection.flow?.ping?.();
+  await net.world.advance(30);
+  expect(a.connection.flow?.silentMs).toBeLessThan(30);
+  expect(b.connection.flow?.transferSilentMs).toBe(Infinity);
 });

@@ -17,6 +17,8 @@ export interface FlowHost {
   /** That of the handshake, in ms. */
   readonly roundTripMs: number;
   isQueued(priority: FramePriority | undefined): boolean;
+  /** Sends a PING, which every version of the format answers. */
+  ping(): void;
   /** When the last message arrived on any channel, and the last part of a transfer. */
   heardAtMs: number;
   partAtMs: number;
@@ -31,10 +33,18 @@ interface PacedOutlet {
 /**
  * Keeps about as much in flight as the link carries. The rest stays in the lanes, where urgent frames can overtake it.
  * Every message acknowledges what has arrived. An acknowledgement gets a message of its own only if the sender asks.
+ *
+ * **A sender that waits for room is always woken**, even if the other side has nothing to send. Every wait goes through
+ * `#awaitRoom`, and so does every acknowledgement that arrives during it. There are two cases:
+ *
+ * 1. Time alone makes room. Then a timer runs.
+ * 2. Only an acknowledgement makes room. Then an ACK_WANTED is unanswered, or is sent now. Neither it nor its answer
+ *    waits for room, so two blocked sides cannot wait for each other. The answer covers all that was sent before it.
+ *
+ * With nothing in flight, the model has room for a message whatever it has measured. So the wait ends, although the
+ * window may shrink below what is already in flight. TCP's zero-window probe has the same purpose (RFC 9293, 3.8.6.1).
  */
 export class FlowControl implements ConnectionFlow {
-  /** The other side has asked for an acknowledgement. */
-  isAckDue = false;
   /** The owner of the connection waits for a lane of frames to become empty. */
   isDrainAwaited = false;
   readonly #host: FlowHost;
@@ -46,10 +56,18 @@ export class FlowControl implements ConnectionFlow {
   #isPaced: boolean;
   #receivedBytes = 0;
   #reportedBytes = 0;
+  #lastMessageBytes = 0;
   #receivedAtMs: number;
+  #partAtMs = -Infinity;
   #acknowledgedAtMs = -Infinity;
   /** `sentBytes` when this side last asked for an acknowledgement. */
   #askedAtBytes = 0;
+  /** `sentBytes` after the last message that was more than an acknowledgement. */
+  #payloadAtBytes = 0;
+  /** The other side has asked for an acknowledgement. */
+  #isAckDue = false;
+  /** The next message asks for an acknowledgement. */
+  #isAskDue = false;
   #isWaiting = false;
   #timer: Timer | undefined;
 
@@ -98,7 +116,32 @@ export class FlowControl implements ConnectionFlow {
     this.isDrainAwaited = true;
   }
 
+  ping(): void {
+    if (!this.#isPaced) return this.#host.ping();
+    this.#isAskDue = true;
+    this.#outlet.wake();
+  }
+
+  get acknowledgedBytes(): number {
+    return this.#model.acknowledgedBytes;
+  }
+
+  /** Whether all data and pings that were sent are known to have arrived. */
+  get isAcknowledged(): boolean {
+    return this.acknowledgedBytes >= this.#payloadAtBytes;
+  }
+
+  /** Whether a part of a transfer has arrived on this channel within `ms`. Acknowledgements may wait behind the rest. */
+  isReceivingTransfer(ms: number): boolean {
+    return this.#host.runtime.now() - this.#partAtMs < ms;
+  }
+
   // Sending
+
+  /** Whether a message must be sent even if the lanes have nothing for it. */
+  get isMessageDue(): boolean {
+    return this.#isAckDue || this.#isAskDue;
+  }
 
   /** How many of the `pending` bytes that are not urgent may go into the next message. At 0, the outlet is woken later. */
   allowance(pending: number): number {
@@ -108,23 +151,29 @@ export class FlowControl implements ConnectionFlow {
     const { messageBytes } = this.#model;
     if (room >= Math.min(pending, messageBytes)) return messageBytes;
     this.#isWaiting = true;
-    if (this.#timer === undefined) this.#wakeWhenRoom(Math.max(1, this.#model.msUntilRoom(nowMs)));
+    if (this.#timer === undefined) this.#awaitRoom(Math.max(1, this.#model.msUntilRoom(nowMs)));
     return 0;
   }
 
-  #wakeWhenRoom(ms: number): void {
+  /** @param ms The time until there is room; Infinity if that takes an acknowledgement. */
+  #awaitRoom(ms: number): void {
     this.#timer?.cancel();
-    this.#timer =
-      ms > 0 && ms < Infinity ? this.#host.runtime.setTimer(Math.ceil(ms), () => this.#wakeWhenRoom(0)) : undefined;
-    if (ms > 0) return;
-    this.#isWaiting = false;
-    this.#outlet.wake();
+    this.#timer = undefined;
+    if (ms === Infinity) {
+      if (!this.#isAskDue && this.#askedAtBytes <= this.acknowledgedBytes) this.ping();
+    } else if (ms > 0) {
+      this.#timer = this.#host.runtime.setTimer(Math.ceil(ms), () => this.#awaitRoom(0));
+    } else {
+      this.#isWaiting = false;
+      this.#outlet.wake();
+    }
   }
 
   /** Ends a message, which must then be sent. @param isLimited More is waiting to be sent. */
   finish(writer: ByteWriter, isLimited: boolean): void {
     const hasPieces = writer.length > 0;
-    this.isAckDue = false;
+    const isAskDue = this.#isAskDue;
+    this.#isAckDue = this.#isAskDue = false;
     if (!this.#isPaced) return;
     const nowMs = this.#host.runtime.now();
     const model = this.#model;
@@ -137,17 +186,18 @@ export class FlowControl implements ConnectionFlow {
     }
     const unasked = Math.min(model.sentBytes - this.#askedAtBytes, model.inFlightBytes) + writer.length;
     // A lone acknowledgement never asks for another, or the two sides would never stop.
-    if (hasPieces && (isLimited || unasked >= Math.max(model.messageBytes, model.burstBytes / 4))) {
+    if (isAskDue || (hasPieces && (isLimited || unasked >= Math.max(model.messageBytes, model.burstBytes / 4)))) {
       writer.u8(Piece.ACK_WANTED);
       this.#askedAtBytes = model.sentBytes + writer.length;
     }
     model.sent(nowMs, writer.length, isLimited);
+    if (hasPieces || isAskDue) this.#payloadAtBytes = model.sentBytes;
   }
 
   /** Sends the rest without waiting for room. */
   stop(): void {
     this.#isPaced = false;
-    this.isAckDue = false;
+    this.#isAckDue = this.#isAskDue = this.#isWaiting = false;
     this.#timer?.cancel();
   }
 
@@ -156,17 +206,19 @@ export class FlowControl implements ConnectionFlow {
   /** A message arrived. */
   received(bytes: number): void {
     this.#receivedBytes += bytes;
+    this.#lastMessageBytes = bytes;
     this.#receivedAtMs = this.#host.heardAtMs = this.#host.runtime.now();
   }
 
   /** That message is a part of a long frame, a stream or a burst. */
   receivedPart(): void {
-    this.#host.partAtMs = this.#receivedAtMs;
+    this.#partAtMs = this.#host.partAtMs = this.#receivedAtMs;
   }
 
   readAckWanted(): void {
-    this.receivedPart();
-    this.isAckDue = this.#isPaced;
+    // A ping is not a transfer, which would stand in for the heartbeats of its sender.
+    if (this.#lastMessageBytes > FLOW_BYTES_MAX) this.receivedPart();
+    this.#isAckDue = this.#isPaced;
     this.#outlet.wake();
   }
 
@@ -178,7 +230,7 @@ export class FlowControl implements ConnectionFlow {
     }
     const nowMs = (this.#acknowledgedAtMs = this.#receivedAtMs);
     model.acknowledged(nowMs, total, arrivedAtUs / 1_000, heldUs / 1_000);
-    if (this.#isWaiting) this.#wakeWhenRoom(model.msUntilRoom(nowMs));
+    if (this.#isWaiting) this.#awaitRoom(model.msUntilRoom(nowMs));
   }
 }
 

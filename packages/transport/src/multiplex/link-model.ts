@@ -93,6 +93,10 @@ export class LinkModel {
     return this.#sentBytes;
   }
 
+  get acknowledgedBytes(): number {
+    return this.#acknowledgedBytes;
+  }
+
   get inFlightBytes(): number {
     return this.#sentBytes - this.#acknowledgedBytes;
   }
@@ -111,7 +115,10 @@ export class LinkModel {
     return Math.max(QUEUE_MS, this.roundTripMs * QUEUE_SHARE);
   }
 
-  /** The bytes that may be sent now. */
+  /**
+   * The bytes that may be sent now. Once all is acknowledged, no drain is in progress and there is room for a burst,
+   * which is at least one message. `FlowControl` relies on that for its progress.
+   */
   roomBytes(nowMs: number): number {
     this.#ageRate(nowMs);
     if (this.#isDraining) return 0;

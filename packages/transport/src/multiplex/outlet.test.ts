@@ -15,7 +15,7 @@ function sent(frames: readonly Uint8Array[], messageBytesWanted: number | undefi
   const metrics = transportMetrics();
   const runtime = new VirtualWorld({ seed: 1 }).createRuntime();
   const times = { roundTripMs: 0, heardAtMs: 0, partAtMs: 0 };
-  const flowHost = { address: 'peer', runtime, isPaced: false, isQueued: () => false, ...times };
+  const flowHost = { address: 'peer', runtime, isPaced: false, isQueued: () => false, ping: () => undefined, ...times };
   const outlet = new Outlet(
     { unsentBytes: 0, messageBytesWanted, send: (message) => messages.push(message), end: () => undefined },
     { metrics, flowHost, woken: () => undefined, overflowed: () => undefined, emptied: () => undefined },

@@ -112,7 +112,8 @@ export class Outlet implements LaneOutlet {
     const allowed = flow.allowance(paced);
     const pending = pendingBytesOf(this.#firstLanes) + Math.min(paced, allowed);
     const free = UNSENT_BYTES_MAX - this.#channel.unsentBytes;
-    if ((pending === 0 && !flow.isAckDue) || (free < LANE_ROOM_BYTES && pending + FLOW_BYTES_MAX > free)) return false;
+    if ((pending === 0 && !flow.isMessageDue) || (free < LANE_ROOM_BYTES && pending + FLOW_BYTES_MAX > free))
+      return false;
     const room = Math.min(free, MESSAGE_BYTES_MAX - FLOW_BYTES_MAX, this.#channel.messageBytesWanted ?? free);
     const isShared = this.#channel.takesViews === true;
     const bytes = Math.min(pending, room) + FLOW_BYTES_MAX + WRITER_SLACK_BYTES;
@@ -125,7 +126,7 @@ export class Outlet implements LaneOutlet {
     const isCut = writer.length + paced > end;
     if (allowed > 0) fill(writer, this.#lanes, end);
     if (allowed > 0 && isCut) this.#nextTurn();
-    if (writer.length === 0 && !flow.isAckDue) return false;
+    if (writer.length === 0 && !flow.isMessageDue) return false;
     flow.finish(writer, isCut);
     metrics.messagesSent++;
     metrics.bytesSent += writer.length;

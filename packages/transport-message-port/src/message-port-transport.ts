@@ -4,8 +4,8 @@ import type { CarrierOptions, DialOptions, KeepAlive, MultiplexOptions } from '@
 import {
   formatAddress,
   invalidConfig,
+  KEEP_ALIVE_DEFAULT,
   multiplexOptions,
-  overloaded,
   parseAddress,
 } from '@flotilla/transport/internal/multiplex';
 import { PortMessageSocket } from './port-message-socket.js';
@@ -23,8 +23,6 @@ export interface MessagePortTransportOptions extends CarrierOptions {
 export interface MessagePortTransport extends Transport {
   readonly metrics: Readonly<TransportMetrics>;
 }
-
-const KEEP_ALIVE_DEFAULT: KeepAlive = { intervalMs: 5_000, missedMax: 3 };
 
 /**
  * Creates a transport over message ports with the scheme `port:`. Addresses are `port://name`, with the names of the
@@ -52,9 +50,7 @@ class PortTransport extends ListeningTransport<Listener> implements MessagePortT
     return this.endpoints.listen(url, async () => {
       const connections = new Acceptor(this.#options, options);
       const listening = await this.#rendezvous.listen(name, (port, from) => {
-        const socket = new PortMessageSocket(port, identity(`port://${from}`), this.metrics);
-        if (connections.admits()) connections.add(socket);
-        else socket.destroy(overloaded(`connections of ${url}`, this.#options.limits.connectionsMax));
+        connections.add(new PortMessageSocket(port, identity(`port://${from}`), this.metrics));
       });
       const close = (): Promise<void> => {
         listening.close();

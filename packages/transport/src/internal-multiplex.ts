@@ -1,6 +1,6 @@
 // For the other packages of Flotilla only. These names may change in any release.
 export { formatAddress, parseAddress } from './address/address.js';
-export { invalidConfig, multiplexOptions } from './multiplex/carrier-options.js';
+export { invalidConfig, KEEP_ALIVE_DEFAULT, multiplexOptions } from './multiplex/carrier-options.js';
 export { checkCredentials } from './multiplex/check-credentials.js';
 export { Endpoints } from './multiplex/endpoints.js';
 export {

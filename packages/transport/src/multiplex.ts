@@ -1,7 +1,13 @@
-export type { ParsedAddress } from './address/address.js';
+export { formatAddress, parseAddress, type ParsedAddress } from './address/address.js';
 export { type AcceptOptions, ConnectionSet } from './multiplex/connection-set.js';
 export { DialledConnections, type DialOptions } from './multiplex/dialled-connections.js';
 export type { CarrierOptions } from './multiplex/carrier-options.js';
+export {
+  type Carrier,
+  type CarrierAddress,
+  type CarrierListener,
+  carrierTransport,
+} from './multiplex/carrier-transport.js';
 export type {
   ChannelEvents,
   MessageChannel,
@@ -10,6 +16,7 @@ export type {
   MessageSocketEvents,
 } from './multiplex/message-socket.js';
 export type { KeepAlive, MultiplexOptions } from './multiplex/options.js';
+export { MESSAGE_BYTES_MAX } from './multiplex/pieces.js';
 
 export {
   /** @deprecated Internal to Flotilla. */ ABORT_TEXT_BYTES_MAX,
@@ -21,7 +28,6 @@ export {
   /** @deprecated Internal to Flotilla. */ Failure,
   /** @deprecated Internal to Flotilla. */ FORMAT_VERSION_MAX,
   /** @deprecated Internal to Flotilla. */ FORMAT_VERSION_MIN,
-  /** @deprecated Internal to Flotilla. */ formatAddress,
   /** @deprecated Internal to Flotilla. */ HANDSHAKE_BYTES_MAX,
   /** @deprecated Internal to Flotilla. */ HELLO_BYTES_MAX,
   /** @deprecated Internal to Flotilla. */ invalidConfig,
@@ -30,12 +36,10 @@ export {
   /** @deprecated Internal to Flotilla. */ MAGIC,
   /** @deprecated Internal to Flotilla. */ malformedBy,
   /** @deprecated Internal to Flotilla. */ malformedFrame,
-  /** @deprecated Internal to Flotilla. */ MESSAGE_BYTES_MAX,
   /** @deprecated Internal to Flotilla. */ multiplexOptions,
   /** @deprecated Internal to Flotilla. */ overloaded,
   /** @deprecated Internal to Flotilla. */ OwnAbort,
   /** @deprecated Internal to Flotilla. */ PageTransport,
-  /** @deprecated Internal to Flotilla. */ parseAddress,
   /** @deprecated Internal to Flotilla. */ PART_BYTES_MIN,
   /** @deprecated Internal to Flotilla. */ Piece,
   /** @deprecated Internal to Flotilla. */ PIECE_BYTES_MAX,

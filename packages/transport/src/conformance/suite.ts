@@ -1,5 +1,6 @@
 import type { ConformanceRunner } from '@flotilla/runtime/conformance';
-import type { Transport, TransportLimits } from '../transport.js';
+import { systemRuntime } from '@flotilla/runtime/system';
+import type { TransportLimits } from '../transport.js';
 import { checkedTransport } from './checked-transport.js';
 import { openPair, type Pair } from './pair.js';
 import type { TransportConformanceOptions, TransportUnderTest } from './under-test.js';
@@ -17,16 +18,14 @@ export function suiteTest(runner: ConformanceRunner, options: TransportConforman
   return (name, ...rest) =>
     runner.test(name, async () => {
       const [limits, body] = rest.length === 1 ? [{}, ...rest] : rest;
-      const under = await options.create(limits);
+      const created = await options.create(limits);
       const violations: Error[] = [];
-      const checks = { runtime: under.runtime, report: (violation: Error): void => void violations.push(violation) };
-      const dialler = checkedTransport(under.dialler, checks);
-      const listener = under.listener === under.dialler ? dialler : checkedTransport(under.listener, checks);
+      const under = withChecks(created, (violation) => void violations.push(violation));
       try {
-        await under.settle(body(withTransports(under, dialler, listener)));
+        await under.settle(body(under));
       } finally {
-        await under.settle(Promise.all([dialler.close(), listener.close()]));
-        await under.dispose?.();
+        await under.settle(Promise.all([under.dialler.close(), under.listener.close()]));
+        await created.dispose?.();
       }
       const [violation] = violations;
       if (violation !== undefined) throw violation;
@@ -41,16 +40,21 @@ export function pairTest(test: SuiteTest): SuiteTest<Pair> {
   };
 }
 
-function withTransports(under: TransportUnderTest, dialler: Transport, listener: Transport): TransportUnderTest {
-  const { silent } = under;
+/** Fills in the defaults, and makes both transports report violations of their contract. */
+function withChecks(
+  under: Awaited<ReturnType<TransportConformanceOptions['create']>>,
+  report: (violation: Error) => void,
+): TransportUnderTest {
+  const { silent, runtime = systemRuntime } = under;
+  const dialler = checkedTransport(under.dialler, { runtime, report });
   return {
     dialler,
-    listener,
-    runtime: under.runtime,
+    listener: under.listener === under.dialler ? dialler : checkedTransport(under.listener, { runtime, report }),
+    runtime,
     address: under.address,
     unreachable: under.unreachable,
     ...(silent === undefined ? {} : { silent }),
     ...(under.connectRaw === undefined ? {} : { connectRaw: under.connectRaw.bind(under) }),
-    settle: (work) => under.settle(work),
+    settle: (work) => under.settle?.(work) ?? work,
   };
 }

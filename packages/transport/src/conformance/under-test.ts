@@ -32,8 +32,13 @@ export interface TransportUnderTest {
 
 /** Options for `transportConformance`. */
 export interface TransportConformanceOptions {
-  /** Creates a transport under test with these limits. Called once per test. */
-  create(limits: Partial<TransportLimits>): Promise<TransportUnderTest>;
+  /**
+   * Creates a transport under test with these limits. Called once per test. A transport that runs in real time needs
+   * neither `runtime` nor `settle`.
+   */
+  create(
+    limits: Partial<TransportLimits>,
+  ): Promise<Omit<TransportUnderTest, 'runtime' | 'settle'> & Partial<TransportUnderTest>>;
   /** Optional features of the carrier. */
   readonly supports: {
     /** Addresses have ports, and port 0 picks a free one. */

@@ -19,18 +19,10 @@ export class Acceptor extends ConnectionSet {
     this.#listening = listening;
   }
 
-  /** Whether there is room for another connection. Counts the refusal if there is none. */
-  admits(): boolean {
-    if (this.size < this.options.limits.connectionsMax) return true;
-    this.options.metrics.connectionsRefused++;
-    return false;
-  }
-
   /** Runs the handshake and delivers the connection. `verified` is called once the dialler is known. */
   add(socket: MessageSocket, proofs?: ProofVerifier, verified?: () => void): void {
     this.accept(socket, {
       handshake: this.#listening.handshake,
-      timeoutMs: this.options.limits.handshakeTimeoutMs,
       proofs,
       verified,
       accept: (connection) => this.#listening.accept(connection),

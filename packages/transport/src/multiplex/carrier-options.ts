@@ -6,6 +6,8 @@ import { type TransportEvent, transportMetrics } from '../observe.js';
 import type { TransportLimits } from '../transport.js';
 import type { KeepAlive, MultiplexOptions } from './options.js';
 
+export const KEEP_ALIVE_DEFAULT: KeepAlive = { intervalMs: 5_000, missedMax: 3 };
+
 /** Options that all carriers have in common. */
 export interface CarrierOptions {
   /** Default: the system's runtime. */

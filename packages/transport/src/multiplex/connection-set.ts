@@ -1,9 +1,10 @@
 import type { ProofVerifier } from '../proof/peer-proof.js';
 import type { Connection, Handshake } from '../transport.js';
 import { AcceptedHello } from './accept-handshake.js';
+import { type CarrierOptions, KEEP_ALIVE_DEFAULT, multiplexOptions } from './carrier-options.js';
 import type { MultiplexedConnection } from './connection.js';
 import { DialledConnections } from './dialled-connections.js';
-import { shutdown } from './errors.js';
+import { overloaded, shutdown } from './errors.js';
 import { IncomingRequests } from './incoming-requests.js';
 import type { MessageSocket } from './message-socket.js';
 import type { MultiplexOptions } from './options.js';
@@ -12,8 +13,8 @@ import { StreamLane } from './stream-lane.js';
 /** Options for an accepted socket. */
 export interface AcceptOptions {
   readonly handshake: Handshake;
-  /** Time limit for the handshake, in ms. */
-  readonly timeoutMs: number;
+  /** Time limit for the handshake, in ms (default: `limits.handshakeTimeoutMs`). */
+  readonly timeoutMs?: number;
   /** Challenges the dialler, whose identity is otherwise unknown. Undefined: no challenge. */
   readonly proofs?: ProofVerifier | undefined;
   accept(connection: Connection): void;
@@ -24,21 +25,35 @@ export interface AcceptOptions {
 /** The connections of a listener or a transport, with all lanes, including handshakes in progress. */
 export class ConnectionSet extends DialledConnections {
   readonly #pending = new Set<AcceptedHello>();
+  /** Accepted sockets that have not ended. Dialled ones do not count against `connectionsMax`. */
+  #accepted = 0;
 
-  constructor(options: MultiplexOptions) {
-    super({ ...options, parts: { StreamLane, IncomingRequests } });
+  /** @throws {FlotillaError} InvalidConfig */
+  constructor(options: CarrierOptions | MultiplexOptions = {}) {
+    const complete = 'metrics' in options ? options : multiplexOptions(options, KEEP_ALIVE_DEFAULT);
+    super({ ...complete, parts: { StreamLane, IncomingRequests } });
   }
 
   override get size(): number {
     return super.size + this.#pending.size;
   }
 
-  /** Runs the accepting side of the handshake on a new socket. */
+  /** Whether `limits.connectionsMax` leaves room to accept another socket. Counts a refusal if it does not. */
+  admits(): boolean {
+    if (this.#accepted < this.options.limits.connectionsMax) return true;
+    this.options.metrics.connectionsRefused++;
+    return false;
+  }
+
+  /** Runs the accepting side of the handshake on a new socket. Destroys the socket if the set is full or closed. */
   accept(socket: MessageSocket, accepting: AcceptOptions): void {
     if (this.closed) return socket.destroy(shutdown('accepting'));
+    const { limits } = this.options;
+    if (!this.admits()) return socket.destroy(overloaded('connections', limits.connectionsMax));
+    this.#accepted++;
     let connection: MultiplexedConnection | undefined;
     const pending = new AcceptedHello(socket, accepting.handshake, this.options, {
-      timeoutMs: accepting.timeoutMs,
+      timeoutMs: accepting.timeoutMs ?? limits.handshakeTimeoutMs,
       proofs: accepting.proofs,
       verified: accepting.verified,
       accept: (accepted) => {
@@ -48,6 +63,7 @@ export class ConnectionSet extends DialledConnections {
         accepting.accept(accepted);
       },
       ended: () => {
+        this.#accepted--;
         this.#pending.delete(pending);
         if (connection !== undefined) this.open.delete(connection);
       },

@@ -31,6 +31,7 @@ export {
   changeAccess,
   peersOf,
   raiseLevelNow,
+  reportEvent,
   retriesOf,
   stopReplica,
 } from './control-plane/member-access.js';

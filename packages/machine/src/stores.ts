@@ -9,6 +9,11 @@ interface MachineStores {
   readonly groups: KvGroups;
   /** Waits briefly until no restart can run calls of cluster level 3 again. Never rejects. */
   readonly finishUpgrade: () => Promise<void>;
+  /**
+   * Starts no more effects on this member. Resolves when the running ones have ended and are recorded, or when the signal
+   * aborts. Never rejects.
+   */
+  readonly drain: (signal: AbortSignal) => Promise<void>;
   /** When the first timer of any replica is due, in ms since 1970; Infinity if there is none. 0 while an outbox has work. */
   readonly firstTimerMs: () => number;
 }
@@ -20,6 +25,7 @@ export function storesOfMachines(machines: MachinesByName, options: TimerOptions
   return {
     groups,
     finishUpgrade: () => handler.finishUpgrade(),
+    drain: async (signal) => handler.next?.outbox.keeper.drain(signal),
     firstTimerMs: () => (handler.next?.outbox.keeper.isIdle === false ? 0 : (handler.next?.timers.firstMs ?? Infinity)),
   };
 }

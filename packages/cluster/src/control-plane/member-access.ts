@@ -3,6 +3,7 @@ import type { Retries } from '../host/session/retries.js';
 import type { WaitOptions } from '../host/group-set/hosted-groups.js';
 import type { ClusterNode } from './cluster-node.js';
 import type { Peers } from './control/peers.js';
+import type { ClusterEvent } from './events/cluster-event.js';
 import { raiseLevelWithout } from './members/level-raising.js';
 import type { AccessChange, AccessState } from './metadata/access-state.js';
 import { retriesIn } from './node/key-calls.js';
@@ -31,6 +32,11 @@ export async function changeAccess(node: ClusterNode, change: AccessChange, wait
 /** Stops a node's replica of a group, as if its state machine had thrown. */
 export function stopReplica(node: ClusterNode, group: number, cause: Error): void {
   node.internals().member?.data.groups.set.get(group)?.fail(cause);
+}
+
+/** Gives an event to the listener of a node. */
+export function reportEvent(node: ClusterNode, event: ClusterEvent): void {
+  node.internals().report(event);
 }
 
 /** Repeats calls on behalf of a node. */

@@ -13,6 +13,7 @@ import { type Batch, type Call, DEFAULT_MACHINE, FeatureLevel, groupOfKeyspace }
 import { delay, type Runtime } from '@flotilla/runtime';
 import { addressOf, storedKeyOf } from '../instance/instance-address.js';
 import { KEEP_DEFAULT_MACHINE, type MachinesByName } from '../named-machines.js';
+import { IN_ANY_CONTEXT } from '../replica/job-queues.js';
 import {
   applyChange,
   type EarlierLevel,
@@ -143,7 +144,8 @@ export class Level3Handler implements CallHandler {
       return new Uint8Array(0);
     }
     try {
-      return this.#legacyCalls().command(store, call);
+      const { inOwnContext = IN_ANY_CONTEXT } = this.#options;
+      return inOwnContext(() => this.#legacyCalls().command(store, call));
     } finally {
       this.#upgrade.noteLoggedCall(group, index, store, storedKeyOf(call.key));
     }

@@ -1,7 +1,7 @@
 import type { ClusterNode } from '@flotilla/cluster';
 import { notReady } from '@flotilla/errors/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
-import type { Runtime, Timer } from '@flotilla/runtime';
+import { delay, type Runtime, type Timer } from '@flotilla/runtime';
 import { type Backoff, backoffMs } from '@flotilla/runtime/internal';
 import { addressOfStored, type InstanceAddress } from '../instance/instance-address.js';
 import type { Leadership } from '../leader/leadership.js';
@@ -78,6 +78,7 @@ export class OutboxKeeper {
   readonly #current = new WeakMap<OutboxIndex, { readonly term: number; isKnown: boolean }>();
   readonly #due = new Set<OutboxIndex>();
   #open: ReadonlyMap<number, OutboxIndex> = new Map();
+  #isDraining = false;
 
   constructor(parts: KeeperParts) {
     this.#parts = parts;
@@ -117,6 +118,12 @@ export class OutboxKeeper {
     for (const index of led) this.#startAll(index);
   }
 
+  async drain(signal: AbortSignal): Promise<void> {
+    this.#isDraining = true;
+    const isRunning = (): boolean => this.ledPools().some(({ kind, running }) => kind === 'effect' && running > 0);
+    while (isRunning() && !signal.aborted) await delay(this.#parts.runtime, 10);
+  }
+
   stop(): void {
     this.#indexes.stop();
     this.#open = new Map();
@@ -137,7 +144,7 @@ export class OutboxKeeper {
     if (!this.#parts.mayRun() || !this.#isCurrent(index)) return;
     for (const pool of index.pools) {
       for (const lane of pool.ready) {
-        if (pool.running >= RUNNING_MAX) break;
+        if (pool.running >= RUNNING_MAX || (this.#isDraining && pool.kind === 'effect')) break;
         pool.ready.delete(lane);
         void this.#run(index, pool, lane);
       }

@@ -6,7 +6,7 @@ import type { Effects } from '../define-machine.js';
 import type { Leadership } from '../leader/leadership.js';
 import type { Proposer } from '../leader/proposer.js';
 import type { MachinesByName } from '../named-machines.js';
-import type { JobQueues } from '../replica/job-queues.js';
+import type { InOwnContext, JobQueues } from '../replica/job-queues.js';
 import type { RunMeter } from '../replica/run-meter.js';
 import { Courier } from './courier.js';
 import { EffectRunner } from './effect-runner.js';
@@ -30,6 +30,7 @@ interface OutboxParts {
   readonly groups: KvGroups;
   readonly machines: MachinesByName;
   readonly jobs: JobQueues;
+  readonly inOwnContext: InOwnContext;
   readonly meter: RunMeter;
   readonly leadership: Leadership;
   readonly level: OutboxLevel;
@@ -58,7 +59,7 @@ export function outboxOf(parts: OutboxParts, { standIns, printsFailures = true }
     ...parts,
     mayRun: () => parts.level.demand() === undefined,
     work: {
-      effect: (turn) => effects.run(turn),
+      effect: (turn) => parts.inOwnContext(() => effects.run(turn)),
       message: (turn) => courier.send(turn),
       receipt: (turn) => courier.dropReceipts(turn),
     },

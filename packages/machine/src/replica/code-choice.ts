@@ -1,7 +1,7 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { invalidArgument, shown } from '@flotilla/errors/internal';
 
-/** The names of the commands in each version of a member's machine. */
+/** The names of the commands in each version of a member's machine. Version 1 is at index 0. */
 export type Code = readonly (readonly string[])[];
 
 const NOBODY: readonly number[] = [];
@@ -30,21 +30,22 @@ export class CodeChoice {
     const own = members.get(self) as Code;
     const codes = [...members.values()];
     // A new version begins when all have it, and is given up only when all have gone back.
-    const lowest = Math.min(...codes.filter((code) => isRelated(own, code)).map(({ length }) => length));
-    this.version = Math.max(lowest, Math.min(storedVersion, Math.max(...codes.map(({ length }) => length))));
-    const lists = codes.flatMap((code) => code.slice(this.version - 1, this.version));
+    const sharedByAll = Math.min(...codes.filter((code) => isRelated(own, code)).map(newestVersionOf));
+    const newest = Math.max(...codes.map(newestVersionOf));
+    this.version = Math.max(sharedByAll, Math.min(storedVersion, newest));
+    const lists = codes.map((code) => commandsIn(code, this.version)).filter((list) => list !== undefined);
     const names = [...new Set(lists.flat())];
     const shareOf = (name: string): number => lists.filter((list) => list.includes(name)).length / lists.length;
     this.#callable = new Set(names.filter((name) => shareOf(name) >= 0.5));
     const common = names.filter((name) => shareOf(name) > 0.5);
     this.fitMembers = [...members]
-      .filter(([node, { length }]) => length >= this.version && common.every((name) => this.#has(node, name)))
+      .filter(([node, code]) => newestVersionOf(code) >= this.version && common.every((name) => this.#has(node, name)))
       .map(([node]) => node);
     this.isFit = this.fitMembers.includes(self);
   }
 
   #has(node: number, name: string): boolean {
-    return this.members.get(node)?.[this.version - 1]?.includes(name) === true;
+    return commandsIn(this.members.get(node) ?? [], this.version)?.includes(name) === true;
   }
 
   /** The members that should run a command in place of this one. */
@@ -64,15 +65,28 @@ export class CodeChoice {
   /** @throws {FlotillaError} InvalidArgument if most members lack the command */
   checkCommand(version: number, name: string): void {
     if (version !== this.version || this.#callable.has(name)) return;
-    const [[node] = [this.#self]] = [...this.members]
-      .filter(([each]) => !this.#has(each, name))
-      .sort(([, one], [, other]) => one.length - other.length);
-    throw missingCommand(node, name);
+    const lacking = [...this.members]
+      .filter(([node]) => !this.#has(node, name))
+      .map(([node, code]) => ({ node, newest: newestVersionOf(code) }));
+    // The error names the member with the oldest code, which most likely needs the deploy.
+    const [oldest] = lacking.sort((one, other) => one.newest - other.newest);
+    throw missingCommand(oldest?.node ?? this.#self, name);
   }
 }
 
+function newestVersionOf(code: Code): number {
+  return code.length;
+}
+
+/** Undefined if the code lacks the version. */
+function commandsIn(code: Code, version: number): readonly string[] | undefined {
+  return code[version - 1];
+}
+
 /** Whether both can be editions of one machine. */
-function isRelated([own = []]: Code, [other = []]: Code): boolean {
+function isRelated(ownCode: Code, otherCode: Code): boolean {
+  const own = commandsIn(ownCode, 1) ?? [];
+  const other = commandsIn(otherCode, 1) ?? [];
   return own.length === 0 || other.length === 0 || own.some((name) => other.includes(name));
 }
 

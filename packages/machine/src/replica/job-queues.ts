@@ -7,6 +7,11 @@ import type { Runtime } from '@flotilla/runtime';
  */
 const REST_SHARE = 0.1;
 
+/** Calls a function in the member's own asynchronous context, and not in that of the request that happened to wake it. */
+export type InOwnContext = <T>(run: () => T) => T;
+
+export const IN_ANY_CONTEXT: InOwnContext = (run) => run();
+
 interface Job {
   readonly queue: string;
   readonly steps: Steps;
@@ -22,6 +27,7 @@ interface Job {
  */
 export class JobQueues {
   readonly #runtime: Runtime;
+  readonly #inOwnContext: InOwnContext;
   /** The last job of each queue that has any. */
   readonly #last = new Map<string, Job>();
   readonly #runnable = new Set<Job>();
@@ -29,7 +35,8 @@ export class JobQueues {
   /** Set while jobs run, and during a pause. */
   #isBusy = false;
 
-  constructor(runtime: Runtime) {
+  constructor(runtime: Runtime, inOwnContext: InOwnContext = IN_ANY_CONTEXT) {
+    this.#inOwnContext = inOwnContext;
     this.#runtime = runtime;
   }
 
@@ -52,7 +59,7 @@ export class JobQueues {
     const since = this.#runtime.now() - this.#spentMs;
     for (const job of this.#runnable) {
       this.#runnable.delete(job);
-      this.#step(job);
+      this.#inOwnContext(() => this.#step(job));
       this.#spentMs = this.#runtime.now() - since;
       if (this.#spentMs >= SLICE_MS) return this.#pause();
     }

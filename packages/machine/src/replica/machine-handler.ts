@@ -20,7 +20,7 @@ import { TimerKeeper } from '../timers/timer-keeper.js';
 import { CheckedClock } from './checked-clock.js';
 import { CommittedStates, type LegacyStateOf } from './committed-states.js';
 import { FollowedQueries } from './followed-queries.js';
-import { JobQueues } from './job-queues.js';
+import { IN_ANY_CONTEXT, type InOwnContext, JobQueues } from './job-queues.js';
 import { MachineMonitor } from './machine-monitor.js';
 import { MachineTable } from './machine-table.js';
 import { MemberCode } from './member-code.js';
@@ -33,6 +33,8 @@ export interface TimerOptions extends OutboxOptions {
   readonly onTimerFailed?: ((failure: TimerFailure) => void) | undefined;
   /** False for replicas whose writes are not kept (default true). They run no effects and messages either. */
   readonly runsTimers?: boolean;
+  /** Starts each piece of the user's code (default: it just calls). */
+  readonly inOwnContext?: InOwnContext | undefined;
 }
 
 /** A node that belongs to a cluster, with its stores and machines. */
@@ -74,16 +76,17 @@ export class MachineHandler {
 
   constructor(member: MemberNode, earlier: EarlierLevel, options: TimerOptions) {
     const { node, peers, runtime, machines } = (this.#member = member);
-    const { onTimerFailed = printTimerFailure, runsTimers = true } = options;
+    const { onTimerFailed = printTimerFailure, runsTimers = true, inOwnContext = IN_ANY_CONTEXT } = options;
     const members = (this.members = new MemberCode(machines, peers, () => earlier.memberStarted()));
     const leadership = new Leadership(node, runtime, members);
     const parts = {
       ...member,
       members,
       leadership,
+      inOwnContext,
       machines: (this.machines = new MachineTable(machines, members, leadership)),
       committed: new CommittedStates(earlier.stateOf),
-      jobs: (this.#jobs = new JobQueues(runtime)),
+      jobs: (this.#jobs = new JobQueues(runtime, inOwnContext)),
       clock: new CheckedClock(node, runtime),
       meter: new RunMeter(machines.keys(), runtime),
       level: new OutboxLevel(node, peers),
@@ -95,7 +98,7 @@ export class MachineHandler {
     this.timers = new TimerKeeper({
       ...parts,
       run: (group, ...rest) => this.#proposerFor(group).runTimers(group, ...rest),
-      onTimerFailed,
+      onTimerFailed: (failure) => inOwnContext(() => onTimerFailed(failure)),
     });
     this.#queries = new Queries({
       ...parts,

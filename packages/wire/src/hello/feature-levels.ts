@@ -62,4 +62,6 @@ export const FeatureLevel = {
   outboxes: 5,
 
   // Level 6 is release 0.6.0.
+  /** Members ask each other about the effects that they run, and the refusal of a message keeps its code and cause. */
+  outboxDetails: 6,
 } as const;

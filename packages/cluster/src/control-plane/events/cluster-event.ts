@@ -129,6 +129,47 @@ type RepairEvent =
   /** A step of a repair failed and will be retried. */
   | { readonly name: 'repair.deferred'; readonly group: number; readonly error: string };
 
+/** What goes wrong with the effects and messages of typed machines. `key` is empty for the instance without one. */
+type OutboxEvent =
+  /** An attempt of an effect threw or timed out on this member. `error` has the stack and the causes. Unless it is `final`, another attempt follows. */
+  | {
+      readonly name: 'effect.failed';
+      readonly machine: string;
+      readonly key: string;
+      readonly effect: string;
+      readonly id: string;
+      readonly attempt: number;
+      readonly final: boolean;
+      readonly error: string;
+    }
+  /** An effect was parked, because the members that ran it kept dying. It waits until somebody retries or drops it. */
+  | {
+      readonly name: 'effect.parked';
+      readonly machine: string;
+      readonly key: string;
+      readonly effect: string;
+      readonly id: string;
+    }
+  /** An effect succeeded with a result that cannot be stored as it is. `reason` says what its `done` command gets. */
+  | {
+      readonly name: 'effect.result_changed';
+      readonly machine: string;
+      readonly key: string;
+      readonly effect: string;
+      readonly id: string;
+      readonly reason: string;
+    }
+  /** The command of a message threw in this receiver. `error` has the stack. It is `handled` if the sender named a `failed` command. */
+  | {
+      readonly name: 'message.refused';
+      readonly machine: string;
+      readonly key: string;
+      readonly command: string;
+      readonly id: string;
+      readonly handled: boolean;
+      readonly error: string;
+    };
+
 /** A structured event of a node. Names and fields are stable, and fields are only ever added. */
 export type ClusterEvent =
   | GroupEvent
@@ -138,6 +179,7 @@ export type ClusterEvent =
   | RebalancerEvent
   | SplitEvent
   | RepairEvent
+  | OutboxEvent
   | EpochEvent
   | JoinEvent
   | FoundingEvent;

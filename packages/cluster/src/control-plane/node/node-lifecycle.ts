@@ -312,6 +312,11 @@ export class NodeLifecycle extends Lifecycle {
     else connection.destroy(this.#notMember());
   }
 
+  /** Passes on an event of a layer above the cluster. */
+  report(event: ClusterEvent): void {
+    this.#emit(event);
+  }
+
   readonly #emit = (event: ClusterEvent): void => {
     this.eventCounts.set(event.name, (this.eventCounts.get(event.name) ?? 0) + 1);
     const { onEvent, observers = [] } = this.#options;

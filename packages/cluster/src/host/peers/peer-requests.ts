@@ -51,6 +51,10 @@ export const RequestId = {
   OfferMessages: 41,
   FetchMessages: 42,
   WantOutboxes: 43,
+  OfferMessagesWithDetails: 44,
+  AttemptStatus: 45,
+  RecordAttempt: 46,
+  EffectSlots: 47,
   SessionGenerations: 54,
 } as const;
 

@@ -8,6 +8,7 @@ import { overloaded, shutdown } from './errors.js';
 import { IncomingRequests } from './incoming-requests.js';
 import type { MessageSocket } from './message-socket.js';
 import type { MultiplexOptions } from './options.js';
+import { StallDetector } from './stall-detector.js';
 import { StreamLane } from './stream-lane.js';
 
 /** Options for an accepted socket. */
@@ -31,7 +32,7 @@ export class ConnectionSet extends DialledConnections {
   /** @throws {FlotillaError} InvalidConfig */
   constructor(options: CarrierOptions | MultiplexOptions = {}) {
     const complete = 'metrics' in options ? options : multiplexOptions(options, KEEP_ALIVE_DEFAULT);
-    super({ ...complete, parts: { StreamLane, IncomingRequests } });
+    super({ ...complete, parts: { StreamLane, IncomingRequests, StallDetector } });
   }
 
   override get size(): number {

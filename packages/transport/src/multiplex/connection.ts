@@ -19,7 +19,7 @@ import { FrameLanes } from './frame-lanes.js';
 import { IncomingChannels } from './incoming-channels.js';
 import type { IncomingRequests } from './incoming-requests.js';
 import { MessageReader, type MessageReaderHost, PieceLane } from './message-reader.js';
-import { Liveness } from './liveness.js';
+import { Liveness, type LivenessHost } from './liveness.js';
 import type { MessageChannel, MessageChannels, MessageSocket } from './message-socket.js';
 import type { ConnectionOptions } from './options.js';
 import type { Inlet, Outlet } from './outlet.js';
@@ -27,6 +27,7 @@ import { Outlets } from './outlets.js';
 import { PACED_FORMAT_VERSION, Piece } from './pieces.js';
 import type { Probation } from './probation.js';
 import { RequestLane } from './request-lane.js';
+import type { StallDetector } from './stall-detector.js';
 import type { StreamChannels, StreamLane } from './stream-lane.js';
 
 /** How long `close` waits for queued bytes to be sent, in ms. */
@@ -58,7 +59,7 @@ const MISSED_PROBES = 1;
  * On a carrier with a single channel, the lanes take turns. On a carrier with several, each lane and each stream has
  * its own channel.
  */
-export class MultiplexedConnection implements Connection, MessageReaderHost {
+export class MultiplexedConnection implements Connection, MessageReaderHost, LivenessHost {
   readonly remote: RemoteIdentity;
   readonly remoteHello: Uint8Array;
   readonly dialled: boolean;
@@ -97,6 +98,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
 
   #closeTimer: Timer | undefined;
   readonly #liveness: Liveness | undefined;
+  readonly #stalls: StallDetector | undefined;
 
   constructor(socket: MessageSocket, options: ConnectionOptions, opening: Opening) {
     this.#socket = socket;
@@ -169,17 +171,18 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
       message: (bytes) => this.#message(bytes, this.#main),
       sent: () => this.#outlets.roomAgain(main),
       closed: (reason) => this.#socketClosed(reason),
-      heard: () => this.#liveness?.heard(),
+      heard: () => {
+        this.#liveness?.heard();
+        this.#stalls?.probeHeard();
+      },
     });
     options.runtime.nextTurn(() => this.#requireAttached());
     const { keepAlive } = options;
-    if (keepAlive !== undefined) {
-      this.#liveness = new Liveness(options.runtime, keepAlive, this.address, {
-        roundTripMs: () => this.flow.roundTripMs,
-        ask: (missed) => this.#ask(missed),
-        timedOut: (error) => this.#break(error),
-      });
-    }
+    if (keepAlive === undefined) return;
+    this.#liveness = new Liveness(keepAlive, this);
+    options.keepAliveChecks?.add(this.#liveness);
+    if (channels !== undefined && isPaced)
+      this.#stalls = parts && new parts.StallDetector(this.address, keepAlive, main.flow);
   }
 
   #streamChannels(channels: MessageChannels): StreamChannels {
@@ -303,7 +306,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
   /** The other side violated the protocol. */
   #abort(error: Error): void {
     this.metrics.malformed++;
-    this.#break(error);
+    this.break(error);
   }
 
   /** Calls a user's callback. If it throws, only its connection ends. */
@@ -326,7 +329,13 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
     this.#options.observe({ type: 'callback-failed', address: this.address, error });
   }
 
-  #ask(missed: number): void {
+  // Keep-alive
+
+  checkChannels(): Error | undefined {
+    return this.#stalls?.check(this.#outlets.flows);
+  }
+
+  ask(missed: number): void {
     const probed = this.#socket.channels?.probe() === true;
     if (!probed || missed > MISSED_PROBES) this.#ping();
   }
@@ -360,7 +369,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
     this.#finish(this.#closeReason ?? { by: 'broken', error });
   }
 
-  #break(error: Error): void {
+  break(error: Error): void {
     if (this.#state === 'open') this.destroy(error);
   }
 
@@ -387,7 +396,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
     if (this.#state === 'open') this.#endLanes(reason);
     this.#state = 'closed';
     this.#outlets.stop();
-    this.#liveness?.stop();
+    if (this.#liveness !== undefined) this.#options.keepAliveChecks?.delete(this.#liveness);
     this.#closeTimer?.cancel();
     this.#frames.clear();
     this.#requests.clear();

@@ -1,10 +1,10 @@
-import type { Timer } from '@flotilla/runtime';
 import type { Connection, Handshake } from '../transport.js';
 import type { PeerProof } from '../proof/peer-proof.js';
 import type { MultiplexedConnection } from './connection.js';
 import { DialledHello } from './dial-handshake.js';
 import { abortError, OwnAbort, shutdown } from './errors.js';
 import { handshakeTimeout } from './hello-exchange.js';
+import { IntervalChecks } from './interval-checks.js';
 import type { MessageSocket } from './message-socket.js';
 import type { ConnectionOptions } from './options.js';
 
@@ -21,12 +21,13 @@ export class DialledConnections {
   protected readonly options: ConnectionOptions;
   protected readonly open: Set<MultiplexedConnection> = new Set();
   readonly #dials = new Set<AbortController>();
-  /** Addresses whose next dial gets twice the time. TCP, TLS and HTTP take three round trips, and show no progress. */
-  readonly #far = new Set<string>();
+  /** Addresses that may be far away, because connecting took longer than the handshake timeout. */
+  readonly #slowAddresses = new Set<string>();
   protected closed = false;
 
   constructor(options: ConnectionOptions) {
-    this.options = options;
+    const { runtime, keepAlive } = options;
+    this.options = { ...options, keepAliveChecks: keepAlive && new IntervalChecks(runtime, keepAlive.intervalMs) };
   }
 
   /** Number of open connections and handshakes. */
@@ -43,43 +44,69 @@ export class DialledConnections {
    */
   async dial(
     address: string,
-    { handshake, signal, proof }: DialOptions,
+    options: DialOptions,
     connect: (signal: AbortSignal) => Promise<MessageSocket>,
   ): Promise<Connection> {
+    const { signal } = options;
     if (this.closed) throw shutdown(`dialling ${address}`);
     if (signal?.aborted === true) throw abortError(`dialling ${address}`, signal);
-    const { runtime, limits } = this.options;
     const dial = new AbortController();
     const onAbort = (): void => dial.abort(signal?.reason);
     signal?.addEventListener('abort', onAbort);
-    const timeOutIn = (ms: number, isFar: boolean): Timer =>
-      runtime.setTimer(ms, () => {
-        if (isFar) this.#far.add(address);
-        dial.abort(new OwnAbort(handshakeTimeout(address, ms)));
-      });
-    const mayBeFar = this.#far.delete(address);
-    let timer = timeOutIn((mayBeFar ? 2 : 1) * limits.handshakeTimeoutMs, !mayBeFar);
-    const startMs = runtime.now();
     this.#dials.add(dial);
     try {
+      return await this.#shakeHands(address, await this.#connect(address, dial, connect), dial, options);
+    } finally {
+      signal?.removeEventListener('abort', onAbort);
+      this.#dials.delete(dial);
+    }
+  }
+
+  /**
+   * TCP, TLS and HTTP take three round trips, and show no progress. So an address that was too slow gets twice the time
+   * at its next dial. If that fails too, the address is probably dead, and the dial after it is short again.
+   */
+  async #connect(
+    address: string,
+    dial: AbortController,
+    connect: (signal: AbortSignal) => Promise<MessageSocket>,
+  ): Promise<MessageSocket> {
+    const { runtime, limits } = this.options;
+    const wasSlow = this.#slowAddresses.delete(address);
+    const timeoutMs = (wasSlow ? 2 : 1) * limits.handshakeTimeoutMs;
+    const startMs = runtime.now();
+    const timer = runtime.setTimer(timeoutMs, () => {
+      if (!wasSlow) this.#slowAddresses.add(address);
+      timeOut(dial, address, timeoutMs);
+    });
+    try {
       const socket = await connectOrAbort(address, dial.signal, connect);
-      if (runtime.now() - startMs > limits.handshakeTimeoutMs) this.#far.add(address);
+      if (runtime.now() - startMs > limits.handshakeTimeoutMs) this.#slowAddresses.add(address);
+      return socket;
+    } finally {
       timer.cancel();
-      timer = timeOutIn(limits.handshakeTimeoutMs, false);
-      let connection: MultiplexedConnection | undefined = undefined;
-      let hasEnded = false;
-      const ended = (): void => {
-        hasEnded = true;
-        if (connection !== undefined) this.open.delete(connection);
-      };
-      connection = await new DialledHello(socket, handshake, this.options, { signal: dial.signal, proof, ended })
-        .connection;
-      if (!hasEnded) this.open.add(connection);
+    }
+  }
+
+  async #shakeHands(
+    address: string,
+    socket: MessageSocket,
+    dial: AbortController,
+    { handshake, proof }: DialOptions,
+  ): Promise<Connection> {
+    const { runtime, limits } = this.options;
+    const timer = runtime.setTimer(limits.handshakeTimeoutMs, () => timeOut(dial, address, limits.handshakeTimeoutMs));
+    let connection: MultiplexedConnection | undefined;
+    const ended = (): void => {
+      if (connection !== undefined) this.open.delete(connection);
+    };
+    try {
+      const hello = new DialledHello(socket, handshake, this.options, { signal: dial.signal, proof, ended });
+      connection = await hello.connection;
+      if (connection.isOpen) this.open.add(connection);
       return connection;
     } finally {
       timer.cancel();
-      signal?.removeEventListener('abort', onAbort);
-      this.#dials.delete(dial);
     }
   }
 
@@ -99,6 +126,10 @@ export class DialledConnections {
     this.closed = true;
     for (const dial of this.#dials) dial.abort(new OwnAbort(error));
   }
+}
+
+function timeOut(dial: AbortController, address: string, ms: number): void {
+  dial.abort(new OwnAbort(handshakeTimeout(address, ms)));
 }
 
 async function connectOrAbort(

@@ -1,32 +1,29 @@
 import { timedOut } from '@flotilla/errors/internal';
-import type { Runtime, Timer } from '@flotilla/runtime';
+import type { Checked } from './interval-checks.js';
 import type { KeepAlive } from './options.js';
 
-/** Actions for a silent peer. */
-export interface LivenessActions {
-  /** The measured round trip, in ms. The answer to a ping gets that much more time. */
-  roundTripMs(): number;
+/** The connection whose peer may fall silent. */
+export interface LivenessHost {
+  readonly address: string;
+  /** The answer to a ping gets one round trip more time. */
+  readonly flow: { readonly roundTripMs: number };
   /** @param missed Number of intervals without a byte, ≥ 1. */
   ask(missed: number): void;
-  timedOut(error: Error): void;
+  /** Called once in each interval. Returns an error if a single channel has stalled. */
+  checkChannels(): Error | undefined;
+  break(error: Error): void;
 }
 
 /** Detects a silent peer. Counts intervals instead of time, so that a process that was paused asks first. */
-export class Liveness {
-  readonly #runtime: Runtime;
+export class Liveness implements Checked {
   readonly #keepAlive: KeepAlive;
-  readonly #address: string;
-  readonly #actions: LivenessActions;
-  #timer: Timer;
+  readonly #host: LivenessHost;
   #heard = false;
   #missed = 0;
 
-  constructor(runtime: Runtime, keepAlive: KeepAlive, address: string, actions: LivenessActions) {
-    this.#runtime = runtime;
+  constructor(keepAlive: KeepAlive, host: LivenessHost) {
     this.#keepAlive = keepAlive;
-    this.#address = address;
-    this.#actions = actions;
-    this.#timer = this.#arm();
+    this.#host = host;
   }
 
   /** Something was received. */
@@ -34,28 +31,21 @@ export class Liveness {
     this.#heard = true;
   }
 
-  stop(): void {
-    this.#timer.cancel();
-  }
-
-  #arm(): Timer {
-    return this.#runtime.setTimer(this.#keepAlive.intervalMs, () => this.#check());
-  }
-
-  #check(): void {
+  check(): void {
     this.#missed = this.#heard ? 0 : this.#missed + 1;
     this.#heard = false;
+    const error = this.#silenceError() ?? this.#host.checkChannels();
+    if (error !== undefined) this.#host.break(error);
+    else if (this.#missed > 0) this.#host.ask(this.#missed);
+  }
+
+  #silenceError(): Error | undefined {
     const { intervalMs, missedMax } = this.#keepAlive;
-    if (this.#missed > missedMax + Math.floor(this.#actions.roundTripMs() / intervalMs)) {
-      const ms = intervalMs * this.#missed;
-      this.#actions.timedOut(
-        timedOut('keep-alive', ms, {
-          message: `${this.#address} sent nothing for ${ms} ms, not even an answer to a ping`,
-        }),
-      );
-      return;
-    }
-    if (this.#missed > 0) this.#actions.ask(this.#missed);
-    this.#timer = this.#arm();
+    const { address, flow } = this.#host;
+    if (this.#missed <= missedMax + Math.floor(flow.roundTripMs / intervalMs)) return undefined;
+    const ms = intervalMs * this.#missed;
+    return timedOut('keep-alive', ms, {
+      message: `${address} sent nothing for ${ms} ms, not even an answer to a ping`,
+    });
   }
 }

@@ -2,7 +2,8 @@ import type { Runtime } from '@flotilla/runtime';
 import type { TransportEvent, TransportMetrics } from '../observe.js';
 import type { TransportLimits } from '../transport.js';
 import type { IncomingRequests } from './incoming-requests.js';
-
+import type { IntervalChecks } from './interval-checks.js';
+import type { StallDetector } from './stall-detector.js';
 import type { StreamLane } from './stream-lane.js';
 
 /** When a silent connection is probed, and when it is broken. */
@@ -11,7 +12,8 @@ export interface KeepAlive {
   readonly intervalMs: number;
   /**
    * The connection is broken after this many intervals without a byte. Intervals are counted instead of time, so that a
-   * process that was paused asks first.
+   * process that was paused asks first. A connection with several channels is also broken if a single one does not answer
+   * for that long.
    */
   readonly missedMax: number;
 }
@@ -26,13 +28,16 @@ export interface MultiplexOptions {
   readonly observe: (event: TransportEvent) => void;
 }
 
-/** The parts of a connection that clients do not need. They are passed in, so that a client's bundle can omit them. */
+/** The parts of a connection that WebSocket clients do not need. They are passed in, so that a client's bundle can omit them. */
 export interface ServingParts {
   readonly StreamLane: typeof StreamLane;
   readonly IncomingRequests: typeof IncomingRequests;
+  readonly StallDetector: typeof StallDetector;
 }
 
 export interface ConnectionOptions extends MultiplexOptions {
   /** Undefined: a stream or a request from the other side breaks the connection. */
   readonly parts: ServingParts | undefined;
+  /** The timer of `keepAlive`, which the set of connections provides for all of them. */
+  readonly keepAliveChecks?: IntervalChecks | undefined;
 }

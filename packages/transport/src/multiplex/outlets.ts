@@ -1,5 +1,5 @@
 import type { TransportMetrics } from '../observe.js';
-import type { FlowHost } from './flow-control.js';
+import type { FlowControl, FlowHost } from './flow-control.js';
 import { Outlet, type OutletOwner, type OutletChannel } from './outlet.js';
 import { UNSENT_BYTES_MAX } from './pieces.js';
 import { TurnEnd } from './turn-end.js';
@@ -48,6 +48,10 @@ export class Outlets implements OutletOwner {
     let bytes = 0;
     for (const outlet of this.#outlets) bytes += outlet.pendingBytes;
     return bytes;
+  }
+
+  get flows(): FlowControl[] {
+    return Array.from(this.#outlets, (outlet) => outlet.flow);
   }
 
   get #scheduledBytes(): number {

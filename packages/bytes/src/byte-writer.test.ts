@@ -100,7 +100,26 @@ test('results of cut share an array, and later writes do not change them', () =>
     return writer.cut();
   });
   expect(cuts).toEqual(messages);
-  expect(cuts[1]?.buffer).toBe(cuts[0]?.buffer);
+  // One of the two pairs may lie at the end of an array.
+  expect(cuts[1]?.buffer === cuts[0]?.buffer || cuts[4]?.buffer === cuts[3]?.buffer).toBe(true);
+});
+
+test('writers that share an array and take turns never change the bytes of each other', () => {
+  const step = fc.record({ who: fc.nat(2), length: fc.nat(1_500), isLast: fc.boolean() });
+  fc.assert(
+    fc.property(fc.array(step, { minLength: 20, maxLength: 40 }), (steps) => {
+      const writers = [0, 1, 2].map(() => ({ sharing: new ByteWriter(0), plain: new ByteWriter() }));
+      const results = steps.flatMap(({ who, length, isLast }, at) => {
+        const { sharing, plain } = writers[who]!;
+        sharing.reserveShared(100);
+        for (const writer of [sharing, plain]) writer.raw(new Uint8Array(length).fill(at + 1));
+        return isLast ? [[sharing.cut(), plain.take()] as const] : [];
+      });
+      return results.every(
+        ([cut, taken]) => cut.length === taken.length && cut.every((byte, at) => byte === taken[at]),
+      );
+    }),
+  );
 });
 
 test('a short, long or whole range is copied, and nothing else changes', () => {

@@ -2,7 +2,7 @@ import { utf8Encode } from './text.js';
 
 const CAPACITY_DEFAULT = 256;
 /** Size of the arrays that the results of `cut` share. */
-const SHARED_BYTES = 8_192;
+export const SHARED_BYTES = 8_192;
 const TWO_32 = 0x1_0000_0000;
 
 /**
@@ -14,6 +14,8 @@ const TWO_32 = 0x1_0000_0000;
 export class ByteWriter {
   #bytes: Uint8Array;
   #length = 0;
+  /** True from `reserveShared` until the result is taken. */
+  #mayShare = false;
 
   /** @param capacity Initial size in bytes. If the result has exactly this size, `take` returns it without a copy. */
   constructor(capacity: number = CAPACITY_DEFAULT) {
@@ -44,8 +46,9 @@ export class ByteWriter {
   }
 
   #grow(needed: number): void {
-    const grown = new Uint8Array(Math.max(needed, this.#bytes.length * 2, 16));
-    grown.set(this.#bytes.subarray(0, this.#length));
+    const capacity = Math.max(needed, this.#bytes.length * 2, 16);
+    const grown = this.#mayShare && capacity <= SHARED_BYTES / 2 ? sharedRange(capacity) : new Uint8Array(capacity);
+    if (this.#length > 0) grown.set(this.#bytes.subarray(0, this.#length));
     this.#bytes = grown;
   }
 
@@ -176,29 +179,44 @@ export class ByteWriter {
     const bytes = this.#bytes;
     const taken = this.#length === bytes.length ? bytes : bytes.subarray(0, this.#length);
     this.#bytes = EMPTY;
+    this.#mayShare = false;
     this.#length = 0;
     return taken;
   }
 
   /** Like `reserve`, before a series of writes that ends with `cut`. */
   reserveShared(count: number): void {
-    const needed = this.#length + count;
-    if (needed > this.#bytes.length) this.#grow(Math.max(needed, SHARED_BYTES));
+    this.#mayShare = true;
+    this.reserve(count);
   }
 
   /**
-   * Like `take`, but the writer continues in the rest of its array, because a new array costs more than writing a small
-   * message. Results share their `buffer`: do not transfer it, and do not keep them for long.
+   * Like `take`, after `reserveShared`. A new array costs more than writing a small message, so the small results of all
+   * writers share their `buffer`: do not transfer it, and do not keep them for long. The writer keeps no memory.
    */
   cut(): Uint8Array {
-    const rest = this.#length < SHARED_BYTES ? this.#bytes.subarray(this.#length) : EMPTY;
-    const taken = this.take();
-    this.#bytes = rest;
-    return taken;
+    if (this.#bytes === lastRange) sharedOffset -= this.#bytes.length - this.#length;
+    return this.take();
   }
 }
 
 const EMPTY = new Uint8Array(0);
+
+let shared = EMPTY;
+/** The bytes of `shared` before this offset are given out. */
+let sharedOffset = 0;
+/** The range that was given out last. Only its unused end can be given out again. */
+let lastRange: Uint8Array | undefined;
+
+function sharedRange(length: number): Uint8Array {
+  if (sharedOffset + length > shared.length) {
+    shared = new Uint8Array(SHARED_BYTES);
+    sharedOffset = 0;
+  }
+  sharedOffset += length;
+  lastRange = shared.subarray(sharedOffset - length, sharedOffset);
+  return lastRange;
+}
 
 /** The size of an array of `length` bytes as `ByteWriter.bytes` writes it. */
 export function prefixedLength(length: number): number {

@@ -1,7 +1,7 @@
 // For the other packages of Flotilla only. These names may change in any release.
 export * from './base64.js';
 export * from './codec.js';
-export { prefixedLength, VARINT_BYTES_MAX, varintLength } from './byte-writer.js';
+export { prefixedLength, VARINT_BYTES_MAX, varintLength, SHARED_BYTES } from './byte-writer.js';
 export { addressParts, isLocalScheme } from './address-parts.js';
 export { formatIpv6, parseIpv4, parseIpv6 } from './ip-address.js';
 export { fromHex, utf8Decode } from './text.js';

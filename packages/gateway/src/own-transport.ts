@@ -62,7 +62,9 @@ class OwnConnection implements Connection {
   }
 
   sendFrame(frame: Uint8Array): boolean {
-    if (!this.isClosed) void RESOLVED.then(() => this.other.#events?.frames([frame]));
+    // The program gets views of an answer, whose array must not hold the frames of other connections.
+    const own = this.dialled ? frame : frame.slice();
+    if (!this.isClosed) void RESOLVED.then(() => this.other.#events?.frames([own]));
     return true;
   }
 

@@ -106,6 +106,8 @@ export class ConnectionGate {
 
   /** Changes nothing if it rejects. */
   async #verifyAndAdopt(text: string): Promise<void> {
+    await new Promise<void>((resolve) => this.#access.verifications.run(resolve));
+    if (this.#isClosed) return;
     const token = await this.#access.tokens.verify(text);
     if (this.#isClosed) return;
     if ((this.owner ?? token.owner) !== token.owner)

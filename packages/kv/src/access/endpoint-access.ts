@@ -3,9 +3,11 @@ import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { unauthorized } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { BoundedCache } from '@flotilla/runtime/internal';
+import { TurnQueue } from '../endpoint/turn-queue.js';
 import type { KeyspaceEntry } from '../protocol/request-lane.js';
 import type { TokenVerifier } from './rights.js';
 import { SubjectMeters } from './subject-meter.js';
+import { TokensInUse } from './tokens-in-use.js';
 
 /** A refusal for the log. It never contains a token. */
 export interface AccessRefusal {
@@ -24,6 +26,8 @@ const CODES = ['Unauthorized', 'PermissionDenied', 'Overloaded', 'LimitExceeded'
 const LOG_INTERVAL_MS = 1_000;
 /** Names that are remembered. Beyond that, they are looked up again. */
 const NAMES_MAX = 100_000;
+/** Tokens of connections whose verification begins in one turn. Verifications share their threads with the log's writes. */
+const VERIFICATIONS_PER_TURN = 4;
 
 const NO_TOKENS: TokenVerifier = { verify: () => Promise.reject(unauthorized('this server takes no tokens')) };
 
@@ -40,6 +44,9 @@ export interface AccessSources {
 export class EndpointAccess {
   readonly runtime: Runtime;
   readonly subjects: SubjectMeters;
+  readonly tokensInUse: TokensInUse;
+  /** Sets the pace at which visitors are admitted: they can ask for nothing before their token is verified. */
+  readonly verifications: TurnQueue;
   /** Names of keyspaces by their ids. No id is used twice, so an entry is never wrong. */
   readonly names: BoundedCache<number, string> = new BoundedCache(NAMES_MAX);
   readonly #sources: () => AccessSources;
@@ -52,6 +59,8 @@ export class EndpointAccess {
   constructor(runtime: Runtime, sources: () => AccessSources) {
     this.runtime = runtime;
     this.subjects = new SubjectMeters(runtime);
+    this.tokensInUse = new TokensInUse(runtime, () => this.tokens);
+    this.verifications = new TurnQueue(runtime, VERIFICATIONS_PER_TURN);
     this.#sources = sources;
   }
 

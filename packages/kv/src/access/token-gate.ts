@@ -1,6 +1,4 @@
 import type { ErrorCode, FlotillaError } from '@flotilla/errors';
-import { toFlotillaError, unauthorized } from '@flotilla/errors/internal';
-import type { Timer } from '@flotilla/runtime';
 import { ANY_VERSION, type Batch, decodeBatch, encodeBatch } from '../protocol/call-batch.js';
 import { DIRECTORY_KEYSPACE, isNamedKeyspace, namedKeyspace } from '../protocol/keyspace.js';
 import type { CallOperation, Command, QueryOperation } from '../protocol/operation.js';
@@ -10,9 +8,8 @@ import { keyGrantsOf } from './granted-keys.js';
 import { InstanceRights } from './machine-rights.js';
 import type { TokenRights, VerifiedToken } from './rights.js';
 import { type Charge, checkRequestBytes, type Count, type Overhead, type SubjectMeter } from './subject-meter.js';
+import { tokenExpired } from './tokens-in-use.js';
 
-/** Interval between two looks at the revocations, in ms. */
-const CHECK_MS = 250;
 /** With these, a request is turned away before any work is done for it. */
 const NOT_STARTED: ReadonlySet<ErrorCode> = new Set(['NotLeader', 'NotReady', 'ProposalDropped', 'ConnectionClosed']);
 
@@ -183,7 +180,7 @@ export class TokenGate {
   /** Rejects once the token has expired or is revoked. */
   async recheck(): Promise<void> {
     const { runtime, tokens } = this.#access;
-    if (this.token.expiresAtMs <= runtime.wallClock()) throw unauthorized('the token has expired');
+    if (this.token.expiresAtMs <= runtime.wallClock()) throw tokenExpired();
     if (tokens.revocation === undefined) await tokens.verify(this.#text);
     const revocation = tokens.revocation?.(this.token);
     if (revocation !== undefined) throw revocation;
@@ -191,19 +188,6 @@ export class TokenGate {
 
   /** Calls `ended` when the token expires or is revoked, unless the result is called first. */
   onEnd(ended: (reason: FlotillaError) => void): () => void {
-    const { runtime } = this.#access;
-    let timer: Timer | undefined;
-    let isStopped = false;
-    const check = (): void =>
-      void this.recheck().then(checkLater, (error) => isStopped || ended(toFlotillaError(error)));
-    const checkLater = (): void => {
-      const leftMs = Math.max(1, this.token.expiresAtMs - runtime.wallClock());
-      if (!isStopped) timer = runtime.setTimer(Math.min(leftMs, CHECK_MS), check);
-    };
-    checkLater();
-    return () => {
-      isStopped = true;
-      timer?.cancel();
-    };
+    return this.#access.tokensInUse.add(this.#text, this.token, ended);
   }
 }

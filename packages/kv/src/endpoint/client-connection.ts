@@ -1,6 +1,5 @@
 import { FlotillaError } from '@flotilla/errors';
 import { invalidArgument, isError, malformedFrame, toFlotillaError } from '@flotilla/errors/internal';
-import type { Timer } from '@flotilla/runtime';
 import type { Connection } from '@flotilla/transport';
 import { decodeHello } from '@flotilla/wire';
 import { hasCapability } from '@flotilla/wire/internal';
@@ -28,6 +27,8 @@ import { noKeys } from './refusals.js';
 import { belongsElsewhere, type ConnectionRelay, hasWorkingReplica, type Relay, type ServedWatch } from './relay.js';
 import type { Requester } from './pending-requests.js';
 import type { LaneClient } from './request-lane.js';
+import type { TurnQueue } from './turn-queue.js';
+import type { WaitingClient, WaitingClients } from './waiting-clients.js';
 import type { Watches } from './watches.js';
 
 export interface ClientServices extends EndpointContext {
@@ -35,6 +36,9 @@ export interface ClientServices extends EndpointContext {
   readonly reads: Reads;
   readonly watches: Watches;
   readonly access: EndpointAccess;
+  readonly waiting: WaitingClients;
+  /** The connections that have events to send. */
+  readonly fanOut: TurnQueue;
   /** Undefined on a server that forwards nothing. */
   relay(): Relay | undefined;
   /** Answers a request of the request lane. */
@@ -49,7 +53,7 @@ const CLIENTS_OF_HOP = 16;
 const SHORT_ANSWER_BYTES = 4_096;
 
 /** One client's connection. Decodes its requests, and encodes answers and events. */
-export class ClientConnection implements Requester {
+export class ClientConnection implements Requester, WaitingClient {
   readonly #connection: Connection;
   readonly #services: ClientServices;
   readonly #buffer: SendBuffer;
@@ -61,7 +65,6 @@ export class ClientConnection implements Requester {
   #relay: ConnectionRelay | undefined;
   /** Other requests without an answer. */
   #inFlight = 0;
-  #progressTimer: Timer | undefined;
   #isGreeted = false;
   closed = false;
 
@@ -69,7 +72,7 @@ export class ClientConnection implements Requester {
   constructor(connection: Connection, services: ClientServices) {
     this.#connection = connection;
     this.#services = services;
-    this.#buffer = new SendBuffer(connection, services.limits.unsentBytesMax);
+    this.#buffer = new SendBuffer(connection, services.limits.unsentBytesMax, services.fanOut);
     this.#gate = new ConnectionGate(services.access, connection.remote, {
       rightsChanged: () => {
         connection.admit?.();
@@ -175,6 +178,7 @@ export class ClientConnection implements Requester {
     const refusal = this.#refusalOfAnotherWatch();
     this.#polls.set(id, decoded);
     if (refusal !== undefined) return this.fail(id, refusal);
+    this.#services.waiting.add(this);
     const poll = { kind, id, group, consistency, command: copy, decoded, isLongPoll: true };
     this.#gate.admit(poll, mayRelay ? this.#serveOrRelay : this.#serve, this.#refuse);
   }
@@ -266,7 +270,7 @@ export class ClientConnection implements Requester {
       () => watch.cancelled || watch.begin(),
       (_, error) => watch.cancelled || watch.ended(toFlotillaError(error)),
     );
-    if (message.progress) this.#armProgress();
+    this.#services.waiting.add(this);
   }
 
   #forgetWatch(id: number): void {
@@ -292,14 +296,10 @@ export class ClientConnection implements Requester {
     this.#services.runtime.nextTurn(() => void this.close());
   }
 
-  #armProgress(): void {
-    if (this.#progressTimer !== undefined || this.#watches.size === 0) return;
-    const { runtime, limits } = this.#services;
-    this.#progressTimer = runtime.setTimer(limits.progressIntervalMs, () => {
-      this.#progressTimer = undefined;
-      for (const watch of this.#watches.values()) watch.progressDue?.();
-      this.#armProgress();
-    });
+  sendHeartbeat(isProgressDue: boolean): void {
+    if (this.#watches.size + this.#polls.size === 0) return this.#services.waiting.delete(this);
+    if (isProgressDue) for (const watch of this.#watches.values()) watch.progressDue?.();
+    this.#buffer.heartbeat();
   }
 
   #drained(): void {
@@ -310,7 +310,7 @@ export class ClientConnection implements Requester {
   #closed(): void {
     this.closed = true;
     this.#gate.close();
-    this.#progressTimer?.cancel();
+    this.#services.waiting.delete(this);
     for (const watch of this.#watches.values()) watch.cancel();
     this.#watches.clear();
     this.#relay?.close();

@@ -29,14 +29,14 @@ export class ConnectionWatch implements WatchRequester, ServedWatch {
   started(watcher: Watcher, nextRevision: number): void {
     this.#watcher = watcher;
     this.#buffer.writer.watchStarted(this.message.id, nextRevision);
-    this.#buffer.written();
+    this.#buffer.eventsWritten();
     if (this.#progressWanted) this.wantProgress();
   }
 
   offer(chunk: WatchChunk): boolean {
     if (this.#buffer.pauses(this.message.id)) return false;
     this.#buffer.writer.watchEvents(this.message.id, chunk.through, chunk.partial, chunk.events);
-    this.#buffer.written();
+    this.#buffer.eventsWritten();
     return true;
   }
 
@@ -44,7 +44,7 @@ export class ConnectionWatch implements WatchRequester, ServedWatch {
     this.#onEnded();
     this.#watcher = undefined;
     this.#buffer.writer.watchEnded(this.message.id, error);
-    this.#buffer.written();
+    this.#buffer.eventsWritten();
   }
 
   caughtUp(revision: number): void {
@@ -67,7 +67,7 @@ export class ConnectionWatch implements WatchRequester, ServedWatch {
   #sendProgress(revision: number): void {
     this.#progressWanted = false;
     this.#buffer.writer.watchProgress(this.message.id, revision);
-    this.#buffer.written();
+    this.#buffer.eventsWritten();
   }
 
   resume(): void {

@@ -27,7 +27,12 @@ import { serveLane } from './request-lane.js';
 import { RequestMeter } from './request-meter.js';
 import { gauge } from './store-metrics.js';
 import { SessionTrimmer } from './session-trimmer.js';
+import { TurnQueue } from './turn-queue.js';
+import { WaitingClients } from './waiting-clients.js';
 import { Watches } from './watches.js';
+
+/** Connections that are sent events in one turn. Their writes take a few ms. */
+const FAN_OUT_PER_TURN = 128;
 
 export interface KvEndpointOptions {
   readonly node: EndpointNode;
@@ -135,6 +140,8 @@ export class KvEndpoint implements AsyncDisposable {
       watches,
       access,
       relay,
+      waiting: new WaitingClients(runtime, context.limits.progressIntervalMs),
+      fanOut: new TurnQueue(runtime, FAN_OUT_PER_TURN),
       lane: (client, body, signal) => serveLane(lane, client, body, signal),
       closed: (connection) => this.#connections.delete(connection),
     };

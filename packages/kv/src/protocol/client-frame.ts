@@ -1,4 +1,5 @@
 import { ByteReader, ByteWriter, MalformedBytes } from '@flotilla/bytes';
+import { SHARED_BYTES } from '@flotilla/bytes/internal';
 import { decodeError, encodeError, type FlotillaError } from '@flotilla/errors';
 import { FrameKind } from '@flotilla/wire';
 import { AnswerKind, tagged, writeAnswer } from './answer-codec.js';
@@ -173,8 +174,8 @@ const FRAME_HEADER = /* @__PURE__ */ Uint8Array.of(FrameKind.Opaque, CLIENT_FRAM
 class FrameWriter {
   /** The id of the last message. */
   lastId = 0;
-  protected readonly writer: ByteWriter = new ByteWriter(1_024);
-  #lastLength = 1_024;
+  protected readonly writer: ByteWriter = new ByteWriter(0);
+  #lastLength = 0;
 
   /** Bytes in the frame so far; 0: no message. */
   get length(): number {
@@ -188,21 +189,26 @@ class FrameWriter {
     return this.writer.cut();
   }
 
-  /** Takes the last message, which begins at `offset`, as a frame of its own. */
+  /** Takes the last message, which begins at `offset`, as a frame of its own. The frame may be kept for long. */
   takeLast(offset: number): Uint8Array | undefined {
-    if (offset === 0) return this.take();
+    // A short frame is copied, or it would keep the array in memory that it shares with those of other connections.
+    if (offset === 0) return this.length < SHARED_BYTES ? this.take()?.slice() : this.take();
     const frame = this.writer.view().slice(offset - FRAME_HEADER.length);
     frame.set(FRAME_HEADER);
     this.writer.truncate(offset);
     return frame;
   }
 
+  /** Begins a frame, unless one is begun. A frame that stays without messages is a heartbeat. */
+  beginFrame(): void {
+    if (this.writer.length > 0) return;
+    this.writer.reserveShared(Math.min(CLIENT_FRAME_BYTES_TARGET, Math.max(256, this.#lastLength)));
+    this.writer.raw(FRAME_HEADER);
+  }
+
   protected begin(kind: number, id: number): void {
     this.lastId = id;
-    if (this.writer.length === 0) {
-      this.writer.reserveShared(Math.min(CLIENT_FRAME_BYTES_TARGET, Math.max(256, this.#lastLength)));
-      this.writer.raw(FRAME_HEADER);
-    }
+    this.beginFrame();
     this.writer.u8(kind);
     this.writer.varint(id);
   }
@@ -261,9 +267,10 @@ export class ClientFrameWriter extends FrameWriter {
   }
 }
 
-export class ServerFrameWriter extends FrameWriter {
-  readonly #scratch = new ByteWriter(1_024);
+/** One for all connections, or each would keep an array as long as its longest answer. */
+const ANSWER_BODY = /* @__PURE__ */ new ByteWriter(0);
 
+export class ServerFrameWriter extends FrameWriter {
   /** An answer that is already encoded: the result of a session's state machine. */
   answer(id: number, body: Uint8Array): void {
     this.begin(ServerKind.answer, id);
@@ -275,12 +282,12 @@ export class ServerFrameWriter extends FrameWriter {
     this.answer(id, this.bodyOf(answer));
   }
 
-  /** The body of a read's answer. It is valid until the next call. */
+  /** The body of a read's answer. It is valid until the next call on any writer. */
   bodyOf(answer: CommandAnswer): Uint8Array {
-    this.#scratch.reset();
-    this.#scratch.u8(ANSWER_OK);
-    writeAnswer(this.#scratch, answer);
-    return this.#scratch.view();
+    ANSWER_BODY.reset();
+    ANSWER_BODY.u8(ANSWER_OK);
+    writeAnswer(ANSWER_BODY, answer);
+    return ANSWER_BODY.view();
   }
 
   error(id: number, error: unknown): void {

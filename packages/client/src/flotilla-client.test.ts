@@ -250,6 +250,16 @@ describe('a write in a session', () => {
     expect(group.sessions.has(old as string)).toBe(false);
   });
 
+  test('never sends the same registration twice, since a late copy would revive the session', async () => {
+    const cluster = await FakeCluster.start();
+    const client = await cluster.connect();
+    const group = cluster.groupOf('a');
+    cluster.node(group.leader).script = ({ kind }) =>
+      kind === 'propose' && group.registrations === 0 ? 'applyAndBreak' : undefined;
+    await cluster.settle(client.put('a', '0'));
+    expect(Array.from(group.sessions.values(), ({ results }) => results.size)).toEqual([0, 1]);
+  });
+
   test('keeps its result on the server until it is received, even if later results arrived first', async () => {
     const cluster = await FakeCluster.start();
     const client = await cluster.connect();

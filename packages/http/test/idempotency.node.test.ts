@@ -1,4 +1,4 @@
-import { DIRECTORY_KEYSPACE } from '@flotilla/kv/internal/protocol';
+import { DIRECTORY_KEYSPACE, upkeepKeyspace } from '@flotilla/kv/internal/protocol';
 import { expect, test } from 'vitest';
 import { digestOf, keyed, served, visiting, type World } from './served-cluster.js';
 
@@ -88,6 +88,17 @@ test('a repeat after a split is not applied again, even if the parent and the di
     expect(await keyed(world.b, first).json(`POST /add/${first}`, 1)).toEqual({ value: 1 });
     silenceGroup1(world);
     expect(await keyed(world.a, second).json(`POST /add/${second}`, 1)).toEqual({ value: 1 });
+  }));
+
+test('the record names the stamp of its session, and no session with another stamp takes the repeat', () =>
+  served(ONE_GROUP, async ({ a, b, db, sleep }) => {
+    await sleep(2_000);
+    await keyed(a, 'once').json('POST /add/n', 1);
+    const [key, home] = [`request//${digestOf('once')}`, { keyspace: upkeepKeyspace(1) }];
+    const record = (await db.get(key, home))!.json<{ stamp: number }>();
+    expect(record.stamp).toBeGreaterThan(0);
+    await db.json().put(key, { ...record, stamp: record.stamp + 1 }, home);
+    expect((await keyed(b, 'once').json('POST /add/n', 1)).error).toMatchObject({ code: 'SessionExpired' });
   }));
 
 test('the records of release 0.3 count, and below level 4 none is made that it would not find', () =>

@@ -171,6 +171,14 @@ describe('golden bytes of version 1', () => {
   });
 });
 
+test.for([
+  ['registration', { ...VALUES.sessionRegister, stamp: 300 }, `05${toHex(clientId)}05e0d403ac02`],
+  ['command', { ...VALUES.sessionCommand, stamp: 7 }, `06${toHex(clientId)}ac02aa02ff070709`],
+] as const)('a %s with a stamp has the golden bytes of cluster level 6', ([, value, hex]) => {
+  expect(toHex(encodeSessionEnvelope(value))).toBe(hex);
+  expect(decodeSessionEnvelope(fromHex(hex))).toEqual(value);
+});
+
 describe('golden bytes of cluster level 5', () => {
   test('a command that opens its session', () => {
     const value = { ...VALUES.sessionCommand, opens: { generation: 2 ** 40, ttlMs: 60_000 } };

@@ -17,4 +17,5 @@ export { FeatureLevel } from './hello/feature-levels.js';
 export { CLUSTER_LEVEL_MAX, levelCapabilities, understoodLevel } from './hello/hello.js';
 export { RAFT_BATCH_VERSION } from './raft-batch/raft-batch-encoder.js';
 export { decodeSnapshotStreamAnswer, decodeSnapshotStreamHeader } from './snapshot-stream/snapshot-stream.js';
+export { CallerSession, type SharedSessionName } from './session-envelope/caller-session.js';
 export { ANY_VSHARD, SESSION_GENERATION_MS } from './session-envelope/session-envelope.js';

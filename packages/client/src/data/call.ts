@@ -125,10 +125,9 @@ export class Caller {
     return lock.run(command.keyspace, to, { ...options, timeoutMs: leftMs }, (guard) => send({ ...copy, guard }));
   }
 
-  /** Opens the session that a `SessionClaim` returns. */
-  register({ vshard, group }: Destination, clientId: Uint8Array, ttlMs: number): Promise<unknown> {
+  /** Opens the session that a `SessionClaim` returns. Resolves to the result of the registration. */
+  register({ vshard, group }: Destination, shared: SharedSession): Promise<Uint8Array> {
     const { engine, runtime, timeoutMs } = this.#parts;
-    const shared = { clientId, ttlMs, isRepeat: false };
     const request = { ...REGISTRATION, vshard, group, shared, deadline: runtime.now() + timeoutMs, timeoutMs };
     return new Promise((resolve, reject) => engine.submit({ ...request, resolve, reject }));
   }

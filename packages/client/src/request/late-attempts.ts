@@ -26,10 +26,13 @@ export function extensionMs(request: PendingRequest, view: ClusterView): number 
  */
 export function acceptLateSuccess(request: PendingRequest, link: NodeLink): void {
   const { group, session, sequence, targetNode, mayRelay } = request;
+  const clientId = session?.clientId;
   link.abandon(request, (body) => {
     const isSame = request.group === group && request.session === session && request.sequence === sequence;
-    if (request.settled || !isSame || refusalOf(body) !== undefined || errorOfAnswer(answerOf(body)) !== undefined)
-      return;
+    if (request.settled || !isSame || refusalOf(body) !== undefined) return;
+    if (request.spec.kind !== 'register' && errorOfAnswer(answerOf(body)) !== undefined) return;
+    // A later attempt to register has drawn another id.
+    if (session !== undefined && clientId !== undefined) session.clientId = clientId;
     request.targetNode = targetNode;
     request.mayRelay = mayRelay;
     request.answered(body);

@@ -2,8 +2,9 @@ import type { FlotillaError } from '@flotilla/errors';
 import type { ClientFrameWriter, CommandAnswer, Consistency } from '@flotilla/kv/protocol';
 import type { Timer } from '@flotilla/runtime';
 import { encodeSessionEnvelope } from '@flotilla/wire';
+import type { SharedSessionName } from '@flotilla/wire/internal';
 import type { LinkRequest, NodeLink } from '../connection/node-link.js';
-import { ClientSession } from '../session/client-session.js';
+import type { ClientSession } from '../session/client-session.js';
 
 /** A request writes through a group's log, registers a session, or reads. */
 export type RequestKind = 'write' | 'register' | 'read';
@@ -27,8 +28,7 @@ export interface RequestOwner {
 }
 
 /** A session for one write, which several clients may send. It is applied once, and all get its answer. */
-export interface SharedSession {
-  readonly clientId: Uint8Array;
+export interface SharedSession extends SharedSessionName {
   readonly ttlMs: number;
   /** Another client may have sent the write already. */
   readonly isRepeat: boolean;
@@ -124,10 +124,6 @@ export class PendingRequest implements LinkRequest {
     this.#owner = owner;
     this.spec = spec;
     this.consistency = spec.consistency;
-    if (spec.shared === undefined) return;
-    this.session = new ClientSession(spec.shared.clientId, spec.vshard, spec.shared.ttlMs);
-    this.sequence = spec.shared.sequence ?? 1;
-    this.uncertain = spec.shared.isRepeat;
   }
 
   get bytes(): number {
@@ -180,10 +176,5 @@ export class PendingRequest implements LinkRequest {
 function envelopeOf({ spec, session, sequence }: PendingRequest): Uint8Array {
   const { command, vshard } = spec;
   if (session === undefined) return encodeSessionEnvelope({ kind: 'bare', command });
-  const { clientId, acknowledged, ttlMs, opens } = session;
-  return encodeSessionEnvelope(
-    spec.kind === 'register'
-      ? { kind: 'register', clientId, vshard, ttlMs }
-      : { kind: 'command', clientId, sequence, acknowledged, vshard, opens, command },
-  );
+  return spec.kind === 'register' ? session.registration() : session.command(sequence, vshard, command);
 }

@@ -93,6 +93,7 @@ export class RequestEngine implements RequestOwner {
       return spec.reject(clientOverloaded('bytes of requests of this client without an outcome', pendingBytesMax));
     }
     const request = new PendingRequest(this, spec);
+    if (spec.shared !== undefined) this.#sessions.share(request, spec.shared);
     if (signal !== undefined) {
       request.forgetSignal = onAbort(signal, () =>
         this.#reject(request, callAborted(operation, signal.reason, this.#outcome(request))),
@@ -225,7 +226,7 @@ export class RequestEngine implements RequestOwner {
       if (failure !== undefined) return this.failed(request, failure, true);
       if (request.needsLeader && !request.mayRelay) this.#view.confirmLeader(request.group, request.targetNode);
       const inner = answerOf(body);
-      if (request.spec.kind === 'register') return this.#settle(request, undefined);
+      if (request.spec.kind === 'register') return this.#settle(request, inner);
       this.#sessions.answered(request);
       const refusal = errorOfAnswer(inner);
       if (refusal?.code === 'WrongOwner') return this.failed(request, refusal, true);
@@ -389,7 +390,7 @@ export class RequestEngine implements RequestOwner {
 
   /** The last error of a request, or of the registration that it waits for. */
   #reasonOf({ lastError, spec, group }: PendingRequest): FlotillaError | undefined {
-    return lastError ?? this.#sessions.peek(spec.vshard, group)?.registration?.lastError;
+    return lastError ?? this.#sessions.peek(spec.vshard, group)?.registering?.lastError;
   }
 
   /** An attempt timed out, or its node stopped answering. Tries another node, unless the request is a write that is unsafe to retry. */

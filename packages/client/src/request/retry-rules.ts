@@ -45,8 +45,8 @@ export function failureKind(error: Pick<FlotillaError, 'code'>): FailureKind {
 }
 
 /**
- * Whether a request may be retried after an unknown outcome. Reads and registrations are idempotent, and a session
- * applies each command only once.
+ * Whether a request may be retried after an unknown outcome. A read changes nothing, each attempt to register opens
+ * another session, and a session applies each command only once.
  */
 export function mayRepeat(kind: RequestKind, inSession: boolean): boolean {
   return kind !== 'write' || inSession;

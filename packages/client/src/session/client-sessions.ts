@@ -2,11 +2,16 @@ import type { FlotillaError } from '@flotilla/errors';
 import { GROUP_WIDE_VSHARD } from '@flotilla/kv/internal/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import { encodeSessionEnvelope } from '@flotilla/wire';
-import { ANY_VSHARD, CLIENT_ID_BYTES } from '@flotilla/wire/internal';
 import { clientClosed } from '../client-errors.js';
 import type { ClientContext, ClusterView } from '../cluster-view/cluster-view.js';
 import type { LinkRequest } from '../connection/node-link.js';
-import { PendingRequest, REGISTRATION, type RequestOwner, type RequestSpec } from '../request/pending-request.js';
+import {
+  PendingRequest,
+  REGISTRATION,
+  type RequestOwner,
+  type RequestSpec,
+  type SharedSession,
+} from '../request/pending-request.js';
 import { ClientSession } from './client-session.js';
 
 export type Session = ClientSession<PendingRequest>;
@@ -48,6 +53,13 @@ export class ClientSessions {
     this.#engine = engine;
   }
 
+  /** Gives a request the session that it shares with other clients. */
+  share(request: PendingRequest, shared: SharedSession): void {
+    request.session = new ClientSession(this.#runtime, request.spec.vshard, shared.ttlMs, 0, shared);
+    request.sequence = shared.sequence ?? 1;
+    request.uncertain = shared.isRepeat;
+  }
+
   /** Assigns a write its session and sequence number. Returns false if it must wait for the session's registration. */
   enter(request: PendingRequest): boolean {
     if (request.session !== undefined) {
@@ -62,7 +74,7 @@ export class ClientSessions {
       return true;
     }
     session.waiting.add(request);
-    if (session.registration === undefined) this.#register(session, request.spec);
+    if (session.registering === undefined) this.#register(session, request.spec);
     return false;
   }
 
@@ -76,7 +88,7 @@ export class ClientSessions {
       resolve: () => this.#registered(session),
       reject: (error) => this.#registrationFailed(session, error),
     });
-    session.registration = registration;
+    session.registering = registration;
     registration.session = session;
     this.#engine.admit(registration);
   }
@@ -105,7 +117,7 @@ export class ClientSessions {
     if (request.session !== undefined) return this.#settle(request.session, request.sequence);
     const session = request.group === 0 ? undefined : this.peek(request.spec.vshard, request.group);
     if (session === undefined || !session.waiting.delete(request) || session.waiting.size > 0) return;
-    const { registration } = session;
+    const registration = session.registering;
     if (registration !== undefined)
       this.#engine.fail(registration, clientClosed(registration.spec.operation, 'definite'));
   }
@@ -128,7 +140,7 @@ export class ClientSessions {
     const key = keyOf(spec.vshard, group);
     const now = this.#runtime.now();
     let session = this.#sessions.get(key);
-    if (session === undefined || !this.#isLive(session, now)) {
+    if (session === undefined || !session.isLive(now)) {
       session = this.#takeFree(group, now) ?? this.#newSession(spec, group);
       session.key = key;
       this.#sessions.set(key, session);
@@ -138,23 +150,17 @@ export class ClientSessions {
     return session;
   }
 
-  #isLive({ state, isBusy, usedAt }: Session, now: number): boolean {
-    return state === 'opening' || isBusy || now - usedAt < this.#ttlMs;
-  }
-
   /** Takes the session that was used last, so that those which a burst has left behind expire. */
   #takeFree(group: number, now: number): Session | undefined {
     const free = this.#free.get(group);
     let session = free?.pop();
-    while (session !== undefined && !this.#isLive(session, now)) session = free?.pop();
+    while (session !== undefined && !session.isLive(now)) session = free?.pop();
     return session;
   }
 
-  /** Each new session gets a new client id, so that a retry can never reach a session that has forgotten the command. */
   #newSession({ vshard, deadline }: RequestSpec, group: number): Session {
     const generation = this.#view.generations.until(group, deadline);
-    const clientId = this.#runtime.randomBytes(CLIENT_ID_BYTES);
-    return new ClientSession(clientId, generation === 0 ? vshard : ANY_VSHARD, this.#ttlMs, generation);
+    return new ClientSession(this.#runtime, vshard, this.#ttlMs, generation);
   }
 
   /** A restored cluster has no sessions, and may be held at a level without generations. */
@@ -199,7 +205,7 @@ export class ClientSessions {
 /** The registration has ended. Returns the writes that waited for it. */
 function takeWaiting(session: Session): PendingRequest[] {
   const waiting = [...session.waiting];
-  session.registration = undefined;
+  session.registering = undefined;
   session.waiting.clear();
   return waiting;
 }

@@ -1,4 +1,4 @@
-import { concat, toHex, utf8Encode } from '@flotilla/bytes';
+import { ByteReader, concat, toHex, utf8Encode } from '@flotilla/bytes';
 import { fromHex } from '@flotilla/bytes/internal';
 import type { SessionClaim } from '@flotilla/client/internal';
 import { isFlotillaError } from '@flotilla/errors';
@@ -44,7 +44,8 @@ type Digests = Readonly<Record<'request' | 'grants' | 'session', string>>;
 /**
  * One request with an `Idempotency-Key`. The first server opens a session, and then records it under the key. Every
  * server sends the command as the first of the recorded session, so the group applies it once and keeps its answer. No
- * server opens a recorded session again: after its eviction, a repeat fails instead of being applied twice.
+ * server opens a recorded session again: after its eviction, a repeat fails instead of being applied twice. A late
+ * registration may open its id again, but with another stamp than the recorded one.
  *
  * A split moves the session with its key, and leaves the record behind. The session's id follows from the request, so
  * a repeat finds it even if the record's copy is out of reach.
@@ -92,7 +93,7 @@ export class IdempotentRequest {
   async runOnce(run: Run, isGuarded: boolean): Promise<Reply> {
     let record = this.#earlier(await this.#records.read());
     if (record?.reply !== undefined) return this.#storedReply(record);
-    const { request, session } = this.#digests;
+    const { request } = this.#digests;
     let isRead = false;
     let calls = 0;
     const claim: SessionClaim = async ({ operation }, to) => {
@@ -101,13 +102,14 @@ export class IdempotentRequest {
       if (isRead) return undefined;
       if (record === undefined) {
         this.#chargeRecord();
-        await this.#parts.caller.register(to, fromHex(session), SESSION_MS);
-        record = this.#earlier(await this.#records.create({ request, session })) ?? { request, session };
+        const own = await this.#register(to);
+        record = this.#earlier(await this.#records.create(own)) ?? own;
       }
       if (record.session === undefined) throw stillRunning();
       // Each repeat of a machine's command goes through the same numbers, up to the one that was applied.
       const sequence = operation.kind === 'call' ? ++calls : 1;
-      return { clientId: fromHex(record.session), ttlMs: SESSION_MS, isRepeat: this.mayBeApplied, sequence };
+      const { session, stamp } = record;
+      return { clientId: fromHex(session), stamp, ttlMs: SESSION_MS, isRepeat: this.mayBeApplied, sequence };
     };
     const answer = await run(claim).catch(async (error: unknown) => {
       // Refused writes must not use up the reserve that deletes need at a full quota.
@@ -125,6 +127,16 @@ export class IdempotentRequest {
     }
     if (!this.mayBeApplied) this.#chargeAnswer(answer);
     return answer;
+  }
+
+  /** Opens the session of this request, or finds it open. Resolves to the record that names it. */
+  async #register(to: Parameters<SessionClaim>[1]): Promise<KeyRecord> {
+    const { caller, level } = this.#parts;
+    const { request, session } = this.#digests;
+    const hasStamps = await level.isAtLeast(FeatureLevel.sessionStamps);
+    const name = { clientId: fromHex(session), stamp: hasStamps ? 0 : undefined };
+    const result = await caller.register(to, { ...name, ttlMs: SESSION_MS, isRepeat: false });
+    return { request, session, ...(hasStamps && { stamp: new ByteReader(result).varint() }) };
   }
 
   /** @param confirm Makes the first answer true again, or rejects with a Refusal if its effect has ended */

@@ -14,6 +14,8 @@ export interface KeyRecord {
   readonly request: string;
   /** The session that applies the request, if that is one command. */
   readonly session?: string;
+  /** The stamp of that session. Not below cluster level 6. */
+  readonly stamp?: number;
   /** While a request of several commands runs: its home group. Not in release 0.3. */
   readonly home?: number;
   readonly reply?: Reply;

@@ -206,6 +206,8 @@ export class Proposals implements ProposalSink {
     this.#operation = 'malformed';
     if (bytes.length > ENVELOPE_BYTES_MAX) throw requestTooLarge(bytes.length);
     const envelope = decodeSessionEnvelope(bytes);
+    if ('stamp' in envelope && !this.#node.mayUse(FeatureLevel.sessionStamps))
+      throw belowLevel(this.#node, FeatureLevel.sessionStamps);
     if (envelope.kind === 'register' || envelope.kind === 'expire') {
       this.#operation = 'session';
       return undefined;

@@ -64,4 +64,6 @@ export const FeatureLevel = {
   // Level 6 is release 0.6.0.
   /** Members ask each other about the effects that they run, and the refusal of a message keeps its code and cause. */
   outboxDetails: 6,
+  /** A registered session may have a stamp, which its commands name. */
+  sessionStamps: 6,
 } as const;

@@ -13,6 +13,7 @@ const envelope: fc.Arbitrary<SessionEnvelope> = fc.oneof(
     .record({ clientId, sequence, behind: fc.maxSafeNat(), vshard: count, command: fc.uint8Array() })
     .map(({ behind, ...rest }) => ({ kind: 'command' as const, acknowledged: behind % rest.sequence, ...rest })),
   fc.record({ kind: fc.constant('register' as const), clientId, vshard: count, ttlMs: count }),
+  fc.record({ kind: fc.constant('register' as const), clientId, vshard: count, ttlMs: count, stamp: count }),
   fc.record({
     kind: fc.constant('expire' as const),
     sessions: fc.array(fc.record({ clientId, vshard: count, sequence: count }), { maxLength: 20 }),
@@ -50,7 +51,7 @@ describe('a session envelope', () => {
   });
 
   test('an envelope of an unknown form is refused', () => {
-    expect(() => decodeSessionEnvelope(Uint8Array.of(5))).toThrow('unknown session envelope form 5');
+    expect(() => decodeSessionEnvelope(Uint8Array.of(99))).toThrow('unknown session envelope form 99');
     expect(() => decodeSessionEnvelope(new Uint8Array(0))).toThrow('MalformedFrame');
   });
 

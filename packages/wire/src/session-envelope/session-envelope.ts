@@ -11,6 +11,8 @@ const COMMAND_V1 = 1;
 const REGISTER_V1 = 2;
 const EXPIRE_V1 = 3;
 const OPENING_COMMAND_V1 = 4;
+const STAMPED_REGISTER_V1 = 5;
+const STAMPED_COMMAND_V1 = 6;
 // 128 and 129 are the entries of a split, and 130 begins a generation of sessions. They are not decoded here, so a
 // client cannot propose them.
 
@@ -48,16 +50,26 @@ export interface SessionCommand {
    * same values. Needs cluster level 5.
    */
   readonly opens?: { readonly generation: number; readonly ttlMs: number } | undefined;
+  /** The command is refused unless its registered session has this stamp. Not with `opens`. Needs cluster level 6. */
+  readonly stamp?: number | undefined;
   readonly command: Uint8Array;
 }
 
-/** Opens a session for commands that do not open their own. */
+/**
+ * Opens a session for commands that do not open their own. Never send the same registration twice: a late copy would
+ * open the session again after its end. A retry takes a new id or a new stamp.
+ */
 export interface RegisterSession {
   readonly kind: 'register';
   readonly clientId: Uint8Array;
   readonly vshard: number;
   /** Time without a command after which the session expires, in ms. The leader measures it and proposes the expiry. */
   readonly ttlMs: number;
+  /**
+   * A random number that tells this session from earlier and later ones with the same id. A session that exists keeps
+   * its stamp. The result is the session's stamp, as a varint. Needs cluster level 6.
+   */
+  readonly stamp?: number | undefined;
 }
 
 /** Ends sessions, either for the client or because they have expired. */
@@ -79,6 +91,7 @@ const CLIENT_ID: Codec<Uint8Array> = { write: writeClientId, read: (reader) => r
 /** The forms that open and end sessions. Commands are on the hot path, and written by hand. */
 const SESSION_CHANGE = union('session envelope form', {
   register: [REGISTER_V1, { clientId: CLIENT_ID, vshard: varint, ttlMs: varint }],
+  stamped: [STAMPED_REGISTER_V1, { clientId: CLIENT_ID, vshard: varint, ttlMs: varint, stamp: varint }],
   expire: [EXPIRE_V1, { sessions: list(struct({ clientId: CLIENT_ID, vshard: varint, sequence: varint })) }],
 });
 
@@ -92,9 +105,9 @@ export function encodeSessionEnvelope(envelope: SessionEnvelope): Uint8Array {
       return writer.take();
     }
     case 'command': {
-      const { opens } = envelope;
+      const { opens, stamp } = envelope;
       const writer = new ByteWriter(1 + CLIENT_ID_BYTES + 40 + envelope.command.length);
-      writer.u8(opens === undefined ? COMMAND_V1 : OPENING_COMMAND_V1);
+      writer.u8(opens !== undefined ? OPENING_COMMAND_V1 : stamp !== undefined ? STAMPED_COMMAND_V1 : COMMAND_V1);
       writeClientId(writer, envelope.clientId);
       writer.varint(envelope.sequence);
       writer.varint(envelope.acknowledged);
@@ -102,9 +115,15 @@ export function encodeSessionEnvelope(envelope: SessionEnvelope): Uint8Array {
       if (opens !== undefined) {
         writer.varint(opens.generation);
         writer.varint(opens.ttlMs);
+      } else if (stamp !== undefined) {
+        writer.varint(stamp);
       }
       writer.raw(envelope.command);
       return writer.take();
+    }
+    case 'register': {
+      const { stamp } = envelope;
+      return encode(SESSION_CHANGE, stamp === undefined ? envelope : { ...envelope, kind: 'stamped', stamp });
     }
     default:
       return encode(SESSION_CHANGE, envelope);
@@ -124,9 +143,12 @@ export function decodeSessionEnvelope(bytes: Uint8Array): SessionEnvelope {
 
 function readEnvelope(reader: ByteReader): SessionEnvelope {
   const form = reader.u8();
-  if (form === COMMAND_V1 || form === OPENING_COMMAND_V1) return readCommand(reader, form);
-  if (form === REGISTER_V1 || form === EXPIRE_V1) return SESSION_CHANGE.readFields(reader, form);
-  throw protocolViolation(`unknown session envelope form ${form}`);
+  if (form === COMMAND_V1 || form === OPENING_COMMAND_V1 || form === STAMPED_COMMAND_V1)
+    return readCommand(reader, form);
+  if (form !== REGISTER_V1 && form !== STAMPED_REGISTER_V1 && form !== EXPIRE_V1)
+    throw protocolViolation(`unknown session envelope form ${form}`);
+  const change = SESSION_CHANGE.readFields(reader, form);
+  return change.kind === 'stamped' ? { ...change, kind: 'register' } : change;
 }
 
 function readCommand(reader: ByteReader, form: number): SessionCommand {
@@ -137,6 +159,10 @@ function readCommand(reader: ByteReader, form: number): SessionCommand {
   const vshard = reader.varint();
   if (form === COMMAND_V1)
     return { kind: 'command', clientId, sequence, acknowledged, vshard, command: reader.raw(reader.remaining) };
+  if (form === STAMPED_COMMAND_V1) {
+    const stamp = reader.varint();
+    return { kind: 'command', clientId, sequence, acknowledged, vshard, stamp, command: reader.raw(reader.remaining) };
+  }
   const opens = { generation: reader.varint(), ttlMs: reader.varint() };
   return { kind: 'command', clientId, sequence, acknowledged, vshard, opens, command: reader.raw(reader.remaining) };
 }

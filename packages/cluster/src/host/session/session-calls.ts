@@ -1,6 +1,5 @@
 import { isFlotillaError } from '@flotilla/errors';
-import { encodeSessionEnvelope, type SessionCommand } from '@flotilla/wire';
-import { CLIENT_ID_BYTES } from '@flotilla/wire/internal';
+import { CallerSession } from '@flotilla/wire/internal';
 import type { Attempts, CallOptions, Retries } from './retries.js';
 import { DEFAULT_SESSION_LIMITS } from './session-table.js';
 
@@ -15,33 +14,26 @@ const WINDOW = DEFAULT_SESSION_LIMITS.resultsPerSessionMax / 2;
  */
 type SendEnvelope = (vshard: number, envelope: Uint8Array) => Promise<Uint8Array>;
 
-interface Session {
-  readonly clientId: Uint8Array;
-  /** Undefined if the session is registered instead. */
-  readonly opens: SessionCommand['opens'];
+interface Opened {
+  readonly session: CallerSession;
+  /** The only attempt to register it; undefined if its commands open it. */
   readonly registered: Promise<unknown> | undefined;
-  /** The sequences of the calls that have not ended, ascending. */
-  readonly open: Set<number>;
-  next: number;
-  /** When its last call began, by the runtime's clock. */
-  usedAt: number;
 }
 
 /** A call's place in a session. All its attempts have the same. */
-interface Ticket {
-  readonly session: Session;
+interface Ticket extends Opened {
   readonly sequence: number;
 }
 
 /**
- * The caller's side of sessions (thesis, section 6.3): one for each vShard. Its first call opens it. Where no generation
+ * The sessions of a member's own calls: one for each vShard. Its first call opens it. Where no generation
  * is known, it is registered first.
  */
 export class SessionCalls {
   readonly #retries: Retries;
   readonly #send: SendEnvelope;
   readonly #generationOf: (vshard: number) => number;
-  readonly #sessions = new Map<number, Session>();
+  readonly #sessions = new Map<number, Opened>();
 
   /** @param generationOf The generation of sessions in the vShard's group; 0 if none is known */
   constructor(retries: Retries, send: SendEnvelope, generationOf: (vshard: number) => number) {
@@ -56,30 +48,19 @@ export class SessionCalls {
     let mustRegister = false;
     const attempt = async (attempts: Attempts, signal: AbortSignal): Promise<Uint8Array> => {
       for (;;) {
-        const { session, sequence } = (ticket ??= this.#enter(vshard, mustRegister));
+        const { session, registered, sequence } = (ticket ??= this.#enter(vshard, mustRegister));
         let isRegistered = false;
         try {
-          await session.registered;
+          await registered;
           isRegistered = true;
           signal.throwIfAborted();
-          const { clientId, opens } = session;
-          const acknowledged = oldestOpen(session) - 1;
-          const envelope = encodeSessionEnvelope({
-            kind: 'command',
-            clientId,
-            sequence,
-            acknowledged,
-            vshard,
-            opens,
-            command,
-          });
+          const envelope = session.command(sequence, vshard, command);
           return await attempts.track(() => this.#send(vshard, envelope));
         } catch (error) {
           if (isRegistered && !isFlotillaError(error, 'SessionExpired')) throw error;
-          // The next session has a new id, so a late copy of a registration cannot revive one that has expired.
-          if (this.#sessions.get(vshard) === session) this.#sessions.delete(vshard);
+          if (this.#sessions.get(vshard)?.session === session) this.#sessions.delete(vshard);
           if (attempts.mayHaveApplied) throw error;
-          session.open.delete(sequence);
+          session.settle(sequence);
           ticket = undefined;
           // The generation that this node knows may be closed.
           mustRegister ||= isRegistered;
@@ -90,33 +71,24 @@ export class SessionCalls {
     try {
       return await this.#retries.run('call', options, attempt);
     } finally {
-      ticket?.session.open.delete(ticket.sequence);
+      ticket?.session.settle(ticket.sequence);
     }
   }
 
   #enter(vshard: number, mustRegister: boolean): Ticket {
     const now = this.#retries.runtime.now();
-    let session = this.#sessions.get(vshard);
-    if (session === undefined || session.next - oldestOpen(session) >= WINDOW || now - session.usedAt >= TTL_MS) {
-      session = this.#newSession(vshard, mustRegister ? 0 : this.#generationOf(vshard));
-      this.#sessions.set(vshard, session);
+    let opened = this.#sessions.get(vshard);
+    if (opened === undefined || opened.session.unacknowledged >= WINDOW || opened.session.isStale(now)) {
+      opened = this.#open(vshard, mustRegister ? 0 : this.#generationOf(vshard));
+      this.#sessions.set(vshard, opened);
     }
+    const { session, registered } = opened;
     session.usedAt = now;
-    const sequence = session.next++;
-    session.open.add(sequence);
-    return { session, sequence };
+    return { session, registered, sequence: session.begin() };
   }
 
-  #newSession(vshard: number, generation: number): Session {
-    const clientId = this.#retries.runtime.randomBytes(CLIENT_ID_BYTES);
-    const session = { clientId, open: new Set<number>(), next: 1, usedAt: 0 };
-    if (generation !== 0) return { ...session, opens: { generation, ttlMs: TTL_MS }, registered: undefined };
-    const registration = encodeSessionEnvelope({ kind: 'register', clientId, vshard, ttlMs: TTL_MS });
-    return { ...session, opens: undefined, registered: this.#send(vshard, registration) };
+  #open(vshard: number, generation: number): Opened {
+    const session = new CallerSession(this.#retries.runtime, vshard, TTL_MS, generation);
+    return { session, registered: generation === 0 ? this.#send(vshard, session.registration()) : undefined };
   }
-}
-
-function oldestOpen({ open, next }: Session): number {
-  const [oldest = next] = open;
-  return oldest;
 }

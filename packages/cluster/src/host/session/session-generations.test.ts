@@ -1,7 +1,8 @@
-import { toHex } from '@flotilla/bytes';
+import { ByteReader, toHex } from '@flotilla/bytes';
 import { isFlotillaError } from '@flotilla/errors';
+import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { encodeSessionEnvelope } from '@flotilla/wire';
-import { ANY_VSHARD } from '@flotilla/wire/internal';
+import { ANY_VSHARD, CallerSession } from '@flotilla/wire/internal';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { encodeSplitCommand } from '../split/split-command.js';
@@ -9,6 +10,7 @@ import type { PinnedSnapshot, StateMachine } from '../state-machine.js';
 import { ENDED_SESSIONS_MAX, encodeNextGeneration, SessionGenerations } from './session-generations.js';
 import { decodeSessionResult } from './session-result.js';
 import { SessionStateMachine } from './session-state-machine.js';
+import type { SessionLimits } from './session-table.js';
 
 const NO_STATE: PinnedSnapshot = { async *read() {}, release: () => undefined };
 
@@ -18,7 +20,7 @@ class Group {
   readonly applied: string[];
   #index = 0;
 
-  constructor(applied: string[] = []) {
+  constructor(applied: string[] = [], limits: Partial<SessionLimits> = {}) {
     const inner: StateMachine = {
       apply: (commands) => commands.map(({ data }) => Uint8Array.of(applied.push(data.join('.')))),
       snapshot: () => NO_STATE,
@@ -27,7 +29,7 @@ class Group {
         for await (const chunk of chunks) expect(chunk).toHaveLength(0);
       },
     };
-    this.machine = new SessionStateMachine(inner, { sessionsMax: 2 });
+    this.machine = new SessionStateMachine(inner, { sessionsMax: 2, ...limits });
     this.applied = applied;
   }
 
@@ -161,4 +163,59 @@ test('a snapshot with generations has the bytes of release 0.5', async () => {
   );
   const restored = await new Group().from(group.machine.snapshot());
   expect(restored.apply(write(1, 5), write(2, 5, 1, 8))).toEqual(['WrongOwner', 'SessionExpired']);
+});
+
+test.each(['its own', 'a shared'])('a late registration does not revive a session with %s id', async (kind) => {
+  const runtime = new VirtualWorld({ seed: 1 }).createRuntime();
+  const isShared = kind === 'a shared';
+  const sessionWith = (stamp: number) =>
+    new CallerSession(runtime, 7, 1_000, 0, isShared ? { clientId: idOf(1), stamp } : undefined);
+  const first = new Group();
+  let session = sessionWith(0);
+  const [late, data] = [session.registration(), session.registration()];
+  const [answer] = first.machine.apply([{ index: 0, term: 1, data }]);
+  if (isShared) session = sessionWith(new ByteReader(decodeSessionResult(answer!)).varint());
+  const command = session.command(session.begin(), 7, Uint8Array.of(1));
+  const group = await new Group().from(first.machine.snapshot());
+  expect(group.apply(command, command)).toEqual([1, 1]);
+  const sessions = [{ clientId: session.clientId, vshard: 7, sequence: 1 }];
+  group.apply(encodeSessionEnvelope({ kind: 'expire', sessions }), late);
+  expect(group.apply(command)).toEqual(['SessionExpired']);
+});
+
+test('a session keeps its first stamp, and a snapshot with it has the bytes of release 0.6', async () => {
+  const group = new Group();
+  const register = (stamp: number) =>
+    encodeSessionEnvelope({ kind: 'register', clientId: idOf(1), vshard: 7, ttlMs: 100, stamp });
+  expect(group.apply(register(9), register(8))).toEqual([9, 9]);
+  let hex = '';
+  for await (const chunk of group.machine.snapshot().read()) hex += toHex(chunk);
+  expect(hex).toBe(`666c730402000000000000000100000017000000${toHex(idOf(1))}07000964000000020000000000`);
+});
+
+test('no entries violate an invariant, even if their callers keep no rule', async () => {
+  const small = fc.nat(3);
+  const name = { clientId: fc.nat(2).map(idOf), vshard: fc.constantFrom(7, 8, ANY_VSHARD) };
+  const stamp = fc.option(fc.nat(1), { nil: undefined, freq: 2 });
+  const opens = fc.option(fc.record({ generation: fc.nat(7), ttlMs: small }), { nil: undefined, freq: 2 });
+  const fields = { ...name, sequence: fc.nat(6), acknowledged: small, stamp, opens, command: fc.uint8Array() };
+  const entry = fc.oneof(
+    { weight: 8, arbitrary: fc.record({ kind: fc.constant('command'), ...fields }).map(encodeSessionEnvelope) },
+    fc.record({ kind: fc.constant('register'), ...name, ttlMs: small, stamp }).map(encodeSessionEnvelope),
+    fc.record({ ...name, sequence: small }).map((each) => encodeSessionEnvelope({ kind: 'expire', sessions: [each] })),
+    fc.tuple(fc.nat(7), fc.nat(7)).map(([from, to]) => encodeNextGeneration(from, to)),
+    fc.constant(split(8)),
+  );
+  const limits = fc.record({ resultsPerSessionMax: small, sessionBytesMax: fc.nat(6), bytesMax: fc.nat(9) });
+  const batches = fc.array(fc.array(entry, { maxLength: 50, size: 'max' }));
+  await fc.assert(
+    fc.asyncProperty(limits, batches, async (given, all) => {
+      const group = new Group([], given);
+      for (const batch of all) {
+        expect(group.apply(...batch)).toHaveLength(batch.length);
+        await group.from(group.machine.snapshot());
+      }
+    }),
+    { numRuns: 40 },
+  );
 });

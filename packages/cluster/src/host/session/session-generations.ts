@@ -1,4 +1,5 @@
 import { type Codec, decode, encode, union, varint } from '@flotilla/bytes/internal';
+import { invariant } from '@flotilla/errors';
 import { malformed } from '@flotilla/errors/internal';
 
 /** First byte in the log. It shares its numbers with the forms of wire's session envelope. */
@@ -62,6 +63,7 @@ export class SessionGenerations {
     const size = this.open.get(generation)?.add(key).size ?? 0;
     const current = this.#current;
     if (size >= (generation === current ? 1 : 2) * ENDED_SESSIONS_MAX) this.replace(current, current + 1);
+    invariant(!this.admits(generation, key), 'a session that has ended cannot be opened again');
   }
 
   /** Opens `to`, and closes the generation before `from`. `from` stays open for the clients that have heard of it. */
@@ -70,5 +72,6 @@ export class SessionGenerations {
     for (const generation of this.open.keys()) if (generation !== from) this.open.delete(generation);
     this.open.set(to, new Set());
     this.#current = to;
+    invariant(this.open.size <= 2, 'at most two generations are open');
   }
 }

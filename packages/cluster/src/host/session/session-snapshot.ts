@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter, MalformedBytes } from '@flotilla/bytes';
-import type { FlotillaError } from '@flotilla/errors';
+import { type FlotillaError, invariant } from '@flotilla/errors';
 import { type Codec, convert, decode, encode, flag, list, struct, varint } from '@flotilla/bytes/internal';
 import { incompatibleVersion, malformedFrame } from '@flotilla/errors/internal';
 import { CLIENT_ID_BYTES } from '@flotilla/wire/internal';
@@ -16,6 +16,8 @@ const FIRST_VERSION = 1;
 const SPLIT_VERSION = 2;
 /** The format for a group with generations: each session names its own, and a record of them precedes any splits. */
 const GENERATIONS_VERSION = 3;
+/** The format for a group in which a session has a stamp: as the one before, with a stamp after each generation. */
+const STAMPS_VERSION = 4;
 /** A larger session record counts as damage. */
 const RECORD_BYTES_MAX = 256 * 1024 * 1024;
 const PREFIX_BYTES = 4;
@@ -53,11 +55,11 @@ export function sessionSnapshot(state: SessionState, inner: PinnedSnapshot): Pin
   const splits = state.splits.history.isEmpty ? undefined : pinSplits(state.splits, RECORD_BYTES_MAX);
   const generations = new SessionGenerations(state.generations.open);
   const hasSplits = splits !== undefined;
-  const version = generations.current !== 0 ? GENERATIONS_VERSION : hasSplits ? SPLIT_VERSION : FIRST_VERSION;
+  const version = versionFor(state);
   return {
     async *read() {
       yield* writeSessions(version, state.lastIndex, sessions);
-      if (version === GENERATIONS_VERSION) yield recordOf(encode(GENERATIONS, { generations, hasSplits }));
+      if (version >= GENERATIONS_VERSION) yield recordOf(encode(GENERATIONS, { generations, hasSplits }));
       for await (const record of splits?.read() ?? []) yield recordOf(record);
       yield* inner.read();
     },
@@ -66,6 +68,13 @@ export function sessionSnapshot(state: SessionState, inner: PinnedSnapshot): Pin
       inner.release();
     },
   };
+}
+
+/** The earliest format that holds the state, so that earlier releases read it until a newer feature is used. */
+function versionFor({ sessions, generations, splits }: SessionState): number {
+  if (sessions.some(({ stamp }) => stamp !== 0)) return STAMPS_VERSION;
+  if (generations.current !== 0) return GENERATIONS_VERSION;
+  return splits.history.isEmpty ? FIRST_VERSION : SPLIT_VERSION;
 }
 
 function recordOf(bytes: Uint8Array): Uint8Array {
@@ -92,12 +101,14 @@ function* writeSessions(
     writer.u32(0);
     writer.raw(session.clientId);
     writer.varint(session.vshard);
-    if (version === GENERATIONS_VERSION) writer.varint(session.generation);
+    if (version >= GENERATIONS_VERSION) writer.varint(session.generation);
+    if (version >= STAMPS_VERSION) writer.varint(session.stamp);
     writer.varint(session.ttlMs);
     writer.varint(session.acknowledged);
     writer.varint(session.highest);
     writer.varint(session.results.size);
     for (const [sequence, result] of session.results) {
+      invariant(result.length > 0, 'a snapshot has the result of every applied command');
       writer.varint(sequence);
       writer.bytes(result);
     }
@@ -124,11 +135,14 @@ export async function readSessions(chunks: AsyncIterable<Uint8Array>, limits: Se
   for (let at = 0; at < count; at++) sessions.push(readRecord(await nextRecord(source), version));
   try {
     const { generations, hasSplits } =
-      version === GENERATIONS_VERSION
+      version >= GENERATIONS_VERSION
         ? decode(GENERATIONS, await nextRecord(source))
         : { generations: undefined, hasSplits: version === SPLIT_VERSION };
     const table = new SessionTable(limits, generations);
-    for (const session of sessions) table.restore(session);
+    for (const session of sessions) {
+      if (table.has(session.clientId, session.vshard)) throw malformed('a session occurs twice');
+      table.restore(session);
+    }
     const splits = hasSplits ? await readSplits(() => nextRecord(source)) : NEVER_SPLIT;
     return { table, lastIndex, splits, rest: source.rest() };
   } catch (error) {
@@ -139,11 +153,11 @@ export async function readSessions(chunks: AsyncIterable<Uint8Array>, limits: Se
 function readVersion(header: ByteReader): number {
   if (!header.raw(MAGIC.length).every((byte, at) => byte === MAGIC[at])) throw malformed('it begins with other bytes');
   const version = header.u8();
-  if (version >= FIRST_VERSION && version <= GENERATIONS_VERSION) return version;
+  if (version >= FIRST_VERSION && version <= STAMPS_VERSION) return version;
   throw incompatibleVersion(
-    `${GENERATIONS_VERSION}`,
+    `${STAMPS_VERSION}`,
     `${version}`,
-    `the snapshot's sessions have form ${version}, and this version reads up to form ${GENERATIONS_VERSION}`,
+    `the snapshot's sessions have form ${version}, and this version reads up to form ${STAMPS_VERSION}`,
   );
 }
 
@@ -152,7 +166,8 @@ function readRecord(bytes: Uint8Array, version: number): Session {
     const reader = new ByteReader(bytes);
     const clientId = reader.raw(CLIENT_ID_BYTES);
     const vshard = reader.varint();
-    const generation = version === GENERATIONS_VERSION ? reader.varint() : 0;
+    const generation = version >= GENERATIONS_VERSION ? reader.varint() : 0;
+    const stamp = version >= STAMPS_VERSION ? reader.varint() : 0;
     const ttlMs = reader.varint();
     const acknowledged = reader.varint();
     const highest = reader.varint();
@@ -161,11 +176,12 @@ function readRecord(bytes: Uint8Array, version: number): Session {
     for (let left = reader.count(2); left > 0; left--) {
       const sequence = reader.varint();
       const result = reader.bytes();
+      if (result.length === 0 || results.has(sequence)) reader.fail(`result ${sequence} is empty or occurs twice`);
       results.set(sequence, result);
       held += result.length;
     }
     reader.end();
-    return { clientId, vshard, generation, ttlMs, acknowledged, highest, results, bytes: held, touched: 0 };
+    return { clientId, vshard, generation, stamp, ttlMs, acknowledged, highest, results, bytes: held, touched: 0 };
   } catch (error) {
     throw malformed(error instanceof Error ? error.message : String(error));
   }

@@ -1,5 +1,6 @@
 import { toHex } from '@flotilla/bytes';
-import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { encode, varint } from '@flotilla/bytes/internal';
+import { FlotillaError, invariant, isFlotillaError } from '@flotilla/errors';
 import type { Split, SplitHistory } from '@flotilla/routing';
 import { decodeSessionEnvelope, type SessionCommand, type SessionEnvelope } from '@flotilla/wire';
 import { ANY_VSHARD } from '@flotilla/wire/internal';
@@ -25,7 +26,7 @@ import {
 const TRIM_EVERY = 64;
 
 /** The highest first byte of a session envelope that this version knows. */
-const FORMAT_MAX = 4;
+const FORMAT_MAX = 6;
 
 /** How to handle the pending result of a wrapped command. */
 interface Pending {
@@ -155,6 +156,7 @@ export class SessionStateMachine implements StateMachine {
 
   /** Moves the sessions of the vShards that leave into the child's first state. */
   #withSessions({ vshards }: Split, inner: ForkedState): ForkedState {
+    invariant(this.#run.length === 0, 'a fork has the results of all earlier commands');
     const sessions = this.#table.extract(new Set(vshards));
     const generations = new SessionGenerations(this.#table.generations.open);
     return {
@@ -192,20 +194,22 @@ export class SessionStateMachine implements StateMachine {
       case 'command':
         this.#enqueueSessionCommand(command, envelope, at, results);
         return;
-      case 'register':
-        this.#table.open(envelope.clientId, envelope.vshard, envelope.ttlMs);
+      case 'register': {
+        const { stamp } = this.#table.open(envelope.clientId, envelope.vshard, envelope.ttlMs, envelope.stamp);
+        if (envelope.stamp !== undefined) results[at] = okResult(encode(varint, stamp));
         return;
+      }
       case 'expire':
         for (const { clientId, vshard, sequence } of envelope.sessions) this.#table.end(clientId, vshard, sequence);
     }
   }
 
   #enqueueSessionCommand(command: Command, envelope: SessionCommand, at: number, results: Uint8Array[]): void {
-    const { clientId, sequence, opens } = envelope;
+    const { clientId, sequence, opens, stamp } = envelope;
     const session =
       this.#table.use(clientId, sessionVshard(envelope)) ??
       (opens && this.#table.openOnce(clientId, opens.generation, opens.ttlMs));
-    if (session === undefined) {
+    if (session === undefined || (stamp !== undefined && stamp !== session.stamp)) {
       results[at] = failedResult(expired(envelope, 'there is no such session: it was never opened, or it has expired'));
       return;
     }
@@ -227,6 +231,8 @@ export class SessionStateMachine implements StateMachine {
 
   /** Applies the gathered commands to the wrapped machine in one call. */
   #flush(results: Uint8Array[]): void {
+    invariant(this.#pending.length === this.#run.length, 'each gathered command has a place for its result');
+    invariant(this.#run.length > 0 || this.#repeated.length === 0, 'a retry waits only for a gathered command');
     if (this.#run.length === 0) return;
     const run = this.#run;
     const pending = this.#pending;
@@ -248,7 +254,8 @@ export class SessionStateMachine implements StateMachine {
     }
     for (const { at, session, sequence } of repeated) {
       const result = bySession?.get(session)?.get(sequence);
-      if (result !== undefined) results[at] = result;
+      invariant(result !== undefined, 'a retry gets the result of its first attempt');
+      results[at] = result;
     }
   }
 

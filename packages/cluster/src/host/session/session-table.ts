@@ -1,3 +1,5 @@
+import { invariant, type Rule } from '@flotilla/errors';
+import { check } from '@flotilla/errors/internal';
 import { ANY_VSHARD } from '@flotilla/wire/internal';
 import { SessionGenerations } from './session-generations.js';
 
@@ -8,6 +10,8 @@ export interface Session {
   readonly vshard: number;
   /** The generation in which a command has opened it; 0 if it was registered. */
   readonly generation: number;
+  /** Tells a registered session from others that had its id before; 0 if its registration had no stamp. */
+  readonly stamp: number;
   /** How long an idle session is kept (ms). The leader measures it and proposes the expiry. */
   readonly ttlMs: number;
   /** Results up to and including this sequence are not kept; a command with such a sequence is never applied again. */
@@ -21,6 +25,8 @@ export interface Session {
   /** The number of its last change, for measuring idleness. Not part of the replicated state. */
   touched: number;
 }
+
+type Opening = Pick<Session, 'vshard' | 'ttlMs' | 'generation' | 'stamp'>;
 
 /** Limits of a session table. They affect the replicated state, so all replicas must have the same. */
 export interface SessionLimits {
@@ -58,6 +64,8 @@ export class SessionTable {
   #changes = 0;
 
   constructor(limits: SessionLimits, generations: SessionGenerations = new SessionGenerations()) {
+    check('sessionsMax', limits.sessionsMax, atLeast(1));
+    for (const name of ['sessionBytesMax', 'bytesMax'] as const) check(name, limits[name], atLeast(0));
     this.limits = limits;
     this.#generations = generations;
   }
@@ -89,22 +97,23 @@ export class SessionTable {
   restore(session: Session): void {
     this.#sessions.set(keyOf(session.clientId, session.vshard), session);
     this.#byUse.add(session);
+    invariant(this.#sessions.size === this.#byUse.size, 'a session never replaces one that is open');
     this.#bytes += session.bytes;
     if (session.bytes > this.limits.sessionBytesMax) this.#large.add(session);
   }
 
   /** Opens a session, or keeps the one that is open, and makes it the most recently used. */
-  open(clientId: Uint8Array, vshard: number, ttlMs: number): void {
-    if (this.use(clientId, vshard) === undefined) this.#add(clientId, vshard, ttlMs, 0);
+  open(clientId: Uint8Array, vshard: number, ttlMs: number, stamp: number = 0): Session {
+    return this.use(clientId, vshard) ?? this.#add(clientId, { vshard, ttlMs, generation: 0, stamp });
   }
 
   /** Opens the session of a command, which must not be in the table. Undefined if it may have been there before. */
   openOnce(clientId: Uint8Array, generation: number, ttlMs: number): Session | undefined {
     if (!this.#generations.admits(generation, textOf(clientId))) return undefined;
-    return this.#add(clientId, ANY_VSHARD, ttlMs, generation);
+    return this.#add(clientId, { vshard: ANY_VSHARD, ttlMs, generation, stamp: 0 });
   }
 
-  #add(clientId: Uint8Array, vshard: number, ttlMs: number, generation: number): Session {
+  #add(clientId: Uint8Array, { vshard, ttlMs, generation, stamp }: Opening): Session {
     while (this.#sessions.size >= this.limits.sessionsMax) this.#evictOldest();
     // A copy: the entry's bytes are a view of a whole frame, which the session would keep alive.
     const own = clientId.slice();
@@ -113,6 +122,7 @@ export class SessionTable {
       clientId: own,
       vshard,
       generation,
+      stamp,
       ttlMs,
       acknowledged: 0,
       highest: 0,
@@ -135,6 +145,10 @@ export class SessionTable {
     return session;
   }
 
+  has(clientId: Uint8Array, vshard: number): boolean {
+    return this.#sessions.has(keyOf(clientId, vshard));
+  }
+
   /** Whether the result of a command is stored. It changes nothing. */
   hasResult(clientId: Uint8Array, vshard: number, sequence: number): boolean {
     return this.#sessions.get(keyOf(clientId, vshard))?.results.has(sequence) === true;
@@ -149,8 +163,10 @@ export class SessionTable {
 
   #remove(session: Session): void {
     this.#sessions.delete(keyOf(session.clientId, session.vshard));
-    this.#byUse.delete(session);
+    const wasOpen = this.#byUse.delete(session);
     this.#bytes -= session.bytes;
+    invariant(wasOpen && this.#sessions.size === this.#byUse.size, 'a session ends once');
+    invariant(this.size === 0 ? this.#bytes === 0 : this.#bytes >= 0, 'the table counts the bytes of its sessions');
     if (session.generation !== 0) this.#generations.ended(session.generation, textOf(session.clientId));
   }
 
@@ -182,6 +198,9 @@ export class SessionTable {
 
   /** Reserves an entry for the result of a sequence that is about to be applied. */
   reserve(session: Session, sequence: number): void {
+    invariant(this.#byUse.has(session), 'only an open session applies commands');
+    invariant(sequence > session.acknowledged, 'an acknowledged command is not applied again');
+    invariant(!session.results.has(sequence), 'a command that has a result is not applied again');
     session.highest = Math.max(session.highest, sequence);
     session.results.set(sequence, NO_RESULT);
     if (session.results.size > this.limits.resultsPerSessionMax) this.#evictOldestResult(session);
@@ -190,13 +209,16 @@ export class SessionTable {
   /** Stores the result of a sequence that was reserved, unless the sequence was abandoned meanwhile. */
   store(session: Session, sequence: number, result: Uint8Array): void {
     const before = session.results.get(sequence);
-    if (before === undefined) return;
+    if (before === undefined) {
+      invariant(sequence <= session.acknowledged, 'a result is dropped only if no retry can apply its command');
+      return;
+    }
+    invariant(before === NO_RESULT && result.length > 0, 'a command gets one result, which is not empty');
     session.results.set(sequence, result);
-    const grown = result.length - before.length;
-    session.bytes += grown;
+    session.bytes += result.length;
     if (session.bytes > this.limits.sessionBytesMax) this.#large.add(session);
     // A session that ended before its result arrived is no longer counted.
-    if (this.#byUse.has(session)) this.#bytes += grown;
+    if (this.#byUse.has(session)) this.#bytes += result.length;
   }
 
   /**
@@ -214,32 +236,49 @@ export class SessionTable {
 
   /** Evicts the oldest result. Retries of that or a lower sequence get SessionExpired. */
   #evictOldestResult(session: Session): void {
-    for (const sequence of session.results.keys()) {
-      this.#forget(session, sequence);
-      this.acknowledge(session, sequence);
-      return;
-    }
+    const [oldest] = session.results.keys();
+    invariant(oldest !== undefined, 'a session that is above its limits has a result');
+    this.#forget(session, oldest);
+    this.acknowledge(session, oldest);
   }
 
   #forget(session: Session, sequence: number): void {
     const bytes = session.results.get(sequence)?.length ?? 0;
     session.results.delete(sequence);
     session.bytes -= bytes;
+    invariant(session.results.size > 0 || session.bytes === 0, 'a session counts the bytes of its results');
     if (this.#byUse.has(session)) this.#bytes -= bytes;
   }
 
   #evictOldest(): void {
     const [oldest] = this.#byUse;
-    if (oldest !== undefined) this.#remove(oldest);
+    invariant(oldest !== undefined, 'a table that is above its limits has a session');
+    this.#remove(oldest);
   }
+}
+
+/** No eviction could bring a table within a lower limit. */
+function atLeast(least: number): Rule {
+  return { must: `be ≥ ${least}`, holds: (value) => typeof value !== 'number' || value >= least };
 }
 
 const NO_RESULT = new Uint8Array(0);
 
 /** Not a spread: overriding `results` in a clone would deoptimise all code that reads sessions. */
 export function copyOfSession(session: Session): Session {
-  const { clientId, vshard, generation, ttlMs, acknowledged, highest, results, bytes } = session;
-  return { clientId, vshard, generation, ttlMs, acknowledged, highest, results: new Map(results), bytes, touched: 0 };
+  const { clientId, vshard, generation, stamp, ttlMs, acknowledged, highest, results, bytes } = session;
+  return {
+    clientId,
+    vshard,
+    generation,
+    stamp,
+    ttlMs,
+    acknowledged,
+    highest,
+    results: new Map(results),
+    bytes,
+    touched: 0,
+  };
 }
 
 function keyOf(clientId: Uint8Array, vshard: number): string {

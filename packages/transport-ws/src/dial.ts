@@ -12,8 +12,15 @@ import { WebSocket } from 'ws';
 import { plainRefused, type WebSocketAddress } from './address.js';
 import { type CheckedOptions, REFUSAL_HEADER, type ResolvedAddress, SUBPROTOCOL } from './options.js';
 import { resolveHost } from './resolve.js';
-import { showedAuthority, tlsIdentity, type CheckedTls } from './tls.js';
+import { showedAuthority, tlsIdentity, type CheckedTls, trustAnchors } from './tls.js';
 import { WsMessageSocket, wsOptions } from './ws-message-socket.js';
+
+/** The side that dials. */
+interface Dialler {
+  readonly tls: CheckedTls | undefined;
+  /** Whether it also listens, as a server does. */
+  readonly listens: boolean;
+}
 
 /**
  * Opens a WebSocket.
@@ -23,7 +30,7 @@ import { WsMessageSocket, wsOptions } from './ws-message-socket.js';
 export async function connect(
   address: WebSocketAddress,
   checked: CheckedOptions,
-  tls: CheckedTls | undefined,
+  { tls, listens }: Dialler,
   signal: AbortSignal,
 ): Promise<MessageSocket> {
   const secureOptions = address.secure ? tlsOptions(address, tls, checked) : {};
@@ -34,8 +41,9 @@ export async function connect(
       ...wsOptions,
       ...secureOptions,
       lookup: lookupOf(resolved),
-      // Masks protect old proxies from scripts in pages. Between nodes they only cost a copy, and zero is a valid mask.
-      ...(checked.plainAllowed ? {} : { generateMask: (mask: Buffer): void => void mask.fill(0) }),
+      // Random masks protect proxies (RFC 6455, 10.3). No proxy reads what servers send each other over mutual TLS or
+      // loopback, and a mask of zero saves both sides a pass over every byte.
+      ...(listens && !checked.plainAllowed ? { generateMask: (mask: Buffer): void => void mask.fill(0) } : {}),
     });
     let remote: RemoteIdentity | undefined;
     const fail = (error: Error): void => {
@@ -76,9 +84,9 @@ export async function connect(
 function tlsOptions(
   address: WebSocketAddress,
   tls: CheckedTls | undefined,
-  { authority: ca, identify }: CheckedOptions,
+  { authority, identify }: CheckedOptions,
 ): object {
-  const { material = { ca } } = tls ?? {};
+  const material = tls?.material ?? { ca: authority && trustAnchors([authority]) };
   const serverName = tls?.given.serverName;
   const name = serverName ?? address.parsed.host;
   const isName = serverName !== undefined || address.parsed.kind === 'name';
@@ -150,8 +158,10 @@ function connectError(url: string, error: NodeJS.ErrnoException): Error {
   if (forbidden !== undefined) return toFlotillaError(forbidden);
   const { code = '' } = error;
   if (CERTIFICATE_ERROR.test(code)) {
+    const isUnclear = 'Deno' in globalThis && code === 'UNABLE_TO_VERIFY_LEAF_SIGNATURE';
+    const hint = isUnclear ? '; Deno also says this if the certificate of the listener has expired' : '';
     return unauthorized(code, {
-      message: `${url}: a certificate was not accepted, either theirs or ours (${code}: ${error.message})`,
+      message: `${url}: a certificate was not accepted, either theirs or ours (${code}: ${error.message})${hint}`,
       cause: error,
     });
   }

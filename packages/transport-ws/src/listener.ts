@@ -23,7 +23,7 @@ import { hasLastDescriptor } from './descriptors.js';
 import { type CheckedOptions, REFUSAL_HEADER, type ResolvedAddress, SUBPROTOCOL } from './options.js';
 import { demandUpgrade, type PageHttp, upgradingOnlyToWebSocket } from './page-http.js';
 import { PendingSockets } from './pending-sockets.js';
-import { showedAuthority, showedCertificate, tlsIdentity, type TlsMaterial } from './tls.js';
+import { dateFault, showedAuthority, showedCertificate, tlsIdentity, type TlsMaterial } from './tls.js';
 import { WsMessageSocket, wsOptions } from './ws-message-socket.js';
 
 /** Maximum size of the HTTP headers of an upgrade request, in bytes. */
@@ -63,6 +63,13 @@ export interface ListenerOptions {
 interface Refusal {
   readonly status: string;
   readonly reason: string;
+  readonly headers?: string;
+}
+
+/** A refusal whose reason the dialler repeats in its error. The text may quote the certificate. */
+function certificateRefusal(text: string): Refusal {
+  const reason = text.replaceAll(/[^ -~]/g, '?');
+  return { status: '403 Forbidden', reason, headers: `${REFUSAL_HEADER}: ${reason}\r\n` };
 }
 
 /** An HTTP or HTTPS server that upgrades to WebSocket. */
@@ -223,9 +230,7 @@ export class WebSocketListener implements Listener {
     try {
       remote = this.#remote(socket);
     } catch (error) {
-      // It may quote the certificate.
-      const reason = reasonOf(toFlotillaError(error)).replaceAll(/[^ -~]/g, '?');
-      return this.#refuse(socket, { status: '403 Forbidden', reason }, `${REFUSAL_HEADER}: ${reason}\r\n`);
+      return this.#refuse(socket, certificateRefusal(reasonOf(toFlotillaError(error))));
     }
     // The hellos get their own time, since they take further round trips.
     this.#pending.add(socket);
@@ -240,7 +245,7 @@ export class WebSocketListener implements Listener {
     });
   }
 
-  #refuse(socket: Socket, { status, reason }: Refusal, headers = ''): void {
+  #refuse(socket: Socket, { status, reason, headers = '' }: Refusal): void {
     this.#refusedBeforeHello(socket, reason);
     socket.end(
       `HTTP/1.1 ${status}\r\n${headers}Connection: close\r\nContent-Type: text/plain\r\nContent-Length: ${reason.length + 1}\r\n\r\n${reason}\n`,
@@ -256,10 +261,11 @@ export class WebSocketListener implements Listener {
       const showed = showedCertificate(socket as TLSSocket);
       if (!showed && clientCertificatesRequired) return { status: '403 Forbidden', reason: 'no certificate' };
       if (showed && !authorized) {
-        return { status: '403 Forbidden', reason: `certificate refused: ${String(authorizationError)}` };
+        const fault = dateFault(socket as TLSSocket, checked.runtime.wallClock()) ?? String(authorizationError);
+        return certificateRefusal(`certificate refused: ${fault}`);
       }
       if (showedAuthority(socket as TLSSocket)) {
-        return { status: '403 Forbidden', reason: 'certificate refused: it belongs to an authority (CA:TRUE)' };
+        return certificateRefusal('certificate refused: it belongs to an authority (CA:TRUE)');
       }
     }
     // Such a listener takes every connection for a local one, and gives it all rights.

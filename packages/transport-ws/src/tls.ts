@@ -22,18 +22,50 @@ export interface CheckedTls {
 /** Checks the certificates, and that only their authority is trusted. @throws {FlotillaError} InvalidConfig */
 export function tlsMaterial(tls: WebSocketTls): TlsMaterial {
   const { ca } = checkCredentials(tls, { X509Certificate, createPrivateKey });
-  const material: TlsMaterial = { ca, cert: tls.cert, key: tls.key, minVersion: 'TLSv1.3' };
   try {
+    const material: TlsMaterial = { ca: trustAnchors(ca), cert: tls.cert, key: tls.key, minVersion: 'TLSv1.3' };
     createSecureContext(material);
+    return material;
   } catch (error) {
     throw invalidConfig('tls', `invalid certificates: ${asError(error).message}`, error);
   }
-  return material;
+}
+
+/** OpenSSL's trust settings in DER: trusted to sign for TLS servers and for TLS clients. */
+const TRUSTED_FOR_TLS = Buffer.from('3016301406082b0601050507030106082b06010505070302', 'hex');
+
+/**
+ * The authorities in the form in which each can end a chain (RFC 5280, 6.1.1). OpenSSL demands a root, unless an
+ * intermediate authority has trust settings, and Node's servers ignore `allowPartialTrustChain`.
+ */
+export function trustAnchors(authorities: readonly string[]): string[] {
+  // Deno's TLS ends a chain at any authority that it was given.
+  if ('Deno' in globalThis) return [...authorities];
+  return authorities.map((pem) =>
+    pem.replaceAll(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g, (block) => {
+      const certificate = new X509Certificate(block);
+      if (!certificate.ca || certificate.checkIssued(certificate)) return block;
+      const lines = Buffer.concat([certificate.raw, TRUSTED_FOR_TLS])
+        .toString('base64')
+        .replaceAll(/.{1,64}/g, '$&\n');
+      return `-----BEGIN TRUSTED CERTIFICATE-----\n${lines}-----END TRUSTED CERTIFICATE-----`;
+    }),
+  );
+}
+
+/** Says so if the certificate of the other side has expired or is not valid yet. */
+export function dateFault(socket: TLSSocket, nowMs: number): string | undefined {
+  const certificate = socket.getPeerCertificate();
+  if (!hasCertificate(certificate)) return undefined;
+  const [from, to] = [new Date(certificate.valid_from), new Date(certificate.valid_to)];
+  if (nowMs > to.getTime()) return `it expired at ${to.toISOString()}`;
+  return nowMs < from.getTime() ? `it is not valid before ${from.toISOString()}` : undefined;
 }
 
 /** @throws {FlotillaError} InvalidConfig; TLS itself would take an empty text for the system's authorities */
 export function checkAuthority(pem: string): X509Certificate {
   try {
+    trustAnchors([pem]);
     return new X509Certificate(pem);
   } catch (error) {
     throw invalidConfig('tls.ca', 'must be a certificate in PEM (-----BEGIN CERTIFICATE-----)', error);

@@ -89,7 +89,7 @@ class NodeTransport extends ListeningTransport<WebSocketListener> implements Web
     if (!address.secure && this.#options.identify !== undefined)
       throw invalidConfig('tls', `${address.url} cannot show the identity that is expected of it; use wss:`);
     return this.endpoints.dialled.dial(address.url, { ...options, proof: this.#proofFor(address) }, (signal) =>
-      connect(address, this.#options, this.#tls, signal),
+      connect(address, this.#options, { tls: this.#tls, listens: this.endpoints.listeners.size > 0 }, signal),
     );
   }
 

@@ -3,7 +3,7 @@ import { certificateIdentity, type WebSocketTls } from '@flotilla/transport-ws';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { makeCertificate, type TestCertificate } from './certificates.js';
 import { rawPeer } from './raw-peers.js';
-import { codeOf, dial, listen, observed, serves } from './sides.js';
+import { codeOf, dial, dialAnonymously, listen, observed, serves } from './sides.js';
 
 const HOUR_MS = 3_600_000;
 
@@ -115,6 +115,47 @@ describe('mutual TLS', () => {
       expect(await dialledBy(tlsOf(certificate))).toMatchObject({ code: 'Unauthorized', refused: 1 });
       expect(await listening(tlsOf(certificate))).toBe('Unauthorized');
     }
+  });
+
+  test.each(['dialler', 'listener'])(
+    'the error of a dial says that the certificate of the %s has expired',
+    async (side) => {
+      const expired = await makeCertificate({
+        commonName: 'node',
+        dnsNames: ['node'],
+        issuer: authority,
+        toMs: -HOUR_MS,
+      });
+      await using server = observed({ tls: tlsOf(side === 'listener' ? expired : node) });
+      await using dialler = observed({ tls: tlsOf(side === 'dialler' ? expired : node) });
+      const { address } = await listen(server.transport, 'wss://127.0.0.1:0');
+      await expect(dial(dialler.transport, address)).rejects.toThrow(
+        side === 'dialler' ? /it expired at 20/ : /has expired/,
+      );
+    },
+  );
+
+  test('an intermediate authority can be the trusted one, and the other certificates of its root are refused', async () => {
+    const own = await makeCertificate({ commonName: 'own', authority: true, issuer: authority });
+    const sibling = await makeCertificate({ commonName: 'sibling', authority: true, issuer: authority });
+    const signedBy = async (issuer: TestCertificate, chain: string): Promise<WebSocketTls> => {
+      const leaf = await makeCertificate({ commonName: 'node', dnsNames: ['node'], ipv4: [127, 0, 0, 1], issuer });
+      return tlsOf(leaf, { ca: own.cert, cert: leaf.cert + chain });
+    };
+    const member = await signedBy(own, '');
+    for (const [issuer, chain, code] of [
+      [own, '', 'none'],
+      [own, own.cert + authority.cert, 'none'],
+      [authority, own.cert + authority.cert, 'Unauthorized'],
+      [sibling, sibling.cert + authority.cert, 'Unauthorized'],
+    ] as const) {
+      const other = await signedBy(issuer, chain);
+      expect([await listening(member, other), await listening(other, member)]).toEqual([code, code]);
+    }
+    await using server = observed({ tls: { ...member, clientCertificates: 'optional' } });
+    await using visitor = observed({ authority: own.cert });
+    const { address } = await listen(server.transport, 'wss://127.0.0.1:0');
+    expect(await codeOf(dialAnonymously(visitor.transport, address))).toBe('none');
   });
 
   test('a listener without the name that was dialled is refused; serverName says which name that is', async () => {

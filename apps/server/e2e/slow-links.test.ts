@@ -1,27 +1,26 @@
 import { randomBytes } from 'node:crypto';
-import { Fleet, temporaryFolder } from '@flotilla/fleet';
+import { Fleet, TcpProxy, temporaryFolder } from '@flotilla/fleet';
 import { expect, test } from 'vitest';
 import { connect } from './harness/client.js';
 import { run } from './harness/program.js';
-import { type LinkSpeed, SlowProxy } from './harness/slow-proxy.js';
 import { step } from './harness/step.js';
 
 test('real servers and clients work on slow links, and keep their leaders and locks', async () => {
-  let speed: LinkSpeed = { roundTripMs: 80, mbit: 20 };
   await using folder = await temporaryFolder();
-  await using first = await SlowProxy.start(() => speed);
-  await using second = await SlowProxy.start(() => speed);
-  await using third = await SlowProxy.start(() => speed);
+  await using first = await TcpProxy.start();
+  await using second = await TcpProxy.start();
+  await using third = await TcpProxy.start();
   const proxies = [first, second, third];
-  const endpoints = proxies.map(({ address }) => address);
+  for (const proxy of proxies) proxy.setSpeed({ roundTripMs: 80, mbit: 20 });
+  const endpoints = proxies.map(({ port }) => `ws://127.0.0.1:${port}`);
   await using servers = await Fleet.start(folder.path, {
     groups: 3,
     // Other tests share the processor, and may stall a server for longer than the default election timeout.
     settings: { rebalanceIntervalMs: 0, electionTimeoutMs: 1_500 },
     perServer: (number, port) => {
-      const proxy = proxies[number - 1] as SlowProxy;
+      const proxy = proxies[number - 1] as TcpProxy;
       proxy.target = port;
-      return { advertise: [proxy.address] };
+      return { advertise: [`ws://127.0.0.1:${proxy.port}`] };
     },
   });
   await servers.until('each server leads one group', (statuses) =>
@@ -50,7 +49,7 @@ test('real servers and clients work on slow links, and keep their leaders and lo
   });
 
   await step('a value that takes seconds on each link', async () => {
-    speed = { roundTripMs: 100, mbit: 2 };
+    for (const proxy of proxies) proxy.setSpeed({ roundTripMs: 100, mbit: 2 });
     await client.put('photo', value.subarray(0, 600_000));
     expect(Buffer.compare((await client.get('file/0'))?.value ?? Buffer.of(), value)).toBe(0);
   });

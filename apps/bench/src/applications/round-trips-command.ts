@@ -80,7 +80,7 @@ async function timesOfFlotilla(build: Build, plan: Plan): Promise<Times> {
 /** The servers reach each other through the proxies that they advertise. The client stands beside each. */
 async function timeNewKey(build: Build, plan: Plan): Promise<number> {
   await using folder = await temporaryFolder();
-  using links = new LongLinks(plan.serversMs);
+  await using links = new LongLinks(plan.serversMs);
   const ports = await Promise.all([1, 2, 3].map(() => freePorts(2)));
   const seeds = await links.open(ports.map(([port]) => `ws://127.0.0.1:${port}`));
   const list = ports.map(([port = 0, httpPort = 0], at) => {
@@ -100,7 +100,7 @@ async function timeNewKey(build: Build, plan: Plan): Promise<number> {
 /** Each client is new, and knows one address. */
 async function timeDistantClient(build: Build, plan: Plan): Promise<Pick<Times, 'connect' | 'lock'>> {
   await using servers = await startServers(GROUPS, build.program);
-  using links = new LongLinks(plan.clientMs);
+  await using links = new LongLinks(plan.clientMs);
   await links.open(servers.endpoints);
   await delay(REST_MS);
   const open = (): ReturnType<Build['connect']> => build.connect(servers.endpoints.slice(0, 1), links.route);
@@ -118,7 +118,7 @@ async function timeDistantClient(build: Build, plan: Plan): Promise<Pick<Times, 
 /** Each client is new, and has connected to all members. */
 function timeFirstCommand(build: Build, plan: Plan): Promise<number> {
   return withMembers(async (_members, endpoints) => {
-    using links = new LongLinks(plan.clientMs);
+    await using links = new LongLinks(plan.clientMs);
     await links.open(endpoints);
     await delay(REST_MS);
     return await medianMs(plan, async (number) => {
@@ -132,7 +132,7 @@ function timeFirstCommand(build: Build, plan: Plan): Promise<number> {
 async function timesOfEtcd({ serversMs, clientMs, calls }: Plan): Promise<Times | Unmeasured> {
   const time = async (etcd: EtcdCluster, call: string, endpoints?: readonly string[]): Promise<number> =>
     Number(await etcd.run('time', [call, calls], endpoints?.join()));
-  using peerLinks = new LongLinks(serversMs);
+  await using peerLinks = new LongLinks(serversMs);
   const started = await EtcdCluster.start((urls) => peerLinks.open(urls));
   if (!started.isMeasured) return started;
   await using apart = started;
@@ -140,7 +140,7 @@ async function timesOfEtcd({ serversMs, clientMs, calls }: Plan): Promise<Times 
   const together = await EtcdCluster.start();
   if (!together.isMeasured) return together;
   await using etcd = together;
-  using clientLinks = new LongLinks(clientMs);
+  await using clientLinks = new LongLinks(clientMs);
   const distant = await clientLinks.open(etcd.endpoints.split(','));
   return {
     newKey,

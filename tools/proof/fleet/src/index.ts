@@ -18,5 +18,7 @@ export {
 export { Server, type ServerOptions, type Settings } from './server.js';
 export { leaderOf, type ServerStatus, statusAt, statusesAt, whyBehind, whyUnsettled } from './status.js';
 export { killOnExit, type ProcessResult, sendSignal, Subprocess, type SubprocessOptions } from './subprocess.js';
+export { Direction, OPEN, type Traffic, type TrafficTally, trafficTally } from './tcp-proxy/direction.js';
+export { TcpProxy } from './tcp-proxy/tcp-proxy.js';
 export { type TemporaryFolder, temporaryFolder } from './temporary-folder.js';
 export { sleep, until, type UntilOptions, within } from './wait.js';

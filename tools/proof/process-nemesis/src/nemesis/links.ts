@@ -1,6 +1,6 @@
 import { sleep } from '@flotilla/fleet';
 import type { Prng } from '@flotilla/runtime/virtual';
-import type { Traffic } from '../network/direction.js';
+import type { Traffic } from '@flotilla/fleet';
 import type { Network } from '../network/network.js';
 import { drawOneWay, drawPartition } from '../network/shapes.js';
 import { type NemesisContext, drawLeader, type Nemesis } from './nemesis.js';

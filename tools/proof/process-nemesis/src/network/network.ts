@@ -1,6 +1,5 @@
 import type { Prng } from '@flotilla/runtime/virtual';
-import { Direction, OPEN, type Traffic, type TrafficTally, trafficTally } from './direction.js';
-import { LinkProxy } from './link-proxy.js';
+import { Direction, OPEN, TcpProxy, type Traffic, type TrafficTally, trafficTally } from '@flotilla/fleet';
 
 /** From one place to another. */
 export type Edge = readonly [from: number, to: number];
@@ -13,7 +12,7 @@ export class Network implements AsyncDisposable {
   readonly tally: TrafficTally = trafficTally();
   readonly #ports: readonly number[];
   readonly #directions: readonly (readonly Direction[])[];
-  readonly #proxies = new Map<string, LinkProxy>();
+  readonly #proxies = new Map<string, TcpProxy>();
 
   private constructor(ports: readonly number[], random: Prng) {
     this.#ports = ports;
@@ -26,8 +25,8 @@ export class Network implements AsyncDisposable {
   static async start(ports: readonly number[], random: Prng): Promise<Network> {
     const network = new Network(ports, random);
     for (const [from, to] of network.edges()) {
-      const proxy = await LinkProxy.start({
-        port: ports[to] ?? 0,
+      const proxy = await TcpProxy.start({
+        target: ports[to] ?? 0,
         there: network.direction(from, to),
         back: network.direction(to, from),
       });
@@ -72,6 +71,6 @@ export class Network implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all([...this.#proxies.values()].map(async (proxy) => await proxy.close()));
+    await Promise.all([...this.#proxies.values()].map(async (proxy) => await proxy[Symbol.asyncDispose]()));
   }
 }

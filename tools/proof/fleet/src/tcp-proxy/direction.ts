@@ -1,5 +1,3 @@
-import type { Prng } from '@flotilla/runtime/virtual';
-
 /**
  * The conditions for the bytes from one member to another. TCP hides packet loss, so no bytes are lost in the middle of
  * a connection: a bad network shows as delays, silence and resets.
@@ -38,16 +36,23 @@ export function trafficTally(): TrafficTally {
   return { heldBytes: 0, swallowedBytes: 0, delayedPieces: 0, stalls: 0, resets: 0, unansweredDials: 0 };
 }
 
+/** Decides which chunks a lossy direction hits. */
+interface Chance {
+  chance(probability: number): boolean;
+}
+
+const UNSEEDED: Chance = { chance: (probability) => Math.random() < probability };
+
 /** All bytes from one member to another, over all connections between them. */
 export class Direction {
   readonly pipes: Set<{ changed(): void }> = new Set();
   readonly tally: TrafficTally;
-  readonly random: Prng;
+  readonly random: Chance;
   /** Called whenever the traffic conditions change. */
   readonly watchers: Set<() => void> = new Set();
   #traffic: Traffic = OPEN;
 
-  constructor(tally: TrafficTally, random: Prng) {
+  constructor(tally: TrafficTally = trafficTally(), random: Chance = UNSEEDED) {
     this.tally = tally;
     this.random = random;
   }

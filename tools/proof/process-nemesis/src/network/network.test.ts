@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { Prng } from '@flotilla/runtime/virtual';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import type { Traffic } from './direction.js';
+import type { Traffic } from '@flotilla/fleet';
 import { Network } from './network.js';
 
 let servers: Server[];

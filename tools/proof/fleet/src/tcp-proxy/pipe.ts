@@ -3,6 +3,10 @@ import type { Direction } from './direction.js';
 
 /** Maximum number of buffered bytes. Then the pipe stops reading, as if the buffers of a network were full. */
 const HELD_BYTES_MAX = 4 * 1_048_576;
+/** A slow direction delivers bytes in pieces of this size, so that they arrive steadily. */
+const PACKET_BYTES = 4_096;
+/** A slow direction reads this far ahead, in ms. The rest waits in the system's buffers, as it does in front of a modem. */
+const READ_AHEAD_MS = 20;
 
 interface Piece {
   readonly bytes: Buffer;
@@ -21,6 +25,8 @@ export class Pipe {
   readonly #queue: Piece[] = [];
   #queuedBytes = 0;
   #lastDue = 0;
+  /** When a slow direction reads again. */
+  #readAt = 0;
   #timer: NodeJS.Timeout | undefined;
   #isBlocked = false;
   #lostBytes = false;
@@ -55,9 +61,15 @@ export class Pipe {
         tally.swallowedBytes += bytes.length;
         return;
       case 'slow':
-        due = Math.max(now + traffic.latencyMs, this.#lastDue) + (bytes.length * 1_000) / traffic.bytesPerSecond;
+        due = Math.max(now + traffic.latencyMs, due);
+        for (let at = 0; at < bytes.length; at += PACKET_BYTES) {
+          const packet = bytes.subarray(at, at + PACKET_BYTES);
+          due += (packet.length * 1_000) / traffic.bytesPerSecond;
+          this.#enqueue(packet, due);
+        }
+        this.#readAt = due - traffic.latencyMs - READ_AHEAD_MS;
         tally.delayedPieces++;
-        break;
+        return this.pump();
       case 'lossy':
         if (random.chance(traffic.resets)) {
           tally.resets++;
@@ -75,11 +87,15 @@ export class Pipe {
       case 'open':
         break;
     }
+    this.#enqueue(bytes, due);
+    this.pump();
+  }
+
+  #enqueue(bytes: Buffer, due: number): void {
     this.#lastDue = due;
     this.#queue.push({ bytes, due });
     this.#queuedBytes += bytes.length;
     if (this.#queuedBytes > HELD_BYTES_MAX) this.#source.pause();
-    this.pump();
   }
 
   /** Forwards what is due. */
@@ -89,11 +105,7 @@ export class Pipe {
     const { kind } = this.#direction.traffic;
     if (kind === 'held' || this.#isBlocked) return;
     const now = performance.now();
-    for (let head = this.#queue[0]; head !== undefined; head = this.#queue[0]) {
-      if (head.due > now) {
-        this.#timer = setTimeout(() => this.pump(), head.due - now);
-        return;
-      }
+    for (let head = this.#queue[0]; head !== undefined && head.due <= now; head = this.#queue[0]) {
       this.#queue.shift();
       this.#queuedBytes -= head.bytes.length;
       if (kind === 'swallowed') {
@@ -105,7 +117,11 @@ export class Pipe {
         break;
       }
     }
-    if (this.#queuedBytes <= HELD_BYTES_MAX && this.#source.isPaused()) this.#source.resume();
+    const isAhead = this.#readAt > now;
+    if (isAhead) this.#source.pause();
+    else if (this.#queuedBytes <= HELD_BYTES_MAX && this.#source.isPaused()) this.#source.resume();
+    const next = isAhead ? Math.min(this.#readAt, this.#queue[0]?.due ?? Infinity) : this.#queue[0]?.due;
+    if (next !== undefined) this.#timer = setTimeout(() => this.pump(), Math.max(1, next - now));
     // The end of a connection travels after its bytes and under the same conditions.
     if (this.#ended && this.#queue.length === 0 && kind !== 'swallowed') this.#sink.destroy();
   }

@@ -5,7 +5,7 @@ import {
   logEngineConformance,
   snapshotStoreConformance,
 } from '@flotilla/storage/conformance';
-import { describe, test } from 'vitest';
+import { describe, test, vi } from 'vitest';
 import { StrictDatabase } from '../src/database/strict-database.js';
 import { ChunkContents } from '../src/files/chunk-contents.js';
 import { DatabaseFiles } from '../src/files/database-files.js';
@@ -22,6 +22,15 @@ async function dropped(name: string): Promise<void> {
   });
 }
 
+/** As in a tab that was killed, the lock is released, but no further transaction starts. */
+async function abandon(part: { close(): Promise<void> }): Promise<void> {
+  const transaction = vi.spyOn(IDBDatabase.prototype, 'transaction').mockImplementation(() => {
+    throw new Error('the tab is gone');
+  });
+  await Promise.allSettled([part.close()]);
+  transaction.mockRestore();
+}
+
 for (const [what, compactFromBytes] of [
   ['the log in IndexedDB', 1 << 22],
   ['the log in IndexedDB, compacted all the time', 1],
@@ -34,6 +43,7 @@ for (const [what, compactFromBytes] of [
           const name = freshName();
           return Promise.resolve({
             open: () => openLog(name, { kind: 'indexeddb', compactFromBytes }),
+            abandon,
             dispose: () => dropped(name),
           });
         },
@@ -79,6 +89,7 @@ describe('the catalog', () => {
               [Symbol.asyncDispose]: () => storage.close(),
             };
           },
+          abandon,
           dispose: () => dropped(name),
         });
       },
@@ -113,6 +124,7 @@ describe('snapshots', () => {
               [Symbol.asyncDispose]: () => storage.close(),
             };
           },
+          abandon,
           dispose: () => dropped(name),
         });
       },

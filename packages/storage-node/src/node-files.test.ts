@@ -9,6 +9,7 @@ import {
   snapshotStoreConformance,
 } from '@flotilla/storage/conformance';
 import { describe, expect, test } from 'vitest';
+import { abandonable } from '../test/abandonable.js';
 import { DATA_SYNC_FLAG, isDataSyncReal } from './data-sync-flag.js';
 import { nodeFiles } from './node-files.js';
 
@@ -71,8 +72,12 @@ describe('FileLogEngine on Node', () => {
   logEngineConformance(runner, {
     create: async () => {
       const { root, dispose } = await folderUnderTest();
-      const files = nodeFiles(root);
-      return { open: () => FileLogEngine.open({ files, folder: 'log', runtime, segmentBytes: 65_536 }), dispose };
+      return {
+        ...abandonable(nodeFiles(root), (files) =>
+          FileLogEngine.open({ files, folder: 'log', runtime, segmentBytes: 65_536 }),
+        ),
+        dispose,
+      };
     },
     supports: { lock: true },
   });
@@ -82,9 +87,10 @@ describe('FileSnapshotStore on Node', () => {
   snapshotStoreConformance(runner, {
     create: async () => {
       const { root, dispose } = await folderUnderTest();
-      const files = nodeFiles(root);
       return {
-        open: (clock) => FileSnapshotStore.open({ files, folder: 'snapshots', runtime: clock }),
+        ...abandonable(nodeFiles(root), (files, clock: { now(): number }) =>
+          FileSnapshotStore.open({ files, folder: 'snapshots', runtime: clock }),
+        ),
         openHandles: () => openBelow(root),
         dispose,
       };
@@ -96,8 +102,7 @@ describe('FileCatalog on Node', () => {
   catalogConformance(runner, {
     create: async () => {
       const { root, dispose } = await folderUnderTest();
-      const files = nodeFiles(root);
-      return { open: () => FileCatalog.open({ files, folder: 'catalog' }), dispose };
+      return { ...abandonable(nodeFiles(root), (files) => FileCatalog.open({ files, folder: 'catalog' })), dispose };
     },
   });
 });

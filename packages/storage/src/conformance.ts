@@ -1,3 +1,4 @@
+export type { Abandonable } from './conformance/abandon.js';
 export {
   catalogConformance,
   type CatalogConformanceOptions,

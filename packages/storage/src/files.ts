@@ -1,8 +1,13 @@
+import type { Rule } from '@flotilla/errors';
+import { oneOf } from '@flotilla/errors/internal';
+
 /**
  * The failure that completed writes survive: `power` a power cut, `process` only the death of the process, `none`
  * neither. Each storage must report what it really guarantees.
  */
 export type Durability = 'power' | 'process' | 'none';
+
+export const DURABILITY: Rule = /* @__PURE__ */ oneOf('power', 'process', 'none');
 
 /** Options for `Files.open`. */
 export interface OpenOptions {

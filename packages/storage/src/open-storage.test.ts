@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { entriesOf, markAt } from './conformance/log-workload.js';
 import { MemoryFiles } from './memory/memory-files.js';
-import { type NodeStorage, openStorage } from './open-storage.js';
+import { type NodeStorage, openStorage } from './index.js';
 
 const runtime = { now: () => 0, randomBytes: (length: number) => new Uint8Array(length).fill(7) };
 const open = (files: MemoryFiles): Promise<NodeStorage> =>

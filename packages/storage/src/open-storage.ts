@@ -2,13 +2,12 @@ import { utf8Encode } from '@flotilla/bytes';
 import { utf8Decode } from '@flotilla/bytes/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
+import { assembleStorage, type NodeStorage } from './assemble-storage.js';
 import type { Catalog } from './catalog.js';
 import { FileCatalog } from './catalog/file-catalog.js';
-import type { Durability, Files } from './files.js';
-import { OpenLogs } from './log/open-logs.js';
+import type { Files } from './files.js';
 import type { LogEngine } from './log-engine.js';
 import { FileLogEngine } from './segmented-log/file-log-engine.js';
-import type { SnapshotStore } from './snapshot-store.js';
 import { FileSnapshotStore } from './snapshots/file-snapshot-store.js';
 import { corrupt } from './storage-errors.js';
 
@@ -24,21 +23,6 @@ export interface OpenStorageOptions {
   readonly folder?: string;
   /** See {@link FileLogEngineOptions.segmentBytes}. */
   readonly segmentBytes?: number | undefined;
-}
-
-/** The storage of one node. */
-export interface NodeStorage extends AsyncDisposable {
-  readonly durability: Durability;
-  /**
-   * Opens the log of a worker. Each log can be opened once. The caller or `close` closes it.
-   *
-   * @throws InvalidArgument, StorageLocked, StorageCorrupt, StorageFailed
-   */
-  log(worker: number): Promise<LogEngine>;
-  readonly snapshots: SnapshotStore;
-  readonly catalog: Catalog;
-  /** Closes everything that was opened here, then releases the lock. */
-  close(): Promise<void>;
 }
 
 /**
@@ -66,18 +50,13 @@ export async function openStorage(options: OpenStorageOptions): Promise<NodeStor
       onFirstSave: () => identity.save(new Map([[CATALOG_SAVED, utf8Encode('saved')]])),
     });
     const snapshots = await FileSnapshotStore.open({ files, folder: `${folder}/snapshots`, runtime });
-    const logs = new OpenLogs((worker) => openLog({ ...options, folder }, `log-${worker}`, identity));
-    const closeAll = async (): Promise<void> => {
-      try {
-        for (const part of [logs, snapshots, catalog, identity]) await part.close();
-      } finally {
-        await lock.release();
-      }
-    };
-    let closing: Promise<void> | undefined;
-    const close = (): Promise<void> => (closing ??= closeAll());
-    const log = (worker: number): Promise<LogEngine> => logs.open(worker);
-    return { durability: files.durability, log, snapshots, catalog, close, [Symbol.asyncDispose]: close };
+    return assembleStorage({
+      durability: files.durability,
+      log: (worker) => openLog({ ...options, folder }, `log-${worker}`, identity),
+      snapshots,
+      catalog,
+      release: () => identity.close().finally(() => lock.release()),
+    });
   } catch (error) {
     await lock.release();
     throw error;

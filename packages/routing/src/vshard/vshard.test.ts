@@ -12,6 +12,11 @@ describe('the vShard of a key', () => {
     expect(['', 'a', 'user:1', 'user:2', 'hello world'].map(of)).toEqual([0, 816, 104, 924, 426]);
   });
 
+  test('text has the vShard of its UTF-8 bytes, and any other value is refused', () => {
+    for (const text of ['user:1', '{größe}/a', '']) expect(vshardOfKey(text)).toBe(of(text));
+    for (const key of [7, [1], undefined]) expect(() => vshardOfKey(key as never)).toThrow('key must be text or');
+  });
+
   test('the vShard of any key is between 0 and 1023', () => {
     fc.assert(
       fc.property(fc.uint8Array(), (key) => {

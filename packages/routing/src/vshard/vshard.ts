@@ -1,5 +1,5 @@
-import { crc32c } from '@flotilla/bytes';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { crc32c, utf8Encode } from '@flotilla/bytes';
+import { badArgument, invalidArgument, isBytes } from '@flotilla/errors/internal';
 
 /** The number of vShards of a cluster. It can never change, because it determines the vShard of every key. */
 export const VSHARD_COUNT = 1024;
@@ -9,9 +9,13 @@ const CLOSE_BRACE = 0x7d;
 
 /**
  * The vShard of a key: CRC32C of its hash tag modulo 1024. The hash tag is the text inside the first `{` … `}`, or the
- * whole key if there is none or it is empty. Keys with the same hash tag are in the same vShard.
+ * whole key if there is none or it is empty. Keys with the same hash tag are in the same vShard. Text counts as UTF-8.
+ *
+ * @throws {FlotillaError} InvalidArgument unless the key is text or a Uint8Array
  */
-export function vshardOfKey(key: Uint8Array): number {
+export function vshardOfKey(key: Uint8Array | string): number {
+  if (typeof key === 'string') return vshardOfKey(utf8Encode(key));
+  if (!isBytes(key)) throw badArgument('key', 'be text or a Uint8Array', key);
   const open = key.indexOf(OPEN_BRACE);
   if (open >= 0) {
     const close = key.indexOf(CLOSE_BRACE, open + 1);

@@ -1,15 +1,12 @@
 import { describe, test } from 'vitest';
+import { onMemoryFiles } from '../../test/abandonable-files.js';
 import { catalogConformance, catalogCrashConformance } from '../conformance/catalog-suite.js';
-import { MemoryFiles } from '../memory/memory-files.js';
 import { FileCatalog } from './file-catalog.js';
 
 describe('FileCatalog', () => {
   const runner = { describe, test };
   catalogConformance(runner, {
-    create: async () => {
-      const files = new MemoryFiles();
-      return { open: () => FileCatalog.open({ files, folder: 'catalog' }) };
-    },
+    create: async () => onMemoryFiles((files) => FileCatalog.open({ files, folder: 'catalog' })),
   });
   catalogCrashConformance(runner, { open: (files) => FileCatalog.open({ files, folder: 'catalog' }) });
 });

@@ -2,12 +2,13 @@ import type { ConformanceRunner } from '@flotilla/runtime/conformance';
 import type { Catalog, CatalogRecord } from '../catalog.js';
 import type { FilesFault } from '../memory/files-call.js';
 import type { MemoryFiles } from '../memory/memory-files.js';
+import { type Abandonable, abandoning } from './abandon.js';
 import { CRASH_MOMENTS, type FaultPlan, flippedCopies, type Run, runScript } from './faults.js';
 import { survivalsOf } from './log-crash.js';
-import { check, equal, rejects, seededRandom, suiteTest } from './suite.js';
+import { check, equal, rejects, seededRandom, suiteTest, type Test } from './suite.js';
 
 /** The location of a test's catalog. */
-export interface CatalogUnderTest {
+export interface CatalogUnderTest extends Abandonable<Catalog> {
   /** Opens the catalog. May be called again after the previous one was closed. */
   open(): Promise<Catalog>;
   /** Called after the test. */
@@ -71,6 +72,25 @@ export function catalogConformance(runner: ConformanceRunner, options: CatalogCo
     await catalog.close();
     await catalog.close();
     await rejects(catalog.save(changes({ a: [1] })), 'StorageFailed', 'save');
+  });
+  runner.describe('durability', () => durabilityTests(test));
+}
+
+function durabilityTests(test: Test<CatalogUnderTest>): void {
+  const abandon = abandoning('catalogConformance');
+  test('new, replaced and deleted values survive if the catalog is abandoned right after the save', async (under) => {
+    let catalog = await under.open();
+    for (const [save, expected] of [
+      [changes({ a: [1], b: [2] }), { a: [1], b: [2] }],
+      [changes({ a: [3] }), { a: [3], b: [2] }],
+      [new Map([['b', undefined]]), { a: [3] }],
+    ] as const) {
+      await catalog.save(save);
+      await abandon(under, catalog);
+      catalog = await under.open();
+      equal(plain(await catalog.load()), expected, 'the record after a crash');
+    }
+    await catalog.close();
   });
 }
 

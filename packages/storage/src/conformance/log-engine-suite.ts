@@ -2,12 +2,14 @@ import type { ConformanceRunner } from '@flotilla/runtime/conformance';
 import type { LogBatch, LogEngine } from '../log-engine.js';
 import { checkedLogEngine } from '../log/checked-log-engine.js';
 import { differenceOf } from '../log/tee-log-engine.js';
+import { type Abandonable, abandoning } from './abandon.js';
 import { recovered } from './log-crash.js';
+import { durabilityTests } from './log-durability.js';
 import { entriesOf, JOINT_CONFIGURATION, markAt, randomBatches, scriptedBatches, workloadOf } from './log-workload.js';
 import { check, equal, rejects, seededRandom, suiteTest, type Test, withOpen } from './suite.js';
 
 /** The location of a test's log. */
-export interface LogEngineUnderTest {
+export interface LogEngineUnderTest extends Abandonable<LogEngine> {
   /**
    * Opens an engine over this test's log. May be called again after the previous engine was closed; the new one must
    * find the same log.
@@ -37,6 +39,7 @@ export function logEngineConformance(runner: ConformanceRunner, options: LogEngi
   runner.describe('recovery', () => recoveryTests(test));
   runner.describe('writes', () => writeTests(test));
   runner.describe('order', () => orderTests(test));
+  runner.describe('durability', () => durabilityTests(test, abandoning('logEngineConformance')));
   runner.describe('refusals', () => refusalTests(test));
   runner.describe('lifecycle', () => lifecycleTests(test, options));
 }

@@ -2,12 +2,13 @@ import { crc32c } from '@flotilla/bytes';
 import type { Runtime } from '@flotilla/runtime';
 import type { ConformanceRunner } from '@flotilla/runtime/conformance';
 import type { SnapshotStore } from '../snapshot-store.js';
+import { type Abandonable, abandoning } from './abandon.js';
 import { JOINT_CONFIGURATION, markAt } from './log-workload.js';
 import { bytesOf, drain, expectContent, outline, put, STILL } from './snapshot-workload.js';
 import { check, equal, rejects, suiteTest, type Test, withOpen } from './suite.js';
 
 /** The location of a test's snapshots. */
-export interface SnapshotStoreUnderTest {
+export interface SnapshotStoreUnderTest extends Abandonable<SnapshotStore> {
   /** Opens the store. May be called again after the previous one was closed. Ages are measured with `runtime`. */
   open(runtime: Pick<Runtime, 'now'>): Promise<SnapshotStore>;
   /** Paths of the open files, if known. There must be none after the store was closed. */
@@ -37,6 +38,7 @@ export function snapshotStoreConformance(runner: ConformanceRunner, options: Sna
     test(name, (under) => withOpen(under.open(STILL), (store) => body(store, under)));
   runner.describe('snapshots', () => snapshotTests(storeTest));
   runner.describe('restarts', () => restartTests(test));
+  runner.describe('durability', () => durabilityTests(register));
 }
 
 function snapshotTests(test: StoreTest): void {
@@ -223,5 +225,21 @@ function restartTests(test: Test<SnapshotStoreUnderTest>): void {
     equal(resumed.offset, 0, 'offset of what was swept');
     await resumed.abort();
     await again.close();
+  });
+}
+
+function durabilityTests(test: Test<SnapshotStoreUnderTest>): void {
+  const abandon = abandoning('snapshotStoreConformance');
+  test('an abandoned store keeps its committed snapshot, and does not list an unfinished one', async (under) => {
+    const store = await under.open(STILL);
+    const unfinished = await store.create(2, markAt(5, 1));
+    await unfinished.write(bytesOf(100, 2));
+    const content = bytesOf(70_000, 1);
+    const stored = await put(store, 1, 9, content);
+    await abandon(under, store);
+    await withOpen(under.open(STILL), async (again) => {
+      equal(await again.list(), [stored], 'the list after a crash');
+      await expectContent(again, stored, content, 0);
+    });
   });
 }

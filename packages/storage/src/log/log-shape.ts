@@ -39,6 +39,12 @@ export class LogShape {
     for (const [group, first, next, mark] of groups) this.#groups.set(group, { first, next, mark });
   }
 
+  /** Starts with the ranges of another shape. */
+  copyFrom(other: LogShape): void {
+    this.#groups.clear();
+    for (const [group, shape] of other.#groups) this.#groups.set(group, { ...shape });
+  }
+
   /** Why the batch is invalid; undefined if it is valid. Call `take` afterwards. */
   refusal(batch: LogBatch): string | undefined {
     for (let i = 0; i < batch.length; i++) {

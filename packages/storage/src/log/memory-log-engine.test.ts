@@ -8,7 +8,11 @@ describe('MemoryLogEngine', () => {
     {
       create: async () => {
         let engine: MemoryLogEngine | undefined;
-        return { open: async () => (engine = engine?.reopen() ?? new MemoryLogEngine()) };
+        return {
+          open: async () => (engine = engine?.reopen() ?? new MemoryLogEngine()),
+          // It claims to survive nothing else.
+          abandon: (open) => open.close(),
+        };
       },
       supports: { lock: false },
     },

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { onMemoryFiles } from '../../test/abandonable-files.js';
 import { logEngineCrashConformance } from '../conformance/log-engine-crash-suite.js';
 import { logEngineConformance } from '../conformance/log-engine-suite.js';
 import { checkedLogEngine } from '../log/checked-log-engine.js';
@@ -16,10 +17,7 @@ for (const segmentBytes of [4096, 65_536, 1_048_576]) {
     logEngineConformance(
       { describe, test },
       {
-        create: async () => {
-          const files = new MemoryFiles();
-          return { open: () => openIn(files, segmentBytes) };
-        },
+        create: async () => onMemoryFiles((files) => openIn(files, segmentBytes)),
         supports: { lock: true },
       },
     );
@@ -38,6 +36,8 @@ describe('checked(tee(FileLogEngine, MemoryLogEngine))', () => {
             memory = memory?.reopen() ?? new MemoryLogEngine();
             return teeLogEngine(await openIn(files, 8192), memory);
           },
+          // Its half in memory survives only `close`.
+          abandon: (engine) => engine.close(),
         };
       },
       supports: { lock: false },

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { onMemoryFiles } from '../../test/abandonable-files.js';
 import { snapshotStoreCrashConformance } from '../conformance/snapshot-store-crash-suite.js';
 import { snapshotStoreConformance } from '../conformance/snapshot-store-suite.js';
 import { MemoryFiles } from '../memory/memory-files.js';
@@ -9,13 +10,10 @@ const confState = { voters: [1], learners: [], votersOutgoing: [], learnersNext:
 describe('FileSnapshotStore', () => {
   const runner = { describe, test };
   snapshotStoreConformance(runner, {
-    create: async () => {
-      const files = new MemoryFiles();
-      return {
-        open: (runtime) => FileSnapshotStore.open({ files, folder: 'snapshots', runtime }),
-        openHandles: async () => files.openHandles,
-      };
-    },
+    create: async () =>
+      onMemoryFiles((files, runtime: { now(): number }) =>
+        FileSnapshotStore.open({ files, folder: 'snapshots', runtime }),
+      ),
   });
   snapshotStoreCrashConformance(runner, {
     open: (files, runtime) => FileSnapshotStore.open({ files, folder: 'snapshots', runtime }),

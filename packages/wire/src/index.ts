@@ -14,6 +14,7 @@ export {
 export { decodeRaftBatch, type RaftBatch } from './raft-batch/raft-batch-decoder.js';
 export { RaftBatchEncoder, type RaftBatchEncoderOptions } from './raft-batch/raft-batch-encoder.js';
 export { readConfState, writeConfState } from './raft-message/conf-state-codec.js';
+export { decodeRaftMessage, encodeRaftMessage } from './raft-message/single-message.js';
 export {
   type BareCommand,
   decodeSessionEnvelope,

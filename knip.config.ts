@@ -49,7 +49,7 @@ const config: KnipConfig = {
         'tools/build/{build,bundle,sandbox-globals}.mjs',
         'tools/lock/complete-lock.mjs',
         'vitest.config.ts',
-        'examples/*/{main,serve,server}.ts',
+        'examples/*/{main,serve,server,conformance}.ts',
         'examples/**/*.test.ts',
         'tools/vitest/{seed-properties,restore-globals,*.test}.ts',
       ],

@@ -14,7 +14,7 @@ import { replaceImportByRequire } from './require-for-import.mjs';
 const OWN_PACKAGES = /^@flotilla\//;
 const entries = (extension) =>
   Object.fromEntries(
-    ['index', 'browser-index', 'browser', 'client', 'http', 'testing', 'tokens'].map((name) => [
+    ['index', 'browser-index', 'browser', 'client', 'conformance', 'http', 'parts', 'testing', 'tokens'].map((name) => [
       name,
       `packages/flotilla/dist/${name}${extension}`,
     ]),

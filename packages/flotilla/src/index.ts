@@ -72,7 +72,7 @@ export {
 export { type ErrorCode, FlotillaError, isFlotillaError } from '@flotilla/errors';
 export * from '@flotilla/machine';
 export type { Split } from '@flotilla/routing';
-export { openNodeStorage } from '@flotilla/storage-node';
+export { nodeFiles, openNodeStorage } from '@flotilla/storage-node';
 export * from '@flotilla/tokens';
 export { webSocketTransport } from '@flotilla/transport-ws';
 export { encodeSessionEnvelope, type SessionEnvelope } from '@flotilla/wire';

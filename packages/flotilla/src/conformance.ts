@@ -1,0 +1,27 @@
+/**
+ * The tests that a transport or a storage of your own must pass, for any test runner.
+ *
+ * @module
+ */
+export {
+  type Abandonable,
+  catalogConformance,
+  type CatalogConformanceOptions,
+  type CatalogUnderTest,
+  type ConformanceRunner,
+  filesConformance,
+  type FilesConformanceOptions,
+  type FilesUnderTest,
+  logEngineConformance,
+  type LogEngineConformanceOptions,
+  type LogEngineUnderTest,
+  snapshotStoreConformance,
+  type SnapshotStoreConformanceOptions,
+  type SnapshotStoreUnderTest,
+} from '@flotilla/storage/conformance';
+export {
+  type RawPeer,
+  transportConformance,
+  type TransportConformanceOptions,
+  type TransportUnderTest,
+} from '@flotilla/transport/conformance';

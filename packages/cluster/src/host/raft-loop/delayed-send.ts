@@ -4,6 +4,16 @@ import type { Runtime, Timer } from '@flotilla/runtime';
 export const SEND_DELAY_MS = 5;
 /** A node is busy after this many sends in a row, each within `SEND_DELAY_MS` of the one before. */
 export const BUSY_SENDS = 32;
+/** Each `SEND_DELAY_MS` of a pause cancels this many sends, so that one slow disk write does not end a busy time. */
+const SENDS_PER_PAUSE = 2;
+const SENDS_MAX = 2 * BUSY_SENDS;
+const TIMER_RESOLUTION_MS = 1;
+
+/** The messages for one peer. */
+export interface DelayedBatch {
+  /** When they must be sent at the latest. Undefined until they wait; reset it when they are sent. */
+  dueAtMs: number | undefined;
+}
 
 /**
  * Delays messages that no proposal waits for, until the next frame to their peer. Sent alone, they would double the
@@ -13,7 +23,6 @@ export class DelayedSend {
   readonly #runtime: Runtime;
   readonly #onDue: () => void;
   #timer: Timer | undefined;
-  #isDue = false;
   #sentAt = 0;
   #sends = 0;
 
@@ -26,18 +35,22 @@ export class DelayedSend {
   /** Records an urgent send. */
   sent(): void {
     const now = this.#runtime.now();
-    this.#sends = now - this.#sentAt <= SEND_DELAY_MS ? Math.min(this.#sends + 1, BUSY_SENDS) : 1;
+    const cancelled = SENDS_PER_PAUSE * Math.floor((now - this.#sentAt) / SEND_DELAY_MS);
+    this.#sends = Math.min(Math.max(0, this.#sends - cancelled) + 1, SENDS_MAX);
     this.#sentAt = now;
   }
 
-  /** Whether to hold back the messages that can wait. If so, `onDue` follows within `SEND_DELAY_MS`. */
-  mayWait(): boolean {
-    const wasDue = this.#isDue;
-    this.#isDue = false;
-    if (wasDue || this.#sends < BUSY_SENDS) return false;
-    this.#timer ??= this.#runtime.setTimer(SEND_DELAY_MS, () => {
+  /**
+   * Whether to hold back a batch whose messages can all wait. If so, `onDue` follows by its deadline. Ask for the
+   * batches in the order in which they began to wait.
+   */
+  mayWait(batch: DelayedBatch): boolean {
+    if (this.#sends < BUSY_SENDS) return false;
+    const now = this.#runtime.now();
+    const leftMs = (batch.dueAtMs ??= now + SEND_DELAY_MS) - now;
+    if (leftMs < TIMER_RESOLUTION_MS) return false;
+    this.#timer ??= this.#runtime.setTimer(leftMs, () => {
       this.#timer = undefined;
-      this.#isDue = true;
       this.#onDue();
     });
     return true;

@@ -5,11 +5,11 @@ import type { GroupSet } from '../group-set/group-set.js';
 import type { Observers } from '../group-set/observers.js';
 import type { Group } from '../group/group.js';
 import type { PeerNetwork } from '../peers/peer-network.js';
-import type { DelayedSend } from './delayed-send.js';
+import type { DelayedBatch, DelayedSend } from './delayed-send.js';
 import { HeldAppends } from './held-appends.js';
 import type { LoopMetrics } from './loop-metrics.js';
 
-interface PeerBatch {
+interface PeerBatch extends DelayedBatch {
   readonly node: number;
   readonly encoder: RaftBatchEncoder;
   held: HeldAppends;
@@ -86,9 +86,8 @@ export class Outbox {
     const filled = this.#filled;
     this.#filled = [];
     if (filled.some(isUrgent)) this.#delayed.sent();
-    const mayWait = !filled.every(isUrgent) && this.#delayed.mayWait();
     for (const batch of filled) {
-      if (mayWait && !batch.isUrgent) this.#filled.push(batch);
+      if (!batch.isUrgent && this.#delayed.mayWait(batch)) this.#filled.push(batch);
       else this.#send(batch);
     }
   }
@@ -153,7 +152,16 @@ export class Outbox {
     if (batch === undefined) {
       const encoder = new RaftBatchEncoder({ from: this.#nodeId, to: node });
       const held = this.#newHeld(node);
-      batch = { node, encoder, held, groups: [], isFilled: false, isUrgent: false, hasAppends: false };
+      batch = {
+        node,
+        encoder,
+        held,
+        groups: [],
+        isFilled: false,
+        isUrgent: false,
+        hasAppends: false,
+        dueAtMs: undefined,
+      };
       this.#batches.set(node, batch);
     }
     return batch;
@@ -174,6 +182,7 @@ export class Outbox {
 function emptied(batch: PeerBatch): readonly Group[] {
   const { groups } = batch;
   batch.groups = [];
+  batch.dueAtMs = undefined;
   batch.isFilled = batch.isUrgent = batch.hasAppends = false;
   return groups;
 }

@@ -5,12 +5,13 @@ import { RaftWorld } from './world/raft-world.js';
 
 const POLICY = { entriesMax: 20, bytesMax: 1 << 30, keepEntries: 5, keepBytes: 1 << 30, logPercent: 50 };
 
-/** Three nodes, each with a snapshot of a little over 40,000 bytes. `write` proposes commands of 100 bytes. */
-async function withLargeState() {
-  const world = await RaftWorld.of(3, [1], { snapshotting: { policy: POLICY } });
+/** Three nodes, each with a snapshot of a little over `ballast` bytes. */
+async function withLargeState({ ballast = 40_000, commandBytes = 100, limits = {} } = {}) {
+  const world = await RaftWorld.of(3, [1], { limits, snapshotting: { policy: POLICY } });
   const leader = await world.elect(1, 1);
   const write = async (count: number): Promise<void> => {
-    for (let at = 0; at < count; at += 10) await proposeAll(world, leader, 1, numbered(`${at}-`.padStart(99), 10));
+    for (let at = 0; at < count; at += 10)
+      await proposeAll(world, leader, 1, numbered(`${at}-`.padStart(commandBytes - 1), 10));
   };
   const snapshotIndex = (id: number): number => world.node(id).groups.snapshotMetadata(1)?.index ?? 0;
   const inMemory = (id: number): number => world.node(id).groups.set.get(1)!.log.length;
@@ -22,7 +23,7 @@ async function withLargeState() {
     expect(node.machine(1).applied).toEqual(leader.machine(1).applied);
     return node.machine(1).restores;
   };
-  for (const id of [1, 2, 3]) world.node(id).machine(1).ballast = 40_000;
+  for (const id of [1, 2, 3]) world.node(id).machine(1).ballast = ballast;
   await write(20);
   await world.virtual.advance(1_000);
   return { world, write, snapshotIndex, inMemory, restart, first: snapshotIndex(1) };
@@ -69,4 +70,32 @@ test('the logs that a restart reads stay within half of the budget of the node',
     { entries: 10, bytes: 100 },
     { entries: 30, bytes: 300 },
   ]);
+});
+
+test('an idle group takes a snapshot of a long log, so that a restart need not replay it', async () => {
+  const { world, write, snapshotIndex, first } = await withLargeState({ ballast: 500_000, commandBytes: 10_000 });
+  await write(20);
+  await world.virtual.advance(5_000);
+  expect(snapshotIndex(1)).toBe(first);
+  await write(10);
+  expect(snapshotIndex(1)).toBe(first);
+  await world.virtual.advance(5_000);
+  expect([1, 2, 3].map(snapshotIndex)).toEqual(Array(3).fill(world.node(1).groups.status(1).appliedIndex));
+});
+
+test('the log keeps what the core has not counted as applied, which a campaign during a replay reads', async () => {
+  const { world, write } = await withLargeState({ limits: { applyEntriesMax: 10 } });
+  const node = world.node(2);
+  node.crash();
+  await write(150);
+  await node.start();
+  const machine = node.machine(1);
+  machine.onApply = () => {
+    if (machine.applied.length < 80) return;
+    machine.onApply = undefined;
+    node.runtime.nextTurn(() => node.groups.campaign(1));
+  };
+  await world.virtual.advance(1_000);
+  expect(node.groups.status(1).stopped).toBeUndefined();
+  expect(node.machine(1).applied).toEqual(world.node(1).machine(1).applied);
 });

@@ -12,6 +12,8 @@ import type { SnapshotContext, SnapshotFiles } from './snapshot-files.js';
 import type { SnapshotReceiver } from './snapshot-receiver.js';
 
 const NO_ERROR = new Uint8Array(0);
+/** Smaller states are replaced without waiting for other groups. */
+const LARGE_STATE_BYTES = 1_048_576;
 
 /**
  * Installs the snapshots that leaders send to followers that lag behind the log (paper, section 7). The order:
@@ -32,6 +34,8 @@ export class SnapshotInstaller {
    * while the applied index stays at the newer one.
    */
   readonly #restores = new KeyedMutex();
+  /** A state is in memory twice while it is replaced, so large ones take turns. */
+  readonly #largeRestores = new Semaphore(1);
   /** Received and not yet accepted, by group. */
   readonly #received = new Map<Group, StoredSnapshot>();
 
@@ -116,7 +120,8 @@ export class SnapshotInstaller {
     const isWanted = (): boolean => group.state === 'running' && group.log.snapshotMark?.index === index;
     if (!isWanted()) return;
     try {
-      await this.#files.restore(stored, group.machine, 'background');
+      const restore = (): Promise<void> => this.#files.restore(stored, group.machine, 'background');
+      await ((group.machine.bytes ?? 0) < LARGE_STATE_BYTES ? restore() : this.#largeRestores.run(restore));
       group.installed({ index, term, confState });
     } catch (error) {
       group.fail(error, 'restoring a snapshot');

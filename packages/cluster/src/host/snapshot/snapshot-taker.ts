@@ -5,6 +5,7 @@ import { Semaphore } from '../async/task-queues.js';
 import type { Group } from '../group/group.js';
 import { pinChecked } from '../group/machine-checks.js';
 import { FollowerNeeds } from './follower-needs.js';
+import { IdleLogs } from './idle-logs.js';
 import { ShrunkStates } from './shrunk-states.js';
 import { logAllowance, type LogSize, sharedPolicy, type SnapshotPolicy } from './snapshot-policy.js';
 import type { PinnedSnapshot } from '../state-machine.js';
@@ -26,6 +27,7 @@ export class SnapshotTaker {
   readonly #slots: Semaphore;
   readonly #running = new Map<number, Promise<SnapshotMark>>();
   readonly #followers: FollowerNeeds;
+  readonly #idle: IdleLogs;
   /** The log that may follow each snapshot. It is computed once, because that reads all groups. */
   readonly #allowances = new WeakMap<StoredSnapshot, LogSize>();
 
@@ -36,6 +38,13 @@ export class SnapshotTaker {
     this.#slots = new Semaphore(context.options.takesMax);
     this.#followers = new FollowerNeeds(context.runtime);
     this.shrunk = new ShrunkStates(context.runtime, context.options.policy.bytesMax, (group) => this.#release(group));
+    this.#idle = new IdleLogs(context.runtime, (group) => this.request(group));
+  }
+
+  /** Ends the checks for groups that have shrunk or are idle. */
+  stop(): void {
+    this.shrunk.stop();
+    this.#idle.stop();
   }
 
   /** Takes a snapshot if the policy says so. Call it after the group applied entries. */
@@ -44,15 +53,16 @@ export class SnapshotTaker {
     const entries = group.appliedIndex - (group.log.snapshotMark?.index ?? 0);
     const bytes = group.delivery.bytesSinceSnapshot;
     if (entries < policy.entriesMax && bytes < policy.bytesMax) return;
-    const allowed = this.#allowanceOf(group);
-    if (allowed !== undefined && entries < allowed.entries && bytes < allowed.bytes) this.#evictIfLong(group, policy);
-    else this.request(group);
+    const snapshot = this.#files.newest.get(group.id);
+    if (snapshot === undefined) return this.request(group);
+    const allowed = this.#allowanceAfter(snapshot);
+    if (entries >= allowed.entries || bytes >= allowed.bytes) return this.request(group);
+    this.#evictIfLong(group, policy);
+    this.#idle.postponed(group, snapshot.size);
   }
 
-  #allowanceOf(group: Group): LogSize | undefined {
+  #allowanceAfter(snapshot: StoredSnapshot): LogSize {
     const { newest } = this.#files;
-    const snapshot = newest.get(group.id);
-    if (snapshot === undefined) return undefined;
     let allowed = this.#allowances.get(snapshot);
     if (allowed === undefined) {
       const { policy, nodeEntriesMax: entries, nodeBytesMax: bytes } = this.#context.options;
@@ -70,7 +80,7 @@ export class SnapshotTaker {
     // A snapshot that is being written is of use to a peer only with the entries after it.
     if (this.#running.has(group.id) || group.delivery.isInstalling) return;
     const unneeded = Math.min(
-      group.appliedIndex,
+      droppableIndex(group),
       this.#followers.neededAfter(group),
       this.#sender.oldestSending(group.id),
     );
@@ -121,6 +131,7 @@ export class SnapshotTaker {
     const newest = group.log.snapshotMark;
     if (newest !== undefined && newest.index === group.appliedIndex) return newest;
     const { mark, pinned } = pin(group);
+    this.#idle.forget(group);
     try {
       await this.#files.write(group.id, mark, pinned, 'background', () => group.state === 'running');
     } finally {
@@ -163,7 +174,11 @@ export class SnapshotTaker {
    * beyond the policy.
    */
   #compactionIndex(group: Group, index: number, policy: SnapshotPolicy): number {
-    const cut = Math.min(index, group.log.compactionIndexKeeping(policy.keepEntries, policy.keepBytes));
+    const cut = Math.min(
+      index,
+      droppableIndex(group),
+      group.log.compactionIndexKeeping(policy.keepEntries, policy.keepBytes),
+    );
     const isLong = group.log.bytes > 4 * (policy.bytesMax + policy.keepBytes);
     return isLong ? cut : Math.min(cut, this.#sender.oldestSending(group.id));
   }
@@ -172,6 +187,14 @@ export class SnapshotTaker {
     const { policy, nodeBytesMax, nodeEntriesMax } = this.#context.options;
     return sharedPolicy(policy, nodeBytesMax, Math.max(1, this.#context.groups.groupCount), nodeEntriesMax);
   }
+}
+
+/**
+ * The index up to which the local replica no longer needs its log. The core counts a batch as applied only once all of
+ * it is, and before a campaign it searches the entries after that for membership changes.
+ */
+function droppableIndex({ appliedIndex, raw }: Group): number {
+  return Math.min(appliedIndex, raw.applied);
 }
 
 /** Pins the state at the applied index. An error of the state machine stops the group. */

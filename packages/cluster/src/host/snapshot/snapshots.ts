@@ -38,7 +38,7 @@ export class Snapshots {
 
   /** Aborts all snapshot work. Resolves when no write is in flight. */
   async stop(): Promise<void> {
-    this.taker.shrunk.stop();
+    this.taker.stop();
     this.#receiver.stop();
     await Promise.all([this.sender.stop(), this.files.stop()]);
   }

@@ -7,6 +7,7 @@ import { type ClientOptions, clientSettings } from './client-options.js';
 import { ClusterView } from './cluster-view/cluster-view.js';
 import { reachCluster } from './cluster-view/reach-cluster.js';
 import { linkOptionsOf, NodeLinks } from './connection/node-links.js';
+import type { CallGate } from './core/call-gate.js';
 import { ClientCore } from './core/client-core.js';
 import { type ClientParts, ClientServices } from './core/client-services.js';
 import { inScope, type Keyspace, ScopedClient } from './core/scoped-client.js';
@@ -43,14 +44,14 @@ export class FlotillaClient extends ScopedClient {
     keepFromProxies(this, 'FlotillaClient');
   }
 
-  private constructor(services: ClientServices) {
-    super(new ClientCore(services, {}));
-    const { view, links } = (this.#parts = services.parts);
-    links.onClusterReplaced = () => {
-      view.refresh();
-      // It may have lost any lease, and given any lock to another client.
-      services.coordination.kept.loseAll('the cluster was restored or recovered');
-    };
+  private constructor(services: ClientServices, gate?: CallGate) {
+    super(new ClientCore(services, { gate }));
+    this.#parts = services.parts;
+  }
+
+  /** @internal See `lendClient`. */
+  behind(gate: CallGate): FlotillaClient {
+    return new FlotillaClient(new ClientServices(this.#parts), gate);
   }
 
   /**
@@ -81,7 +82,13 @@ export class FlotillaClient extends ScopedClient {
     view.keepFresh();
     const admin = new FlotillaAdmin({ ...settings, links, runtime, endpoints, addresses: () => view.addresses() });
     const clientOf = (services: ClientServices): ScopedClient => new ScopedClient(new ClientCore(services, {}));
-    return new FlotillaClient(new ClientServices({ ...parts, admin, clientOf }));
+    const services = new ClientServices({ ...parts, admin, clientOf });
+    links.onClusterReplaced = () => {
+      view.refresh();
+      // It may have lost any lease, and given any lock to another client.
+      services.coordination.kept.loseAll('the cluster was restored or recovered');
+    };
+    return new FlotillaClient(services);
   }
 
   /** The cluster that the client belongs to: 32 hexadecimal digits. */
@@ -125,9 +132,12 @@ export class FlotillaClient extends ScopedClient {
    */
   machine<M extends MachineTypes = UntypedMachine>(name: string = DEFAULT_MACHINE): Instances<M> {
     check('name', name, MACHINE_NAME);
+    const { gate } = this.core.scope;
+    // A call passes the gate as a whole, so its requests must not meet it again.
+    const client = gate === undefined ? this : inScope(this, { gate: undefined });
     const instances =
       this.#machines.get(name) ??
-      instancesFrom({ machine: name, client: () => this, callerOf: (parts) => new ClientCaller(parts) });
+      instancesFrom({ machine: name, client: () => client, gate, callerOf: (parts) => new ClientCaller(parts) });
     this.#machines.set(name, instances);
     return instances as Instances<M>;
   }
@@ -165,8 +175,9 @@ export class FlotillaClient extends ScopedClient {
     return { ...this.#parts, waitsFor: (reason) => (this.#exportWaitsFor = reason) };
   }
 
-  /** Closes the client. Pending calls reject with `Shutdown`. */
+  /** Closes the client. Pending calls reject with `Shutdown`. The client of a member stays open until that stops. */
   override close(): Promise<void> {
+    if (this.core.scope.gate !== undefined) return Promise.resolve();
     return (this.#closing ??= this.#close());
   }
 
@@ -177,6 +188,19 @@ export class FlotillaClient extends ScopedClient {
     engine.close();
     await links.close(clientClosed('sending', 'unknown'));
   }
+}
+
+/** A client that shares the connections of a server's own client. */
+export interface LentClient {
+  readonly client: FlotillaClient;
+  /** Releases its locks and leases, and ends its watches. */
+  takeBack(): Promise<void>;
+}
+
+/** Lends the client of a server to the program around it. */
+export function lendClient(own: FlotillaClient, gate: CallGate): LentClient {
+  const client = own.behind(gate);
+  return { client, takeBack: () => client.core.services.close() };
 }
 
 const KEYSPACE_MEMBERS = Reflect.ownKeys(ScopedClient.prototype).filter(

@@ -2,6 +2,8 @@
 export { callerOf } from './admin/flotilla-admin.js';
 export { groupsOf } from './admin/group-summaries.js';
 export { CLIENT_OPTION_NAMES } from './client-options.js';
+export type { CallGate } from './core/call-gate.js';
+export { lendClient, type LentClient } from './flotilla-client.js';
 export { exactNumber, roundedNumbersIn } from './data/json-numbers.js';
 export { scanWithTtl } from './json-lines/export-lines.js';
 export { bytesOf } from './data/arguments.js';

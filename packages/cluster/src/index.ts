@@ -32,7 +32,7 @@ export {
   type MetricType,
 } from './control-plane/observability/metrics-registry.js';
 export type { GroupReport, NodeStatus, PeerReport } from './control-plane/observability/node-report.js';
-export type { ReadinessCheck } from './control-plane/observability/readiness.js';
+export type { Readiness, ReadinessCheck } from './control-plane/observability/readiness.js';
 export type { GroupTotals, NodeLoad } from './control-plane/rebalancer/node-load.js';
 export type {
   ElectionGate,

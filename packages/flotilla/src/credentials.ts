@@ -1,16 +1,7 @@
 import { join } from 'node:path';
 import { check, invalidConfig, record, TEXT } from '@flotilla/errors/internal';
+import type { Credentials } from '@flotilla/node';
 import { parsePath, readPemFile } from '@flotilla/node/internal';
-
-/** Certificates in PEM: contents of files, not their names. */
-export interface Credentials {
-  /** Certificate of the cluster's authority. No other authority is trusted. */
-  readonly ca: string;
-  /** This side's own certificate. */
-  readonly cert: string;
-  /** Its private key. */
-  readonly key: string;
-}
 
 /**
  * Reads the credentials of a folder that `flotilla cert client` or `flotilla cert node` made.

@@ -4,7 +4,7 @@
  * @module
  */
 export { connect, type ConnectOptions } from './connect.js';
-export type { Credentials } from './credentials.js';
+export type { Credentials, EmbeddedOptions, GroupServer, LogRecord, RecordLogger } from '@flotilla/node';
 export { type EmbeddedServer, serve, type ServeOptions, type SpiffeOptions } from '@flotilla/node';
 export { replicate } from './replicate.js';
 export type { ReplicateOptions } from './replicate-bytes.js';
@@ -34,6 +34,7 @@ export {
   type PinnedSnapshot,
   RaftNode,
   type RaftNodeOptions,
+  type Readiness,
   type RebalancerParts,
   type ReplaceRebalancerParts,
   type SessionLimits,

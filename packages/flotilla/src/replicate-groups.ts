@@ -1,42 +1,34 @@
 import { type ClusterNode, SessionStateMachine, type StateMachine } from '@flotilla/cluster';
 import { checkStateMachine } from '@flotilla/cluster/internal';
-import type { FlotillaError } from '@flotilla/errors';
-import { checkOptions, FUNCTION, invalidArgument, invalidConfig } from '@flotilla/errors/internal';
+import { invalidArgument, invalidConfig } from '@flotilla/errors/internal';
 import type { EmbeddedServer, ServeOptions } from '@flotilla/node';
-import { startMember } from './start-member.js';
+import { embeddedServerOf, inOwnContext, startEmbedded } from '@flotilla/node/internal/server';
 
 /** Options for `replicate` with a state machine over bytes in each group of a cluster. */
 export interface BytesMemberOptions extends Omit<ServeOptions, 'quotaBytes' | 'visitorQuotaBytes'> {
   /** Makes a new, empty state machine each time it is called. A group is split only if the machine has `fork`. */
   readonly machine: () => StateMachine;
-  /**
-   * Called if this member fails or is removed, and for each group whose replica stops here (GroupStopped). Default: the
-   * error goes to the console.
-   */
-  readonly onFailed?: (error: FlotillaError) => void;
 }
 
-/** A member of a cluster that has a state machine over bytes in each group. */
+/** A member of a cluster that has a state machine over bytes in each group. It has no keys, so its client only administers. */
 export interface BytesMember extends EmbeddedServer, Pick<ClusterNode, 'call' | 'query'> {}
 
 /** `replicate` for a function that makes state machines over bytes. */
 export async function replicateGroups(options: BytesMemberOptions): Promise<BytesMember> {
-  checkOptions(options, { onFailed: FUNCTION });
-  const { machine, onFailed, ...serveOptions } = options;
+  const { machine, ...serveOptions } = options;
   if ('members' in options) throw invalidConfig('members', 'needs a state machine itself as machine, not a function');
   const quota = ['quotaBytes', 'visitorQuotaBytes'].find((name) => name in options);
   if (quota !== undefined) throw invalidConfig(quota, 'does not apply to a state machine over bytes');
   checkFactory(machine);
   const stateMachine = (): StateMachine => new SessionStateMachine(machine());
-  const { open, stop } = await startMember(serveOptions, { stateMachine }, onFailed);
-  const { node } = open;
+  const started = await startEmbedded(serveOptions, () => ({ stateMachine }));
+  const { node } = started.open;
+  const run = (call: () => Promise<Uint8Array>): Promise<Uint8Array> =>
+    started.lifecycle.calls.run(() => inOwnContext(call));
   return {
-    node,
-    call: (key, command, wait) => node.call(key, command, wait),
-    query: (key, question, wait) => node.query(key, question, wait),
-    ready: (signal) => node.whenReady(signal),
-    stop,
-    [Symbol.asyncDispose]: stop,
+    ...embeddedServerOf(started),
+    call: (key, command, wait) => run(() => node.call(key, command, wait)),
+    query: (key, question, wait) => run(() => node.query(key, question, wait)),
   };
 }
 

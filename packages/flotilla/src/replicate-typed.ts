@@ -1,4 +1,3 @@
-import type { FlotillaError } from '@flotilla/errors';
 import {
   check,
   checkOptions,
@@ -14,7 +13,7 @@ import {
 import type { AnyMachine, Machines, MemberOfMachines, TimerFailure } from '@flotilla/machine';
 import { machinesByName, memberOf, storesOfMachines } from '@flotilla/machine/internal';
 import type { ServeOptions } from '@flotilla/node';
-import { startMember } from './start-member.js';
+import { embeddedServerOf, inOwnContext, startEmbedded } from '@flotilla/node/internal/server';
 
 /** The addresses of a member and its cluster, as a list. */
 interface MemberList extends Omit<ServeOptions, 'listen' | 'seeds' | 'nodeId'> {
@@ -32,18 +31,13 @@ interface MemberList extends Omit<ServeOptions, 'listen' | 'seeds' | 'nodeId'> {
 export type MemberOptions<M extends AnyMachine> = (ServeOptions | MemberList) & {
   /** The result of `defineMachine`. */
   readonly machine: M;
-  /**
-   * Called if this member fails or is removed, and for each group whose replica stops here (GroupStopped). Default: the
-   * error goes to the console.
-   */
-  readonly onFailed?: (error: FlotillaError) => void;
   /** Called on the leader for each timer whose command threw. Default: the failure goes to the console. */
   readonly onTimerFailed?: (failure: TimerFailure) => void;
 };
 
 /** Options for `replicate` with several machines. */
 export type MachinesOptions<All extends Machines> = (ServeOptions | MemberList) &
-  Pick<MemberOptions<AnyMachine>, 'onFailed' | 'onTimerFailed'> & {
+  Pick<MemberOptions<AnyMachine>, 'onTimerFailed'> & {
     /** Results of `defineMachine`. The instances are stored under these names, so a name must stay. */
     readonly machines: All;
   };
@@ -56,25 +50,25 @@ export type TypedOptions = (MemberOptions<AnyMachine> | MachinesOptions<Machines
 
 /** `replicate` for machines of `defineMachine`. */
 export async function replicateTyped(options: TypedOptions): Promise<MemberOfMachines<Machines>> {
-  const { machine, machines: named, onFailed, onTimerFailed, ...rest } = options;
+  const { machine, machines: named, onTimerFailed, ...rest } = options;
   const machines = machinesByName({ machine, machines: named });
-  checkOptions(options, { onFailed: FUNCTION, onTimerFailed: FUNCTION });
+  checkOptions(options, { onTimerFailed: FUNCTION });
   const serveOptions = 'members' in rest || 'id' in rest ? fromList(rest as MemberList) : (rest as ServeOptions);
-  const { groups, finishUpgrade } = storesOfMachines(machines, { onTimerFailed });
-  const { open, stop } = await startMember(serveOptions, { groups }, onFailed);
-  const { node, gateway } = open;
+  const hasEffects = [...machines.values()].some(({ effects = {} }) => Object.keys(effects).length > 0);
+  const started = await startEmbedded(serveOptions, ({ calls }) => {
+    const { groups, drain, finishUpgrade } = storesOfMachines(machines, {
+      onTimerFailed,
+      // An effect may call its own member, and must be able to finish while that stops.
+      inOwnContext: hasEffects ? (run) => inOwnContext(() => calls.admitCallsOf(run)) : inOwnContext,
+    });
+    return { groups, drain, beforeHandOver: finishUpgrade };
+  });
+  const { gateway } = started.open;
   return memberOf({
     machines,
-    node,
+    server: embeddedServerOf(started),
     client: (call) => gateway.connected ?? gateway.client(call),
-    stop: async () => {
-      try {
-        await gateway.stop();
-        await finishUpgrade();
-      } finally {
-        await stop();
-      }
-    },
+    gate: started.lifecycle.calls,
   });
 }
 

@@ -1,6 +1,7 @@
-import type { RaftNode } from '@flotilla/cluster';
 import { record } from '@flotilla/errors/internal';
 import type { AnyMachine, Machines, Member, MemberOfMachines } from '@flotilla/machine';
+import type { GroupServer } from '@flotilla/node';
+import { closingOnFailure } from '@flotilla/node/internal/server';
 import { replicateBytes, type ReplicateOptions } from './replicate-bytes.js';
 import { type BytesMember, type BytesMemberOptions, replicateGroups } from './replicate-groups.js';
 import { type MachinesOptions, type MemberOptions, replicateTyped, type TypedOptions } from './replicate-typed.js';
@@ -48,11 +49,13 @@ export function replicate(options: BytesMemberOptions): Promise<BytesMember>;
  * Rejects with InvalidArgument, InvalidConfig, AddressInUse, StorageLocked, StorageCorrupt, StorageFailed or
  * IncompatibleVersion.
  */
-export function replicate(options: ReplicateOptions): Promise<RaftNode>;
+export function replicate(options: ReplicateOptions): Promise<GroupServer>;
 export async function replicate(options: TypedOptions | BytesMemberOptions | ReplicateOptions): Promise<unknown> {
   record('options', options);
-  if (makesMachines(options)) return await replicateGroups(options);
-  return isTyped(options) ? await replicateTyped(options) : await replicateBytes(options);
+  return await closingOnFailure<unknown>(options, () => {
+    if (makesMachines(options)) return replicateGroups(options);
+    return isTyped(options) ? replicateTyped(options) : replicateBytes(options);
+  });
 }
 
 function makesMachines(options: { readonly machine?: unknown }): options is BytesMemberOptions {

@@ -1,4 +1,5 @@
 import type { FlotillaClient, Instances } from '@flotilla/client';
+import type { CallGate } from '@flotilla/client/internal';
 import { type ClientSource, instancesFrom } from '@flotilla/client/internal/machine';
 import { DEFAULT_MACHINE } from '@flotilla/kv/internal/protocol';
 import { MemberCaller } from './caller/member-caller.js';
@@ -15,9 +16,11 @@ export function instancesOf<M extends AnyMachine>(
   client: FlotillaClient | ClientSource,
   localNode: () => number = () => 0,
   name: string = DEFAULT_MACHINE,
+  gate?: CallGate,
 ): Instances<M> {
   return instancesFrom({
     machine: name,
+    gate,
     names: [...Object.keys(machine.commands), ...Object.keys(machine.queries)],
     client: typeof client === 'function' ? client : () => client,
     callerOf: (parts) => new MemberCaller(machine, parts, level3Formats(machine), localNode),

@@ -1,5 +1,6 @@
 import type { FlotillaClient, InstanceOptions, Instances } from '@flotilla/client';
-import type { ClusterNode } from '@flotilla/cluster';
+import type { CallGate } from '@flotilla/client/internal';
+import type { ClusterNode, Readiness } from '@flotilla/cluster';
 import { badArgument } from '@flotilla/errors/internal';
 import { DEFAULT_MACHINE } from '@flotilla/kv/internal/protocol';
 import type { AnyMachine } from './define-machine.js';
@@ -13,7 +14,19 @@ export interface Member<M extends AnyMachine> extends Instances<M>, MemberChange
   readonly node: ClusterNode;
   /** Resolves once this member serves; rejects with what made it fail. Calls wait for that by themselves. */
   ready(signal?: AbortSignal): Promise<void>;
-  /** Hands over leadership, then closes everything. Idempotent. */
+  /** What `/readyz` would answer now, for a health route of the program. */
+  readiness(): Readiness;
+  /**
+   * A client for keys and locks, with all rights, which reaches this member without a socket. Waits as `ready` does. It
+   * needs no closing: `stop` releases its locks, and ends its watches.
+   */
+  client(signal?: AbortSignal): Promise<FlotillaClient>;
+  /** Reads the files of the certificates again now. If they are invalid, it logs why and keeps the previous ones. */
+  reloadCertificates(): Promise<void>;
+  /**
+   * Refuses new calls with a definite Shutdown, and waits up to `stopGraceMs` for running calls and effects. Then hands
+   * over leadership, and closes everything. Idempotent.
+   */
   stop(): Promise<void>;
 }
 
@@ -23,22 +36,21 @@ export interface MemberOfMachines<All extends Machines> extends Omit<Member<AnyM
   machine<Name extends keyof All & string>(name: Name): Instances<All[Name]>;
 }
 
-/** A running node with `storesOfMachines`, and how to reach and stop it. */
+/** A running server with `storesOfMachines`, and how to reach it. */
 export interface MemberParts {
   readonly machines: MachinesByName;
-  readonly node: ClusterNode;
+  readonly server: Omit<MemberOfMachines<Machines>, 'machine' | keyof MemberChanges>;
   /** The node's client of its own cluster. */
   readonly client: (options: InstanceOptions) => FlotillaClient | Promise<FlotillaClient>;
-  readonly stop: () => Promise<void>;
+  readonly gate: CallGate;
 }
 
 /** Makes a node a member that takes calls. It is a client of its own cluster, which finds leaders and retries. */
-export function memberOf({ machines, node, client, stop: close }: MemberParts): MemberOfMachines<Machines> {
+export function memberOf({ machines, server, client, gate }: MemberParts): MemberOfMachines<Machines> {
+  const { node } = server;
   const instances = new Map(
-    [...machines].map(([name, machine]) => [name, instancesOf(machine, client, () => node.nodeId, name)]),
+    [...machines].map(([name, machine]) => [name, instancesOf(machine, client, () => node.nodeId, name, gate)]),
   );
-  let stopping: Promise<void> | undefined;
-  const stop = (): Promise<void> => (stopping ??= close());
   return {
     ...instances.get(DEFAULT_MACHINE),
     machine(name) {
@@ -47,9 +59,6 @@ export function memberOf({ machines, node, client, stop: close }: MemberParts): 
       return found;
     },
     ...memberChangesOf(node),
-    node,
-    ready: (signal) => node.whenReady(signal),
-    stop,
-    [Symbol.asyncDispose]: stop,
+    ...server,
   };
 }

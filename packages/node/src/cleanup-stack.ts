@@ -40,3 +40,9 @@ export class CleanupStack implements AsyncDisposable {
     if (errors.length > 1) throw new AggregateError(errors, `closing failed ${errors.length} times`);
   }
 }
+
+/** Runs steps that close something, in the given order, and as a `CleanupStack` does. */
+export async function closeInOrder(...steps: (() => Promise<void>)[]): Promise<void> {
+  await using stack = new CleanupStack();
+  for (const step of steps.toReversed()) stack.defer(step);
+}

@@ -1,3 +1,5 @@
+export type { Credentials, EmbeddedOptions, LogRecord, RecordLogger } from './embedded/embedded-options.js';
+export type { GroupServer } from './embedded/group-node.js';
 export { type EmbeddedServer, serve, type ServeOptions } from './serve.js';
 export type { SpiffeOptions } from './spiffe/spiffe-policy.js';
 export { transportsOf } from './transports/transports.js';

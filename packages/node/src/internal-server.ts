@@ -1,8 +1,14 @@
 // For `flotilla serve` and `replicate` only. These names may change in any release.
+export { embeddedServerOf, startEmbedded } from './embedded/start-embedded.js';
+export { startGroup } from './embedded/start-group.js';
+export { closingOnFailure } from './embedded/start-in-program.js';
 export type { ServerStatus } from './http/host-status.js';
-export { startEmbedded } from './serve.js';
+export { inOwnContext } from './lifecycle/own-context.js';
+export { archiveDataFolder, isRemoved, wasRemovedBeforeStart } from './lifecycle/removed-member.js';
+export { ServerLifecycle } from './lifecycle/server-lifecycle.js';
 export { GIVEN_HEAP_VARIABLE } from './server/data-memory.js';
-export { isRemoved, type OpenNode, type ProgramParts } from './server/open-node.js';
+export { heapTooSmall } from './server/heap-too-small.js';
 export { type ServerConfig, validateConfig } from './server/server-config.js';
-export { type StartedNode, startNode } from './server/start-node.js';
+export { milliseconds, mountOf, SERVER_DEFAULTS, tlsFiles } from './server/shared-settings.js';
+export { startNode } from './server/start-node.js';
 export { readServerIdentity } from './server/tls.js';

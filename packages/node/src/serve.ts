@@ -1,33 +1,19 @@
-import { join, resolve } from 'node:path';
-import type { ClusterNode, ClusterNodeConfig, ReplaceRebalancerParts } from '@flotilla/cluster';
-import {
-  check,
-  checkOptions,
-  FLAG,
-  FUNCTION,
-  invalidConfig,
-  LIST,
-  oneOf,
-  PATH,
-  record,
-  type Rules,
-  TEXT,
-  WHOLE,
-} from '@flotilla/errors/internal';
-import { systemRuntime } from '@flotilla/runtime/system';
-import { parsePath } from './files/parse-path.js';
-import { parseAllowedHosts } from './http/http-address.js';
-import { createLogger, LOG_LEVELS, type LogLevel } from './log/logger.js';
-import type { ProgramParts } from './server/open-node.js';
-import type { ServerConfig } from './server/server-config.js';
-import { type StartedNode, startNode } from './server/start-node.js';
-import { SVID_RELOAD_MS } from './spiffe/renewing-transport.js';
-import { type SpiffeOptions, SpiffePolicy } from './spiffe/spiffe-policy.js';
+import type { FlotillaClient } from '@flotilla/client';
+import type {
+  ClusterEvent,
+  ClusterNode,
+  ClusterNodeConfig,
+  ReplaceRebalancerParts,
+  Readiness,
+} from '@flotilla/cluster';
+import { record } from '@flotilla/errors/internal';
+import type { EmbeddedOptions } from './embedded/embedded-options.js';
+import { embeddedServerOf, startEmbedded } from './embedded/start-embedded.js';
+import { closingOnFailure } from './embedded/start-in-program.js';
+import type { SpiffeOptions } from './spiffe/spiffe-policy.js';
 
 /** Options for `serve`: those of the node, and what its process needs. */
-export interface ServeOptions extends Omit<ClusterNodeConfig, 'listen' | 'seeds'>, SpiffeOptions {
-  /** Folder for the data of this server alone; made if missing. */
-  readonly folder: string;
+export interface ServeOptions extends Omit<ClusterNodeConfig, 'listen' | 'seeds'>, EmbeddedOptions, SpiffeOptions {
   /** Addresses for peers and clients, such as `ws://127.0.0.1:7101`. */
   readonly listen: string | readonly string[];
   /**
@@ -35,13 +21,6 @@ export interface ServeOptions extends Omit<ClusterNodeConfig, 'listen' | 'seeds'
    * founds a cluster of one).
    */
   readonly seeds?: readonly string[];
-  /**
-   * Needed for `wss:` and `quic:` addresses: the folder that `flotilla cert node` made. Renewed certificates are read
-   * again every minute, or with `spiffeMembers` every second.
-   */
-  readonly tls?: string;
-  /** Allows `ws:` beyond this computer, which anybody on the way can read and forge (default false). */
-  readonly allowPlain?: boolean;
   /** Addresses for clients with a token, such as pages: `ws:` on loopback behind a proxy, or with `tls` also `wss:` and `wt:`. */
   readonly listenPages?: string | readonly string[];
   /** Origins of the pages that may connect (default none). `http://localhost:*` stands for any port. */
@@ -67,10 +46,13 @@ export interface ServeOptions extends Omit<ClusterNodeConfig, 'listen' | 'seeds'
   readonly visitorQuotaBytes?: number;
   /** Replaces parts of the rebalancer. Give all servers the same: it runs on the leader of group 0. */
   readonly rebalancerParts?: ReplaceRebalancerParts;
-  /** Receives the log, line by line (default: no log). */
-  readonly log?: (line: string) => void;
-  /** `debug`, `info` (default), `warn` or `error`. */
-  readonly logLevel?: LogLevel;
+  /**
+   * If this server was removed from its cluster before this start, it sets its folder aside and joins as a new member
+   * (default false). The start then resolves only when the server has heard from its cluster.
+   */
+  readonly rejoinAfterRemoval?: boolean;
+  /** Gets each event of the node, such as a change of leader. */
+  readonly onEvent?: (event: ClusterEvent) => void;
 }
 
 /** A server inside this program. */
@@ -79,29 +61,25 @@ export interface EmbeddedServer extends AsyncDisposable {
   readonly node: ClusterNode;
   /** Resolves once the server serves; rejects with what made it fail. */
   ready(signal?: AbortSignal): Promise<void>;
-  /** Hands over leadership, then closes everything. Idempotent. */
+  /** What `/readyz` would answer now, for a health route of the program. */
+  readiness(): Readiness;
+  /**
+   * A client for keys and locks, with all rights, which reaches this server without a socket. Waits as `ready` does. It
+   * needs no closing: `stop` releases its locks, and ends its watches.
+   */
+  client(signal?: AbortSignal): Promise<FlotillaClient>;
+  /** Reads the files of the certificates again now. If they are invalid, it logs why and keeps the previous ones. */
+  reloadCertificates(): Promise<void>;
+  /**
+   * Refuses new calls with a definite Shutdown, and waits up to `stopGraceMs` for running calls and effects. Then hands
+   * over leadership, and closes everything. Idempotent.
+   */
   stop(): Promise<void>;
 }
 
-const TLS_RELOAD_MS = 60_000;
-/** The node checks the other options. */
-const RULES: Rules = {
-  tls: PATH,
-  allowPlain: FLAG,
-  allowedOrigins: LIST,
-  http: TEXT,
-  httpApi: oneOf('off', 'token', 'local'),
-  allowedHosts: LIST,
-  quotaBytes: WHOLE,
-  visitorQuotaBytes: WHOLE,
-  rebalancerParts: FUNCTION,
-  log: FUNCTION,
-  logLevel: oneOf(...LOG_LEVELS),
-};
-
 /**
  * Runs a server inside this program. Resolves once it listens, which is before the cluster has its founders together:
- * await `ready` for that. It installs no signal handlers and writes nothing but its folder.
+ * await `ready` for that. It installs no signal handlers.
  *
  * @throws {FlotillaError} StorageLocked, StorageCorrupt, StorageFailed, StorageFull, InvalidConfig, AddressInUse,
  * IncompatibleVersion
@@ -110,63 +88,6 @@ const RULES: Rules = {
  * await server.ready();
  */
 export async function serve(options: ServeOptions): Promise<EmbeddedServer> {
-  const { open, stop } = await startEmbedded(options);
-  const { node } = open;
-  return { node, ready: (signal) => node.whenReady(signal), stop, [Symbol.asyncDispose]: stop };
-}
-
-/** Checks the options of `serve`, and starts the server. */
-export async function startEmbedded(options: ServeOptions, parts: ProgramParts = {}): Promise<StartedNode> {
-  check('folder', record('options', options)['folder'], PATH);
-  checkOptions(options, RULES);
-  const { rebalancerParts, ...settings } = options;
-  const config = embeddedConfig(settings);
-  const logger = createLogger({
-    level: config.logLevel,
-    format: config.logFormat,
-    write: options.log ?? (() => undefined),
-    wallClock: () => systemRuntime.wallClock(),
-  });
-  return await startNode(config, { ...parts, rebalancerParts, logger });
-}
-
-function embeddedConfig(options: ServeOptions): ServerConfig {
-  const { folder, listen, seeds, tls, allowPlain, allowedOrigins, quotaBytes, log: _log, logLevel, ...rest } = options;
-  const { http, httpApi = 'off', allowedHosts, listenPages = [], visitorQuotaBytes, ...others } = rest;
-  const { spiffeMembers, spiffeAdmins, spiffeClients, spiffeReaders, ...node } = others;
-  const spiffe = SpiffePolicy.ofServer({ spiffeMembers, spiffeAdmins, spiffeClients, spiffeReaders });
-  if (http === undefined && allowedHosts !== undefined) throw invalidConfig('allowedHosts', 'needs the option http');
-  const addresses = typeof listen === 'string' ? [listen] : listen;
-  const pages = typeof listenPages === 'string' ? [listenPages] : listenPages;
-  check('listenPages', pages, LIST);
-  const tlsFolder = tls === undefined ? undefined : parsePath(tls, 'tls');
-  return {
-    node: {
-      ...node,
-      listen: Array.isArray(addresses) ? [...addresses, ...pages] : addresses,
-      seeds: seeds ?? addresses,
-    },
-    http: http ?? '',
-    httpApi,
-    allowedHosts: parseAllowedHosts(allowedHosts ?? []),
-    dataFolder: resolve(parsePath(folder, 'folder')),
-    dataMount: undefined,
-    rejoinAfterRemoval: false,
-    // The event loop belongs to the program around the server.
-    blockingWrites: false,
-    given: new Set(Object.entries(node).flatMap(([name, value]) => (value === undefined ? [] : name))),
-    tls:
-      tlsFolder === undefined
-        ? undefined
-        : { ca: join(tlsFolder, 'ca.pem'), cert: join(tlsFolder, 'cert.pem'), key: join(tlsFolder, 'key.pem') },
-    spiffe,
-    tlsReloadMs: spiffe === undefined ? TLS_RELOAD_MS : SVID_RELOAD_MS,
-    quotaBytes,
-    visitorQuotaBytes,
-    allowPlain: allowPlain ?? false,
-    allowedOrigins: allowedOrigins ?? [],
-    listenPages: pages,
-    logLevel: logLevel ?? 'info',
-    logFormat: 'text',
-  };
+  record('options', options);
+  return embeddedServerOf(await closingOnFailure(options, () => startEmbedded(options)));
 }

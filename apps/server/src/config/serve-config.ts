@@ -1,13 +1,10 @@
-import { relative, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { invalidConfig } from '@flotilla/errors/internal';
 import { LOG_LEVELS, parseAllowedHosts, SpiffePolicy, SVID_RELOAD_MS } from '@flotilla/node/internal';
-import type { ServerConfig } from '@flotilla/node/internal/server';
+import { milliseconds, mountOf, type ServerConfig, tlsFiles } from '@flotilla/node/internal/server';
 import type { SettingSource } from './load-settings.js';
 import { nodeConfig } from './node-settings.js';
 import type { SettingValue } from './setting.js';
-
-/** A day. */
-const MS_MAX = 86_400_000;
 
 /**
  * Groups the loaded settings by consumer. The node validates numbers and addresses.
@@ -36,10 +33,6 @@ export function serveConfig(
   // The node treats a limit of compaction that was given differently from its default.
   const isLeftToNode = (name: string): boolean => name.startsWith('compaction') && sources.get(name) === 'default';
   const node = nodeConfig(new Map([...values].filter(([name]) => !isLeftToNode(name))));
-  const rejoinAfterRemoval = flag('rejoinAfterRemoval') ?? false;
-  if (rejoinAfterRemoval && node.nodeId !== undefined) {
-    throw invalidConfig('rejoinAfterRemoval', 'contradicts nodeId: the id of a removed member is not used again');
-  }
   return {
     node: { ...node, listen: [...node.listen, ...listenPages] },
     http: text('http') ?? '',
@@ -47,7 +40,9 @@ export function serveConfig(
     allowedHosts: parseAllowedHosts(list('allowedHosts') ?? []),
     dataFolder,
     dataMount: mountOf(dataFolder, text('dataMount')),
-    rejoinAfterRemoval,
+    rejoinAfterRemoval: flag('rejoinAfterRemoval') ?? false,
+    startWaitMs: milliseconds('startWaitMs', number('startWaitMs')),
+    stopGraceMs: milliseconds('stopGraceMs', number('stopGraceMs')),
     blockingWrites: flag('blockingWrites') ?? false,
     given: new Set([...sources].filter(([, source]) => source !== 'default').map(([name]) => name)),
     tls,
@@ -61,29 +56,6 @@ export function serveConfig(
     logLevel: oneOf('logLevel', text('logLevel'), LOG_LEVELS),
     logFormat: oneOf('logFormat', text('logFormat'), ['text', 'json'] as const),
   };
-}
-
-function mountOf(dataFolder: string, mount: string | undefined): string | undefined {
-  if (mount === undefined) return undefined;
-  const path = resolve(mount);
-  if (!relative(path, dataFolder).startsWith('..')) return path;
-  throw invalidConfig('dataMount', `${path} does not contain the data folder, ${dataFolder}`);
-}
-
-function tlsFiles(ca?: string, cert?: string, key?: string): ServerConfig['tls'] {
-  if (ca === undefined && cert === undefined && key === undefined) return undefined;
-  if (ca === undefined || cert === undefined || key === undefined) {
-    throw invalidConfig(
-      'tlsCa',
-      'tlsCa, tlsCert and tlsKey go together: nodes authenticate each other, or stay on loopback',
-    );
-  }
-  return { ca, cert, key };
-}
-
-function milliseconds(key: string, value = 0): number {
-  if (Number.isInteger(value) && value >= 0 && value <= MS_MAX) return value;
-  throw invalidConfig(key, `must be an integer from 0 to ${MS_MAX} milliseconds, got ${value}`);
 }
 
 function bytes(key: string, value: number | undefined): number | undefined {

@@ -1,4 +1,4 @@
-import { GIVEN_HEAP_VARIABLE } from '@flotilla/node/internal/server';
+import { GIVEN_HEAP_VARIABLE, SERVER_DEFAULTS } from '@flotilla/node/internal/server';
 import { NODE_SETTINGS } from './node-settings.js';
 import type { Setting } from './setting.js';
 
@@ -49,6 +49,18 @@ export const SERVE_SETTINGS: readonly Setting[] = [
       'a server that is removed waits to be stopped; at its next start it sets its data aside and joins as a new member',
   },
   {
+    name: 'startWaitMs',
+    kind: 'number',
+    default: SERVER_DEFAULTS.startWaitMs,
+    description: 'how long a start waits for a data folder or a port that another process holds',
+  },
+  {
+    name: 'stopGraceMs',
+    kind: 'number',
+    default: SERVER_DEFAULTS.stopGraceMs,
+    description: 'how long a stop waits for running requests',
+  },
+  {
     name: 'blockingWrites',
     kind: 'boolean',
     default: false,
@@ -72,7 +84,7 @@ export const SERVE_SETTINGS: readonly Setting[] = [
   {
     name: 'tlsReloadMs',
     kind: 'number',
-    default: 60_000,
+    default: SERVER_DEFAULTS.tlsReloadMs,
     description:
       'how often to check these files for renewed certificates (with spiffeMembers, the default is 1000); 0: only on SIGHUP',
   },

@@ -1,6 +1,6 @@
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
 import type { Logger } from '@flotilla/node/internal';
-import { GIVEN_HEAP_VARIABLE } from '@flotilla/node/internal/server';
+import { GIVEN_HEAP_VARIABLE, heapTooSmall } from '@flotilla/node/internal/server';
 import type { HostMemory } from '@flotilla/runtime';
 
 const isDeno = 'deno' in process.versions;
@@ -34,7 +34,7 @@ export async function startWithLargerHeap(
   logger: Logger,
   flush: () => Promise<unknown>,
 ): Promise<FlotillaError<'QuotaExceeded'>> {
-  const { heapLimitBytes, heapUsedBytes } = memory;
+  const { heapLimitBytes } = memory;
   const limitMiB = Math.floor(heapLimitBytes / MIB);
   const next = nextHeapMiB(memory);
   if (next !== undefined && replaceable.execve !== undefined && !isDeno && process.platform !== 'win32') {
@@ -50,14 +50,7 @@ export async function startWithLargerHeap(
       logger.warn('heap.restart_failed', { reason: (error as Error).message });
     }
   }
-  const flag = `--max-old-space-size=${next ?? Math.ceil((GROWTH * heapLimitBytes) / MIB)}`;
-  const setting = isDeno ? `deno run --v8-flags=${flag}` : `NODE_OPTIONS=${flag}`;
-  return new FlotillaError('QuotaExceeded', {
-    message:
-      `the data does not fit the heap of ${limitMiB} MiB. Start the server with ${setting} and no other heap limit ` +
-      '(on a computer or container that has the memory), then delete what is not needed',
-    details: { quota: 'heap', used: heapUsedBytes, limit: heapLimitBytes },
-  });
+  return heapTooSmall(memory, next);
 }
 
 /** Drops the flags that could override a new `--max-old-space-size`. The value of a flag may be the next word. */

@@ -1,12 +1,11 @@
 import { once } from 'node:events';
 import { createLogger } from '@flotilla/node/internal';
-import type { ServerConfig } from '@flotilla/node/internal/server';
+import { archiveDataFolder, type ServerConfig } from '@flotilla/node/internal/server';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { ExitCode } from '../errors/exit-code.js';
 import { reportError } from '../errors/report-error.js';
 import { LogBuffer } from '../log/log-buffer.js';
 import { standardError } from '../log/log-sink.js';
-import { archiveDataFolder } from './removed-member.js';
 import { type Server, startServer } from './start-server.js';
 
 /** Time limit for flushing the log at exit (ms). */

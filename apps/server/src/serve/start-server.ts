@@ -2,13 +2,17 @@ import type { MetricFamily } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
 import type { QuotaUse } from '@flotilla/kv';
 import { CleanupStack, type Logger, parseHttpAddress } from '@flotilla/node/internal';
-import { isRemoved, type ServerConfig, startNode } from '@flotilla/node/internal/server';
+import {
+  isRemoved,
+  type ServerConfig,
+  ServerLifecycle,
+  startNode,
+  wasRemovedBeforeStart,
+} from '@flotilla/node/internal/server';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { keepHeapHeadroom } from './heap-headroom.js';
 import { releaseHeapAfterDeletes } from './heap-release.js';
 import { startWithLargerHeap } from './larger-heap.js';
-import { afterRemoval } from './removed-member.js';
-import { retryStartup } from './retry-startup.js';
 
 /** A running server. */
 export interface Server {
@@ -46,18 +50,18 @@ export async function startServer(
   let quotaUses = (): readonly QuotaUse[] => [];
   stack.use(keepHeapHeadroom(systemRuntime, () => quotaUses()));
   stack.use(releaseHeapAfterDeletes(systemRuntime, () => quotaUses()));
-  const started = await startNode(config, {
-    logger,
-    metrics,
-    retry: (step, waitingFor) => retryStartup(step, { runtime: systemRuntime, logger, signal, waitingFor }),
-  });
+  const started = await startNode(config, new ServerLifecycle(config, { logger, signal }), { metrics });
   stack.defer(started.stop);
   const { open } = started;
   const { node, reloader } = open;
   quotaUses = () => open.groups.quota.uses;
-  const failed = started.failed.then(async (error) =>
-    config.rejoinAfterRemoval && isRemoved(node) ? await afterRemoval(open, logger) : error,
-  );
+  const failed = started.failed.then(async (error) => {
+    if (!config.rejoinAfterRemoval || !isRemoved(node)) return error;
+    if (wasRemovedBeforeStart(open)) return 'rejoin' as const;
+    // If the process ended, a supervisor would start it again, and it would undo the removal by joining.
+    logger.warn('member.removed', { note: 'waiting to be stopped; the next start joins as a new member' });
+    return await new Promise<never>(() => undefined);
+  });
   const kept = stack.move();
   return {
     failed: Promise.race([failed, open.outgrown.then((memory) => startWithLargerHeap(memory, logger, flush))]),

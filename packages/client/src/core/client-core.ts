@@ -55,6 +55,14 @@ export class ClientCore implements CallRunner {
   }
 
   run<O extends ScopedOptions, T>(call: ScopedCall<O, T>): Promise<T> {
+    const { gate } = this.scope;
+    if (gate !== undefined && call.waits !== true) return gate.run(() => this.#run(call));
+    // A stop does not wait for a call that may wait for ever. It ends it, and the outcome is definite.
+    gate?.checkOpen();
+    return this.#run(call);
+  }
+
+  #run<O extends ScopedOptions, T>(call: ScopedCall<O, T>): Promise<T> {
     const { keyspace, principal } = this.scope;
     if (keyspace === undefined) return call.send(call.options, 0);
     this.checkKeyspaceOption(call.options);

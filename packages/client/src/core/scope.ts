@@ -2,6 +2,7 @@ import type { Operation } from '@flotilla/kv/protocol';
 import type { Principal } from '../data/call.js';
 import type { GetOptions, PutOptions, RangeOptions } from '../data/requests.js';
 import type { Lock } from '../lock/lock.js';
+import type { CallGate } from './call-gate.js';
 
 /** Where, for whom and under which lock calls run. The client itself has an empty scope. */
 export interface Scope {
@@ -11,6 +12,8 @@ export interface Scope {
   readonly principal?: Principal | undefined;
   /** Every write depends on this lock. */
   readonly guard?: Lock | undefined;
+  /** Every call passes it, if the client is lent by a server. */
+  readonly gate?: CallGate | undefined;
 }
 
 /** The options that a scope reads or sets. */

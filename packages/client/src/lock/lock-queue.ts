@@ -67,8 +67,10 @@ export class LockQueue {
     if (callback !== undefined) check('callback', callback, FUNCTION);
     const lock = new HeldLock(await this.wait(core, 'lock', name, options));
     if (callback === undefined) return lock;
+    const { gate } = core.scope;
+    const work = async (): Promise<T> => callback(lock);
     try {
-      return await callback(lock);
+      return await (gate?.run(() => gate.admitCallsOf(work)) ?? work());
     } finally {
       await lock.release();
     }

@@ -10,6 +10,7 @@ import {
 } from '@flotilla/errors/internal';
 import { type Call, headKeyOf, instancesPrefix, textOfBytes } from '@flotilla/kv/internal/protocol';
 import { callOf, settle } from '@flotilla/machine-format/internal';
+import type { CallGate } from '../core/call-gate.js';
 import type { Keyspace } from '../core/scoped-client.js';
 import { liveOf } from '../live/follow-store.js';
 import type { FollowOptions, Live } from '../live/live-api.js';
@@ -38,6 +39,7 @@ interface InstancesParts {
   /** The names of its commands and queries, if they are known. */
   readonly names?: readonly string[];
   readonly client: ClientSource;
+  readonly gate?: CallGate | undefined;
   readonly callerOf: (parts: CallerParts) => MachineCaller;
 }
 
@@ -60,8 +62,9 @@ const LIST_RULES: Rules = { ...CALL_RULES, prefix: /* @__PURE__ */ textOfBytes(0
 /** The instances of a machine, through a client of its cluster. */
 export function instancesFrom<M extends MachineTypes>(given: InstancesParts): Instances<M> {
   type State = ReturnType<M['initial']>;
-  const { machine, names } = given;
-  const connect = connectingInOrder(given);
+  const { machine, names, gate } = given;
+  const inOrder = connectingInOrder(given);
+  const connect: Connect = gate === undefined ? inOrder : (options, use) => gate.run(() => inOrder(options, use));
 
   async function send(headKey: string, name: string, args: unknown[], options: InstanceOptions): Promise<unknown> {
     const call = callOf(name, args);

@@ -1,7 +1,7 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { shutdown } from '@flotilla/errors/internal';
 import type { ClusterNode, MetricFamily } from '@flotilla/cluster';
-import type { Runtime } from '@flotilla/runtime';
+import { delay, type Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { Connection } from '@flotilla/transport';
 import { FeatureLevel } from '@flotilla/wire/internal';
@@ -68,6 +68,9 @@ export interface EndpointStats {
   readonly scans: number;
   readonly watches: number;
 }
+
+/** How often a stopping endpoint looks whether its requests have ended, in ms. */
+const DRAIN_POLL_MS = 10;
 
 /** What a gateway adds to an endpoint. */
 interface GatewayParts extends AccessSources {
@@ -217,6 +220,16 @@ export class KvEndpoint implements AsyncDisposable {
     ];
   }
 
+  /**
+   * @internal Refuses new writes for certain, and resolves when the running ones have their results, or the signal
+   * aborts. Without another server, a client could never learn what became of them.
+   */
+  async drain(signal: AbortSignal): Promise<void> {
+    const { proposals, runtime } = this.#services;
+    proposals.refuseNew(shutdown('this node is stopping; go to another one', { outcome: 'definite' }));
+    while (proposals.pending > 0 && !signal.aborted) await delay(runtime, DRAIN_POLL_MS);
+  }
+
   /** Ends watches with Shutdown, closes connections gracefully and refuses new ones. Idempotent. */
   async stop(): Promise<void> {
     if (this.#stopped) return;
@@ -246,6 +259,7 @@ interface EndpointInternals {
   readonly access: EndpointAccess;
   attach(parts: GatewayParts): void;
   accept(connection: Connection): void;
+  drain(signal: AbortSignal): Promise<void>;
 }
 
 function nodeStopping(): FlotillaError {

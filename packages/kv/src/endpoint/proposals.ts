@@ -61,6 +61,7 @@ export class Proposals implements ProposalSink {
   readonly #waiting = new SlotTable<Waiting>();
   /** The operation in the envelope that is being checked, for the metrics of a refusal. */
   #operation: MeteredOperation = 'malformed';
+  #refusal: FlotillaError | undefined;
 
   constructor(
     { node, groups, leaders, meter, calls }: EndpointContext,
@@ -84,8 +85,14 @@ export class Proposals implements ProposalSink {
     return this.#waiting.size;
   }
 
+  /** Answers all later proposals with this error. */
+  refuseNew(error: FlotillaError): void {
+    this.#refusal = error;
+  }
+
   /** Checks and proposes an envelope; its result, or why it was refused, goes to the requester. */
   propose(requester: Requester, id: number, group: number, envelope: Uint8Array): void {
+    if (this.#refusal !== undefined) return requester.fail(id, this.#refusal);
     const begun = this.#meter.now();
     let checked: Checked | undefined;
     try {

@@ -8,6 +8,7 @@ export interface Resources {
   readonly node: { readonly listen: readonly string[]; readonly seeds?: readonly string[] | undefined };
   /** Empty if it has no HTTP address. */
   readonly http: string;
+  /** Empty if it has none. */
   readonly dataFolder: string;
   readonly dataMount?: string | undefined;
   /** Paths of the certificate files. */
@@ -27,7 +28,7 @@ export function requireServePermissions(
 ): void {
   const missing = neededBy(config).filter((needed) => deno.permission(needed) !== 'granted');
   const mayRead = missing.every((needed) => needed.name !== 'read');
-  if (mayRead) missing.push(...neededToCreate(config.dataFolder, deno, exists));
+  if (mayRead && config.dataFolder !== '') missing.push(...neededToCreate(config.dataFolder, deno, exists));
   const flags = flagsOf(missing);
   if (usesQuic(config) && !deno.hasQuic) flags.push('--unstable-net');
   if (flags.length > 0) throw notPermitted(flags);
@@ -54,15 +55,16 @@ function neededToDialQuic({ listen, seeds = [] }: Resources['node']): DenoPermis
 
 function neededBy({ node, http, dataFolder, dataMount, tls }: Resources): DenoPermission[] {
   const files = tls === undefined ? [] : [tls.ca, tls.cert, tls.key];
+  const folders = dataFolder === '' ? [] : [dataFolder];
   // A mount point is told from a folder by comparing it with the one above it.
   const mount = dataMount === undefined ? [] : [dataMount, dirname(dataMount)];
   return [
     ...[...node.listen, ...(node.seeds ?? []), ...(http === '' ? [] : [http])].map((address) => netOf(address)),
     ...(usesQuic({ node }) ? neededToDialQuic(node) : []),
-    ...[dataFolder, ...mount, ...files].map((path) => ({ name: 'read', path }) as const),
-    { name: 'write', path: dataFolder },
+    ...[...folders, ...mount, ...files].map((path) => ({ name: 'read', path }) as const),
+    ...folders.map((path) => ({ name: 'write', path }) as const),
     // The metrics report the free space.
-    ...(http === '' ? [] : [{ name: 'sys', kind: 'statfs' } as const]),
+    ...(http === '' || dataFolder === '' ? [] : [{ name: 'sys', kind: 'statfs' } as const]),
   ];
 }
 

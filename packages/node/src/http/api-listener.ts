@@ -60,7 +60,7 @@ export class ApiListener {
 
   /** Finishes the running requests. Call it while the node still works. */
   async stop(): Promise<void> {
-    const requests = await this.#drain.drain();
+    const requests = await this.#drain.drain(this.#config.stopGraceMs);
     if (requests > 0) this.#logger.warn('http.cut_off', { requests });
   }
 

@@ -2,10 +2,10 @@ import type { Server, ServerResponse } from 'node:http';
 import { Server as TcpServer } from 'node:net';
 import { delay, type Runtime } from '@flotilla/runtime';
 
-/** A request may wait for a lock this long after the stop has begun, in ms. */
-const WAIT_MS = 5_000;
-/** After this time the requests that are left lose their connections, in ms. A call times out a little earlier. */
-const DRAIN_MS = 11_000;
+/** A request may wait for a lock during this share of the grace. */
+const WAIT_SHARE = 0.5;
+/** A call may time out at the very end of the grace. Its answer gets this much longer, in ms. */
+const ANSWER_MS = 1_000;
 /** Idle connections stay open until none was used for this long, since a proxy may be about to use one (ms). */
 const QUIET_MS = 500;
 const POLL_MS = 20;
@@ -66,16 +66,16 @@ export class HttpDrain {
   }
 
   /** Stops listening, ends streams, finishes requests, and closes their connections. Resolves to the number cut off. */
-  async drain(): Promise<number> {
+  async drain(graceMs: number): Promise<number> {
     const runtime = this.#runtime;
     const begunAt = runtime.now();
     await (this.#stoppedListening = this.#stopListening());
     const isInUse = (): boolean => this.#running.size > 0 || runtime.now() - this.#usedAt < QUIET_MS;
-    while (isInUse() && runtime.now() - begunAt < DRAIN_MS) {
+    while (isInUse() && runtime.now() - begunAt < graceMs + ANSWER_MS) {
       for (const request of this.#running) {
         request.response.shouldKeepAlive = false;
         request.endStream();
-        if (runtime.now() - begunAt >= WAIT_MS) request.endWait();
+        if (runtime.now() - begunAt >= graceMs * WAIT_SHARE) request.endWait();
       }
       await delay(runtime, POLL_MS);
     }

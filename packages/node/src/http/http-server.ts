@@ -117,7 +117,8 @@ function listen(server: Server, port: number, host: string, address: string): Pr
       if (cause.code === 'EADDRINUSE') reject(addressInUse(address, taken, { cause }));
       else reject(invalidConfig('http', cause.message, { message, cause }));
     });
-    server.listen(port, host, () => resolve());
+    // Workers of node:cluster would otherwise share the port, and answer for each other.
+    server.listen({ port, host, exclusive: true }, () => resolve());
   });
 }
 

@@ -1,23 +1,22 @@
 import { inspect } from 'node:util';
-import type { ClusterNode, MetricFamily, ReadinessCheck } from '@flotilla/cluster';
-import { machineStatus } from '@flotilla/kv/internal/endpoint';
+import type { ClusterNode, MetricFamily, Readiness } from '@flotilla/cluster';
 import { systemRuntime } from '@flotilla/runtime/system';
+import { isRemoved } from '../lifecycle/removed-member.js';
 import type { Logger } from '../log/logger.js';
-import { memoryCheck } from '../server/data-memory.js';
-import { isRemoved, type OpenNode } from '../server/open-node.js';
+import type { OpenNode } from '../server/open-node.js';
 import { checkAddress } from '../server/preconditions.js';
+import { statusOf } from '../server/readiness.js';
 import type { ServerConfig } from '../server/server-config.js';
 import type { ApiListener } from './api-listener.js';
-import { healthCheck, healthMetric, ownHealth, type ServerStatus } from './host-status.js';
+import { healthMetric } from './host-status.js';
 import { parseHttpAddress } from './http-address.js';
 import { type HttpEndpoint, type HttpSource, startHttp } from './http-server.js';
 import { DiskSpace, nodeMetrics } from './node-metrics.js';
 
-/** How far a server has started. HTTP answers before the node is open. */
-export interface StartProgress {
-  open?: OpenNode;
-  /** Why the last attempt to open the node failed. */
-  waitingFor?: string | undefined;
+/** HTTP answers before the node is open. */
+interface StartingServer {
+  open(): OpenNode | undefined;
+  readiness(): Readiness;
 }
 
 /**
@@ -28,7 +27,7 @@ export interface StartProgress {
  */
 export async function startNodeHttp(
   config: ServerConfig,
-  progress: Readonly<StartProgress>,
+  server: StartingServer,
   logger: Logger,
   moreMetrics: () => readonly MetricFamily[] = () => [],
   api?: ApiListener,
@@ -36,37 +35,26 @@ export async function startNodeHttp(
   const { hostname, port } = parseHttpAddress(config.http);
   const host = hostname.replaceAll(/^\[|\]$/g, '');
   await checkAddress({ key: 'http', address: config.http, host, port: Number(port) });
-  const disk = new DiskSpace(config.dataFolder, systemRuntime);
+  const disk = config.dataFolder === '' ? undefined : new DiskSpace(config.dataFolder, systemRuntime);
   const source: HttpSource = {
-    livenessProblem: () => progress.open && livenessProblem(progress.open.node, config),
-    readiness: () => (progress.open === undefined ? [starting(progress.waitingFor)] : readiness(progress.open)),
-    status: () => progress.open && statusOf(progress.open),
+    livenessProblem: () => livenessProblem(server.open()?.node, config),
+    readiness: () => server.readiness().checks,
+    status: () => {
+      const open = server.open();
+      return open && statusOf(open);
+    },
     metrics: async () => {
-      const { open } = progress;
+      const open = server.open();
       const own = open === undefined ? [] : [...(await nodeMetrics(open)), healthMetric(statusOf(open).health)];
-      return [...own, ...(await disk.metrics()), ...(api?.metrics() ?? []), ...moreMetrics()];
+      return [...own, ...((await disk?.metrics()) ?? []), ...(api?.metrics() ?? []), ...moreMetrics()];
     },
     failed: (error) => logger.error('http.failed', { route: 'monitoring', cause: inspect(error) }),
   };
   return await startHttp(config.http, config.allowedHosts, source, api);
 }
 
-function statusOf(open: OpenNode): ServerStatus {
-  const status = { ...open.node.status(), ...machineStatus(open.groups), ...open.hostStatus() };
-  return { ...status, health: ownHealth(status) };
-}
-
-function livenessProblem(node: ClusterNode, config: ServerConfig): string | undefined {
-  if (config.rejoinAfterRemoval && isRemoved(node)) return undefined;
+function livenessProblem(node: ClusterNode | undefined, config: ServerConfig): string | undefined {
+  if (node === undefined || (config.rejoinAfterRemoval && isRemoved(node))) return undefined;
   const { lifecycle } = node;
   return lifecycle.phase === 'failed' ? `the node failed: ${lifecycle.reason}` : undefined;
-}
-
-function readiness(open: OpenNode): readonly ReadinessCheck[] {
-  const { node, groups, folder } = open;
-  return [...node.readiness(), memoryCheck(groups), folder.check(), healthCheck(statusOf(open).health)];
-}
-
-function starting(waitingFor: string | undefined): ReadinessCheck {
-  return { name: 'lifecycle', ok: false, detail: waitingFor === undefined ? 'starting' : `waiting: ${waitingFor}` };
 }

@@ -27,15 +27,24 @@ export interface LoggerOptions {
 
 /** Creates a logger that writes one line per event. No field value makes it throw. */
 export function createLogger(options: LoggerOptions): Logger {
-  const threshold = LOG_LEVELS.indexOf(options.level);
-  const log = (level: LogLevel, event: string, fields: LogFields = {}): void => {
-    if (LOG_LEVELS.indexOf(level) < threshold) return;
+  return loggerOf(options.level, (level, event, fields) => {
     const time = new Date(options.wallClock()).toISOString();
     options.write(
       options.format === 'json'
-        ? `${printableJson({ time, level, event, ...plain(fields) })}\n`
-        : `${time} ${level.padEnd(5)} ${event}${text(fields)}\n`,
+        ? `${printableJson({ time, level, event, ...plainFields(fields) })}\n`
+        : `${time} ${level.padEnd(5)} ${event}${fieldsText(fields)}\n`,
     );
+  });
+}
+
+/** Takes the events of a log. */
+export type LogSink = (level: LogLevel, event: string, fields: LogFields) => void;
+
+/** A logger that passes on the events of at least this level. */
+export function loggerOf(least: LogLevel, sink: LogSink): Logger {
+  const threshold = LOG_LEVELS.indexOf(least);
+  const log = (level: LogLevel, event: string, fields: LogFields = {}): void => {
+    if (LOG_LEVELS.indexOf(level) >= threshold) sink(level, event, fields);
   };
   return {
     debug: (event, fields) => log('debug', event, fields),
@@ -45,8 +54,9 @@ export function createLogger(options: LoggerOptions): Logger {
   };
 }
 
-function text(fields: LogFields): string {
-  return Object.entries(plain(fields))
+/** The fields as ` key=value`, safe for a terminal. */
+export function fieldsText(fields: LogFields): string {
+  return Object.entries(plainFields(fields))
     .map(([key, value]) => ` ${key}=${isWord(value) ? value : printableJson(value)}`)
     .join('');
 }
@@ -56,7 +66,7 @@ function isWord(value: unknown): value is string {
 }
 
 /** Converts a value for JSON: errors to code and message, bytes to hex. */
-function plain(fields: LogFields): Record<string, unknown> {
+export function plainFields(fields: LogFields): Record<string, unknown> {
   return Object.fromEntries(
     Object.entries(fields)
       .filter(([, value]) => value !== undefined)

@@ -6,24 +6,20 @@ import { groupsWithSessions } from '@flotilla/kv/internal/endpoint';
 import type { HostMemory } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { SnapshotStore } from '@flotilla/storage';
-import { openNodeStorage } from '@flotilla/storage-node';
-import type { Transport } from '@flotilla/transport';
 import { parseAddress } from '@flotilla/transport/internal/multiplex';
 import type { PageHttp } from '@flotilla/transport-ws/internal';
 import type { CertificateReloader, CertificateStatus } from '../certificates/certificate-reloader.js';
-import { CertificateProofVerifier } from '../certificates/proof-verifier.js';
 import { CleanupStack } from '../cleanup-stack.js';
-import { denoHere } from '../deno/deno.js';
-import { type Logger, logTransportEvent } from '../log/logger.js';
-import { transportsOf } from '../transports/transports.js';
-import { type TransportSettings, webSocketTransportOf } from '../transports/web-socket.js';
+import type { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
+import type { Logger } from '../log/logger.js';
 import { VERSION } from '../version.js';
 import { givenMemory, logQuota, logUnknownMemory, memoryStatus, type MemoryStatus } from './data-memory.js';
 import { claimForBytes, requireStores } from './folder-kind.js';
-import { FolderWatch } from './folder-watch.js';
-import { checkAddress, checkDataFolder, checkMount } from './preconditions.js';
-import type { ServerConfig } from './server-config.js';
-import { certifiedIdError, pinOption, readServerIdentity, startCertificateReloader, withCertifiedId } from './tls.js';
+import type { FolderWatch } from './folder-watch.js';
+import { openResources } from './open-resources.js';
+import { checkAddress } from './preconditions.js';
+import { builtInAddresses, type ServerConfig } from './server-config.js';
+import { certifiedIdError, pinOption, startCertificateReloader, withCertifiedId } from './tls.js';
 
 /** The fields that the server process adds to the node's status. */
 export interface HostStatus {
@@ -31,7 +27,7 @@ export interface HostStatus {
   readonly version: string;
   /** Address of the HTTP server. */
   readonly http: string;
-  /** Absolute path. */
+  /** Absolute path; empty if the program has given the storage. */
   readonly dataFolder: string;
   /** Describes the loss of the data folder; null while it exists. */
   readonly dataFolderProblem: string | null;
@@ -51,11 +47,16 @@ export interface ProgramParts {
   readonly stateMachine?: () => StateMachine;
   readonly observers?: readonly GroupObserver[];
   readonly rebalancerParts?: ReplaceRebalancerParts | undefined;
+  readonly onEvent?: ((event: ClusterEvent) => void) | undefined;
+  /** At a stop, finishes the program's work on this server, such as effects. It must end when the signal aborts. */
+  readonly drain?: (graceEnded: AbortSignal) => Promise<void>;
+  /** Runs at a stop when the program's calls have ended, while this server still leads. */
+  readonly beforeHandOver?: () => Promise<void>;
 }
 
 /** The process around a node. */
 export interface HostProcess extends ProgramParts {
-  readonly logger: Logger;
+  readonly lifecycle: ServerLifecycle;
   /** By `systemRuntime.now()`. */
   readonly startedAt: number;
   /** The address of its HTTP server; empty if it has none. */
@@ -68,10 +69,8 @@ export interface OpenNode extends AsyncDisposable {
   readonly node: ClusterNode;
   /** Undefined without TLS. */
   readonly reloader: CertificateReloader | undefined;
-  /** They belong to the node, and get its renewed certificates. */
-  readonly transports: readonly Transport[];
   readonly groups: KvGroups;
-  readonly folder: FolderWatch;
+  readonly folder: FolderWatch | undefined;
   readonly endpoint: KvEndpoint;
   /** Has the server's own client. */
   readonly gateway: Gateway;
@@ -91,55 +90,25 @@ export interface OpenNode extends AsyncDisposable {
  * IncompatibleVersion
  */
 export async function openNode(config: ServerConfig, around: HostProcess): Promise<OpenNode> {
-  const { logger, startedAt, http, groups = groupsWithSessions(), stateMachine, observers = [] } = around;
-  // First, since certificates may be on that disk, too.
-  if (config.dataMount !== undefined) await checkMount(config.dataMount);
-  const identity = await readServerIdentity(config);
-  // On Deno this check would need more permissions than the server, so opening the storage reports the problem.
-  if (denoHere() === undefined) await checkDataFolder(config.dataFolder);
-  const { spiffe } = config;
-  const { advertise, listen } = config.node;
-  for (const address of listen) {
+  const { lifecycle, startedAt, http, groups = groupsWithSessions(), stateMachine, observers = [] } = around;
+  const { logger, runtime } = lifecycle;
+  for (const address of builtInAddresses(config, config.node.listen)) {
     const { host, port = 0 } = parseAddress(address);
     await checkAddress({ key: 'listen', address, host, port });
   }
   await using stack = new CleanupStack();
-  const proofs =
-    identity === undefined
-      ? undefined
-      : new CertificateProofVerifier({
-          tls: identity.tls,
-          addresses: () => advertise ?? listen,
-          wallClock: () => systemRuntime.wallClock(),
-          spiffe,
-        });
-  const settings: TransportSettings = {
-    tls: identity?.tls,
-    proofs,
-    listenPages: config.listenPages,
-    pageHttp: around.pageHttp,
-    allowPlain: config.allowPlain,
-    allowedOrigins: config.allowedOrigins,
-    observe: (event) => logTransportEvent(logger, event),
-    warn: (text) => logger.warn('transport.insecure', { note: text }),
-  };
-  const transports = spiffe === undefined ? transportsOf(settings) : [webSocketTransportOf(settings, spiffe)];
-  for (const transport of transports) stack.use(transport);
-  const storage = stack.use(
-    await openNodeStorage({ folder: config.dataFolder, runtime: systemRuntime, blockingWrites: config.blockingWrites }),
-  );
+  const resources = stack.use(await openResources(config, lifecycle, around.pageHttp));
+  const { identity, transports, storage, folder } = resources;
   await (stateMachine === undefined ? requireStores : claimForBytes)(storage.catalog);
-  const folder = stack.use(new FolderWatch(config.dataFolder, systemRuntime, logger));
   const { quotaBytes } = config;
   const outgrown = quotaBytes === 0 ? new Promise<never>(() => undefined) : outgrownHeap(groups);
   const acceptedBy = new Set<number>();
-  let reloader: CertificateReloader | undefined;
   const hostStatus = (): Readonly<Record<string, unknown>> & HostStatus => ({
     pid: process.pid,
     version: VERSION,
     http,
     dataFolder: config.dataFolder,
-    dataFolderProblem: folder.problem ?? null,
+    dataFolderProblem: folder?.problem ?? null,
     uptimeMs: Math.round(systemRuntime.now() - startedAt),
     busyMs: systemRuntime.busyMs?.() || null,
     certificate: reloader?.status() ?? null,
@@ -151,7 +120,7 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
       transports,
       ...pinOption(config, identity),
       storage,
-      runtime: { ...systemRuntime, memory: givenHostMemory },
+      runtime: { ...runtime, memory: givenHostMemory },
       groups,
       ...(stateMachine && { stateMachine, adminOnly: true }),
       observers,
@@ -159,6 +128,7 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
       onEvent: (event) => {
         if (event.name === 'peer.connected') acceptedBy.add(event.peer);
         logEvent(logger, event);
+        around.onEvent?.(event);
       },
       hostStatus,
       visitorQuotaBytes: config.visitorQuotaBytes,
@@ -171,17 +141,13 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
     startGateway({
       node,
       endpoint,
-      runtime: systemRuntime,
+      runtime,
       transports,
       log: (event, fields) => logger.warn(event, fields),
     }),
   );
-  if (identity !== undefined && config.tls !== undefined) {
-    const files = { files: config.tls, pollMs: config.tlsReloadMs, identity, spiffe };
-    reloader = stack.use(
-      startCertificateReloader(files, node, [...transports, ...(proofs === undefined ? [] : [proofs])], logger),
-    );
-  }
+  const reloader: CertificateReloader | undefined = startCertificateReloader(config, resources, node, logger);
+  if (reloader !== undefined) stack.use(reloader);
   logQuota(groups, logger);
   if (quotaBytes === undefined) logUnknownMemory(systemRuntime.memory?.(), logger);
   const kept = stack.move();
@@ -189,7 +155,6 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
   return {
     node,
     reloader,
-    transports,
     groups,
     folder,
     endpoint,
@@ -200,11 +165,6 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
     hostStatus,
     [Symbol.asyncDispose]: () => kept[Symbol.asyncDispose](),
   };
-}
-
-/** Whether the node failed because it was removed. Only the message distinguishes that from a wiped or copied disk. */
-export function isRemoved({ lifecycle }: ClusterNode): boolean {
-  return lifecycle.phase === 'failed' && lifecycle.reason.includes('was taken out of the cluster');
 }
 
 /** The memory from which the quota follows. */
@@ -233,6 +193,10 @@ const WARNING_EVENTS: ReadonlySet<string> = new Set<ClusterEvent['name']>([
   'founding.waiting',
   'epoch.persist_failed',
   'storage.full',
+  'effect.failed',
+  'effect.parked',
+  'effect.result_changed',
+  'message.refused',
 ]);
 
 function logEvent(logger: Logger, { name, ...fields }: ClusterEvent): void {

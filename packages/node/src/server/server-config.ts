@@ -3,7 +3,8 @@ import { checkClusterConfig } from '@flotilla/cluster/internal';
 import { invalidConfig } from '@flotilla/errors/internal';
 import { FeatureLevel } from '@flotilla/kv/internal/protocol';
 import { canonicalAddress } from '@flotilla/routing/internal';
-import { isLoopbackAddress } from '@flotilla/transport';
+import type { NodeStorage } from '@flotilla/storage';
+import { isLoopbackAddress, type Transport } from '@flotilla/transport';
 import { originMatcher, parseAddress } from '@flotilla/transport/internal/multiplex';
 import { denoHere } from '../deno/deno.js';
 import { requireServePermissions } from '../deno/serve-permissions.js';
@@ -23,8 +24,16 @@ export interface ServerConfig {
   readonly httpApi: HttpApiMode;
   /** Host names that HTTP requests may use besides addresses and localhost. */
   readonly allowedHosts: readonly string[];
-  /** Absolute. */
+  /** Absolute; empty with `storage`. */
   readonly dataFolder: string;
+  /** A program's own storage, in the place of the data folder. */
+  readonly storage?: NodeStorage | undefined;
+  /** A program's own transports, which come before the built-in ones. */
+  readonly transports?: readonly Transport[] | undefined;
+  /** How long a start waits for a folder or a port that is in use, in ms. */
+  readonly startWaitMs: number;
+  /** How long a stop waits for running work, in ms. */
+  readonly stopGraceMs: number;
   /** A mount point that must be there before the data folder is touched. Absolute. */
   readonly dataMount: string | undefined;
   /** Whether a removed member waits to be stopped, and joins as a new one at its next start. */
@@ -35,6 +44,8 @@ export interface ServerConfig {
   readonly given: ReadonlySet<string>;
   /** Files in PEM; all three or none. */
   readonly tls: TlsFiles | undefined;
+  /** Whether `tls` has the contents of the files instead of their paths. */
+  readonly isTlsText?: boolean;
   /** Who may connect, if certificates are judged by their SPIFFE ids. */
   readonly spiffe?: SpiffePolicy | undefined;
   /** How often these files are checked for renewal, in ms. 0: only on request. */
@@ -64,9 +75,32 @@ export function validateConfig(config: ServerConfig): void {
   checkListenAddresses(config);
   checkHttpApi(config);
   checkVisitorQuota(config);
-  requireCertificates('seeds', config.node.seeds ?? [], config.tls);
+  checkRejoin(config);
+  requireCertificates('seeds', builtInAddresses(config, config.node.seeds), config.tls);
+  requirePermissions(config);
+}
+
+/** Leaves out the addresses that a program's own transports serve. Those have their own rules. */
+export function builtInAddresses({ transports = [] }: ServerConfig, addresses: readonly string[] = []): string[] {
+  const schemes = transports.flatMap((transport) => transport.schemes);
+  return addresses.filter((address) => !schemes.some((scheme) => address.toLowerCase().startsWith(scheme)));
+}
+
+/** @throws {FlotillaError} InvalidConfig, with the flags that Deno lacks */
+export function requirePermissions(config: ServerConfig): void {
   const deno = denoHere();
-  if (deno !== undefined) requireServePermissions(config, deno);
+  if (deno === undefined) return;
+  const { listen, seeds } = config.node;
+  const node = { listen: builtInAddresses(config, listen), seeds: builtInAddresses(config, seeds) };
+  requireServePermissions({ ...config, node, tls: config.isTlsText === true ? undefined : config.tls }, deno);
+}
+
+function checkRejoin({ rejoinAfterRemoval, node, storage }: ServerConfig): void {
+  if (!rejoinAfterRemoval) return;
+  if (node.nodeId !== undefined)
+    throw invalidConfig('rejoinAfterRemoval', 'contradicts nodeId: the id of a removed member is not used again');
+  if (storage !== undefined)
+    throw invalidConfig('rejoinAfterRemoval', 'contradicts storage: only a folder can be set aside');
 }
 
 function checkSpiffe({ spiffe, tls, node, listenPages }: ServerConfig): void {
@@ -110,9 +144,13 @@ const SCHEMES: ReadonlySet<string> = new Set(['ws:', 'wss:', 'quic:', 'wt:']);
  *
  * @throws {FlotillaError} InvalidConfig naming the setting
  */
-export function checkListenAddresses({ node, listenPages, tls, allowPlain }: ServerConfig): void {
+export function checkListenAddresses(config: ServerConfig): void {
+  const { node, listenPages, tls, allowPlain } = config;
+  // Another transport would let pages in without a token.
+  if (builtInAddresses(config, listenPages).length < listenPages.length)
+    throw invalidConfig('listenPages', 'needs a built-in transport, and one in transports has taken its scheme');
   const seen = new Set<string>();
-  for (const address of node.listen) {
+  for (const address of builtInAddresses(config, node.listen)) {
     const key = listenPages.includes(address) ? 'listenPages' : 'listen';
     const { scheme, host, kind, port = 0 } = parseAddress(address);
     if (!SCHEMES.has(scheme)) throw invalidConfig(key, `must begin with ws:, wss:, quic: or wt:, got ${address}`);
@@ -134,7 +172,14 @@ export function checkListenAddresses({ node, listenPages, tls, allowPlain }: Ser
     if ((port !== 0 || key === 'listenPages') && seen.has(place))
       throw invalidConfig(key, `${address} is listened on twice`);
     seen.add(place);
-    const isAdvertised = key === 'listen' || scheme !== 'ws:';
+  }
+  checkAdvertised(config);
+}
+
+function checkAdvertised({ node, listenPages }: ServerConfig): void {
+  for (const address of node.listen) {
+    const { scheme, host } = parseAddress(address);
+    const isAdvertised = !listenPages.includes(address) || scheme !== 'ws:';
     if (isWildcard(host) && isAdvertised && node.advertise === undefined) {
       throw invalidConfig(
         'advertise',
@@ -143,7 +188,7 @@ export function checkListenAddresses({ node, listenPages, tls, allowPlain }: Ser
     }
   }
   for (const address of node.advertise ?? []) {
-    const { host, port = 0 } = parseAddress(address);
+    const { host, port } = parseAddress(address);
     if (isWildcard(host) || port === 0) {
       throw invalidConfig(
         'advertise',

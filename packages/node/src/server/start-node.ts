@@ -1,22 +1,21 @@
-import type { ClusterNode, MetricFamily } from '@flotilla/cluster';
+import type { FlotillaClient } from '@flotilla/client';
+import { type LentClient, lendClient } from '@flotilla/client/internal';
+import type { ClusterNode, MetricFamily, Readiness } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
 import { toFlotillaError } from '@flotilla/errors/internal';
-import { systemRuntime } from '@flotilla/runtime/system';
+import { internalsOf } from '@flotilla/kv/internal/endpoint';
 import { CleanupStack } from '../cleanup-stack.js';
 import { isLoopbackUrl, parseHttpAddress } from '../http/http-address.js';
-import type { StartProgress } from '../http/node-http.js';
 import { PublicHttp } from '../http/public-http.js';
-import type { Logger } from '../log/logger.js';
+import type { ServerLifecycle, StopSteps } from '../lifecycle/server-lifecycle.js';
 import { VERSION } from '../version.js';
 import { openNode, type OpenNode, type ProgramParts } from './open-node.js';
-import { type ServerConfig, validateConfig } from './server-config.js';
+import { readinessChecks } from './readiness.js';
+import { builtInAddresses, type ServerConfig, validateConfig } from './server-config.js';
 import { checkOwnSeeds, warnOfIgnoredSettings } from './startup-checks.js';
 
 /** Options for `startNode`. */
 export interface StartOptions extends ProgramParts {
-  readonly logger: Logger;
-  /** Runs a step that may fail for a while, and reports what it waits for (default: one attempt). */
-  readonly retry?: <T>(step: () => Promise<T>, waitingFor: (reason: string | undefined) => void) => Promise<T>;
   /** Additional metrics for `/metrics`. */
   readonly metrics?: () => readonly MetricFamily[];
 }
@@ -24,9 +23,13 @@ export interface StartOptions extends ProgramParts {
 /** A running server. */
 export interface StartedNode {
   readonly open: OpenNode;
+  readonly lifecycle: ServerLifecycle;
+  /** Resolves to the client for the program around the server, once the node is ready. */
+  client(signal?: AbortSignal): Promise<FlotillaClient>;
+  readiness(): Readiness;
   /** Resolves to the error if the node fails. */
   readonly failed: Promise<FlotillaError>;
-  /** Finishes HTTP requests, hands over leadership, then closes everything. Idempotent. */
+  /** Finishes running calls and requests, hands over leadership, then closes everything. Idempotent. */
   stop(): Promise<void>;
 }
 
@@ -37,20 +40,24 @@ export interface StartedNode {
  * @throws {FlotillaError} StorageLocked, StorageCorrupt, StorageFailed, StorageFull, InvalidConfig, AddressInUse,
  * IncompatibleVersion
  */
-export async function startNode(config: ServerConfig, options: StartOptions): Promise<StartedNode> {
-  const { logger, retry = (step) => step(), metrics, ...parts } = options;
-  const startedAt = systemRuntime.now();
+export async function startNode(
+  config: ServerConfig,
+  lifecycle: ServerLifecycle,
+  options: StartOptions,
+): Promise<StartedNode> {
+  const { metrics, ...parts } = options;
+  const { logger, calls } = lifecycle;
+  const startedAt = lifecycle.runtime.now();
   if (config.http !== '') parseHttpAddress(config.http);
   validateConfig(config);
-  const progress: StartProgress = {};
-  const waitingFor = (reason: string | undefined): void => void (progress.waitingFor = reason);
+  const progress: { open?: OpenNode } = {};
+  const readiness = (): Readiness => lifecycle.readiness(() => progress.open && readinessChecks(progress.open));
   await using stack = new CleanupStack();
   // A server without the API loads none of its libraries.
   const apiModule = config.httpApi === 'off' ? undefined : await import('../http/api-listener.js');
   const opened = Promise.withResolvers<OpenNode>();
   const api = apiModule && new apiModule.ApiListener(config, logger, opened.promise);
-  let stopping: Promise<void> | undefined;
-  const pageHttp = new PublicHttp(api, () => stopping === undefined && isReady(progress.open));
+  const pageHttp = new PublicHttp(api, () => lifecycle.readiness(() => progress.open?.node.readiness()).ready);
   let http = '';
   if (config.http !== '') {
     const tokens = api === undefined ? '' : '; without a TLS proxy, tokens can be read on the way';
@@ -58,34 +65,46 @@ export async function startNode(config: ServerConfig, options: StartOptions): Pr
     if (!isLoopbackUrl(config.http)) logger.warn('http.not_loopback', { address: config.http, note });
     // A program without HTTP loads neither the metrics library nor the console.
     const { startNodeHttp } = await import('../http/node-http.js');
-    const endpoint = await retry(() => startNodeHttp(config, progress, logger, metrics, api), waitingFor);
+    const server = { open: () => progress.open, readiness };
+    const endpoint = await lifecycle.retry(() => startNodeHttp(config, server, logger, metrics, api));
     stack.defer(() => endpoint.close());
     http = endpoint.address;
   }
   const open = stack.use(
-    await retry(() => openNode(config, { ...parts, logger, startedAt, http, pageHttp }), waitingFor),
+    await lifecycle.retry(() => openNode(config, { ...parts, lifecycle, startedAt, http, pageHttp })),
   );
   progress.open = open;
   opened.resolve(open);
-  const { node } = open;
-  if (node.nodeId === 0) await checkOwnSeeds(config.node.seeds ?? [], [...node.listening, ...node.addresses]);
+  const { node, gateway } = open;
+  if (node.nodeId === 0)
+    await checkOwnSeeds(builtInAddresses(config, config.node.seeds), [...node.listening, ...node.addresses]);
   const { dataFolder } = config;
   logger.info('server.started', { version: VERSION, pid: process.pid, listen: node.listening, http, dataFolder });
   warnOfIgnoredSettings(config, node, logger);
   const kept = stack.move();
-  const stop = async (): Promise<void> => {
-    logger.info('server.stopping');
-    await api?.stop();
-    const { handedOver, kept: stillLed } = await node.handOver();
-    logger.info('server.handed_over', { groups: handedOver, stillLed });
-    await kept[Symbol.asyncDispose]();
-    logger.info('server.stopped');
+  let lent: LentClient | undefined;
+  const client = async (signal?: AbortSignal): Promise<FlotillaClient> => {
+    await node.whenReady(signal);
+    const own = await gateway.client(signal && { signal });
+    calls.checkOpen();
+    return (lent ??= lendClient(own, calls)).client;
   };
-  return { open, failed: failureOf(node), stop: () => (stopping ??= stop()) };
-}
-
-function isReady(open: OpenNode | undefined): boolean {
-  return open !== undefined && [...open.node.readiness(), open.folder.check()].every(({ ok }) => ok);
+  const steps: StopSteps = {
+    canServe: () => node.nodeId !== 0 && node.lifecycle.phase !== 'failed',
+    drain: (graceEnded) => {
+      // Calls that still wait for the node to become ready have sent nothing, so they are refused.
+      const giveUp = node.lifecycle.phase === 'ready' ? undefined : gateway.stop();
+      return Promise.all([giveUp, api?.stop(), parts.drain?.(graceEnded)]);
+    },
+    handOver: async () => {
+      await lent?.takeBack();
+      await parts.beforeHandOver?.();
+      return await node.handOver();
+    },
+    answerOthers: (graceEnded) => internalsOf(open.endpoint).drain(graceEnded),
+    close: () => kept[Symbol.asyncDispose](),
+  };
+  return { open, lifecycle, client, readiness, failed: failureOf(node), stop: () => lifecycle.stop(steps) };
 }
 
 function failureOf(node: ClusterNode): Promise<FlotillaError> {

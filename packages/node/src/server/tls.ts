@@ -16,23 +16,29 @@ import {
 } from '../certificates/server-identity.js';
 import { whenSettled } from '../certificates/settled-files.js';
 import type { Logger } from '../log/logger.js';
-import type { CertifiedTransport, TlsFiles } from '../transports/web-socket.js';
-import type { ServerConfig } from './server-config.js';
+import type { TlsFiles } from '../transports/web-socket.js';
+import type { Resources } from './open-resources.js';
+import { builtInAddresses, type ServerConfig } from './server-config.js';
 
 /** The longest validity for `serverCertificateHashes` (W3C WebTransport, custom certificate requirements). */
 const BROWSER_LIFETIME_MS = 14 * 86_400_000;
 
 /** Reads and validates the server's certificates, if it has any. @throws {FlotillaError} InvalidConfig */
-export async function readServerIdentity({ tls, node, spiffe }: ServerConfig): Promise<ServerIdentity | undefined> {
+export async function readServerIdentity(config: ServerConfig): Promise<ServerIdentity | undefined> {
+  const { tls, node, spiffe } = config;
   if (tls === undefined) return undefined;
   const load = async (): Promise<ServerIdentity> =>
-    validateIdentity(await readIdentityTexts(tls), {
+    validateIdentity(await textsOf(tls, config), {
       nowMs: systemRuntime.wallClock(),
       nodeId: node.nodeId,
       addresses: [...node.listen, ...(node.advertise ?? [])],
       spiffe,
     });
   return await (spiffe === undefined ? load() : whenSettled(systemRuntime, load));
+}
+
+async function textsOf(tls: TlsFiles, { isTlsText }: ServerConfig): Promise<TlsFiles> {
+  return isTlsText === true ? tls : await readIdentityTexts(tls);
 }
 
 /** Takes the node id from the certificate, if it names one. */
@@ -58,28 +64,40 @@ export function certifiedIdError(
  * The key or SPIFFE id that the cluster should pin for this node. A node without any TLS address cannot present one.
  */
 export function pinOption(
-  { node: { listen, advertise = [] }, spiffe }: ServerConfig,
+  config: ServerConfig,
   identity: ServerIdentity | undefined,
 ): Pick<ClusterNodeOptions, 'spkiPin' | 'spiffeId'> {
-  const isPlain = [...listen, ...advertise].every((address) => address.startsWith('ws:'));
+  const { listen, advertise = [] } = config.node;
+  const isPlain = builtInAddresses(config, [...listen, ...advertise]).every((address) => address.startsWith('ws:'));
   if (identity === undefined || isPlain) return {};
   const { spkiPin, spiffeId } = identity.certificate;
-  if (spiffe !== undefined && spiffeId !== undefined) return { spiffeId };
+  if (config.spiffe !== undefined && spiffeId !== undefined) return { spiffeId };
   return { spkiPin: Uint8Array.from(Buffer.from(spkiPin, 'hex')) };
 }
 
-/** Starts reloading renewed certificates into all transports of a running node. */
-export function startCertificateReloader(
-  {
-    files,
-    pollMs,
-    identity,
-    spiffe,
-  }: Pick<CertificateReloaderOptions, 'pollMs' | 'identity' | 'spiffe'> & { readonly files: TlsFiles },
-  node: ClusterNode,
-  transports: readonly Pick<CertifiedTransport, 'reloadTls'>[],
+/** Starts reloading renewed certificates into the transports. Undefined without TLS. */
+export function certificateReloaderOf(
+  config: ServerConfig,
+  { identity, reloadTls: apply }: Resources,
+  holder: Pick<CertificateReloaderOptions, 'record' | 'addresses'>,
   logger: Logger,
-): CertificateReloader {
+): CertificateReloader | undefined {
+  const { tls, spiffe, tlsReloadMs: pollMs } = config;
+  if (identity === undefined || tls === undefined) return undefined;
+  const read = (): Promise<TlsFiles> => textsOf(tls, config);
+  return new CertificateReloader({ ...holder, runtime: systemRuntime, logger, identity, read, apply, pollMs, spiffe });
+}
+
+/** The same for a node of a cluster. It also warns of a certificate that others will refuse. */
+export function startCertificateReloader(
+  config: ServerConfig,
+  resources: Resources,
+  node: ClusterNode,
+  logger: Logger,
+): CertificateReloader | undefined {
+  const { spiffe } = config;
+  const { identity } = resources;
+  if (identity === undefined) return undefined;
   const record = (): NodeRecord => ({
     nodeId: node.nodeId,
     spkiPins: node.topology().nodes.get(node.nodeId)?.spkiPins ?? [],
@@ -105,20 +123,9 @@ export function startCertificateReloader(
       note: 'browsers accept a certificate by its hash only if it is valid for at most 14 days; make one with "flotilla cert node --browser"',
     });
   }
-  const reloader = new CertificateReloader({
-    runtime: systemRuntime,
-    logger,
-    identity,
-    read: () => readIdentityTexts(files),
-    record,
-    apply: (tls) => {
-      for (const transport of transports) transport.reloadTls(tls);
-    },
-    pollMs,
-    spiffe,
-    addresses: [...node.listening, ...node.addresses],
-  });
-  node.watchMetadata(() => reloader.recordChanged());
-  reloader.recordChanged();
+  const addresses = [...node.listening, ...node.addresses];
+  const reloader = certificateReloaderOf(config, resources, { record, addresses }, logger);
+  node.watchMetadata(() => reloader?.recordChanged());
+  reloader?.recordChanged();
   return reloader;
 }

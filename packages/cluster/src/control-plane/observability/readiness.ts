@@ -26,6 +26,13 @@ export interface ReadinessCheck {
   readonly detail: string;
 }
 
+/** Whether a server should get requests, and why. It is plain data, which a health route can return as JSON. */
+export interface Readiness {
+  /** True if all checks are ok. It is false until the server has caught up, and from the moment that it stops or fails. */
+  readonly ready: boolean;
+  readonly checks: readonly ReadinessCheck[];
+}
+
 /** Named checks; a node is ready to serve when all are ok. */
 export function readinessChecks(node: NodeLifecycle): ReadinessCheck[] {
   const lifecycle = node.state;

@@ -110,6 +110,9 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
   /** Called before the node listens. */
   protected assembled?(running: RunningNode<Setup>): void;
 
+  /** Called when the disk is full, and with undefined when it has room again. */
+  protected roomChanged?(error: FlotillaError | undefined): void;
+
   /**
    * Listens, recovers the groups from log and snapshots, and dials the other members. Resolves when the groups run,
    * which is before their leaders are known.
@@ -213,7 +216,8 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
       this.#reportFailure(error);
     };
     const peers = links.network();
-    const loop = new RaftLoop({ groups, log, snapshots, peers, runtime, tickMs, snapshotting, onFailed });
+    const onRoom = (error: FlotillaError | undefined): void => this.roomChanged?.(error);
+    const loop = new RaftLoop({ groups, log, snapshots, peers, runtime, tickMs, snapshotting, onRoom, onFailed });
     groups.observe({
       appliedTo: (group) => this.#watchSave(setup.replicas?.established(group)),
       groupStopped: (group) => this.#reportGroupStopped(groups.set.get(group)?.refusal() as FlotillaError, setup),

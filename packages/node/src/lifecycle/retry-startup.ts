@@ -1,18 +1,21 @@
 import { isFlotillaError } from '@flotilla/errors';
-import type { Logger } from '@flotilla/node/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
+import type { Logger } from '../log/logger.js';
 
 /** Options for `retryStartup`. */
 export interface RetryOptions {
   readonly runtime: Runtime;
   readonly logger: Pick<Logger, 'info' | 'warn'>;
   /** Ends the wait with its reason. */
-  readonly signal: AbortSignal;
+  readonly signal: AbortSignal | undefined;
+  /** How long to retry each kind of failure, in ms. */
+  readonly waitMs: Readonly<Record<TransientFailure['waitsFor'], number>>;
   /** Called with the current failure, or undefined when there is none. */
   readonly waitingFor: (reason: string | undefined) => void;
 }
 
-const RETRY_MS = 1_000;
+/** An application is down from the end of its predecessor until the next attempt, so that pause is short. */
+const RETRY_MS = { predecessor: 250, computer: 1_000 } as const;
 const FIRST_REPORT_AFTER_MS = 10_000;
 const REPORT_AFTER_MAX_MS = 3_600_000;
 
@@ -33,14 +36,14 @@ export async function retryStartup<T>(attempt: () => Promise<T>, options: RetryO
       waitingFor(undefined);
       return result;
     } catch (error) {
-      signal.throwIfAborted();
+      signal?.throwIfAborted();
       const transient = transientFailure(error);
       if (transient === undefined) throw error;
       const now = runtime.now();
       if (transient.kind !== current.kind) {
         current = { kind: transient.kind, since: now, reportAt: now, reportAfter: FIRST_REPORT_AFTER_MS };
       }
-      if (now - current.since >= transient.timeoutMs) throw error;
+      if (now - current.since >= options.waitMs[transient.waitsFor]) throw error;
       const reason = (error as Error).message;
       waitingFor(reason);
       if (now >= current.reportAt) {
@@ -48,8 +51,8 @@ export async function retryStartup<T>(attempt: () => Promise<T>, options: RetryO
         current.reportAt = now + current.reportAfter;
         current.reportAfter = Math.min(2 * current.reportAfter, REPORT_AFTER_MAX_MS);
       }
+      await delay(runtime, RETRY_MS[transient.waitsFor], signal);
     }
-    await delay(runtime, RETRY_MS, signal);
   }
 }
 
@@ -57,8 +60,8 @@ export async function retryStartup<T>(attempt: () => Promise<T>, options: RetryO
 export interface TransientFailure {
   /** Identifies the failure, independently of its message. */
   readonly kind: string;
-  /** How long to retry (ms). */
-  readonly timeoutMs: number;
+  /** The `predecessor` holds the folder or a port, and may be about to end. The `computer` lacks a disk or a network. */
+  readonly waitsFor: 'predecessor' | 'computer';
 }
 
 /** Errors during boot: the network or DNS is not up yet, or the clock is not set. */
@@ -93,17 +96,15 @@ const DISK_NOT_READY: ReadonlySet<string> = new Set([
   'EDQUOT',
 ]);
 
-/** The owner of a locked folder may be the server's predecessor, which is about to end (ms). */
-const LOCKED_TIMEOUT_MS = 5_000;
-
 /** Recognises transient failures. Undefined for an error that needs an operator. */
 export function transientFailure(error: unknown): TransientFailure | undefined {
   if (!isFlotillaError(error)) return undefined;
-  if (error.code === 'StorageLocked') return { kind: error.code, timeoutMs: LOCKED_TIMEOUT_MS };
+  if (error.code === 'StorageLocked' || error.code === 'AddressInUse')
+    return { kind: error.code, waitsFor: 'predecessor' };
   const isDiskError = error.code === 'StorageFailed' || error.code === 'StorageFull';
   const code = systemCodeOf(error.cause);
   if (code === undefined || !(isDiskError ? DISK_NOT_READY : NETWORK_NOT_READY).has(code)) return undefined;
-  return { kind: `${error.code} ${code}`, timeoutMs: Infinity };
+  return { kind: `${error.code} ${code}`, waitsFor: 'computer' };
 }
 
 /** The code that the system gave, such as EADDRNOTAVAIL, of an error or of what caused it. */

@@ -1,21 +1,23 @@
 import { rename } from 'node:fs/promises';
-import type { Logger } from '@flotilla/node/internal';
-import type { OpenNode, ServerConfig } from '@flotilla/node/internal/server';
+import type { ClusterNode } from '@flotilla/cluster';
 import { METADATA_GROUP } from '@flotilla/routing';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { storageError } from '@flotilla/storage-node/internal';
+import type { Logger } from '../log/logger.js';
+import type { OpenNode } from '../server/open-node.js';
+import type { ServerConfig } from '../server/server-config.js';
 
-/**
- * Resolves if the node was removed before this start. Never resolves if it was removed since: a supervisor would start
- * the process again, and it would undo the removal by joining.
- */
-export function afterRemoval({ node, acceptedBy }: OpenNode, logger: Logger): Promise<'rejoin'> {
+/** Whether the node failed because it was removed. Only the message distinguishes that from a wiped or copied disk. */
+export function isRemoved({ lifecycle }: ClusterNode): boolean {
+  return lifecycle.phase === 'failed' && lifecycle.reason.includes('was taken out of the cluster');
+}
+
+/** Only such a node may join as a new member. One that was removed while it ran would undo its removal. */
+export function wasRemovedBeforeStart({ node, acceptedBy }: OpenNode): boolean {
   // Removed nodes that start together accept each other, but are never a quorum of group 0.
   const voters = node.routing().groups.get(METADATA_GROUP)?.voters ?? [];
   const accepting = voters.filter((id) => id === node.nodeId || acceptedBy.has(id));
-  if (accepting.length <= voters.length / 2) return Promise.resolve('rejoin');
-  logger.warn('member.removed', { note: 'waiting to be stopped; the next start joins as a new member' });
-  return new Promise(() => undefined);
+  return isRemoved(node) && accepting.length <= voters.length / 2;
 }
 
 /**

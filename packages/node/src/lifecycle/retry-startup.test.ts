@@ -52,6 +52,7 @@ function waiting(errors: (attempt: number) => Error | undefined) {
       runtime: world.createRuntime(),
       logger: { info: log, warn: log },
       signal: stop.signal,
+      waitMs: { predecessor: 5_000, computer: Infinity },
       waitingFor: (reason) => reasons.push(reason),
     },
   );

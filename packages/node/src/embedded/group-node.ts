@@ -1,0 +1,141 @@
+import {
+  type CallOptions,
+  RaftNode,
+  type RaftNodeOptions,
+  type ReadinessCheck,
+  type Submitted,
+  type WaitOptions,
+  type Readiness,
+} from '@flotilla/cluster';
+import { ONLY_GROUP } from '@flotilla/cluster/internal';
+import type { FlotillaError } from '@flotilla/errors';
+import { delay } from '@flotilla/runtime';
+import type { CertificateReloader } from '../certificates/certificate-reloader.js';
+import { closeInOrder } from '../cleanup-stack.js';
+import { inOwnContext } from '../lifecycle/own-context.js';
+import type { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
+import type { EmbeddedServer } from '../serve.js';
+import type { FolderWatch } from '../server/folder-watch.js';
+
+/** A member of a single group. Its `stop` lets running calls finish, and hands over leadership. */
+export interface GroupServer extends RaftNode, Pick<EmbeddedServer, 'readiness' | 'reloadCertificates'> {}
+
+/** The server around a `GroupNode`. */
+interface GroupNodeParts {
+  readonly lifecycle: ServerLifecycle;
+  readonly folder: FolderWatch | undefined;
+  readonly reloader: CertificateReloader | undefined;
+  /** Why the node takes no part any more; undefined while it does. */
+  readonly failure: () => FlotillaError | undefined;
+  /** Closes all that is around the node. */
+  readonly close: () => Promise<void>;
+}
+
+/** How long a leader that has handed over waits to hear what became of its last entries, in ms. */
+const LAST_ENTRIES_MS = 1_000;
+const CATCH_UP_RETRY_MS = 100;
+
+/** A `RaftNode` with the life cycle of a server. */
+export class GroupNode extends RaftNode implements GroupServer {
+  readonly #parts: GroupNodeParts;
+  #hasStarted = false;
+  #hasCaughtUp = false;
+  #diskFull: FlotillaError | undefined;
+
+  constructor(options: RaftNodeOptions, parts: GroupNodeParts) {
+    super(options);
+    this.#parts = parts;
+  }
+
+  override async start(): Promise<void> {
+    await super.start();
+    this.#hasStarted = true;
+    void this.#catchUp();
+  }
+
+  override call(command: Uint8Array, options?: CallOptions): Promise<Uint8Array> {
+    return this.#run(() => super.call(command, options));
+  }
+
+  override propose(command: Uint8Array, options?: CallOptions): Promise<Submitted> {
+    return this.#run(() => super.propose(command, options));
+  }
+
+  override submit(command: Uint8Array, options?: WaitOptions): Promise<Submitted> {
+    return this.#run(() => super.submit(command, options));
+  }
+
+  override read(options?: CallOptions): Promise<number> {
+    return this.#run(() => super.read(options));
+  }
+
+  #run<T>(call: () => Promise<T>): Promise<T> {
+    return this.#parts.lifecycle.calls.run(() => inOwnContext(call));
+  }
+
+  readiness(): Readiness {
+    const { lifecycle, folder } = this.#parts;
+    return lifecycle.readiness(() => [this.#groupCheck(), ...(folder === undefined ? [] : [folder.check()])]);
+  }
+
+  #groupCheck(): ReadinessCheck {
+    const problem = (this.#parts.failure() ?? this.#diskFull)?.message;
+    if (problem !== undefined) return { name: 'groups', ok: false, detail: problem };
+    const { leader } = this.status();
+    if (leader === undefined) return { name: 'groups', ok: false, detail: 'no leader is known' };
+    const detail = this.#hasCaughtUp ? `member ${leader} leads` : `catching up with member ${leader}`;
+    return { name: 'groups', ok: this.#hasCaughtUp, detail };
+  }
+
+  /** A replica that has served one linearizable read has all that was acknowledged before its start. */
+  async #catchUp(): Promise<void> {
+    const { runtime, stopping } = this.runningParts();
+    while (!stopping.aborted && this.#parts.failure() === undefined) {
+      const [read] = await Promise.allSettled([super.read()]);
+      this.#hasCaughtUp = read.status === 'fulfilled';
+      if (this.#hasCaughtUp) return;
+      await Promise.allSettled([delay(runtime, CATCH_UP_RETRY_MS, stopping)]);
+    }
+  }
+
+  async reloadCertificates(): Promise<void> {
+    await this.#parts.reloader?.reload();
+  }
+
+  protected override roomChanged(error: FlotillaError | undefined): void {
+    const { logger } = this.#parts.lifecycle;
+    this.#diskFull = error;
+    if (error === undefined) logger.info('storage.room');
+    else logger.warn('storage.full', { error: error.message });
+  }
+
+  override stop(): Promise<void> {
+    // A start that fails stops the node, and may be repeated with another one.
+    if (!this.#hasStarted) return super.stop();
+    let hasHandedOver = false;
+    return this.#parts.lifecycle.stop({
+      canServe: () => this.#parts.failure() === undefined && (this.#hasCaughtUp || this.status().leader !== undefined),
+      handOver: async () => {
+        if (this.status().role !== 'leader') return { handedOver: [], kept: [] };
+        hasHandedOver = await this.#handOver();
+        return hasHandedOver ? { handedOver: [ONLY_GROUP], kept: [] } : { handedOver: [], kept: [ONLY_GROUP] };
+      },
+      // Proposals that other members have forwarded are answered when this replica applies them.
+      answerOthers: async (signal) =>
+        hasHandedOver && Promise.allSettled([super.read({ signal, timeoutMs: LAST_ENTRIES_MS })]),
+      close: () => closeInOrder(() => super.stop(), this.#parts.close),
+    });
+  }
+
+  /** Asks the connected voter with the longest log to lead (thesis 3.10). If that fails, the others hold an election. */
+  async #handOver(): Promise<boolean> {
+    const { groups } = this.runningParts();
+    const matchOf = (id: number): number => groups.matchIndex(ONLY_GROUP, id) ?? 0;
+    const [successor] = this.members()
+      .filter(({ id, voter, connected }) => voter && connected && id !== this.id)
+      .sort((a, b) => matchOf(b.id) - matchOf(a.id));
+    if (successor === undefined || this.#parts.failure() !== undefined) return false;
+    const [transfer] = await Promise.allSettled([this.transferLeadership(successor.id)]);
+    return transfer.status === 'fulfilled';
+  }
+}

@@ -1,0 +1,124 @@
+import { CLUSTER_SETTINGS, type ClusterEvent, type GroupObserver } from '@flotilla/cluster';
+import { groupStopped, knownOptions } from '@flotilla/cluster/internal';
+import {
+  check,
+  checkOptions,
+  FLAG,
+  FUNCTION,
+  invalidConfig,
+  LIST,
+  oneOf,
+  type Rules,
+  TEXT,
+  WHOLE,
+} from '@flotilla/errors/internal';
+import { closeInOrder } from '../cleanup-stack.js';
+import { parseAllowedHosts } from '../http/http-address.js';
+import { archiveDataFolder, wasRemovedBeforeStart } from '../lifecycle/removed-member.js';
+import { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
+import type { EmbeddedServer, ServeOptions } from '../serve.js';
+import { heapTooSmall } from '../server/heap-too-small.js';
+import type { ProgramParts } from '../server/open-node.js';
+import type { ServerConfig } from '../server/server-config.js';
+import { type StartedNode, startNode } from '../server/start-node.js';
+import { SpiffePolicy } from '../spiffe/spiffe-policy.js';
+import { EMBEDDED_OPTION_NAMES, embeddedConfig } from './embedded-config.js';
+import { callProgram } from './embedded-log.js';
+import { type Program, startInProgram } from './start-in-program.js';
+
+const RULES: Rules = {
+  allowedOrigins: LIST,
+  http: TEXT,
+  httpApi: oneOf('off', 'token', 'local'),
+  allowedHosts: LIST,
+  quotaBytes: WHOLE,
+  visitorQuotaBytes: WHOLE,
+  rejoinAfterRemoval: FLAG,
+  rebalancerParts: FUNCTION,
+  onEvent: FUNCTION,
+};
+/** These are checked where they are read. */
+const OTHER_NAMES = ['listenPages', 'spiffeMembers', 'spiffeAdmins', 'spiffeClients', 'spiffeReaders'];
+
+/** Makes what a program adds to its server. It is called again if the server joins as a new member. */
+type PartsOf = (lifecycle: ServerLifecycle) => ProgramParts;
+
+/** Checks the options of `serve`, and starts a server of a cluster inside this program. */
+export async function startEmbedded(options: ServeOptions, partsOf: PartsOf = () => ({})): Promise<StartedNode> {
+  const config = serverConfig(options);
+  return await startInProgram(options, config, async (program) => {
+    const start = (current: ServerConfig): Promise<StartedNode> => {
+      const lifecycle = new ServerLifecycle(current, program);
+      return startNode(current, lifecycle, { ...partsOf(lifecycle), ...listenersOf(options, program) });
+    };
+    let started = await start(config);
+    if (config.rejoinAfterRemoval) {
+      // The program must not get a node that is about to be replaced.
+      await Promise.allSettled([started.open.node.whenReady()]);
+      if (wasRemovedBeforeStart(started.open)) {
+        await started.stop();
+        started = await start(await archiveDataFolder(config, program.logger));
+      }
+    }
+    void started.failed.then(program.failed);
+    void started.open.outgrown.then((memory) => program.failed(heapTooSmall(memory)));
+    let stopping: Promise<void> | undefined;
+    return { ...started, stop: () => (stopping ??= closeInOrder(started.stop, program.close)) };
+  });
+}
+
+/** What a program may use of its server. */
+export function embeddedServerOf({ open, client, readiness, stop }: StartedNode): EmbeddedServer {
+  const { node, reloader } = open;
+  return {
+    node,
+    ready: (signal) => node.whenReady(signal),
+    readiness,
+    client,
+    reloadCertificates: async () => reloader?.reload(),
+    stop,
+    [Symbol.asyncDispose]: stop,
+  };
+}
+
+function listenersOf({ rebalancerParts, onEvent }: ServeOptions, program: Program): ProgramParts {
+  const observer: GroupObserver = { groupStopped: (group, cause) => program.failed(groupStopped(group, cause)) };
+  const tell = onEvent && ((event: ClusterEvent): void => callProgram('onEvent', () => onEvent(event)));
+  return { rebalancerParts, observers: [observer], onEvent: tell };
+}
+
+function serverConfig(options: ServeOptions): ServerConfig {
+  checkOptions(options, RULES);
+  const nodeNames = Object.keys(CLUSTER_SETTINGS);
+  const given = knownOptions('', options, [
+    ...EMBEDDED_OPTION_NAMES,
+    ...Object.keys(RULES),
+    ...OTHER_NAMES,
+    ...nodeNames,
+  ]);
+  const node = Object.fromEntries(Object.entries(given).filter(([name]) => nodeNames.includes(name)));
+  const { listen, listenPages = [], http, allowedHosts } = options;
+  const { spiffeMembers, spiffeAdmins, spiffeClients, spiffeReaders } = options;
+  const shared = embeddedConfig(
+    options,
+    SpiffePolicy.ofServer({ spiffeMembers, spiffeAdmins, spiffeClients, spiffeReaders }),
+  );
+  if (http === undefined && allowedHosts !== undefined) throw invalidConfig('allowedHosts', 'needs the option http');
+  const addresses = typeof listen === 'string' ? [listen] : listen;
+  const pages = typeof listenPages === 'string' ? [listenPages] : listenPages;
+  if (!Array.isArray(addresses)) throw invalidConfig('listen', 'must be a URL, or a list of URLs');
+  check('listenPages', pages, LIST);
+  return {
+    ...shared,
+    node: { ...node, listen: [...addresses, ...pages], seeds: options.seeds ?? addresses },
+    given: new Set(Object.keys(node)),
+    http: http ?? '',
+    httpApi: options.httpApi ?? 'off',
+    allowedHosts: parseAllowedHosts(allowedHosts ?? []),
+    allowedOrigins: options.allowedOrigins ?? [],
+    listenPages: pages,
+    quotaBytes: options.quotaBytes,
+    visitorQuotaBytes: options.visitorQuotaBytes,
+    rejoinAfterRemoval: options.rejoinAfterRemoval ?? false,
+  };
+}

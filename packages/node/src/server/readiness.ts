@@ -1,0 +1,18 @@
+import type { ReadinessCheck } from '@flotilla/cluster';
+import { machineStatus } from '@flotilla/kv/internal/endpoint';
+import { healthCheck, ownHealth, type ServerStatus } from '../http/host-status.js';
+import { memoryCheck } from './data-memory.js';
+import type { OpenNode } from './open-node.js';
+
+/** The body of `/status`. */
+export function statusOf(open: OpenNode): ServerStatus {
+  const status = { ...open.node.status(), ...machineStatus(open.groups), ...open.hostStatus() };
+  return { ...status, health: ownHealth(status) };
+}
+
+/** The checks of `/readyz`. Those after the node's own can only warn. */
+export function readinessChecks(open: OpenNode): readonly ReadinessCheck[] {
+  const { node, groups, folder } = open;
+  const ofFolder = folder === undefined ? [] : [folder.check()];
+  return [...node.readiness(), memoryCheck(groups), ...ofFolder, healthCheck(statusOf(open).health)];
+}

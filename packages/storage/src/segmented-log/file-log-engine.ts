@@ -285,7 +285,10 @@ export class FileLogEngine implements LogEngine {
         this.#startBackground();
         continue;
       }
-      await this.#prepareOrCompact(log, Math.max(this.#segmentBytes, SECTOR_BYTES + wholeSectors(needed)));
+      // If the batch fits and only the headroom is missing, any next segment will do. A second one of the batch's size
+      // would stop a log whose disk has room for the batch.
+      const wanted = active.room < needed ? SECTOR_BYTES + wholeSectors(needed) : 0;
+      await this.#prepareOrCompact(log, Math.max(this.#segmentBytes, wanted));
     }
   }
 

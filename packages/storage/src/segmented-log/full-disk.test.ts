@@ -75,6 +75,16 @@ describe('a full disk', () => {
     await again.close();
   });
 
+  test('a batch that is larger than a segment needs its space only once, also after it was refused', async () => {
+    const files = new MemoryFiles({ capacityBytes: 6 * SEGMENT });
+    await using engine = await open(files);
+    await engine.recover();
+    const batch = [{ group: 1, entries: entriesOf(1, 20, 1, SEGMENT) }];
+    await expect(engine.append(batch)).rejects.toMatchObject({ code: 'StorageFull' });
+    files.capacityBytes += 20 * SEGMENT;
+    await expect(engine.append(batch)).resolves.toBeUndefined();
+  });
+
   test('creating a log on a full disk fails with StorageFull, and leaves the folder usable', async () => {
     const files = new MemoryFiles({ capacityBytes: SEGMENT - 1 });
     const engine = await open(files);

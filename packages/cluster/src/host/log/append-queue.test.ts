@@ -155,3 +155,22 @@ describe('responses wait for all earlier writes of their group', () => {
     expect(queue.add(1, work({ responses: [response(30)] }))).toEqual([response(30)]);
   });
 });
+
+test('a large backlog is written in several batches, and a waiter is notified after all writes before it', () => {
+  const queue = new AppendQueue();
+  const data = new Uint8Array(4_000_000);
+  const add = (group: number) =>
+    queue.add(group, work({ entries: entries(1, 20, 1).map((entry) => ({ ...entry, data })) }));
+  const write = () => {
+    const { writes, waiters } = queue.take();
+    queue.batchDurable();
+    return { groups: writes.map(({ group }) => group), waiters: waiters.length, hasMore: queue.hasPending };
+  };
+  for (const group of [1, 2, 3]) add(group);
+  void queue.untilDurable();
+  expect(write()).toEqual({ groups: [1, 2], waiters: 0, hasMore: true });
+  add(4);
+  void queue.untilDurable();
+  expect(write()).toEqual({ groups: [3], waiters: 1, hasMore: true });
+  expect(write()).toEqual({ groups: [4], waiters: 1, hasMore: false });
+});

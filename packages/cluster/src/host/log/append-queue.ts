@@ -2,6 +2,12 @@ import { invariant } from '@flotilla/errors';
 import type { AppendWork, Entry, HardState, Message } from '@flotilla/raft-core';
 import type { GroupWrite, LogBatch, SnapshotMark } from '@flotilla/storage';
 
+/**
+ * A batch takes no further group once it has this many bytes of entries. Behind a full or slow disk, each group may
+ * gather all that its leader keeps in flight. As one batch, that could exceed the log's limit of 1 GiB.
+ */
+const BATCH_BYTES = 128 * 1024 * 1024;
+
 /** The result of a durable batch for one group: the messages to release, and the durable commit index. */
 export interface Release {
   readonly group: number;
@@ -61,6 +67,8 @@ export class AppendQueue {
   #pending: GroupQueue[] = [];
   #inFlight: GroupQueue[] = [];
   #waiters: DurabilityWaiter[] = [];
+  /** The groups that did not fit into the last batch, and the waiters for them. They go before later ones. */
+  #leftOver: { readonly queues: GroupQueue[]; readonly waiters: DurabilityWaiter[] } | undefined;
 
   /** Records the stored hard state of a recovered group. */
   recovered(group: number, hardState: HardState): void {
@@ -71,7 +79,7 @@ export class AppendQueue {
 
   /** Whether anything waits to be written. */
   get hasPending(): boolean {
-    return this.#pending.length > 0 || this.#waiters.length > 0;
+    return this.#pending.length > 0 || this.#waiters.length > 0 || this.#leftOver !== undefined;
   }
 
   /**
@@ -165,20 +173,20 @@ export class AppendQueue {
 
   /** Discards all queued writes and fails their waiters. */
   fail(error: Error): void {
-    const waiters = this.#waiters;
+    const waiters = [...(this.#leftOver?.waiters ?? []), ...this.#waiters];
+    this.#leftOver = undefined;
     this.#waiters = [];
     this.#pending = [];
     this.#groups.clear();
     for (const waiter of waiters) waiter.failed(error);
   }
 
-  /** Takes all queued writes as one batch, which is in flight until `batchDurable`. */
+  /** Takes the queued writes, as far as they fit, as one batch, which is in flight until `batchDurable`. */
   take(): AppendBatch {
     invariant(this.#inFlight.length === 0, 'one write is in flight at a time');
-    const queues = this.#pending;
-    const waiters = this.#waiters;
-    this.#pending = [];
-    this.#waiters = [];
+    const { queues, waiters } = this.#leftOver ?? { queues: this.#pending.splice(0), waiters: this.#waiters.splice(0) };
+    const count = groupsInBatch(queues);
+    this.#leftOver = count < queues.length ? { queues: queues.splice(count), waiters: waiters.splice(0) } : undefined;
     this.#inFlight = queues;
     const writes: GroupWrite[] = [];
     const releases: Release[] = [];
@@ -240,6 +248,15 @@ export class AppendQueue {
 }
 
 const NOTHING: readonly Message[] = [];
+
+/** How many of these groups go into the next batch. The write of one group is never divided. */
+function groupsInBatch(queues: readonly GroupQueue[]): number {
+  let count = 0;
+  for (let bytes = 0; count < queues.length && bytes < BATCH_BYTES; count++) {
+    for (const { data } of queues[count]?.pending?.entries ?? []) bytes += data.length;
+  }
+  return count;
+}
 
 function emptyWrite(): PendingWrite {
   return {

@@ -63,6 +63,30 @@ export const REPLICATION_SCENARIOS: Scenarios = {
       expect(isLater, `${follower.name} stays in term ${term}`);
     },
   },
+
+  // A follower's disk is full while a backlog of many segments arrives. Then there is room for that backlog, but not for
+  // twice as much. Random runs cannot show this, because a disk that they heal has no limit.
+  'just-enough-room': {
+    faultsMs: 8_000,
+    config: NO_COMPACTION,
+    workload: { clients: 1, pauseMs: 1_000, keys: 1 },
+    async play(run) {
+      const [entries, entryBytes, holder] = [20, 60_000, 0];
+      const { leader, follower } = await run.roles(1_000);
+      const { disk } = follower;
+      const { usedBytes } = disk.files;
+      disk.trouble({ holder, capacityBytes: usedBytes });
+      const put = (): Promise<unknown> => leader.node.proposeToGroup(GROUP, putEntry('large', 'x'.repeat(entryBytes)));
+      await Promise.all(Array.from({ length: entries }, put));
+      const index = progressOf(leader, 'commitIndex');
+      await run.wait(1_000);
+      disk.relieve(holder);
+      disk.trouble({ holder, capacityBytes: usedBytes + 1.5 * entries * entryBytes });
+      const hasCaughtUp = await run.until(4_000, () => progressOf(follower, 'appliedIndex') >= index);
+      disk.relieve(holder);
+      expect(hasCaughtUp, `${follower.name} does not catch up, although its disk has room`);
+    },
+  },
 };
 
 async function playFigure8(run: ScenarioRun): Promise<void> {

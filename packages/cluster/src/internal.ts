@@ -31,10 +31,15 @@ export {
   accessOf,
   spiffeIdsOf,
   changeAccess,
+  holdProposals,
   peersOf,
+  type ProposalHold,
   raiseLevelNow,
   reportEvent,
+  readWithQuorum,
+  recordBackup,
   retriesOf,
+  serveRequests,
   stopReplica,
 } from './control-plane/member-access.js';
 export { RequestId, type RequestKind } from './host/peers/peer-requests.js';

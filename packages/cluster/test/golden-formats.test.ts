@@ -178,6 +178,12 @@ const GOLDEN = [
     },
     `05000000000004010000008508010000800800[00*1024]010000010401${spiffeHex}00000001[ab*32]01${spiffeHex}`,
   ),
+  entry('backup', { kind: 'backup', wallClockMs: 300 }, '0612ac02'),
+  state(
+    'state after a backup',
+    { ...EMPTY_METADATA, lastBackupMs: 300 },
+    '06000000000004010000008508010000800800[00*1024]01000000ac0200000000',
+  ),
   splitCommand('fork', { kind: 'fork', split }, '80030200ff07'),
   splitCommand('release', { kind: 'release', child: 3 }, '8103'),
   message('join', JOIN.question, join, '04000123456789abcdef010100020001096d656d3a2f2f613a31000105'),

@@ -142,3 +142,4 @@ export {
 export { isErrorBody } from './protocol/client-frame.js';
 export { withoutMachines } from './protocol/watch-event.js';
 export { spansMachines } from './protocol/reserved-keys.js';
+export { type GroupAtMoment, type Moment, MOMENT_KEPT_MS } from './protocol/moment.js';

@@ -4,6 +4,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { uniformVshardMap } from '@flotilla/routing/internal';
 import { type BackupPart, BackupWriter, readBackup, RestoredState } from '../src/internal-backup.js';
+import { MomentPins } from '../src/backup/moment-pins.js';
 import { DEFAULT_ENDPOINT_LIMITS } from '../src/endpoint/endpoint-context.js';
 import { withDefaults } from '../src/endpoint/endpoint-node.js';
 import { GroupExports } from '../src/endpoint/group-exports.js';
@@ -23,7 +24,12 @@ async function backupOf(groups: KvGroups, meanwhile: () => void): Promise<Uint8A
   const reads = { checkReplayed: () => undefined };
   const limits = { ...DEFAULT_ENDPOINT_LIMITS, scanStepKeys: 2 };
   const node = withDefaults(new FakeNode(new KvGroups(), runtime, 1));
-  const exports = new GroupExports({ node, groups, runtime, limits }, reads, { presumedTimeOf: () => 0 });
+  const exports = new GroupExports(
+    { node, groups, runtime, limits },
+    reads,
+    { presumedTimeOf: () => 0 },
+    new MomentPins(groups, runtime),
+  );
   const writer = new BackupWriter();
   const head = { clusterId: 'ab'.repeat(16), time: 0, software: '', replicationFactor: 1, groups: [1] };
   const bytes = new ByteWriter();

@@ -1,11 +1,12 @@
 // The bytes that earlier releases store and send. Never change them: a new version of a format gets a new row.
 import { ByteWriter, toHex, utf8Encode } from '@flotilla/bytes';
-import { decode, encode, fromHex, utf8Decode } from '@flotilla/bytes/internal';
+import { type Codec, decode, encode, fromHex, utf8Decode } from '@flotilla/bytes/internal';
 import { VSHARD_COUNT } from '@flotilla/routing';
 import { EMPTY_ROUTING_TABLE, EMPTY_TOPOLOGY } from '@flotilla/routing/internal';
 import { expect, test } from 'vitest';
-import { type BackupHead, HEAD } from '../src/backup/backup-format.js';
+import { type BackupHead, GROUP_END, HEAD } from '../src/backup/backup-format.js';
 import { BackupWriter } from '../src/backup/backup-writer.js';
+import { CHECK_GROUPS, CONFIRM_MOMENT, HOLD_WRITES } from '../src/backup/moment-requests.js';
 import * as internal from '../src/internal-protocol.js';
 import * as protocol from '../src/protocol.js';
 import { encodeGreeting } from '../src/protocol/greeting.js';
@@ -14,16 +15,18 @@ import { EXPORT_REQUEST } from '../src/protocol/group-export.js';
 function format<T>(write: (value: T) => Uint8Array, read: (bytes: Uint8Array) => T) {
   return (name: string, value: NoInfer<T>, hex: string) => ({ name, value, hex, write: () => write(value), read });
 }
+const declared = <T>(codec: Codec<T>) =>
+  format(
+    (value: T) => encode(codec, value),
+    (bytes) => decode(codec, bytes),
+  );
 const wholeCommand = format(protocol.encodeCommand, internal.decodeCommand);
 const command = (operation: protocol.Command['operation'], hex: string) =>
   wholeCommand(operation.kind, { keyspace: 1, operation }, hex);
 const answer = (value: protocol.CommandAnswer['answer'], hex: string) =>
   format(internal.encodeAnswer, protocol.decodeAnswer)(`answer to ${value.kind}`, { revision: 9, answer: value }, hex);
 const clusterMap = format(internal.encodeClusterMap, protocol.decodeClusterMap);
-const exportRequest = format(
-  (request: protocol.ExportRequest) => encode(EXPORT_REQUEST, request),
-  (bytes) => decode(EXPORT_REQUEST, bytes),
-);
+const exportRequest = declared(EXPORT_REQUEST);
 const exportPage = format(internal.encodeExportPage, internal.decodeExportPage);
 const storedPair = format(
   (pair: internal.StoredPair) => {
@@ -166,6 +169,12 @@ const GOLDEN = [
     '415163414141414241676b42416763494d4c77583341',
   ),
   cursor('cursor of a watch', { scope: 7, positions: [], after: undefined }, '415163414141414141416936644655'),
+  declared(GROUP_END)('end of an exact group', 'exact', '01'),
+  declared(GROUP_END)('end of a stale group', 'stale', '02'),
+  declared(GROUP_END)('end of a group from older servers', 'older-servers', '03'),
+  declared(CHECK_GROUPS.question)('check for a backup', [{ group: 2, splits: 3 }], '010203'),
+  declared(HOLD_WRITES.question)('hold', { id: 7, limitMs: 300, groups: [{ group: 2, splits: 3 }] }, '07ac02010203'),
+  declared(CONFIRM_MOMENT.question)('moment', { id: 7, groups: [{ group: 2, revision: 9, splits: 3 }] }, '0701020903'),
   backupHead('head of a backup', head, '[cd*16]ac0205302e332e30030201028008[02*1024]'),
 ];
 

@@ -7,7 +7,6 @@ export {
   latestReport,
   nodeNames,
   reportsOf,
-  silentEndpoints,
   votersWithoutAddress,
   withLiveness,
   withoutRemoved,

@@ -1,36 +1,5 @@
 // The token keys and revocations in a backup.
-import { encode, fromHex } from '@flotilla/bytes/internal';
-import type { NodeAnswer } from '@flotilla/client';
-import { callerOf } from '@flotilla/client/internal';
-import { ACCESS_STATE, type AccessState, EMPTY_ACCESS } from '@flotilla/cluster/internal';
-import { isFlotillaError } from '@flotilla/errors';
-import { FeatureLevel } from '@flotilla/kv/internal/protocol';
-import type { NewestReplicasOptions } from './newest-replicas.js';
-
-/**
- * The newest state that any server knows: one that is cut off may have missed a revocation. Undefined if the servers
- * run release 0.3, which cannot hand it out.
- */
-export async function newestAccess(
-  { client, timeoutMs, signal }: NewestReplicasOptions,
-  answers: readonly NodeAnswer[],
-): Promise<Uint8Array | undefined> {
-  const servers = answers
-    .filter((each) => each.reachable)
-    .filter(({ report }) => report.clusterId === client.clusterId);
-  if (servers.every(({ report }) => (report.clusterLevel ?? 1) < FeatureLevel.accessState))
-    return encode(ACCESS_STATE, EMPTY_ACCESS);
-  const results = await Promise.allSettled(
-    servers.map(({ endpoint }) => callerOf(client.admin).callAt(endpoint, 'accessExport', {}, { timeoutMs, signal })),
-  );
-  const [newest] = results
-    .filter((each) => each.status === 'fulfilled')
-    .sort((a, b) => b.value.version - a.value.version);
-  if (newest !== undefined) return fromHex(newest.value.state);
-  const failures = results.filter((each) => each.status === 'rejected');
-  if (failures.some(({ reason }) => isFlotillaError(reason, 'IncompatibleVersion'))) return undefined;
-  throw failures[0]?.reason;
-}
+import type { AccessState } from '@flotilla/cluster/internal';
 
 /** The field `access` of `--json`; null for a backup that was made without them. */
 export function accessJson(access: AccessState | undefined): object | null {

@@ -4,7 +4,7 @@ import { pipeline, Readable } from 'node:stream';
 import { isatty } from 'node:tty';
 import { createGunzip } from 'node:zlib';
 import { FlotillaError } from '@flotilla/errors';
-import { type BackupParts, readBackup } from '@flotilla/kv/internal/backup';
+import { type BackupParts, backupParts } from '@flotilla/kv/internal/backup';
 import { storageError } from '@flotilla/storage-node/internal';
 import { openError, transferError, unusable } from './file-errors.js';
 
@@ -47,13 +47,13 @@ export class BackupInput implements AsyncDisposable {
   }
 
   /**
-   * The parts of the backup. Rejects as `readBackup` does, and with StorageFailed.
+   * The parts of the backup. Rejects as `backupParts` does, and with StorageFailed.
    *
    * @param spoolFolder Where a stream is copied while it is read, so that it can be read again
    */
   parts(spoolFolder?: string): BackupParts {
     const chunks = this.#isFile || spoolFolder === undefined ? this.#chunks() : this.#spooled(spoolFolder);
-    return readBackup(gunzipped(chunks, this.#name), this.#name);
+    return backupParts(gunzipped(chunks, this.#name), this.#name);
   }
 
   async *#chunks(): Chunks {

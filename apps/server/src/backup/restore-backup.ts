@@ -1,14 +1,16 @@
 import { join } from 'node:path';
-import { SessionStateMachine } from '@flotilla/cluster';
-import { restoreCluster, type RestoreClusterOptions } from '@flotilla/cluster/internal';
+import { restoreCluster } from '@flotilla/cluster/internal';
 import { aborted } from '@flotilla/errors/internal';
 import { revisionFloor } from '@flotilla/kv/internal';
-import { type BackupPart, RestoredState } from '@flotilla/kv/internal/backup';
-import type { StoredPair } from '@flotilla/kv/internal/protocol';
-import { FeatureLevel } from '@flotilla/kv/internal/protocol';
+import {
+  type BackupContent,
+  type BackupPart,
+  inspectBackup,
+  restoredGroups,
+  restoredLevel,
+} from '@flotilla/kv/internal/backup';
 import type { Runtime } from '@flotilla/runtime';
 import { BackupInput } from './backup-input.js';
-import { type BackupContent, inspectBackup } from './backup-summary.js';
 import { RestoreFolders } from './restore-folders.js';
 import { planShares, type Share } from './restore-shares.js';
 
@@ -87,20 +89,19 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
     replicationFactor,
     access: content.access,
     vshards: head.vshards,
-    groups: groupStates(abortable(input.parts(), options.interruption?.()), { content, servers }, { floor, now }),
-    level: levelOf(content),
+    groups: restoredGroups(abortable(input.parts(), options.interruption?.()), {
+      content,
+      nowMs: now,
+      floor,
+      votersOf: (group) => servers.filter((server) => server.groups.includes(group)).map(({ nodeId }) => nodeId),
+    }),
+    level: restoredLevel(content),
     ...(nodeName === undefined ? {} : { nodeName }),
     ...(options.replacesCluster ? { replaces: head.clusterId } : {}),
   });
   folders.keep();
   const isClockBehind = now + CLOCK_SKEW_MS < head.time || groups.some(({ summary }) => summary.revision >= floor);
   return { clusterId, content, servers, isClockBehind };
-}
-
-/** The cluster level that the restored keys need from the start. */
-function levelOf({ expiringKeys, expiredKeys, needsLevel3 }: Restored['content']): number {
-  if (expiringKeys > expiredKeys) return FeatureLevel.strictExpiry;
-  return needsLevel3 ? FeatureLevel.namedKeyspaces : 1;
 }
 
 async function* abortable(
@@ -110,35 +111,5 @@ async function* abortable(
   for await (const part of parts) {
     if (signal?.aborted === true) throw aborted('interrupted; nothing was restored', { outcome: 'definite' });
     yield part;
-  }
-}
-
-/**
- * The state of each group, in the form in which servers store it. Each is streamed from the file, so it must be read to
- * its end.
- */
-async function* groupStates(
-  parts: AsyncGenerator<BackupPart, void, undefined>,
-  { content, servers }: Pick<Restored, 'content' | 'servers'>,
-  { floor, now }: { readonly floor: number; readonly now: number },
-): RestoreClusterOptions['groups'] {
-  const kept = new Set(content.groups.map(({ place }) => place));
-  let next = await parts.next();
-  async function* pairs(): AsyncGenerator<readonly StoredPair[], void, undefined> {
-    for (next = await parts.next(); next.done !== true && next.value.kind === 'pairs'; next = await parts.next()) {
-      yield next.value.pairs;
-    }
-  }
-  for (let place = 0; next.done !== true;) {
-    if (next.value.kind === 'group' && kept.has(place++)) {
-      const { group, revision } = next.value;
-      const voters = servers.filter(({ groups }) => groups.includes(group)).map(({ nodeId }) => nodeId);
-      const state = new RestoredState(revision, pairs(), floor, {
-        nowMs: now,
-        needsLevel3: content.needsLevel3,
-        countsDowntime: levelOf(content) >= FeatureLevel.strictExpiry,
-      });
-      yield { group, voters, state: new SessionStateMachine(state).snapshot() };
-    } else next = await parts.next();
   }
 }

@@ -1,8 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
-import { type PairCount, restoredMemory } from '@flotilla/kv/internal/backup';
+import { type PairCount, restoredMemory, sum } from '@flotilla/kv/internal/backup';
 import { votersAtRest } from '@flotilla/routing/internal';
 import { byteSize } from '../output/numbers.js';
-import { sum } from './backup-summary.js';
 
 /** The groups that one server is restored with, and the memory that they take there; an estimate. */
 export interface Share {

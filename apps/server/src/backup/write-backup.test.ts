@@ -1,13 +1,12 @@
+import { writeBackup, type WriteBackupOptions } from '@flotilla/client/internal/backup';
 import type { AccessState } from '@flotilla/cluster/internal';
-import { readBackup } from '@flotilla/kv/internal/backup';
+import { backupParts, inspectBackup } from '@flotilla/kv/internal/backup';
 import type { StoredPair } from '@flotilla/kv/internal/protocol';
 import { vshardOfKey } from '@flotilla/routing';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { LocalCluster, type LocalClusterOptions } from '@flotilla/testing';
 import { createTokenKey } from '@flotilla/tokens';
 import { describe, expect, test } from 'vitest';
-import { inspectBackup } from './backup-summary.js';
-import { writeBackup, type WriteBackupOptions } from './write-backup.js';
 
 const KEYS = 20;
 
@@ -62,19 +61,19 @@ class Fixture implements AsyncDisposable {
         consistency: 'stale',
         timeoutMs: 10_000,
         signal: new AbortController().signal,
-        written: () => undefined,
+        software: 'test',
         ...options,
       }),
     );
     async function* bytes(): AsyncGenerator<Uint8Array> {
       yield* chunks;
     }
-    const content = await inspectBackup(readBackup(bytes(), 'test'), 0);
+    const content = await inspectBackup(backupParts(bytes(), 'test'), 0);
     expect(content.summary).toEqual(summary);
     this.access = content.access;
     let [vshards, group]: [readonly number[], number] = [[], 0];
     this.last = { version: chunks[0]?.[8], pairs: [] };
-    for await (const part of readBackup(bytes(), 'test')) {
+    for await (const part of backupParts(bytes(), 'test')) {
       if (part.kind === 'pairs') this.last.pairs.push(...part.pairs);
       if (part.kind === 'head') vshards = part.head.vshards;
       else if (part.kind === 'group') group = part.group;
@@ -139,8 +138,8 @@ describe('a stale backup', () => {
   });
 });
 
-test('a backup into a stream starts again if a group splits meanwhile', async () => {
-  await using fixture = await Fixture.start();
+test('on older servers, a backup into a stream starts again if a group splits meanwhile', async () => {
+  await using fixture = await Fixture.start({ maxClusterLevel: 5 });
   const split = async (count: number): Promise<unknown> => count === 1 && (await fixture.cluster.client.admin.split(1));
   expect(await fixture.backup({ consistency: 'linearizable' }, split)).toEqual({
     keys: KEYS,

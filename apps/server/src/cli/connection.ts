@@ -16,10 +16,13 @@ import type { ConnectionOptions, KeyspaceOptions } from './command-options.js';
 import { type Credentials, expectedServers, readCredentials } from './credentials.js';
 import { endpointsOf } from './endpoints.js';
 
-/** Runs `work` with a connected client, and always closes it. A slow request prints why it waits. */
+/**
+ * Runs `work` with a connected client, and always closes it. A slow request prints why it waits. Work with retries of
+ * its own passes its reason to `waitsFor`.
+ */
 export async function withClient<T>(
   options: ConnectionOptions,
-  work: (client: FlotillaClient) => Promise<T>,
+  work: (client: FlotillaClient, waitsFor: (reason: FlotillaError | undefined) => void) => Promise<T>,
 ): Promise<T> {
   return await withTransports(options, async (how) => {
     // With --json, standard error carries only the error object.
@@ -27,7 +30,9 @@ export async function withClient<T>(
     await using client = await connect(how, options.timeoutMs, notify).catch((error: unknown) => {
       throw nothingApplied(error);
     });
-    return await withWaitNotice(work(client), () => client.waitingFor, notify);
+    let ownReason: FlotillaError | undefined;
+    const working = work(client, (reason) => (ownReason = reason));
+    return await withWaitNotice(working, () => ownReason ?? client.waitingFor, notify);
   });
 }
 

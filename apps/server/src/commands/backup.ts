@@ -1,12 +1,13 @@
 import type { FlotillaClient } from '@flotilla/client';
-import { printable, printableJson } from '@flotilla/node/internal';
+import { writeBackup, type WriteBackupOptions, type WrittenBackup } from '@flotilla/client/internal/backup';
+import { type BackupContent, inspectBackup } from '@flotilla/kv/internal/backup';
+import { printable, printableJson, VERSION } from '@flotilla/node/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { Command, Option } from 'commander';
 import { accessJson, accessText, WITHOUT_ACCESS } from '../backup/backup-access.js';
+import { exactnessText } from '../backup/backup-exactness.js';
 import { BackupInput } from '../backup/backup-input.js';
-import { type BackupOutput, openBackupOutput } from '../backup/backup-output.js';
-import { type BackupContent, inspectBackup } from '../backup/backup-summary.js';
-import { writeBackup, type WrittenBackup } from '../backup/write-backup.js';
+import { openBackupOutput } from '../backup/backup-output.js';
 import { clusterCommand, type ConnectionOptions } from '../cli/command-options.js';
 import { interruption, withClient } from '../cli/connection.js';
 import { byteSize } from '../output/numbers.js';
@@ -44,15 +45,15 @@ async function backup(path: string, options: BackupOptions): Promise<void> {
   await using output = opened.output;
   // Only a file needs cleaning up. A write to a pipe may block, so there the signal itself ends the process.
   const signal = opened.kind === 'file' ? interruption() : new AbortController().signal;
-  const { summary, unreachable, hasAccess } = await withClient(options, (client) =>
-    copy(client, output, signal, options),
+  const { summary, unreachable, hasAccess } = await withClient(options, (client, waitsFor) =>
+    copy({ client, output, signal, waitsFor }, options),
   );
-  await output.publish();
   const { keys, groups, bytes } = summary;
   const print = opened.kind === 'stdout' ? errorLine : line;
   const result = { file: path, ...summary, unreachable, hasAccess };
   if (options.json !== true) {
     print(`${path}: ${keys} keys of ${groups.length} groups, ${byteSize(bytes)}`);
+    if (summary.exactness !== 'exact') warn(exactnessText(summary.exactness));
     if (!hasAccess) warn(WITHOUT_ACCESS);
     if (unreachable.length === 0) return;
     warn(`could not ask ${unreachable.join(', ')}. Writes that only they have are missing`);
@@ -61,15 +62,13 @@ async function backup(path: string, options: BackupOptions): Promise<void> {
 }
 
 async function copy(
-  client: FlotillaClient,
-  output: BackupOutput,
-  signal: AbortSignal,
+  parts: Pick<WriteBackupOptions, 'client' | 'output' | 'signal' | 'waitsFor'>,
   { consistency, timeoutMs }: BackupOptions,
 ): Promise<WrittenBackup> {
-  const total = process.stderr.isTTY ? await keysIn(client) : 0;
+  const total = process.stderr.isTTY ? await keysIn(parts.client) : 0;
   using bar = progressBar('keys');
   const written = (keys: number): void => bar.at(keys, Math.max(keys, total));
-  return await writeBackup({ client, output, runtime: systemRuntime, timeoutMs, signal, consistency, written });
+  return await writeBackup({ ...parts, runtime: systemRuntime, timeoutMs, consistency, software: VERSION, written });
 }
 
 /** About how many keys there are, for the progress bar. */
@@ -108,6 +107,7 @@ function summaryText({ summary, keysWithLeases, expiringKeys, expiredKeys, acces
     `Backup of cluster ${clusterId}\n`,
     `begun at ${time} by Flotilla ${printable(software)}\n`,
     `${keys} keys, ${byteSize(bytes)}; every checksum is right\n`,
+    `${exactnessText(summary.exactness)}\n`,
     keysWithLeases === 0 ? '' : `keys with a lease, which a restore leaves out: ${keysWithLeases}\n`,
     expiringKeys === 0 ? '' : `keys with a time to live: ${expiringKeys}\n`,
     expiredKeys === 0 ? '' : `keys that have expired since, which a restore leaves out: ${expiredKeys}\n`,

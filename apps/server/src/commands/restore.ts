@@ -1,12 +1,12 @@
 import { resolve } from 'node:path';
 import { isEmptyAccess, SERVERS_MAX } from '@flotilla/cluster/internal';
 import { invalidArgument } from '@flotilla/errors/internal';
-import { quotaBounds } from '@flotilla/kv/internal/backup';
+import { quotaBounds, sum } from '@flotilla/kv/internal/backup';
 import { canonicalAddress } from '@flotilla/routing/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { Command, Option } from 'commander';
 import { accessJson, accessText, WITHOUT_ACCESS } from '../backup/backup-access.js';
-import { sum } from '../backup/backup-summary.js';
+import { exactnessText } from '../backup/backup-exactness.js';
 import { restoreBackup, type Restored } from '../backup/restore-backup.js';
 import { interruption } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';
@@ -86,6 +86,8 @@ function report(restored: Restored, dataFolder: string, options: RestoreOptions)
   const { groups, keysWithLeases, expiredKeys, access } = content;
   const keys = sum(groups, (group) => group.restored.keys);
   const bytes = sum(groups, (group) => group.restored.keyBytes + group.restored.valueBytes);
+  const { exactness } = content.summary;
+  if (exactness !== 'exact') warn(exactnessText(exactness));
   if (access === undefined) warn(WITHOUT_ACCESS);
   if (isClockBehind) warn(CLOCK_BEHIND);
   const heapBytes = Math.max(...servers.map((server) => server.heapBytes));
@@ -98,7 +100,17 @@ function report(restored: Restored, dataFolder: string, options: RestoreOptions)
   }
   if (options.json === true) {
     const leftOut = { keysWithLeases, expiredKeys };
-    return json({ clusterId, dataFolder, keys, bytes, leftOut, isClockBehind, servers, access: accessJson(access) });
+    return json({
+      clusterId,
+      dataFolder,
+      keys,
+      bytes,
+      exactness,
+      leftOut,
+      isClockBehind,
+      servers,
+      access: accessJson(access),
+    });
   }
   line(`${dataFolder}: ${keys} keys of ${groups.length} groups, ${byteSize(bytes)}`);
   if (access !== undefined && !isEmptyAccess(access))

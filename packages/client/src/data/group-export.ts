@@ -82,7 +82,8 @@ export async function* exportGroup(
   source?: Source,
 ): AsyncGenerator<GroupPage, void, undefined> {
   if (parts.view.routing?.groups.has(group) !== true || group === METADATA_GROUP) throw noSuchGroup(group);
-  const replicas = new Replicas(parts, group, options, source);
+  const splits = (source?.children ?? parts.view.childrenOf(group)).length;
+  const replicas = new Replicas(parts, group, options, { node: source?.node, splits });
   let revision = 0;
   let from: Uint8Array = FROM_START;
   do {
@@ -131,7 +132,12 @@ async function progressOf(
   const afterAllKeys = new Uint8Array(STORED_KEY_BYTES_MAX).fill(0xff);
   for (const children: number[] = []; ;) {
     try {
-      const replica = new Replicas(parts, group, { ...options, consistency: 'stale' }, { node, children });
+      const replica = new Replicas(
+        parts,
+        group,
+        { ...options, consistency: 'stale' },
+        { node, splits: children.length },
+      );
       const page = await replica.page(0, afterAllKeys);
       if (page !== 'compacted') return { revision: page.revision, children };
     } catch (error) {
@@ -141,8 +147,14 @@ async function progressOf(
   }
 }
 
+/** The state to read: that after so many splits, on this node or on any. */
+interface Choice {
+  readonly splits: number;
+  readonly node?: number | undefined;
+}
+
 /** Fetches the pages of an export from the replicas of a group. */
-class Replicas {
+export class Replicas {
   readonly #parts: GroupExportParts;
   readonly #group: number;
   readonly #options: ExportOptions;
@@ -153,12 +165,12 @@ class Replicas {
   /** Set once a replica has met a key that expires. Until then, requests have the form that release 0.2 reads. */
   #withExpiry = false;
 
-  constructor(parts: GroupExportParts, group: number, options: ExportOptions, source: Source | undefined) {
+  constructor(parts: GroupExportParts, group: number, options: ExportOptions, { node, splits }: Choice) {
     this.#parts = parts;
     this.#group = group;
     this.#options = options;
-    this.#splits = (source?.children ?? parts.view.childrenOf(group)).length;
-    this.#node = source?.node;
+    this.#splits = splits;
+    this.#node = node;
   }
 
   /** A page, from whichever replica has it. */

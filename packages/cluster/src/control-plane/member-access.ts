@@ -1,4 +1,6 @@
 // What other packages of Flotilla need of a ClusterNode beyond its public methods.
+import { groupNotFound } from '../host/errors.js';
+import type { RequestHandler, RequestKind } from '../host/peers/peer-requests.js';
 import type { Retries } from '../host/session/retries.js';
 import type { WaitOptions } from '../host/group-set/hosted-groups.js';
 import type { ClusterNode } from './cluster-node.js';
@@ -37,6 +39,48 @@ export function stopReplica(node: ClusterNode, group: number, cause: Error): voi
 /** Gives an event to the listener of a node. */
 export function reportEvent(node: ClusterNode, event: ClusterEvent): void {
   node.internals().report(event);
+}
+
+/** Answers a kind of request from other members. Unlike `Peers.handle`, it works before the node is a member. */
+export function serveRequests<Q, A>(
+  node: Partial<ClusterNode>,
+  kind: RequestKind<Q, A>,
+  handler: RequestHandler<Q, A>,
+): void {
+  node.internals?.().requests.handle(kind, handler);
+}
+
+/** A leader that keeps new proposals out of its log. */
+export interface ProposalHold {
+  /** Resolves when the entries from before the hold are applied. */
+  drained(signal: AbortSignal): Promise<unknown>;
+  release(): void;
+}
+
+/** See `GroupRequests.holdProposals`. @throws {FlotillaError} GroupNotFound, NotLeader */
+export function holdProposals(node: Partial<ClusterNode>, group: number): ProposalHold {
+  const replica = node.internals?.().requireMember().data.groups.set.get(group);
+  if (replica === undefined) throw groupNotFound(group);
+  // Proposals that waited for the previous hold must not wait for this one too.
+  replica.flushRequests();
+  const lastIndex = replica.requests.holdProposals();
+  return {
+    drained: (signal) => replica.watermark.wait(lastIndex, signal),
+    release: () => replica.requests.releaseProposals(),
+  };
+}
+
+/** Resolves when a replica has applied all that was committed before the call. It never trusts a read lease. */
+export async function readWithQuorum(node: Partial<ClusterNode>, group: number, signal: AbortSignal): Promise<void> {
+  const groups = node.internals?.().requireMember().data.groups;
+  if (groups === undefined) throw groupNotFound(group);
+  groups.set.get(group)?.requests.bypassLease();
+  await groups.readIndex(group, { signal });
+}
+
+/** Records in group 0 that a backup was completed. It needs `FeatureLevel.exactBackups`. */
+export async function recordBackup(node: ClusterNode, wallClockMs: number, wait: WaitOptions): Promise<void> {
+  await node.internals().requireMember().control.metadata.propose({ kind: 'backup', wallClockMs }, wait);
 }
 
 /** Repeats calls on behalf of a node. */

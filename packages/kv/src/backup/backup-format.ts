@@ -1,5 +1,5 @@
 import { concat, crc32c, utf8Encode } from '@flotilla/bytes';
-import { type Codec, encode, hex, list, refine, struct, u32, utf8, varint } from '@flotilla/bytes/internal';
+import { type Codec, encode, hex, list, oneOf, refine, struct, u32, utf8, varint } from '@flotilla/bytes/internal';
 import { VSHARD_COUNT } from '@flotilla/routing';
 
 /*
@@ -73,3 +73,12 @@ export const HEAD: Codec<BackupHead> = refine(
 
 /** The content of a block of kind `Group`. */
 export const GROUP_START: Codec<{ group: number; revision: number }> = struct({ group: varint, revision: varint });
+
+/**
+ * Whether a backup shows all groups at one moment. If not, the reason: it was made with `consistency: 'stale'`, from
+ * servers before release 0.6, or by a program before that release.
+ */
+export type Exactness = 'exact' | 'stale' | 'older-servers' | 'older-program';
+
+/** The content of a block of kind `GroupEnd`. Releases before 0.6 leave it empty, and do not read it. */
+export const GROUP_END: Codec<Exactness> = oneOf('exactness', ['older-program', 'exact', 'stale', 'older-servers']);

@@ -11,6 +11,8 @@ import {
   BLOCK_BYTES_MAX,
   BLOCK_HEAD_BYTES,
   BlockKind,
+  type Exactness,
+  GROUP_END,
   GROUP_START,
   HEAD,
   PREAMBLE_BYTES,
@@ -27,8 +29,14 @@ export type BackupPart =
   /** Views of the block: copy them to keep them. */
   | { readonly kind: 'pairs'; readonly pairs: readonly StoredPair[] };
 
-/** Yields the parts of a backup. Returns its token keys and revocations, or undefined if it was made without them. */
-export type BackupParts = AsyncGenerator<BackupPart, AccessState | undefined, undefined>;
+/** What is known of a backup only at its end. */
+interface BackupEnd {
+  /** Token keys and revocations; undefined if the backup was made without them. */
+  readonly access: AccessState | undefined;
+  readonly exactness: Exactness;
+}
+
+export type BackupParts = AsyncGenerator<BackupPart, BackupEnd, undefined>;
 
 interface Block {
   readonly kind: number;
@@ -44,7 +52,7 @@ interface Block {
  *
  * @param name - The file name, for errors
  */
-export async function* readBackup(chunks: AsyncIterable<Uint8Array>, name: string): BackupParts {
+export async function* backupParts(chunks: AsyncIterable<Uint8Array>, name: string): BackupParts {
   const bytes = new BackupBytes(chunks, name);
   try {
     await bytes.preamble();
@@ -57,16 +65,25 @@ export async function* readBackup(chunks: AsyncIterable<Uint8Array>, name: strin
   }
 }
 
+/** Like `backupParts`, but returns only the token keys and revocations. */
+export async function* readBackup(
+  chunks: AsyncIterable<Uint8Array>,
+  name: string,
+): AsyncGenerator<BackupPart, AccessState | undefined, undefined> {
+  return (yield* backupParts(chunks, name)).access;
+}
+
 async function* parts(bytes: BackupBytes): BackupParts {
   /** Groups that have not ended yet, the next one last; undefined before the head. */
   let due: number[] | undefined;
   /** The group that has begun, and its last key. */
   let open: { readonly revision: number; last: Uint8Array } | undefined;
+  let exactness: Exactness = 'exact';
   for (;;) {
     const { kind, content } = await bytes.next();
     if (kind === BlockKind.Cluster) {
       const head = decode(HEAD, content);
-      [due, open] = [head.groups.toReversed(), undefined];
+      [due, open, exactness] = [head.groups.toReversed(), undefined, 'exact'];
       yield { kind: 'head', head };
     } else if (kind === BlockKind.Group && due !== undefined) {
       const { group, revision } = decode(GROUP_START, content);
@@ -82,11 +99,12 @@ async function* parts(bytes: BackupBytes): BackupParts {
       }
       yield { kind: 'pairs', pairs };
     } else if (kind === BlockKind.GroupEnd && open !== undefined) {
+      if (exactness === 'exact') exactness = content.length === 0 ? 'older-program' : decode(GROUP_END, content);
       due?.pop();
       open = undefined;
     } else if (kind === BlockKind.End && due?.length === 0) {
       await bytes.end();
-      return content.length === 0 ? undefined : decode(ACCESS_STATE, content);
+      return { access: content.length === 0 ? undefined : decode(ACCESS_STATE, content), exactness };
     } else throw bytes.damaged(`unexpected block ${kind}`);
   }
 }

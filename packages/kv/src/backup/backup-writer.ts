@@ -1,12 +1,15 @@
 import { ByteWriter, concat, crc32c } from '@flotilla/bytes';
 import { encode } from '@flotilla/bytes/internal';
+import { ACCESS_STATE, EMPTY_ACCESS } from '@flotilla/cluster/internal';
 import {
   BACKUP_VERSION,
   type BackupHead,
   BLOCK_HEAD_BYTES,
   BlockKind,
   encodePreamble,
+  type Exactness,
   FIRST_BACKUP_VERSION,
+  GROUP_END,
   GROUP_START,
   HEAD,
   preambleChecksum,
@@ -63,8 +66,8 @@ export class BackupWriter {
     return this.#block(BlockKind.Pairs, pairs);
   }
 
-  groupEnd(): Uint8Array {
-    return this.#block(BlockKind.GroupEnd);
+  groupEnd(exactness?: Exactness): Uint8Array {
+    return this.#block(BlockKind.GroupEnd, exactness && encode(GROUP_END, exactness));
   }
 
   /** @param access - The token keys and revocations, as group 0 encodes them. Releases before 0.4 skip them */
@@ -82,4 +85,9 @@ export class BackupWriter {
     this.#length += writer.length;
     return writer.take();
   }
+}
+
+/** The argument of `BackupWriter.end` for a cluster without token keys and revocations. */
+export function emptyAccess(): Uint8Array {
+  return encode(ACCESS_STATE, EMPTY_ACCESS);
 }

@@ -1,8 +1,10 @@
 import type { ClusterNode } from '@flotilla/cluster';
-import { changeAccess, spiffeIdsOf } from '@flotilla/cluster/internal';
+import { changeAccess, recordBackup, spiffeIdsOf } from '@flotilla/cluster/internal';
 import { FlotillaError } from '@flotilla/errors';
 import { VSHARD_COUNT } from '@flotilla/routing';
 import { type Runtime, turn } from '@flotilla/runtime';
+import { FeatureLevel } from '@flotilla/wire/internal';
+import type { MomentCoordinator } from '../backup/moment-coordinator.js';
 import {
   type AdminRequest,
   type FieldsOf,
@@ -22,7 +24,7 @@ import {
   tokensReport,
 } from './access-handlers.js';
 import { forAdmin, type FullNode } from './endpoint-node.js';
-import { groupNotFound, quorumLost } from './refusals.js';
+import { groupNotFound, noKeys, quorumLost } from './refusals.js';
 import type { Watches } from './watches.js';
 
 export interface AdminServices {
@@ -30,6 +32,7 @@ export interface AdminServices {
   readonly node: FullNode;
   readonly groups: KvGroups;
   readonly watches: Watches;
+  readonly moments: MomentCoordinator;
   readonly runtime: Runtime;
   /** Fields that the host adds to the answer of `nodeStatus`, such as its process id. */
   readonly hostStatus: () => Readonly<Record<string, unknown>>;
@@ -56,6 +59,14 @@ const HANDLERS: { readonly [Name in OperationName]: Handler<Name> } = {
   tokensRemoveKey: ({ node }, { id, ...wait }) => changeAccess(node, { kind: 'remove-key', id }, wait),
   tokensRevoke: revokeSubject,
   accessExport: (services) => ({ version: services.node.topology().version, state: exportedAccess(services) }),
+  backupBegin: ({ adminOnly, moments }, { signal }) => {
+    if (adminOnly === true) throw noKeys();
+    return moments.find(signal);
+  },
+  backupKeep: ({ moments }, { id, groups }) => moments.keep({ id, groups }),
+  backupRecord: async ({ node, runtime }, wait) => {
+    if (node.mayUse(FeatureLevel.exactBackups)) await recordBackup(node, Math.floor(runtime.wallClock()), wait);
+  },
   certificatesList: ({ node }) => ({ revoked: [...knownAccess(node).certificates] }),
   certificatesRevoke: ({ node }, { pins, ...wait }) => changeAccess(node, revocationOf(pins), wait),
   transfer: ({ node }, { group, to, ...wait }) => {

@@ -1,15 +1,16 @@
 import { ByteWriter } from '@flotilla/bytes';
 import type { FlotillaError } from '@flotilla/errors';
-import { incompatibleVersion } from '@flotilla/errors/internal';
+import { incompatibleVersion, notReady } from '@flotilla/errors/internal';
 import { type Timer, turn } from '@flotilla/runtime';
-import { encodeExportPage, type ExportRequest, writeStoredPair } from '../protocol/group-export.js';
+import type { MomentPins } from '../backup/moment-pins.js';
+import { encodeExportPage, type ExportPage, type ExportRequest, writeStoredPair } from '../protocol/group-export.js';
 import { fromOneByteString, toOneByteString } from '../protocol/keyspace.js';
 import { NO_DEADLINE } from '../protocol/lease-operation.js';
 import { RANGE_PAGE_BYTES } from '../protocol/limits.js';
 import { spreadRefusal } from '../split/ownership.js';
 import type { KvStore } from '../store/kv-store.js';
-import type { Pin } from '../store/store-contents.js';
-import { versionAt } from '../store/version.js';
+import type { Pin, StoreContents } from '../store/store-contents.js';
+import { absentVersion, type Version, versionAt } from '../store/version.js';
 import { type EndpointContext, overloaded } from './endpoint-context.js';
 import type { ExpiryKeeper } from './expiry-keeper.js';
 import type { Reads } from './reads.js';
@@ -30,6 +31,12 @@ interface PinnedRevision {
   timer: Timer;
 }
 
+/** The newest version of each key of a store, in their order. It is valid until the end of the turn. */
+interface Walk {
+  readonly store: KvStore;
+  readonly versions: Iterable<Version>;
+}
+
 /**
  * Exports a whole group at one revision, page by page. It keeps no state per reader: each request pins its revision for
  * a while, and any replica that still has the revision can serve the next page.
@@ -38,6 +45,7 @@ export class GroupExports {
   readonly #context: ExportContext;
   readonly #reads: Pick<Reads, 'checkReplayed'>;
   readonly #expiry: Pick<ExpiryKeeper, 'presumedTimeOf'>;
+  readonly #moments: MomentPins;
   /** By group and revision. */
   readonly #pinned = new Map<string, PinnedRevision>();
 
@@ -45,10 +53,12 @@ export class GroupExports {
     context: ExportContext,
     reads: Pick<Reads, 'checkReplayed'>,
     expiry: Pick<ExpiryKeeper, 'presumedTimeOf'>,
+    moments: MomentPins,
   ) {
     this.#context = context;
     this.#reads = reads;
     this.#expiry = expiry;
+    this.#moments = moments;
   }
 
   /**
@@ -57,6 +67,7 @@ export class GroupExports {
    */
   async page(request: ExportRequest, signal: AbortSignal): Promise<Uint8Array> {
     const { group, revision, stale, splits } = request;
+    if (this.#moments.find(request) !== undefined) return this.#pageOfMoment(request, signal);
     if (revision === 0) {
       if (stale) this.#reads.checkReplayed(group);
       else await this.#readIndex(group);
@@ -66,11 +77,26 @@ export class GroupExports {
     if (store === undefined) throw groupNotFound(group);
     // A pinned revision stays readable after compaction.
     const at = kept === undefined ? store.readableRevision(revision) : revision;
-    const page = await this.#read(store, { ...request, revision: at }, signal);
+    this.#pin(store, group, at);
+    const page = await this.#read({ ...request, revision: at }, signal, (from) => ({
+      store,
+      versions: presentVersions(store, from),
+    }));
+    if (page.next.length === 0) this.#release(keyOf(group, at));
     // Checked last: the group may split between two steps of a page.
     const refusal = spreadRefusal(store.splits, splits);
     if (refusal !== undefined) throw refusal;
-    return page;
+    return encodeExportPage(page);
+  }
+
+  /** The pin of a moment also keeps the keys that have left in a later split. */
+  async #pageOfMoment(request: ExportRequest, signal: AbortSignal): Promise<Uint8Array> {
+    const page = await this.#read(request, signal, (from) => {
+      const pinned = this.#moments.find(request);
+      if (pinned === undefined) throw notReady('the moment of the backup was released during a page');
+      return { store: pinned.store, versions: pinnedVersions(pinned.contents, from) };
+    });
+    return encodeExportPage(page);
   }
 
   /** Resolves once this replica has applied all acknowledged writes. */
@@ -82,34 +108,30 @@ export class GroupExports {
     });
   }
 
-  async #read(store: KvStore, request: ExportRequest, signal: AbortSignal): Promise<Uint8Array> {
-    const { group, revision } = request;
-    this.#pin(store, group, revision);
+  async #read(request: ExportRequest, signal: AbortSignal, walkFrom: (key: string) => Walk): Promise<ExportPage> {
     const writer = new ByteWriter(4_096);
     let next: string | undefined = toOneByteString(request.from);
     for (let step = 0; next !== undefined && step < PAGE_STEPS_MAX && writer.length < RANGE_PAGE_BYTES; step++) {
       signal.throwIfAborted();
-      next = this.#step(store, request, next, writer);
+      next = this.#step(walkFrom(next), request, writer);
       // The index may change between two steps: each begins again where the last one stopped.
       if (next !== undefined) await turn(this.#context.runtime);
     }
-    if (next === undefined) this.#release(keyOf(group, revision));
-    const pairs = writer.view();
-    return encodeExportPage({ revision, next: fromOneByteString(next ?? ''), pairs });
+    return { revision: request.revision, next: fromOneByteString(next ?? ''), pairs: writer.view() };
   }
 
-  /** Appends pairs, starting at a stored key. Returns the next key, or undefined at the end. */
+  /** Appends the first pairs of a walk. Returns the next key, or undefined at the end. */
   #step(
-    store: KvStore,
+    { store, versions }: Walk,
     { group, revision, withExpiry }: ExportRequest,
-    from: string,
     writer: ByteWriter,
   ): string | undefined {
     // Downtime counts, even in a stale backup of a group without a leader. The wall clock is rounded down.
     const groupTime = this.#expiry.presumedTimeOf(group, store);
     const wallClockOffset = this.#context.runtime.wallClock() + 1 - groupTime;
     let visits = 0;
-    for (const [key, { newest }] of store.ascending(from)) {
+    for (const newest of versions) {
+      const { key } = newest;
       if (visits++ === this.#context.limits.scanStepKeys || writer.length >= RANGE_PAGE_BYTES) return key;
       const version = versionAt(newest, revision);
       if (version === undefined) continue;
@@ -147,10 +169,19 @@ export class GroupExports {
     kept.store.unpin(kept.pin);
   }
 
-  /** Reexpiry all pinned revisions. */
+  /** Releases all pinned revisions. */
   stop(): void {
     for (const key of this.#pinned.keys()) this.#release(key);
   }
+}
+
+function* presentVersions(store: KvStore, from: string): Generator<Version, void, undefined> {
+  for (const [, { newest }] of store.ascending(from)) yield newest;
+}
+
+/** Keys of earlier splits appear as deleted. Skipping them would defeat the limit of a step. */
+function* pinnedVersions({ index, includes }: StoreContents, from: string): Generator<Version, void, undefined> {
+  for (const newest of index.newestFrom(from)) yield includes(newest) ? newest : absentVersion(newest.key);
 }
 
 function readerTooOld(): FlotillaError<'IncompatibleVersion'> {

@@ -7,6 +7,9 @@ import type { Connection } from '@flotilla/transport';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import { mayReadMap } from '../access/connection-gate.js';
 import { type AccessSources, EndpointAccess } from '../access/endpoint-access.js';
+import { MomentCoordinator } from '../backup/moment-coordinator.js';
+import { MomentParticipant } from '../backup/moment-participant.js';
+import { MomentPins } from '../backup/moment-pins.js';
 import type { KvGroups } from '../state-machine/kv-groups.js';
 import { ClientConnection, type ClientServices } from './client-connection.js';
 import { DEFAULT_ENDPOINT_LIMITS, type EndpointContext, type EndpointLimits } from './endpoint-context.js';
@@ -87,6 +90,7 @@ export class KvEndpoint implements AsyncDisposable {
   readonly #leases: LeaseKeeper;
   readonly #expiry: ExpiryKeeper;
   readonly #exports: GroupExports;
+  readonly #participant: MomentParticipant;
   readonly #compactor: HistoryCompactor;
   readonly #memory: MemoryMonitor;
   readonly #unobserve: () => void;
@@ -115,7 +119,9 @@ export class KvEndpoint implements AsyncDisposable {
     const reads = new Reads(context, this.#leases, this.#expiry);
     const watches = new Watches(context);
     this.#compactor = new HistoryCompactor(context, watches, { ...DEFAULT_HISTORY_POLICY, ...options.history });
-    this.#exports = new GroupExports(context, reads, this.#expiry);
+    const pins = new MomentPins(groups, runtime);
+    this.#exports = new GroupExports(context, reads, this.#expiry, pins);
+    this.#participant = new MomentParticipant(context, pins);
     const sessions = new SessionTrimmer(context);
     groups.quota.visitors.limit = options.visitorQuotaBytes || Infinity;
     this.#memory = new MemoryMonitor(context, {
@@ -134,6 +140,7 @@ export class KvEndpoint implements AsyncDisposable {
       access,
       watches,
       exports: this.#exports,
+      moments: new MomentCoordinator(context, this.#participant),
       hostStatus: options.hostStatus ?? (() => ({})),
     };
     this.#services = {
@@ -240,6 +247,7 @@ export class KvEndpoint implements AsyncDisposable {
     this.#expiry.stop();
     const leasesStopped = this.#leases.stop();
     this.#exports.stop();
+    this.#participant.stop();
     this.#memory.stop();
     this.#services.watches.endAll(nodeStopping());
     await Promise.all([leasesStopped, ...[...this.#connections].map((connection) => connection.close())]);

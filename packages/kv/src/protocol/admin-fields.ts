@@ -2,6 +2,7 @@
 import type { Rule } from '@flotilla/errors';
 import { check, FLAG as BOOLEAN, invalidArgument, LIST, WHOLE } from '@flotilla/errors/internal';
 import { isSpiffeId } from '@flotilla/routing/internal';
+import type { GroupAtMoment } from './moment.js';
 import { type PublicTokenKey, readPublicTokenKey } from './token-keys.js';
 
 /** One field of an admin request. */
@@ -26,6 +27,18 @@ export const IDS: Field<readonly number[]> = {
   rule: LIST,
   read: (value, name) =>
     Array.isArray(value) ? value.map((id) => ID.read(id, name)) : refuse(name, 'must be an array'),
+};
+
+export const GROUPS_AT_MOMENT: Field<readonly GroupAtMoment[]> = {
+  rule: LIST,
+  read: (value, name) =>
+    Array.isArray(value)
+      ? value.map((item: Partial<GroupAtMoment> | null) => ({
+          group: ID.read(item?.group, name),
+          revision: ID.read(item?.revision, name),
+          splits: ID.read(item?.splits, name),
+        }))
+      : refuse(name, 'must be an array'),
 };
 
 export const PINS: Field<readonly string[]> = {

@@ -4,6 +4,7 @@ import type { NodeReport } from '@flotilla/wire';
 import {
   type Field,
   FLAG,
+  GROUPS_AT_MOMENT,
   ID,
   IDS,
   optional,
@@ -23,6 +24,7 @@ import type {
   StoreReport,
   VshardReport,
 } from './admin-reports.js';
+import type { Moment } from './moment.js';
 import { type PublicTokenKey, SUBJECT, TOKEN_KEY_NAME, type TokensReport } from './token-keys.js';
 
 /** A row of the table of admin operations. */
@@ -240,6 +242,30 @@ export class AdminOperations {
     role: 'read-only',
     effect: 'read',
     result: { version: 'number', state: 'text' },
+  };
+
+  /** Makes one attempt to find a moment of all groups, which the servers then keep. Since 0.6.0, like the next two. */
+  readonly backupBegin: Operation<object, Moment> = {
+    action: 'beginning a backup',
+    role: 'read-only',
+    effect: 'read',
+    result: { id: 'number', groups: [{ group: 'number', revision: 'number', splits: 'number' }], vshards: 'list' },
+  };
+
+  /** Keeps these groups of a moment for another while, and releases its others. */
+  readonly backupKeep: Operation<Pick<Moment, 'id' | 'groups'>, void> = {
+    action: 'continuing a backup',
+    role: 'read-only',
+    effect: 'read',
+    args: { id: ID, groups: GROUPS_AT_MOMENT },
+  };
+
+  /** Records that a backup is complete, for the metric. Below cluster level 6 it does nothing. */
+  readonly backupRecord: Operation<object, void> = {
+    action: 'recording a backup',
+    role: 'read-only',
+    effect: 'idempotent',
+    decidedBy: group0,
   };
 
   /** Transfers a group's leadership to one of its voters. Answered when that one leads. */

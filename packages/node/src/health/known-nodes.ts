@@ -70,11 +70,6 @@ export function idOf(answer: NodeAnswer): number {
   return answer.reachable ? answer.report.id : answer.id;
 }
 
-/** The addresses at which no server answered. */
-export function silentEndpoints(answers: readonly NodeAnswer[]): string[] {
-  return answers.filter(({ reachable }) => !reachable).map(({ endpoint }) => endpoint);
-}
-
 /** Adds whether a member answers or is heard by its peers, and drops leaderships that a node only remembers. */
 export function withLiveness(
   members: readonly MemberReport[],

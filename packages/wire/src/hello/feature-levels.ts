@@ -66,4 +66,6 @@ export const FeatureLevel = {
   outboxDetails: 6,
   /** A registered session may have a stamp, which its commands name. */
   sessionStamps: 6,
+  /** Leaders hold back writes until a backup has found its moment, and group 0 has the time of the last backup. */
+  exactBackups: 6,
 } as const;

@@ -48,6 +48,8 @@ function applied(state: MetadataState, entry: MetadataEntry, position: LogPositi
       return admitEmpty(state, entry.request);
     case 'access':
       return { state: applyAccessChange(state, entry.change), result: APPLIED };
+    case 'backup':
+      return { state: announced({ ...state, lastBackupMs: entry.wallClockMs }), result: APPLIED };
     case 'departure':
       return { state: applyDeparture(state, entry), result: APPLIED };
     case 'placement':
@@ -79,7 +81,11 @@ function bumped(state: MetadataState, term: number): MetadataState {
   return { ...state, epoch: state.epoch + 1, epochTerm: term };
 }
 
-/** Also raises the topology version, so that nodes without a replica of group 0 pull the change. */
+/** Raises the topology version, so that nodes without a replica of group 0 pull the change. */
+function announced(state: MetadataState): MetadataState {
+  return { ...state, topology: { ...state.topology, version: state.topology.version + 1 } };
+}
+
 function raised(state: MetadataState, { level, nodes }: MetadataEntry & { readonly kind: 'level' }): MetadataState {
   const { topology } = state;
   if (level <= state.level) return state;
@@ -87,7 +93,7 @@ function raised(state: MetadataState, { level, nodes }: MetadataEntry & { readon
     const reason = `the level was decided for ${nodes} nodes, and there are ${topology.nodes.size}`;
     throw invalidArgument('level', reason);
   }
-  return { ...state, level, topology: { ...topology, version: topology.version + 1 } };
+  return announced({ ...state, level });
 }
 
 function founded(state: MetadataState, entry: MetadataEntry & { readonly kind: 'found' }): MetadataState {

@@ -25,6 +25,7 @@ export function entryRefusal(entry: MetadataEntry): FlotillaError | undefined {
     case 'admit-empty':
       return refusalOfChange({ kind: 'topology', change: { kind: 'admit', request: entry.request, learnerOf: [] } });
     case 'access':
+    case 'backup':
     case 'departure':
     case 'placement':
     case 'repair-begin':

@@ -92,13 +92,15 @@ export type MetadataEntry =
   | { readonly kind: 'admit-empty'; readonly request: AdmissionRequest }
   /** Changes token keys or revocations. Needs cluster level 3, or 5 for SPIFFE ids. */
   | { readonly kind: 'access'; readonly change: AccessChange }
+  /** A backup was completed at this time, in ms since 1970. Needs cluster level 6. */
+  | { readonly kind: 'backup'; readonly wallClockMs: number }
   /** Applies all changes, or none if one is refused. */
   | { readonly kind: 'batch'; readonly changes: readonly ClusterChange[] }
   /** Opaque bytes for the user's state machine in group 0. */
   | { readonly kind: 'user'; readonly command: Uint8Array };
 
 /** An entry's format version is the cluster level that it needs. Earlier releases see by it that they are too old. */
-const VERSION = 5;
+const VERSION = 6;
 
 /**
  * A level is stored as the report of a group that cannot exist. Releases of level 1 ignore such a report, so a replica
@@ -131,6 +133,7 @@ const STORED_ENTRY = union('kind', {
   'repair-end': [15, { group: varint, index: varint }],
   'admit-empty': [16, { request: ADMISSION_REQUEST }],
   access: [17, { change: ACCESS_CHANGE }],
+  backup: [18, { wallClockMs: varint }],
 });
 
 const ENTRY: Codec<MetadataEntry> = {
@@ -163,6 +166,7 @@ export function decodeMetadataEntry(bytes: Uint8Array): MetadataEntry {
 }
 
 function versionOf(entry: MetadataEntry): number {
+  if (entry.kind === 'backup') return 6;
   if (entry.kind === 'access' && isSpiffeChange(entry.change)) return 5;
   const { kind } = entry;
   if (kind === 'replication-factor' || kind === 'admit-empty' || kind === 'access' || kind.startsWith('repair-'))

@@ -96,6 +96,8 @@ export interface MetadataState {
   readonly access: AccessState;
   /** The SPIFFE ids that a node may show, by node. They belong to the topology, so a backup does not hold them. */
   readonly spiffeIds: ReadonlyMap<number, readonly string[]>;
+  /** When the last backup was completed, in ms since 1970. Absent before the first. */
+  readonly lastBackupMs?: number;
 }
 
 /** The state before the first command. */
@@ -127,7 +129,9 @@ const THIRD_VERSION = 3;
 /** Version 3, followed by the access state. It is written only if there is any. */
 const FOURTH_VERSION = 4;
 /** Version 3, followed by the SPIFFE ids of nodes and the access state. It is written only if it holds an id. */
-const VERSION = 5;
+const FIFTH_VERSION = 5;
+/** Version 5, with the time of the last backup before the access state. It is written only after a backup. */
+const VERSION = 6;
 
 export const CLUSTER_ID: Codec<string> = hex(16);
 export const TOPOLOGY: Codec<ClusterTopology> = embedded(encodeTopology, decodeTopology);
@@ -163,7 +167,8 @@ const STATE: Codec<MetadataState> = {
     FIRST_FIELDS.write(writer, state);
     if (version >= SECOND_VERSION) SECOND_FIELDS.write(writer, state);
     if (version >= THIRD_VERSION) GROUP_REPAIRS.write(writer, state.repairs);
-    if (version === VERSION) IDS_OF_NODES.write(writer, state.spiffeIds);
+    if (version >= FIFTH_VERSION) IDS_OF_NODES.write(writer, state.spiffeIds);
+    if (state.lastBackupMs !== undefined) writer.varint(state.lastBackupMs);
     if (version >= FOURTH_VERSION) ACCESS_STATE.write(writer, state.access);
   },
   read: (reader) => {
@@ -175,7 +180,8 @@ const STATE: Codec<MetadataState> = {
       ...FIRST_FIELDS.read(reader),
       ...(version >= SECOND_VERSION && SECOND_FIELDS.read(reader)),
       repairs: version >= THIRD_VERSION ? GROUP_REPAIRS.read(reader) : [],
-      ...(version === VERSION && { spiffeIds: IDS_OF_NODES.read(reader) }),
+      ...(version >= FIFTH_VERSION && { spiffeIds: IDS_OF_NODES.read(reader) }),
+      ...(version === VERSION && { lastBackupMs: reader.varint() }),
       access: version >= FOURTH_VERSION ? ACCESS_STATE.read(reader) : EMPTY_ACCESS,
     };
   },
@@ -189,8 +195,9 @@ export function encodeMetadataState(state: MetadataState): Uint8Array {
   return encode(STATE, state);
 }
 
-function versionOf({ level, splits, repairs, access, spiffeIds }: MetadataState): number {
-  if (spiffeIds.size > 0 || hasRevokedIds(access)) return VERSION;
+function versionOf({ level, splits, repairs, access, spiffeIds, lastBackupMs }: MetadataState): number {
+  if (lastBackupMs !== undefined) return VERSION;
+  if (spiffeIds.size > 0 || hasRevokedIds(access)) return FIFTH_VERSION;
   if (!isEmptyAccess(access)) return FOURTH_VERSION;
   if (repairs.length > 0) return THIRD_VERSION;
   return level === EMPTY_METADATA.level && splits.length === 0 ? FIRST_VERSION : SECOND_VERSION;

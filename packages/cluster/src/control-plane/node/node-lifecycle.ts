@@ -56,7 +56,7 @@ export class NodeLifecycle extends Lifecycle {
   readonly view: MetadataView;
   readonly epoch: ClusterEpoch;
   readonly links: PeerLinks;
-  readonly #requests: PeerRequests;
+  readonly requests: PeerRequests;
   readonly observers: Observers;
   readonly eventCounts: Map<ClusterEventName, number> = new Map();
   readonly #abort = new AbortController();
@@ -91,13 +91,13 @@ export class NodeLifecycle extends Lifecycle {
     this.view.watch(({ access }, previous) => {
       if (access.certificates.size > previous.access.certificates.size) this.links.closeRevoked();
     });
-    this.#requests = new PeerRequests({
+    this.requests = new PeerRequests({
       runtime,
       epoch: this.epoch,
       send: (node, body, signal) => this.links.request(node, body, signal),
       onEvent: this.#emit,
     });
-    for (const kind of [JOIN, FORWARD_JOIN]) this.#requests.handle(kind, () => Promise.reject(this.#notMember()));
+    for (const kind of [JOIN, FORWARD_JOIN]) this.requests.handle(kind, () => Promise.reject(this.#notMember()));
     this.watch((state) =>
       this.#emit({ name: 'lifecycle.changed', phase: state.phase, detail: lifecycleDetail(state) }),
     );
@@ -192,7 +192,7 @@ export class NodeLifecycle extends Lifecycle {
       spkiPins: spkiPin === undefined ? [] : [toHex(spkiPin)],
       lifecycle: this,
       links: this.links,
-      requests: this.#requests,
+      requests: this.requests,
       claim: (clusterId) => {
         this.#foundingId = clusterId;
       },
@@ -229,7 +229,7 @@ export class NodeLifecycle extends Lifecycle {
       view: this.view,
       epoch: this.epoch,
       links: this.links,
-      requests: this.#requests,
+      requests: this.requests,
       catalog: this.#catalog,
       held,
       log,
@@ -284,7 +284,7 @@ export class NodeLifecycle extends Lifecycle {
         levelMax: this.config.maxClusterLevel,
         clusterLevel: this.view.state.level,
       }),
-      serve: (from, body, signal) => this.#requests.serve(from, body, signal),
+      serve: (from, body, signal) => this.requests.serve(from, body, signal),
       ...livenessCallbacks(() => this.member?.liveness),
       fetchTopology: (request) => this.#pullMetadata(request),
       client: (connection) => this.#onClient(connection),
@@ -301,7 +301,7 @@ export class NodeLifecycle extends Lifecycle {
   /** Fetches the metadata from an unknown peer, which must have joined after this node's last update. */
   async #pullMetadata(request: SendRequest): Promise<void> {
     const wait = { timeoutMs: PULL_TIMEOUT_MS, signal: this.#abort.signal };
-    const state = await this.#requests.ask(request, 'a node that is not known here', METADATA_PULL, undefined, wait);
+    const state = await this.requests.ask(request, 'a node that is not known here', METADATA_PULL, undefined, wait);
     if (state.clusterId === this.clusterId) this.view.offer(state);
   }
 

@@ -59,6 +59,12 @@ export function registerClusterMetrics(registry: MetricsRegistry, node: NodeLife
   registry.single('gauge', 'flotilla_cluster_epoch', 'Acquisitions of group 0 leadership, as far as is known.', () =>
     node.epoch.current(),
   );
+  registry.single(
+    'gauge',
+    'flotilla_last_backup_timestamp_seconds',
+    'When the last backup of the cluster was completed, in seconds since 1970; 0 before the first.',
+    () => (node.view.state.lastBackupMs ?? 0) / 1_000,
+  );
   registry.register('gauge', 'flotilla_peer_connected', 'Whether there is a usable connection to the node.', () =>
     node.links
       .report()

@@ -63,6 +63,8 @@ export class GroupRequests {
   readonly #random: () => number;
   readonly #queuedConfChanges: { readonly change: ConfChange | ConfChangeV2; readonly sink: ConfChangeSink }[] = [];
   #readContext = 0;
+  #isHeld = false;
+  #readsNeedQuorum = false;
 
   constructor(group: RequestingGroup, lease: ReadLease, { now, random }: Record<'now' | 'random', () => number>) {
     this.#group = group;
@@ -153,6 +155,30 @@ export class GroupRequests {
     return this.transfers.size > 0 && (raw.transferee !== 0 || raw.leader === 0);
   }
 
+  /**
+   * Keeps further proposals in the queue, until `releaseProposals` or the end of this leadership. Returns the index of
+   * the last entry before them.
+   *
+   * @throws {FlotillaError} NotLeader, or the group's refusal
+   */
+  holdProposals(): number {
+    const refusal = this.#group.refusal() ?? this.#refuseUnlessLeader();
+    if (refusal !== undefined) throw refusal;
+    this.#isHeld = true;
+    return this.#group.raw.lastIndex;
+  }
+
+  releaseProposals(): void {
+    if (!this.#isHeld) return;
+    this.#isHeld = false;
+    this.#group.wake();
+  }
+
+  /** Has a quorum confirm the reads of the next turn, also where a lease would trust the clock. */
+  bypassLease(): void {
+    this.#readsNeedQuorum = true;
+  }
+
   #refuseUnlessLeader(): FlotillaError | undefined {
     if (this.#group.raw.role === Role.Leader) return undefined;
     this.#group.unquiesceAndWakeLeader();
@@ -224,7 +250,7 @@ export class GroupRequests {
 
   /** Passes the queued requests to the core. */
   flush(): void {
-    if (this.#queue.size > 0 && !this.#isTransferring) this.#propose();
+    if (this.#queue.size > 0 && !this.#isHeld && !this.#isTransferring) this.#propose();
     if (this.#queuedConfChanges.length > 0) this.#proposeConfChanges();
     if (this.reads.hasNew) this.#requestReadIndex();
   }
@@ -232,6 +258,8 @@ export class GroupRequests {
   #requestReadIndex(): void {
     const { raw } = this.#group;
     this.reads.ask(this.#nextContext(), this.#group.ticks, this.#now());
+    if (this.#readsNeedQuorum) this.lease.end();
+    this.#readsNeedQuorum = false;
     // A lease was confirmed in this term, so the commit index here is up to date.
     if (raw.role === Role.Leader && this.lease.isHeld(raw.term)) this.reads.confirmed(this.#readContext, raw.commit);
     else raw.readIndex(this.#readContext);
@@ -332,6 +360,8 @@ export class GroupRequests {
     this.table.failAll(unknown);
     this.confChanges.failAll(unknown);
     this.reads.failUnconfirmed(() => this.notLeader());
+    // A proposal that was computed in this term must not wait for a later leadership.
+    this.releaseProposals();
     if (raw.leader !== 0 && raw.leader !== raw.id) this.transfers.completeAll(raw.leader);
   }
 

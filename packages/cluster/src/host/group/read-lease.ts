@@ -47,7 +47,7 @@ export class ReadLease {
     this.#term = term;
   }
 
-  /** Ends the lease after a membership change, since another quorum counts now. */
+  /** Ends the lease, as after a membership change, since another quorum counts then. */
   end(): void {
     this.#untilMs = 0;
   }

@@ -56,6 +56,10 @@ export const RequestId = {
   RecordAttempt: 46,
   EffectSlots: 47,
   SessionGenerations: 54,
+  BackupCheck: 70,
+  BackupHold: 71,
+  BackupConfirm: 72,
+  BackupKeep: 73,
 } as const;
 
 export interface RequestSender {

@@ -1,21 +1,13 @@
 import { ByteWriter } from '@flotilla/bytes';
-import type { ClusterLayout, FlotillaClient, GroupPage, GroupReplica, NodeAnswer, NodeReport } from '@flotilla/client';
 import { FlotillaError } from '@flotilla/errors';
 import { timedOut, unreachable } from '@flotilla/errors/internal';
 import { readStoredPairs, writeStoredPair } from '@flotilla/kv/internal/protocol';
-import { silentEndpoints } from '@flotilla/node/internal/health';
 import { METADATA_GROUP, vshardOfKey } from '@flotilla/routing';
-import { delay, type Runtime } from '@flotilla/runtime';
-import { groupsText } from '../output/numbers.js';
-
-/** Options for `newestReplicas`. */
-export interface NewestReplicasOptions {
-  readonly client: FlotillaClient;
-  readonly runtime: Runtime;
-  /** How long a server may take to answer, or to load its groups (ms). */
-  readonly timeoutMs: number;
-  readonly signal: AbortSignal;
-}
+import { delay } from '@flotilla/runtime';
+import type { NodeReport } from '@flotilla/wire';
+import type { NodeAnswer } from '../admin/admin-api.js';
+import type { ClusterLayout, GroupPage, GroupReplica } from '../data/group-export.js';
+import { type BackupContext, silentEndpoints } from './backup-source.js';
 
 /** Where a stale backup reads each group. */
 export interface NewestReplicas {
@@ -34,7 +26,7 @@ const ASK_AGAIN_MS = 250;
  *
  * @throws Unreachable if the keys of a group are on no reachable server; Timeout if a server does not hand out a group
  */
-export async function newestReplicas(options: NewestReplicasOptions): Promise<NewestReplicas> {
+export async function newestReplicas(options: BackupContext): Promise<NewestReplicas> {
   const { runtime, timeoutMs, signal } = options;
   for (const deadline = runtime.now() + timeoutMs; ; await delay(runtime, ASK_AGAIN_MS, signal)) {
     const found = await survey(options);
@@ -44,7 +36,7 @@ export async function newestReplicas(options: NewestReplicasOptions): Promise<Ne
 }
 
 /** Resolves to an error if asking again may help: a server is loading its groups, or about to open a child. */
-async function survey(options: NewestReplicasOptions): Promise<NewestReplicas | FlotillaError> {
+async function survey(options: BackupContext): Promise<NewestReplicas | FlotillaError> {
   const { client, timeoutMs, signal } = options;
   const answers = await client.admin.statuses({ timeoutMs, signal });
   const held = new Map<number, number[]>();
@@ -87,10 +79,10 @@ async function survey(options: NewestReplicasOptions): Promise<NewestReplicas | 
 export async function* pagesOf(
   group: number,
   { layout, sources }: NewestReplicas,
-  { client, signal }: NewestReplicasOptions,
+  { client, signal, timeoutMs }: BackupContext,
 ): AsyncGenerator<GroupPage, void, undefined> {
   const source = sources.get(group) as GroupReplica;
-  for await (const page of client.exportReplica(source, { signal })) {
+  for await (const page of client.exportReplica(source, { signal, timeoutMs })) {
     const writer = new ByteWriter(page.pairs.length);
     for (const pair of readStoredPairs(page.pairs)) {
       const vshard = vshardOfStoredKey(pair.key);
@@ -107,11 +99,11 @@ function isLoading({ lifecycle, groups }: NodeReport): boolean {
 
 /** No routing table says which vShards an unrouted group has. Its keys do, and the empty vShards do not matter. */
 async function claimVshards(
-  { client, signal }: NewestReplicasOptions,
+  { client, signal, timeoutMs }: BackupContext,
   source: GroupReplica,
   vshards: number[],
 ): Promise<void> {
-  for await (const { pairs } of client.exportReplica(source, { signal })) {
+  for await (const { pairs } of client.exportReplica(source, { signal, timeoutMs })) {
     for (const { key } of readStoredPairs(pairs)) {
       const vshard = vshardOfStoredKey(key);
       if (vshard !== undefined) vshards[vshard] = source.group;
@@ -134,7 +126,7 @@ function stillLoading(endpoint: string, ms: number): FlotillaError<'Timeout'> {
 function groupsLost(groups: readonly number[], answers: readonly NodeAnswer[]): FlotillaError<'Unreachable'> {
   const silent = silentEndpoints(answers);
   const message =
-    `no reachable server has the keys of ${groupsText(groups)}, so there is ` +
+    `no reachable server has the keys of group${groups.length === 1 ? '' : 's'} ${groups.join(', ')}, so there is ` +
     `no backup. No answer came from ${silent.join(', ') || 'unknown servers'}. Start one that has them, or see flotilla recover`;
   return unreachable(silent.join(' '), message, { outcome: 'definite' });
 }

@@ -1,9 +1,12 @@
 import type { AccessState } from '@flotilla/cluster/internal';
-import { type BackupHead, type BackupParts, type PairCount, RestoreFilter } from '@flotilla/kv/internal/backup';
-import type { StoredPair } from '@flotilla/kv/internal/protocol';
+import type { StoredPair } from '../protocol/group-export.js';
+import type { BackupHead, Exactness } from './backup-format.js';
+import type { BackupParts } from './backup-reader.js';
+import { RestoreFilter } from './restore-filter.js';
+import type { PairCount } from './restored-state.js';
 
 /** A group in a backup. */
-export interface GroupSummary {
+export interface BackupGroup {
   readonly group: number;
   /** All its pairs are as of this revision. */
   readonly revision: number;
@@ -12,17 +15,23 @@ export interface GroupSummary {
   readonly bytes: number;
 }
 
-export interface BackupSummary extends Pick<BackupHead, 'clusterId' | 'software' | 'replicationFactor'> {
+/** What a backup holds. */
+export interface BackupSummary {
+  readonly clusterId: string;
+  /** The release that wrote it. */
+  readonly software: string;
+  readonly replicationFactor: number;
+  readonly exactness: Exactness;
   /** When it was begun: ISO 8601. */
   readonly time: string;
   readonly keys: number;
   readonly bytes: number;
-  readonly groups: readonly GroupSummary[];
+  readonly groups: readonly BackupGroup[];
 }
 
 /** A group in a backup, and the part of it that a restore keeps. */
 export interface GroupContent {
-  readonly summary: GroupSummary;
+  readonly summary: BackupGroup;
   /** The position among the `group` parts of the backup, from 0. A stream may begin a group more than once. */
   readonly place: number;
   /** The pairs that a restore keeps. */
@@ -55,7 +64,7 @@ class GroupTally implements GroupContent {
   readonly filter: RestoreFilter;
   expiringKeys = 0;
 
-  constructor({ group, revision }: Pick<GroupSummary, 'group' | 'revision'>, place: number, nowMs: number) {
+  constructor({ group, revision }: Pick<BackupGroup, 'group' | 'revision'>, place: number, nowMs: number) {
     this.summary = { group, revision, keys: 0, bytes: 0 };
     this.place = place;
     this.filter = new RestoreFilter(nowMs);
@@ -97,9 +106,9 @@ export async function inspectBackup(parts: BackupParts, nowMs: number): Promise<
   const summaries = groups.map((group) => group.summary);
   return {
     head,
-    summary: summaryOf(head, summaries),
+    summary: summaryOf(head, summaries, next.value.exactness),
     groups,
-    access: next.value,
+    access: next.value.access,
     keysWithLeases: sum(groups, ({ fates }) => fates.leased),
     expiringKeys: sum(groups, ({ expiringKeys }) => expiringKeys),
     expiredKeys: sum(groups, ({ fates }) => fates.expired),
@@ -108,13 +117,14 @@ export async function inspectBackup(parts: BackupParts, nowMs: number): Promise<
 }
 
 /** Sums up the groups of a backup. */
-export function summaryOf(head: BackupHead, groups: readonly GroupSummary[]): BackupSummary {
+export function summaryOf(head: BackupHead, groups: readonly BackupGroup[], exactness: Exactness): BackupSummary {
   const { clusterId, time, software, replicationFactor } = head;
   return {
     clusterId,
     time: new Date(time).toISOString(),
     software,
     replicationFactor,
+    exactness,
     keys: sum(groups, ({ keys }) => keys),
     bytes: sum(groups, ({ bytes }) => bytes),
     groups,

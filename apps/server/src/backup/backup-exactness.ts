@@ -1,0 +1,16 @@
+import type { Exactness } from '@flotilla/kv/internal/backup';
+
+const REASONS = {
+  stale: 'it was made with --consistency stale',
+  'older-servers': 'some servers ran a release before 0.6, or had a maximum cluster level below 6',
+  'older-program': 'a release before 0.6 made it',
+} as const;
+
+/** Says whether a backup is one moment of the cluster, and what follows if it is not. */
+export function exactnessText(exactness: Exactness): string {
+  if (exactness === 'exact') return 'the backup is exact: it shows all groups at one moment';
+  return (
+    `the backup is not exact, because ${REASONS[exactness]}. Its groups were copied at different moments, so it may ` +
+    'hold a write without an earlier one, and messages that were on their way may be lost or run twice'
+  );
+}

@@ -1,0 +1,177 @@
+import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { notReady } from '@flotilla/errors/internal';
+import {
+  type BackupGroup,
+  type BackupHead,
+  type BackupMark,
+  type BackupSummary,
+  BackupWriter,
+  summaryOf,
+} from '@flotilla/kv/internal/backup';
+import { FeatureLevel, readStoredPairs } from '@flotilla/kv/internal/protocol';
+import type { NodeAnswer } from '../admin/admin-api.js';
+import { callerOf } from '../admin/flotilla-admin.js';
+import { type BackupContext, type BackupSource, silentEndpoints } from './backup-source.js';
+import { Coordinators } from './coordinators.js';
+import { MomentSource } from './moment-source.js';
+import { newestAccess } from './newest-access.js';
+import { newestReplicas, pagesOf } from './newest-replicas.js';
+
+/** A backup fails when the servers have lost this many of its moments. It would hardly succeed with the next one. */
+const LOST_MOMENTS_MAX = 3;
+
+/** Options for `writeBackup`. */
+export interface WriteBackupOptions extends BackupContext {
+  readonly output: {
+    write(bytes: Uint8Array): Promise<void>;
+    /** Drops what is behind the first `length` bytes. A stream cannot. */
+    cut?(length: number): Promise<void>;
+    /** Makes the complete backup durable. */
+    publish?(): Promise<void>;
+  };
+  /** `stale`: the newest replica of each group that can be reached, without asking a majority. */
+  readonly consistency: 'linearizable' | 'stale';
+  /** The release that writes it. */
+  readonly software: string;
+  /** Called with the number of keys written so far. */
+  readonly written?: (keys: number) => void;
+}
+
+/** A backup that was written. */
+export interface WrittenBackup {
+  readonly summary: BackupSummary;
+  /** Addresses of the servers that a stale backup could not ask. They may have newer writes. */
+  readonly unreachable: readonly string[];
+  /** Whether it holds the token keys and revocations. */
+  readonly hasAccess: boolean;
+}
+
+/** Writes the whole content of a cluster, one group after the other, in memory for one page. */
+export async function writeBackup(options: WriteBackupOptions): Promise<WrittenBackup> {
+  const { client, consistency, output, runtime } = options;
+  const isStale = consistency === 'stale';
+  const time = Math.floor(runtime.wallClock());
+  let source = await sourceOf(options);
+  // Servers that can find a moment may reach a higher level at any time.
+  const writer = new BackupWriter(source.exactness === 'exact' || source.answers.some(mayHaveExpiringKeys));
+  const start = writer.mark;
+  for (let lostMoments = 0; ;) {
+    const { layout, answers, exactness } = source;
+    try {
+      await rewind(options, writer, start);
+      const summary = await writeGroups(options, source, time, writer).finally(() => source.release?.());
+      // On older servers, a split moves keys to a group that the head does not list, so the backup starts again.
+      if (exactness !== 'older-servers' || client.layout.groups.length === layout.groups.length) {
+        const access = await newestAccess(options, answers);
+        await output.write(writer.end(access));
+        await output.publish?.();
+        if (exactness === 'exact') await new Coordinators(options, answers).record();
+        return {
+          summary,
+          hasAccess: access !== undefined,
+          unreachable: isStale ? silentEndpoints(answers).sort() : [],
+        };
+      }
+      source = await sourceOf(options);
+    } catch (error) {
+      const isOutdated =
+        isFlotillaError(error, 'WrongOwner') ||
+        (isFlotillaError(error, 'Compacted') && ++lostMoments < LOST_MOMENTS_MAX);
+      if (!isOutdated && !(isStale && isFlotillaError(error, 'Timeout'))) throw error;
+      source = await sourceOf(options);
+      // A stale backup also starts again without a server that has stopped meanwhile.
+      if (!isOutdated && silentEndpoints(source.answers).length <= silentEndpoints(answers).length) throw error;
+    }
+  }
+}
+
+async function sourceOf(options: WriteBackupOptions): Promise<BackupSource> {
+  const { client, consistency, signal, timeoutMs } = options;
+  if (consistency === 'stale') {
+    const newest = await newestReplicas(options);
+    return { ...newest, exactness: 'stale', pages: (group) => pagesOf(group, newest, options) };
+  }
+  const answers = await statusesOf(options);
+  const coordinators = new Coordinators(options, answers);
+  const moment = await coordinators.findMoment();
+  if (moment !== undefined) return new MomentSource(options, answers, coordinators, moment);
+  return {
+    exactness: 'older-servers',
+    answers,
+    layout: client.layout,
+    pages: (group) => client.exportGroup(group, { signal, timeoutMs }),
+  };
+}
+
+/** The statuses of the servers, of which at least one belongs to the cluster. */
+async function statusesOf({ client: { admin }, signal, timeoutMs }: BackupContext): Promise<readonly NodeAnswer[]> {
+  const answers = await admin.statuses({ signal });
+  if (answers.some(isMember)) return answers;
+  // Unlike `statuses`, this call waits for a server, and rejects if the client lacks the permission.
+  await callerOf(admin).listMembers({ signal, timeoutMs });
+  const later = await admin.statuses({ signal, timeoutMs });
+  if (later.some(isMember)) return later;
+  throw notReady('no server of the cluster reports its status');
+}
+
+function isMember(answer: NodeAnswer): boolean {
+  return answer.reachable && answer.report.clusterId !== null;
+}
+
+function mayHaveExpiringKeys(answer: NodeAnswer): boolean {
+  return answer.reachable && (answer.report.clusterLevel ?? 1) >= FeatureLevel.keyExpiry;
+}
+
+async function writeGroups(
+  options: WriteBackupOptions,
+  source: BackupSource,
+  time: number,
+  writer: BackupWriter,
+): Promise<BackupSummary> {
+  const { client, output, software } = options;
+  const replicationFactor = replicationFactorOf(source.answers);
+  const head: BackupHead = { clusterId: client.clusterId, time, software, replicationFactor, ...source.layout };
+  await output.write(writer.head(head));
+  const summaries: BackupGroup[] = [];
+  let keysBefore = 0;
+  for (const group of head.groups) {
+    const { mark } = writer;
+    let summary = { group, revision: 0, keys: 0, bytes: 0 };
+    for await (const { first, revision, pairs } of source.pages(group)) {
+      if (first) {
+        await rewind(options, writer, mark);
+        await output.write(writer.group(group, revision));
+        summary = { group, revision, keys: 0, bytes: 0 };
+      }
+      for (const { key, value, expiresAt } of readStoredPairs(pairs)) {
+        if (expiresAt !== undefined && !writer.withExpiry) throw upgradedMeanwhile();
+        summary.keys++;
+        summary.bytes += key.length + value.length;
+      }
+      if (pairs.length > 0) await output.write(writer.pairs(pairs));
+      options.written?.(keysBefore + summary.keys);
+    }
+    await output.write(writer.groupEnd(source.exactness));
+    keysBefore += summary.keys;
+    summaries.push(summary);
+  }
+  return summaryOf(head, summaries, source.exactness);
+}
+
+/** Drops what a file has behind the mark. A stream keeps it, and its reader drops it when the part begins again. */
+async function rewind({ output }: WriteBackupOptions, writer: BackupWriter, mark: BackupMark): Promise<void> {
+  if (output.cut === undefined) return;
+  writer.rewind(mark);
+  await output.cut(mark.length);
+}
+
+function upgradedMeanwhile(): FlotillaError {
+  return notReady('the cluster reached level 3 during the backup, whose format has no room for expiry. Run it again');
+}
+
+function replicationFactorOf(answers: readonly NodeAnswer[]): number {
+  for (const answer of answers) {
+    if (answer.reachable && answer.report.clusterId !== null) return answer.report.replicationFactor;
+  }
+  throw notReady('no server says how many replicas its groups have');
+}

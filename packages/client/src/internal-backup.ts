@@ -1,0 +1,3 @@
+// For the other packages of Flotilla only. These names may change in any release.
+export { type BackupOptions, type BackupStream, backupStream } from './backup/backup-stream.js';
+export { writeBackup, type WriteBackupOptions, type WrittenBackup } from './backup/write-backup.js';

@@ -1,0 +1,25 @@
+import type { FlotillaClient } from '@flotilla/client';
+import { type BackupOptions, type BackupStream, backupStream } from '@flotilla/client/internal/backup';
+import { badArgument } from '@flotilla/errors/internal';
+import { VERSION } from '@flotilla/node/internal';
+
+/**
+ * A backup of the whole cluster at one moment, as a stream of the file that `flotilla restore` reads.
+ *
+ * @param source - A client, a member or a server
+ * @throws {FlotillaError} InvalidArgument. The stream fails with Timeout if a group has no quorum
+ * @example
+ * import { writeFile } from 'node:fs/promises';
+ *
+ * await writeFile('monday.backup', backup(db), { mode: 0o600, flush: true });
+ */
+export function backup(
+  source: FlotillaClient | { readonly client: FlotillaClient },
+  options?: BackupOptions,
+): BackupStream {
+  const client = (source as { readonly client?: unknown } | undefined)?.client ?? source;
+  // Not `instanceof`: the client may come from another copy of this package.
+  if (typeof client !== 'object' || client === null || !('exportGroup' in client))
+    throw badArgument('source', 'be a client, a member with typed machines, or a server', source);
+  return backupStream(client as FlotillaClient, VERSION, options);
+}

@@ -1,0 +1,126 @@
+import { type Peers, peersOf } from '@flotilla/cluster/internal';
+import type { FlotillaError } from '@flotilla/errors';
+import { incompatibleVersion, notReady } from '@flotilla/errors/internal';
+import type { RoutingTable } from '@flotilla/routing';
+import { childrenOf } from '@flotilla/routing/internal';
+import { FeatureLevel } from '@flotilla/wire/internal';
+import { quorumLost } from '../endpoint/refusals.js';
+import type { Moment } from '../protocol/moment.js';
+import type { MomentContext, MomentParticipant } from './moment-participant.js';
+import {
+  CHECK_GROUPS,
+  CONFIRM_MOMENT,
+  HOLD_WRITES,
+  KEEP_MOMENT,
+  type MomentPart,
+  type RoutedGroup,
+} from './moment-requests.js';
+
+/** A hold may last this long, in ms, plus a multiple of the time that the check took, which shows the distances. */
+const HOLD_MS = 250;
+const HOLD_CHECKS = 3;
+/** The limit doubles with each attempt in a row whose hold was too short, up to this many times. */
+const DOUBLINGS_MAX = 4;
+
+type Leader = Pick<MomentParticipant, 'check' | 'hold' | 'confirm'>;
+
+/**
+ * Finds a state that all groups had at the same time. It collects their revisions, and when it has the last one, it
+ * confirms that none has changed. Leaders hold back writes in between, so that this succeeds under any load. It runs on
+ * a server, so that no writer waits for the caller's link. docs/internals/backups.md has the argument.
+ */
+export class MomentCoordinator {
+  readonly #context: MomentContext;
+  readonly #participant: MomentParticipant;
+  #doublings = 0;
+
+  constructor(context: MomentContext, participant: MomentParticipant) {
+    this.#context = context;
+    this.#participant = participant;
+  }
+
+  /** Makes one attempt. Rejects with IncompatibleVersion if a leader is too old; after other errors, try again. */
+  async find(signal: AbortSignal): Promise<Moment> {
+    const { node, runtime } = this.#context;
+    const routing = node.routing();
+    const shares = this.#sharesOfLeaders(routing);
+    const startedAt = runtime.now();
+    await Promise.all(shares.map(({ leader, groups }) => leader.check(groups, signal)));
+    const limitMs = Math.ceil(HOLD_MS + HOLD_CHECKS * (runtime.now() - startedAt)) * 2 ** this.#doublings;
+    const id = Math.floor(runtime.random() * Number.MAX_SAFE_INTEGER);
+    try {
+      const held = await Promise.all(
+        shares.map(async ({ leader, groups }) => ({
+          leader,
+          groups: await leader.hold({ id, limitMs, groups }, signal),
+        })),
+      );
+      // This is the moment: each revision was committed before it, and each confirmation begins after it.
+      const confirmed = await Promise.all(held.map(({ leader, groups }) => leader.confirm({ id, groups }, signal)));
+      if (confirmed.includes(false)) {
+        this.#doublings = Math.min(this.#doublings + 1, DOUBLINGS_MAX);
+        throw notReady('a group took a write before all groups had pinned a revision');
+      }
+      this.#doublings = 0;
+      const groups = held.flatMap((share) => share.groups).sort((a, b) => a.group - b.group);
+      this.keep({ id, groups });
+      return { id, groups, vshards: routing.vshards };
+    } catch (error) {
+      this.keep({ id, groups: [] });
+      throw error;
+    }
+  }
+
+  /** Tells all servers which groups of a moment to keep, so that a backup survives the loss of some. */
+  keep(part: MomentPart): void {
+    const peers = this.#peers;
+    this.#participant.keep(part);
+    for (const peer of peers.connected()) {
+      // A server that misses it gets the next one, or its pins expire.
+      if (!isTooOld(peers, peer)) peers.call(peer, KEEP_MOMENT, part).catch(() => undefined);
+    }
+  }
+
+  get #peers(): Peers {
+    const { node } = this.#context;
+    const peers = peersOf(node);
+    if (peers !== undefined) return peers;
+    // A custom `EndpointNode` offers only the methods of earlier releases.
+    throw 'internals' in node ? notReady('this server is still starting') : tooOld(node.nodeId);
+  }
+
+  #sharesOfLeaders(routing: RoutingTable): { readonly leader: Leader; readonly groups: readonly RoutedGroup[] }[] {
+    const { node } = this.#context;
+    const peers = this.#peers;
+    const all = [...new Set(routing.vshards)].map((group) => ({ group, splits: childrenOf(routing, group).length }));
+    if (all.length === 0) throw notReady('this server does not know the groups yet');
+    const byLeader = Map.groupBy(all, ({ group }) => {
+      const leader = node.leaderHint(group)?.node;
+      if (leader === undefined) throw quorumLost(node, group) ?? notReady(`no leader of group ${group} is known`);
+      if (isTooOld(peers, leader)) throw tooOld(leader);
+      return leader;
+    });
+    return Array.from(byLeader, ([leader, groups]) => ({
+      leader: leader === node.nodeId ? this.#participant : remoteLeader(peers, leader),
+      groups,
+    }));
+  }
+}
+
+function remoteLeader(peers: Peers, node: number): Leader {
+  return {
+    check: (groups, signal) => peers.call(node, CHECK_GROUPS, groups, { signal }),
+    hold: (request, signal) => peers.call(node, HOLD_WRITES, request, { signal }),
+    confirm: (part, signal) => peers.call(node, CONFIRM_MOMENT, part, { signal }),
+  };
+}
+
+/** These requests store nothing, so they need not wait until the whole cluster has reached the level. */
+function isTooOld(peers: Peers, node: number): boolean {
+  return (peers.understoodLevelOf(node) ?? Infinity) < FeatureLevel.exactBackups;
+}
+
+function tooOld(node: number): FlotillaError {
+  const level = `cluster level ${FeatureLevel.exactBackups}`;
+  return incompatibleVersion(level, 'a lower level', `an exact backup needs ${level}, which node ${node} lacks`);
+}

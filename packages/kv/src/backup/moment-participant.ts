@@ -1,0 +1,112 @@
+import { holdProposals, type ProposalHold, readWithQuorum, serveRequests } from '@flotilla/cluster/internal';
+import { notReady } from '@flotilla/errors/internal';
+import type { Timer } from '@flotilla/runtime';
+import { type EndpointContext, overloaded } from '../endpoint/endpoint-context.js';
+import { groupNotFound } from '../endpoint/refusals.js';
+import type { GroupAtMoment } from '../protocol/moment.js';
+import type { MomentPins } from './moment-pins.js';
+import {
+  CHECK_GROUPS,
+  CONFIRM_MOMENT,
+  HOLD_WRITES,
+  type HoldRequest,
+  KEEP_MOMENT,
+  type MomentPart,
+  type RoutedGroup,
+} from './moment-requests.js';
+
+/** No hold lasts longer, whatever its coordinator asks for, in ms. */
+const HOLD_MS_MAX = 4_000;
+
+export type MomentContext = Pick<EndpointContext, 'node' | 'groups' | 'runtime'>;
+
+interface Hold {
+  readonly id: number;
+  readonly groups: ProposalHold[];
+  readonly expiry: Timer;
+}
+
+/** Does this node's part in finding the moment of a backup. `MomentCoordinator` calls its methods in their order. */
+export class MomentParticipant {
+  readonly #context: MomentContext;
+  readonly #pins: MomentPins;
+  /** There is one hold at a time. Holds that overlap could keep writers waiting for ever. */
+  #hold: Hold | undefined;
+
+  constructor(context: MomentContext, pins: MomentPins) {
+    const { node } = (this.#context = context);
+    this.#pins = pins;
+    serveRequests(node, CHECK_GROUPS, (groups, _from, signal) => this.check(groups, signal));
+    serveRequests(node, HOLD_WRITES, (request, _from, signal) => this.hold(request, signal));
+    serveRequests(node, CONFIRM_MOMENT, (part, _from, signal) => this.confirm(part, signal));
+    serveRequests(node, KEEP_MOMENT, async (part) => void this.keep(part));
+  }
+
+  /** Rejects if a group has no quorum or is in the middle of a split. Writers of the others then need not wait. */
+  async check(groups: readonly RoutedGroup[], signal: AbortSignal): Promise<undefined> {
+    await this.#catchUp(groups, signal);
+    for (const group of groups) this.#stateOf(group);
+  }
+
+  /** Holds back new writes to groups that this node leads. Resolves to their states once earlier writes are applied. */
+  async hold({ id, limitMs, groups }: HoldRequest, signal: AbortSignal): Promise<readonly GroupAtMoment[]> {
+    const { node, runtime } = this.#context;
+    if (this.#hold !== undefined) throw overloaded('backups that begin at the same time', 1);
+    const expiry = runtime.setTimer(Math.min(limitMs, HOLD_MS_MAX), () => this.#release(id));
+    const hold: Hold = (this.#hold = { id, groups: [], expiry });
+    try {
+      for (const { group } of groups) hold.groups.push(holdProposals(node, group));
+      await Promise.all(hold.groups.map((held) => held.drained(signal)));
+      return groups.map((group) => this.#stateOf(group));
+    } catch (error) {
+      this.#release(id);
+      throw error;
+    }
+  }
+
+  /**
+   * Ends the hold. Resolves to whether the groups have committed no write beyond these revisions, and pins them if so.
+   * The answer does not rely on the hold, which may have expired or been bypassed by a new leader.
+   */
+  async confirm(part: MomentPart, signal: AbortSignal): Promise<boolean> {
+    try {
+      await this.#catchUp(part.groups, signal);
+      const isUnchanged = part.groups.every((group) => this.#stateOf(group).revision === group.revision);
+      if (isUnchanged) this.#pins.keep(part);
+      return isUnchanged;
+    } finally {
+      this.#release(part.id);
+    }
+  }
+
+  /** See `MomentPins.keep`. It also ends the hold of an attempt that has failed. */
+  keep(part: MomentPart): void {
+    this.#release(part.id);
+    this.#pins.keep(part);
+  }
+
+  async #catchUp(groups: readonly RoutedGroup[], signal: AbortSignal): Promise<void> {
+    await Promise.all(groups.map(({ group }) => readWithQuorum(this.#context.node, group, signal)));
+  }
+
+  /** @throws {FlotillaError} GroupNotFound; NotReady if the group has a child that the coordinator does not know */
+  #stateOf({ group, splits }: RoutedGroup): GroupAtMoment {
+    const store = this.#context.groups.machine(group)?.store;
+    if (store === undefined) throw groupNotFound(group);
+    if (store.splits.splits.length !== splits) throw notReady(`group ${group} is being split`);
+    return { group, revision: store.revision, splits };
+  }
+
+  #release(id: number | undefined): void {
+    const hold = this.#hold;
+    if (hold === undefined || hold.id !== id) return;
+    this.#hold = undefined;
+    hold.expiry.cancel();
+    for (const held of hold.groups) held.release();
+  }
+
+  stop(): void {
+    this.#release(this.#hold?.id);
+    this.#pins.stop();
+  }
+}

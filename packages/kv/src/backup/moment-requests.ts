@@ -1,0 +1,50 @@
+// The requests between servers that find and keep the moment of a backup. They need `FeatureLevel.exactBackups`.
+import { flag, list, nothing, struct, varint } from '@flotilla/bytes/internal';
+import { RequestId, type RequestKind } from '@flotilla/cluster/internal';
+import type { GroupAtMoment, Moment } from '../protocol/moment.js';
+
+/** A group as the coordinator's routing table has it. */
+export type RoutedGroup = Pick<GroupAtMoment, 'group' | 'splits'>;
+
+/** Some of the groups of a moment. */
+export type MomentPart = Pick<Moment, 'id' | 'groups'>;
+
+export interface HoldRequest {
+  readonly id: number;
+  /** The hold ends by itself after this long, in ms. */
+  readonly limitMs: number;
+  readonly groups: readonly RoutedGroup[];
+}
+
+const ROUTED_GROUPS = list(struct({ group: varint, splits: varint }));
+const GROUPS_AT_MOMENT = list(struct({ group: varint, revision: varint, splits: varint }));
+const MOMENT_PART = struct({ id: varint, groups: GROUPS_AT_MOMENT });
+
+export const CHECK_GROUPS: RequestKind<readonly RoutedGroup[], undefined> = {
+  id: RequestId.BackupCheck,
+  name: 'check groups for a backup',
+  question: ROUTED_GROUPS,
+  answer: nothing,
+};
+
+export const HOLD_WRITES: RequestKind<HoldRequest, readonly GroupAtMoment[]> = {
+  id: RequestId.BackupHold,
+  name: 'hold writes for a backup',
+  question: struct({ id: varint, limitMs: varint, groups: ROUTED_GROUPS }),
+  answer: GROUPS_AT_MOMENT,
+};
+
+/** The answer says whether the groups still have these revisions. */
+export const CONFIRM_MOMENT: RequestKind<MomentPart, boolean> = {
+  id: RequestId.BackupConfirm,
+  name: 'confirm the moment of a backup',
+  question: MOMENT_PART,
+  answer: flag,
+};
+
+export const KEEP_MOMENT: RequestKind<MomentPart, undefined> = {
+  id: RequestId.BackupKeep,
+  name: 'keep the moment of a backup',
+  question: MOMENT_PART,
+  answer: nothing,
+};

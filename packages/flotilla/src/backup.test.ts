@@ -75,7 +75,7 @@ class Fixture implements AsyncDisposable {
   }
 
   lastBackupSeconds(name: string): number | undefined {
-    const families = this.cluster.node(name).metrics.collect();
+    const families = [...this.cluster.node(name).metrics];
     return families.find((family) => family.name === 'flotilla_last_backup_timestamp_seconds')?.samples[0]?.value;
   }
 
@@ -149,7 +149,7 @@ test.each([
   [6, 'exact'],
 ])('at cluster level %i, the file and the summary say "%s"', async (maxClusterLevel, exactness) => {
   await using fixture = await Fixture.start({ maxClusterLevel });
-  const stream = backup(fixture.cluster);
+  const stream = backup({ client: async () => fixture.cluster.client });
   const { summary } = await fixture.world.settle(inspectBackup(backupParts(stream, 'test'), 0));
   expect(summary).toMatchObject({ exactness, keys: KEYS.length });
   expect(await stream.summary).toEqual(summary);

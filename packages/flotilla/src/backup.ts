@@ -14,12 +14,13 @@ import { VERSION } from '@flotilla/node/internal';
  * await writeFile('monday.backup', backup(db), { mode: 0o600, flush: true });
  */
 export function backup(
-  source: FlotillaClient | { readonly client: FlotillaClient },
+  source: FlotillaClient | { client(signal?: AbortSignal): Promise<FlotillaClient> },
   options?: BackupOptions,
 ): BackupStream {
-  const client = (source as { readonly client?: unknown } | undefined)?.client ?? source;
-  // Not `instanceof`: the client may come from another copy of this package.
-  if (typeof client !== 'object' || client === null || !('exportGroup' in client))
-    throw badArgument('source', 'be a client, a member with typed machines, or a server', source);
-  return backupStream(client as FlotillaClient, VERSION, options);
+  if (typeof source === 'object' && source !== null) {
+    // Not `instanceof`: the client may come from another copy of this package.
+    if ('exportGroup' in source) return backupStream(async () => source, VERSION, options);
+    if (typeof source.client === 'function') return backupStream((signal) => source.client(signal), VERSION, options);
+  }
+  throw badArgument('source', 'be a client, a member with typed machines, or a server', source);
 }

@@ -3,6 +3,7 @@
  *
  * @module
  */
+export { backup } from './backup.js';
 export { connect, type ConnectOptions } from './connect.js';
 export type { Credentials, EmbeddedOptions, GroupServer, LogRecord, RecordLogger } from '@flotilla/node';
 export { type EmbeddedServer, serve, type ServeOptions, type SpiffeOptions } from '@flotilla/node';

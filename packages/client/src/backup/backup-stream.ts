@@ -32,10 +32,12 @@ const RULES = callRules('backup', { ...CALL_RULES, consistency: oneOf('lineariza
  * @param software - The release, for the head of the file
  * @throws {FlotillaError} InvalidArgument
  */
-export function backupStream(client: FlotillaClient, software: string, options: BackupOptions = {}): BackupStream {
+export function backupStream(
+  clientOf: (signal: AbortSignal) => Promise<FlotillaClient>,
+  software: string,
+  options: BackupOptions = {},
+): BackupStream {
   checkCall(options, RULES);
-  const { runtime, settings } = coreOf(client).services.parts;
-  const { consistency = 'linearizable', timeoutMs = settings.requestTimeoutMs } = options;
   const ended = new AbortController();
   const { signal } = ended;
   /** Resolves when the reader waits for a chunk, or the backup was aborted. */
@@ -60,6 +62,9 @@ export function backupStream(client: FlotillaClient, software: string, options: 
     try {
       if (options.signal?.aborted === true) abort(options.signal.reason);
       await demanded();
+      const client = await clientOf(signal);
+      const { runtime, settings } = coreOf(client).services.parts;
+      const { consistency = 'linearizable', timeoutMs = settings.requestTimeoutMs } = options;
       const written = await writeBackup({
         client,
         runtime,

@@ -1,5 +1,5 @@
 // For the other packages of Flotilla only. These names may change in any release.
-export { withPort } from './address/address.js';
+export { isFallbackFor, withPort } from './address/address.js';
 export * from './multiplex/acceptor.js';
 export {
   type CertificateRole,

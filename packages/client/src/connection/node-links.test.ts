@@ -1,3 +1,4 @@
+import { delay } from '@flotilla/runtime';
 import type { Transport } from '@flotilla/transport';
 import { describe, expect, test } from 'vitest';
 import type { FlotillaClient } from '../index.js';
@@ -63,6 +64,38 @@ describe('routes to nodes', () => {
     expect(await writesAll(cluster, client)).toBeLessThan(50);
     expect(cluster.nodes.map(({ connections }) => connections.size)).toEqual([1, 1, 1]);
   });
+});
+
+test('a client whose QUIC connections open, but keep stalling, changes to the wss: address of the node', async () => {
+  const cluster = await FakeCluster.start(3, 1);
+  cluster.node(1).advertised = ['quic://n1:1', 'wss://n1:1'];
+  const { runtime } = cluster.clientParts();
+  const tcp = cluster.network.transport('tcp', { runtime });
+  const dials: string[] = [];
+  let stalls = false;
+  const transport: Transport = {
+    ...outside(tcp),
+    schemes: ['quic:', 'wss:'],
+    dial: async (address, options) => {
+      dials.push(address);
+      if (address.startsWith('wss:')) return delay(runtime, 100).then(() => tcp.dial('mem://n1:1', options));
+      const path = `udp${dials.length}`;
+      const connection = await cluster.network.transport(path, { runtime }).dial('mem://n1:1', options);
+      if (stalls) cluster.network.clog('n1', path);
+      return connection;
+    },
+  };
+  const client = await cluster.connect({
+    runtime,
+    transports: [transport, tcp],
+    endpoints: ['quic://n1:1', 'mem://n2:1'],
+  });
+  await writesAll(cluster, client);
+  expect(dials).toEqual(['quic://n1:1']);
+  stalls = true;
+  cluster.network.clog('n1', 'udp1');
+  expect(await writesAll(cluster, client)).toBeLessThan(4_000);
+  expect(await writesAll(cluster, client)).toBeLessThan(50);
 });
 
 describe('a frozen node', () => {

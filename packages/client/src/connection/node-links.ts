@@ -4,6 +4,7 @@ import type { Runtime } from '@flotilla/runtime';
 import type { NodeInfo } from '@flotilla/routing';
 import { basicRuntime } from '@flotilla/runtime/system';
 import type { Handshake, Transport } from '@flotilla/transport';
+import { isFallbackFor } from '@flotilla/transport/internal';
 import { refusesClient } from '../client-errors.js';
 import type { ClientOptions, ClientSettings } from '../client-options.js';
 import { ClientToken } from './client-token.js';
@@ -147,7 +148,7 @@ export class NodeLinks {
     const open = this.#openByNode.get(id);
     if (open !== undefined || this.#closedWith !== undefined) return open;
     const former = this.#all().filter((link) => link.nodeId === id);
-    // The node is connected but does not answer, so another way to it would not help.
+    // The node is connected but does not answer, and its link and the fallbacks are being dialled.
     if (former.some((link) => link.isSilent)) return undefined;
     const usable = former.find((link) => link.usable);
     // The caller may prefer a relay meanwhile, and then nothing else would dial the node after its restart.
@@ -240,9 +241,21 @@ export class NodeLinks {
       this.#openByNode.delete(nodeId);
       const other = this.open().find((each) => each.nodeId === nodeId);
       if (other !== undefined) this.#openByNode.set(nodeId, other);
+      else if (link.isSilent || link.failure !== undefined) this.#dialFallbacks(link);
     }
     if (!link.isOpen && !link.isSilent) this.#keepOrDropExtra(link, false);
     if (this.#closedWith === undefined) this.#options.changed?.(link);
+  }
+
+  /**
+   * After QUIC has failed, dials the node's `wss:` addresses too. The first link to open is used. If that is QUIC again,
+   * the other one takes over at its next failure.
+   */
+  #dialFallbacks(failing: NodeLink): void {
+    if (this.#closedWith !== undefined) return;
+    for (const address of [...failing.advertised, ...this.#options.endpoints]) {
+      if (isFallbackFor(failing.address, address) && this.reaches(address)) this.at(address).preconnect();
+    }
   }
 
   /** An extra link is kept only if no other link reaches its node. */

@@ -69,3 +69,8 @@ export function isLoopbackAddress(ip: string): boolean {
 export function withPort(address: ParsedAddress, port: number): string {
   return formatAddress({ ...address, port });
 }
+
+/** Whether `address` is worth a try when connections to `failing` break. Many networks that harm QUIC let TCP pass. */
+export function isFallbackFor(failing: string, address: string): boolean {
+  return /^(?:quic|wt):/.test(failing) && address.startsWith('wss:');
+}

@@ -1,4 +1,4 @@
-import type { Connection, IncomingStream } from '@flotilla/transport';
+import type { CloseReason, Connection, IncomingStream } from '@flotilla/transport';
 import type { Hello } from '@flotilla/wire';
 import { notReadyForSnapshots } from './link-errors.js';
 import type { RequestSender } from './peer-requests.js';
@@ -9,7 +9,7 @@ export interface MemberConnectionHost {
   serve(from: RequestSender, body: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
   snapshotStream(node: number, stream: IncomingStream): void;
   drained(node: number): void;
-  closed(member: MemberConnection, reason: string): void;
+  closed(member: MemberConnection, reason: CloseReason): void;
 }
 
 /**
@@ -40,8 +40,7 @@ export class MemberConnection {
       drained: () => host.drained(node),
       closed: (reason) => {
         this.#closed = true;
-        const text = reason.error?.message ?? (reason.by === 'remote' ? 'closed by the other side' : 'closed');
-        host.closed(this, text);
+        host.closed(this, reason);
       },
     });
   }

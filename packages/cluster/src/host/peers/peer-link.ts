@@ -1,5 +1,6 @@
 import type { Runtime } from '@flotilla/runtime';
 import type { Connection } from '@flotilla/transport';
+import { isFallbackFor } from '@flotilla/transport/internal';
 import type { Hello } from '@flotilla/wire';
 import { Redial } from './redial.js';
 
@@ -36,6 +37,8 @@ export interface PeerLinkOptions {
 
 /** Maximum number of remembered addresses that are not in the topology. */
 const LEARNED_MAX = 4;
+/** Two breaks within this time are blamed on the transport (ms). */
+const REPEATED_BREAK_MS = 600_000;
 
 /** The link to one node: its addresses, and its connection or the last error. */
 export class PeerLink {
@@ -44,20 +47,23 @@ export class PeerLink {
   connection: Connection | undefined;
   /** The node's hello at its last connection; undefined if it never connected. */
   hello: Hello | undefined;
-  /** The index in `dialAddresses` of the address that worked last. It is dialled first. */
+  /** The index in `dialAddresses` of the address that is dialled first: the one that worked last, or its fallback. */
   firstAddressIndex = 0;
   /** Why the last connection ended, or could not be made. */
   error: string | undefined;
+  readonly #runtime: Runtime;
   readonly #supports: (address: string) => boolean;
   readonly #redial: Redial;
   #addresses: readonly string[];
   /** Further addresses at which the node was found. It has moved, and the topology is stale. */
   readonly #learned = new Set<string>();
+  #lastBreak: { readonly atMs: number; readonly hostEpoch: number } | undefined;
 
   constructor({ id, addresses, voter = true }: LinkedNode, options: PeerLinkOptions) {
     this.node = id;
     this.isVoter = voter;
     this.#addresses = addresses;
+    this.#runtime = options.runtime;
     this.#supports = options.supports;
     this.#redial = new Redial(options.runtime, () => options.dial(this));
   }
@@ -137,6 +143,21 @@ export class PeerLink {
     this.hello = hello;
     this.error = undefined;
     this.#redial.stop();
+  }
+
+  /**
+   * Call it before `lost` if the connection broke. When QUIC breaks twice with the same process, the next dial goes to its
+   * `wss:` address. Every break counts, since only one side may know the cause, and both must choose alike.
+   */
+  countBreak(): void {
+    const { hostEpoch } = this;
+    const before = this.#lastBreak;
+    const atMs = this.#runtime.now();
+    this.#lastBreak = { atMs, hostEpoch };
+    if (before?.hostEpoch !== hostEpoch || atMs - before.atMs > REPEATED_BREAK_MS) return;
+    const failing = this.connection?.remote.address ?? '';
+    const fallback = this.dialAddresses.findIndex((address) => isFallbackFor(failing, address));
+    if (fallback >= 0) this.firstAddressIndex = fallback;
   }
 
   /** The connection is gone. */

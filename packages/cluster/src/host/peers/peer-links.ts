@@ -282,9 +282,11 @@ export class PeerLinks {
       else this.#loop.snapshotStream(node, stream);
     },
     drained: (node) => this.#loop?.drained(node),
-    closed: ({ node, connection }, reason) => {
+    closed: ({ node, connection }, { by, error }) => {
       const link = this.#links.get(node);
-      if (link?.connection === connection) this.#disconnected(link, reason, 'reset');
+      if (link?.connection !== connection) return;
+      if (by === 'broken') link.countBreak();
+      this.#disconnected(link, error?.message ?? (by === 'remote' ? 'closed by the other side' : 'closed'), 'reset');
     },
   };
 

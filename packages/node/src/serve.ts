@@ -18,7 +18,7 @@ export interface ServeOptions extends Omit<ClusterNodeConfig, 'listen' | 'seeds'
   readonly listen: string | readonly string[];
   /**
    * Addresses of the first servers of the cluster, the same on all of them (default: this server alone, which then
-   * founds a cluster of one).
+   * founds a cluster of one). A name stands for all its addresses; set `founders` with it.
    */
   readonly seeds?: readonly string[];
   /** Addresses for clients with a token, such as pages: `ws:` on loopback behind a proxy, or with `tls` also `wss:` and `wt:`. */

@@ -27,6 +27,12 @@ export function quicAddress(text: string): QuicAddress {
   };
 }
 
+/** The address with one IP address in the place of its name. QUIC does not check certificates against the host. */
+export function atIp(address: QuicAddress, ip: string | undefined): QuicAddress {
+  if (ip === undefined) return address;
+  return { ...address, parsed: { ...address.parsed, host: ip, kind: ip.includes(':') ? 'ipv6' : 'ipv4' } };
+}
+
 /** The path of a WebTransport session. Its number is the version of how messages are sent over streams. */
 export const WEB_TRANSPORT_PATH = '/flotilla/1';
 /** The protocol of raw QUIC (RFC 7301), with the same version number. */

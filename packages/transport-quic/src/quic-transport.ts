@@ -1,10 +1,12 @@
+import { lookup } from 'node:dns/promises';
+import { unreachable } from '@flotilla/errors/internal';
 import type { ConnectTlsOptions } from '@flotilla/quic-transport-ponyfill';
 import type { Connection, Listener, PeerProof } from '@flotilla/transport';
 import { ListeningTransport, type ListenOptions, requireTls } from '@flotilla/transport/internal';
 import type { DialOptions } from '@flotilla/transport/multiplex';
 import { invalidConfig } from '@flotilla/transport/internal/multiplex';
 import { certificateProof } from '@flotilla/transport/proof';
-import { type QuicAddress, quicAddress } from './address.js';
+import { atIp, type QuicAddress, quicAddress } from './address.js';
 import { connectSession } from './dial.js';
 import { QuicListener } from './listener.js';
 import {
@@ -57,11 +59,19 @@ class NodeTransport extends ListeningTransport<QuicListener> implements QuicTran
     );
   }
 
+  async resolve(text: string): Promise<readonly string[]> {
+    const { url, parsed } = quicAddress(text);
+    const found = await lookup(parsed.host, { all: true }).catch((cause: unknown) => {
+      throw unreachable(url, `${url}: ${parsed.host} cannot be resolved`, { cause });
+    });
+    return found.map(({ address }) => address);
+  }
+
   async dial(text: string, options: DialOptions): Promise<Connection> {
     const address = quicAddress(text);
     return this.endpoints.dialled.dial(address.url, { ...options, proof: this.#proofFor(address) }, (signal) =>
       connectSession(
-        address,
+        atIp(address, options.ip),
         { checked: this.#options, tls: this.#dialTls(address), identity: peerIdentity, probePort: this.#probePort },
         signal,
       ),

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import type { LookupFunction, Socket } from 'node:net';
+import { isIP, type LookupFunction, type Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { FlotillaError } from '@flotilla/errors';
 import { reasonOf, toFlotillaError, unauthorized, unreachable } from '@flotilla/errors/internal';
@@ -20,6 +20,8 @@ interface Dialler {
   readonly tls: CheckedTls | undefined;
   /** Whether it also listens, as a server does. */
   readonly listens: boolean;
+  /** The only address of the host to connect to. */
+  readonly ip: string | undefined;
 }
 
 /**
@@ -30,11 +32,12 @@ interface Dialler {
 export async function connect(
   address: WebSocketAddress,
   checked: CheckedOptions,
-  { tls, listens }: Dialler,
+  { tls, listens, ip }: Dialler,
   signal: AbortSignal,
 ): Promise<MessageSocket> {
   const secureOptions = address.secure ? tlsOptions(address, tls, checked) : {};
-  const resolved = anyFirst(await resolveHost(address, checked), checked.runtime);
+  const lookUp = ip === undefined ? checked : { ...checked, resolve: async () => [{ address: ip, family: isIP(ip) }] };
+  const resolved = anyFirst(await resolveHost(address, lookUp), checked.runtime);
   if (signal.aborted) throw abortError(`dialling ${address.url}`, signal);
   return new Promise((resolve, reject) => {
     const webSocket = new WebSocket(address.url, [SUBPROTOCOL], {

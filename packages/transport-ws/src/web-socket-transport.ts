@@ -81,6 +81,10 @@ class NodeTransport extends ListeningTransport<WebSocketListener> implements Web
     });
   }
 
+  async resolve(text: string): Promise<readonly string[]> {
+    return (await resolveHost(dialledAddress(text), this.#options)).map(({ address }) => address);
+  }
+
   async dial(text: string, options: DialOptions): Promise<Connection> {
     const address = dialledAddress(text);
     if (address.secure && this.#tls === undefined && options.handshake.anonymous !== true) {
@@ -89,7 +93,12 @@ class NodeTransport extends ListeningTransport<WebSocketListener> implements Web
     if (!address.secure && this.#options.identify !== undefined)
       throw invalidConfig('tls', `${address.url} cannot show the identity that is expected of it; use wss:`);
     return this.endpoints.dialled.dial(address.url, { ...options, proof: this.#proofFor(address) }, (signal) =>
-      connect(address, this.#options, { tls: this.#tls, listens: this.endpoints.listeners.size > 0 }, signal),
+      connect(
+        address,
+        this.#options,
+        { tls: this.#tls, listens: this.endpoints.listeners.size > 0, ip: options.ip },
+        signal,
+      ),
     );
   }
 

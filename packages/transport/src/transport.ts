@@ -233,7 +233,17 @@ export interface Transport extends AsyncDisposable {
    * IncompatibleVersion, MalformedFrame; Shutdown; InvalidConfig, InvalidArgument (the address); any error of
    * `Handshake.verify`, or the result of `Handshake.refused`
    */
-  dial(address: string, options: { readonly handshake: Handshake; readonly signal?: AbortSignal }): Promise<Connection>;
+  dial(
+    address: string,
+    options: { readonly handshake: Handshake; readonly signal?: AbortSignal; readonly ip?: string | undefined },
+  ): Promise<Connection>;
+  /**
+   * The IP addresses that the name in an address has now. A node asks each server behind a seed, by passing these to
+   * `dial` as `ip`. That dial must connect to this IP address alone, and check a certificate against the name.
+   *
+   * @throws Unreachable if the name has none
+   */
+  resolve?(address: string): Promise<readonly string[]>;
   /** Closes all listeners and connections. */
   close(): Promise<void>;
 }

@@ -1,3 +1,5 @@
+import { lookup } from 'node:dns/promises';
+import { parseAddress } from '@flotilla/routing/internal';
 import type { Transport } from '@flotilla/transport';
 import { inOwnContext } from '../lifecycle/own-context.js';
 
@@ -13,8 +15,23 @@ export function borrowedTransports(transports: readonly Transport[]): Transport[
     schemes: transport.schemes.filter((scheme) => servedBy(scheme) === transport),
     listen: (address, options) => transport.listen(address, options),
     // A socket keeps the context in which it was opened, and then serves many calls.
-    dial: (address, options) => inOwnContext(() => transport.dial(address, options)),
+    dial: (address, options) =>
+      inOwnContext(() => transport.dial(transport.resolve ? address : atIp(address, options.ip), options)),
+    resolve: (address) => transport.resolve?.(address) ?? severalIpsOf(address),
     close: leaveOpen,
     [Symbol.asyncDispose]: leaveOpen,
   }));
+}
+
+/** For a transport that has no `resolve`. It gets its address unchanged, unless DNS knows several hosts of that name. */
+async function severalIpsOf(address: string): Promise<readonly string[]> {
+  // Its names need not be those of DNS.
+  const found = await lookup(parseAddress(address).host, { all: true }).catch(() => []);
+  return found.length > 1 ? found.map((each) => each.address) : [];
+}
+
+function atIp(address: string, ip: string | undefined): string {
+  if (ip === undefined) return address;
+  const { scheme, port } = parseAddress(address);
+  return `${scheme}://${ip.includes(':') ? `[${ip}]` : ip}:${port}`;
 }

@@ -12,6 +12,8 @@ import type { ConnectionOptions } from './options.js';
 export interface DialOptions {
   readonly handshake: Handshake;
   readonly signal?: AbortSignal;
+  /** The only IP address of the host to connect to (default: any). */
+  readonly ip?: string | undefined;
   /** Answers a challenge (default: none, so a challenge fails the dial). */
   readonly proof?: PeerProof | undefined;
 }

@@ -1,7 +1,6 @@
 import { FlotillaError } from '@flotilla/errors';
 import { unexpectedResponse } from '@flotilla/errors/internal';
 import { METADATA_GROUP, type NodeInfo } from '@flotilla/routing';
-import { sortedAddresses } from '@flotilla/routing/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { WIRE_VERSIONS } from '@flotilla/wire';
 import type { HeldGroup } from '../../host/catalog/host-catalog.js';
@@ -17,7 +16,7 @@ import { foundCluster, foundingGroups } from './founding.js';
 import { agreeOnFounding } from './founding-agreement.js';
 import { join, noSeeds } from './join-client.js';
 import { FORWARD_JOIN, JOIN, type JoinAnswer } from './join-request.js';
-import { helloAt, isOtherLoopbackName, type SeedFinding, type SeedFindings, surveySeeds } from './seed-survey.js';
+import type { Seeds } from './seeds.js';
 
 /** Options for a `ClusterBootstrap`. */
 export interface ClusterBootstrapOptions {
@@ -26,8 +25,7 @@ export interface ClusterBootstrapOptions {
   readonly incarnation: string;
   /** The advertised addresses. */
   readonly addresses: readonly string[];
-  /** The addresses that this node listens on. */
-  readonly listening: readonly string[];
+  readonly seeds: Seeds;
   /** The pins of this node's certificate, in hexadecimal. */
   readonly spkiPins: readonly string[];
   readonly lifecycle: Lifecycle;
@@ -56,15 +54,9 @@ export const FOUNDER_ID = 1;
 /** Makes a new node a member: it founds a cluster, or joins an existing one. */
 export class ClusterBootstrap {
   readonly #options: ClusterBootstrapOptions;
-  /** Seeds that are this node itself. */
-  readonly #own: Set<string>;
 
   constructor(options: ClusterBootstrapOptions) {
     this.#options = options;
-    const { config, addresses, listening } = options;
-    // `config.listen` differs from `listening` if it has the port 0.
-    const own = [...addresses, ...listening, ...config.listen];
-    this.#own = new Set(config.seeds.filter((seed) => own.includes(seed)));
   }
 
   /**
@@ -79,7 +71,8 @@ export class ClusterBootstrap {
     const agreement = await agreeOnFounding({
       runtime,
       forced: config.forceBootstrap,
-      survey: () => this.#survey(),
+      founders: config.founders,
+      survey: () => this.#options.seeds.survey(),
       claim,
       waiting: (reason) => {
         lifecycle.to({ phase: 'bootstrapping', waitingFor: reason });
@@ -88,20 +81,6 @@ export class ClusterBootstrap {
       signal,
     });
     return agreement.kind === 'found' ? this.#found(agreement.clusterId) : this.#join();
-  }
-
-  /** The state of each seed, in ascending order. This node recognises itself by the address, or by the first answer. */
-  async #survey(): Promise<SeedFindings> {
-    const { config, incarnation, listening } = this.#options;
-    const seeds = sortedAddresses(config.seeds);
-    const others = seeds.filter((seed) => !this.#own.has(seed));
-    const answers = await surveySeeds(others, incarnation, (address) => helloAt(address, this.#options));
-    const self: SeedFinding = { kind: 'self' };
-    const isOwn = (seed: string): boolean =>
-      this.#own.has(seed) || (answers.get(seed)?.kind === 'silent' && isOtherLoopbackName(seed, listening));
-    const findings = new Map(seeds.map((seed) => [seed, isOwn(seed) ? self : (answers.get(seed) ?? self)]));
-    for (const [seed, { kind }] of findings) if (kind === 'self') this.#own.add(seed);
-    return findings;
   }
 
   #found(clusterId: string): Membership {
@@ -116,7 +95,7 @@ export class ClusterBootstrap {
 
   async #join(): Promise<Membership> {
     const { runtime, config, lifecycle, links, onEvent, signal } = this.#options;
-    const seeds = config.seeds.filter((seed) => !this.#own.has(seed));
+    const seeds = this.#options.seeds.others;
     if (config.existingCluster && seeds.length === 0) throw noOtherSeed();
     const { node, metadata } = await join({
       runtime,
@@ -140,8 +119,8 @@ export class ClusterBootstrap {
   }
 
   async #ask(kind: typeof JOIN, address: string, signal: AbortSignal): Promise<JoinAnswer> {
-    const { config, links, requests, incarnation } = this.#options;
-    const link = await links.dialForJoin(address, signal);
+    const { config, links, requests, incarnation, seeds } = this.#options;
+    const link = await links.dialForJoin(address, signal, await seeds.memberBehind(address));
     try {
       if (link.hello.incarnation === incarnation) throw unexpected(address, 'leads back to this node itself');
       const question = {

@@ -25,6 +25,8 @@ export interface FoundingAgreementOptions {
   readonly runtime: Runtime;
   /** Found without a majority of the seeds. */
   readonly forced: boolean;
+  /** See the setting `founders`. */
+  readonly founders: number | undefined;
   /** Asks all seeds whether they belong to a cluster. */
   readonly survey: () => Promise<SeedFindings>;
   /** Announces the cluster id in hellos. Undefined withdraws it. */
@@ -92,7 +94,7 @@ async function ask(
   const findings = await survey();
   // An aborted request proves nothing.
   signal.throwIfAborted();
-  const decision = decideFounding(findings, forced);
+  const decision = decideFounding(findings, forced, options.founders);
   const silent = [...findings].flatMap(([seed, { kind }]) => (kind === 'silent' ? seed : []));
   if (decision.kind === 'found' && needsAll && !forced && silent.length > 0) {
     const reason = `no answer from ${silent.join(', ')} yet. The cluster is founded without it in a moment`;

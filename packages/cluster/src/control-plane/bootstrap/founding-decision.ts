@@ -23,23 +23,30 @@ export type FoundingDecision =
  * partitioned. Only an operator can know that it is gone, and then sets `forced`.
  *
  * @param findings In ascending order of the addresses, the same on all seeds
+ * @param founders This many servers must report no cluster as well, since a name may not show all of them yet
  */
-export function decideFounding(findings: SeedFindings, forced: boolean): FoundingDecision {
+export function decideFounding(findings: SeedFindings, forced: boolean, founders?: number): FoundingDecision {
   const found = [...findings];
   const [first] = found;
   const isSmallest = first?.[1].kind === 'self';
   const wait = (reason: string): FoundingDecision => ({ kind: 'wait', reason, isSmallest });
   const at = (kind: SeedFinding['kind']): string[] => found.flatMap(([seed, each]) => (each.kind === kind ? seed : []));
-  if (first === undefined || at('self').length === 0) return { kind: 'join', isNext: true };
+  if (first === undefined || at('self').length === 0) {
+    if (founders === undefined || at('member').length + at('refusing').length > 0)
+      return { kind: 'join', isNext: true };
+    return wait(`the seeds lead neither to a cluster nor to this server yet: ${[...findings.keys()].join(', ')}`);
+  }
   if (at('member').length > 0) return { kind: 'join', isNext: !hasSmallerFreeSeed(found) };
   for (const [by, finding] of found)
     if (finding.kind === 'refusing') return { kind: 'refused', by, error: finding.error };
   const [founding] = at('founding');
   if (founding !== undefined) return wait(`${founding} is founding the cluster`);
   if (forced) return { kind: 'found' };
+  const free = 1 + freeNodes(found);
+  if (founders !== undefined && free < founders)
+    return wait(`${founders} founders must be running before the cluster is founded, and the seeds lead to ${free}`);
   if (!isSmallest) return wait(waitForSmallest(...first));
   const silent = at('silent');
-  const free = 1 + freeNodes(found);
   const seeds = free + silent.length;
   const needed = Math.floor(seeds / 2) + 1;
   if (free >= needed) return { kind: 'found' };

@@ -2,17 +2,16 @@ import { delay, type Runtime } from '@flotilla/runtime';
 import type { Hello } from '@flotilla/wire';
 import { isLaterIncarnation } from '@flotilla/wire/internal';
 import { wrongCluster } from '../../host/errors.js';
+import type { Seeds } from './seeds.js';
 
 /** Options for `RivalClusters`. */
 export interface RivalClustersOptions {
   readonly runtime: Runtime;
-  readonly seeds: readonly string[];
+  readonly seeds: Seeds;
   /** How this node appears in its own hello. */
   readonly self: Pick<Hello, 'incarnation' | 'addresses'> & { readonly clusterId: string };
   /** The cluster that this one continues. Its remaining members exit when they meet this node. */
   readonly replaces: string | undefined;
-  /** Dials an address and resolves to the hello of the node there. */
-  readonly hello: (address: string) => Promise<Hello>;
   /** Aborts when this node stops. */
   readonly signal: AbortSignal;
 }
@@ -51,10 +50,13 @@ export class RivalClusters {
     const { runtime, signal } = this.#options;
     let before: readonly Finding[] = [];
     for (;;) {
-      const known = new Set(before.map(({ seed }) => seed));
-      const rivals = (await this.#survey()).filter(({ kind, seed }) =>
-        kind === 'silent' ? known.has(seed) : kind !== 'harmless',
+      const findings = await this.#survey();
+      // A name may drop the address of a server that restarts, so a rival counts until its own place answers.
+      const silent = before.filter(
+        ({ seed }) => !findings.some((each) => each.seed === seed && each.kind !== 'silent'),
       );
+      const rivals = [...findings.filter(({ kind }) => kind === 'serving' || kind === 'waiting'), ...silent];
+      rivals.sort((a, b) => (a.seed < b.seed ? -1 : 1));
       if (rivals.length === 0) return;
       if (advice(rivals) !== advice(before)) waiting(advice(rivals));
       before = rivals;
@@ -84,12 +86,12 @@ export class RivalClusters {
   }
 
   async #survey(): Promise<Finding[]> {
-    const { seeds, hello, signal } = this.#options;
-    const asked = seeds.map(async (seed): Promise<Finding> => {
-      const answer = await hello(seed).catch(() => undefined);
-      return { seed, kind: answer === undefined ? 'silent' : this.#classify(answer), clusterId: answer?.clusterId };
-    });
-    const findings = await Promise.all(asked);
+    const { seeds, signal } = this.#options;
+    const findings = [...(await seeds.hellos())].map(([seed, answer]): Finding => ({
+      seed,
+      kind: answer === undefined ? 'silent' : this.#classify(answer),
+      clusterId: answer?.clusterId,
+    }));
     // An aborted dial proves nothing.
     signal.throwIfAborted();
     return findings;

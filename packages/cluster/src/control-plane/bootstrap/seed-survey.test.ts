@@ -1,7 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
 import { type Hello, WIRE_VERSIONS } from '@flotilla/wire';
 import { expect, test } from 'vitest';
-import { isOtherLoopbackName, surveySeeds } from './seed-survey.js';
+import { askSeed, isOtherLoopbackName } from './seed-survey.js';
 
 const OWN = 'aa'.repeat(8);
 
@@ -33,13 +33,11 @@ test('each seed is classified by its hello, or by the connection error', async (
     ['absent', absent],
     ['starting', starting],
   ]);
-  const findings = await surveySeeds([...answers.keys()], OWN, async (seed) => {
-    const answer = answers.get(seed);
-    if (answer === undefined) throw new Error(`no answer for ${seed}`);
-    if (answer instanceof FlotillaError) throw answer;
-    return answer;
+  const findings = [...answers].map(async ([seed, answer]) => {
+    const dial = () => (answer instanceof FlotillaError ? Promise.reject(answer) : Promise.resolve(answer));
+    return [seed, await askSeed(dial, OWN)];
   });
-  expect([...findings]).toEqual([
+  expect(await Promise.all(findings)).toEqual([
     ['self', { kind: 'self' }],
     ['free', { kind: 'free', incarnation: 'bb'.repeat(8) }],
     ['founding', { kind: 'founding' }],

@@ -57,9 +57,15 @@ export interface ClusterNodeConfig {
   readonly advertise?: readonly string[];
   /**
    * URLs of nodes that may found the cluster or know it, including this one if it may found. All of them need the same
-   * list: the smallest founds the cluster, as soon as a majority says that there is none.
+   * list: the smallest founds the cluster, as soon as a majority says that there is none. A name stands for all its
+   * addresses.
    */
   readonly seeds?: readonly string[];
+  /**
+   * How many servers the seeds must lead to before a cluster is founded (default: a majority of those that they show).
+   * Set it if a seed is one name for all servers, which may at first show only this one. It does not delay a join.
+   */
+  readonly founders?: number;
   /**
    * Data groups of a cluster that this node founds (default 8). Groups are numbered from 1; group 0 is the metadata
    * group.
@@ -161,6 +167,10 @@ export const CLUSTER_SETTINGS: SettingsFor<ClusterNodeConfig> = {
     'addresses of the first nodes, the same list on all of them: the smallest founds the cluster once a majority is up',
     [],
   ),
+  founders: integer(
+    'servers that must be running before a cluster is founded; set it if one seed name stands for all of them',
+    { min: 1, max: 64 },
+  ),
   numGroups: integer('data groups, fixed at bootstrap', { min: 1, max: GROUPS_MAX, default: 8 }),
   replicationFactor: integer('voters of each data group', { min: 1, max: 9, default: 3 }),
   voter: boolean('false: never votes, holds copies of `learnerGroups` only', true),
@@ -247,18 +257,28 @@ export const CLUSTER_SETTINGS: SettingsFor<ClusterNodeConfig> = {
 
 /** A validated configuration with all defaults filled in, except those of `limits`. */
 export interface CheckedClusterConfig extends Required<
-  Omit<ClusterNodeConfig, 'nodeId' | 'nodeName' | 'advertise' | 'joinRetry' | 'compaction'>
+  Omit<ClusterNodeConfig, 'nodeId' | 'nodeName' | 'advertise' | 'founders' | 'joinRetry' | 'compaction'>
 > {
   readonly nodeId: number | undefined;
   readonly nodeName: string | undefined;
   readonly advertise: readonly string[] | undefined;
+  readonly founders?: number | undefined;
   readonly joinRetry: JoinRetryConfig;
   readonly compaction: CompactionConfig;
 }
 
 type ClusterDefaults = Omit<
   CheckedClusterConfig,
-  'nodeId' | 'nodeName' | 'listen' | 'advertise' | 'seeds' | 'learnerGroups' | 'label' | 'leaderPreference' | 'limits'
+  | 'nodeId'
+  | 'nodeName'
+  | 'listen'
+  | 'advertise'
+  | 'seeds'
+  | 'founders'
+  | 'learnerGroups'
+  | 'label'
+  | 'leaderPreference'
+  | 'limits'
 >;
 
 /** Values that apply if the configuration does not say otherwise. */
@@ -295,6 +315,7 @@ export function checkClusterConfig(
   const checked = { ...settings, compaction, seeds: [...new Set(settings.seeds)] };
   checkTiming(checked);
   checkRole(checked);
+  checkFounders(checked);
   if (checked.leaseReads && !checked.checkQuorum)
     refuseOption('leaseReads', 'needs checkQuorum, else a leader could outlive its lease');
   return checked;
@@ -320,4 +341,9 @@ function checkRole({ voter, forceBootstrap, existingCluster, learnerGroups }: Ch
     refuseOption('existingCluster', 'contradicts forceBootstrap: a cluster that exists is not founded again');
   if (voter && learnerGroups.length > 0)
     refuseOption('learnerGroups', 'only a node with voter false names the groups that it follows');
+}
+
+function checkFounders({ founders = 1, seeds, listen }: CheckedClusterConfig): void {
+  if (founders > 1 && seeds.every((seed) => listen.includes(seed)))
+    refuseOption('founders', `is ${founders}, but the seeds name no server besides this one`);
 }

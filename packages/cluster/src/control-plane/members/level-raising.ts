@@ -23,7 +23,7 @@ export const FIRST_EPOCH = 1;
 export function raiseClusterLevel({ config, metadata, peers }: ControlContext, isRestored: boolean): Step {
   const { electionTimeoutMs, maxClusterLevel } = config;
   const intervalMs = CHECK_ELECTIONS * electionTimeoutMs;
-  const founders = serversAmongSeeds(config);
+  const founders = config.founders ?? serversAmongSeeds(config);
   let nextCheck: { readonly atMs: number; readonly isFounding: boolean } | undefined;
   let lastFound = { epoch: 0, level: 0 };
   /** The epoch in which this node last committed the level. */

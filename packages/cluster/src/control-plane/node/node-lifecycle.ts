@@ -19,7 +19,7 @@ import { ClusterBootstrap, memberCount, type Membership } from '../bootstrap/clu
 import { FORWARD_JOIN, JOIN } from '../bootstrap/join-request.js';
 import type { NodeCatalog, NodeRecord } from '../bootstrap/node-catalog.js';
 import { RivalClusters } from '../bootstrap/rival-clusters.js';
-import { helloAt } from '../bootstrap/seed-survey.js';
+import { Seeds } from '../bootstrap/seeds.js';
 import type { CheckedClusterConfig } from '../config/cluster-config.js';
 import { ClusterEpoch } from '../control/cluster-epoch.js';
 import { METADATA_PULL } from '../control/member-requests.js';
@@ -159,13 +159,11 @@ export class NodeLifecycle extends Lifecycle {
   async #restartWithoutRivals(clusterId: string): Promise<void> {
     const { runtime } = this.#options;
     const { signal } = this.#abort;
-    const own = [...this.listening, ...this.addresses];
     const rivals = new RivalClusters({
       runtime,
-      seeds: this.config.seeds.filter((seed) => !own.includes(seed)),
+      seeds: this.#newSeeds(),
       self: { clusterId, incarnation: this.incarnation, addresses: this.addresses },
       replaces: this.#record.recovery?.replaces,
-      hello: (address) => helloAt(address, { runtime, links: this.links, signal }),
       signal,
     });
     await rivals.untilNone((reason) => {
@@ -181,6 +179,13 @@ export class NodeLifecycle extends Lifecycle {
       });
   }
 
+  #newSeeds(): Seeds {
+    const { runtime, links, config, incarnation } = this;
+    // `config.listen` differs from `listening` if it has the port 0.
+    const own = [...this.addresses, ...this.listening, ...config.listen];
+    return new Seeds({ runtime, links, seeds: config.seeds, own, incarnation, signal: this.#abort.signal });
+  }
+
   #newBootstrap(): ClusterBootstrap {
     const { runtime, spkiPin } = this.#options;
     return new ClusterBootstrap({
@@ -188,7 +193,7 @@ export class NodeLifecycle extends Lifecycle {
       config: this.config,
       incarnation: this.incarnation,
       addresses: this.addresses,
-      listening: this.listening,
+      seeds: this.#newSeeds(),
       spkiPins: spkiPin === undefined ? [] : [toHex(spkiPin)],
       lifecycle: this,
       links: this.links,

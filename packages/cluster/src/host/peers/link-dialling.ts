@@ -113,11 +113,11 @@ export class LinkDialling {
    *
    * @throws Unreachable, Timeout, Aborted, or the node's refusal
    */
-  async dialForJoin(address: string, signal: AbortSignal): Promise<JoinLink> {
+  async dialForJoin(address: string, signal: AbortSignal, ip?: string): Promise<JoinLink> {
     const handshake = this.#options.hellos.probing((hello, remote) => {
       if (hello.role !== 'peer') throw unexpected(remote.address, 'is not a node of a cluster');
     });
-    const connection = await this.#options.transports.dial(address, signal, handshake);
+    const connection = await this.#options.transports.dial(address, signal, handshake, ip);
     connection.attach({
       frames: () => connection.destroy(unexpected(address, 'sends frames to a node that has not joined')),
       request: () => Promise.reject(unexpected(address, 'asks a node that has not joined')),
@@ -137,14 +137,17 @@ export class LinkDialling {
     const missing = links.some((link) => link.isMissing);
     const isKnown = links.some((link) => link.hasAddress(address));
     if (!missing || isKnown || this.#options.identity().addresses.includes(address)) return;
-    await this.#dialMember(address, undefined);
+    const { transports, signal } = this.#options;
+    // After a failed lookup, the dial tries one of its own.
+    const ips = await transports.resolve(address, signal).catch(() => []);
+    await Promise.all((ips.length > 0 ? ips : [undefined]).map((ip) => this.#dialMember(address, undefined, ip)));
   }
 
   /**
    * Dials the node of `link`, or without a link any member at the address. Resolves to the error if it fails; never
    * rejects.
    */
-  async #dialMember(address: string, link: PeerLink | undefined): Promise<FlotillaError | undefined> {
+  async #dialMember(address: string, link: PeerLink | undefined, ip?: string): Promise<FlotillaError | undefined> {
     const { transports, hellos, links, signal, admit, identity, evicted } = this.#options;
     let answered = 0;
     const handshake = hellos.dialling((hello, remote) => {
@@ -153,7 +156,7 @@ export class LinkDialling {
       if (link === undefined) this.#refuseIfLinked(hello, remote.address);
     });
     try {
-      const connection = await transports.dial(address, signal, handshake);
+      const connection = await transports.dial(address, signal, handshake, ip);
       admit(connection, decodeHello(connection.remoteHello));
       return undefined;
     } catch (cause) {

@@ -177,8 +177,13 @@ export class PeerLinks {
   }
 
   /** See `LinkDialling.dialForJoin`. */
-  dialForJoin(address: string, signal: AbortSignal): Promise<JoinLink> {
-    return this.#dialling.dialForJoin(address, signal);
+  dialForJoin(address: string, signal: AbortSignal, ip?: string): Promise<JoinLink> {
+    return this.#dialling.dialForJoin(address, signal, ip);
+  }
+
+  /** See `PeerTransports.resolve`. */
+  resolve(address: string, signal: AbortSignal): Promise<readonly string[]> {
+    return this.#transports.resolve(address, signal);
   }
 
   /** Stops dialling and accepting, and closes all connections gracefully. Idempotent. */

@@ -1,0 +1,56 @@
+import { VirtualWorld } from '@flotilla/runtime/virtual';
+import { expect, test } from 'vitest';
+import { decideFounding } from './founding-decision.js';
+import { Seeds } from './seeds.js';
+
+const NAME = 'ws://app.test:7000';
+const OWN = 'ws://10.0.0.1:7000';
+type Answers = Record<string, 'self' | 'free' | 'member' | 'silent'>;
+
+/** Seeds whose name has these addresses. The test may change them. */
+function seedsWith(answers: Answers, seeds = [NAME]): Seeds {
+  const links = {
+    resolve: async () => {
+      if (Object.keys(answers).length === 0) throw new Error('no such name');
+      return Object.keys(answers);
+    },
+    dialForJoin: async (_address: string, _signal: AbortSignal, ip = '') => {
+      const kind = answers[ip] ?? 'self';
+      if (kind === 'silent') throw new Error('nobody');
+      const cluster = kind === 'member' ? { nodeId: 1, clusterId: 'c' } : { nodeId: 0 };
+      return { hello: { ...cluster, incarnation: kind === 'self' ? 'own' : ip }, close: () => undefined } as never;
+    },
+  };
+  const runtime = new VirtualWorld({ seed: 1 }).createRuntime();
+  return new Seeds({ runtime, links, seeds, own: [OWN], incarnation: 'own', signal: new AbortController().signal });
+}
+
+test.each<[string, string, number | undefined, Answers]>([
+  ['join', 'a member beside the node', undefined, { '10.0.0.1': 'self', '10.0.0.2': 'member' }],
+  ['join', 'a member, and fewer servers than founders', 3, { '10.0.0.2': 'member' }],
+  ['wait', 'a silent server beside the node', undefined, { '10.0.0.1': 'self', '10.0.0.2': 'silent' }],
+  ['found', 'the node, and its unused IPv6 address', undefined, { '10.0.0.1': 'self', 'fd00::1': 'silent' }],
+  ['wait', 'only one of three founders', 3, { '10.0.0.1': 'self' }],
+  ['wait', 'two of three founders', 3, { '10.0.0.1': 'self', '10.0.0.2': 'free' }],
+  ['wait', 'other founders, but not yet the node', 2, { '10.0.0.2': 'free', '10.0.0.3': 'free' }],
+  ['wait', 'no address yet', 1, {}],
+  ['found', 'all founders', 3, { '10.0.0.1': 'self', '10.0.0.2': 'free', '10.0.0.3': 'free' }],
+])('a node decides to %s if its seed name shows %s', async (kind, _, founders, answers) => {
+  expect(decideFounding(await seedsWith(answers).survey(), false, founders).kind).toBe(kind);
+});
+
+test('a name that led to this node is looked up again', async () => {
+  const answers: Answers = { '10.0.0.1': 'self' };
+  const seeds = seedsWith(answers);
+  await seeds.survey();
+  expect(seeds.others).toEqual([]);
+  Object.assign(answers, { '10.0.0.2': 'free', '10.0.0.3': 'member' });
+  expect(decideFounding(await seeds.survey(), false).kind).toBe('join');
+  expect(seeds.others).toEqual([NAME]);
+  expect(await seeds.memberBehind(NAME)).toBe('10.0.0.3');
+});
+
+test('in a list of servers, the unused addresses of one do not count as silent servers', async () => {
+  const seeds = seedsWith({ '10.0.0.2': 'free', '10.1.0.2': 'silent', '10.2.0.2': 'silent' }, [OWN, NAME]);
+  expect(decideFounding(await seeds.survey(), false).kind).toBe('found');
+});

@@ -165,6 +165,7 @@ function drawWorkload(prng: Prng): WorkloadPlan {
     oneAddress: prng.chance(1 / 3),
     jobQueue: prng.chance(0.4),
     fullQuota: prng.chance(0.3),
+    lateBytes: prng.fork('late bytes').chance(0.3),
   };
 }
 

@@ -34,6 +34,8 @@ export interface WorkloadPlan {
   readonly jobQueue?: boolean;
   /** The quota of some nodes is full now and then (default false). */
   readonly fullQuota?: boolean;
+  /** Further clients write once and close, over connections that stall and deliver their bytes much later (default false). */
+  readonly lateBytes?: boolean;
 }
 
 /** Parts of the configuration that plans decide. */

@@ -15,6 +15,7 @@ import { checkLinearizable } from '../workload/linearizable.js';
 import { Watcher } from '../workload/watcher.js';
 import { kvApplication } from '../world/application.js';
 import { fillQuotas } from './full-quotas.js';
+import { KvBriefClients } from './kv-brief-clients.js';
 import { KvExpiryClients } from './kv-expiry-clients.js';
 import { KvIdleClient } from './kv-idle-client.js';
 import { KvLockClients, type LockClient } from './kv-lock-clients.js';
@@ -122,6 +123,10 @@ class KvWorkload implements Workload {
     await this.#startLocks();
     if (plan.jobQueue === true) await this.#startQueue();
     if (plan.fullQuota === true) this.#loops.push(fillQuotas(cluster, this.#prng.fork('quota'), this.#stop.signal));
+    if (plan.lateBytes === true) {
+      const brief = new KvBriefClients(cluster, this.#prng.fork('brief'), this.#stop.signal);
+      this.#loops.push(brief.run().catch(this.#report));
+    }
     cluster.story.note(`${plan.clients} clients`);
   }
 

@@ -60,6 +60,13 @@ export const CLIENT_SCENARIOS: Scenarios = {
     },
   },
 
+  // Thesis, section 6.3: the registration of a session and its command arrive again after the client has closed.
+  'late-bytes': {
+    faultsMs: 600_000,
+    workload: { clients: 1, pauseMs: 30_000, lateBytes: true },
+    play: (run) => run.wait(599_000),
+  },
+
   // RedisRaft: a leader replicates proposals, but the acknowledgements are lost. Its successor commits them, so their
   // outcome must be reported as unknown.
   'deposed-with-proposals': {

@@ -34,6 +34,7 @@ const WORKLOAD = {
   oneAddress: false,
   jobQueue: false,
   fullQuota: false,
+  lateBytes: false,
 };
 /** The only action of a plan, which plays the steps. */
 const ACTION = { number: 0, atMs: 0, target: { kind: 'cluster' }, durationMs: 0, amount: 0, choice: 0 } as const;

@@ -1,5 +1,5 @@
 import { utf8Encode, toHex } from '@flotilla/bytes';
-import { unauthorized } from '@flotilla/errors/internal';
+import { tokenExpired, unauthorized } from '@flotilla/errors/internal';
 import {
   DEFAULT_SUBJECT_LIMITS,
   type Grant,
@@ -35,8 +35,8 @@ class World {
       this.revoked.has(subject) ? unauthorized('revoked') : undefined;
     const verify = async (text: string) => {
       const token = this.#tokens.get(text);
-      if (token === undefined || token.expiresAtMs <= this.#runtime.wallClock())
-        throw unauthorized('unknown or expired');
+      if (token === undefined) throw unauthorized('unknown');
+      if (token.expiresAtMs <= this.#runtime.wallClock()) throw tokenExpired();
       return revocation(token) === undefined ? token : Promise.reject(revocation(token));
     };
     for (const { endpoint } of cluster.all) {
@@ -123,6 +123,25 @@ test('watches and locks go on across renewals, also if getting a token fails onc
     expect((await watch[Symbol.asyncIterator]().next()).value?.events[0]?.kv.text()).toBe('v');
     expect([connected.includes(false), calls > 4 && calls < 9]).toEqual([false, true]);
   }));
+
+test.each([
+  ['returns an error page', () => '<h1>Bad Gateway</h1>'],
+  ['returns a token that has expired', () => Promise.resolve('a.secret0.c')],
+])('a watch and a follower outlive a time in which the token function %s', (_, broken) =>
+  withTokens(async (world) => {
+    let isBroken = false;
+    const db = await world.connect(() => (isBroken ? broken() : world.sign('ada', ALL, 3_000)));
+    const seen = valuesOf(db, 'k');
+    isBroken = true;
+    await world.pass(8_000);
+    const followed = db.follow('k')[Symbol.asyncIterator]().next();
+    await world.admin.put('k', 'v');
+    await world.pass(4_000);
+    isBroken = false;
+    await world.pass(6_000);
+    expect([seen, (await followed).value?.size]).toEqual([['v'], 1]);
+  }),
+);
 
 test('a watch stops when its token expires, is revoked, or is renewed without the grant', () =>
   withTokens(async (world) => {

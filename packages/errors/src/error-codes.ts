@@ -46,7 +46,7 @@ export const ERROR_SHAPES: { readonly [C in ErrorCode]: ErrorShape<C> } = {
   ConfChangeInvalid: { outcome: 'definite', details: { group: 'number', reason: 'string' } },
   UnsafeMembershipChange: {
     outcome: 'definite',
-    details: { node: 'number', group: 'number', voters: 'number', required: 'number' },
+    details: { node: 'number', group: 'number', voters: 'number', required: 'number', heldBackBy: 'number?' },
   },
   QuorumLost: { outcome: 'unknown', details: { group: 'number', reachable: 'number', voters: 'number' } },
   Overloaded: { outcome: 'definite', details: { resource: 'string', limit: 'number', retryAfterMs: 'number?' } },
@@ -66,7 +66,7 @@ export const ERROR_SHAPES: { readonly [C in ErrorCode]: ErrorShape<C> } = {
   WrongCluster: { outcome: 'definite', details: { ours: 'string', theirs: 'string' } },
   UnknownIncarnation: { outcome: 'definite', details: { node: 'number' } },
   NodeIdCollision: { outcome: 'definite', details: { node: 'number' } },
-  Unauthorized: { outcome: 'definite', details: { reason: 'string' } },
+  Unauthorized: { outcome: 'definite', details: { reason: 'string', awaits: 'string?' } },
   StaleEpoch: { outcome: 'definite', details: { current: 'number', received: 'number' } },
   JoinNoSeeds: { outcome: 'definite', details: {} },
   JoinExhausted: { outcome: 'definite', details: { attempts: 'number' } },

@@ -72,13 +72,14 @@ export interface ErrorDetails {
    *
    * What to do: Add a node first (`flotilla members add`), or name the replacement (`flotilla members replace`). A
    * repair (docs/guide/disaster-recovery.md) or a change of the replication factor is refused with this code too, and
-   * its message says why.
+   * its message says why. If the change waits for a node to be upgraded, `heldBackBy` names that node.
    */
   UnsafeMembershipChange: {
     readonly node: number;
     readonly group: number;
     readonly voters: number;
     readonly required: number;
+    readonly heldBackBy?: number;
   };
   /**
    * The node that was asked can reach only `reachable` of the `voters` voters of `group`. A majority is needed. A
@@ -206,13 +207,13 @@ export interface ErrorDetails {
   /**
    * `reason` names the cause. A token is missing, expired, revoked, or signed with a key that the cluster does not
    * have. Or a certificate is missing, not trusted, not pinned or revoked. Or a plain connection came from another
-   * machine.
+   * machine. `awaits` is `token` or `certificate` if a routine renewal of that would end the refusal.
    *
    * What to do: For a token, sign a new one, and check `flotilla token key list` and the signer's clock. For
    * certificates, check `flotilla cert show`, `flotilla members list --json`, and the log of the side that refused. If
    * you changed a node's key on purpose, pin the new one with `flotilla members pin`.
    */
-  Unauthorized: { readonly reason: string };
+  Unauthorized: { readonly reason: string; readonly awaits?: string };
   /**
    * Its epoch `received` is below `current`: another leader has been elected since.
    *

@@ -1,5 +1,6 @@
 // For the other packages of Flotilla only. These names may change in any release.
 export * from './named-errors.js';
+export * from './recognised-errors.js';
 export { isArrayBuffer, isBytes, isError, isMap } from './any-realm.js';
 export {
   badArgument,

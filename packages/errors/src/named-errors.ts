@@ -43,6 +43,15 @@ export function unauthorized(reason: string, overrides?: ErrorOverrides): Flotil
   return create('Unauthorized', { reason }, reason, overrides);
 }
 
+/** A refusal that ends when a token or a certificate is renewed. Watches and followers wait for that, if it can happen. */
+export function awaitsRenewal(
+  awaits: 'token' | 'certificate',
+  reason: string,
+  overrides?: ErrorOverrides,
+): FlotillaError<'Unauthorized'> {
+  return create('Unauthorized', { reason, awaits }, reason, overrides);
+}
+
 export function internalError(reason: string, overrides?: ErrorOverrides): FlotillaError<'Internal'> {
   return create('Internal', { reason }, reason, overrides);
 }

@@ -1,6 +1,6 @@
 import type { ClientParts } from '@flotilla/client/internal';
 import { isFlotillaError } from '@flotilla/errors';
-import { notReady, unauthorized } from '@flotilla/errors/internal';
+import { notReady, tokenExpired, unauthorized } from '@flotilla/errors/internal';
 import {
   decodeJsonReply,
   encodeTokenRequest,
@@ -50,7 +50,7 @@ export function remoteVerifier({ links, view, runtime, settings }: ClientParts):
     async verify(text) {
       if (text.length > TOKEN_BYTES_MAX) throw unauthorized(`a token has at most ${TOKEN_BYTES_MAX} bytes`);
       const token = await claimsOf(text);
-      if (token.expiresAtMs <= runtime.wallClock()) throw unauthorized('the token has expired');
+      if (token.expiresAtMs <= runtime.wallClock()) throw tokenExpired();
       return token;
     },
   };

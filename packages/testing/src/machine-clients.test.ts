@@ -106,7 +106,7 @@ test.each([1, 10_000, 100_000])('what a follower does to a state of %i bytes rea
   ),
 );
 
-test('many followers share the copy of a state, and an edit still reaches no later follower or state', () =>
+test('each of many followers gets its own copy of a state, and an edit reaches no later follower or state', () =>
   withCluster(
     rows,
     async ({ cluster, wait }) => {
@@ -117,7 +117,7 @@ test('many followers share the copy of a state, and an edit still reaches no lat
       await next();
       for (const votes of [1, 2]) {
         const [states] = await Promise.all([next(), wait(10).then(() => cluster.of().vote())]);
-        expect([new Set(states).size, states[0]!.rows[0]!.votes]).toEqual([1, votes]);
+        expect([new Set(states.map((state) => state.rows[0])).size, states[0]!.rows[0]!.votes]).toEqual([10, votes]);
         states[0]!.rows.reverse();
         expect((await firstOf(cluster.follow())).rows[0]!.votes).toBe(votes);
       }

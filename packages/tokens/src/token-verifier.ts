@@ -1,7 +1,7 @@
 import { toHex, utf8Encode } from '@flotilla/bytes';
 import { utf8Decode } from '@flotilla/bytes/internal';
 import { type FlotillaError, isFlotillaError, type Rule } from '@flotilla/errors';
-import { check, notReady, unauthorized } from '@flotilla/errors/internal';
+import { awaitsRenewal, check, notReady, tokenExpired, unauthorized } from '@flotilla/errors/internal';
 import {
   DEFAULT_SUBJECT_LIMITS,
   SUBJECT,
@@ -68,10 +68,11 @@ export function tokenVerifier(
     }
     const { token, validFromMs } = verified;
     const nowMs = clock.wallClock();
-    if (nowMs >= token.expiresAtMs) throw unauthorized('the token has expired');
+    if (nowMs >= token.expiresAtMs) throw tokenExpired();
     if (nowMs + CLOCK_ALLOWANCE_MS < validFromMs) {
       const seconds = Math.ceil((validFromMs - nowMs) / 1_000);
-      throw unauthorized(
+      throw awaitsRenewal(
+        'token',
         `the token is not valid for another ${seconds} s. Check the clocks of its signer and this server`,
       );
     }

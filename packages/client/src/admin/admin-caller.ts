@@ -1,5 +1,13 @@
 import { FlotillaError, isFlotillaError, type Outcome } from '@flotilla/errors';
-import { check, checkOptions, incompatibleVersion, record, TEXT, toFlotillaError } from '@flotilla/errors/internal';
+import {
+  check,
+  checkOptions,
+  incompatibleVersion,
+  isUnknownOperation,
+  record,
+  TEXT,
+  toFlotillaError,
+} from '@flotilla/errors/internal';
 import type { AdminRequest, MemberReport } from '@flotilla/kv/protocol';
 import {
   type AnyOperation,
@@ -242,11 +250,6 @@ async function exchange(link: NodeLink, { operation, request }: Call, signal: Ab
     throw invalidAnswer(link.address, error, 'unknown');
   }
   return result;
-}
-
-/** Every release refuses an operation of a later one in these words. */
-function isUnknownOperation(error: unknown): error is FlotillaError {
-  return isFlotillaError(error, 'MalformedFrame') && error.details.reason.startsWith('unknown operation');
 }
 
 function serverTooOld({ operation, request }: Call, cause: FlotillaError): FlotillaError {

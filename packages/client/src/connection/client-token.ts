@@ -1,5 +1,12 @@
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { invalidConfig, isError, toFlotillaError, unauthorized, unreachable } from '@flotilla/errors/internal';
+import {
+  awaitsToken,
+  invalidConfig,
+  isError,
+  toFlotillaError,
+  unauthorized,
+  unreachable,
+} from '@flotilla/errors/internal';
 import { decodeJsonReply, encodeTokenRequest, isGreeting, TOKEN_BYTES_MAX } from '@flotilla/kv/internal/protocol';
 import { readServerFrame } from '@flotilla/kv/protocol';
 import { type Runtime, type Timer, withDeadline } from '@flotilla/runtime';
@@ -64,9 +71,9 @@ export class ClientToken {
       await Promise.race([presented, greeted.promise]);
     } catch (error) {
       // A function that has worked may return a fresh token later. Unauthorized would end the watches for good.
-      const isStale = isFlotillaError(error, 'Unauthorized') && error.details.reason.endsWith('expired');
-      if (!isStale || !this.#wasAccepted || typeof this.#source === 'string') throw error;
-      throw unreachable('token', 'the function that gets the token returned one that has expired', { cause: error });
+      if (!awaitsToken(error) || !this.#wasAccepted || typeof this.#source === 'string') throw error;
+      const message = `the function that gets the token returned one that was refused: ${error.details.reason}`;
+      throw unreachable('token', message, { cause: error });
     }
     this.#wasAccepted = true;
     this.#connections.add(connection);
@@ -75,7 +82,11 @@ export class ClientToken {
 
   #get(): Promise<string> {
     const source = this.#source;
-    const fetched = async (): Promise<unknown> => (typeof source === 'string' ? source : source());
+    const fetched = async (): Promise<unknown> => {
+      const value = typeof source === 'string' ? source : await source();
+      // If a function that has worked returns something else, such as the error page of a proxy, it has only failed.
+      return this.#wasAccepted ? checkedToken(value) : value;
+    };
     const expired = (): FlotillaError => unreachable('token', `no answer within ${this.#timeoutMs} ms`);
     return (this.#current ??= withDeadline(this.#runtime, { ms: this.#timeoutMs, expired }, fetched)
       .then(checkedToken, (cause: unknown) => {

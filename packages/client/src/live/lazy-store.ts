@@ -1,25 +1,27 @@
 import { isFlotillaError } from '@flotilla/errors';
-import { badArgument, check, FUNCTION } from '@flotilla/errors/internal';
+import { awaitsToken, badArgument, check, FUNCTION } from '@flotilla/errors/internal';
 import { onAbort } from '@flotilla/runtime';
 import { basicRuntime } from '@flotilla/runtime/system';
+import { type Backoff, backoffMs } from '../connection/backoff.js';
 import { pause } from '../request/long-calls.js';
+import { isPassing } from '../request/retry-rules.js';
 import type { LiveStore } from './live-api.js';
 import { sharedStore } from './shared-store.js';
 
-/** The wait after a cluster was not reached, in ms. The attempt itself takes `connectTimeoutMs`. */
-const RETRY_MS = 1_000;
+/** The pauses between calls of `open`. An attempt to connect takes up to `connectTimeoutMs` itself. */
+const BACKOFF: Backoff = { firstMs: 1_000, maxMs: 5_000 };
 
 /**
  * A store for a client that does not exist yet. Its first subscriber calls `open`, so a server that renders connects to
- * nothing. If `open` rejects, the snapshot has its error. After Unreachable, it is called again. The store
- * does not close the client, so `open` should share one.
+ * nothing. If `open` rejects, the snapshot has its error. Unless the failure is permanent, it is called again.
+ * The store does not close the client, so `open` should share one.
  *
  * @throws {FlotillaError} InvalidArgument
  */
 export function lazyStore<T>(open: () => LiveStore<T> | PromiseLike<LiveStore<T>>): LiveStore<T> {
   check('open', open, FUNCTION);
   return sharedStore<T>(async (publish, signal) => {
-    while (!signal.aborted) {
+    for (let failures = 1; !signal.aborted; failures++) {
       try {
         const store = await open();
         if (typeof store?.subscribe !== 'function') throw badArgument('open', 'return what follow returns', store);
@@ -32,9 +34,15 @@ export function lazyStore<T>(open: () => LiveStore<T> | PromiseLike<LiveStore<T>
         return;
       } catch (error) {
         publish({ error: error as Error });
-        if (!isFlotillaError(error, 'Unreachable')) return;
+        if (!mayOpenLater(error)) return;
       }
-      await pause(basicRuntime, RETRY_MS, signal);
+      await pause(basicRuntime, backoffMs(basicRuntime, BACKOFF, failures), signal);
     }
   });
+}
+
+/** `open` is the program's code. It may fetch an address or a token, and that may work the next time. */
+function mayOpenLater(error: unknown): boolean {
+  if (!isFlotillaError(error) || isPassing(error)) return true;
+  return awaitsToken(error) || (isFlotillaError(error, 'InvalidConfig') && error.details.key === 'token');
 }

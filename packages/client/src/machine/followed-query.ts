@@ -11,7 +11,7 @@ import { DONE, linkedAbort, pause } from '../request/long-calls.js';
 import { failureKind, limitWaitMs } from '../request/retry-rules.js';
 import type { CallerParts } from './caller-parts.js';
 import type { InstanceOptions } from './instances-api.js';
-import { sendCalls } from './send-calls.js';
+import { mayAskAgain, sendCalls } from './send-calls.js';
 
 const OPERATION = 'following the query';
 /** A leader that cannot wait for a change is asked this often, in ms. */
@@ -68,11 +68,10 @@ export async function* followQuery(
         if (signal.aborted) break;
         if (!isFlotillaError(error)) throw error;
         // After a lost poll, a question that does not wait finds out whether the failure lasts.
-        const limitMs = limitWaitMs(error);
-        if (seen === undefined && error.code !== 'Timeout' && limitMs === undefined) throw error;
+        if (seen === undefined && !mayAskAgain(error)) throw error;
         if (failureKind(error) !== 'busy') report(false);
         seen = undefined;
-        await pause(runtime, limitMs ?? backoffMs(runtime, WATCH_BACKOFF, ++failures), signal);
+        await pause(runtime, limitWaitMs(error) || backoffMs(runtime, WATCH_BACKOFF, ++failures), signal);
         continue;
       }
       if (signal.aborted) break;

@@ -3,12 +3,13 @@ import { copyInSteps, copyOf, inSlices, isEqual, isLarge } from '@flotilla/machi
 import { onAbort, type Runtime, turn } from '@flotilla/runtime';
 import { microtask } from '@flotilla/runtime/internal';
 import { callAborted } from '../client-errors.js';
+import { backoffMs, WATCH_BACKOFF } from '../connection/backoff.js';
 import type { Keyspace } from '../core/scoped-client.js';
 import type { FollowOptions } from '../live/live-api.js';
+import { pause } from '../request/long-calls.js';
+import { limitWaitMs } from '../request/retry-rules.js';
 import type { Pairs, StateReader } from './instance-reader.js';
-
-/** With more followers, those that get a state at the same time share its copy. A copy for each would stall them all. */
-const OWN_COPIES_MAX = 4;
+import { mayAskAgain } from './send-calls.js';
 
 /** One watch of an instance, and its newest state. */
 interface Feed {
@@ -17,8 +18,6 @@ interface Feed {
   readonly followers: Set<() => void>;
   /** Later states are patched from it, so followers get only copies. */
   state?: object;
-  /** The copy of that state which is being made, if its followers share one. */
-  sharedCopy?: Promise<object> | undefined;
   /** The last comparison of a follower's state with that one, since most followers have the same. */
   compared?: { readonly with: object; readonly isEqual: boolean } | undefined;
   /** The revision of that state's head; 0 if the instance does not exist. */
@@ -71,22 +70,12 @@ export class Followers {
         if (feed.state === last || (last === undefined && (await isCurrent?.()) === false)) continue;
         const isNew = last === undefined || !isEqualToNewest(feed, last);
         last = feed.state as object;
-        if (!isNew) continue;
-        if (feed.followers.size > OWN_COPIES_MAX) yield await this.#sharedCopy(feed, last);
-        else yield isLarge(last) ? await this.#copyInTurn(last) : copyOf(last);
+        if (isNew) yield isLarge(last) ? await this.#copyInTurn(last) : copyOf(last);
       }
     } finally {
       forgetSignal?.();
       leave();
     }
-  }
-
-  /** A copy that has been handed out may be edited, so later followers get another. */
-  #sharedCopy(feed: Feed, state: object): Promise<object> {
-    const copy: Promise<object> = (feed.sharedCopy ??= this.#copyInTurn(state).finally(() => {
-      if (feed.sharedCopy === copy) feed.sharedCopy = undefined;
-    }));
-    return copy;
   }
 
   /** One copy at a time and with pauses, so that many followers do not stall their process. */
@@ -131,10 +120,10 @@ export class Followers {
       for await (const pairs of this.#client.follow(reader.range, { signal, onConnection })) {
         const revision = pairs.get(headKey)?.modRevision ?? 0;
         // Staged parts change no state.
-        const state = revision === feed.revision ? undefined : await patientStateOf(reader, pairs, signal);
+        const state = revision === feed.revision ? undefined : await this.#stateOf(reader, pairs, signal);
         if (state === undefined) continue;
         feed.state = state;
-        feed.sharedCopy = feed.compared = undefined;
+        feed.compared = undefined;
         feed.revision = revision;
         for (const wake of feed.followers) wake();
       }
@@ -146,6 +135,20 @@ export class Followers {
     for (const wake of feed.followers) wake();
   }
 
+  /** Like the watch, it waits through a passing failure. Undefined if the pairs are outdated, or the client is closed. */
+  async #stateOf(reader: StateReader, pairs: Pairs, signal: AbortSignal): Promise<object | undefined> {
+    for (let failures = 1; !signal.aborted; failures++) {
+      try {
+        return await reader.stateOf(pairs, { signal });
+      } catch (error) {
+        if (!isFlotillaError(error) || !mayAskAgain(error)) throw error;
+        if (error.code === 'Shutdown') break;
+        await pause(this.#runtime, limitWaitMs(error) || backoffMs(this.#runtime, WATCH_BACKOFF, failures), signal);
+      }
+    }
+    return undefined;
+  }
+
   #close(headKey: string, feed: Feed): void {
     if (this.#feeds.get(headKey) === feed) this.#feeds.delete(headKey);
     feed.closed.abort();
@@ -155,15 +158,4 @@ export class Followers {
 function isEqualToNewest(feed: Feed, state: object): boolean {
   if (feed.compared?.with !== state) feed.compared = { with: state, isEqual: isEqual(state, feed.state) };
   return feed.compared.isEqual;
-}
-
-/** Like the watch, it waits through an outage. */
-async function patientStateOf(reader: StateReader, pairs: Pairs, signal: AbortSignal): Promise<object | undefined> {
-  for (;;) {
-    try {
-      return await reader.stateOf(pairs, { signal });
-    } catch (error) {
-      if (!isFlotillaError(error, 'Timeout')) throw error;
-    }
-  }
 }

@@ -97,7 +97,7 @@ export interface Instances<M extends MachineTypes> {
   ): Live<QueryResult<M, Name>>;
   /**
    * Yields a copy of an instance's state, and another whenever the state has changed. A slow reader skips states.
-   * If a process has more than four followers of an instance, those that get a state at the same time share its copy.
+   * Each loop and each store gets a copy of its own. The subscribers of one store share its snapshot.
    */
   follow(key?: string, options?: FollowOptions): Live<Readonly<ReturnType<M['initial']>>>;
   /** Deletes an instance with its timers; its next command starts from the initial state. Resolves to whether it existed. */

@@ -89,7 +89,9 @@ export function instancesFrom<M extends MachineTypes>(given: InstancesParts): In
       const call = followedCall(options);
       return liveOf(async function* (given) {
         const { signal } = given;
-        const { parts, caller, followers } = await connect(signal ? { signal } : NO_OPTIONS, async (each) => each);
+        // A member that starts during an outage has no client yet.
+        const untilReady = { timeoutMs: Infinity, ...(signal && { signal }) };
+        const { parts, caller, followers } = await connect(untilReady, async (each) => each);
         if (call === undefined) return yield* followers.statesOf(headKey, given);
         for await (const outcome of followQuery(parts, caller, headKey, call, given)) yield settle(outcome);
       }, options) as Live<never>;

@@ -1,8 +1,9 @@
 import { utf8Encode } from '@flotilla/bytes';
-import { isFlotillaError } from '@flotilla/errors';
+import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
 import { decodeReply, isStaleRun, type Reply, STALE_REPLY } from '@flotilla/machine-format/internal';
 import { type Caller, keyDestination } from '../data/call.js';
+import { isPassing } from '../request/retry-rules.js';
 import { readOptionsOf } from './instance-reader.js';
 import type { InstanceOptions } from './instances-api.js';
 
@@ -53,4 +54,9 @@ function isUnreadable(error: unknown): boolean {
 export function needsUpgrade(cause?: unknown): Error {
   const reason = 'named machines, and calls from clients, work once all members run release 0.4';
   return notReady(reason, { message: `${reason}; nothing was done`, cause });
+}
+
+/** Whether a follower asks again. The engine retries a node that is not ready, so NotReady comes from `needsUpgrade`. */
+export function mayAskAgain(error: FlotillaError): boolean {
+  return isPassing(error) && error.code !== 'NotReady';
 }

@@ -1,11 +1,11 @@
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { groupOfKeyspace } from '@flotilla/kv/internal/protocol';
 import { delay, onAbort, type Runtime } from '@flotilla/runtime';
-import { callAborted, callTimedOut, clientClosed, refusesClient } from '../client-errors.js';
+import { callAborted, callTimedOut, clientClosed } from '../client-errors.js';
 import type { ClientContext } from '../cluster-view/cluster-view.js';
 import { type Backoff, backoffMs } from '../connection/backoff.js';
 import type { CallOptions } from '../data/requests.js';
-import { failureKind, limitWaitMs } from './retry-rules.js';
+import { isPassing, limitWaitMs } from './retry-rules.js';
 
 /** Backoff between two requests, each of which has made its own retries. */
 const BACKOFF: Backoff = { firstMs: 50, maxMs: 500 };
@@ -121,7 +121,6 @@ export class LongCalls {
     if ((limitWaitMs(error) ?? 0) > this.#context.settings.requestTimeoutMs) return false;
     // A new attempt has a new session, and reads at a new revision.
     if (['SessionExpired', 'Compacted', 'FutureRevision'].includes(error.code)) return true;
-    // The engine has tried other nodes after the last two. If a request ends with one, another request would, too.
-    return failureKind(error) !== 'refused' && !refusesClient(error) && error.code !== 'UnexpectedResponse';
+    return isPassing(error);
   }
 }

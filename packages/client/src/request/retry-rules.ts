@@ -1,5 +1,7 @@
 import { type ErrorCode, type FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { WATCHES_OF_CONNECTION } from '@flotilla/errors/internal';
 import { belowLevelReason, commandVersion, LEVEL_3_COMMAND_VERSION } from '@flotilla/kv/internal/protocol';
+import { refusesClient } from '../client-errors.js';
 import type { RequestKind, RequestSpec } from './pending-request.js';
 
 /**
@@ -45,6 +47,16 @@ export function failureKind(error: Pick<FlotillaError, 'code'>): FailureKind {
 }
 
 /**
+ * Whether the failure of a whole request may end by itself. Whatever follows keys, a state or a query, or waits for a
+ * lock, then tries again.
+ */
+export function isPassing(error: FlotillaError): boolean {
+  if (refusesClient(error)) return isFlotillaError(error, 'Unauthorized') && error.details.awaits === 'certificate';
+  // The engine has tried other nodes after an invalid answer, so another request would get one too.
+  return error.code !== 'UnexpectedResponse' && failureKind(error) !== 'refused';
+}
+
+/**
  * Whether a request may be retried after an unknown outcome. A read changes nothing, each attempt to register opens
  * another session, and a session applies each command only once.
  */
@@ -69,7 +81,7 @@ export function exceedsCount(error: FlotillaError, count: 'connections' | 'watch
 
 /** Whether a server has refused because the subject, or the connection, has too many watches. */
 export function exceedsWatches(error: FlotillaError): boolean {
-  return isFlotillaError(error, 'Overloaded') && error.details.resource.startsWith('watches');
+  return isFlotillaError(error, 'Overloaded') && ['watches', WATCHES_OF_CONNECTION].includes(error.details.resource);
 }
 
 /** How long a limit of the token's subject will refuse a request at least, in ms. Undefined for every other error. */

@@ -7,7 +7,7 @@ import type { LinkWatch, WatchReply } from '../connection/link-watches.js';
 import type { NodeLink } from '../connection/node-link.js';
 import type { Destination } from '../data/call.js';
 import { splitOff, wholeGroup } from '../data/spread.js';
-import { exceedsCount, failureKind } from '../request/retry-rules.js';
+import { exceedsCount, failureKind, isPassing } from '../request/retry-rules.js';
 
 /** The parameters of a watch, which are the same in every group. */
 type WatchSpec = Pick<WatchMessage, 'keyspace' | 'range' | 'prevKv' | 'noPut' | 'noDelete'>;
@@ -168,7 +168,7 @@ export class GroupWatch implements LinkWatch {
     const { view, runtime, owner } = this.#options;
     this.#setConnected(false);
     const refusal = view.refusal() ?? (this.#isGroupGone() ? this.#historyLost() : undefined);
-    if (refusal !== undefined) return owner.failed(refusal);
+    if (refusal !== undefined && !isPassing(refusal)) return owner.failed(refusal);
     view.refresh();
     this.#failures++;
     this.#timer?.cancel();

@@ -1,4 +1,5 @@
 import type { ErrorCode, FlotillaError } from '@flotilla/errors';
+import { tokenExpired } from '@flotilla/errors/internal';
 import { ANY_VERSION, type Batch, decodeBatch, encodeBatch } from '../protocol/call-batch.js';
 import { DIRECTORY_KEYSPACE, isNamedKeyspace, namedKeyspace } from '../protocol/keyspace.js';
 import type { CallOperation, Command, QueryOperation } from '../protocol/operation.js';
@@ -8,7 +9,6 @@ import { keyGrantsOf } from './granted-keys.js';
 import { InstanceRights } from './machine-rights.js';
 import type { TokenRights, VerifiedToken } from './rights.js';
 import { type Charge, checkRequestBytes, type Count, type Overhead, type SubjectMeter } from './subject-meter.js';
-import { tokenExpired } from './tokens-in-use.js';
 
 /** With these, a request is turned away before any work is done for it. */
 const NOT_STARTED: ReadonlySet<ErrorCode> = new Set(['NotLeader', 'NotReady', 'ProposalDropped', 'ConnectionClosed']);

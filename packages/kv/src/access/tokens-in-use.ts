@@ -1,5 +1,5 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { toFlotillaError, unauthorized } from '@flotilla/errors/internal';
+import { toFlotillaError, tokenExpired } from '@flotilla/errors/internal';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import type { TokenVerifier, VerifiedToken } from './rights.js';
 
@@ -11,10 +11,6 @@ interface TokenUse {
   readonly token: VerifiedToken;
   readonly ended: (reason: FlotillaError) => void;
   isVerifying: boolean;
-}
-
-export function tokenExpired(): FlotillaError {
-  return unauthorized('the token has expired');
 }
 
 /** Notices when the tokens of connections and of HTTP streams expire or are revoked. One timer serves all of them. */

@@ -255,7 +255,7 @@ export class Operator<Cluster extends OperatedCluster> {
     try {
       await admin.members.remove(id);
     } catch (error) {
-      if (isFlotillaError(error, 'UnsafeMembershipChange') && error.message.includes('earlier release')) {
+      if (isFlotillaError(error, 'UnsafeMembershipChange') && error.details.heldBackBy !== undefined) {
         const old = [...nodes.values()].find(({ name }) => startedHeldBack.has(name) && !heldBack.has(name));
         if (old?.running !== undefined) this.#restart(old);
       }

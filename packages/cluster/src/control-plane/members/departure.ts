@@ -154,7 +154,7 @@ function needsUpgrade(node: number, { details }: TooFewVoters, heldBackBy: reado
   const { group, voters } = details;
   const required = 'required' in details ? details.required : Math.floor(voters / 2) + 1;
   return unsafeChange(
-    { node, group, voters, required },
+    { node, group, voters, required, heldBackBy: heldBackBy[0] as number },
     `node ${node} counts as a voter of group ${group} for nodes of an earlier release. It can be taken out once node ` +
       `${heldBackBy.join(', ')} is connected and runs this release. Nothing was changed`,
   );

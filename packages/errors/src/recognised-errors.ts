@@ -1,0 +1,30 @@
+// Errors that the other side of a connection tells from others of their code. Earlier releases know them only by the
+// texts below, so these are part of the protocol and never change. To reword such an error, give it another `message`.
+// A new case gets a field in `details` instead.
+import { type FlotillaError, isFlotillaError } from './flotilla-error.js';
+import { awaitsRenewal, malformedFrame } from './named-errors.js';
+
+const TOKEN_EXPIRED = 'the token has expired';
+const UNKNOWN_OPERATION = 'unknown operation';
+
+/** The `resource` of Overloaded when a connection has too many watches. */
+export const WATCHES_OF_CONNECTION = 'watches on one connection';
+
+export function tokenExpired(): FlotillaError<'Unauthorized'> {
+  return awaitsRenewal('token', TOKEN_EXPIRED);
+}
+
+/** Whether a token was refused only because of its time. Servers before 0.6 do not send `awaits`. */
+export function awaitsToken(error: unknown): error is FlotillaError<'Unauthorized'> {
+  if (!isFlotillaError(error, 'Unauthorized')) return false;
+  return error.details.awaits === 'token' || error.details.reason === TOKEN_EXPIRED;
+}
+
+/** A server does not have the admin operation that a client has named. */
+export function unknownOperation(name: unknown): FlotillaError<'MalformedFrame'> {
+  return malformedFrame(`${UNKNOWN_OPERATION} ${JSON.stringify(name)?.slice(0, 64)}`);
+}
+
+export function isUnknownOperation(error: unknown): error is FlotillaError<'MalformedFrame'> {
+  return isFlotillaError(error, 'MalformedFrame') && error.details.reason.startsWith(UNKNOWN_OPERATION);
+}

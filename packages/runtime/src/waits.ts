@@ -51,7 +51,7 @@ export function withDeadline<T>(
     if (signal?.aborted === true) return reject(signal.reason);
     const controller = new AbortController();
     const stop = (): void => {
-      timer.cancel();
+      timer?.cancel();
       unwatch?.();
     };
     const giveUp = (reason: unknown): void => {
@@ -59,7 +59,7 @@ export function withDeadline<T>(
       reject(reason);
       controller.abort(reason);
     };
-    const timer = runtime.setTimer(ms, () => giveUp(expired()));
+    const timer = ms === Infinity ? undefined : runtime.setTimer(ms, () => giveUp(expired()));
     const unwatch = signal && onAbort(signal, () => giveUp(signal.reason));
     const settle = (finish: () => void): void => {
       stop();

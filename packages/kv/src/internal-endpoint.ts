@@ -4,6 +4,7 @@ export { DEFAULT_HISTORY_POLICY } from './endpoint/history-compactor.js';
 export { groupsWithCalls, groupsWithSessions } from './endpoint/kv-node.js';
 export { gauge, storeMetrics } from './endpoint/store-metrics.js';
 export { quotaExceeded } from './quota/growth.js';
+export { dataLimitBytes } from './quota/quota-bounds.js';
 export type {
   CallHandler,
   CallRequest,

@@ -12,3 +12,4 @@ export { type ServerConfig, validateConfig } from './server/server-config.js';
 export { milliseconds, mountOf, SERVER_DEFAULTS, tlsFiles } from './server/shared-settings.js';
 export { startNode } from './server/start-node.js';
 export { readServerIdentity } from './server/tls.js';
+export { collectGarbage } from './memory/garbage-collection.js';

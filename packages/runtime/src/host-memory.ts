@@ -11,6 +11,19 @@ export interface HostMemory {
   readonly totalBytes: number | undefined;
 }
 
+/** What this process takes now, in bytes, garbage included. */
+export interface ProcessMemory {
+  /** All memory that the kernel cannot take back: the heap, buffers, native code's memory, and other threads. */
+  readonly residentBytes: number;
+  /** The pages of this thread's heap. */
+  readonly heapBytes: number;
+  /** The ArrayBuffers of this thread. */
+  readonly bufferBytes: number;
+}
+
+/** The resident set of Node and Deno includes at least this much of their executable, which the kernel can drop. */
+const EXECUTABLE_BYTES = 32 * 1_048_576;
+
 /** The parts of `process` in Node and Deno that are used here. */
 interface HostProcess {
   getBuiltinModule(name: 'node:v8'): HeapModule;
@@ -20,10 +33,11 @@ interface HostProcess {
   readonly env?: Readonly<Record<string, string | undefined>>;
   /** Memory limit of the container; 0, or more than the computer has, if there is none. */
   constrainedMemory?(): number;
+  readonly memoryUsage: { rss(): number };
 }
 
 interface HeapModule {
-  getHeapStatistics(): { readonly heap_size_limit: number };
+  getHeapStatistics(): Readonly<Record<'heap_size_limit' | 'total_physical_size' | 'external_memory', number>>;
   getHeapSpaceStatistics(): readonly { readonly space_name: string; readonly space_used_size: number }[];
 }
 
@@ -58,6 +72,26 @@ export function hostMemory(): HostMemory | undefined {
   });
   const totalBytes = hostBytes && Math.min(hostBytes, cgroupLimitBytes(settings.cgroupFiles, readFile));
   return { heapLimitBytes, heapUsedBytes, totalBytes };
+}
+
+/** Measures this process; undefined if the host cannot. Never makes Deno prompt. */
+export function processMemory(): ProcessMemory | undefined {
+  const heap = host.process?.getBuiltinModule?.('node:v8').getHeapStatistics();
+  const residentBytes = unreclaimableBytes();
+  if (heap === undefined || residentBytes === undefined) return undefined;
+  return { residentBytes, heapBytes: heap.total_physical_size, bufferBytes: heap.external_memory };
+}
+
+function unreclaimableBytes(): number | undefined {
+  const anonymousKiB = /^RssAnon:\s*(\d+)/m.exec(readFile('/proc/self/status') ?? '')?.[1];
+  if (anonymousKiB !== undefined) return Number(anonymousKiB) * 1_024;
+  try {
+    const rss = host.process?.memoryUsage?.rss();
+    return rss && rss - EXECUTABLE_BYTES;
+  } catch {
+    // Node opens a file for it, which fails in a process that has no descriptors left.
+    return undefined;
+  }
 }
 
 function flagsOfProcess(): string {

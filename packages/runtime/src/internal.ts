@@ -3,5 +3,6 @@ export { type Backoff, backoffMs } from './backoff.js';
 export { BoundedCache } from './bounded-cache.js';
 export { DeadlineSweep } from './deadline-sweep.js';
 export { Heap } from './heap.js';
+export { type ProcessMemory, processMemory } from './host-memory.js';
 export { isClockStopped, microtask } from './real-timers.js';
 export { Prng } from './virtual/prng.js';

@@ -1,6 +1,5 @@
-import v8 from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import type { QuotaUse } from '@flotilla/kv';
+import { collectGarbage } from '@flotilla/node/internal/server';
 import type { Runtime, Timer } from '@flotilla/runtime';
 
 const MIB = 1_048_576;
@@ -12,18 +11,11 @@ const SHRUNK_BYTES_MIN = 32 * MIB;
 /** With more data on the heap, a collection would pause the server for long enough to cause elections. */
 const HEAP_BYTES_MAX = 128 * MIB;
 
-/** A full garbage collection that also returns the free pages of the heap. */
-function collectGarbage(): void {
-  v8.setFlagsFromString('--expose-gc');
-  const gc = runInNewContext('globalThis.gc') as ((options: object) => void) | undefined;
-  gc?.({ type: 'major', execution: 'sync', flavor: 'last-resort' });
-}
-
 /** Collects garbage once much data was deleted. V8 collects when a program allocates, so an idle server never would. */
 export function releaseHeapAfterDeletes(
   runtime: Runtime,
   uses: () => readonly QuotaUse[],
-  collect: () => void = collectGarbage,
+  collect: () => void = () => collectGarbage('last-resort'),
 ): Disposable {
   let peakBytes = 0;
   let lastBytes = 0;

@@ -23,6 +23,7 @@ export interface MemoryMonitorOptions {
 export class MemoryMonitor {
   readonly #context: EndpointContext;
   readonly #counted: () => void;
+  readonly #unwatch: () => void;
   #timer: Timer | undefined;
 
   constructor(context: EndpointContext, { quotaBytes, hearsOtherQuotas, counted }: MemoryMonitorOptions) {
@@ -33,17 +34,23 @@ export class MemoryMonitor {
     groups.quota.limit(bounds);
     groups.quota.respect((group) => node.fullVoterOf(group));
     node.measureMemory(() => this.#measure());
+    // The leaders must hear it at once: in a second, they can send more than a small container has left.
+    this.#unwatch = groups.quota.watch(() => this.#report());
     if (bounds.length > 0 || hearsOtherQuotas) this.#scheduleCount();
   }
 
   #scheduleCount(): void {
     this.#timer = this.#context.runtime.setTimer(COUNT_MS, () => {
-      const { quota } = this.#context.groups;
-      quota.keptBeside(this.#logsAndSessions());
-      this.#context.node.reportQuota(quota.state === 'exceeded' ? quota.uses[0] : undefined);
+      this.#context.groups.quota.keptBeside(this.#logsAndSessions());
+      this.#report();
       this.#counted();
       this.#scheduleCount();
     });
+  }
+
+  #report(): void {
+    const { quota } = this.#context.groups;
+    this.#context.node.reportQuota(quota.state === 'exceeded' ? quota.uses[0] : undefined);
   }
 
   /** Measures each replica for every kind of quota, since another node may have one that this node lacks. */
@@ -78,6 +85,7 @@ export class MemoryMonitor {
   }
 
   stop(): void {
+    this.#unwatch();
     this.#timer?.cancel();
   }
 }

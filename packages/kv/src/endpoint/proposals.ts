@@ -64,7 +64,7 @@ export class Proposals implements ProposalSink {
   #refusal: FlotillaError | undefined;
 
   constructor(
-    { node, groups, leaders, meter, calls }: EndpointContext,
+    { node, groups, leaders, meter, calls, runtime }: EndpointContext,
     expiry: ExpiryKeeper,
     sessions: SessionTrimmer,
     leases: LeaseKeeper,
@@ -76,7 +76,7 @@ export class Proposals implements ProposalSink {
     this.#calls = calls;
     this.#node = node;
     this.#meter = meter;
-    this.#admission = new WriteAdmission(node);
+    this.#admission = new WriteAdmission(node, runtime.memory?.()?.totalBytes);
     this.#leases = leases;
   }
 

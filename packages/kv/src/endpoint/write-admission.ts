@@ -17,6 +17,12 @@ const WINDOW_BYTES_MIN = 16 * 1024;
 const SHORT_BYTES_MAX = 1_024;
 /** The most that may wait on a node, in bytes. Further writes get Overloaded. */
 const WAITING_BYTES_MAX = 64 * 1_048_576;
+/**
+ * The parts of a small container's memory that waiting and admitted writes may take. The quota sees a write only once it
+ * is applied, and an admitted one is copied for the disk, for each follower and for the store.
+ */
+const WAITING_MEMORY_SHARE = 1 / 32;
+const ADMITTED_MEMORY_SHARE = 1 / 128;
 
 /** A write that is about to enter the log. */
 export interface AdmittedWrite {
@@ -63,11 +69,16 @@ export class WriteAdmission {
   readonly #node: Pick<FullNode, 'quorumLink'>;
   readonly #windows = new Map<number, GroupWindow>();
   readonly #writers = new Map<Requester, Writer>();
+  readonly #waitingBytesMax: number;
+  readonly #admittedBytesMax: number;
   #admittedBytes = 0;
   #waitingBytes = 0;
 
-  constructor(node: Pick<FullNode, 'quorumLink'>) {
+  /** @param memoryBytes The memory of the container or computer, if it is known. */
+  constructor(node: Pick<FullNode, 'quorumLink'>, memoryBytes: number = Infinity) {
     this.#node = node;
+    this.#waitingBytesMax = Math.min(WAITING_BYTES_MAX, Math.floor(memoryBytes * WAITING_MEMORY_SHARE));
+    this.#admittedBytesMax = memoryBytes * ADMITTED_MEMORY_SHARE;
   }
 
   /** How long the links of a group that has just admitted a write may need for all admitted writes of this node, in ms. */
@@ -87,6 +98,8 @@ export class WriteAdmission {
   }
 
   #hasRoom(group: number, window: GroupWindow): boolean {
+    // A group without admitted writes must take one, since only their end wakes those that wait.
+    if (window.bytes > 0 && this.#admittedBytes >= this.#admittedBytesMax) return false;
     if (window.bytes < window.limitBytes) return true;
     const link = (window.link = this.#node.quorumLink(group));
     // Without a quorum, the leader steps down soon and fails what it has admitted.
@@ -111,8 +124,8 @@ export class WriteAdmission {
       this.#count(window, write.bytes);
       return proceed();
     }
-    if (this.#waitingBytes + write.bytes > WAITING_BYTES_MAX) {
-      return proceed(overloaded('bytes of writes that wait for the links between servers', WAITING_BYTES_MAX));
+    if (this.#waitingBytes + write.bytes > this.#waitingBytesMax) {
+      return proceed(overloaded('bytes of writes that wait for the links between servers', this.#waitingBytesMax));
     }
     const startTag = Math.max(window.virtualBytes, writer.lastByVshard.get(vshard)?.finishTag ?? 0);
     const waiting: WaitingWrite = { write, vshard, proceed, finishTag: startTag + write.bytes, slot: -1 };

@@ -16,11 +16,28 @@ const IDLE_HEAP_BYTES = 20 * 1_048_576;
  * process.
  */
 const HEAP_SHARE = 0.75;
+/** The most and the least of the machine's or container's memory that data may use. */
+const MEMORY_SHARE_MAX = 0.7;
+const MEMORY_SHARE_MIN = 1 / 16;
+/** The fraction that the process may use. The rest is for its executable, and the kernel's sockets and page tables. */
+const PROCESS_SHARE = 0.97;
+/** What a busy server takes beside its data, at least. */
+const SERVER_BYTES = 72 * 1_048_576;
+/** Overwrites leave gaps in the slabs of a store, also at a full quota. They are this full at least, and on average. */
+const SLAB_USE_MIN = 3 / 4;
+const SLAB_USE_MEAN = 7 / 8;
+
 /**
- * The fraction of the machine's or container's memory that data may use. The rest is for garbage, connections and the
- * system.
+ * The limit of the quota `memory`. It leaves room for data to spread through overwrites, and for a second copy of the
+ * largest store, which a replica builds when it installs a snapshot. A restart uses the same room to read the logs.
+ *
+ * @param otherBytes What the process takes beside its data.
  */
-const MEMORY_SHARE = 0.7;
+export function dataLimitBytes(totalBytes: number, otherBytes: number, largestStoreBytes: number): number {
+  const room = totalBytes * PROCESS_SHARE - Math.max(SERVER_BYTES, otherBytes);
+  const limit = Math.min(totalBytes * MEMORY_SHARE_MAX, room * SLAB_USE_MIN, (room - largestStoreBytes) * SLAB_USE_MEAN);
+  return Math.floor(Math.max(limit, totalBytes * MEMORY_SHARE_MIN));
+}
 
 /**
  * The limits on a node's data: those derived from the memory of its process, and the operator's.
@@ -35,7 +52,7 @@ export function quotaBounds(memory: HostMemory | undefined, quotaBytes: number |
   const { heapLimitBytes, totalBytes } = memory;
   const heap = heapLimitBytes * HEAP_SHARE - IDLE_HEAP_BYTES;
   bounds.push({ quota: 'heap', limit: Math.floor(Math.max(heap, heapLimitBytes / 8)) });
-  if (totalBytes !== undefined) bounds.push({ quota: 'memory', limit: Math.floor(totalBytes * MEMORY_SHARE) });
+  if (totalBytes !== undefined) bounds.push({ quota: 'memory', limit: dataLimitBytes(totalBytes, SERVER_BYTES, 0) });
   return bounds;
 }
 

@@ -1,7 +1,11 @@
 import type { ReadinessCheck } from '@flotilla/cluster';
 import type { KvGroups, QuotaState, QuotaUse } from '@flotilla/kv';
 import type { HostMemory } from '@flotilla/runtime';
+import { processMemory } from '@flotilla/runtime/internal';
+import { systemRuntime } from '@flotilla/runtime/system';
 import type { Logger } from '../log/logger.js';
+import { collectGarbage } from '../memory/garbage-collection.js';
+import { MemoryWatch } from '../memory/memory-watch.js';
 
 /** How much memory the data of a server takes, as `/status` shows it. */
 export interface MemoryStatus {
@@ -37,6 +41,13 @@ export function logQuota(groups: KvGroups, logger: Logger): void {
     if (state === 'room') logger.info('quota.room', fields);
     else logger.warn(`quota.${state}`, fields);
   });
+}
+
+/** Makes the quota follow the memory of this process, if the size of the memory is known. */
+export function watchProcessMemory({ quota }: KvGroups): Disposable {
+  const totalBytes = systemRuntime.memory?.()?.totalBytes;
+  if (totalBytes === undefined) return { [Symbol.dispose]: () => undefined };
+  return new MemoryWatch(quota, { runtime: systemRuntime, totalBytes, measure: processMemory, collectGarbage });
 }
 
 /** Warns if nothing keeps values from filling the computer, because Deno hides the size of its memory. */

@@ -13,7 +13,7 @@ import { CleanupStack } from '../cleanup-stack.js';
 import type { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
 import type { Logger } from '../log/logger.js';
 import { VERSION } from '../version.js';
-import { givenMemory, logQuota, logUnknownMemory, memoryStatus, type MemoryStatus } from './data-memory.js';
+import { givenMemory, logQuota, logUnknownMemory, memoryStatus, type MemoryStatus, watchProcessMemory } from './data-memory.js';
 import { claimForBytes, requireStores } from './folder-kind.js';
 import type { FolderWatch } from './folder-watch.js';
 import { openResources } from './open-resources.js';
@@ -102,6 +102,7 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
   await (stateMachine === undefined ? requireStores : claimForBytes)(storage.catalog);
   const { quotaBytes } = config;
   const outgrown = quotaBytes === 0 ? new Promise<never>(() => undefined) : outgrownHeap(groups);
+  if (quotaBytes !== 0 && stateMachine === undefined) stack.use(watchProcessMemory(groups));
   const acceptedBy = new Set<number>();
   const hostStatus = (): Readonly<Record<string, unknown>> & HostStatus => ({
     pid: process.pid,

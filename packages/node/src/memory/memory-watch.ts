@@ -1,0 +1,107 @@
+import type { KvGroups } from '@flotilla/kv';
+import { dataLimitBytes } from '@flotilla/kv/internal/endpoint';
+import type { Runtime, Timer } from '@flotilla/runtime';
+import type { ProcessMemory } from '@flotilla/runtime/internal';
+import { MemoryInUse } from './memory-in-use.js';
+
+/** The next measurement comes before the process could fill the free memory at this rate. */
+const GROWTH_BYTES_PER_MS = 2 * 1_048_576;
+const POLL_MS_MIN = 20;
+const POLL_MS_MAX = 1_000;
+/** The limit moves in steps of this part of the memory, so that it does not follow each measurement. */
+const STEP_SHARE = 1 / 128;
+/** Garbage is collected once this part of the memory is in use, if it may be the second part. */
+const TIGHT_SHARE = 1 / 2;
+const GARBAGE_SHARE = 1 / 16;
+/** While writes are refused, garbage is also collected this often: an idle program would keep what it has dropped. */
+const REFUSING_COLLECT_MS = 10_000;
+/** The part of the time that these collections may take. */
+const COLLECTING_SHARE = 1 / 8;
+/** With a larger heap, a collection would pause the server for long enough to cause elections. */
+const COLLECTED_HEAP_BYTES_MAX = 256 * 1_048_576;
+
+/** The process that a `MemoryWatch` watches. */
+export interface WatchedProcess {
+  readonly runtime: Runtime;
+  /** The memory of its container or computer. */
+  readonly totalBytes: number;
+  readonly measure: () => ProcessMemory | undefined;
+  readonly collectGarbage: () => void;
+}
+
+/**
+ * Sets the quota `memory` to what the rest of the process leaves for data. When memory is tight, it also collects
+ * garbage: V8 lets 64 MiB of dead buffers pile up in any container, and frees none in an idle process.
+ */
+export class MemoryWatch implements Disposable {
+  readonly #quota: KvGroups['quota'];
+  readonly #process: WatchedProcess;
+  readonly #inUse: MemoryInUse;
+  /** The least that heap and buffers have held beside the data since the last collection. More may be garbage. */
+  #otherBytesMin = Infinity;
+  #collectedAtMs = -Infinity;
+  #collectionMs = 0;
+  #timer: Timer;
+
+  constructor(quota: KvGroups['quota'], process: WatchedProcess) {
+    this.#quota = quota;
+    this.#process = process;
+    this.#inUse = new MemoryInUse(process.totalBytes);
+    this.#timer = process.runtime.setTimer(0, () => this.#poll());
+  }
+
+  #poll(): void {
+    const memory = this.#process.measure();
+    const pollMs = memory === undefined ? POLL_MS_MAX : this.#adjust(memory);
+    this.#timer = this.#process.runtime.setTimer(pollMs, () => this.#poll());
+  }
+
+  /** Returns the time until the next measurement, in ms. */
+  #adjust(memory: ProcessMemory): number {
+    const { totalBytes } = this.#process;
+    const { dataBytes, largestBytes } = this.#sizes();
+    const usedBytes = this.#inUse.update(memory);
+    const otherBytes = memory.heapBytes + memory.bufferBytes - dataBytes;
+    this.#otherBytesMin = Math.min(this.#otherBytesMin, otherBytes);
+    if (memory.heapBytes <= COLLECTED_HEAP_BYTES_MAX && this.#isCollectionDue(usedBytes, otherBytes)) {
+      this.#collect();
+      return 0;
+    }
+    this.#setLimit(dataLimitBytes(totalBytes, usedBytes - dataBytes, largestBytes));
+    return Math.min(POLL_MS_MAX, Math.max(POLL_MS_MIN, (totalBytes - usedBytes) / GROWTH_BYTES_PER_MS));
+  }
+
+  /** The bytes that the quota counts, and those of the largest store. During a start, the quota has no limits yet. */
+  #sizes(): { dataBytes: number; largestBytes: number } {
+    const sizes = [...this.#quota.stores.values()].map(({ heapBytes, valueBytes }) => heapBytes + valueBytes);
+    const use = this.#quota.uses.find(({ quota }) => quota === 'memory');
+    return { dataBytes: use?.used ?? sizes.reduce((sum, size) => sum + size, 0), largestBytes: Math.max(0, ...sizes) };
+  }
+
+  #isCollectionDue(usedBytes: number, otherBytes: number): boolean {
+    const { runtime, totalBytes } = this.#process;
+    const sinceMs = runtime.now() - this.#collectedAtMs;
+    if (usedBytes < totalBytes * TIGHT_SHARE || sinceMs * COLLECTING_SHARE < this.#collectionMs) return false;
+    if (this.#quota.state === 'exceeded' && sinceMs >= REFUSING_COLLECT_MS) return true;
+    return otherBytes - this.#otherBytesMin >= totalBytes * GARBAGE_SHARE;
+  }
+
+  #collect(): void {
+    const { runtime, collectGarbage } = this.#process;
+    this.#collectedAtMs = runtime.now();
+    collectGarbage();
+    this.#collectionMs = runtime.now() - this.#collectedAtMs;
+    this.#otherBytesMin = Infinity;
+  }
+
+  #setLimit(limit: number): void {
+    const { uses } = this.#quota;
+    const old = uses.find(({ quota }) => quota === 'memory');
+    if (old === undefined || Math.abs(limit - old.limit) < this.#process.totalBytes * STEP_SHARE) return;
+    this.#quota.limit(uses.map((use) => ({ quota: use.quota, limit: use === old ? limit : use.limit })));
+  }
+
+  [Symbol.dispose](): void {
+    this.#timer.cancel();
+  }
+}

@@ -380,15 +380,35 @@ export class KvStore {
     if (where === 'history') this.#append(loaded);
   }
 
+  /**
+   * @internal Like `load` of a version in the history, by copying its record. A key above all others needs no search,
+   * which is the rule for keys that hold a counter or a time.
+   */
+  loadHistory(version: Version): void {
+    const appended = version.version === 1 ? this.#loadLast(version) : undefined;
+    if (appended !== undefined) return this.#append(appended);
+    const { key } = version;
+    const prev = this.#index.get(key);
+    const loaded = this.#table.copy(version, prev?.row);
+    this.#versionBytes += loaded.bytes;
+    this.#replaceNewest(key, prev, loaded);
+    if (this.leases.size > 0) this.#attach(loaded);
+    this.#append(loaded);
+  }
+
   /** Like `load` of a base version, without a search. Returns false, and adds nothing, unless its key is the highest. */
   loadInOrder(version: Version): boolean {
+    return this.#loadLast(version) !== undefined;
+  }
+
+  #loadLast(version: Version): Version | undefined {
     const loaded = this.#index.appendCopy(version);
-    if (loaded === undefined) return false;
+    if (loaded === undefined) return undefined;
     this.#versionBytes += loaded.bytes;
     this.expiring.replace(undefined, loaded);
     this.reserveUse.loaded(loaded);
     if (loaded.lease !== 0) this.#attach(loaded);
-    return true;
+    return loaded;
   }
 
   /** Sets the revisions of a store that was loaded from a snapshot. */

@@ -354,11 +354,11 @@ export class SnapshotDecoder {
   }
 
   #loadHistory(version: Version): void {
-    const { mod, valueSource, valueStart, valueLength } = version;
+    const { mod } = version;
     this.#state = 'history';
     if (mod < this.#lastMod || mod > this.#revision) throw this.#corrupt('its history is out of order');
     this.#lastMod = mod;
-    this.#store.load(version, valueSource, 'history', valueStart, valueLength);
+    this.#store.loadHistory(version);
   }
 
   #readChecksum(reader: ByteReader): void {

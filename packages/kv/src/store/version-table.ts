@@ -91,11 +91,11 @@ export class VersionTable {
     return four ^ (1 << 31);
   }
 
-  /** Adds the first version of a key by copying its record. */
-  copy({ valueSource, recordStart, valueStart, valueLength }: Version): Version {
+  /** Adds a version after the one in row `prev`, by copying its record. */
+  copy({ valueSource, recordStart, valueStart, valueLength }: Version, prev: number = NO_ROW): Version {
     const row = this.#takeRow();
     const length = valueStart + valueLength - recordStart;
-    this.cut(row);
+    this.#cells[row * COLUMNS + PREV] = prev;
     this.#cells[row * COLUMNS + SIZE] = 2 * length;
     const { bytes } = this.#place(row);
     copyRange(valueSource, recordStart, length, bytes, this.#cell(row, START));

@@ -13,6 +13,7 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import { keepHeapHeadroom } from './heap-headroom.js';
 import { releaseHeapAfterDeletes } from './heap-release.js';
 import { startWithLargerHeap } from './larger-heap.js';
+import { limitYoungGeneration } from './young-generation.js';
 
 /** A running server. */
 export interface Server {
@@ -49,6 +50,7 @@ export async function startServer(
   await using stack = new CleanupStack();
   let quotaUses = (): readonly QuotaUse[] => [];
   stack.use(keepHeapHeadroom(systemRuntime, () => quotaUses()));
+  stack.use(limitYoungGeneration());
   stack.use(releaseHeapAfterDeletes(systemRuntime, () => quotaUses()));
   const started = await startNode(config, new ServerLifecycle(config, { logger, signal }), { metrics });
   stack.defer(started.stop);

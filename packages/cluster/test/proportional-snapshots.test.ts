@@ -89,11 +89,12 @@ test('the log keeps what the core has not counted as applied, which a campaign d
   node.crash();
   await write(150);
   await node.start();
-  const machine = node.machine(1);
+  const [group, machine] = [node.groups.set.get(1)!, node.machine(1)];
   machine.onApply = () => {
     if (machine.applied.length < 80) return;
     machine.onApply = undefined;
-    node.runtime.nextTurn(() => node.groups.campaign(1));
+    // As the election timer does. The host's own `campaign` waits until all is applied.
+    node.runtime.nextTurn(() => group.guarded(() => group.raw.campaign()));
   };
   await world.virtual.advance(1_000);
   expect(node.groups.status(1).stopped).toBeUndefined();

@@ -4,9 +4,9 @@ import { type AdmittedWrite, WriteAdmission } from './write-admission.js';
 
 const LONG = 1_000_000;
 
-/** The writes to one group whose links carry 250 kB a second. */
-function group() {
-  const admission = new WriteAdmission({ quorumLink: () => ({ bytesPerSecond: 250_000, roundTripMs: 50 }) });
+/** The writes to one group whose links carry 250 kB a second by default. */
+function group(bytesPerSecond = 250_000, memoryBytes?: number) {
+  const admission = new WriteAdmission({ quorumLink: () => ({ bytesPerSecond, roundTripMs: 50 }) }, memoryBytes);
   const requester = {} as Requester;
   const admitted: AdmittedWrite[] = [];
   const log: (number | string)[] = [];
@@ -63,4 +63,12 @@ test('beyond 64 MiB that wait, a long write gets Overloaded, and a short one sti
   for (let id = 0; id <= 68; id++) write(id, LONG);
   write(69, 100);
   expect(log).toEqual([0, '68 Overloaded', 69]);
+});
+
+test('writes in flight take only a small part of a small container, however fast the links are', () => {
+  const { log, write, commitAll } = group(1e10, 256 * LONG);
+  for (let id = 0; id <= 10; id++) write(id, LONG);
+  expect(log).toEqual([0, 1, '10 Overloaded']);
+  commitAll();
+  expect(log).toHaveLength(11);
 });

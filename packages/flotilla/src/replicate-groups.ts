@@ -5,7 +5,10 @@ import type { EmbeddedServer, ServeOptions } from '@flotilla/node';
 import { embeddedServerOf, inOwnContext, startEmbedded } from '@flotilla/node/internal/server';
 
 /** Options for `replicate` with a state machine over bytes in each group of a cluster. */
-export interface BytesMemberOptions extends Omit<ServeOptions, 'quotaBytes' | 'visitorQuotaBytes'> {
+export interface BytesMemberOptions extends Omit<
+  ServeOptions,
+  'quotaBytes' | 'visitorQuotaBytes' | 'historyBytes' | 'historyVersions'
+> {
   /** Makes a new, empty state machine each time it is called. A group is split only if the machine has `fork`. */
   readonly machine: () => StateMachine;
 }
@@ -17,8 +20,10 @@ export interface BytesMember extends EmbeddedServer, Pick<ClusterNode, 'call' | 
 export async function replicateGroups(options: BytesMemberOptions): Promise<BytesMember> {
   const { machine, ...serveOptions } = options;
   if ('members' in options) throw invalidConfig('members', 'needs a state machine itself as machine, not a function');
-  const quota = ['quotaBytes', 'visitorQuotaBytes'].find((name) => name in options);
-  if (quota !== undefined) throw invalidConfig(quota, 'does not apply to a state machine over bytes');
+  const ofStore = ['quotaBytes', 'visitorQuotaBytes', 'historyBytes', 'historyVersions'].find(
+    (name) => name in options,
+  );
+  if (ofStore !== undefined) throw invalidConfig(ofStore, 'does not apply to a state machine over bytes');
   checkFactory(machine);
   const stateMachine = (): StateMachine => new SessionStateMachine(machine());
   const started = await startEmbedded(serveOptions, () => ({ stateMachine }));

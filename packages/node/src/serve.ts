@@ -44,6 +44,13 @@ export interface ServeOptions extends Omit<ClusterNodeConfig, 'listen' | 'seeds'
    * for clients without a token (default and 0: no such limit).
    */
   readonly visitorQuotaBytes?: number;
+  /**
+   * Memory for the recent writes that each group keeps, for reads of old revisions and for watches that reconnect, in
+   * bytes (default 16 MiB, at least 64 KiB). The setting of a group's leader applies.
+   */
+  readonly historyBytes?: number;
+  /** How many recent writes each group keeps at most (default 100,000, at least 100). */
+  readonly historyVersions?: number;
   /** Replaces parts of the rebalancer. Give all servers the same: it runs on the leader of group 0. */
   readonly rebalancerParts?: ReplaceRebalancerParts;
   /**

@@ -51,6 +51,8 @@ export function serveConfig(
     tlsReloadMs: milliseconds('tlsReloadMs', reloadMs),
     quotaBytes: bytes('quotaBytes', number('quotaBytes')),
     visitorQuotaBytes: bytes('visitorQuotaBytes', number('visitorQuotaBytes')),
+    historyBytes: number('historyBytes'),
+    historyVersions: number('historyVersions'),
     allowPlain: flag('allowPlain') ?? false,
     allowedOrigins: list('allowedOrigins') ?? [],
     logLevel: oneOf('logLevel', text('logLevel'), LOG_LEVELS),

@@ -78,6 +78,17 @@ export const SERVE_SETTINGS: readonly Setting[] = [
     description:
       'once the keys of this node take this much memory, holders of tokens can add no more; other clients can (default and 0: no such limit)',
   },
+  {
+    name: 'historyBytes',
+    kind: 'number',
+    description:
+      'memory for the recent writes that each group keeps, for reads of old revisions and watches that reconnect (default: 16 MiB)',
+  },
+  {
+    name: 'historyVersions',
+    kind: 'number',
+    description: 'how many recent writes each group keeps at most (default: 100000)',
+  },
   { name: 'tlsCa', kind: 'path', description: 'file of the CA that signs all nodes (PEM)' },
   { name: 'tlsCert', kind: 'path', description: 'file of this node’s certificate (PEM)' },
   { name: 'tlsKey', kind: 'path', description: 'file of this node’s private key (PEM)' },

@@ -35,7 +35,11 @@ const SLAB_USE_MEAN = 7 / 8;
  */
 export function dataLimitBytes(totalBytes: number, otherBytes: number, largestStoreBytes: number): number {
   const room = totalBytes * PROCESS_SHARE - Math.max(SERVER_BYTES, otherBytes);
-  const limit = Math.min(totalBytes * MEMORY_SHARE_MAX, room * SLAB_USE_MIN, (room - largestStoreBytes) * SLAB_USE_MEAN);
+  const limit = Math.min(
+    totalBytes * MEMORY_SHARE_MAX,
+    room * SLAB_USE_MIN,
+    (room - largestStoreBytes) * SLAB_USE_MEAN,
+  );
   return Math.floor(Math.max(limit, totalBytes * MEMORY_SHARE_MIN));
 }
 

@@ -33,6 +33,8 @@ const RULES: Rules = {
   allowedHosts: LIST,
   quotaBytes: WHOLE,
   visitorQuotaBytes: WHOLE,
+  historyBytes: WHOLE,
+  historyVersions: WHOLE,
   rejoinAfterRemoval: FLAG,
   rebalancerParts: FUNCTION,
   onEvent: FUNCTION,
@@ -119,6 +121,8 @@ function serverConfig(options: ServeOptions): ServerConfig {
     listenPages: pages,
     quotaBytes: options.quotaBytes,
     visitorQuotaBytes: options.visitorQuotaBytes,
+    historyBytes: options.historyBytes,
+    historyVersions: options.historyVersions,
     rejoinAfterRemoval: options.rejoinAfterRemoval ?? false,
   };
 }

@@ -2,7 +2,7 @@ import type { ClusterEvent, ClusterNode, GroupObserver, ReplaceRebalancerParts, 
 import { type Gateway, startGateway } from '@flotilla/gateway';
 import type { KvGroups } from '@flotilla/kv';
 import { type KvEndpoint, startKvNode } from '@flotilla/kv/endpoint';
-import { groupsWithSessions } from '@flotilla/kv/internal/endpoint';
+import { DEFAULT_HISTORY_POLICY, groupsWithSessions } from '@flotilla/kv/internal/endpoint';
 import type { HostMemory } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { SnapshotStore } from '@flotilla/storage';
@@ -13,7 +13,14 @@ import { CleanupStack } from '../cleanup-stack.js';
 import type { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
 import type { Logger } from '../log/logger.js';
 import { VERSION } from '../version.js';
-import { givenMemory, logQuota, logUnknownMemory, memoryStatus, type MemoryStatus, watchProcessMemory } from './data-memory.js';
+import {
+  givenMemory,
+  logQuota,
+  logUnknownMemory,
+  memoryStatus,
+  type MemoryStatus,
+  watchProcessMemory,
+} from './data-memory.js';
 import { claimForBytes, requireStores } from './folder-kind.js';
 import type { FolderWatch } from './folder-watch.js';
 import { openResources } from './open-resources.js';
@@ -133,6 +140,10 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
       },
       hostStatus,
       visitorQuotaBytes: config.visitorQuotaBytes,
+      history: {
+        bytes: config.historyBytes ?? DEFAULT_HISTORY_POLICY.bytes,
+        versions: config.historyVersions ?? DEFAULT_HISTORY_POLICY.versions,
+      },
       ...(quotaBytes === undefined ? {} : { quotaBytes }),
     }).catch((error: unknown) => {
       throw certifiedIdError(error, config.node, identity);

@@ -56,6 +56,9 @@ export interface ServerConfig {
   readonly quotaBytes: number | undefined;
   /** The bytes of keys up to which holders of tokens can add data; 0 or undefined: up to the quota. */
   readonly visitorQuotaBytes?: number | undefined;
+  /** How much history each group keeps that this server leads; undefined: the default. */
+  readonly historyBytes?: number | undefined;
+  readonly historyVersions?: number | undefined;
   readonly allowPlain: boolean;
   /** Origins of the pages that may connect. */
   readonly allowedOrigins: readonly string[];
@@ -75,6 +78,7 @@ export function validateConfig(config: ServerConfig): void {
   checkListenAddresses(config);
   checkHttpApi(config);
   checkVisitorQuota(config);
+  checkHistory(config);
   checkRejoin(config);
   requireCertificates('seeds', builtInAddresses(config, config.node.seeds), config.tls);
   requirePermissions(config);
@@ -120,6 +124,17 @@ function checkSpiffe({ spiffe, tls, node, listenPages }: ServerConfig): void {
       'maxClusterLevel',
       `must be at least ${FeatureLevel.spiffeIds} to record and revoke SPIFFE ids`,
     );
+}
+
+/** With less history, a group would log a compaction after every few writes. */
+const HISTORY_MIN = { historyBytes: 65_536, historyVersions: 100 } as const;
+
+function checkHistory(config: ServerConfig): void {
+  for (const key of ['historyBytes', 'historyVersions'] as const) {
+    const value = config[key];
+    if (value === undefined || (Number.isSafeInteger(value) && value >= HISTORY_MIN[key])) continue;
+    throw invalidConfig(key, `must be an integer ≥ ${HISTORY_MIN[key]}, got ${value}`);
+  }
 }
 
 function checkVisitorQuota({ quotaBytes = 0, visitorQuotaBytes = 0 }: ServerConfig): void {

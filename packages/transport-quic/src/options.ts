@@ -116,10 +116,12 @@ const CONNECT_TIMEOUT_PART = 0.8;
 /** The streams for control, frames and requests. */
 const LANE_STREAMS = 3;
 /**
- * Window for all streams together, in bytes: enough for several byte streams at full speed. An unproven peer can fill a
- * quarter of it.
+ * The most to which the window of a stream grows, in bytes. Credit comes in halves, so this fills 160 Mbit/s at a round
+ * trip of 200 ms. Streams are read at once, so a window takes memory only while the program is busy.
  */
-const SESSION_WINDOW_BYTES = 4 * 1024 * 1024;
+const STREAM_WINDOW_BYTES = 8 * 1024 * 1024;
+/** The bound for all streams together, in bytes. An unproven peer can fill only the first 16 KiB of each stream. */
+const SESSION_WINDOW_BYTES = 24 * 1024 * 1024;
 
 export function sessionLimits({ limits, idleTimeoutMs }: CheckedOptions): SessionLimits {
   return {
@@ -130,6 +132,7 @@ export function sessionLimits({ limits, idleTimeoutMs }: CheckedOptions): Sessio
     // side.
     maxIncomingBidirectionalStreams: LANE_STREAMS + 2 * STREAMS_MAX,
     maxIncomingUnidirectionalStreams: 4,
+    streamWindowBytes: STREAM_WINDOW_BYTES,
     sessionWindowBytes: SESSION_WINDOW_BYTES,
   };
 }

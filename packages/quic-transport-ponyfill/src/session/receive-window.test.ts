@@ -158,3 +158,17 @@ describe('receive windows (RFC 9000 section 4.1)', () => {
     expect(windows.freeBytes).toBe(25);
   });
 });
+
+test('a busy stream reaches a large window in a few round trips, beside streams that carry little', () => {
+  const MIB = 1024 * 1024;
+  const large = { firstBytes: 16_384, streamBytes: 8 * MIB, sharedBytes: 20 * MIB };
+  const windows = new ReceiveWindows(large);
+  const roundTrip = (stream: Stream, bytes: number): void => {
+    send(stream, bytes);
+    read(stream, bytes);
+  };
+  for (let idle = 0; idle < 3; idle++) roundTrip(opened(windows, large), 100);
+  const busy = opened(windows, large);
+  for (let round = 0; round < 3; round++) roundTrip(busy, Infinity);
+  expect(busy.limit - busy.sent).toBe(8 * MIB);
+});

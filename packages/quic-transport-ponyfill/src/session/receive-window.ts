@@ -1,5 +1,8 @@
 import { violation } from '../errors.js';
 
+/** The largest window with which a stream starts when it is read, in bytes. */
+const START_BYTES = 1024 * 1024;
+
 /** Limits for unread data of a session, in bytes. */
 export interface WindowBounds {
   /** For a stream that was not read yet: what its opener may send initially. */
@@ -96,7 +99,10 @@ export class ReceiveWindow {
     if (this.#state !== 'open') return undefined;
     const { firstBytes, streamBytes } = this.#bounds;
     const part = this.#ownBytes + Math.floor((this.#shared.free() + this.#takenBytes) / 2);
-    const window = Math.max(firstBytes, Math.min(streamBytes, part));
+    // A stream that uses its whole window at least doubles it in each round trip, as in slow start (RFC 9002 section 7.3.1).
+    // One that carries little leaves the budget to the others.
+    const earned = START_BYTES + 2 * this.#read;
+    const window = Math.max(firstBytes, Math.min(streamBytes, part, earned));
     // Half a window at a time: rarely enough to be cheap, and often enough that a steady reader never blocks the
     // sender.
     if (this.#limit - this.#read > window / 2) return undefined;

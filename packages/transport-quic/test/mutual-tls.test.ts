@@ -97,6 +97,27 @@ async function listening(tls: QuicTls, dialling: QuicTls = tlsOf(node)): Promise
 }
 
 describe('mutual TLS on QUIC', () => {
+  test('an intermediate authority can be the trusted one, and the other certificates of its root are refused', async () => {
+    const own = await makeCertificate({ commonName: 'own', authority: true, issuer: authority });
+    const sibling = await makeCertificate({ commonName: 'sibling', authority: true, issuer: authority });
+    const signedBy = async (issuer: TestCertificate, ...chain: TestCertificate[]): Promise<QuicTls> => {
+      const leaf = await makeCertificate({ commonName: 'node', dnsNames: [NAME], issuer });
+      return { ca: own.cert, cert: [leaf, ...chain].map(({ cert }) => cert).join(''), key: leaf.key };
+    };
+    const member = await signedBy(own);
+    const bothWays = async (other: QuicTls) => [await listening(member, other), await listening(other, member)];
+    expect(await bothWays(await signedBy(own, own, authority))).toEqual(['none', 'none']);
+    expect(await bothWays(await signedBy(authority, own, authority))).toEqual(['Unauthorized', 'Unauthorized']);
+    expect(await bothWays(await signedBy(sibling, sibling, authority))).toEqual(['Unauthorized', 'Unauthorized']);
+  });
+
+  test.each(['dialler', 'listener'])('the error of a dial names an expired certificate of the %s', async (owner) => {
+    const expired = await makeCertificate({ commonName: 'node', dnsNames: [NAME], issuer: authority, toMs: -HOUR_MS });
+    await using server = side(tlsOf(owner === 'listener' ? expired : node));
+    await using dialler = side(tlsOf(owner === 'dialler' ? expired : node));
+    await expect(dial(dialler, (await listen(server)).address)).rejects.toThrow(/expired/);
+  });
+
   test('each side learns the public key hash and the names of the other', async () => {
     const client = await makeCertificate({ commonName: 'ann', dnsNames: ['client.flotilla'], issuer: authority });
     await using server = side(tlsOf(node));

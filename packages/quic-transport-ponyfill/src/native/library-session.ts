@@ -80,7 +80,8 @@ const REOPEN_MS = 20;
 /** One connection of @currentspace/http3: converts its events to an interface with promises. */
 export class LibrarySession implements NativeSession {
   readonly alpn: string;
-  readonly remoteAddress: PeerAddress;
+  /** A listener behind a relay corrects it before it delivers the session. */
+  remoteAddress: PeerAddress;
   readonly peerCertificates: readonly Uint8Array[];
   readonly #closed = Promise.withResolvers<NativeClose>();
   readonly closed: Promise<NativeClose> = this.#closed.promise;

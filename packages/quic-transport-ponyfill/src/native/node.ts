@@ -1,11 +1,9 @@
 import type * as Http3 from '@currentspace/http3';
-import type { QuicClientSession, QuicServer, QuicServerSession } from '@currentspace/http3';
 import { invalidArgument, isQuicError, messageOf, QuicError } from '../errors.js';
-import type { PeerAddress } from '../session.js';
 import { untilAborted } from './cancellation.js';
+import { clientConnection, interceptEvents } from './library-connection.js';
+import { LibraryListener } from './library-listener.js';
 import { LIBRARY_EVENT, type LibraryEvent, LibrarySession } from './library-session.js';
-import type { LibraryConnection } from './library-stream.js';
-import { Mailbox } from './mailbox.js';
 import type {
   NativeBackend,
   NativeConnectOptions,
@@ -16,25 +14,10 @@ import type {
 import { resolveHost } from './resolve.js';
 import { withSecondAttempt } from './second-attempt.js';
 import { tlsFailure } from './tls-failure.js';
+import { trustAnchors } from './trust-anchors.js';
 
 /** The native library's exports. */
 export type Library = typeof Http3;
-
-/** Internal parts of the library's event loop that are used here. They are the same in all versions 0.9. */
-interface EventLoop {
-  streamSend(...args: readonly (number | Uint8Array | boolean)[]): number;
-  streamClose(...args: readonly number[]): void;
-  openStream?(): number;
-}
-
-/**
- * Events are handled before the library creates Duplex streams from them, which confuse the reset of one direction with
- * the end of both.
- */
-interface Dispatching {
-  _dispatchEvents(events: readonly LibraryEvent[]): void;
-  _eventLoop: EventLoop | null;
-}
 
 const HOW_TO_GET_IT =
   'QUIC needs the optional package @currentspace/http3 on Node, and on Deno for listeners that request client certificates: ' +
@@ -48,6 +31,12 @@ const HOW_TO_PERMIT =
 
 /** Makes the library's own idle timeout longer than ours, so that ours fires first. */
 const SLACK = 1.5;
+
+/**
+ * QUIC's own window for a stream that this side opens. Those of the peer's streams start at 2 MB and grow to it. It must
+ * not be what limits a far link: our credit does that.
+ */
+const STREAM_WINDOW_BYTES = 8 * 1024 * 1024;
 
 /**
  * The library does not report the end of a refused handshake in about one of fifty cases. After this time in ms, a
@@ -121,7 +110,7 @@ async function attempt(library: Library, address: string, options: NativeConnect
       {
         runtimeMode: 'portable',
         alpn: [...options.alpn],
-        ...(options.ca === undefined ? {} : { ca: options.ca }),
+        ...(options.ca === undefined ? {} : { ca: trustAnchors(options.ca) }),
         ...(options.cert === undefined ? {} : { cert: options.cert }),
         ...(options.key === undefined ? {} : { key: options.key }),
         enableDatagrams: true,
@@ -129,6 +118,7 @@ async function attempt(library: Library, address: string, options: NativeConnect
         connectTimeoutMs: 0, // the caller's signal is the deadline
         maxIdleTimeoutMs: Math.ceil(options.idleTimeoutMs * SLACK),
         initialMaxStreamsBidi: options.maxStreams.bidirectional,
+        initialMaxStreamDataBidiLocal: STREAM_WINDOW_BYTES,
       },
     ),
   );
@@ -167,7 +157,7 @@ async function listen(library: Library, options: NativeListenOptions): Promise<N
       cert: options.cert,
       key: options.key,
       ...(options.clientAuth === 'require' && options.ca !== undefined
-        ? { ca: options.ca, clientAuth: 'require' as const }
+        ? { ca: trustAnchors(options.ca), clientAuth: 'require' as const }
         : { clientAuth: 'none' as const }),
       enableDatagrams: true,
       // A client must first show that it receives packets at its address (RFC 9000 section 8.1.2). Until then it takes
@@ -175,141 +165,23 @@ async function listen(library: Library, options: NativeListenOptions): Promise<N
       disableRetry: false,
       maxIdleTimeoutMs: Math.ceil(options.idleTimeoutMs * SLACK),
       initialMaxStreamsBidi: options.maxStreams.bidirectional,
+      initialMaxStreamDataBidiLocal: STREAM_WINDOW_BYTES,
       maxConnections: options.maxSessions,
     }),
   );
   const listener = new LibraryListener(server, options.alpn[0] ?? '');
-  await listener.bind(options);
-  return listener;
-}
-
-class LibraryListener implements NativeListener {
-  #address: PeerAddress = { hostname: '', port: 0 };
-  readonly #server: QuicServer;
-  readonly #alpn: string;
-  readonly #arrived = new Mailbox<NativeSession>();
-  readonly #sessions = new Map<number, LibrarySession>();
-  #closing: Promise<void> | undefined;
-
-  constructor(server: QuicServer, alpn: string) {
-    this.#server = server;
-    this.#alpn = alpn;
-    interceptEvents(server, (event) => {
-      this.#sessions.get(event.connHandle)?.handle(event);
-      if (event.eventType === LIBRARY_EVENT.sessionClose) this.#sessions.delete(event.connHandle);
-    });
-    server.on('session', (session: QuicServerSession) => this.#add(session));
-    // Errors of connections that were never opened: port scans, broken packets.
-    server.on('error', () => undefined);
-  }
-
-  get address(): PeerAddress {
-    return this.#address;
-  }
-
-  async bind(options: NativeListenOptions): Promise<void> {
-    try {
-      const hostname = await resolveHost(options.hostname);
-      const bound = await this.#server.listen(options.port, hostname);
-      this.#address = { hostname: bound.address, port: bound.port };
-    } catch (error) {
-      if (isQuicError(error)) throw error;
-      const at = `${options.hostname} port ${options.port}`;
-      throw (
-        loadFailure(error) ??
-        new QuicError('ListenFailed', `cannot listen on ${at}: ${messageOf(error)}`, { cause: error })
-      );
-    }
-  }
-
-  accept(): Promise<NativeSession | undefined> {
-    return this.#arrived.take();
-  }
-
-  close(): Promise<void> {
-    this.#closing ??= this.#close();
-    return this.#closing;
-  }
-
-  #add(session: QuicServerSession): void {
-    session.on('error', () => undefined); // its close says the same
-    const native = new LibrarySession(serverConnection(this.#server, session), {
-      side: 'server',
-      alpn: this.#alpn,
-      remoteAddress: { hostname: session.remoteAddress, port: session.remotePort },
-      peerCertificates: chainOf(session),
-    });
-    this.#sessions.set(session.connHandle, native);
-    this.#arrived.push(native);
-  }
-
-  async #close(): Promise<void> {
-    this.#arrived.end();
-    for (const session of this.#sessions.values()) session.close(0, '');
-    // The worker reports the ends of the sessions first, since its queue is ordered.
-    await this.#server.close();
-    for (const session of this.#sessions.values()) session.portClosed();
-    this.#sessions.clear();
-  }
-}
-
-/**
- * A certificate that TLS accepts but the platform cannot read counts as missing. Listeners that require one then refuse
- * the hello.
- */
-function chainOf(session: Pick<QuicServerSession, 'getPeerCertificateChain'>): readonly Uint8Array[] {
   try {
-    return session.getPeerCertificateChain().map((certificate) => new Uint8Array(certificate.raw));
-  } catch {
-    return [];
+    await listener.bind({ hostname: await resolveHost(options.hostname), port: options.port });
+    return listener;
+  } catch (error) {
+    await listener.close();
+    if (isQuicError(error)) throw error;
+    const at = `${options.hostname} port ${options.port}`;
+    throw (
+      loadFailure(error) ??
+      new QuicError('ListenFailed', `cannot listen on ${at}: ${messageOf(error)}`, { cause: error })
+    );
   }
-}
-
-/** Receives the library's events first. The library still gets the connection events that it needs itself. */
-function interceptEvents(source: QuicClientSession | QuicServer, handle: (event: LibraryEvent) => void): void {
-  const dispatching = source as unknown as Dispatching;
-  const original = dispatching._dispatchEvents.bind(source);
-  dispatching._dispatchEvents = (events) => {
-    for (const event of events) {
-      const begins =
-        event.eventType === LIBRARY_EVENT.newSession || event.eventType === LIBRARY_EVENT.handshakeComplete;
-      if (begins) original([event]);
-      handle(event);
-      if (event.eventType === LIBRARY_EVENT.sessionClose) original([event]);
-    }
-  };
-}
-
-function clientConnection(client: QuicClientSession): LibraryConnection {
-  const loop = (): EventLoop | null => (client as unknown as Dispatching)._eventLoop;
-  return {
-    send: (id, bytes, fin) => loop()?.streamSend(id, asBuffer(bytes), fin) ?? 0,
-    closeStream: (id, code) => loop()?.streamClose(id, code),
-    openBidirectional: () => {
-      try {
-        return loop()?.openStream?.();
-      } catch (error) {
-        if (/StreamLimit/u.test(messageOf(error))) return undefined;
-        throw new QuicError('ConnectionLost', `no stream could be opened: ${messageOf(error)}`, { cause: error });
-      }
-    },
-    sendDatagram: (bytes) => client.sendDatagram(bytes),
-    ping: () => void client.ping(),
-    close: (code, reason) => client.close(code, reason),
-  };
-}
-
-function serverConnection(server: QuicServer, session: QuicServerSession): LibraryConnection {
-  const handle = session.connHandle;
-  const loop = (): EventLoop | null => (server as unknown as Dispatching)._eventLoop;
-  return {
-    send: (id, bytes, fin) => loop()?.streamSend(handle, id, asBuffer(bytes), fin) ?? 0,
-    closeStream: (id, code) => loop()?.streamClose(handle, id, code),
-    openBidirectional: undefined,
-    sendDatagram: (bytes) => session.sendDatagram(bytes),
-    ping: () => void session.ping(),
-    close: async (code, reason) => session.close(code, reason),
-  };
 }
 
 /** Before the handshake is finished, either this side has refused, or the peer has no common protocol. */
@@ -352,8 +224,4 @@ function starting<T>(start: () => T): T {
   } catch (error) {
     throw loadFailure(error) ?? invalidArgument(messageOf(error), error);
   }
-}
-
-function asBuffer(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

@@ -14,6 +14,8 @@ export interface Conditions {
   readonly reorderByMs?: number;
   /** The bandwidth (default: unlimited). A packet that would wait for it longer than 200 ms is lost. */
   readonly bytesPerSecond?: number;
+  /** A packet with a longer payload is lost without notice, as in a tunnel whose ICMP is filtered (default: unlimited). */
+  readonly packetBytesMax?: number;
 }
 
 /** The delay of each copy of a packet, in ms. Empty if the packet is lost. */
@@ -37,8 +39,8 @@ export function checkConditions(conditions: Conditions): void {
   if (!(min >= 0 && max >= min && max <= 60_000)) {
     throw new RangeError(`delayMs must be a range within 0 to 60000, got ${min} to ${max}`);
   }
-  if (!((conditions.bytesPerSecond ?? 1) > 0)) {
-    throw new RangeError(`bytesPerSecond must be above 0, got ${conditions.bytesPerSecond}`);
+  for (const name of ['bytesPerSecond', 'packetBytesMax'] as const) {
+    if (!((conditions[name] ?? 1) > 0)) throw new RangeError(`${name} must be above 0, got ${conditions[name]}`);
   }
   const by = conditions.reorderByMs ?? 0;
   if (!(by >= 0 && by <= 60_000)) throw new RangeError(`reorderByMs must be between 0 and 60000, got ${by}`);

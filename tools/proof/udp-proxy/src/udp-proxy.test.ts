@@ -67,11 +67,25 @@ describe('packet faults', () => {
 });
 
 describe('a proxy', () => {
+  test('drops packets that are too long, and counts them', async () => {
+    await using world = await setUp({ toTarget: { packetBytesMax: 3 } });
+    world.client.send('four', world.proxy.address.port, world.proxy.address.hostname);
+    expect(await world.ask('one')).toBe('re one');
+    expect(world.proxy.counters('to-target')).toMatchObject({ forwarded: 1, tooLong: 1 });
+  });
+
   test('passes packets both ways, and counts them', async () => {
     await using world = await setUp();
     expect(await world.ask('one')).toBe('re one');
     expect(await world.ask('two')).toBe('re two');
-    expect(world.proxy.counters('to-target')).toEqual({ received: 2, forwarded: 2, lost: 0, cut: 0, duplicated: 0 });
+    expect(world.proxy.counters('to-target')).toEqual({
+      received: 2,
+      forwarded: 2,
+      lost: 0,
+      cut: 0,
+      duplicated: 0,
+      tooLong: 0,
+    });
     expect(world.proxy.counters('to-client')).toMatchObject({ received: 2, forwarded: 2 });
   });
 

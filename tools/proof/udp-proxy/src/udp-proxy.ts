@@ -30,6 +30,8 @@ export interface Counters {
   /** Packets lost because the direction was cut. */
   readonly cut: number;
   readonly duplicated: number;
+  /** Packets lost because they were longer than `packetBytesMax`. */
+  readonly tooLong: number;
 }
 
 /** A running proxy. */
@@ -54,7 +56,7 @@ interface Link {
   conditions: Conditions;
   readonly random: () => number;
   cut: boolean;
-  readonly counters: { received: number; forwarded: number; lost: number; cut: number; duplicated: number };
+  readonly counters: Record<keyof Counters, number>;
 }
 
 /** Maximum number of clients with a socket. The one that was idle for longest is closed to make room. */
@@ -173,6 +175,10 @@ class RunningProxy implements UdpProxy {
     const link = this.#links[direction];
     link.counters.received++;
     const fate = fateOf(link.conditions, link.random);
+    if (bytes > (link.conditions.packetBytesMax ?? Infinity)) {
+      link.counters.tooLong++;
+      return;
+    }
     const nowMs = performance.now();
     const waitMs =
       Math.max(0, this.#freeAtMs[direction] - nowMs) + (bytes * 1_000) / (link.conditions.bytesPerSecond ?? Infinity);
@@ -216,6 +222,6 @@ function newLink(conditions: Conditions, seed: number): Link {
     conditions,
     random: seededRandom(seed),
     cut: false,
-    counters: { received: 0, forwarded: 0, lost: 0, cut: 0, duplicated: 0 },
+    counters: { received: 0, forwarded: 0, lost: 0, cut: 0, duplicated: 0, tooLong: 0 },
   };
 }

@@ -1,0 +1,150 @@
+import type { RemoteInfo, Socket } from 'node:dgram';
+import type { MessagePort } from 'node:worker_threads';
+import type { PeerAddress } from '../session.js';
+import type { Flow, FlowTable } from './flow-table.js';
+
+/** Options for `forwardPackets`. */
+export interface ForwardOptions {
+  /** The IP address and port to which clients send. */
+  readonly front: PeerAddress;
+  /** The loopback address of the library's listener. */
+  readonly back: PeerAddress;
+}
+
+/** A request to the relay. Each gets an answer, in order. */
+export type RelayRequest =
+  | { readonly type: 'bind' | 'close' }
+  | { readonly type: 'hold' | 'release'; readonly alias: string };
+
+export interface RelayAnswer {
+  /** For `bind` the bound address, and for `hold` that of the client. */
+  readonly address?: PeerAddress | undefined;
+  readonly error?: string;
+}
+
+/**
+ * Forwards packets between clients and the library's listener, and answers the requests on a port.
+ *
+ * The source text of this function runs in the relay's thread, so it must not use any value outside itself.
+ */
+export function forwardPackets(requests: MessagePort, { front, back }: ForwardOptions, Table: typeof FlowTable): void {
+  /** Fits the smallest MTU of IPv6, 1,280 bytes. The library's longer probes are lost here, so it settles on this size. */
+  const PACKET_BYTES_MAX = 1_232;
+  /** Room for the library's bursts; the system may grant less. Deno instead allocates this much for each packet. */
+  const BUFFER_BYTES = 'Deno' in globalThis ? 2_048 : 8 * 1024 * 1024;
+  const SPARE_FLOWS_MAX = 1_024;
+  const SWEEP_MS = 5_000;
+  /** How often a wildcard listener looks for new addresses of this computer. */
+  const SCAN_MS = 1_000;
+
+  const { createHmac, randomBytes } = process.getBuiltinModule('node:crypto');
+  const { createSocket } = process.getBuiltinModule('node:dgram');
+  const { once } = process.getBuiltinModule('node:events');
+  const { networkInterfaces } = process.getBuiltinModule('node:os');
+
+  const secret = randomBytes(32);
+  const fronts = new Map<string, Socket>();
+  const backs = new Map<Flow, Socket>();
+  const flows = new Table({
+    spareFlowsMax: SPARE_FLOWS_MAX,
+    hash: (text) => createHmac('sha256', secret).update(text).digest().readUInt32BE(),
+    removed: (flow) => void close(backs, flow),
+  });
+  const timers = [setInterval(() => flows.sweep(), SWEEP_MS)];
+  let { port } = front;
+
+  /** Adds a socket to a table. One that cannot be bound leaves the table again, so that it is tried anew. */
+  function open<Key>(table: Map<Key, Socket>, key: Key, at: PeerAddress): Socket {
+    const socket = createSocket({
+      type: at.hostname.includes(':') ? 'udp6' : 'udp4',
+      recvBufferSize: BUFFER_BYTES,
+      sendBufferSize: BUFFER_BYTES,
+    });
+    const unbound = (): void => void close(table, key);
+    table.set(key, socket);
+    // Later errors lose a packet, which QUIC sends again.
+    socket.on('error', () => undefined).once('error', unbound);
+    return socket.bind({ address: at.hostname, port: at.port, exclusive: true }, () => socket.off('error', unbound));
+  }
+
+  async function close<Key>(table: Map<Key, Socket>, key: Key): Promise<void> {
+    const socket = table.get(key);
+    table.delete(key);
+    if (socket !== undefined) await new Promise<void>((resolve) => socket.close(resolve));
+  }
+
+  function openFront(local: string): Socket {
+    return open(fronts, local, { hostname: local, port }).on('message', (packet: Buffer, from: RemoteInfo) => {
+      // Nothing can be sent to port 0.
+      const flow =
+        from.port === 0 ? undefined : flows.route(packet, { local, hostname: from.address, port: from.port });
+      if (flow !== undefined) (backs.get(flow) ?? openBack(flow)).send(packet, back.port, back.hostname);
+    });
+  }
+
+  function openBack(flow: Flow): Socket {
+    // The library's port is free at every alias, because the library keeps others from binding it on all addresses.
+    return open(backs, flow, { hostname: flow.alias, port: back.port }).on(
+      'message',
+      (packet: Buffer, from: RemoteInfo) => {
+        if (packet.length > PACKET_BYTES_MAX || from.port !== back.port || from.address !== back.hostname) return;
+        fronts.get(flow.path.local)?.send(packet, flow.path.port, flow.path.hostname);
+      },
+    );
+  }
+
+  /** Gives each address of this computer its own socket, so that answers come from the address that was called. */
+  async function scan(): Promise<void> {
+    const addresses = Object.entries(networkInterfaces()).flatMap(([name, entries = []]) =>
+      entries
+        .filter(({ family }) => family === 'IPv4' || front.hostname === '::')
+        .map(({ address }) => (address.startsWith('fe80:') ? `${address}%${name}` : address)),
+    );
+    const current = new Set(addresses);
+    for (const local of fronts.keys()) if (!current.has(local)) void close(fronts, local);
+    for (const local of current) {
+      if (fronts.has(local)) continue;
+      await once(openFront(local), 'listening').catch((error: NodeJS.ErrnoException) => {
+        // A new IPv6 address can be bound only after a moment.
+        if (error.code !== 'EADDRNOTAVAIL') throw error;
+      });
+    }
+  }
+
+  async function bind(): Promise<PeerAddress> {
+    const socket = openFront(front.hostname);
+    await once(socket, 'listening');
+    port = socket.address().port;
+    if (front.hostname === '0.0.0.0' || front.hostname === '::') {
+      // This socket has shown that the port is free on all addresses.
+      await close(fronts, front.hostname);
+      await scan();
+      timers.push(setInterval(() => void scan().catch(() => undefined), SCAN_MS));
+    }
+    return { hostname: front.hostname, port };
+  }
+
+  async function closeAll(): Promise<void> {
+    for (const timer of timers) clearInterval(timer);
+    // The packets with which the library has closed its connections get a turn.
+    await new Promise((resolve) => setTimeout(resolve, 1));
+    await Promise.all([...fronts.keys()].map((local) => close(fronts, local)));
+    await Promise.all([...backs.keys()].map((flow) => close(backs, flow)));
+  }
+
+  async function serve(request: RelayRequest): Promise<RelayAnswer> {
+    if (request.type === 'bind') return { address: await bind() };
+    if (request.type === 'hold') return { address: flows.hold(request.alias) };
+    if (request.type === 'release') flows.release(request.alias);
+    else await closeAll();
+    return {};
+  }
+
+  let answered = Promise.resolve();
+  requests.on('message', (request: RelayRequest) => {
+    answered = answered
+      .then(() => serve(request))
+      .catch((error: Error): RelayAnswer => ({ error: error.message }))
+      .then((answer) => requests.postMessage(answer, []));
+  });
+}

@@ -1,0 +1,3 @@
+import { pathTests } from './paths.js';
+
+pathTests();

@@ -8,11 +8,15 @@ import { parseArgs } from 'node:util';
 import { build } from '../run/nx.mjs';
 
 const SCOPE = '@flotilla/';
+const FOLDER = 'flotilla-packages';
 const root = fileURLToPath(new URL('../..', import.meta.url));
 /** The packages that users can install, by their names without the scope: { folder, manifest }. */
 const published = new Map(
   globSync('{packages,apps}/*/package.json', { cwd: root })
-    .map((path) => ({ folder: join(root, dirname(path)), manifest: JSON.parse(readFileSync(join(root, path), 'utf8')) }))
+    .map((path) => ({
+      folder: join(root, dirname(path)),
+      manifest: JSON.parse(readFileSync(join(root, path), 'utf8')),
+    }))
     .filter(({ manifest }) => manifest.private !== true)
     .map((project) => [basename(project.manifest.name), project]),
 );
@@ -25,6 +29,7 @@ if (builds) build(...names.map((name) => SCOPE + name));
 mkdirSync(target, { recursive: true });
 for (const name of names) copyPackage(name);
 execFileSync('npm', ['pack', '--loglevel=error', ...names.map((name) => `./${name}`)], { cwd: target });
+writeDenoSettings();
 console.log(`${target} has a tarball and a folder for each of: ${names.join(', ')}`);
 
 function readArguments() {
@@ -37,7 +42,7 @@ function readArguments() {
     if (!values.into || wanted.length === 0) throw new Error('Name your project, and at least one package.');
     // npm runs scripts in the root of the clone, and says in INIT_CWD where the command was typed.
     const project = resolve(process.env.INIT_CWD ?? '.', values.into);
-    return { chosen: wanted, target: join(project, 'flotilla-packages'), builds: !values['no-build'] };
+    return { chosen: wanted, target: join(project, FOLDER), builds: !values['no-build'] };
   } catch (error) {
     console.error(`${error.message}\nUsage: npm run packages -- --into PROJECT [--no-build] PACKAGE...`);
     console.error(`Packages: ${[...published.keys()].sort(byText).join(', ')}`);
@@ -82,6 +87,18 @@ function localManifest(manifest) {
     delete local.dependencies[name];
   }
   return local;
+}
+
+/** Deno installs no tarballs. It takes a linked folder for the npm package of the same name and version. */
+function writeDenoSettings() {
+  const imports = names.map((name) => [SCOPE + name, `npm:${SCOPE}${name}@${published.get(name).manifest.version}`]);
+  const settings = {
+    links: names.map((name) => `./${FOLDER}/${name}`),
+    imports: Object.fromEntries(imports),
+    exclude: [FOLDER],
+    nodeModulesDir: 'manual',
+  };
+  writeFileSync(join(target, 'deno-settings.json'), `${JSON.stringify(settings, undefined, 2)}\n`);
 }
 
 function byText(one, other) {

@@ -55,7 +55,13 @@ export async function openStorage(options: OpenStorageOptions): Promise<NodeStor
       log: (worker) => openLog({ ...options, folder }, `log-${worker}`, identity),
       snapshots,
       catalog,
-      release: () => identity.close().finally(() => lock.release()),
+      async release() {
+        try {
+          await identity.close();
+        } finally {
+          await lock.release();
+        }
+      },
     });
   } catch (error) {
     await lock.release();

@@ -9,6 +9,8 @@ const FETCHES = [
   new RegExp(String.raw`\b(?:npm|jsr):/?(?:flotilla\b|@flotilla/)`),
   /\b(?:esm\.sh|unpkg\.com|jsdelivr\.net\/npm|jsr\.io)\/@?flotilla\b/,
   /\b(?:npx|npm exec|bunx|dlx)(?: +-\S*)* +(?:@flotilla\/|flotilla@)/,
+  // A program cannot know whether the command is installed where it runs.
+  /['"`](?:npx|bunx)['"`],.*['"`]@?flotilla\b/,
 ];
 /** Runs the local command if there is one, and fetches the package otherwise. */
 const RUNS = /\b(?:npx|npm exec|bunx|dlx)(?: +-\S*)* +flotilla\b/;

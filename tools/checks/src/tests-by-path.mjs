@@ -32,6 +32,7 @@ export const TESTS_BY_PATH = [
   ['apps/server/src/**', server('command-line', 'keys-documented')],
   ['apps/playground/src/**', playground('playground', 'simulation')],
   ['tools/proof/process-nemesis/**', ['tools/proof/process-nemesis/e2e/nemesis.test.ts']],
+  ['examples/own-parts/**', checks('install')],
   ['deploy/**', server('kubernetes', 'monitoring')],
   ['{.ci,.github}/**', checks('ci')],
 ];

@@ -33,10 +33,12 @@ test('every flag that a page gives to flotilla is in the reference', () => {
 });
 
 describe('unpublished packages', () => {
-  test('no page or deployment file fetches one from a registry', () => {
-    const found = [...pages, ...filesBelow('deploy')].flatMap((path) =>
-      registryFetches(read(path)).map((line) => `${path}: ${line}`),
-    );
+  test('no page, example or deployment file fetches one from a registry', () => {
+    const found = [
+      ...pages,
+      ...filesBelow('deploy'),
+      ...filesBelow('examples', (path) => /\.(ts|html)$/.test(path)),
+    ].flatMap((path) => registryFetches(read(path)).map((line) => `${path}: ${line}`));
     expect(found).toEqual([]);
   });
 
@@ -49,6 +51,7 @@ describe('unpublished packages', () => {
     "import { connect } from 'https://esm.sh/flotilla/client';",
     'npx --yes @flotilla/server dev',
     'npx flotilla dev',
+    "execFileSync('npx', ['flotilla', 'cert']);",
   ])('%s counts as a fetch', (line) => {
     expect(registryFetches(`${line}\nnpm start`)).toEqual([line]);
   });

@@ -1,12 +1,13 @@
 // What a new user does with the tarball of `flotilla`, on the oldest Node that it supports and on Deno.
 import { execFileSync } from 'node:child_process';
-import { copyFileSync, mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
+import { copyFileSync, cpSync, mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { findChromium, freePort, freePorts } from '@flotilla/fleet';
 import { build } from 'esbuild';
 import { beforeAll, describe, expect, inject, test } from 'vitest';
 import { COMMON_JS_EXAMPLE, commands, namedFiles } from '../src/examples.mjs';
 import { fetchNode, fetchTool } from '../src/fetch-tool.mjs';
+import { ownPartsMembers } from '../src/own-parts.mjs';
 import { run, start, type, untilPrinted } from '../src/processes.mjs';
 import {
   expectGreeting,
@@ -90,6 +91,32 @@ describe.skipIf(lacksDeno)('the first pages on Deno, with only the permissions t
 
   test.for(standalone)('$name prints what its page shows', async (file) => {
     expect(await type(file.onDeno, await saved(file, undefined, denoProject))).toBe(file.output);
+  });
+
+  test("the project's own check, lint and fmt pass", async () => {
+    // Other tests leave the examples of the pages in the project.
+    const cwd = emptyFolder();
+    cpSync(denoProject, cwd, {
+      recursive: true,
+      verbatimSymlinks: true,
+      filter: (path) => !basename(path).startsWith('example-'),
+    });
+    writeFileSync(join(cwd, 'main.ts'), 'export { replicate } from "flotilla";\n');
+    await expect(type('deno check\ndeno lint\ndeno fmt --check', { cwd, env })).resolves.toBe('');
+  });
+
+  test('members on Node and Deno run examples/own-parts together, and keep their count through kill -9', async () => {
+    const members = await ownPartsMembers([
+      [project, process.execPath],
+      [project, process.execPath],
+      [denoProject, deno, 'run', '--allow-all'],
+    ]);
+    let count = 0;
+    for (let life = 1; life <= 2; life++) {
+      const processes = await Promise.all(members.map((member) => member.start()));
+      for (const member of members) expect(await member.add()).toEqual({ result: ++count });
+      await Promise.all(processes.map((one) => one.end('SIGKILL')));
+    }
   });
 
   test('deno compile writes a program', async () => {

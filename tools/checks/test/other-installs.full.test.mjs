@@ -32,9 +32,11 @@ describe('the scoped packages run a cluster', () => {
     .flatMap(({ manifest }) => Object.keys(manifest.exports).map((path) => manifest.name + path.slice(1)));
 
   beforeAll(() => {
-    const [install] = commands(page, 'The scoped packages');
+    const [, withNpm] = commands(page, 'The scoped packages');
+    const names = inject('scoped').map((one) => one.name);
     // The repository is built, and another build would replace files that other tests are running.
-    execFileSync('bash', ['-ec', install.code.replace('npm run build && ', '')], { cwd, env, stdio: 'pipe' });
+    const pack = `node "$clone/tools/build/pack.mjs" --no-build --into . ${names.join(' ')}`;
+    execFileSync('bash', ['-ec', `npm init --yes\n${pack}\n${withNpm.code}`], { cwd, env, stdio: 'pipe' });
     writeFileSync(join(cwd, name), example);
   });
 

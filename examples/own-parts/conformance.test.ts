@@ -13,6 +13,6 @@ test.concurrent.for([
     /\(\d{3} steps\)/,
   ],
 ] as const)('TCP and SQLite pass the conformance suites on %s', async ([, command, args, summary]) => {
-  await using suites = new Subprocess(command, args);
+  await using suites = new Subprocess(command, args, { cwd: import.meta.dirname });
   expect(await suites.ended).toMatchObject({ code: 0, output: expect.stringMatching(summary) });
 });

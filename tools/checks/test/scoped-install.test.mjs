@@ -19,6 +19,7 @@ const [core, cluster] = programs(read('docs/guide/packages.md'));
 const firstExampleOf = (name) => programs(read(`packages/${name}/README.md`))[0];
 const EXAMPLES = [core, cluster, ...['routing', 'transport-ws', 'storage-node'].map(firstExampleOf)];
 const QUIC = firstExampleOf('transport-quic');
+const QUIC_LIBRARY = `@currentspace/http3@${inject('flotilla').manifest.peerDependencies['@currentspace/http3']}`;
 
 test("npm installs them without asking a registry, and the guide's cluster runs on Node and in a page", async (context) => {
   const project = await packedProject();
@@ -40,15 +41,14 @@ if (process.env.FLOTILLA_FULL === '1') {
   test('pnpm installs them without asking a registry', async () => {
     const project = await packedProject();
     project.env.PATH += delimiter + join(projectWith('pnpm@12.31.0'), 'node_modules/.bin');
-    const quic = `@currentspace/http3@${inject('flotilla').manifest.peerDependencies['@currentspace/http3']}`;
-    await type(`npm init --yes\n${withPnpm}pnpm add ${quic}`, project);
+    await type(`npm init --yes\n${withPnpm}pnpm add ${QUIC_LIBRARY}`, project);
     await expectOutputs('node', [...EXAMPLES, QUIC], project);
     expect(project.asked).toEqual([]);
   });
 
   test("on Deno, the project's checks pass, and no start asks a registry", async () => {
     const project = await packedProject();
-    await type(withDeno, project);
+    await type(`${withDeno}deno add npm:${QUIC_LIBRARY}`, project);
     // Deno looks up even a linked name when it installs, and then takes the folder.
     project.asked.length = 0;
     await expectOutputs('deno run --allow-all --unstable-net', [...EXAMPLES, QUIC], project);

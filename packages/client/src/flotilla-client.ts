@@ -67,7 +67,10 @@ export class FlotillaClient extends ScopedClient {
     const links = new NodeLinks({
       ...linkOptions,
       endpointsOnly: settings.hasToken,
-      changed: (link) => (link.isOpen ? engine.linkOpened(link) : view.linkLost()),
+      changed: (link) => {
+        view.schedule.linkChanged(link);
+        if (link.isOpen) engine.linkOpened(link);
+      },
     });
     const { attemptTimeoutMs } = settings;
     const view = new ClusterView({ links, endpoints, runtime, attemptTimeoutMs, learned: () => engine.mapLearned() });
@@ -79,7 +82,7 @@ export class FlotillaClient extends ScopedClient {
       await links.close(clientClosed('connecting', 'definite'));
       throw error;
     }
-    view.keepFresh();
+    view.schedule.start();
     const admin = new FlotillaAdmin({ ...settings, links, runtime, endpoints, addresses: () => view.addresses() });
     const clientOf = (services: ClientServices): ScopedClient => new ScopedClient(new ClientCore(services, {}));
     const services = new ClientServices({ ...parts, admin, clientOf });

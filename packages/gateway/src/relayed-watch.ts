@@ -1,27 +1,25 @@
-import { ByteWriter } from '@flotilla/bytes';
-import type { ClusterView, LinkWatch, NodeLink, WatchReply } from '@flotilla/client/internal';
 import type { FlotillaError } from '@flotilla/errors';
 import type { SendBuffer, ServedWatch } from '@flotilla/kv/internal/endpoint';
-import { withoutMachines, writeWatchEvent } from '@flotilla/kv/internal/protocol';
-import type { WatchEvent, WatchMessage } from '@flotilla/kv/protocol';
-import { type Hop, hopFailed, learnFrom, linkFor } from './hop.js';
+import type { WatchMessage } from '@flotilla/kv/protocol';
+import type { Hop } from './hop.js';
+import { type EncodedEvent, type SharedWatches, type Subscriber, UpstreamWatch } from './upstream-watch.js';
+
+/** The way to the other servers, and the watches that are open there. */
+export interface WatchHop extends Hop {
+  readonly sharedWatches: SharedWatches;
+}
 
 /**
- * A watch of a client, served by another server. It holds no events: while its client does not read, it leaves the
- * other server, and later resumes where it stopped.
+ * A watch of a client, served by another server. The gate of its own connection admits and ends it. It holds no events:
+ * while its client does not read, it leaves its upstream watch, and later resumes where it stopped.
  */
-export class RelayedWatch implements ServedWatch {
+export class RelayedWatch implements ServedWatch, Subscriber {
   readonly message: WatchMessage;
   cancelled = false;
-  readonly #hop: Hop;
+  readonly #hop: WatchHop;
   readonly #buffer: SendBuffer;
-  readonly #onEnded: () => void;
-  readonly #upstream: LinkWatch = {
-    begin: (id) => ({ ...this.message, id, startRevision: this.#nextRevision }),
-    received: (reply) => this.#received(reply),
-    lost: (cause) => this.#lost(cause),
-  };
-  #route: { readonly view: ClusterView; readonly link: NodeLink } | undefined;
+  readonly #onEnded: (id: number) => void;
+  #upstream: UpstreamWatch | undefined;
   /** The first revision that the client does not have whole; 0 until a watch of future events has started. */
   #nextRevision: number;
   /** Events of that revision: those that the client has, and those that have come since the watch last resumed. */
@@ -31,7 +29,7 @@ export class RelayedWatch implements ServedWatch {
   #isPaused = false;
   #progressWanted = false;
 
-  constructor(hop: Hop, message: WatchMessage, buffer: SendBuffer, onEnded: () => void) {
+  constructor(hop: WatchHop, message: WatchMessage, buffer: SendBuffer, onEnded: (id: number) => void) {
     this.#hop = hop;
     this.message = message;
     this.#buffer = buffer;
@@ -40,55 +38,59 @@ export class RelayedWatch implements ServedWatch {
   }
 
   begin(): void {
-    this.#hop.withView(
-      (view) => this.cancelled || this.#open(view),
-      (error) => this.cancelled || this.ended(error),
-    );
-  }
-
-  #open(view: ClusterView): void {
-    const link = linkFor(view, this.message.group, true);
-    if (link === undefined) return this.ended(hopFailed(view, this.message.group, 0, 'definite'));
-    this.#route = { view, link };
+    const message = { ...this.message, startRevision: this.#nextRevision };
     this.#seen = 0;
-    link.watch(this.#upstream);
+    this.#upstream = new UpstreamWatch(message, this, this.#hop.sharedWatches);
+    if (this.#progressWanted) this.#upstream.requestProgress(this);
+    this.#upstream.open(this.#hop);
   }
 
-  #received(reply: WatchReply): void {
-    if (reply.kind === 'watchEnded') {
-      if (this.#route !== undefined)
-        learnFrom(this.#route.view, this.message.group, this.#route.link.nodeId, reply.error);
-      return this.ended(reply.error);
-    }
-    if (reply.kind === 'watchStarted') return this.#started(reply.nextRevision);
-    if (this.#buffer.pauses(this.message.id)) {
-      this.#isPaused = true;
-      return this.#leave();
-    }
-    if (reply.kind === 'watchEvents') return this.#events(reply.through, reply.partial, reply.events);
-    this.#progressWanted = false;
-    this.#passed(reply.through);
-    this.#buffer.writer.watchProgress(this.message.id, reply.through);
-    this.#buffer.written();
+  movedTo(upstream: UpstreamWatch): void {
+    this.#skipQuietRevisions();
+    this.#upstream = upstream;
   }
 
-  #started(nextRevision: number): void {
-    if (this.#progressWanted) this.wantProgress();
+  started(nextRevision: number): void {
     if (this.#hasStarted) return;
     this.#hasStarted = true;
     this.#nextRevision ||= nextRevision;
     this.#buffer.writer.watchStarted(this.message.id, nextRevision);
-    this.#buffer.written();
+    this.#buffer.eventsWritten();
   }
 
   /** A large revision comes in parts, and from its start again after a pause. */
-  #events(through: number, partial: boolean, events: readonly WatchEvent[]): void {
-    const fresh = events.filter(({ kv }) => kv.modRevision !== this.#nextRevision || ++this.#seen > this.#sent);
+  events(through: number, partial: boolean, events: readonly EncodedEvent[]): void {
+    if (through + 1 < this.#nextRevision || this.#pauseIfFull()) return;
+    const shown: Uint8Array[] = [];
+    for (const { revision, isOfMachine, bytes } of events) {
+      const isNew = revision === this.#nextRevision ? ++this.#seen > this.#sent : revision > this.#nextRevision;
+      if (isNew && !(isOfMachine && this.message.hidesMachines === true)) shown.push(bytes);
+    }
     this.#sent = Math.max(this.#sent, this.#seen);
-    if (this.#passed(through)) this.#sent = this.#seen = events.filter(({ kv }) => kv.modRevision > through).length;
-    const shown = this.message.hidesMachines === true ? withoutMachines(fresh) : fresh;
-    this.#buffer.writer.watchEvents(this.message.id, through, partial, shown.map(encodeEvent));
-    this.#buffer.written();
+    if (this.#passed(through) && partial)
+      this.#sent = this.#seen = events.filter(({ revision }) => revision > through).length;
+    this.#buffer.writer.watchEvents(this.message.id, through, partial, shown);
+    this.#buffer.eventsWritten();
+  }
+
+  progress(through: number): void {
+    if (this.#pauseIfFull()) return;
+    this.#progressWanted = false;
+    this.#passed(through);
+    this.#buffer.writer.watchProgress(this.message.id, through);
+    this.#buffer.eventsWritten();
+  }
+
+  progressDue(): void {
+    const upstream = this.#upstream;
+    if (!this.message.progress || this.#progressWanted || upstream === undefined) return;
+    if (upstream.hasCaughtUp) this.progress(upstream.nextRevision - 1);
+    else this.wantProgress();
+  }
+
+  wantProgress(): void {
+    this.#progressWanted = true;
+    this.#upstream?.requestProgress(this);
   }
 
   /** Notes that the client has all events up to a revision. Returns whether that is new. */
@@ -99,20 +101,28 @@ export class RelayedWatch implements ServedWatch {
     return true;
   }
 
-  #lost(cause: FlotillaError): void {
-    if (this.#route !== undefined)
-      this.ended(hopFailed(this.#route.view, this.message.group, this.#route.link.nodeId, 'definite', cause));
+  /** An upstream watch does not tell each subscriber of the revisions that had no events for it. */
+  #skipQuietRevisions(): void {
+    if (this.#upstream !== undefined) this.#passed(this.#upstream.nextRevision - 1);
   }
 
-  wantProgress(): void {
-    this.#progressWanted = true;
-    this.#route?.link.requestProgress(this.#upstream);
+  #pauseIfFull(): boolean {
+    this.#isPaused = this.#buffer.pauses(this.message.id);
+    if (this.#isPaused) this.#leave();
+    return this.#isPaused;
   }
 
   resume(): void {
-    if (!this.#isPaused) return;
+    if (!this.#isPaused || this.cancelled) return;
     this.#isPaused = false;
     this.begin();
+  }
+
+  upstreamEnded(error: FlotillaError): void {
+    // The history that a lagging upstream watch has lost may not be needed by this client.
+    const isAhead = this.#nextRevision > (this.#upstream?.nextRevision ?? Infinity);
+    if (isAhead && error.code === 'Compacted') this.begin();
+    else this.ended(error);
   }
 
   cancel(): void {
@@ -122,21 +132,14 @@ export class RelayedWatch implements ServedWatch {
 
   ended(error: FlotillaError): void {
     this.cancel();
-    this.#onEnded();
+    this.#onEnded(this.message.id);
     this.#buffer.writer.watchEnded(this.message.id, error);
-    this.#buffer.written();
+    this.#buffer.eventsWritten();
   }
 
   #leave(): void {
-    this.#route?.link.unwatch(this.#upstream);
-    this.#route = undefined;
+    this.#skipQuietRevisions();
+    this.#upstream?.unsubscribe(this);
+    this.#upstream = undefined;
   }
-}
-
-const SCRATCH = new ByteWriter(1_024);
-
-function encodeEvent(event: WatchEvent): Uint8Array {
-  SCRATCH.reset();
-  writeWatchEvent(SCRATCH, event);
-  return SCRATCH.view().slice();
 }

@@ -11,10 +11,11 @@ import {
 } from '@flotilla/kv/internal/endpoint';
 import type { ProposeMessage, ReadMessage } from '@flotilla/kv/internal/protocol';
 import type { Runtime } from '@flotilla/runtime';
-import { type Hop, hopFailed, linkFor } from './hop.js';
+import { hopFailed, linkFor } from './hop.js';
 import type { OwnClient } from './own-client.js';
 import { RelayedRequest } from './relayed-request.js';
-import { RelayedWatch } from './relayed-watch.js';
+import { RelayedWatch, type WatchHop } from './relayed-watch.js';
+import type { SharedWatches } from './upstream-watch.js';
 
 /** Bytes of the forwarded requests without an answer: of one connection, and of all. */
 const CONNECTION_BYTES_MAX = 8 * 1_048_576;
@@ -30,7 +31,8 @@ interface InFlight {
  * Forwards requests and watches over the links of the server's own client. It makes one attempt. Only the client that
  * sent a request knows whether another is safe.
  */
-export class ServerRelay implements Relay, Hop {
+export class ServerRelay implements Relay, WatchHop {
+  readonly sharedWatches: SharedWatches = new Map();
   readonly runtime: Runtime;
   readonly #own: OwnClient;
   readonly #requests = new Set<RelayedRequest>();

@@ -20,6 +20,7 @@ async function connect(world: OneAddress) {
     for (const connection of open) {
       connection.sendFrame = () => true;
       connection.request = () => new Promise(() => undefined);
+      connection.flow!.ping = () => undefined;
     }
   };
   const slowDown = (bytesPerSecond: number, latency: number) => {

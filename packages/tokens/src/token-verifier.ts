@@ -12,6 +12,7 @@ import {
 import type { PublicTokenKey } from '@flotilla/kv/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import { BoundedCache } from '@flotilla/runtime/internal';
+import type { CryptoKey } from 'jose';
 import { readGrants, readLimits, TTL_MS_MAX } from './claims.js';
 import { loadJose } from './load-jose.js';
 
@@ -94,23 +95,34 @@ interface Verified extends StoredKey {
 async function verifySigned(text: string, keys: TokenState['keys']): Promise<Verified> {
   if (keys.size === 0) throw unauthorized('the cluster has no key for tokens. Add one: flotilla token key create');
   // A server that never sees a token does not load the library.
-  const { compactVerify, decodeProtectedHeader, importJWK } = await loadJose();
+  const { compactVerify, decodeProtectedHeader } = await loadJose();
   const header = await orRefuse('the token is not a JSON Web Token', () => decodeProtectedHeader(text));
   if (header.crit !== undefined) throw unauthorized('the header of a token must not have "crit"');
   if (typeof header.kid !== 'string') throw unauthorized('the header of the token lacks "kid", the id of its key');
-  const jwk = keys.get(header.kid)?.jwk;
-  if (jwk === undefined) throw unauthorized('the cluster does not have the key of the token: flotilla token key list');
+  const stored = keys.get(header.kid);
+  if (stored === undefined)
+    throw unauthorized('the cluster does not have the key of the token: flotilla token key list');
+  const { jwk } = stored;
   const key = JSON.parse(jwk) as PublicTokenKey;
   const algorithms = key.alg === 'ES256' ? ['ES256'] : ['EdDSA', 'Ed25519'];
   if (!algorithms.includes(header.alg as string))
     throw unauthorized(`the token must be signed with ${key.alg}, the algorithm of its key`);
   const { payload } = await orRefuse('the signature of the token is invalid', async () =>
-    compactVerify(text, await importJWK({ ...key }, key.alg), { algorithms }),
+    compactVerify(text, await importOnce(stored, key), { algorithms }),
   );
   const claims = await orRefuse('the claims of the token are invalid', () => readClaims(payload, key));
   const { validFromMs, ...token } = claims;
   const hash = new Uint8Array(await crypto.subtle.digest('SHA-256', utf8Encode(token.subject)));
   return { jwk, validFromMs, token: { ...token, keyId: key.kid, owner: toHex(hash.subarray(0, OWNER_BYTES)) } };
+}
+
+const IMPORTED_KEYS = new WeakMap<StoredKey, Promise<CryptoKey | Uint8Array>>();
+
+/** An import blocks the event loop for longer than a verification does. */
+function importOnce(stored: StoredKey, key: PublicTokenKey): Promise<CryptoKey | Uint8Array> {
+  const imported = IMPORTED_KEYS.get(stored) ?? loadJose().then(({ importJWK }) => importJWK({ ...key }, key.alg));
+  IMPORTED_KEYS.set(stored, imported);
+  return imported;
 }
 
 function readClaims(

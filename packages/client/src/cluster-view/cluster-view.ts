@@ -4,7 +4,7 @@ import { type ClusterMap, decodeClusterMap, encodeMapRequest } from '@flotilla/k
 import { decodeReply } from '@flotilla/kv/internal/protocol';
 import { type ClusterTopology, groupOfVshard, type NodeInfo, type RoutingTable } from '@flotilla/routing';
 import { childrenOf } from '@flotilla/routing/internal';
-import { type Runtime, type Timer, withDeadline } from '@flotilla/runtime';
+import { type Runtime, withDeadline } from '@flotilla/runtime';
 import { noSuchGroup } from '../client-errors.js';
 import type { ClientSettings } from '../client-options.js';
 import { adoptCluster } from '../connection/client-handshake.js';
@@ -12,6 +12,7 @@ import type { NodeLink } from '../connection/node-link.js';
 import type { NodeLinks } from '../connection/node-links.js';
 import { failureKind } from '../request/retry-rules.js';
 import { HeardGenerations } from './heard-generations.js';
+import { RefreshSchedule } from './refresh-schedule.js';
 
 /** How long other replicas are preferred to one that failed a read, in ms. */
 const AVOID_MS = 5_000;
@@ -19,13 +20,6 @@ const AVOID_MS = 5_000;
 const REFRESH_INTERVAL_MS = 20;
 /** Nodes that are asked for their map at once. */
 const FETCHES_AT_ONCE = 3;
-/**
- * Average interval between map requests of an idle client, in ms. It must learn of new members before all old ones are
- * replaced. Thousands of clients cause a few hundred small requests per second.
- */
-const IDLE_REFRESH_MS = 15_000;
-/** After a lost connection, the map is fetched at a random time within this window, to spread the clients, in ms. */
-const LOST_REFRESH_MS = 1_000;
 /** A map of this age shows that the cluster can be reached, in ms. */
 const PROBE_MS = 1_000;
 
@@ -60,6 +54,7 @@ export interface ClusterViewOptions {
  */
 export class ClusterView {
   readonly generations: HeardGenerations;
+  readonly schedule: RefreshSchedule;
   readonly #options: ClusterViewOptions;
   readonly #leaders = new Map<number, GroupLeaderHint>();
   /** Rotates through the replicas of a group whose leader is unknown. */
@@ -72,13 +67,13 @@ export class ClusterView {
   #refreshNotBefore = -Infinity;
   #refreshes = 0;
   #learnedAt = -Infinity;
-  #idleTimer: Timer | undefined;
   /** The last round of `#askAll`, and the one that has not begun yet. */
   #lastRound = Promise.resolve(false);
   #nextRound: Promise<boolean> | undefined;
 
   constructor(options: ClusterViewOptions) {
     this.#options = options;
+    this.schedule = new RefreshSchedule(options.runtime, options.links, () => this.refresh());
     this.generations = new HeardGenerations(options.runtime, () => this.refresh());
   }
 
@@ -187,6 +182,11 @@ export class ClusterView {
     return best;
   }
 
+  /** See `NodeLinks.own`. */
+  get ownLink(): NodeLink | undefined {
+    return this.#options.links.own;
+  }
+
   /** The link to a node; undefined if it is unreachable now. */
   linkOf(node: number): NodeLink | undefined {
     return this.#options.links.ofNode(node, this.node(node));
@@ -278,24 +278,6 @@ export class ClusterView {
     return nodes.filter((node) => node.state !== 'decommissioned').flatMap((node) => node.addresses);
   }
 
-  /** Keeps the map fresh from now on, also while the client is idle. */
-  keepFresh(): void {
-    this.#refreshIn(IDLE_REFRESH_MS * (0.5 + this.#options.runtime.random()));
-  }
-
-  /** Schedules a refresh, since a lost connection may mean that the view is stale. */
-  linkLost(): void {
-    if (this.#idleTimer !== undefined) this.#refreshIn(LOST_REFRESH_MS * this.#options.runtime.random());
-  }
-
-  #refreshIn(ms: number): void {
-    this.#idleTimer?.cancel();
-    this.#idleTimer = this.#options.runtime.setTimer(ms, () => {
-      this.refresh();
-      this.keepFresh();
-    });
-  }
-
   /** Whether a node has sent its map lately. Asks for another, for the next call. */
   probe(): boolean {
     this.refresh();
@@ -304,8 +286,7 @@ export class ClusterView {
 
   /** Stops the periodic refresh. */
   close(): void {
-    this.#idleTimer?.cancel();
-    this.#idleTimer = undefined;
+    this.schedule.stop();
   }
 
   /** Fetches a new map, one round at a time. Errors are ignored, because callers retry. */
@@ -373,7 +354,8 @@ export class ClusterView {
 
   /** Fetches one node's map. Rejects with NotReady if the node has not joined a cluster yet. */
   async fetch(link: NodeLink, signal?: AbortSignal, ms: number = this.#options.attemptTimeoutMs): Promise<ClusterMap> {
-    return mapOf(link, decodeReply(await this.request(link, encodeMapRequest(), signal, ms)));
+    const ask = (inner: AbortSignal): Promise<Uint8Array> => link.request(encodeMapRequest(), inner, true);
+    return mapOf(link, decodeReply(await this.#within(link, signal, ms, ask)));
   }
 
   /** Like `fetch`, for a client that is connecting. It need not ask a node that has greeted it with the map. */

@@ -18,8 +18,6 @@ export interface DialTarget {
 }
 
 export interface LinkDialOptions extends DialTarget {
-  /** Aborts a dial in progress. */
-  readonly signal: AbortSignal;
   /** Called in the turn in which the connection must be attached. */
   opened(connection: Connection): void;
   failed(error: FlotillaError): void;
@@ -27,6 +25,7 @@ export interface LinkDialOptions extends DialTarget {
 
 interface Opening extends PromiseWithResolvers<Connection> {
   readonly since: number;
+  readonly controller: AbortController;
 }
 
 /** Dials one address, one dial at a time, and waits longer after each failure. */
@@ -69,19 +68,24 @@ export class LinkDial {
 
   /** Starts a dial unless one is in progress. Returns the reason if it cannot. */
   begin(): FlotillaError | undefined {
-    const { address, transport, handshake, runtime, signal } = this.#options;
+    const { address, transport, handshake, runtime } = this.#options;
     if (this.#opening !== undefined) return undefined;
     const since = runtime.now();
     if (since < this.#notBefore) return this.failure ?? dialFailed(address, undefined);
-    const opening: Opening = { since, ...Promise.withResolvers<Connection>() };
+    const opening: Opening = { since, controller: new AbortController(), ...Promise.withResolvers<Connection>() };
     // Waiters handle the rejection. Without waiters it does not matter.
     opening.promise.catch(() => undefined);
     this.#opening = opening;
-    transport.dial(address, { handshake, signal }).then(
+    transport.dial(address, { handshake, signal: opening.controller.signal }).then(
       (connection) => this.#dialled(opening, connection),
       (error: unknown) => this.#failed(opening, toFlotillaError(error)),
     );
     return undefined;
+  }
+
+  /** Makes the dial in progress fail, if there is one. */
+  abort(reason?: FlotillaError): void {
+    this.#opening?.controller.abort(reason);
   }
 
   #dialled(opening: Opening, connection: Connection): void {

@@ -5,12 +5,13 @@ export type Waiting = 'answers' | 'events';
 
 /** The link that a `LinkMonitor` checks. */
 export interface MonitoredLink {
+  readonly isVisitor: boolean;
   /** Undefined if nothing is in flight. */
   waiting(): Waiting | undefined;
   /** The time since any bytes arrived, in ms. A node acknowledges the parts of an upload too. */
   silentMs(): number;
   roundTripMs(): number;
-  /** Pings the node. The link calls `heard` when the reply arrives. */
+  /** Pings the node. The reply resets `silentMs`, or the link calls `heard`. */
   ping(): void;
   /** The node does not answer, though its connection is open: it is frozen, or cut off. */
   becameSilent(): void;
@@ -26,6 +27,14 @@ export interface MonitoredLink {
 const PING_AFTER_MS: { readonly [W in Waiting]: number } = { answers: 400, events: 3_000 };
 /** A live node answers within this long plus two round trips, in ms. */
 const PING_TIMEOUT_MS = 600;
+/**
+ * A visitor that waits only for events gives its server one to two times this much longer, in ms. Visitors come in crowds,
+ * which would overwhelm a server that is merely busy if they all dialled it again.
+ */
+const VISITOR_PATIENCE_MS = 3_000;
+/** After a silent server has turned out to be busy, a visitor's calls get more time too, for a while (both in ms). */
+const BUSY_PATIENCE_MS = 2_000;
+const BUSY_FOR_MS = 30_000;
 /** The connection to a silent node is dropped after this long, in ms. */
 const DROP_AFTER_MS = 15_000;
 const REPLACE_EVERY_MS = 250;
@@ -46,6 +55,7 @@ export class LinkMonitor {
   /** When the current silence began. */
   #since = 0;
   #pingedAt: number | undefined;
+  #busyUntil = -Infinity;
 
   constructor(runtime: Runtime, link: MonitoredLink) {
     this.#runtime = runtime;
@@ -55,8 +65,11 @@ export class LinkMonitor {
   /** Starts to monitor, since a request or a watch now waits for the node. */
   expect(waiting: Waiting): void {
     if (this.#timer !== undefined && (waiting === 'events' || this.#waiting === 'answers')) return;
-    if (this.isSilent || this.#pingedAt !== undefined) return;
+    if (this.isSilent) return;
     this.#waiting = waiting;
+    // A call does not wait for as long as the ping of a watch would.
+    if (this.#pingedAt !== undefined)
+      return this.#scheduleCheck(Math.max(0, Math.min(this.#dueAt - this.#runtime.now(), this.#pingTimeoutMs())));
     this.#since = this.#runtime.now();
     this.#scheduleCheck(PING_AFTER_MS[waiting]);
   }
@@ -67,6 +80,7 @@ export class LinkMonitor {
     this.#pingedAt = undefined;
     if (!this.isSilent) return;
     this.isSilent = false;
+    this.#busyUntil = this.#since + BUSY_FOR_MS;
     this.#scheduleCheck(PING_AFTER_MS.answers);
     this.#link.recovered();
   }
@@ -107,13 +121,20 @@ export class LinkMonitor {
     if (this.#pingedAt === undefined && quietMs >= 1) return this.#scheduleCheck(quietMs);
     if (this.#pingedAt === undefined || wasPaused) {
       this.#pingedAt = now;
-      this.#scheduleCheck(PING_TIMEOUT_MS + 2 * roundTripMs);
+      this.#scheduleCheck(this.#pingTimeoutMs());
       return this.#link.ping();
     }
     this.isSilent = true;
     this.#since = now;
     this.#replace();
     this.#link.becameSilent();
+  }
+
+  #pingTimeoutMs(): number {
+    const ms = PING_TIMEOUT_MS + 2 * this.#link.roundTripMs();
+    if (!this.#link.isVisitor) return ms;
+    if (this.#waiting === 'events') return ms + VISITOR_PATIENCE_MS * (1 + this.#runtime.random());
+    return this.#runtime.now() < this.#busyUntil ? ms + BUSY_PATIENCE_MS : ms;
   }
 
   #replace(): void {

@@ -8,6 +8,8 @@ export type WatchReply = Exclude<ServerMessage, { kind: 'answer' }>;
 export interface LinkWatch {
   /** The node may forward it. */
   readonly mayRelay?: boolean;
+  /** The link leads from a server's own client to that server, which forwards without announcing it. */
+  readonly isOnOwnServer?: boolean;
   /** The message that starts the watch under this id. */
   begin(id: number): WatchMessage;
   /** Called for each message of this watch. `watchEnded` is the last one. */

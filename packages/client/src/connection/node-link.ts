@@ -17,6 +17,8 @@ const BACKLOG_BYTES_MIN = 16 * 1024;
 
 export interface NodeLinkOptions extends DialTarget {
   readonly inFlightMax: number;
+  /** The client has a token, so it may be one of a crowd. */
+  readonly isVisitor: boolean;
   /** The link opened, closed, fell silent, was heard again, or announced a relay. */
   changed(link: NodeLink): void;
 }
@@ -38,13 +40,13 @@ export class NodeLink {
   readonly #watches = new LinkWatches();
   /** The reject functions of the requests in flight on the request lane. */
   readonly #laneRequests = new Set<(error: FlotillaError) => void>();
-  readonly #closing = new AbortController();
   readonly #heard = (): void => this.#monitor.heard();
   readonly #flushTurn = (): void => this.#flush();
   readonly #onMessage = (message: ServerMessage): void => this.#received(message);
   readonly #monitor: LinkMonitor;
   readonly #dial: LinkDial;
   #connection: Connection | undefined;
+  #closedWith: FlotillaError | undefined;
   #openedAt = 0;
   #flushScheduled = false;
   #lastId = 0;
@@ -57,7 +59,6 @@ export class NodeLink {
     this.#requests = new RequestQueue(options.inFlightMax, (request, writer) => this.#write(request, writer));
     this.#dial = new LinkDial({
       ...options,
-      signal: this.#closing.signal,
       opened: (connection) => this.#opened(connection),
       failed: (error) => {
         if (this.#connection === undefined) this.#failAll(error);
@@ -65,14 +66,16 @@ export class NodeLink {
       },
     });
     this.#monitor = new LinkMonitor(options.runtime, {
+      isVisitor: options.isVisitor,
       waiting: () => (this.#awaitsAnswers ? 'answers' : this.#awaitsEvents ? 'events' : undefined),
       silentMs: () => this.#connection?.flow?.silentMs ?? Infinity,
       roundTripMs: () => this.roundTripMs,
-      // A failed ping counts as silence, which the monitor's timer handles.
-      ping: () => void this.#connection?.request(encodePing()).then(this.#heard, () => undefined),
+      ping: () => this.#ping(),
       becameSilent: () => this.#becameSilent(),
       replace: () => void this.#dial.begin(),
       recovered: () => {
+        // The node was only busy, and is spared the rest of the handshake.
+        this.#dial.abort();
         this.#dial.succeeded();
         this.#options.changed(this);
       },
@@ -92,7 +95,7 @@ export class NodeLink {
 
   /** Whether the link is open, is being dialled, or may be dialled. */
   get usable(): boolean {
-    if (this.#closing.signal.aborted || this.#monitor.isSilent) return false;
+    if (this.#closedWith !== undefined || this.#monitor.isSilent) return false;
     return this.#connection !== undefined || this.#dial.isViable;
   }
 
@@ -179,14 +182,20 @@ export class NodeLink {
     this.#schedule();
   }
 
-  /** Sends on the request lane. Rejects if the dial or the transport fails, or if the node stops answering. */
-  async request(body: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
+  /**
+   * Sends on the request lane. Rejects if the dial or the transport fails, or if the node stops answering.
+   *
+   * @param isInBackground Nobody waits for the reply, so a visitor concludes nothing if it is late
+   */
+  async request(body: Uint8Array, signal: AbortSignal, isInBackground: boolean = false): Promise<Uint8Array> {
     const refusal = this.#ensureDialled();
     if (refusal !== undefined) throw refusal;
     const connection = this.#connection ?? (await this.#dial.connection(signal));
     const { promise, reject } = Promise.withResolvers<never>();
-    this.#laneRequests.add(reject);
-    this.#monitor.expect('answers');
+    if (!isInBackground || !this.#options.isVisitor) {
+      this.#laneRequests.add(reject);
+      this.#monitor.expect('answers');
+    }
     try {
       const reply = await Promise.race([connection.request(body, { signal }), promise]);
       this.#monitor.heard();
@@ -213,19 +222,27 @@ export class NodeLink {
 
   /** Sends the last frame, closes the link, and fails all its requests and watches. */
   async close(error: FlotillaError): Promise<void> {
-    if (this.#closing.signal.aborted) return;
+    if (this.#closedWith !== undefined) return;
     this.#flush();
     this.#requests.releaseAll();
     const connection = this.#connection;
-    this.#closing.abort(error);
+    this.#closedWith = error;
+    this.#dial.abort(error);
     this.#failAll(error);
     await connection?.close();
   }
 
   /** Dials if necessary. Returns an error if nothing can be sent. */
   #ensureDialled(): FlotillaError | undefined {
-    if (this.#closing.signal.aborted) return toFlotillaError(this.#closing.signal.reason);
+    if (this.#closedWith !== undefined) return this.#closedWith;
     return this.#connection === undefined ? this.#dial.begin() : undefined;
+  }
+
+  #ping(): void {
+    const connection = this.#connection;
+    if (connection?.flow?.ping !== undefined) return connection.flow.ping();
+    // A failed ping counts as silence, which the monitor's timer handles.
+    void connection?.request(encodePing()).then(this.#heard, () => undefined);
   }
 
   #opened(connection: Connection): void {
@@ -236,7 +253,7 @@ export class NodeLink {
       drained: () => this.#flush(),
       closed: (reason) => this.#disconnected(connection, reason),
     });
-    if (this.#closing.signal.aborted) return connection.destroy(toFlotillaError(this.#closing.signal.reason));
+    if (this.#closedWith !== undefined) return connection.destroy(this.#closedWith);
     if (this.isOpen) return void connection.close();
     if (this.#connection === undefined) return this.#adopt(connection);
     const error = noAnswer(this.address);
@@ -317,7 +334,7 @@ export class NodeLink {
     for (const watch of this.#watches.unsent) {
       const id = ++this.#lastId;
       this.#watches.sent(watch, id);
-      writer.mayRelay = this.relays && watch.mayRelay === true;
+      writer.mayRelay = (this.relays && watch.mayRelay === true) || watch.isOnOwnServer === true;
       writer.watch(watch.begin(id));
       writer.mayRelay = false;
     }

@@ -95,6 +95,16 @@ export class NodeLinks {
     this.onClusterReplaced?.();
   }
 
+  /** Whether the client has a token, and so may be one of a crowd. */
+  get isVisitor(): boolean {
+    return this.#options.endpointsOnly === true;
+  }
+
+  /** The link of a server's own client to that server. Undefined in every other client. */
+  get own(): NodeLink | undefined {
+    return this.#links.get(OWN_ADDRESS);
+  }
+
   /** The links that have a connection. */
   open(): NodeLink[] {
     return this.#all().filter((link) => link.isOpen);
@@ -136,6 +146,7 @@ export class NodeLinks {
       handshake: this.#handshake,
       runtime,
       inFlightMax: inFlightPerNodeMax,
+      isVisitor: this.isVisitor,
       changed: (changed) => this.#changed(changed),
     });
   }

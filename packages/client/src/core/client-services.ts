@@ -91,8 +91,9 @@ export class ClientServices {
     const limits = { ...settings.limits, ...(this.#principal && VISITOR_WATCH_BUFFER) };
     const ended = (watch: KeyWatch): boolean => this.#watches.delete(watch);
     const hidesMachines = this.#principal?.gate !== undefined && spansMachines(options.keyspace ?? 0, range);
+    const prefersOwnServer = this.#principal !== undefined;
     const watch = new KeyWatch(
-      { ...this.parts, settings: { ...settings, limits }, ended, hidesMachines },
+      { ...this.parts, settings: { ...settings, limits }, ended, hidesMachines, prefersOwnServer },
       range,
       options,
     );

@@ -13,6 +13,8 @@ export interface CallerParts {
   readonly settings: OrderSettings;
   /** Whether the cluster is known to be at level 5, whose leaders take a call as a trial. */
   readonly takesTrials: () => boolean;
+  /** See `RefreshSchedule.msUntilDial`. */
+  readonly msUntilDial: () => number;
   /** Aborts when the client begins to close. */
   readonly closing: () => AbortSignal;
 }
@@ -27,6 +29,7 @@ export function callerPartsOf(client: Keyspace): CallerParts {
     runtime,
     settings,
     takesTrials: () => view.generations.hasAny,
+    msUntilDial: () => view.schedule.msUntilDial,
     closing: () => services.coordination.long.closing,
   };
 }

@@ -72,6 +72,7 @@ export async function* followQuery(
         if (failureKind(error) !== 'busy') report(false);
         seen = undefined;
         await pause(runtime, limitWaitMs(error) || backoffMs(runtime, WATCH_BACKOFF, ++failures), signal);
+        if (parts.msUntilDial() > 0) await pause(runtime, parts.msUntilDial(), signal);
         continue;
       }
       if (signal.aborted) break;

@@ -14,6 +14,8 @@ type WatchSpec = Pick<WatchMessage, 'keyspace' | 'range' | 'prevKv' | 'noPut' | 
 
 /** If a node does not start a watch within this time, another is tried, in ms. */
 const START_MS = 3_000;
+/** The same for a visitor. Its server may be busy with a crowd, and to try another it must dial again. */
+const VISITOR_START_MS = 8_000;
 
 /** Receives the events of one group's watch. */
 export interface GroupWatchOwner {
@@ -37,6 +39,8 @@ export interface GroupWatchOptions extends ClientContext {
   readonly to: Destination;
   /** 0: from now on. */
   readonly startRevision: number;
+  /** In a server's own client: the watch reaches the leader through that server's relay, which merges equal watches. */
+  readonly prefersOwnServer?: boolean;
 }
 
 /**
@@ -52,6 +56,7 @@ export class GroupWatch implements LinkWatch {
   waitingFor: FlotillaError | undefined;
   /** It goes through a relay, since no replica was connected. */
   mayRelay = false;
+  isOnOwnServer = false;
   readonly #options: GroupWatchOptions;
   /** The first revision that is not fully delivered. 0: the watch has not started, and starts at the present. */
   #nextRevision: number;
@@ -126,26 +131,35 @@ export class GroupWatch implements LinkWatch {
   #open(): void {
     this.#followSplits();
     if (this.#state !== 'running') return;
-    const { view, to, runtime } = this.#options;
+    const { view, to, runtime, settings } = this.#options;
     const group = to.group === 0 ? view.groupOf(to.vshard) : to.group;
     if (group === undefined) return this.#retryLater();
     this.group = group;
     if (!view.hasGroup(group) && view.clusterId === this.#clusterId) return void this.#lookForGroup();
-    // Every other time another replica is asked: the leader may have lost its disk or its peers, and not know it.
-    const leader = this.#failures % 2 === 0 ? view.leaderLink(group) : undefined;
-    const direct = leader ?? view.replicaLink(group, true);
-    // The only replica that this client reaches may be cut off.
-    const relay = direct?.isOpen !== true || this.#failures % 3 === 2 ? view.relayLink() : undefined;
-    this.mayRelay = relay !== undefined;
-    const link = relay ?? direct;
+    const link = this.#chooseLink();
     if (link === undefined) return this.#retryLater();
     this.#link = link;
-    this.#timer = runtime.setTimer(START_MS, () => {
+    this.#timer = runtime.setTimer(settings.hasToken ? VISITOR_START_MS : START_MS, () => {
       if (link.relays) view.avoid(link.nodeId);
       this.#leave();
       this.#retryLater();
     });
     link.watch(this);
+  }
+
+  #chooseLink(): NodeLink | undefined {
+    const { view, prefersOwnServer = false } = this.#options;
+    // Every other time another replica is asked: the leader may have lost its disk or its peers, and not know it.
+    const asksLeader = this.#failures % 2 === 0;
+    this.isOnOwnServer = asksLeader && prefersOwnServer && view.ownLink?.isOpen === true;
+    this.mayRelay = false;
+    if (this.isOnOwnServer) return view.ownLink;
+    const leader = asksLeader ? view.leaderLink(this.group) : undefined;
+    const direct = leader ?? view.replicaLink(this.group, true);
+    // The only replica that this client reaches may be cut off.
+    const relay = direct?.isOpen !== true || this.#failures % 3 === 2 ? view.relayLink() : undefined;
+    this.mayRelay = relay !== undefined;
+    return relay ?? direct;
   }
 
   async #lookForGroup(): Promise<void> {
@@ -169,10 +183,13 @@ export class GroupWatch implements LinkWatch {
     this.#setConnected(false);
     const refusal = view.refusal() ?? (this.#isGroupGone() ? this.#historyLost() : undefined);
     if (refusal !== undefined && !isPassing(refusal)) return owner.failed(refusal);
-    view.refresh();
+    const { msUntilDial } = view.schedule;
+    if (msUntilDial === 0) view.refresh();
     this.#failures++;
     this.#timer?.cancel();
-    this.#timer = runtime.setTimer(backoffMs(runtime, WATCH_BACKOFF, this.#failures), () => this.#open());
+    this.#timer = runtime.setTimer(msUntilDial || backoffMs(runtime, WATCH_BACKOFF, this.#failures), () =>
+      this.#open(),
+    );
   }
 
   /** Whether the cluster was restored to a time before the group existed, or before it was split. */

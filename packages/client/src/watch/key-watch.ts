@@ -16,6 +16,8 @@ export interface KeyWatchOptions extends ClientContext {
   ended(watch: KeyWatch): void;
   /** The watch is for the holder of a token, who does not get the keys of machines in its range. */
   readonly hidesMachines: boolean;
+  /** See `GroupWatchOptions`. */
+  readonly prefersOwnServer: boolean;
 }
 
 interface Queued {

@@ -13,7 +13,7 @@ import { type AccessRequest, authorize, isAllowed } from './authorize.js';
 import type { EndpointAccess } from './endpoint-access.js';
 import { keyspacesOfPermits, revokesPermit } from './permit-rights.js';
 import type { Rights } from './rights.js';
-import type { Charge } from './subject-meter.js';
+import type { Charge, Count, SubjectMeter } from './subject-meter.js';
 import { claimSessions, sessionPrefixOf } from './subject-sessions.js';
 import { TokenGate } from './token-gate.js';
 
@@ -39,8 +39,10 @@ interface Subject {
   readonly sessionPrefix: Uint8Array;
   /** Ends the count of the connection. */
   readonly disconnect: () => void;
-  /** What ends the count of each watch and request, by its id. */
-  readonly open: Record<'watches' | 'requestsInFlight', Map<number, () => void>>;
+  /** The meter stays the same while it counts the connection. */
+  readonly meter: SubjectMeter;
+  /** What each watch and request counts as, by its id. */
+  readonly open: Record<'watches' | 'requestsInFlight', Map<number, Count>>;
   /** What each request in flight was charged, by its id. */
   readonly charges: Map<number, Charge | undefined>;
 }
@@ -118,6 +120,7 @@ export class ConnectionGate {
       gate,
       sessionPrefix: sessionPrefixOf(token),
       disconnect: gate.open('connections'),
+      meter: gate.meter,
       open: { watches: new Map(), requestsInFlight: new Map() },
       charges: new Map(),
     };
@@ -210,17 +213,20 @@ export class ConnectionGate {
   #count(message: Gated): void {
     if (this.#subject === undefined) return;
     const { kind, id } = message;
-    const { gate, open } = this.#subject;
+    const { gate, meter, open } = this.#subject;
     const count = kind === 'watch' ? 'watches' : 'requestsInFlight';
     // Otherwise any number of requests could share one id, and count as one.
     if (open[count].has(id)) throw this.#shutOut(unauthorized(`the id ${id} is in use`));
     // A long poll lasts as a watch does, and must not take the room of commands.
-    open[count].set(id, gate.open(kind === 'read' && message.isLongPoll === true ? 'watches' : count));
+    const countsAs = kind === 'read' && message.isLongPoll === true ? 'watches' : count;
+    meter.open(gate.token.limits, countsAs);
+    open[count].set(id, countsAs);
   }
 
   ended(count: keyof Subject['open'], id: number): void {
     const open = this.#subject?.open[count];
-    open?.get(id)?.();
+    const countsAs = open?.get(id);
+    if (countsAs !== undefined) this.#subject?.meter.close(countsAs);
     open?.delete(id);
   }
 
@@ -301,8 +307,9 @@ export class ConnectionGate {
     this.#rights = { role: 'anonymous' };
     this.#stopWaiting?.();
     if (this.#subject === undefined) return;
-    const { disconnect, open } = this.#subject;
-    for (const end of [disconnect, ...open.watches.values(), ...open.requestsInFlight.values()]) end();
+    const { disconnect, meter, open } = this.#subject;
+    for (const count of [...open.watches.values(), ...open.requestsInFlight.values()]) meter.close(count);
+    disconnect();
     this.#subject = undefined;
   }
 }

@@ -20,6 +20,7 @@ import { RELAY_ANNOUNCEMENT_ID } from '../protocol/greeting.js';
 import { ConnectionWatch } from './connection-watch.js';
 import { type EndpointContext, overloaded } from './endpoint-context.js';
 import { greetingFor } from './greeting.js';
+import { keptWatch } from './kept-watch.js';
 import { SendBuffer } from './send-buffer.js';
 import type { Proposals } from './proposals.js';
 import type { Reads } from './reads.js';
@@ -247,7 +248,7 @@ export class ClientConnection implements Requester, WaitingClient {
   }
 
   #watch(received: WatchMessage, mayRelay: boolean): void {
-    const { id, range } = received;
+    const { id } = received;
     const { watches, adminOnly = false } = this.#services;
     if (this.#watches.has(id)) {
       throw malformedFrame('an id that is taken', { message: `watch id ${id} is already in use on this connection` });
@@ -258,11 +259,9 @@ export class ClientConnection implements Requester, WaitingClient {
       this.#buffer.written();
       return;
     }
-    // Copy the keys: they are views of a whole frame, which the watch would keep in memory.
-    const copy = { key: range.key.slice(), end: range.end?.slice() };
-    const message = { ...received, range: copy, hidesMachines: this.#gate.hidesMachinesFrom(received) };
-    const onEnded = (): void => this.#forgetWatch(id);
-    const relay = mayRelay && !hasWorkingReplica(this.#services, message.group) ? this.#openRelay() : undefined;
+    const message = keptWatch(received, this.#gate.hidesMachinesFrom(received));
+    const onEnded = this.#forgetWatch;
+    const relay = mayRelay && !this.#servesWatchOf(message.group) ? this.#openRelay() : undefined;
     const watch = relay?.watch(message, onEnded) ?? new ConnectionWatch(message, this.#buffer, watches, onEnded);
     this.#watches.set(id, watch);
     this.#gate.admit(
@@ -273,10 +272,15 @@ export class ClientConnection implements Requester, WaitingClient {
     this.#services.waiting.add(this);
   }
 
-  #forgetWatch(id: number): void {
+  /** The server's own client asks for the leader, which keeps history for the watches that it knows of. */
+  #servesWatchOf(group: number): boolean {
+    return hasWorkingReplica(this.#services, group) && (this.#services.leaders.leads(group) || !this.#isHop);
+  }
+
+  readonly #forgetWatch = (id: number): void => {
     this.#watches.delete(id);
     this.#gate.ended('watches', id);
-  }
+  };
 
   #endRefusedWatches(): void {
     for (const watch of this.#watches.values()) {
@@ -298,7 +302,7 @@ export class ClientConnection implements Requester, WaitingClient {
 
   sendHeartbeat(isProgressDue: boolean): void {
     if (this.#watches.size + this.#polls.size === 0) return this.#services.waiting.delete(this);
-    if (isProgressDue) for (const watch of this.#watches.values()) watch.progressDue?.();
+    if (isProgressDue) for (const watch of this.#watches.values()) watch.progressDue();
     this.#buffer.heartbeat();
   }
 

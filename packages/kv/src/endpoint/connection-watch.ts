@@ -10,12 +10,12 @@ export class ConnectionWatch implements WatchRequester, ServedWatch {
   readonly message: WatchMessage;
   readonly #buffer: SendBuffer;
   readonly #watches: Watches;
-  readonly #onEnded: () => void;
+  readonly #onEnded: (id: number) => void;
   #watcher: Watcher | undefined;
   #progressWanted = false;
   cancelled = false;
 
-  constructor(message: WatchMessage, buffer: SendBuffer, watches: Watches, onEnded: () => void) {
+  constructor(message: WatchMessage, buffer: SendBuffer, watches: Watches, onEnded: (id: number) => void) {
     this.message = message;
     this.#buffer = buffer;
     this.#watches = watches;
@@ -41,7 +41,7 @@ export class ConnectionWatch implements WatchRequester, ServedWatch {
   }
 
   ended(error: FlotillaError): void {
-    this.#onEnded();
+    this.#onEnded(this.message.id);
     this.#watcher = undefined;
     this.#buffer.writer.watchEnded(this.message.id, error);
     this.#buffer.eventsWritten();

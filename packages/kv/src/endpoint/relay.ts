@@ -17,7 +17,7 @@ export interface ConnectionRelay {
   /** The requester gets one answer or failure, also after `cancel`. */
   request(message: ProposeMessage | ReadMessage): void;
   cancel(id: number): void;
-  watch(message: WatchMessage, onEnded: () => void): ServedWatch;
+  watch(message: WatchMessage, onEnded: (id: number) => void): ServedWatch;
   /** The connection is gone. It has cancelled its watches. */
   close(): void;
 }
@@ -30,7 +30,7 @@ export interface ServedWatch {
   /** The client asks up to which revision it has received all events. */
   wantProgress(): void;
   /** The interval between progress messages has passed. */
-  progressDue?(): void;
+  progressDue(): void;
   /** The connection has room again. */
   resume(): void;
   /** Stops the events, and tells the client nothing. */

@@ -45,6 +45,17 @@ export interface WatchSink {
  */
 type WatcherState = 'synced' | 'behind' | 'paused' | 'ended';
 
+/** Watches that share their `KeyRange` share its stored form too. */
+const STORED_RANGES = new WeakMap<WatchSpec['range'], CompositeRange & { readonly keyspace: number }>();
+
+function storedRangeOf({ keyspace, range }: WatchSpec): CompositeRange {
+  const known = STORED_RANGES.get(range);
+  if (known?.keyspace === keyspace) return known;
+  const stored = { keyspace, ...compositeRange(keyspace, range) };
+  STORED_RANGES.set(range, stored);
+  return stored;
+}
+
 /** One watch of one group. Only the hub changes its fields. */
 export class Watcher {
   readonly range: CompositeRange;
@@ -63,7 +74,7 @@ export class Watcher {
   readonly matched: number[] = [];
 
   constructor(spec: WatchSpec, sink: WatchSink, minRevision: number, position: number) {
-    this.range = compositeRange(spec.keyspace, spec.range);
+    this.range = storedRangeOf(spec);
     this.spec = spec;
     this.sink = sink;
     this.minRevision = minRevision;

@@ -64,7 +64,7 @@ export const ERROR_SHAPES: { readonly [C in ErrorCode]: ErrorShape<C> } = {
   },
   IncompatibleVersion: { outcome: 'definite', details: { ours: 'string', theirs: 'string' } },
   WrongCluster: { outcome: 'definite', details: { ours: 'string', theirs: 'string' } },
-  UnknownIncarnation: { outcome: 'definite', details: { node: 'number' } },
+  UnknownIncarnation: { outcome: 'definite', details: { node: 'number', state: 'string?' } },
   NodeIdCollision: { outcome: 'definite', details: { node: 'number' } },
   Unauthorized: { outcome: 'definite', details: { reason: 'string', awaits: 'string?' } },
   StaleEpoch: { outcome: 'definite', details: { current: 'number', received: 'number' } },

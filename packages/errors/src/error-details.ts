@@ -192,12 +192,12 @@ export interface ErrorDetails {
   /**
    * The cluster knows `node` with a different disk: its disk was wiped or swapped. It must not vote without the
    * promises stored on the old disk. Or a second server was started with a copy of its data folder: then the one that
-   * was started first is refused.
+   * was started first is refused. Or it was removed from the cluster: then `state` is `decommissioned`.
    *
    * What to do: Let it join under a new id, then run `flotilla members replace OLD NEW`. If there are two copies, keep
    * one of them.
    */
-  UnknownIncarnation: { readonly node: number };
+  UnknownIncarnation: { readonly node: number; readonly state?: string };
   /**
    * The id `node` belongs, or once belonged, to another node. Ids are never reused.
    *

@@ -1,6 +1,12 @@
 import { expect, test } from 'vitest';
 import { awaitsRenewal, unauthorized } from './named-errors.js';
-import { awaitsToken, tokenExpired, unknownOperation, WATCHES_OF_CONNECTION } from './recognised-errors.js';
+import {
+  awaitsToken,
+  removedFromCluster,
+  tokenExpired,
+  unknownOperation,
+  WATCHES_OF_CONNECTION,
+} from './recognised-errors.js';
 import { decodeError, encodeError } from './wire-form.js';
 
 test('the texts by which earlier releases recognise errors stay as they are', () => {
@@ -9,6 +15,7 @@ test('the texts by which earlier releases recognise errors stay as they are', ()
     'unknown operation "x"',
     'watches on one connection',
   ]);
+  expect(removedFromCluster(2).message).toContain('was taken out of the cluster');
 });
 
 test.each([

@@ -1,10 +1,11 @@
 // Errors that the other side of a connection tells from others of their code. Earlier releases know them only by the
-// texts below, so these are part of the protocol and never change. To reword such an error, give it another `message`.
+// texts below, so these are part of the protocol and never change. The rest of a message may.
 // A new case gets a field in `details` instead.
-import { type FlotillaError, isFlotillaError } from './flotilla-error.js';
+import { FlotillaError, isFlotillaError } from './flotilla-error.js';
 import { awaitsRenewal, malformedFrame } from './named-errors.js';
 
 const TOKEN_EXPIRED = 'the token has expired';
+const REMOVED = 'was taken out of the cluster';
 const UNKNOWN_OPERATION = 'unknown operation';
 
 /** The `resource` of Overloaded when a connection has too many watches. */
@@ -27,4 +28,16 @@ export function unknownOperation(name: unknown): FlotillaError<'MalformedFrame'>
 
 export function isUnknownOperation(error: unknown): error is FlotillaError<'MalformedFrame'> {
   return isFlotillaError(error, 'MalformedFrame') && error.details.reason.startsWith(UNKNOWN_OPERATION);
+}
+
+export function removedFromCluster(node: number): FlotillaError<'UnknownIncarnation'> {
+  const advice = 'Start it with an empty data folder and existingCluster (--existing-cluster) to join again';
+  const message = `node ${node} ${REMOVED}; its id is not used again. ${advice}`;
+  return new FlotillaError('UnknownIncarnation', { message, details: { node, state: 'decommissioned' } });
+}
+
+/** Tells a removal from a wiped or copied disk. Nodes before 0.6 do not send `state`. */
+export function isRemoval(error: unknown): boolean {
+  if (!isFlotillaError(error, 'UnknownIncarnation')) return false;
+  return error.details.state === 'decommissioned' || error.message.includes(REMOVED);
 }

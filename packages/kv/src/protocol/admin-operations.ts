@@ -1,4 +1,4 @@
-import { malformedFrame } from '@flotilla/errors/internal';
+import { malformedFrame, unknownOperation } from '@flotilla/errors/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
 import type { NodeReport } from '@flotilla/wire';
 import {
@@ -385,7 +385,7 @@ export function readAdminRequest(value: unknown): AdminRequest {
   const { op } = given;
   if (typeof op !== 'string' || !Object.hasOwn(OPERATIONS, op)) {
     // Clients recognise a server that is too old by these words.
-    throw malformedFrame(`unknown operation ${JSON.stringify(op)?.slice(0, 64)}`);
+    throw unknownOperation(op);
   }
   const { args, options } = operationOf(op as OperationName);
   const request: Record<string, unknown> = { op };

@@ -7,9 +7,9 @@ import type { Logger } from '../log/logger.js';
 import type { OpenNode } from '../server/open-node.js';
 import type { ServerConfig } from '../server/server-config.js';
 
-/** Whether the node failed because it was removed. Only the message distinguishes that from a wiped or copied disk. */
+/** Whether the node failed because it was removed, and not because of a wiped or copied disk. */
 export function isRemoved({ lifecycle }: ClusterNode): boolean {
-  return lifecycle.phase === 'failed' && lifecycle.reason.includes('was taken out of the cluster');
+  return lifecycle.phase === 'failed' && lifecycle.wasRemoved === true;
 }
 
 /** Only such a node may join as a new member. One that was removed while it ran would undo its removal. */

@@ -1,5 +1,5 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { internalError } from '@flotilla/errors/internal';
+import { internalError, isRemoval } from '@flotilla/errors/internal';
 import { waitUntil } from '../../host/async/waits.js';
 import { abortedByCaller, nodeStops } from '../../host/errors.js';
 
@@ -15,8 +15,8 @@ export type LifecycleState =
   | { readonly phase: 'joining'; readonly attempt: number; readonly waitingFor?: string | undefined }
   /** Serving. `nodes` is the cluster's size at the last update. */
   | { readonly phase: 'ready'; readonly nodes: number }
-  /** The node could not join, its disk failed, or it was removed. It serves nothing. */
-  | { readonly phase: 'failed'; readonly reason: string }
+  /** The node could not join, its disk failed, or it was removed, which sets `wasRemoved`. It serves nothing. */
+  | { readonly phase: 'failed'; readonly reason: string; readonly wasRemoved?: true }
   /** `stop` was called. */
   | { readonly phase: 'stopping' };
 
@@ -88,7 +88,7 @@ export class Lifecycle {
   fail(error: FlotillaError): void {
     if (this.#state.phase === 'stopping' || this.#state.phase === 'failed') return;
     this.#failure = error;
-    this.#enter({ phase: 'failed', reason: error.message });
+    this.#enter({ phase: 'failed', reason: error.message, ...(isRemoval(error) && { wasRemoved: true }) });
   }
 
   /**

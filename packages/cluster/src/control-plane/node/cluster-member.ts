@@ -1,5 +1,5 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { toFlotillaError } from '@flotilla/errors/internal';
+import { removedFromCluster, toFlotillaError } from '@flotilla/errors/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
 import { vshardCounts } from '@flotilla/routing/internal';
 import type { LogEngine } from '@flotilla/storage';
@@ -9,7 +9,7 @@ import { nodeStops } from '../../host/errors.js';
 import { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import type { GroupObserver } from '../../host/group/group-observer.js';
 import type { ReachableVoters } from '../../host/group/group-status.js';
-import { belowLevel, removedFromCluster } from '../../host/peers/hello-validation.js';
+import { belowLevel } from '../../host/peers/hello-validation.js';
 import { HostLiveness, livenessTiming } from '../../host/peers/host-liveness.js';
 import type { PeerLinks } from '../../host/peers/peer-links.js';
 import type { PeerRequests } from '../../host/peers/peer-requests.js';

@@ -1,6 +1,6 @@
 import { toHex } from '@flotilla/bytes';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { notReady, toFlotillaError } from '@flotilla/errors/internal';
+import { notReady, removedFromCluster, toFlotillaError } from '@flotilla/errors/internal';
 import type { NodeMemory } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
 import type { LogEngine } from '@flotilla/storage';
@@ -10,7 +10,7 @@ import { INCARNATION_BYTES } from '@flotilla/wire/internal';
 import type { HeldGroup } from '../../host/catalog/host-catalog.js';
 import { nodeStops } from '../../host/errors.js';
 import { Observers } from '../../host/group-set/observers.js';
-import { removedFromCluster, validateLevel } from '../../host/peers/hello-validation.js';
+import { validateLevel } from '../../host/peers/hello-validation.js';
 import { livenessCallbacks } from '../../host/peers/host-liveness.js';
 import type { PeerLinksOptions } from '../../host/peers/peer-links-options.js';
 import { PeerLinks } from '../../host/peers/peer-links.js';

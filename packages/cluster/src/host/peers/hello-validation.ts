@@ -1,6 +1,12 @@
 import { toHex } from '@flotilla/bytes';
 import type { FlotillaError } from '@flotilla/errors';
-import { incompatibleVersion, notReady, unauthorized, unexpectedResponse } from '@flotilla/errors/internal';
+import {
+  incompatibleVersion,
+  notReady,
+  removedFromCluster,
+  unauthorized,
+  unexpectedResponse,
+} from '@flotilla/errors/internal';
 import type { NodeInfo } from '@flotilla/routing';
 import { certificateClaims, type RemoteIdentity } from '@flotilla/transport';
 import type { Hello } from '@flotilla/wire';
@@ -223,14 +229,6 @@ export function startedElsewhere(node: number, where: string | undefined): Floti
     node,
     `node ${node} runs twice: another process was started later with a copy of this data folder${suffix}. Two processes must not vote as one ` +
       'node. Stop one of them, remove its data folder, and start the other again',
-  );
-}
-
-/** The refusal of a node that was removed from the cluster. */
-export function removedFromCluster(node: number): FlotillaError {
-  return unknownIncarnation(
-    node,
-    `node ${node} was taken out of the cluster; its id is not used again. Start it with an empty data folder and existingCluster (--existing-cluster) to join again`,
   );
 }
 

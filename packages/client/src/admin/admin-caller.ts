@@ -25,7 +25,8 @@ import { backoffMs, RETRY_BACKOFF, skipLateRetry } from '../connection/backoff.j
 import type { NodeLink } from '../connection/node-link.js';
 import type { NodeLinks } from '../connection/node-links.js';
 import { CALL_RULES } from '../data/arguments.js';
-import { callRules, checkCall, DRY_RUN } from '../data/option-rules.js';
+import { DRY_RUN } from '../data/foreign-options.js';
+import { callRules, checkCall } from '../data/option-rules.js';
 import type { CallOptions } from '../data/requests.js';
 import { failureKind } from '../request/retry-rules.js';
 

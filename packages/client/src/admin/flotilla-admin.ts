@@ -21,7 +21,8 @@ import type { PeerReport } from '@flotilla/wire';
 import { clientClosed } from '../client-errors.js';
 import { type ClientOptions, clientSettings } from '../client-options.js';
 import { linkOptionsOf, NodeLinks } from '../connection/node-links.js';
-import { callRules, checkCall, DRY_RUN } from '../data/option-rules.js';
+import { DRY_RUN } from '../data/foreign-options.js';
+import { callRules, checkCall } from '../data/option-rules.js';
 import type { CallOptions } from '../data/requests.js';
 import type {
   AdminClient,

@@ -14,6 +14,7 @@ import {
   WHOLE,
 } from '@flotilla/errors/internal';
 import { CALL_RULES, KEY_CALL_RULES, KEYSPACE, TIME_TO_LIVE } from './arguments.js';
+import { BOUNDS, CONDITION, DRY_RUN, EXPIRY, HISTORY, ORDER, PAGE, PLACE } from './foreign-options.js';
 
 /** The options of one call: their rules, and the unknown ones that it refuses. */
 export interface CallRules extends KnownOptions {
@@ -34,23 +35,10 @@ export function checkCall(options: unknown, call: CallRules): void {
   }
 }
 
-/** @param refused Patterns of whole names */
+/** @param refused Patterns of the unknown options that the call must not ignore; see foreign-options.ts */
 export function callRules(call: string, rules: Rules, ...refused: readonly string[]): CallRules {
   return { call, rules, names: Object.keys(rules), refused: new RegExp(`^(${refused.join('|')})$`) };
 }
-
-// The names that etcd, Redis, Deno KV, Consul and LevelDB use for options that change a result.
-const PLACE = 'keyspace.*|namespace|db|database|bucket|table';
-const EXPIRY = '.*ttl.*|.*expir.*|[ep]x(at)?|maxage|lifetime|lease.*|.*lease';
-export const DRY_RUN = 'dry.*|preview|plan.*|simulate';
-const CONDITION =
-  'if.*|only.*|unless.*|when|where|[nx]x|cas|compar.*|check.*|condition.*|expect.*|.*exists?|prev(value|index)|' +
-  'version.*|(mod|create)?rev(ision)?|etag|overwrite|replace|upsert|create(only)?|append|merge|lock|token|fenc.*';
-const BOUNDS =
-  '(with|is)?prefix|recurs.*|(range)?(start|end)(key|at)?|from(key)?|to|until|after.*|before|[gl]te?|inclusive|exclusive';
-const PAGE = 'limit|max|count|(count|keys|values)only|offset|skip|filter.*|match|pattern|(min|max).*revision';
-const ORDER = 'reverse.*|desc(end.*)?|order.*|sort.*|direction';
-const HISTORY = '(start|from|at)?rev(ision)?|since|asof|cursor';
 
 const CONSISTENCY = oneOf('linearizable', 'follower', 'stale');
 const SORT_ORDER = oneOf('none', 'ascend', 'descend');

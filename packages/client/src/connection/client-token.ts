@@ -13,6 +13,7 @@ import { type Runtime, type Timer, withDeadline } from '@flotilla/runtime';
 import type { CloseReason, Connection, ConnectionEvents, Handshake, Transport } from '@flotilla/transport';
 import { noAnswer } from '../client-errors.js';
 import type { TokenSource } from '../client-options.js';
+import { inCallerContext } from '../request/caller-context.js';
 import { helloWithToken } from './client-handshake.js';
 
 /** A token is renewed when this part of its time has passed. A renewal that fails is repeated at this part of the rest. */
@@ -35,7 +36,7 @@ export class ClientToken {
   #wasAccepted = false;
 
   constructor(source: TokenSource, runtime: Runtime, timeoutMs: number) {
-    this.#source = source;
+    this.#source = typeof source === 'string' ? source : inCallerContext(source);
     this.#runtime = runtime;
     this.#timeoutMs = timeoutMs;
   }

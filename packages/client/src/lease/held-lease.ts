@@ -3,6 +3,7 @@ import { keepFromProxies } from '@flotilla/errors/internal';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import type { ClientContext } from '../cluster-view/cluster-view.js';
 import type { CallOptions } from '../data/requests.js';
+import { inCallerContext } from '../request/caller-context.js';
 import { DONE } from '../request/long-calls.js';
 import type { Lease } from './lease-api.js';
 
@@ -70,6 +71,7 @@ export class HeldLease implements Lease {
   readonly #end = new AbortController();
   readonly #loss = new AbortController();
   #signal: AbortSignal | undefined;
+  #reportLoss = (error: Error): void => this.#loss.abort(error);
   #confirmed: Moment;
   #timer: Timer | undefined;
   #isLost = false;
@@ -112,6 +114,7 @@ export class HeldLease implements Lease {
   /** The signal, with an `aborted` that reads the clock: after a pause, timers and answers may come in any order. */
   #clockCheckingSignal(): AbortSignal {
     const { signal } = this.#loss;
+    this.#reportLoss = inCallerContext(this.#reportLoss);
     let isAborted = signal.aborted;
     // Deno's `abort()` reads `aborted` first, and fires no event if it is true. So the flag cannot be set before that
     // call. This listener sets it instead, and runs before the user's listeners because it was added first.
@@ -164,7 +167,7 @@ export class HeldLease implements Lease {
     this.#isLost = true;
     this.#timer?.cancel();
     this.#end.abort(DONE);
-    this.#loss.abort(leaseLost(this.id, why));
+    this.#reportLoss(leaseLost(this.id, why));
     if (!this.isKeptOnLoss) void this.release();
   }
 

@@ -1,3 +1,4 @@
+import { withCallerContext } from '../request/caller-context.js';
 import { DONE, linkedAbort } from '../request/long-calls.js';
 import type { FollowOptions, Live, LiveStore } from './live-api.js';
 import { sharedStore } from './shared-store.js';
@@ -6,7 +7,8 @@ import { sharedStore } from './shared-store.js';
 type Follow<T, Options> = (options: Options) => AsyncIterable<T>;
 
 /** Offers a `follow` both as an iterable and as a store. */
-export function liveOf<T, Options extends FollowOptions>(follow: Follow<T, Options>, options: Options): Live<T> {
+export function liveOf<T, Options extends FollowOptions>(follow: Follow<T, Options>, given: Options): Live<T> {
+  const options = withCallerContext(given);
   return { ...followStore(follow, options), [Symbol.asyncIterator]: () => follow(options)[Symbol.asyncIterator]() };
 }
 

@@ -8,6 +8,7 @@ import { losslessText } from '../data/arguments.js';
 import { detachedPair, type KeyValuePair } from '../data/key-value-pair.js';
 import { checkCall, FOLLOW_RULES } from '../data/option-rules.js';
 import type { KeyCallOptions } from '../data/requests.js';
+import { withCallerContext } from '../request/caller-context.js';
 import { DONE, linkedAbort } from '../request/long-calls.js';
 import { followStore } from './follow-store.js';
 import type { FollowOptions, Live } from './live-api.js';
@@ -87,8 +88,8 @@ export class LivePairs implements LiveView {
     const { key, end } = rangeOf(selector);
     this.#parts = parts;
     this.#selector = end === undefined ? key : { key, end };
-    this.#options = options;
-    const store = followStore((given) => this.#follow(given, this.#closed.signal), options);
+    this.#options = withCallerContext(options);
+    const store = followStore((given) => this.#follow(given, this.#closed.signal), this.#options);
     this.subscribe = store.subscribe;
     this.getSnapshot = store.getSnapshot;
     this.getServerSnapshot = store.getServerSnapshot;

@@ -1,4 +1,5 @@
 import { microtask } from '@flotilla/runtime/internal';
+import { inCallerContext } from '../request/caller-context.js';
 import { DONE } from '../request/long-calls.js';
 import type { LiveSnapshot, LiveStore } from './live-api.js';
 
@@ -40,7 +41,7 @@ export function sharedStore<T>(source: Source<T>): LiveStore<T> {
   return {
     subscribe(listener) {
       listener(snapshot);
-      const notify = (): void => callIsolated(listener, snapshot);
+      const notify = inCallerContext(() => callIsolated(listener, snapshot));
       subscribers.add(notify);
       microtask(startOrStop);
       return () => void (subscribers.delete(notify) && microtask(startOrStop));

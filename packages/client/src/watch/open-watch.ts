@@ -4,12 +4,14 @@ import { type KeySelector, rangeOf } from '../data/key-selector.js';
 import { checkCall, WATCH_RULES } from '../data/option-rules.js';
 import { cursorBeforeCreation } from '../data/range-reader.js';
 import { DeferredWatch } from '../keyspace/deferred-watch.js';
+import { withCallerContext } from '../request/caller-context.js';
 import type { ConnectedWatch, WatchOptions } from './watch-api.js';
 
 /** Opens a watch: at once, or when the id of the scope's keyspace is known. @throws {FlotillaError} InvalidArgument */
-export function watch(core: ClientCore, selector: KeySelector, given: WatchOptions): ConnectedWatch {
+export function watch(core: ClientCore, selector: KeySelector, asked: WatchOptions): ConnectedWatch {
   const { services, scope } = core;
-  checkCall(given, WATCH_RULES);
+  checkCall(asked, WATCH_RULES);
+  const given = withCallerContext(asked);
   core.checkKeyspaceOption(given);
   const range = rangeOf(selector);
   checkRange(range);

@@ -27,6 +27,19 @@ describe('serve and connect', () => {
     expect(second.node.status().clusterId).toBe(again.clusterId);
   });
 
+  test('clientConnectionsMax limits the visitors of a listener for pages, and leaves room for the application', async () => {
+    const [listen, pages] = [`ws://127.0.0.1:${await freePort()}`, `ws://127.0.0.1:${await freePort()}`];
+    await expect(serve({ folder, listen, clientConnectionsMax: 0 })).rejects.toThrow('clientConnectionsMax');
+    await using _server = await serve({ folder, listen, listenPages: [pages], numGroups: 1, clientConnectionsMax: 2 });
+    await using db = await connect(listen);
+    const { privateKey, publicKey } = await createTokenKey();
+    await db.admin.tokens.addKey(publicKey);
+    const token = await signToken(privateKey, { subject: 'ada', grants: [{ prefix: '', allow: ['read'] }] });
+    await using _visitor = await connect(pages, { token });
+    await expect(connect(pages, { token, connectTimeoutMs: 300 })).rejects.toMatchObject({ code: 'Unreachable' });
+    await using _application = await connect(listen);
+  });
+
   test('the rebalancer takes the settings and the parts that the program gives', async () => {
     const listen = `ws://127.0.0.1:${await freePort()}`;
     const read = async () => [{ node: 1, labels: [], hears: [], cpu: 0.6, groups: [] }];

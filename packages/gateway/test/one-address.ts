@@ -1,5 +1,6 @@
 import { toHex, utf8Encode } from '@flotilla/bytes';
 import { type ClientOptions, FlotillaClient } from '@flotilla/client';
+import type { KvNodeOptions } from '@flotilla/kv/endpoint';
 import { DEFAULT_SUBJECT_LIMITS, type Grant, type VerifiedToken } from '@flotilla/kv/internal/protocol';
 import { groupOfVshard, vshardOfKey } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
@@ -26,8 +27,11 @@ export class OneAddress extends KvWorld {
   readonly warnings: object[] = [];
   readonly #tokens: VerifiedToken[] = [];
 
-  static async run(body: (world: OneAddress) => Promise<void>): Promise<void> {
-    const world = new OneAddress({ config: { numGroups: 4, replicationFactor: 3, rebalanceIntervalMs: 0 } });
+  static async run(body: (world: OneAddress) => Promise<void>, options: Partial<KvNodeOptions> = {}): Promise<void> {
+    const world = new OneAddress({
+      config: { numGroups: 4, replicationFactor: 3, rebalanceIntervalMs: 0 },
+      nodeOptions: () => options,
+    });
     const nodes = ['n1', 'n2', 'n3', 'n4', 'n5'].map((name) => world.node(name));
     for (const node of nodes) await node.start({ seeds: nodes.map(({ address }) => address) });
     await world.until(() => world.settled(3) && nodes.every(({ node }) => node.mayUse(3)));

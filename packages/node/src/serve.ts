@@ -45,6 +45,11 @@ export interface ServeOptions extends Omit<ClusterNodeConfig, 'listen' | 'seeds'
    */
   readonly visitorQuotaBytes?: number;
   /**
+   * How many clients may be connected to this server, over all its listeners (default 10,000, or fewer if `ulimit -n` is
+   * low). Further ones are refused with Overloaded, and try again. Other servers do not count.
+   */
+  readonly clientConnectionsMax?: number;
+  /**
    * Memory for the recent writes that each group keeps, for reads of old revisions and for watches that reconnect, in
    * bytes (default 16 MiB, at least 64 KiB). The setting of a group's leader applies.
    */

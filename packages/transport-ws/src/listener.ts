@@ -19,7 +19,7 @@ import { HANDSHAKE_BYTES_MAX } from '@flotilla/transport/internal/multiplex';
 import { WebSocketServer } from 'ws';
 import { plainRefused, type WebSocketAddress } from './address.js';
 import { requireNetPermission } from './resolve.js';
-import { hasLastDescriptor } from './descriptors.js';
+import { hasLastDescriptor, hasPeerDescriptor } from './descriptors.js';
 import { type CheckedOptions, REFUSAL_HEADER, type ResolvedAddress, SUBPROTOCOL } from './options.js';
 import { demandUpgrade, type PageHttp, upgradingOnlyToWebSocket } from './page-http.js';
 import { PendingSockets } from './pending-sockets.js';
@@ -179,11 +179,12 @@ export class WebSocketListener implements Listener {
       socket.destroy();
       return;
     }
-    if (hasLastDescriptor(socket) && !this.#pending.dropOldest()) {
+    const isReserved = this.#options.challenging ? hasPeerDescriptor(socket) : hasLastDescriptor(socket);
+    if (isReserved && !this.#pending.dropOldest()) {
       this.#options.checked.metrics.connectionsRefused++;
       this.#refusedBeforeHello(
         socket,
-        'the remaining file descriptors are reserved for files; raise the limit (ulimit -n)',
+        'the remaining file descriptors are reserved for files and peers; raise the limit (ulimit -n)',
       );
       socket.destroy();
       return;

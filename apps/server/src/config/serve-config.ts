@@ -53,6 +53,7 @@ export function serveConfig(
     visitorQuotaBytes: bytes('visitorQuotaBytes', number('visitorQuotaBytes')),
     historyBytes: number('historyBytes'),
     historyVersions: number('historyVersions'),
+    clientConnectionsMax: number('clientConnectionsMax'),
     allowPlain: flag('allowPlain') ?? false,
     allowedOrigins: list('allowedOrigins') ?? [],
     logLevel: oneOf('logLevel', text('logLevel'), LOG_LEVELS),

@@ -89,6 +89,12 @@ export const SERVE_SETTINGS: readonly Setting[] = [
     kind: 'number',
     description: 'how many recent writes each group keeps at most (default: 100000)',
   },
+  {
+    name: 'clientConnectionsMax',
+    kind: 'number',
+    description:
+      'clients that may be connected to this server; other servers do not count (default: 10000, or fewer if ulimit -n is low)',
+  },
   { name: 'tlsCa', kind: 'path', description: 'file of the CA that signs all nodes (PEM)' },
   { name: 'tlsCert', kind: 'path', description: 'file of this node’s certificate (PEM)' },
   { name: 'tlsKey', kind: 'path', description: 'file of this node’s private key (PEM)' },

@@ -474,12 +474,14 @@ export class ClusterNode implements AsyncDisposable {
    * Passes each client connection, unattached, to `accept` in the turn of its arrival. Otherwise it is refused.
    *
    * @param greeting Returns the bytes that this node's hello carries to a client that asks for them, if they fit
+   * @param check Throws to refuse the hello of a client, which then gets the error
    */
   serveClients(
     accept: (connection: Connection) => void,
     greeting?: (remote: Connection['remote'], hello: Uint8Array) => Uint8Array | undefined,
+    check?: (remote: Connection['remote'], hello: Uint8Array) => void,
   ): void {
-    this.#lifecycle.serveClients(accept, greeting);
+    this.#lifecycle.serveClients(accept, greeting, check);
   }
 
   // Observation

@@ -26,6 +26,8 @@ type Gated = ProposeMessage | GatedRead | WatchMessage;
 
 /** The connection behind a gate. */
 export interface GatedConnection {
+  /** Counts the connection, unless it is counted. Returns the refusal if the server has no room for it. */
+  takeRoom(): FlotillaError | undefined;
   /** The token was renewed, perhaps with fewer grants. */
   rightsChanged(): void;
   /** The client has no rights any more. */
@@ -116,6 +118,8 @@ export class ConnectionGate {
       throw unauthorized('the new token has another subject; connect again');
     const gate = new TokenGate(this.#access, text, token);
     gate.chargeOverhead('lookupsPerSecond');
+    const full = this.#connection.takeRoom();
+    if (full !== undefined) throw full;
     this.#subject ??= {
       gate,
       sessionPrefix: sessionPrefixOf(token),
@@ -314,7 +318,7 @@ export class ConnectionGate {
   }
 }
 
-function rightsBeforeToken({ anonymous, tls }: RemoteIdentity): Rights {
+export function rightsBeforeToken({ anonymous, tls }: RemoteIdentity): Rights {
   return { role: anonymous === true ? 'anonymous' : certificateRole(tls?.names ?? []) };
 }
 

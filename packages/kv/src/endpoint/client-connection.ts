@@ -17,6 +17,7 @@ import { decodeCommand } from '../protocol/command-codec.js';
 import { toOneByteString } from '../protocol/keyspace.js';
 import type { Command, CommandAnswer } from '../protocol/operation.js';
 import { RELAY_ANNOUNCEMENT_ID } from '../protocol/greeting.js';
+import { type ClientKind, clientKindOf, type ClientLimit } from './client-limit.js';
 import { ConnectionWatch } from './connection-watch.js';
 import { type EndpointContext, overloaded } from './endpoint-context.js';
 import { greetingFor } from './greeting.js';
@@ -37,6 +38,7 @@ export interface ClientServices extends EndpointContext {
   readonly reads: Reads;
   readonly watches: Watches;
   readonly access: EndpointAccess;
+  readonly clientLimit: ClientLimit;
   readonly waiting: WaitingClients;
   /** The connections that have events to send. */
   readonly fanOut: TurnQueue;
@@ -66,6 +68,8 @@ export class ClientConnection implements Requester, WaitingClient {
   #relay: ConnectionRelay | undefined;
   /** Other requests without an answer. */
   #inFlight = 0;
+  readonly #kind: ClientKind;
+  #isCounted = false;
   #isGreeted = false;
   closed = false;
 
@@ -73,8 +77,10 @@ export class ClientConnection implements Requester, WaitingClient {
   constructor(connection: Connection, services: ClientServices) {
     this.#connection = connection;
     this.#services = services;
+    this.#kind = clientKindOf(connection.remote, connection.remoteHello);
     this.#buffer = new SendBuffer(connection, services.limits.unsentBytesMax, services.fanOut);
     this.#gate = new ConnectionGate(services.access, connection.remote, {
+      takeRoom: () => this.#takeRoom(),
       rightsChanged: () => {
         connection.admit?.();
         this.#greet();
@@ -93,8 +99,23 @@ export class ClientConnection implements Requester, WaitingClient {
       drained: () => this.#drained(),
       closed: () => this.#closed(),
     });
+    // A stranger counts only once its token is accepted, or anybody could take all the room.
+    const full = connection.remote.anonymous === true ? undefined : this.#takeRoom();
+    if (full === undefined) this.#welcome();
+    else connection.destroy(full);
+  }
+
+  #takeRoom(): FlotillaError | undefined {
+    if (this.#isCounted) return undefined;
+    const refusal = this.#services.clientLimit.refusal(this.#kind);
+    this.#isCounted = refusal === undefined;
+    if (this.#isCounted) this.#services.clientLimit.opened(this.#kind);
+    return refusal;
+  }
+
+  #welcome(): void {
     this.announceRelay();
-    const { token } = decodeHello(connection.remoteHello);
+    const { token } = decodeHello(this.#connection.remoteHello);
     if (token !== undefined) this.#gate.presentAhead(toOneByteString(token));
   }
 
@@ -120,7 +141,7 @@ export class ClientConnection implements Requester, WaitingClient {
 
   /** Whether the client is another server, which carries the requests of many. */
   get #isHop(): boolean {
-    return this.#gate.isAdmin && hasCapability(this.#connection.remoteHello, 'isHop');
+    return this.#gate.isAdmin && this.#kind === 'server';
   }
 
   get owner(): string | undefined {
@@ -319,6 +340,7 @@ export class ClientConnection implements Requester, WaitingClient {
     this.#watches.clear();
     this.#relay?.close();
     this.#buffer.drop();
+    if (this.#isCounted) this.#services.clientLimit.closed(this.#kind);
     this.#services.closed(this);
   }
 

@@ -12,6 +12,7 @@ import { MomentParticipant } from '../backup/moment-participant.js';
 import { MomentPins } from '../backup/moment-pins.js';
 import type { KvGroups } from '../state-machine/kv-groups.js';
 import { ClientConnection, type ClientServices } from './client-connection.js';
+import { clientKindOf, ClientLimit } from './client-limit.js';
 import { DEFAULT_ENDPOINT_LIMITS, type EndpointContext, type EndpointLimits } from './endpoint-context.js';
 import { type EndpointNode, withDefaults } from './endpoint-node.js';
 import { ExpiryKeeper } from './expiry-keeper.js';
@@ -54,6 +55,8 @@ export interface KvEndpointOptions {
   readonly quotaBytes?: number;
   /** Once the live keys of this node take this many bytes, holders of tokens can add no more (default and 0: no limit). */
   readonly visitorQuotaBytes?: number | undefined;
+  /** Connections of clients over all listeners. Further ones get Overloaded (default: only the transports limit them). */
+  readonly clientConnectionsMax?: number;
   /** Serves admin operations alone, for a node whose groups are not key-value stores (default false). */
   readonly adminOnly?: boolean;
   /** Fields that the host adds to the answer of `nodeStatus`, such as its process id; they must survive JSON. */
@@ -150,6 +153,7 @@ export class KvEndpoint implements AsyncDisposable {
       watches,
       access,
       relay,
+      clientLimit: new ClientLimit(options.clientConnectionsMax ?? Infinity),
       waiting: new WaitingClients(runtime, context.limits.progressIntervalMs),
       fanOut: new TurnQueue(runtime, FAN_OUT_PER_TURN),
       lane: (client, body, signal) => serveLane(lane, client, body, signal),
@@ -161,7 +165,17 @@ export class KvEndpoint implements AsyncDisposable {
     node.serveClients(
       (connection) => this.accept(connection),
       (remote, hello) => (mayReadMap(remote) && !this.#stopped ? greetingFor(hello, node, relay()) : undefined),
+      (remote, hello) => this.#checkRoom(remote, hello),
     );
+  }
+
+  /** A refusal of the hello tells the client why, and costs no verification of a token. @throws {FlotillaError} Overloaded */
+  #checkRoom(remote: Connection['remote'], hello: Uint8Array): void {
+    const { clientLimit, access } = this.#services;
+    const refusal = clientLimit.refusal(clientKindOf(remote, hello));
+    if (refusal === undefined) return;
+    access.refused(refusal, remote.address, undefined);
+    throw refusal;
   }
 
   #observe(): () => void {

@@ -2,7 +2,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from 'node:net';
 import type { MetricFamily, ReadinessCheck } from '@flotilla/cluster';
 import { addressInUse, invalidConfig } from '@flotilla/errors/internal';
-import { hasLastDescriptor } from '@flotilla/transport-ws/internal';
+import { hasPeerDescriptor } from '@flotilla/transport-ws/internal';
 import { printable, printableJson } from '../log/printable.js';
 import type { ApiListener } from './api-listener.js';
 import { isAllowedHost, parseHttpAddress } from './http-address.js';
@@ -86,7 +86,7 @@ export async function startHttp(
   server.maxConnections = api === undefined ? CONNECTIONS_MAX : API_CONNECTIONS_MAX;
   if (api !== undefined) server.keepAliveTimeout = API_KEEP_ALIVE_MS;
   server.on('connection', (socket) => {
-    if (hasLastDescriptor(socket)) socket.destroy();
+    if (hasPeerDescriptor(socket)) socket.destroy();
   });
   const host = url.hostname.replace(/^\[|\]$/g, '');
   await listen(server, Number(url.port === '' ? 80 : url.port), host, address);

@@ -21,6 +21,7 @@ import {
   type MemoryStatus,
   watchProcessMemory,
 } from './data-memory.js';
+import { clientConnectionsOf } from './connection-limits.js';
 import { claimForBytes, requireStores } from './folder-kind.js';
 import type { FolderWatch } from './folder-watch.js';
 import { openResources } from './open-resources.js';
@@ -139,6 +140,7 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
         around.onEvent?.(event);
       },
       hostStatus,
+      clientConnectionsMax: clientConnectionsOf(config),
       visitorQuotaBytes: config.visitorQuotaBytes,
       history: {
         bytes: config.historyBytes ?? DEFAULT_HISTORY_POLICY.bytes,

@@ -11,6 +11,7 @@ import { logTransportEvent } from '../log/logger.js';
 import { borrowedTransports } from '../transports/borrowed-transports.js';
 import { transportsOf } from '../transports/transports.js';
 import { type TlsFiles, type TransportSettings, webSocketTransportOf } from '../transports/web-socket.js';
+import { listenerConnectionsOf } from './connection-limits.js';
 import { FolderWatch } from './folder-watch.js';
 import { checkDataFolder, checkMount } from './preconditions.js';
 import type { ServerConfig } from './server-config.js';
@@ -60,6 +61,7 @@ export async function openResources(
     pageHttp,
     allowPlain: config.allowPlain,
     allowedOrigins: config.allowedOrigins,
+    limits: { connectionsMax: listenerConnectionsOf(config) },
     observe: (event) => logTransportEvent(logger, event),
     warn: (text) => logger.warn('transport.insecure', { note: text }),
   };

@@ -59,6 +59,8 @@ export interface ServerConfig {
   /** How much history each group keeps that this server leads; undefined: the default. */
   readonly historyBytes?: number | undefined;
   readonly historyVersions?: number | undefined;
+  /** Connections of clients, over all listeners; undefined: the default. */
+  readonly clientConnectionsMax?: number | undefined;
   readonly allowPlain: boolean;
   /** Origins of the pages that may connect. */
   readonly allowedOrigins: readonly string[];
@@ -78,6 +80,7 @@ export function validateConfig(config: ServerConfig): void {
   checkListenAddresses(config);
   checkHttpApi(config);
   checkVisitorQuota(config);
+  checkClientConnections(config);
   checkHistory(config);
   checkRejoin(config);
   requireCertificates('seeds', builtInAddresses(config, config.node.seeds), config.tls);
@@ -135,6 +138,11 @@ function checkHistory(config: ServerConfig): void {
     if (value === undefined || (Number.isSafeInteger(value) && value >= HISTORY_MIN[key])) continue;
     throw invalidConfig(key, `must be an integer ≥ ${HISTORY_MIN[key]}, got ${value}`);
   }
+}
+
+function checkClientConnections({ clientConnectionsMax: max }: ServerConfig): void {
+  if (max === undefined || (Number.isInteger(max) && max >= 1 && max <= 1_000_000)) return;
+  throw invalidConfig('clientConnectionsMax', `must be an integer from 1 to 1000000, got ${max}`);
 }
 
 function checkVisitorQuota({ quotaBytes = 0, visitorQuotaBytes = 0 }: ServerConfig): void {

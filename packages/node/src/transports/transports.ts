@@ -13,6 +13,7 @@ export function transportsOf(settings: TransportSettings): CertifiedTransport[] 
   const quic = quicTransport({
     runtime: systemRuntime,
     allowedOrigins,
+    limits: settings.limits ?? {},
     tls,
     ...(observe === undefined ? {} : { observe }),
     ...(proofs === undefined ? {} : { proofs }),

@@ -1,6 +1,6 @@
 import { invalidConfig } from '@flotilla/errors/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
-import type { ProofVerifier, Transport, TransportEvent } from '@flotilla/transport';
+import type { ProofVerifier, Transport, TransportEvent, TransportLimits } from '@flotilla/transport';
 import { type PageHttp, webSocketTransportWithHttp } from '@flotilla/transport-ws/internal';
 import type { SpiffePolicy } from '../spiffe/spiffe-policy.js';
 
@@ -38,6 +38,7 @@ export interface TransportSettings {
   /** Listeners for pages. */
   readonly listenPages?: readonly string[];
   readonly pageHttp?: PageHttp | undefined;
+  readonly limits?: Partial<TransportLimits>;
   readonly observe?: (event: TransportEvent) => void;
   readonly warn?: (text: string) => void;
 }
@@ -54,6 +55,7 @@ export function webSocketTransportOf(settings: TransportSettings, spiffe?: Spiff
   const options = {
     runtime: systemRuntime,
     allowedOrigins,
+    limits: settings.limits ?? {},
     ...(tls === undefined ? {} : { tls }),
     ...(observe === undefined ? {} : { observe }),
     ...(allowPlain ? { plainOffLoopback: 'i-know-this-is-insecure' as const } : {}),

@@ -64,6 +64,7 @@ export class NodeLifecycle extends Lifecycle {
   #foundingId: string | undefined;
   #log: LogEngine | undefined;
   #acceptClient: ((connection: Connection) => void) | undefined;
+  #checkClient: PeerLinksOptions['checkClient'];
   #greeting: PeerLinksOptions['greeting'];
   #stopping: Promise<void> | undefined;
 
@@ -104,7 +105,12 @@ export class NodeLifecycle extends Lifecycle {
   }
 
   /** Sets the handler for client connections. Without one they are refused. */
-  serveClients(accept: (connection: Connection) => void, greeting: PeerLinksOptions['greeting']): void {
+  serveClients(
+    accept: (connection: Connection) => void,
+    greeting: PeerLinksOptions['greeting'],
+    check: PeerLinksOptions['checkClient'],
+  ): void {
+    this.#checkClient = check;
     this.#acceptClient = accept;
     this.#greeting = greeting;
   }
@@ -293,6 +299,7 @@ export class NodeLifecycle extends Lifecycle {
       ...livenessCallbacks(() => this.member?.liveness),
       fetchTopology: (request) => this.#pullMetadata(request),
       client: (connection) => this.#onClient(connection),
+      checkClient: (remote, hello) => this.#checkClient?.(remote, hello),
       greeting: (remote, hello) => this.#greeting?.(remote, hello),
       epochSeen: (epoch) => this.epoch.observe(epoch),
       connected: (node, hostEpoch) => this.member?.peerConnected(node, hostEpoch),

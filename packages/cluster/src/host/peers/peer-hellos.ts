@@ -81,6 +81,10 @@ export class PeerHellos {
     return {
       ...handshake,
       hello: (remote, theirs) => this.#withGreeting(handshake.hello(remote), remote, theirs),
+      verify: (theirs, remote) => {
+        handshake.verify(theirs, remote);
+        if (decodeHello(theirs).role === 'client') this.#options.checkClient?.(remote, theirs);
+      },
       isAnonymous: saysItHasToken,
     };
   }

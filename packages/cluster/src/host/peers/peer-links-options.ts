@@ -24,6 +24,8 @@ export interface PeerLinksOptions {
   readonly fetchTopology?: ((request: SendRequest, hello: Hello) => Promise<void>) | undefined;
   /** A client connection, not yet attached. */
   readonly client: (connection: Connection) => void;
+  /** Throws to refuse the hello of a client. */
+  readonly checkClient?: (remote: RemoteIdentity, hello: Uint8Array) => void;
   /** The greeting for the hello to a client that asks for one. */
   readonly greeting?: (remote: RemoteIdentity, hello: Uint8Array) => Uint8Array | undefined;
   /** Another node's hello carries this cluster epoch. */

@@ -1,6 +1,7 @@
 import { FRESH_CLIENTS } from './applications/fresh-clients-command.js';
 import { ROUND_TRIPS } from './applications/round-trips-command.js';
 import { CORE } from './core/core-command.js';
+import { CROWD } from './crowd/crowd-command.js';
 import { ADDS, EXPIRY } from './everyday/everyday-command.js';
 import { FAILOVER } from './failover/failover-command.js';
 import type { Measurement } from './figures/measurement.js';
@@ -30,6 +31,7 @@ export const MEASUREMENTS: readonly Measurement[] = [
   EXPIRY,
   HTTP,
   TOKENS,
+  CROWD,
   LOCKS,
   MACHINES,
   MACHINE_ENTRIES,

@@ -13,7 +13,7 @@ export interface Build {
   /** The program of a member with a typed machine. */
   readonly member: string;
   /** @param route Replaces each address that the client dials */
-  connect(endpoints: readonly string[], route?: (address: string) => string): Promise<FlotillaClient>;
+  connect(endpoints: readonly string[], route?: (address: string) => string, token?: string): Promise<FlotillaClient>;
 }
 
 const OWN_MODULES = { FlotillaClient, systemRuntime, webSocketTransport };
@@ -35,7 +35,7 @@ export async function buildIn(clone: string): Promise<Build> {
 }
 
 function connectWith(modules: typeof OWN_MODULES): Build['connect'] {
-  return (endpoints, route = (address) => address) => {
+  return (endpoints, route = (address) => address, token) => {
     const direct = modules.webSocketTransport({ runtime: modules.systemRuntime });
     const routed: Transport = {
       schemes: direct.schemes,
@@ -44,6 +44,11 @@ function connectWith(modules: typeof OWN_MODULES): Build['connect'] {
       close: () => direct.close(),
       [Symbol.asyncDispose]: () => direct.close(),
     };
-    return modules.FlotillaClient.connect({ endpoints, transports: [routed], closeTransports: true });
+    return modules.FlotillaClient.connect({
+      endpoints,
+      transports: [routed],
+      closeTransports: true,
+      ...(token !== undefined && { token }),
+    });
   };
 }

@@ -14,11 +14,12 @@ export type Leaders = 'spread' | 'together';
  * Starts three servers with the default settings, and waits until their leaders are in place.
  *
  * @param program The `flotilla` command of another build.
+ * @param settings Those of all servers, or of each by its number (≥ 1).
  */
 export async function startServers(
   groups?: number,
   program?: string,
-  settings: Settings = {},
+  settings: Settings | ((number: number) => Settings) = {},
   leaders: Leaders = 'spread',
 ): Promise<Fleet> {
   const servers = await Fleet.start((await temporaryFolder()).path, {
@@ -27,8 +28,11 @@ export async function startServers(
     runtimes: ['node'],
     nodeFlags: ['--import', PROBE],
     ipc: true,
-    settings: { logLevel: 'error', ...settings },
-    perServer: (number) => (leaders === 'spread' ? {} : { label: [`host=${number}`], leaderPreference: ['host=1'] }),
+    settings: { logLevel: 'error' },
+    perServer: (number) => ({
+      ...(typeof settings === 'function' ? settings(number) : settings),
+      ...(leaders === 'together' && { label: [`host=${number}`], leaderPreference: ['host=1'] }),
+    }),
   });
   try {
     await servers.until('the cluster is at rest', (statuses) => whyRestless(statuses, leaders));

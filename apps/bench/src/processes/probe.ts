@@ -8,6 +8,7 @@ export interface Probe {
   cpuSeconds(): number;
   /** Bytes of the heap and of buffers in use after a full collection. */
   usedBytes(): number;
+  residentBytes(): number;
 }
 
 function usedBytes(): number {
@@ -18,6 +19,6 @@ function usedBytes(): number {
   return heapUsed + arrayBuffers;
 }
 
-answerCalls<Probe>({ cpuSeconds, usedBytes });
+answerCalls<Probe>({ cpuSeconds, usedBytes, residentBytes: () => process.memoryUsage.rss() });
 // A server that has stopped must be able to exit.
 process.channel?.unref();

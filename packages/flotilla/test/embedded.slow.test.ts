@@ -57,6 +57,7 @@ test('with rejoinAfterRemoval, a server that was removed sets its folder aside a
   const options = { folder: join(folder.path, 'b'), listen, seeds: [seed], rejoinAfterRemoval: true };
   const failure = Promise.withResolvers<FlotillaError>();
   const second = await serve({ ...options, onFailed: failure.resolve });
+  await until('it is active', () => first.node.topology().nodes.get(2)?.state === 'active');
   await (await first.client()).admin.members.remove(2, { timeoutMs: 60_000 });
   expect((await failure.promise).code).toBe('UnknownIncarnation');
   await second.stop();

@@ -15,7 +15,7 @@ import {
 } from '@flotilla/errors/internal';
 import { closeInOrder } from '../cleanup-stack.js';
 import { parseAllowedHosts } from '../http/http-address.js';
-import { archiveDataFolder, wasRemovedBeforeStart } from '../lifecycle/removed-member.js';
+import { archiveDataFolder, wasRemovedBeforeStart, whenClusterAnswers } from '../lifecycle/removed-member.js';
 import { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
 import type { EmbeddedServer, ServeOptions } from '../serve.js';
 import { heapTooSmall } from '../server/heap-too-small.js';
@@ -58,7 +58,7 @@ export async function startEmbedded(options: ServeOptions, partsOf: PartsOf = ()
     let started = await start(config);
     if (config.rejoinAfterRemoval) {
       // The program must not get a node that is about to be replaced.
-      await Promise.allSettled([started.open.node.whenReady()]);
+      await whenClusterAnswers(started.open.node);
       if (wasRemovedBeforeStart(started.open)) {
         await started.stop();
         started = await start(await archiveDataFolder(config, program.logger));

@@ -1,15 +1,25 @@
 import { rename } from 'node:fs/promises';
 import type { ClusterNode } from '@flotilla/cluster';
 import { METADATA_GROUP } from '@flotilla/routing';
+import { delay } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { storageError } from '@flotilla/storage-node/internal';
 import type { Logger } from '../log/logger.js';
 import type { OpenNode } from '../server/open-node.js';
 import type { ServerConfig } from '../server/server-config.js';
 
+const POLL_MS = 50;
+
 /** Whether the node failed because it was removed, and not because of a wiped or copied disk. */
 export function isRemoved({ lifecycle }: ClusterNode): boolean {
   return lifecycle.phase === 'failed' && lifecycle.wasRemoved === true;
+}
+
+/** Resolves when the node has heard from the leader of group 0, which a removed one never does, or has failed. */
+export async function whenClusterAnswers(node: ClusterNode): Promise<void> {
+  const hasLeader = (): boolean =>
+    node.groupStatuses().some(({ group, leader }) => group === METADATA_GROUP && leader !== undefined);
+  while (node.lifecycle.phase !== 'failed' && !hasLeader()) await delay(systemRuntime, POLL_MS);
 }
 
 /** Only such a node may join as a new member. One that was removed while it ran would undo its removal. */

@@ -76,7 +76,7 @@ export async function startNode(
   progress.open = open;
   opened.resolve(open);
   const { node, gateway } = open;
-  if (node.nodeId === 0)
+  if (node.nodeId === 0 && config.node.founders === undefined)
     await checkOwnSeeds(builtInAddresses(config, config.node.seeds), [...node.listening, ...node.addresses]);
   const { dataFolder } = config;
   logger.info('server.started', { version: VERSION, pid: process.pid, listen: node.listening, http, dataFolder });

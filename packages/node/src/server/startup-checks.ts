@@ -1,3 +1,4 @@
+import { lookup } from 'node:dns/promises';
 import type { ClusterNode } from '@flotilla/cluster';
 import { invalidConfig } from '@flotilla/errors/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
@@ -24,6 +25,11 @@ export async function checkOwnSeeds(seeds: readonly string[], own: readonly stri
   const candidates = places.filter(({ scheme, host, port }) => {
     return scheme.startsWith('ws') && isOwnPort(port) && host !== 'localhost' && !host.startsWith('127.');
   });
+  // A name for several servers may come to show this one later. One without an address cannot be bound below.
+  const found = await Promise.all(
+    candidates.filter(({ kind }) => kind === 'name').map(({ host }) => lookup(host, { all: true }).catch(() => [])),
+  );
+  if (found.some((addresses) => addresses.length > 1)) return;
   const errors = await Promise.all(candidates.map(({ host, port }) => bindError(host, port)));
   const unused = candidates.find((_, at) => errors[at] === undefined);
   if (unused === undefined || errors.some((error) => error?.code === 'EADDRINUSE')) return;

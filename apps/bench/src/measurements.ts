@@ -15,6 +15,7 @@ import { MACHINE_ENTRIES } from './machines/entries-command.js';
 import { MACHINE_FOLLOWERS } from './machines/followers-command.js';
 import { MACHINES } from './machines/machines-command.js';
 import { MACHINE_TIMERS } from './machines/timers-command.js';
+import { BACKUP } from './puts/backup-command.js';
 import { DATA } from './puts/data-command.js';
 import { ONE_GROUP, PUTS, TOGETHER } from './puts/puts-command.js';
 import { HTTP, TOKENS } from './web/web-command.js';
@@ -42,6 +43,7 @@ export const MEASUREMENTS: readonly Measurement[] = [
   FAILOVER,
   SNAPSHOT,
   RESTART,
+  BACKUP,
   IDLE,
   CORE,
 ];

@@ -1,4 +1,5 @@
 import { utf8Decode } from '@flotilla/bytes/internal';
+import { readWithQuorum } from '@flotilla/cluster/internal';
 import { backupParts, inspectBackup } from '@flotilla/kv/internal/backup';
 import { MOMENT_KEPT_MS } from '@flotilla/kv/internal/protocol';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
@@ -104,6 +105,36 @@ test('backups that begin at the same time are all exact', async () => {
   for (const numbers of await fixture.whileWriting(all)) expect(numbers).toEqual(stateAfter(numbers.at(-1)));
 });
 
+test('a hold ends by itself if its coordinator is cut off, and another server takes over', async () => {
+  await using fixture = await Fixture.start();
+  const { world, cluster } = fixture;
+  const numbers = fixture.read();
+  // The statuses and the check of the leaders come first.
+  await world.advance(8.5 * LATENCY_MS);
+  cluster.network.isolate('n1');
+  const startedAt = world.now();
+  await world.settle(cluster.client.delete('key', { keyspace: 2 }));
+  expect(world.now() - startedAt).toSatisfy((waitedMs: number) => waitedMs > 250 && waitedMs < 300);
+  expect(await world.settle(numbers)).toEqual(stateAfter(KEYS.length));
+});
+
+test('the read that confirms a moment does not trust the lease of a leader', async () => {
+  await using fixture = await Fixture.start({ leaseReads: true });
+  const { world, cluster } = fixture;
+  const leader = cluster.node('n2');
+  await world.settle(leader.readIndex(2));
+  cluster.network.isolate('n2');
+  await world.settle(leader.readIndex(2));
+  const confirmed = readWithQuorum(leader, 2, new AbortController().signal);
+  await expect(world.settle(confirmed)).rejects.toMatchObject({ code: 'NotLeader' });
+});
+
+test('a backup ends with Shutdown when its client closes', async () => {
+  await using fixture = await Fixture.start();
+  const numbers = fixture.read(() => fixture.cluster.client.close());
+  await expect(fixture.world.settle(numbers)).rejects.toMatchObject({ code: 'Shutdown' });
+});
+
 test('a backup keeps its moment through a split, a compaction and the loss of a leader', async () => {
   await using fixture = await Fixture.start();
   const { world, cluster } = fixture;
@@ -164,8 +195,8 @@ test('only a backup that was read to its end sets the time of the last backup, w
   await world.settle(Promise.all([cancelled!.read(), aborted!.read()]));
   await cancelled!.cancel();
   stop.abort();
-  for (const end of [aborted!.read(), ...streams.map(({ summary }) => summary)])
-    await expect(world.settle<unknown>(end)).rejects.toMatchObject({ code: 'Aborted' });
+  for (const { summary } of streams) await expect(world.settle(summary)).rejects.toMatchObject({ code: 'Aborted' });
+  await expect(aborted!.read()).rejects.toMatchObject({ code: 'Aborted' });
   expect(fixture.lastBackupSeconds('n1')).toBe(0);
 
   await world.settle(fixture.read());

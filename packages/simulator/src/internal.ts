@@ -16,6 +16,7 @@ export { SlowLinkRun } from './slow-links/slow-link-run.js';
 export { SimulationTally } from './simulation-tally.js';
 export { kvRevisionOf, openingPutEntries } from './subjects/kv-access.js';
 export { kvSubject } from './subjects/kv-subject.js';
+export { backupSubject } from './subjects/backup-subject.js';
 export { bankSubject } from './subjects/bank-subject.js';
 export { warehouseSubject } from './subjects/warehouse-subject.js';
 export { ClientHistory, type ClientInput, type ClientOutput } from './workload/client-history.js';

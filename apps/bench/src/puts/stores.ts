@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import type { FlotillaClient } from '@flotilla/client';
 import { EtcdCluster } from '../peers/etcd-cluster.js';
 import { elapsedMs, type Load, runLoad } from '../figures/load.js';
 import type { Unmeasured } from '../peers/go-program.js';
@@ -49,6 +50,14 @@ export function keyOf(request: number, keys: number = KEYS): string {
   return `key-${(request * 7_919) % keys}`;
 }
 
+/** Writes all keys that `keyOf` gives for this count. */
+export async function fillKeys(client: FlotillaClient, count: number, value: Uint8Array): Promise<void> {
+  const loops = Array.from({ length: FILLING_CLIENTS }, async (_, first) => {
+    for (let key = first; key < count; key += FILLING_CLIENTS) await client.put(`key-${key}`, value);
+  });
+  await Promise.all(loops);
+}
+
 /** @param program The `flotilla` command of another build. */
 export async function startFlotilla(
   valueBytes: number,
@@ -67,13 +76,7 @@ export async function startFlotilla(
   return {
     isMeasured: true,
     load: (operation, clients, seconds) => runLoad(clients, delay(1_000 * seconds), requests[operation]),
-    fill: async (count) => {
-      keys = count;
-      const loops = Array.from({ length: FILLING_CLIENTS }, async (_, first) => {
-        for (let key = first; key < count; key += FILLING_CLIENTS) await client.put(`key-${key}`, value);
-      });
-      await Promise.all(loops);
-    },
+    fill: (count) => fillKeys(client, (keys = count), value),
     restart: async (at) => {
       const server = servers.at(at + 1);
       await server.kill();

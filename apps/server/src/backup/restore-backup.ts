@@ -5,6 +5,7 @@ import { revisionFloor } from '@flotilla/kv/internal';
 import {
   type BackupContent,
   type BackupPart,
+  type BackupParts,
   inspectBackup,
   restoredGroups,
   restoredLevel,
@@ -13,6 +14,7 @@ import type { Runtime } from '@flotilla/runtime';
 import { BackupInput } from './backup-input.js';
 import { RestoreFolders } from './restore-folders.js';
 import { planShares, type Share } from './restore-shares.js';
+import { type WaitingCounts, WaitingWork } from './waiting-work.js';
 
 /** Options for `restoreBackup`. */
 export interface RestoreBackupOptions {
@@ -30,6 +32,8 @@ export interface RestoreBackupOptions {
   readonly quotaBytes: number;
   /** The original cluster is permanently lost, and its clients continue with the restored one. */
   readonly replacesCluster: boolean;
+  /** Leaves out the effects that wait. Neither they nor their `done` and `failed` commands will run. */
+  readonly dropEffects?: boolean;
   readonly runtime: Pick<Runtime, 'randomBytes' | 'wallClock'>;
   /** Called when the backup is checked and writing begins. Its signal undoes the restore. */
   readonly interruption?: () => AbortSignal;
@@ -46,6 +50,8 @@ export interface RestoredServer extends Share {
 export interface Restored {
   readonly clusterId: string;
   readonly content: BackupContent;
+  /** As in the backup, also if the effects were dropped. */
+  readonly waiting: WaitingCounts;
   readonly servers: readonly RestoredServer[];
   /** The clock is before the backup's time or revisions, so revisions may be below those of an earlier restore. */
   readonly isClockBehind: boolean;
@@ -70,7 +76,12 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
     nodes.push({ nodeId, addresses: address === undefined ? [] : [address], storage: await folders.open(folder) });
   }
   const now = runtime.wallClock();
-  const content = await inspectBackup(input.parts(dataFolder), now);
+  const work = new WaitingWork();
+  const whole = await inspectBackup(work.counted(input.parts(dataFolder)), now);
+  const dropsAny = options.dropEffects === true && work.counts.waitingEffects > 0;
+  const parts = (): BackupParts => (dropsAny ? work.withoutEffects(input.parts()) : input.parts());
+  // The shares and the report must not count what is dropped, which takes one more pass.
+  const content = dropsAny ? await inspectBackup(parts(), now) : whole;
   const { head, groups } = content;
   const replicationFactor = options.replicationFactor ?? head.replicationFactor;
   const shares = planShares(new Map(groups.map(({ summary, restored }) => [summary.group, restored])), {
@@ -89,7 +100,7 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
     replicationFactor,
     access: content.access,
     vshards: head.vshards,
-    groups: restoredGroups(abortable(input.parts(), options.interruption?.()), {
+    groups: restoredGroups(abortable(parts(), options.interruption?.()), {
       content,
       nowMs: now,
       floor,
@@ -101,7 +112,7 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
   });
   folders.keep();
   const isClockBehind = now + CLOCK_SKEW_MS < head.time || groups.some(({ summary }) => summary.revision >= floor);
-  return { clusterId, content, servers, isClockBehind };
+  return { clusterId, content, waiting: work.counts, servers, isClockBehind };
 }
 
 async function* abortable(

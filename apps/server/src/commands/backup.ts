@@ -8,6 +8,7 @@ import { accessJson, accessText, WITHOUT_ACCESS } from '../backup/backup-access.
 import { exactnessText } from '../backup/backup-exactness.js';
 import { BackupInput } from '../backup/backup-input.js';
 import { openBackupOutput } from '../backup/backup-output.js';
+import { type WaitingCounts, WaitingWork } from '../backup/waiting-work.js';
 import { clusterCommand, type ConnectionOptions } from '../cli/command-options.js';
 import { interruption, withClient } from '../cli/connection.js';
 import { byteSize } from '../output/numbers.js';
@@ -91,16 +92,27 @@ function inspectCommand(): Command {
     .option('--json', 'print JSON')
     .action(async (path: string, _: unknown, command: Command) => {
       await using input = await BackupInput.open(path);
-      const content = await inspectBackup(input.parts(), systemRuntime.wallClock());
+      const work = new WaitingWork();
+      const content = await inspectBackup(work.counted(input.parts()), systemRuntime.wallClock());
       const { summary, keysWithLeases, expiringKeys, expiredKeys } = content;
-      const result = { ...summary, keysWithLeases, expiringKeys, expiredKeys, access: accessJson(content.access) };
+      const result = {
+        ...summary,
+        ...work.counts,
+        keysWithLeases,
+        expiringKeys,
+        expiredKeys,
+        access: accessJson(content.access),
+      };
       // `backup` has the same option, and takes it wherever it stands.
       if (command.optsWithGlobals<{ readonly json?: boolean }>().json === true) json(result);
-      else process.stdout.write(summaryText(content));
+      else process.stdout.write(summaryText(content, work.counts));
     });
 }
 
-function summaryText({ summary, keysWithLeases, expiringKeys, expiredKeys, access }: BackupContent): string {
+function summaryText(
+  { summary, keysWithLeases, expiringKeys, expiredKeys, access }: BackupContent,
+  { waitingEffects, waitingMessages }: WaitingCounts,
+): string {
   const { clusterId, time, software, keys, bytes, groups } = summary;
   const rows = groups.map((group) => [group.group, group.revision, group.keys, byteSize(group.bytes)]);
   return [
@@ -108,6 +120,7 @@ function summaryText({ summary, keysWithLeases, expiringKeys, expiredKeys, acces
     `begun at ${time} by Flotilla ${printable(software)}\n`,
     `${keys} keys, ${byteSize(bytes)}; every checksum is right\n`,
     `${exactnessText(summary.exactness)}\n`,
+    `waiting effects: ${waitingEffects}, waiting messages: ${waitingMessages}\n`,
     keysWithLeases === 0 ? '' : `keys with a lease, which a restore leaves out: ${keysWithLeases}\n`,
     expiringKeys === 0 ? '' : `keys with a time to live: ${expiringKeys}\n`,
     expiredKeys === 0 ? '' : `keys that have expired since, which a restore leaves out: ${expiredKeys}\n`,

@@ -23,6 +23,7 @@ interface RestoreOptions {
   readonly nodeName?: string;
   readonly replicationFactor?: number;
   readonly replacesCluster?: boolean;
+  readonly dropEffects?: boolean;
   readonly json?: boolean;
 }
 
@@ -47,6 +48,7 @@ export function restoreCommand(): Command {
     .option('--node-name <name>', 'name of the server, for people')
     .option('--replication-factor <count>', 'voters of each group (default: as in the backup)', wholeNumber(1, 9))
     .option('--replaces-cluster', 'the old cluster is gone for good: its running clients go on with this one')
+    .option('--drop-effects', 'leave out the effects that wait in the backup, as for a copy for staging')
     .option('--json', 'print JSON')
     .action(async (file: string, options: RestoreOptions) => {
       const dataFolder = resolve(options.dataFolder);
@@ -81,8 +83,18 @@ function localQuota(name: 'heap' | 'memory'): number {
   return quotaBounds(systemRuntime.memory?.(), undefined).find(({ quota }) => quota === name)?.limit ?? Infinity;
 }
 
+function effectsText(count: number, { dropEffects }: RestoreOptions): string {
+  if (count === 0) return 'Waiting effects: 0.';
+  if (dropEffects === true)
+    return `Waiting effects: ${count}, all dropped. Timers and messages can still start new ones.`;
+  return (
+    `Waiting effects: ${count}. They run once the cluster does, also if the original has run them. ` +
+    'For a copy that must not run them, restore with --drop-effects.'
+  );
+}
+
 function report(restored: Restored, dataFolder: string, options: RestoreOptions): void {
-  const { clusterId, content, servers, isClockBehind } = restored;
+  const { clusterId, content, waiting, servers, isClockBehind } = restored;
   const { groups, keysWithLeases, expiredKeys, access } = content;
   const keys = sum(groups, (group) => group.restored.keys);
   const bytes = sum(groups, (group) => group.restored.keyBytes + group.restored.valueBytes);
@@ -106,6 +118,8 @@ function report(restored: Restored, dataFolder: string, options: RestoreOptions)
       keys,
       bytes,
       exactness,
+      ...waiting,
+      droppedEffects: options.dropEffects === true ? waiting.waitingEffects : 0,
       leftOut,
       isClockBehind,
       servers,
@@ -113,6 +127,9 @@ function report(restored: Restored, dataFolder: string, options: RestoreOptions)
     });
   }
   line(`${dataFolder}: ${keys} keys of ${groups.length} groups, ${byteSize(bytes)}`);
+  line(effectsText(waiting.waitingEffects, options));
+  if (waiting.waitingMessages > 0)
+    line(`Waiting messages: ${waiting.waitingMessages}. They arrive once the cluster runs.`);
   if (access !== undefined && !isEmptyAccess(access))
     line(`Restored ${accessText(access)}. Repeat what was revoked or removed after ${content.summary.time}.`);
   if (keysWithLeases > 0) {

@@ -1,12 +1,12 @@
 import { oneOf } from '@flotilla/errors/internal';
 import type { BackupSummary } from '@flotilla/kv/internal/backup';
-import { onAbort } from '@flotilla/runtime';
 import { callAborted } from '../client-errors.js';
 import { coreOf } from '../core/scoped-client.js';
 import { CALL_RULES } from '../data/arguments.js';
 import { callRules, checkCall } from '../data/option-rules.js';
 import type { FlotillaClient } from '../flotilla-client.js';
-import { writeBackup } from './write-backup.js';
+import { DONE, linkedAbort, untilAborted } from '../request/long-calls.js';
+import { writeBackup, type WrittenBackup } from './write-backup.js';
 
 /** Options for `backup`. */
 export interface BackupOptions {
@@ -38,51 +38,29 @@ export function backupStream(
   options: BackupOptions = {},
 ): BackupStream {
   checkCall(options, RULES);
-  const ended = new AbortController();
-  const { signal } = ended;
-  /** Resolves when the reader waits for a chunk, or the backup was aborted. */
+  const cancelled = new AbortController();
+  /** Resolves when the reader waits for a chunk. */
   let demand = Promise.withResolvers<void>();
-  const abort = (reason: unknown): void => {
-    ended.abort(callAborted('the backup', reason, 'definite'));
-    demand.resolve();
-  };
-  const demanded = async (): Promise<void> => {
-    await demand.promise;
-    signal.throwIfAborted();
-  };
 
   async function produce(controller: ReadableStreamDefaultController<Uint8Array>): Promise<BackupSummary> {
-    const write = async (bytes: Uint8Array): Promise<void> => {
-      signal.throwIfAborted();
+    const end = linkedAbort(cancelled.signal, options.signal);
+    const send = (bytes: Uint8Array): Promise<void> => {
       demand = Promise.withResolvers();
       controller.enqueue(bytes);
-      await demanded();
+      return demand.promise;
     };
-    const unwatch = options.signal && onAbort(options.signal, () => abort(options.signal?.reason));
     try {
-      if (options.signal?.aborted === true) abort(options.signal.reason);
-      await demanded();
-      const client = await clientOf(signal);
-      const { runtime, settings } = coreOf(client).services.parts;
-      const { consistency = 'linearizable', timeoutMs = settings.requestTimeoutMs } = options;
-      const written = await writeBackup({
-        client,
-        runtime,
-        timeoutMs,
-        signal,
-        consistency,
-        software,
-        output: { write },
-      });
-      signal.throwIfAborted();
+      await untilAborted(demand.promise, end.signal);
+      const client = await clientOf(end.signal);
+      const { summary } = await sendBackup(client, software, { ...options, signal: end.signal }, send);
       controller.close();
-      return written.summary;
+      return summary;
     } catch (error) {
-      const failure: unknown = signal.aborted ? signal.reason : error;
+      const failure = end.signal.aborted ? callAborted('the backup', end.signal.reason, 'definite') : error;
       controller.error(failure);
       throw failure;
     } finally {
-      unwatch?.();
+      end.abort(DONE);
     }
   }
 
@@ -90,8 +68,28 @@ export function backupStream(
   // The reader gets the error too, so a program need not look at the summary.
   summary.promise.catch(() => undefined);
   const stream = new ReadableStream<Uint8Array>(
-    { start: (controller) => summary.resolve(produce(controller)), pull: () => demand.resolve(), cancel: abort },
+    {
+      start: (controller) => summary.resolve(produce(controller)),
+      pull: () => demand.resolve(),
+      cancel: (reason) => cancelled.abort(reason),
+    },
     { highWaterMark: 0 },
   );
   return Object.assign(stream, { summary: summary.promise });
+}
+
+/** Runs the backup as a long call, so that it ends with Shutdown as soon as the client closes. */
+function sendBackup(
+  client: FlotillaClient,
+  software: string,
+  options: BackupOptions & { readonly signal: AbortSignal },
+  send: (bytes: Uint8Array) => Promise<void>,
+): Promise<WrittenBackup> {
+  const { runtime, settings, long } = coreOf(client).services.coordination;
+  const { consistency = 'linearizable', timeoutMs = settings.requestTimeoutMs } = options;
+  const work = (signal: AbortSignal): Promise<WrittenBackup> => {
+    const write = (bytes: Uint8Array): Promise<void> => untilAborted(send(bytes), signal);
+    return writeBackup({ client, runtime, timeoutMs, signal, consistency, software, output: { write } });
+  };
+  return long.wait('the backup', { signal: options.signal }, work, () => undefined);
 }

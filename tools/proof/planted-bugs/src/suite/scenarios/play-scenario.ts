@@ -1,5 +1,6 @@
 import { drawPlan, type Fault, INVARIANTS, Simulation, type SimulationPlan, type Violation } from '@flotilla/simulator';
 import { kvSubject } from '@flotilla/simulator/internal';
+import { BACKUP_SCENARIOS } from './backups.js';
 import { CLIENT_SCENARIOS } from './client-requests.js';
 import { ELECTION_SCENARIOS } from './elections.js';
 import { EXPIRY_SCENARIOS } from './expiry.js';
@@ -13,6 +14,7 @@ import { SNAPSHOT_SCENARIOS } from './snapshots.js';
 import { SPLIT_SCENARIOS } from './splits.js';
 
 export const SCENARIOS: Scenarios = {
+  ...BACKUP_SCENARIOS,
   ...CLIENT_SCENARIOS,
   ...ELECTION_SCENARIOS,
   ...EXPIRY_SCENARIOS,

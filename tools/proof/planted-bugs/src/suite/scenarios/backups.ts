@@ -1,0 +1,29 @@
+import { backupSubject } from '@flotilla/simulator/internal';
+import type { SimulatedNode } from '@flotilla/simulator';
+import { idOf } from './scenario-run.js';
+import type { Scenarios } from './scenario.js';
+
+export const BACKUP_SCENARIOS: Scenarios = {
+  // The request for a hold reaches one leader only after the holds of the others have expired.
+  'late-hold': {
+    subject: backupSubject,
+    faultsMs: 8_000,
+    config: { numGroups: 2, electionTimeoutMs: 2_000 },
+    workload: { clients: 2, pauseMs: 40 },
+    async play(run) {
+      const [coordinator, punctual, late] = run.computers as [SimulatedNode, SimulatedNode, SimulatedNode];
+      await run.cluster.admin.transfer(1, idOf(punctual));
+      await run.cluster.admin.transfer(2, idOf(late));
+      for (let round = 0; round < 4; round++) {
+        // A backup first waits for all statuses. Its check of the leaders ends three round trips after that.
+        run.network.clog(late.name, 'backup');
+        await run.wait(900);
+        run.network.release(late.name, 'backup');
+        await run.wait(20);
+        run.network.clog(coordinator.name, late.name);
+        await run.wait(800);
+        run.network.release(coordinator.name, late.name);
+      }
+    },
+  },
+};

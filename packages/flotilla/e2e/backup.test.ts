@@ -5,11 +5,6 @@ import { expect, test } from 'vitest';
 import { backup, defineMachine, replicate } from '../src/index.js';
 import { COMMAND } from './built-package.js';
 
-const account = defineMachine({
-  initial: () => ({ cents: 0 }),
-  commands: { credit: (state, cents: number) => void (state.cents += cents) },
-});
-
 function orderThatCharges(charge: () => Promise<void>) {
   return defineMachine({
     initial: () => ({ status: 'open' }),
@@ -17,7 +12,6 @@ function orderThatCharges(charge: () => Promise<void>) {
       pay(state) {
         state.status = 'paying';
         this.effect('charge', [], { done: 'paid', attempts: 100 });
-        this.send({ machine: 'account', key: 'shop', failed: 'paid' }, 'credit', 250);
       },
       paid: (state) => void (state.status = 'paid'),
     },
@@ -38,7 +32,6 @@ test('a member takes a backup over TLS, and a restore runs or drops the effects 
   await flotilla('cert node --ca ca --out tls --host 127.0.0.1');
   const [port, ...ports] = await freePorts(4);
   {
-    // The effect fails, and no member has the receiver of the message, so both wait.
     const machines = { order: orderThatCharges(() => Promise.reject(new Error('the bank is closed'))) };
     const seeds = ports.map((each) => `wss://127.0.0.1:${each}`);
     await using running = new AsyncDisposableStack();
@@ -49,7 +42,7 @@ test('a member takes a backup over TLS, and a restore runs or drops the effects 
     await member!.machine('order').of('{4711}', { timeoutMs: 60_000 }).pay();
     await writeFile(at('saved'), backup(member!));
   }
-  expect(await flotilla('backup inspect saved')).toMatch(/is exact.*waiting effects: 1, waiting messages: 1/s);
+  expect(await flotilla('backup inspect saved')).toMatch(/is exact.*waiting effects: 1, waiting messages: 0/s);
   const whole = await flotilla('restore saved --data-folder whole');
   expect(whole).toContain('Waiting effects: 1. They run');
   expect(JSON.parse(await flotilla('restore saved --data-folder staging --drop-effects --json'))).toMatchObject({
@@ -62,12 +55,12 @@ test('a member takes a backup over TLS, and a restore runs or drops the effects 
 
   for (const [name, charges, status] of [['whole', 1, 'paid'] as const, ['staging', 0, 'paying'] as const]) {
     let charged = 0;
-    const machines = { account, order: orderThatCharges(async () => void charged++) };
+    const machines = { order: orderThatCharges(async () => void charged++) };
     await using copy = await replicate({ machines, listen: `ws://127.0.0.1:${port}`, folder: at(name) });
     await until(`the order is ${status}, and nothing waits`, async () => {
       const order = await copy.machine('order').show('{4711}');
       return order?.outbox.length === 0 && order.state.status === status;
     });
-    expect([charged, (await copy.machine('account').show('shop'))?.state]).toEqual([charges, { cents: 250 }]);
+    expect(charged).toBe(charges);
   }
 });

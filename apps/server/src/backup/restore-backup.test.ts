@@ -211,3 +211,47 @@ describe('an atomic file', () => {
     expect(await readFile(path, 'utf8')).toBe('');
   });
 });
+
+test('dropping effects spares messages, receipts and keys that only look like effects', async () => {
+  const effects = ['\0_machine/order/~{a}/out/effect/1', '\0_machine/~{%}/out/effect/1'];
+  const others = [
+    '\0_machine/order/{a}/waits/1',
+    '\0_machine/order/~{a}/got/1',
+    '\0_machine/order/~{b/out/effect/}/out/to-1/1',
+    '\0mine/~{a}/out/effect/1',
+  ];
+  const keys = Object.fromEntries([...effects, ...others].sort().map((key) => [key, undefined]));
+  const { waiting, servers } = await restore(backupOf(keys), { dropEffects: true });
+  expect(waiting).toEqual({ waitingEffects: 2, waitingMessages: 1 });
+  expect(Array.from((await recovered(servers[0]!.dataFolder)).ascending(''), ([key]) => key)).toEqual(others);
+});
+
+/** What each release wrote, with gzip, for `greeting` and, since 0.3, a key in a named keyspace. 0.1 has no backups. */
+const EARLIER_BACKUPS = {
+  '0.2.0':
+    'H4sIAAAAAAAAA3Pz8Q9xcnT2ZmRgYFDb+OEOoyILA8OjIwskC55bX1vsU/jrRMyFaxO7OqesMWE10DPUM2BmZGzgYBwFo2AUjFhwZOHsciYmBg' +
+    'YGRqZLBq//MYswMDBwMqQXpaaWZOalMzExMrBmpObk5E982q3LwsDAwBAVxSvECmK8k9/fAAAtggaYdAQAAA==',
+  '0.3.0':
+    'H4sIAAAAAAAAA3Pz8Q9xcnT2ZmJgYJC3uLSPUZGFgUGR6wWHvY3P748xOd17gjcvene2Y8oaE1YDPWM9A2ZGxgYOxlEwCkbBiAU3JmXcYwIVGY' +
+    'ysMlts2Zm7GBgYOBnSi1JTSzLz0pmYGBlYM1JzcvL5/gowgFSlF+WXFugbsrAwMjAaCkEF8xJzU/Xzi1JSi4pBEirVSpkpSlYmhpbGphbmxsbm' +
+    'hgaGxobGOkpFqWWZxZn5eUpWxrUc//iecS+ewMDIzMzIwMAL44FNYWVlZGDJL0jNO/xkWQ4L2IpONU5WEENj3tUkABaiEyXqBAAA',
+  '0.4.0':
+    'H4sIAAAAAAAAA3Pz8Q9xcnT2ZmJgYJC3uLSPUZGFgcEsb81NjcDZcokLBU/UnW56NX1e15Q1JqwGeiZ6BsyMjA0cjKNgFIyCEQtOPHD6wgQqMh' +
+    'hZg5f9tWbuYmBg4GRIL0pNLcnMS2diYmRgzUjNycnn+yvAAFKVXpRfWqBvyMLCyMBoKAQVzEvMTdXPL0pJLSoGSahUK2WmKFkZGRubGRgaG5iY' +
+    'GJqaGJtZ6igVpZZlFmfm5ylZGddy/OPwmZ69gYGRmZmRgYEXxgObwsrKyMCSX5Ca90zwRjILyAr2xgefWcEsBgaG7oB5twFIZMr07gQAAA==',
+  '0.5.0':
+    'H4sIAAAAAAAAA3Pz8Q9xcnT2ZmJgYJC3uLSPUZGFgYG1xPPO0i+f77lO+i3oHOe1e8qdzilrTFgN9Ez1DJgZGRs4GEfBKBgFIxZMXLLamQlUZD' +
+    'CyBscw9TJ3MjAwcDKkF6WmlmTmpTMxMTKwZqTm5OTz/RVgAKlKL8ovLdA3ZGFhZGA0FIIK5iXmpurnF6WkFhWDJJSrlTJTlKwsLA0MjUwNTI1M' +
+    'TYwszc11lIpSyzKLM/PzlKyMazn+MWtOSJ7AwMjMzMjAwAvjgQ1hZWVkYMkvSM2TLT9mxwKy4ciG5ZNYwSwGBganB85lAGK/jUrtBAAA',
+};
+
+test.each(Object.entries(EARLIER_BACKUPS))(
+  'a backup of release %s is restored, and is not called exact',
+  async (release, file) => {
+    const { content, servers } = await restore(Buffer.from(file, 'base64'));
+    expect(content.summary).toMatchObject({ exactness: 'older-program' });
+    const store = await recovered(servers[0]!.dataFolder);
+    const values = Array.from(store.ascending(''), ([, { newest }]) => Buffer.from(newest.value).toString());
+    expect(values).toEqual(release === '0.2.0' ? ['hello'] : expect.arrayContaining(['hello', 'open']));
+  },
+);

@@ -15,7 +15,7 @@ export const BACKUP_SCENARIOS: Scenarios = {
       await run.cluster.admin.transfer(1, idOf(punctual));
       await run.cluster.admin.transfer(2, idOf(late));
       for (let round = 0; round < 4; round++) {
-        // A backup first waits for all statuses. Its check of the leaders ends three round trips after that.
+        // A backup first waits for all statuses. The check has passed this link 20 ms later, and the hold has not.
         run.network.clog(late.name, 'backup');
         await run.wait(900);
         run.network.release(late.name, 'backup');

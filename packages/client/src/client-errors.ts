@@ -4,6 +4,7 @@ import {
   connectionClosed,
   invalidArgument,
   notReady,
+  overloaded,
   reasonOf,
   shutdown,
   timedOut,
@@ -33,9 +34,8 @@ export function clientClosed(operation: string, outcome: Outcome): FlotillaError
 
 /** A limit of the client is reached. */
 export function clientOverloaded(resource: string, limit: number): FlotillaError<'Overloaded'> {
-  return new FlotillaError('Overloaded', {
+  return overloaded(resource, limit, {
     message: `${resource}: the limit of ${limit} is reached; nothing was sent, wait for answers first`,
-    details: { resource, limit },
   });
 }
 

@@ -123,6 +123,12 @@ export function limitExceeded(
   return create('LimitExceeded', { limit, maximum, actual }, message, overrides);
 }
 
+/** A queue or a count is at its limit, and the request was not started. */
+export function overloaded(resource: string, limit: number, overrides?: ErrorOverrides): FlotillaError<'Overloaded'> {
+  const message = `${resource}: the limit of ${limit} is reached; nothing was done, try again a little later`;
+  return create('Overloaded', { resource, limit }, message, overrides);
+}
+
 export function aborted(message: string, overrides?: ErrorOverrides): FlotillaError<'Aborted'> {
   return create('Aborted', {}, message, overrides);
 }

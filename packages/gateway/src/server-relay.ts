@@ -1,14 +1,8 @@
 import type { ClusterView } from '@flotilla/client/internal';
 import type { ClusterNode } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
-import { toFlotillaError } from '@flotilla/errors/internal';
-import {
-  type ConnectionRelay,
-  overloaded,
-  type Relay,
-  type Requester,
-  type SendBuffer,
-} from '@flotilla/kv/internal/endpoint';
+import { overloaded, toFlotillaError } from '@flotilla/errors/internal';
+import { type ConnectionRelay, type Relay, type Requester, type SendBuffer } from '@flotilla/kv/internal/endpoint';
 import type { ProposeMessage, ReadMessage } from '@flotilla/kv/internal/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import { hopFailed, linkFor } from './hop.js';

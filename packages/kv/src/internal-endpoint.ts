@@ -1,5 +1,5 @@
 // For the other packages of Flotilla only. These names may change in any release.
-export { DEFAULT_ENDPOINT_LIMITS, overloaded } from './endpoint/endpoint-context.js';
+export { DEFAULT_ENDPOINT_LIMITS } from './endpoint/endpoint-context.js';
 export { DEFAULT_HISTORY_POLICY } from './endpoint/history-compactor.js';
 export { groupsWithCalls, groupsWithSessions } from './endpoint/kv-node.js';
 export { gauge, storeMetrics } from './endpoint/store-metrics.js';

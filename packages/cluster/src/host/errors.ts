@@ -63,15 +63,6 @@ export function groupStopped(group: number, cause: Error | undefined, doing?: st
   });
 }
 
-/** A limit is reached: nothing was appended. */
-export function overloaded(resource: string, limit: number): FlotillaError<'Overloaded'> {
-  return new FlotillaError('Overloaded', {
-    message: `${resource}: the limit of ${limit} is reached; back off and try again`,
-    details: { resource, limit },
-    outcome: 'definite',
-  });
-}
-
 /** The core did not append the proposal for a reason that is neither leadership nor load. */
 export function proposalDropped(group: number, reason: string): FlotillaError<'ProposalDropped'> {
   return new FlotillaError('ProposalDropped', {

@@ -1,7 +1,7 @@
 import { holdProposals, type ProposalHold, readWithQuorum, serveRequests } from '@flotilla/cluster/internal';
-import { notReady } from '@flotilla/errors/internal';
+import { notReady, overloaded } from '@flotilla/errors/internal';
 import type { Timer } from '@flotilla/runtime';
-import { type EndpointContext, overloaded } from '../endpoint/endpoint-context.js';
+import { type EndpointContext } from '../endpoint/endpoint-context.js';
 import { groupNotFound } from '../endpoint/refusals.js';
 import type { GroupAtMoment } from '../protocol/moment.js';
 import type { MomentPins } from './moment-pins.js';

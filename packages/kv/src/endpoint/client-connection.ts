@@ -1,5 +1,12 @@
 import { FlotillaError } from '@flotilla/errors';
-import { invalidArgument, isError, malformedFrame, toFlotillaError } from '@flotilla/errors/internal';
+import {
+  invalidArgument,
+  isError,
+  malformedFrame,
+  overloaded,
+  toFlotillaError,
+  WATCHES_OF_CONNECTION,
+} from '@flotilla/errors/internal';
 import type { Connection } from '@flotilla/transport';
 import { decodeHello } from '@flotilla/wire';
 import { hasCapability } from '@flotilla/wire/internal';
@@ -19,7 +26,7 @@ import type { Command, CommandAnswer } from '../protocol/operation.js';
 import { RELAY_ANNOUNCEMENT_ID } from '../protocol/greeting.js';
 import { type ClientKind, clientKindOf, type ClientLimit } from './client-limit.js';
 import { ConnectionWatch } from './connection-watch.js';
-import { type EndpointContext, overloaded } from './endpoint-context.js';
+import { type EndpointContext } from './endpoint-context.js';
 import { greetingFor } from './greeting.js';
 import { keptWatch } from './kept-watch.js';
 import { SendBuffer } from './send-buffer.js';
@@ -209,7 +216,7 @@ export class ClientConnection implements Requester, WaitingClient {
     const { watchesMax } = this.#services.limits;
     const count = this.#watches.size + this.#polls.size;
     const isFull = count >= watchesMax && (!this.#isHop || count >= watchesMax * CLIENTS_OF_HOP);
-    return isFull ? overloaded('watches on one connection', watchesMax) : undefined;
+    return isFull ? overloaded(WATCHES_OF_CONNECTION, watchesMax) : undefined;
   }
 
   #request(message: ProposeMessage | GatedRead, mayRelay: boolean): void {

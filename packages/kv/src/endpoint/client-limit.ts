@@ -1,8 +1,8 @@
 import type { FlotillaError } from '@flotilla/errors';
+import { overloaded } from '@flotilla/errors/internal';
 import type { RemoteIdentity } from '@flotilla/transport';
 import { hasCapability } from '@flotilla/wire/internal';
 import { rightsBeforeToken } from '../access/connection-gate.js';
-import { overloaded } from './endpoint-context.js';
 
 /** So many clients without a token get in even when visitors have taken all the room: operators, and the application. */
 const RESERVED_CONNECTIONS = 64;

@@ -1,4 +1,3 @@
-import { FlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
 import type { CallHandler } from '../state-machine/call-handler.js';
 import type { KvGroups } from '../state-machine/kv-groups.js';
@@ -52,11 +51,3 @@ export const DEFAULT_ENDPOINT_LIMITS: EndpointLimits = {
   progressIntervalMs: 5_000,
   leaderlessMs: 3_000,
 };
-
-/** One of the limits is reached. */
-export function overloaded(resource: string, limit: number): FlotillaError<'Overloaded'> {
-  return new FlotillaError('Overloaded', {
-    message: `${resource}: the limit of ${limit} is reached; nothing was done, try again a little later`,
-    details: { resource, limit },
-  });
-}

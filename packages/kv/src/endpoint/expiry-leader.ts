@@ -1,6 +1,6 @@
 import type { ProposalSink } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
-import { notReady, toFlotillaError } from '@flotilla/errors/internal';
+import { notReady, overloaded, toFlotillaError } from '@flotilla/errors/internal';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import { dueKeysOf, meetsDueKeys } from '../expiry/due-keys.js';
 import { type ClockReadings, KeyClock } from '../expiry/key-clock.js';
@@ -10,7 +10,7 @@ import type { KeyCheckpointOperation } from '../protocol/key-checkpoint.js';
 import { fromOneByteString, keyspacePrefixLength } from '../protocol/keyspace.js';
 import type { Command } from '../protocol/operation.js';
 import type { KvStore } from '../store/kv-store.js';
-import { type EndpointContext, overloaded } from './endpoint-context.js';
+import { type EndpointContext } from './endpoint-context.js';
 import type { LeaseKeeper } from './lease-keeper.js';
 import { notLeader } from './refusals.js';
 import type { RunningTime } from './running-time.js';

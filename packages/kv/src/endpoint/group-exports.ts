@@ -1,6 +1,6 @@
 import { ByteWriter } from '@flotilla/bytes';
 import type { FlotillaError } from '@flotilla/errors';
-import { incompatibleVersion, notReady } from '@flotilla/errors/internal';
+import { incompatibleVersion, notReady, overloaded } from '@flotilla/errors/internal';
 import { type Timer, turn } from '@flotilla/runtime';
 import type { MomentPins } from '../backup/moment-pins.js';
 import { encodeExportPage, type ExportPage, type ExportRequest, writeStoredPair } from '../protocol/group-export.js';
@@ -11,7 +11,7 @@ import { spreadRefusal } from '../split/ownership.js';
 import type { KvStore } from '../store/kv-store.js';
 import type { Pin, StoreContents } from '../store/store-contents.js';
 import { absentVersion, type Version, versionAt } from '../store/version.js';
-import { type EndpointContext, overloaded } from './endpoint-context.js';
+import { type EndpointContext } from './endpoint-context.js';
 import type { ExpiryKeeper } from './expiry-keeper.js';
 import type { Reads } from './reads.js';
 import { diskStuck, withCause, groupNotFound } from './refusals.js';

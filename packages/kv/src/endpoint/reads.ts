@@ -1,6 +1,6 @@
 import type { ReadSink } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
-import { aborted, notReady } from '@flotilla/errors/internal';
+import { aborted, notReady, overloaded } from '@flotilla/errors/internal';
 import type { GatedRead } from '../access/connection-gate.js';
 import { checkCommand, invalidArgument } from '../protocol/command-check.js';
 import { decodeCommand } from '../protocol/command-codec.js';
@@ -17,7 +17,7 @@ import type { KvStore } from '../store/kv-store.js';
 import { keyspaceRefusal } from '../store/named-keyspaces.js';
 import type { Pin } from '../store/store-contents.js';
 import { RangeScan } from '../store/range-scan.js';
-import { type EndpointContext, overloaded } from './endpoint-context.js';
+import { type EndpointContext } from './endpoint-context.js';
 import type { ExpiryKeeper } from './expiry-keeper.js';
 import type { LeaseKeeper } from './lease-keeper.js';
 import { checkOwner, diskStuck, withCause, storeFor, groupStopped, quorumLost } from './refusals.js';

@@ -1,8 +1,7 @@
-import { isError } from '@flotilla/errors/internal';
+import { isError, overloaded } from '@flotilla/errors/internal';
 import type { Connection } from '@flotilla/transport';
 import { defaultTransportLimits, FrameScheduler } from '@flotilla/transport/internal';
 import { CLIENT_FRAME_BYTES_TARGET, ServerFrameWriter } from '../protocol/client-frame.js';
-import { overloaded } from './endpoint-context.js';
 import type { TurnQueue } from './turn-queue.js';
 
 const RESOLVED = Promise.resolve();

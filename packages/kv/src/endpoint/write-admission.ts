@@ -1,7 +1,6 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { aborted } from '@flotilla/errors/internal';
+import { aborted, overloaded } from '@flotilla/errors/internal';
 import { Heap } from '@flotilla/runtime/internal';
-import { overloaded } from './endpoint-context.js';
 import type { FullNode } from './endpoint-node.js';
 import type { Requester } from './pending-requests.js';
 

@@ -1,5 +1,5 @@
 import { FlotillaError } from '@flotilla/errors';
-import { badArgument, BYTES, invalidArgument, limitExceeded } from '@flotilla/errors/internal';
+import { badArgument, BYTES, invalidArgument, limitExceeded, overloaded } from '@flotilla/errors/internal';
 import {
   type ConfChange,
   type ConfChangeRefusal,
@@ -8,7 +8,7 @@ import {
   type RawNode,
   Role,
 } from '@flotilla/raft-core';
-import { confChangeInvalid, notLeader, outcomeUnknown, overloaded, proposalDropped } from '../errors.js';
+import { confChangeInvalid, notLeader, outcomeUnknown, proposalDropped } from '../errors.js';
 import type { StateMachine } from '../state-machine.js';
 import type { ProposalSink, ReadSink } from './completion-sink.js';
 import { ConfChangeProposals, type ConfChangeSink } from './conf-change-proposals.js';

@@ -126,7 +126,7 @@ export interface ReadSessions extends Omit<SessionState, 'sessions' | 'generatio
 
 /** Reads what `sessionSnapshot` wrote. @throws MalformedFrame, IncompatibleVersion */
 export async function readSessions(chunks: AsyncIterable<Uint8Array>, limits: SessionLimits): Promise<ReadSessions> {
-  const source = new ChunkReader(chunks, () => malformed('it ends within the sessions'));
+  const source = new ChunkReader(chunks, () => damagedSnapshot('it ends within the sessions'));
   const header = new ByteReader(await source.take(MAGIC.length + 13));
   const version = readVersion(header);
   const lastIndex = header.u64();
@@ -140,18 +140,19 @@ export async function readSessions(chunks: AsyncIterable<Uint8Array>, limits: Se
         : { generations: undefined, hasSplits: version === SPLIT_VERSION };
     const table = new SessionTable(limits, generations);
     for (const session of sessions) {
-      if (table.has(session.clientId, session.vshard)) throw malformed('a session occurs twice');
+      if (table.has(session.clientId, session.vshard)) throw damagedSnapshot('a session occurs twice');
       table.restore(session);
     }
     const splits = hasSplits ? await readSplits(() => nextRecord(source)) : NEVER_SPLIT;
     return { table, lastIndex, splits, rest: source.rest() };
   } catch (error) {
-    throw error instanceof MalformedBytes ? malformed(error.message) : error;
+    throw error instanceof MalformedBytes ? damagedSnapshot(error.message) : error;
   }
 }
 
 function readVersion(header: ByteReader): number {
-  if (!header.raw(MAGIC.length).every((byte, at) => byte === MAGIC[at])) throw malformed('it begins with other bytes');
+  if (!header.raw(MAGIC.length).every((byte, at) => byte === MAGIC[at]))
+    throw damagedSnapshot('it begins with other bytes');
   const version = header.u8();
   if (version >= FIRST_VERSION && version <= STAMPS_VERSION) return version;
   throw incompatibleVersion(
@@ -183,17 +184,17 @@ function readRecord(bytes: Uint8Array, version: number): Session {
     reader.end();
     return { clientId, vshard, generation, stamp, ttlMs, acknowledged, highest, results, bytes: held, touched: 0 };
   } catch (error) {
-    throw malformed(error instanceof Error ? error.message : String(error));
+    throw damagedSnapshot(error instanceof Error ? error.message : String(error));
   }
 }
 
-function malformed(reason: string): FlotillaError<'MalformedFrame'> {
+function damagedSnapshot(reason: string): FlotillaError<'MalformedFrame'> {
   return malformedFrame(reason, { message: `the snapshot is not from a group with sessions: ${reason}` });
 }
 
 /** The next record, as a copy: a view would keep its whole chunk in memory. */
 async function nextRecord(source: ChunkReader): Promise<Uint8Array> {
   const length = new ByteReader(await source.take(PREFIX_BYTES)).u32();
-  if (length > RECORD_BYTES_MAX) throw malformed(`a record of ${length} bytes`);
+  if (length > RECORD_BYTES_MAX) throw damagedSnapshot(`a record of ${length} bytes`);
   return (await source.take(length)).slice();
 }

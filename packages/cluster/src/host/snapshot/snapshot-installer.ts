@@ -1,12 +1,12 @@
 import { encodeError, type FlotillaError } from '@flotilla/errors';
-import { malformedFrame, toFlotillaError } from '@flotilla/errors/internal';
+import { malformedFrame, overloaded, toFlotillaError } from '@flotilla/errors/internal';
 import type { Message, Snapshot } from '@flotilla/raft-core';
 import type { StoredSnapshot } from '@flotilla/storage';
 import type { IncomingStream } from '@flotilla/transport';
 import { encodeSnapshotStreamAnswer, type SnapshotStreamAnswer, type SnapshotStreamHeader } from '@flotilla/wire';
 import { decodeSnapshotStreamHeader } from '@flotilla/wire/internal';
 import { KeyedMutex, Semaphore } from '../async/task-queues.js';
-import { asError, groupNotFound, overloaded, wrongLeader } from '../errors.js';
+import { asError, groupNotFound, wrongLeader } from '../errors.js';
 import type { Group } from '../group/group.js';
 import type { SnapshotContext, SnapshotFiles } from './snapshot-files.js';
 import type { SnapshotReceiver } from './snapshot-receiver.js';

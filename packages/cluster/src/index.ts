@@ -6,7 +6,8 @@ export type {
   SplitResult,
 } from './control-plane/admin/manual-moves.js';
 export type { RepairOptions, RepairResult } from './control-plane/admin/repair-commands.js';
-export { ClusterNode, type LeaderHint } from './control-plane/cluster-node.js';
+export { ClusterNode } from './control-plane/cluster-node.js';
+export type { LeaderHint } from './control-plane/node/node-view.js';
 export {
   type CheckedClusterConfig,
   CLUSTER_SETTINGS,
@@ -104,4 +105,4 @@ export {
 } from './internal.js';
 export type {
   /** @deprecated Use `ClusterNode['metadata']`. */ MetadataApi as MetadataFace,
-} from './control-plane/cluster-node.js';
+} from './control-plane/node/node-admin.js';

@@ -44,7 +44,7 @@ export {
 } from './control-plane/member-access.js';
 export { RequestId, type RequestKind } from './host/peers/peer-requests.js';
 export { ACCESS_STATE, type AccessState, EMPTY_ACCESS, isEmptyAccess } from './control-plane/metadata/access-state.js';
-export type { MetadataApi } from './control-plane/cluster-node.js';
+export type { MetadataApi } from './control-plane/node/node-admin.js';
 export type { TokenKey } from './control-plane/metadata/access-state.js';
 export type { GroupRepair } from './control-plane/metadata/metadata-state.js';
 export type { RepairedGroup } from './control-plane/repair/repair-plan.js';

@@ -1,9 +1,9 @@
 import type { ProcessMemory } from '@flotilla/runtime/internal';
 
 /** Above this part of the memory, a process that still grows shows that its free blocks do not fit what it needs. */
-const DOUBT_FROM = 0.85;
+const DOUBT_FROM = 0.92;
 /** Each byte of such growth writes off this many bytes of free blocks, so that none are left before the memory ends. */
-const DOUBT_FACTOR = 8;
+const DOUBT_FACTOR = 16;
 
 /**
  * Tells how much of a process's resident memory is in use. The C library keeps freed buffers for later ones, so the

@@ -86,7 +86,7 @@ test('writes are refused in time if the blocks that the allocator keeps do not f
   await change(-(await fill()));
   process.reuses = false;
   await fill();
-  expect(resident()).toBeLessThan(0.95 * TOTAL);
+  expect(resident()).toBeLessThan(0.97 * TOTAL);
 });
 
 test('garbage is collected only when memory is tight, and not after the disposal', async () => {

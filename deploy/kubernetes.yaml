@@ -104,7 +104,8 @@ spec:
             readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
           resources:
-            requests: { cpu: 500m, memory: 1Gi }
+            # The quota follows the limit, so the request must promise as much. About half of it is for keys and values.
+            requests: { cpu: 500m, memory: 2Gi }
             limits: { memory: 2Gi }
           volumeMounts:
             - { name: data, mountPath: /var/lib/flotilla }

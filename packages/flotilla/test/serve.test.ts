@@ -99,6 +99,16 @@ describe('serve and connect', () => {
     await expect(fetch(`${http}/livez`)).rejects.toThrow('fetch failed');
   });
 
+  test.each([{ historyVersions: 100 }, { historyBytes: 65_536 }])('%o shortens the history', async (history) => {
+    const listen = `ws://127.0.0.1:${await freePort()}`;
+    await using server = await serve({ folder, listen, numGroups: 1, ...history });
+    const db = await server.client();
+    const { revision } = await db.put('key', 'first');
+    await Promise.all(Array.from({ length: 250 }, () => db.put('key', new Uint8Array(1_000))));
+    const readFirst = () => db.get('key', { revision }).catch((error: unknown) => error);
+    await expect.poll(readFirst, { timeout: 10_000 }).toMatchObject({ code: 'Compacted' });
+  });
+
   test('a misspelt option of connect is refused, and names the right ones', async () => {
     const refusal = {
       code: 'InvalidConfig',
@@ -110,6 +120,7 @@ describe('serve and connect', () => {
   test('bad options are refused before the folder is touched', async () => {
     const listen = 'ws://127.0.0.1:1';
     await expect(serve({ folder, listen, numGroups: 0 })).rejects.toMatchObject({ code: 'InvalidConfig' });
+    await expect(serve({ folder, listen, historyBytes: 0 })).rejects.toThrow('must be an integer ≥ 65536, got 0');
     await expect(serve({ folder, listen, numGruops: 1 } as never)).rejects.toThrow('numGruops');
     await expect(serve({ folder, listen: 'wss://127.0.0.1:1' })).rejects.toMatchObject({ code: 'InvalidConfig' });
   });

@@ -5,13 +5,13 @@ import { RaftWorld } from './world/raft-world.js';
 
 const POLICY = { entriesMax: 20, bytesMax: 1 << 30, keepEntries: 5, keepBytes: 1 << 30, logPercent: 50 };
 
-/** Three nodes, each with a snapshot of a little over `ballast` bytes. */
-async function withLargeState({ ballast = 40_000, commandBytes = 100, limits = {} } = {}) {
+/** Three nodes, each with a snapshot of a little over 40,000 bytes. `write` proposes commands of 100 bytes. */
+async function withLargeState({ limits = {} } = {}) {
   const world = await RaftWorld.of(3, [1], { limits, snapshotting: { policy: POLICY } });
   const leader = await world.elect(1, 1);
   const write = async (count: number): Promise<void> => {
     for (let at = 0; at < count; at += 10)
-      await proposeAll(world, leader, 1, numbered(`${at}-`.padStart(commandBytes - 1), 10));
+      await proposeAll(world, leader, 1, numbered(`${at}-`.padStart(99), 10));
   };
   const snapshotIndex = (id: number): number => world.node(id).groups.snapshotMetadata(1)?.index ?? 0;
   const inMemory = (id: number): number => world.node(id).groups.set.get(1)!.log.length;
@@ -23,7 +23,7 @@ async function withLargeState({ ballast = 40_000, commandBytes = 100, limits = {
     expect(node.machine(1).applied).toEqual(leader.machine(1).applied);
     return node.machine(1).restores;
   };
-  for (const id of [1, 2, 3]) world.node(id).machine(1).ballast = ballast;
+  for (const id of [1, 2, 3]) world.node(id).machine(1).ballast = 40_000;
   await write(20);
   await world.virtual.advance(1_000);
   return { world, write, snapshotIndex, inMemory, restart, first: snapshotIndex(1) };
@@ -73,7 +73,7 @@ test('the logs that a restart reads stay within half of the budget of the node',
 });
 
 test('an idle group takes a snapshot of a long log, so that a restart need not replay it', async () => {
-  const { world, write, snapshotIndex, first } = await withLargeState({ ballast: 500_000, commandBytes: 10_000 });
+  const { world, write, snapshotIndex, first } = await withLargeState();
   await write(20);
   await world.virtual.advance(5_000);
   expect(snapshotIndex(1)).toBe(first);

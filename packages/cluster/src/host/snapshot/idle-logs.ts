@@ -7,7 +7,6 @@ const CHECK_MS = 1_500;
 const IDLE_ENTRIES = 16;
 /** Replaying a log of this part of a snapshot's size takes about as long as restoring that snapshot. */
 const LONG_SHARE = 1 / 16;
-const LONG_BYTES_MIN = 262_144;
 
 /** Finds the idle groups with a long log. A snapshot then delays no request, and shortens the next restart. */
 export class IdleLogs {
@@ -24,7 +23,7 @@ export class IdleLogs {
 
   /** The policy has put off the snapshot of a group, because the last one is large. */
   postponed(group: Group, snapshotBytes: number): void {
-    const isLong = group.delivery.bytesSinceSnapshot >= Math.max(LONG_BYTES_MIN, snapshotBytes * LONG_SHARE);
+    const isLong = group.delivery.bytesSinceSnapshot >= snapshotBytes * LONG_SHARE;
     if (!isLong || this.#groups.has(group)) return;
     this.#groups.set(group, -Infinity);
     this.#timer ??= this.#runtime.setTimer(CHECK_MS, () => this.#check());

@@ -99,6 +99,15 @@ test('a backup that holds a write holds all earlier ones, and writers wait a few
   expect(fixture.longestWriteMs).toBeLessThanOrEqual(5 * 2 * LATENCY_MS);
 });
 
+test('a backup finds its moment among servers that are 600 ms apart', async () => {
+  await using fixture = await Fixture.start({ tickMs: 250, heartbeatMs: 500, electionTimeoutMs: 5_000 });
+  fixture.cluster.network.setLatency(300);
+  // The servers measure their links.
+  await fixture.world.advance(20_000);
+  const numbers = await fixture.whileWriting(() => fixture.world.settle(fixture.read()));
+  expect(numbers).toEqual(stateAfter(numbers.at(-1)));
+});
+
 test('backups that begin at the same time are all exact', async () => {
   await using fixture = await Fixture.start();
   const all = () => fixture.world.settle(Promise.all([fixture.read(), fixture.read(), fixture.read()]));

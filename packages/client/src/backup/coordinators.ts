@@ -13,6 +13,8 @@ import { type BackupContext, exportPartsOf } from './backup-source.js';
 
 /** Writers catch up during the pauses between two attempts. */
 const BACKOFF: Backoff = { firstMs: 50, maxMs: 500 };
+/** A coordinator needs two round trips between servers for each of its three rounds. Two more are a margin. */
+const ROUND_TRIPS = 8;
 
 /** Has a server coordinate a backup. After a failure it turns to the next, since that server may be cut off. */
 export class Coordinators {
@@ -20,6 +22,7 @@ export class Coordinators {
   readonly #parts: GroupExportParts;
   readonly #caller: AdminCaller;
   readonly #endpoints: readonly string[];
+  readonly #attemptMs: number;
   #failures = 0;
   #timeouts = 0;
 
@@ -28,7 +31,12 @@ export class Coordinators {
     this.#context = context;
     this.#parts = exportPartsOf(context);
     this.#caller = callerOf(context.client.admin);
-    this.#endpoints = answers.filter(({ reachable }) => reachable).map(({ endpoint }) => endpoint);
+    const servers = answers.filter((answer) => answer.reachable);
+    this.#endpoints = servers.map(({ endpoint }) => endpoint);
+    // Pages have no address. They may be far away, but lead no group.
+    const peers = servers.flatMap(({ report }) => report.peers).filter(({ addresses }) => addresses.length > 0);
+    const roundTripMs = Math.max(0, ...peers.map((peer) => peer.roundTripMs ?? 0));
+    this.#attemptMs = this.#parts.settings.attemptTimeoutMs + Math.ceil(ROUND_TRIPS * roundTripMs);
   }
 
   /** Waits for elections and splits to end. Undefined if the servers are too old. @throws {FlotillaError} Timeout */
@@ -70,7 +78,7 @@ export class Coordinators {
   async #ask<T>(call: (endpoint: string, timeoutMs: number) => Promise<T>): Promise<T> {
     const endpoint = this.#endpoints[this.#failures % this.#endpoints.length] as string;
     try {
-      return await call(endpoint, attemptLimitMs(this.#parts.settings.attemptTimeoutMs, this.#timeouts + 1));
+      return await call(endpoint, attemptLimitMs(this.#attemptMs, this.#timeouts + 1));
     } catch (error) {
       this.#failures++;
       if (toFlotillaError(error).code === 'Timeout') this.#timeouts++;

@@ -52,7 +52,7 @@ export async function connect(
     const transport =
       tls === undefined || authority !== undefined
         ? bundleTransport(spiffe, authority)
-        : await svidTransport(spiffe, 'client', () => readCredentials(tls as string | Credentials));
+        : await svidTransport(spiffe, () => readCredentials(tls as string | Credentials));
     return connectBy(() => [transport], endpoints, options, OWN_OPTIONS);
   }
   const credentials =

@@ -22,7 +22,7 @@ export { createLogger, LOG_LEVELS, type Logger } from './log/logger.js';
 export { printable, printableJson } from './log/printable.js';
 export { requireStores } from './server/folder-kind.js';
 export { bindError } from './server/preconditions.js';
-export { SVID_RELOAD_MS } from './spiffe/renewing-transport.js';
+export { SVID_RELOAD_MS } from './spiffe/svid.js';
 export { SpiffePolicy } from './spiffe/spiffe-policy.js';
 export { bundleTransport, svidTransport } from './spiffe/svid-transport.js';
 export { isQuicAddress, requireCertificates, type TlsFiles, webSocketTransportOf } from './transports/web-socket.js';

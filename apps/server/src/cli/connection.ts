@@ -113,9 +113,7 @@ async function newTransports(
   if (spiffe !== undefined) {
     spiffe.requireWss('endpoints', endpoints);
     if (tls === undefined) return [bundleTransport(spiffe, authority)];
-    return [
-      await svidTransport(spiffe, 'client', async () => (await readCredentials(options, process.env)).tls ?? tls),
-    ];
+    return [await svidTransport(spiffe, async () => (await readCredentials(options, process.env)).tls ?? tls)];
   }
   requireCertificates('endpoints', token === undefined ? endpoints : endpoints.filter(isQuicAddress), tls);
   const settings = { tls, authority, allowPlain: options.allowPlain === true };

@@ -93,6 +93,16 @@ beforeEach(async () => {
 });
 
 describe('certificates of a running server', () => {
+  test('make it unready from their expiry until their renewal', async () => {
+    world = await World.start(1, 0);
+    expect(world.reloader.readiness().ok).toBe(true);
+    await world.virtual.advance(2 * DAY_MS);
+    expect(world.reloader.readiness()).toMatchObject({ ok: false, detail: expect.stringContaining('expired at') });
+    world.files = await world.renewed();
+    await world.reloader.reload();
+    expect(world.reloader.readiness().ok).toBe(true);
+  });
+
   test('are reloaded after a renewal, at the next poll or on request', async () => {
     await world.virtual.advance(3 * POLL_MS);
     expect(world.applied).toEqual([]);

@@ -1,4 +1,4 @@
-import type { MetricFamily } from '@flotilla/cluster';
+import type { MetricFamily, ReadinessCheck } from '@flotilla/cluster';
 import { invalidConfig, toFlotillaError } from '@flotilla/errors/internal';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import { isSpiffeId } from '@flotilla/routing/internal';
@@ -113,6 +113,13 @@ export class CertificateReloader implements Disposable {
       expiresInSeconds: this.#secondsLeft(certificate),
       authorityNotAfter: firstToExpire(this.#watchedAuthorities()).notAfter.toISOString(),
     };
+  }
+
+  /** Fails once the certificate has expired, because every new connection is then refused. */
+  readiness(): ReadinessCheck {
+    const { notAfter } = this.#identity.certificate;
+    const ok = this.#options.runtime.wallClock() <= notAfter.getTime();
+    return { name: 'certificate', ok, detail: `${ok ? 'valid until' : 'expired at'} ${notAfter.toISOString()}` };
   }
 
   metrics(): readonly MetricFamily[] {

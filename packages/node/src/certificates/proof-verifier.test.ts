@@ -105,8 +105,8 @@ describe('the proof verifier', () => {
     const late = await makeCertificate({ ...common, fromMs: -2 * HOUR_MS, toMs: -HOUR_MS });
     const early = await makeCertificate({ ...common, fromMs: HOUR_MS });
     const serving = await makeCertificate({ ...common, usages: ['server'] });
-    expect(refusal(await proof(late))).toMatch(/is valid from/);
-    expect(refusal(await proof(early))).toMatch(/is valid from/);
+    expect(refusal(await proof(late))).toMatch(/has expired: it is valid from/);
+    expect(refusal(await proof(early))).toMatch(/not valid yet: it is valid from/);
     expect(refusal(await proof(serving))).toMatch(/does not allow client authentication/);
     nowMs += 30 * 24 * HOUR_MS;
     expect(refusal(await proof(page))).toMatch(/is valid from/);

@@ -78,7 +78,8 @@ export class CertificateProofVerifier implements ProofVerifier {
     const untimely = [certificate, issuer].find((each) => !isValidAt(each, nowMs));
     if (untimely !== undefined) {
       const { validFrom, validTo } = untimely;
-      throw unauthorized(`the certificate, or its authority's, is valid from ${validFrom} to ${validTo}`);
+      const state = nowMs > Date.parse(validTo) ? 'has expired' : 'is not valid yet';
+      throw unauthorized(`the certificate, or its authority's, ${state}: it is valid from ${validFrom} to ${validTo}`);
     }
     const { raw } = certificate;
     if (raw.includes(EXTENDED_KEY_USAGE) && !raw.includes(CLIENT_AUTHENTICATION)) {

@@ -18,7 +18,7 @@ import { parsePath } from '../files/parse-path.js';
 import { LOG_LEVELS } from '../log/logger.js';
 import type { ServerConfig } from '../server/server-config.js';
 import { milliseconds, mountOf, SERVER_DEFAULTS, tlsFiles } from '../server/shared-settings.js';
-import { SVID_RELOAD_MS } from '../spiffe/renewing-transport.js';
+import { SVID_RELOAD_MS } from '../spiffe/svid.js';
 import type { SpiffePolicy } from '../spiffe/spiffe-policy.js';
 import type { EmbeddedOptions } from './embedded-options.js';
 

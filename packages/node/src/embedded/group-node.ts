@@ -74,8 +74,10 @@ export class GroupNode extends RaftNode implements GroupServer {
   }
 
   readiness(): Readiness {
-    const { lifecycle, folder } = this.#parts;
-    return lifecycle.readiness(() => [this.#groupCheck(), ...(folder === undefined ? [] : [folder.check()])]);
+    const { lifecycle, folder, reloader } = this.#parts;
+    return lifecycle.readiness(() =>
+      [this.#groupCheck(), folder?.check(), reloader?.readiness()].filter((check) => check !== undefined),
+    );
   }
 
   #groupCheck(): ReadinessCheck {

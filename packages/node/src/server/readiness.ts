@@ -10,9 +10,9 @@ export function statusOf(open: OpenNode): ServerStatus {
   return { ...status, health: ownHealth(status) };
 }
 
-/** The checks of `/readyz`. Those after the node's own can only warn. */
+/** The checks of `/readyz`. Those of memory, folder and cluster can only warn. */
 export function readinessChecks(open: OpenNode): readonly ReadinessCheck[] {
-  const { node, groups, folder } = open;
-  const ofFolder = folder === undefined ? [] : [folder.check()];
-  return [...node.readiness(), memoryCheck(groups), ...ofFolder, healthCheck(statusOf(open).health)];
+  const { node, groups, folder, reloader } = open;
+  const ofFiles = [folder?.check(), reloader?.readiness()].filter((check) => check !== undefined);
+  return [...node.readiness(), memoryCheck(groups), ...ofFiles, healthCheck(statusOf(open).health)];
 }

@@ -1,9 +1,10 @@
-import type { Runtime, Timer } from '@flotilla/runtime';
+import { isFlotillaError } from '@flotilla/errors';
+import { awaitsRenewal, reasonOf, toFlotillaError } from '@flotilla/errors/internal';
 import type { Connection, Listener, Transport } from '@flotilla/transport';
 import { type CertifiedTransport, isSameTls, type TlsFiles } from '../transports/web-socket.js';
 
-/** How often the files of an SVID are read by a side that listens (ms). */
-export const SVID_RELOAD_MS = 1_000;
+/** The codes of TLS for a server whose authority is not in the bundle, as when a new bundle is late. */
+const UNKNOWN_AUTHORITY = /^(UNABLE_TO_|SELF_SIGNED_CERT_IN_CHAIN|CERT_SIGNATURE_FAILURE)/;
 
 /** Where a transport's certificates come from. */
 export interface TlsSource {
@@ -13,42 +14,41 @@ export interface TlsSource {
   readonly read: () => Promise<TlsFiles>;
 }
 
-/**
- * A transport that follows the files of its certificates: before each dial, and periodically once it listens. It is for
- * programs without a server, which has a `CertificateReloader`.
- */
+/** A client's transport that reads the files of its certificates before each dial. A server has a `CertificateReloader`. */
 export class RenewingTransport implements Transport {
   readonly schemes: readonly string[];
   readonly #inner: CertifiedTransport;
-  readonly #runtime: Runtime;
   readonly #read: TlsSource['read'];
   #tls: TlsFiles;
-  #renewing: Promise<void> | undefined;
-  #timer: Timer | undefined;
-  #isClosed = false;
+  #renewing: Promise<string | undefined> | undefined;
 
-  constructor(inner: CertifiedTransport, { first, read }: TlsSource, runtime: Runtime) {
+  constructor(inner: CertifiedTransport, { first, read }: TlsSource) {
     this.schemes = inner.schemes;
     this.#inner = inner;
-    this.#runtime = runtime;
     this.#read = read;
     this.#tls = first;
   }
 
-  async listen(...args: Parameters<Transport['listen']>): Promise<Listener> {
-    const listener = await this.#inner.listen(...args);
-    if (this.#timer === undefined) this.#poll();
-    return listener;
+  listen(...args: Parameters<Transport['listen']>): Promise<Listener> {
+    return this.#inner.listen(...args);
   }
 
   async dial(...args: Parameters<Transport['dial']>): Promise<Connection> {
-    await this.#renew();
-    return await this.#inner.dial(...args);
+    this.#renewing ??= this.#renew().finally(() => (this.#renewing = undefined));
+    const fault = await this.#renewing;
+    try {
+      return await this.#inner.dial(...args);
+    } catch (error) {
+      if (!isFlotillaError(error, 'Unauthorized')) throw error;
+      const { reason } = error.details;
+      if (fault === undefined && !UNKNOWN_AUTHORITY.test(reason)) throw error;
+      const message =
+        fault === undefined ? reasonOf(error) : `${reasonOf(error)}; this client's files are not usable: ${fault}`;
+      throw awaitsRenewal('certificate', reason, { message, cause: error });
+    }
   }
 
   close(): Promise<void> {
-    this.#isClosed = true;
-    this.#timer?.cancel();
     return this.#inner.close();
   }
 
@@ -56,20 +56,15 @@ export class RenewingTransport implements Transport {
     return this.close();
   }
 
-  #poll(): void {
-    if (this.#isClosed) return;
-    this.#timer = this.#runtime.setTimer(SVID_RELOAD_MS, () => void this.#renew().then(() => this.#poll()));
-  }
-
-  #renew(): Promise<void> {
-    this.#renewing ??= this.#read()
-      .then((tls) => {
-        if (!isSameTls(tls, this.#tls)) this.#inner.reloadTls(tls);
-        this.#tls = tls;
-      })
-      // Most likely the files are being replaced. The previous certificate serves until the next look.
-      .catch(() => undefined)
-      .finally(() => (this.#renewing = undefined));
-    return this.#renewing;
+  /** @returns why the files cannot be used. They may just be being replaced, so the previous certificate is tried */
+  async #renew(): Promise<string | undefined> {
+    try {
+      const tls = await this.#read();
+      if (!isSameTls(tls, this.#tls)) this.#inner.reloadTls(tls);
+      this.#tls = tls;
+      return undefined;
+    } catch (error) {
+      return reasonOf(toFlotillaError(error));
+    }
   }
 }

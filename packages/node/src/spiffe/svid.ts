@@ -2,6 +2,9 @@ import { unauthorized } from '@flotilla/errors/internal';
 import { isSpiffeId } from '@flotilla/routing/internal';
 import { certificateExtensions } from './certificate-extensions.js';
 
+/** How often a server reads the files of its SVID, in ms. */
+export const SVID_RELOAD_MS = 1_000;
+
 const KeyUsage = { digitalSignature: 0x80, keyCertSign: 0x04, crlSign: 0x02 } as const;
 
 /** The SPIFFE id that a certificate (DER) names, whether or not it is a valid leaf. */

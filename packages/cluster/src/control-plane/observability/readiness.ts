@@ -18,6 +18,7 @@ export interface ReadinessCheck {
     | 'replicas'
     | 'memory'
     | 'folder'
+    | 'certificate'
     | 'cluster';
   readonly ok: boolean;
   /** The node can serve, but needs an operator's attention. */

@@ -34,10 +34,10 @@ class BrowserTransport extends PageTransport implements QuicTransport {
     const address = quicAddress(text);
     if (address.mode !== 'webtransport')
       throw invalidConfig('address', `must begin with wt: in pages, got ${address.url}`);
-    return this.connections.dial(address.url, { ...options, proof: this.#options.proof }, (signal) =>
+    return this.connections.dial(address.url, { ...options, proof: this.#options.proof }, (signal, timeoutMs) =>
       connectSession(
         address,
-        { checked: this.#options, tls: undefined, identity: undefined, probePort: undefined },
+        { checked: this.#options, timeoutMs, tls: undefined, identity: undefined, probePort: undefined },
         signal,
       ),
     );

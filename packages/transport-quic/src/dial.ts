@@ -13,6 +13,8 @@ import type { PortProbe } from './port-probe.js';
 /** Options for a dial. */
 export interface DialContext {
   readonly checked: CheckedOptions;
+  /** The time after which the dial is aborted, in ms. */
+  readonly timeoutMs: number;
   readonly tls: ConnectTlsOptions | undefined;
   /**
    * Returns the identity of the other side by its certificate; undefined if the platform does not show certificates.
@@ -29,7 +31,7 @@ export interface DialContext {
  */
 export async function connectSession(
   address: QuicAddress,
-  { checked, tls, identity, probePort }: DialContext,
+  { checked, timeoutMs, tls, identity, probePort }: DialContext,
   signal: AbortSignal,
 ): Promise<MessageSocket> {
   const asked = address.mode === 'webtransport' ? checked.certificateHashes(address.url) : undefined;
@@ -43,7 +45,7 @@ export async function connectSession(
   probePort?.(address.parsed.host, address.port, probing.signal, () => dialling.abort(portClosed(address.url)));
   try {
     const session = connect(sessionUrl(address), {
-      ...sessionLimits(checked),
+      ...sessionLimits(checked, timeoutMs),
       ...(address.mode === 'quic' ? { alpn: ALPN } : {}),
       ...(tls === undefined ? {} : { tls }),
       ...(hashes === undefined

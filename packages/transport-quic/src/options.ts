@@ -111,8 +111,8 @@ function checkedHashes(hashes: CertificateHashes | undefined): CertificateHashes
 
 /** Minimum time for QUIC to connect, in ms: it resends its first packet after one second and after two more. */
 const CONNECT_TIMEOUT_MIN_MS = 4_000;
-/** Share of the handshake timeout after which a silent peer counts as unreachable. */
-const CONNECT_TIMEOUT_PART = 0.8;
+/** A silent peer counts as unreachable this share of the handshake timeout before the dial would time out. */
+const CONNECT_MARGIN_SHARE = 0.2;
 /** The streams for control, frames and requests. */
 const LANE_STREAMS = 3;
 /**
@@ -123,10 +123,17 @@ const STREAM_WINDOW_BYTES = 8 * 1024 * 1024;
 /** The bound for all streams together, in bytes. An unproven peer can fill only the first 16 KiB of each stream. */
 const SESSION_WINDOW_BYTES = 24 * 1024 * 1024;
 
-export function sessionLimits({ limits, idleTimeoutMs }: CheckedOptions): SessionLimits {
+/** @param timeoutMs The time for connecting. An address that may be far away gets more than the default */
+export function sessionLimits(
+  { limits, idleTimeoutMs }: CheckedOptions,
+  timeoutMs: number = limits.handshakeTimeoutMs,
+): SessionLimits {
   return {
     // If the handshake timeout is shorter than what QUIC needs, it fires first with its own error.
-    connectTimeoutMs: Math.max(CONNECT_TIMEOUT_MIN_MS, CONNECT_TIMEOUT_PART * limits.handshakeTimeoutMs),
+    connectTimeoutMs: Math.max(
+      CONNECT_TIMEOUT_MIN_MS,
+      Math.ceil(timeoutMs - CONNECT_MARGIN_SHARE * limits.handshakeTimeoutMs),
+    ),
     idleTimeoutMs,
     // Twice the number of streams that may be open, since streams that have ended here may not have ended on the other
     // side.

@@ -69,12 +69,21 @@ class NodeTransport extends ListeningTransport<QuicListener> implements QuicTran
 
   async dial(text: string, options: DialOptions): Promise<Connection> {
     const address = quicAddress(text);
-    return this.endpoints.dialled.dial(address.url, { ...options, proof: this.#proofFor(address) }, (signal) =>
-      connectSession(
-        atIp(address, options.ip),
-        { checked: this.#options, tls: this.#dialTls(address), identity: peerIdentity, probePort: this.#probePort },
-        signal,
-      ),
+    return this.endpoints.dialled.dial(
+      address.url,
+      { ...options, proof: this.#proofFor(address) },
+      (signal, timeoutMs) =>
+        connectSession(
+          atIp(address, options.ip),
+          {
+            checked: this.#options,
+            timeoutMs,
+            tls: this.#dialTls(address),
+            identity: peerIdentity,
+            probePort: this.#probePort,
+          },
+          signal,
+        ),
     );
   }
 

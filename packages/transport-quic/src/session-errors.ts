@@ -1,8 +1,17 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { connectionClosed, isError, toFlotillaError, unauthorized, unreachable } from '@flotilla/errors/internal';
+import {
+  awaitsRenewal,
+  connectionClosed,
+  isError,
+  toFlotillaError,
+  unauthorized,
+  unreachable,
+} from '@flotilla/errors/internal';
 import { isQuicError, type QuicError } from '@flotilla/quic-transport-ponyfill';
 import { bindFailed } from '@flotilla/transport/internal';
 import { asError, invalidConfig, malformedFrame } from '@flotilla/transport/internal/multiplex';
+
+const WHY_SILENT = 'if the server runs, the path may drop UDP or long packets: open the UDP port, or use wss:';
 
 /** @returns the typed error for a session that failed to open, or ended. @param url The address of the other side. */
 export function sessionError(url: string, error: unknown): Error {
@@ -31,16 +40,14 @@ function dialFailed(url: string, what: string, cause: QuicError): FlotillaError<
 
 function quicError(url: string, error: QuicError): Error {
   switch (error.code) {
+    case 'CertificateExpired':
+      return awaitsRenewal('certificate', error.code, certificateRefusal(url, error));
     case 'CertificateUntrusted':
     case 'CertificateNameMismatch':
-    case 'CertificateExpired':
     case 'ClientCertificateRequired':
     case 'ClientCertificateRefused':
     case 'PeerUnproven':
-      return unauthorized(error.code, {
-        message: `${url}: a certificate was not accepted, either theirs or ours (${error.code}: ${error.message})`,
-        cause: error,
-      });
+      return unauthorized(error.code, certificateRefusal(url, error));
     case 'NativeLibraryMissing':
     case 'Unsupported':
     case 'InvalidArgument':
@@ -56,11 +63,19 @@ function quicError(url: string, error: QuicError): Error {
     case 'StreamStopped':
       return connectionClosed(url, `the connection with ${url} broke: ${error.message}`, { cause: error });
     case 'ConnectTimeout':
+      return dialFailed(url, `cannot be reached: ${error.message} (${WHY_SILENT})`, error);
     case 'ConnectFailed':
     case 'AlpnMismatch':
     case 'HelloTimeout':
       return dialFailed(url, `cannot be reached: ${error.message}`, error);
   }
+}
+
+function certificateRefusal(url: string, cause: QuicError): { readonly message: string; readonly cause: Error } {
+  return {
+    message: `${url}: a certificate was not accepted, either theirs or ours (${cause.code}: ${cause.message})`,
+    cause,
+  };
 }
 
 function listenError(url: string, error: QuicError): Error {

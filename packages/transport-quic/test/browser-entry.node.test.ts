@@ -80,6 +80,7 @@ test.each([
       tls: { ca: String(tls.ca), serverName: 'node.flotilla' },
       identity,
       probePort: undefined,
+      timeoutMs: 5_000,
     },
     AbortSignal.timeout(10_000),
   );
@@ -96,6 +97,7 @@ test('a dial with an aborted signal opens no connection', async () => {
       tls: undefined,
       identity: undefined,
       probePort: undefined,
+      timeoutMs: 5_000,
     },
     AbortSignal.abort(new Error('no longer wanted')),
   );

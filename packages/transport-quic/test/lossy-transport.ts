@@ -22,14 +22,14 @@ export class LossyListening implements Transport {
     address: string,
     options: { readonly handshake: Handshake; accept(connection: Connection): void },
   ): Promise<Listener> {
-    const match = /^quic:\/\/127\.0\.0\.1:(\d+)$/.exec(address);
-    if (match === null) return this.#inner.listen(address, options);
-    const inner = await this.#inner.listen('quic://127.0.0.1:0', options);
+    const [, scheme, wantedPort] = /^(quic|wt):\/\/127\.0\.0\.1:(\d+)$/.exec(address) ?? [];
+    if (scheme === undefined) return this.#inner.listen(address, options);
+    const inner = await this.#inner.listen(`${scheme}://127.0.0.1:0`, options);
     const target = { hostname: '127.0.0.1', port: Number(new URL(inner.address).port) };
     const seed = ++this.#listeners;
     let port: number;
     try {
-      port = await this.#proxies.proxy({ target, port: Number(match[1]), seed, conditions: this.#conditions });
+      port = await this.#proxies.proxy({ target, port: Number(wantedPort), seed, conditions: this.#conditions });
     } catch (cause) {
       await inner.close();
       throw new FlotillaError('AddressInUse', { message: `${address} is taken`, details: { address }, cause });
@@ -38,7 +38,7 @@ export class LossyListening implements Transport {
       await inner.close();
       await this.#proxies.stop(port);
     };
-    return { address: `quic://127.0.0.1:${port}`, close, [Symbol.asyncDispose]: close };
+    return { address: `${scheme}://127.0.0.1:${port}`, close, [Symbol.asyncDispose]: close };
   }
 
   dial(address: string, options: Parameters<Transport['dial']>[1]): Promise<Connection> {

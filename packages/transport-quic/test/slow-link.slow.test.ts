@@ -18,10 +18,12 @@ function framesOf(connection: Connection): number[] {
   return lengths;
 }
 
-test('at 2 Mbit/s, a long frame arrives, and an urgent one passes it', async () => {
+const overEach = test.concurrent.each(['quic', 'wt'] as const);
+
+overEach('%s: at 2 Mbit/s, a long frame arrives, and an urgent one passes it', async (scheme) => {
   const proxies = await ProxyProcess.start();
   const conditions = { bytesPerSecond: 250_000, delayMs: { min: 50, max: 50 } };
-  const tested = await underTest({}, (transport) => new LossyListening(transport, proxies, conditions));
+  const tested = await underTest({}, (transport) => new LossyListening(transport, proxies, conditions), scheme);
   try {
     let arrived: number[] = [];
     const { address } = await tested.listener.listen(tested.address, {
@@ -35,6 +37,29 @@ test('at 2 Mbit/s, a long frame arrives, and an urgent one passes it', async () 
     connection.sendFrame(new Uint8Array(1), 'urgent');
     await until('both have arrived', () => arrived.length === 2);
     expect(arrived).toEqual([1, 1_000_000]);
+  } finally {
+    await Promise.all([tested.dialler.close(), tested.listener.close(), tested.dispose?.()]);
+    await proxies.close();
+  }
+});
+
+overEach('%s: an address that was too far for the first dial gets more time at the second', async (scheme) => {
+  const proxies = await ProxyProcess.start();
+  // QUIC connects in three round trips, and WebTransport in four. Either takes longer than 4 s here.
+  const oneWayMs = scheme === 'quic' ? 700 : 525;
+  const conditions = { delayMs: { min: oneWayMs, max: oneWayMs } };
+  const limits = { handshakeTimeoutMs: 5_000 };
+  const tested = await underTest(limits, (transport) => new LossyListening(transport, proxies, conditions), scheme);
+  try {
+    const { address } = await tested.listener.listen(tested.address, {
+      handshake: new TestHandshake('listener'),
+      accept: framesOf,
+    });
+    const dial = (): Promise<Connection> => tested.dialler.dial(address, { handshake: new TestHandshake('dialler') });
+    await expect(dial()).rejects.toThrow(/may drop UDP.*use wss:/);
+    const connection = await dial();
+    framesOf(connection);
+    expect(await connection.request(Uint8Array.of(7))).toHaveLength(1);
   } finally {
     await Promise.all([tested.dialler.close(), tested.listener.close(), tested.dispose?.()]);
     await proxies.close();

@@ -82,7 +82,8 @@ export class LibraryListener implements NativeListener {
     this.#arrived.end();
     for (const session of this.#sessions.values()) session.close(0, '');
     // The worker reports the ends of the sessions first, since its queue is ordered.
-    await this.#server.close().finally(() => this.#relay?.close());
+    await this.#server.close();
+    await this.#relay?.close();
     for (const session of this.#sessions.values()) session.portClosed();
     this.#sessions.clear();
   }

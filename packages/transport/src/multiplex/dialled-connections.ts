@@ -18,12 +18,18 @@ export interface DialOptions {
   readonly proof?: PeerProof | undefined;
 }
 
+/** Opens a socket. `timeoutMs` is the time after which the signal fires. */
+type Connect = (signal: AbortSignal, timeoutMs: number) => Promise<MessageSocket>;
+
+/** Connecting is slow beyond this share of the handshake timeout. QUIC ends a little early, with an error of its own. */
+const SLOW_SHARE = 0.75;
+
 /** The connections that a transport has dialled, including handshakes in progress. */
 export class DialledConnections {
   protected readonly options: ConnectionOptions;
   protected readonly open: Set<MultiplexedConnection> = new Set();
   readonly #dials = new Set<AbortController>();
-  /** Addresses that may be far away, because connecting took longer than the handshake timeout. */
+  /** Addresses that may be far away, because connecting was slow. */
   readonly #slowAddresses = new Set<string>();
   protected closed = false;
 
@@ -44,11 +50,7 @@ export class DialledConnections {
    * was closed.
    * @throws any error of `connect` or of the handshake; Timeout; Aborted; Shutdown
    */
-  async dial(
-    address: string,
-    options: DialOptions,
-    connect: (signal: AbortSignal) => Promise<MessageSocket>,
-  ): Promise<Connection> {
+  async dial(address: string, options: DialOptions, connect: Connect): Promise<Connection> {
     const { signal } = options;
     if (this.closed) throw shutdown(`dialling ${address}`);
     if (signal?.aborted === true) throw abortError(`dialling ${address}`, signal);
@@ -68,23 +70,20 @@ export class DialledConnections {
    * TCP, TLS and HTTP take three round trips, and show no progress. So an address that was too slow gets twice the time
    * at its next dial. If that fails too, the address is probably dead, and the dial after it is short again.
    */
-  async #connect(
-    address: string,
-    dial: AbortController,
-    connect: (signal: AbortSignal) => Promise<MessageSocket>,
-  ): Promise<MessageSocket> {
+  async #connect(address: string, dial: AbortController, connect: Connect): Promise<MessageSocket> {
     const { runtime, limits } = this.options;
     const wasSlow = this.#slowAddresses.delete(address);
     const timeoutMs = (wasSlow ? 2 : 1) * limits.handshakeTimeoutMs;
     const startMs = runtime.now();
-    const timer = runtime.setTimer(timeoutMs, () => {
-      if (!wasSlow) this.#slowAddresses.add(address);
-      timeOut(dial, address, timeoutMs);
-    });
+    const isSlow = (): boolean => runtime.now() - startMs > SLOW_SHARE * limits.handshakeTimeoutMs;
+    const timer = runtime.setTimer(timeoutMs, () => timeOut(dial, address, timeoutMs));
     try {
-      const socket = await connectOrAbort(address, dial.signal, connect);
-      if (runtime.now() - startMs > limits.handshakeTimeoutMs) this.#slowAddresses.add(address);
+      const socket = await connectOrAbort(address, dial.signal, (signal) => connect(signal, timeoutMs));
+      if (isSlow()) this.#slowAddresses.add(address);
       return socket;
+    } catch (error) {
+      if (isSlow() && !wasSlow) this.#slowAddresses.add(address);
+      throw error;
     } finally {
       timer.cancel();
     }

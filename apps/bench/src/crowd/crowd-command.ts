@@ -1,3 +1,4 @@
+import { resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { FlotillaClient } from '@flotilla/client';
@@ -37,7 +38,7 @@ interface Scene {
 }
 
 async function measure(flags: Flags): Promise<Table> {
-  const clones = new Set(['', flags.text('beside')]);
+  const clones = new Set(['', flags.text('beside') && resolve(flags.text('beside'))]);
   const rows: Row[] = [];
   for (const visitors of flags.numbers('visitors')) {
     for (const clone of clones) {

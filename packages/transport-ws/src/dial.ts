@@ -49,6 +49,7 @@ export async function connect(
       ...(listens && !checked.plainAllowed ? { generateMask: (mask: Buffer): void => void mask.fill(0) } : {}),
     });
     let remote: RemoteIdentity | undefined;
+    let stream: IncomingMessage['socket'] | undefined;
     const fail = (error: Error): void => {
       signal.removeEventListener('abort', onAbort);
       reject(error);
@@ -58,6 +59,7 @@ export async function connect(
     signal.addEventListener('abort', onAbort, { once: true });
     webSocket.on('upgrade', (response) => {
       if (address.secure && showedAuthority(response.socket as TLSSocket)) return fail(shownAuthority(address.url));
+      stream = response.socket;
       try {
         remote = remoteIdentity(address, response.socket, checked);
       } catch (error) {
@@ -73,13 +75,13 @@ export async function connect(
     webSocket.on('error', (error: NodeJS.ErrnoException) => fail(connectError(address.url, error)));
     webSocket.on('open', () => {
       signal.removeEventListener('abort', onAbort);
-      if (remote === undefined)
+      if (remote === undefined || stream === undefined)
         return fail(connectError(address.url, new Error('the WebSocket opened without a socket')));
       if (!address.secure && !remote.loopback && !checked.plainAllowed) {
         return fail(plainRefused(address.url, 'the remote address is not loopback'));
       }
       webSocket.removeAllListeners('error');
-      resolve(new WsMessageSocket(webSocket, remote, checked.metrics));
+      resolve(new WsMessageSocket(webSocket, stream, remote, checked.metrics));
     });
   });
 }

@@ -236,7 +236,7 @@ export class WebSocketListener implements Listener {
     // The hellos get their own time, since they take further round trips.
     this.#pending.add(socket);
     this.#webSockets.handleUpgrade(request, socket, Buffer.alloc(0), (webSocket) => {
-      const messages = new WsMessageSocket(webSocket, remote, this.#options.checked.metrics);
+      const messages = new WsMessageSocket(webSocket, socket, remote, this.#options.checked.metrics);
       const stopCounting = this.#countUnproven(socket, remote.address);
       const proofs = this.#options.challenging ? (this.#options.checked.proofs ?? NO_PROOFS) : undefined;
       this.#connections.add(messages, proofs, () => {

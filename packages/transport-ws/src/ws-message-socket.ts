@@ -1,3 +1,4 @@
+import type { Writable } from 'node:stream';
 import { ByteWriter } from '@flotilla/bytes';
 import { isBytes } from '@flotilla/errors/internal';
 import { microtask } from '@flotilla/runtime/internal';
@@ -10,10 +11,10 @@ import { CLOSE_NORMAL, closeReason } from './close-codes.js';
 
 /** While more bytes than this are unsent, pongs are delayed, and only the last ping is answered (RFC 6455, 5.5.3). */
 const PONG_UNSENT_BYTES_MAX = 16 * 1024;
-/** Messages from this size reuse one array. A new one for each would cause full garbage collections. */
+/** Messages from this size reuse arrays. A new one for each would cause full garbage collections. */
 const LENT_BYTES_MIN = 8_192;
-/** That array is released after this many smaller messages in a row. */
-const RELEASE_AFTER_MESSAGES = 32;
+/** Enough for the messages that two sockets send in one burst. */
+const SPARE_WRITERS_MAX = 16;
 /** How long the other side may take to answer a close frame, in ms. */
 const CLOSE_TIMEOUT_MS = 1_000;
 
@@ -31,21 +32,23 @@ export const wsOptions: WsOptions = {
   closeTimeout: CLOSE_TIMEOUT_MS,
 };
 
+/** The writers that are not lent. All sockets share them, so that one at rest holds none. */
+const spareWriters: ByteWriter[] = [];
+
 /** Messages over an open WebSocket of the library `ws`. */
 export class WsMessageSocket implements MessageSocket {
   readonly remote: RemoteIdentity;
   readonly takesViews = true;
   readonly #socket: WebSocket;
+  readonly #stream: Pick<Writable, 'cork' | 'uncork'>;
   readonly #metrics: TransportMetrics;
   #events: MessageSocketEvents | undefined;
   #early: (() => void)[] = [];
   #unsentBytes = 0;
-  /** Lengths of the messages that the system has not accepted yet. */
-  readonly #unsent = new Queue<number>();
+  /** The messages that the system has not accepted yet. */
+  readonly #unsent = new Queue<{ readonly bytes: number; readonly writer: ByteWriter | undefined }>();
+  /** The writer that holds the next message. */
   #lent: ByteWriter | undefined;
-  #smallInARow = 0;
-  /** The lent writer is free again when the system has accepted this many more messages. */
-  #lentFor = 0;
   readonly #onSent = (): void => this.#sent();
   /** Payload of the last unanswered ping. */
   #ping: Buffer | undefined;
@@ -53,9 +56,16 @@ export class WsMessageSocket implements MessageSocket {
   #ended = false;
   #over = false;
 
-  constructor(socket: WebSocket, remote: RemoteIdentity, metrics: TransportMetrics) {
+  /** @param stream The TCP or TLS socket below the WebSocket. */
+  constructor(
+    socket: WebSocket,
+    stream: Pick<Writable, 'cork' | 'uncork'>,
+    remote: RemoteIdentity,
+    metrics: TransportMetrics,
+  ) {
     this.remote = remote;
     this.#socket = socket;
+    this.#stream = stream;
     this.#metrics = metrics;
     socket.on('message', (data, isBinary) => this.#message(data, isBinary));
     socket.on('ping', (data) => {
@@ -84,19 +94,22 @@ export class WsMessageSocket implements MessageSocket {
   }
 
   lendWriter(bytes: number): ByteWriter | undefined {
-    this.#smallInARow = bytes < LENT_BYTES_MIN ? this.#smallInARow + 1 : 0;
-    if (this.#smallInARow === RELEASE_AFTER_MESSAGES) this.#lent = undefined;
-    if (this.#smallInARow > 0 || this.#lentFor > 0) return undefined;
-    const writer = (this.#lent ??= new ByteWriter(bytes));
-    this.#lentFor = this.#unsent.length + 1;
-    writer.reset();
-    return writer;
+    if (bytes < LENT_BYTES_MIN) return undefined;
+    this.#lent ??= spareWriters.pop() ?? new ByteWriter(bytes);
+    this.#lent.reset();
+    return this.#lent;
   }
 
   send(message: Uint8Array): void {
     if (this.#over || this.#ended || this.#socket.readyState !== this.#socket.OPEN) return;
     this.#unsentBytes += message.length;
-    this.#unsent.push(message.length);
+    this.#unsent.push({ bytes: message.length, writer: this.#lent });
+    this.#lent = undefined;
+    if (message.length >= LENT_BYTES_MIN) {
+      // A long message is usually one of a burst, which then takes one system call.
+      this.#stream.cork();
+      microtask(() => this.#stream.uncork());
+    }
     this.#socket.send(message, this.#onSent);
   }
 
@@ -109,11 +122,17 @@ export class WsMessageSocket implements MessageSocket {
 
   /** Called for each message in order, even if it could not be sent. */
   #sent(): void {
-    if (this.#lentFor > 0) this.#lentFor--;
+    const { bytes = 0, writer } = this.#unsent.shift() ?? {};
+    if (writer !== undefined && spareWriters.length < SPARE_WRITERS_MAX) spareWriters.push(writer);
     const waited = this.#unsentBytes > WAITED_FOR_BYTES;
-    this.#unsentBytes -= this.#unsent.shift() ?? 0;
+    this.#unsentBytes -= bytes;
     this.#answerPing();
-    if (waited && !this.#over) this.#events?.sent();
+    // The other messages of the burst are reported first, so that the sender finds room for a whole burst.
+    if (waited) microtask(() => this.#reportSent());
+  }
+
+  #reportSent(): void {
+    if (!this.#over) this.#events?.sent();
   }
 
   end(): void {

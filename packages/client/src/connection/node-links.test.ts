@@ -67,7 +67,8 @@ describe('routes to nodes', () => {
 });
 
 test('a client whose QUIC connections open, but keep stalling, changes to the wss: address of the node', async () => {
-  const cluster = await FakeCluster.start(3, 1);
+  // With fewer nodes, the search for a new map would dial every address anyway.
+  const cluster = await FakeCluster.start(5, 1);
   cluster.node(1).advertised = ['quic://n1:1', 'wss://n1:1'];
   const { runtime } = cluster.clientParts();
   const tcp = cluster.network.transport('tcp', { runtime });
@@ -88,7 +89,7 @@ test('a client whose QUIC connections open, but keep stalling, changes to the ws
   const client = await cluster.connect({
     runtime,
     transports: [transport, tcp],
-    endpoints: ['quic://n1:1', 'mem://n2:1'],
+    endpoints: cluster.nodes.flatMap(({ advertised }) => advertised.slice(0, 1)),
   });
   await writesAll(cluster, client);
   expect(dials).toEqual(['quic://n1:1']);

@@ -7,6 +7,8 @@ import { Piece } from './pieces.js';
 
 /** Maximum size of an ACK and an ACK_WANTED together. */
 export const FLOW_BYTES_MAX = 26;
+/** Half of the window of a fast link. This much is acknowledged at once, so that the sender need not pause. */
+const PROMPT_ACK_BYTES = 256 * 1_024;
 
 /** What the flow controls of a connection share. */
 export interface FlowHost {
@@ -28,6 +30,7 @@ export interface FlowHost {
 interface PacedOutlet {
   readonly pendingBytes: number;
   wake(): void;
+  wakeSoon(): void;
 }
 
 /**
@@ -219,7 +222,9 @@ export class FlowControl implements ConnectionFlow {
     // A ping is not a transfer, which would stand in for the heartbeats of its sender.
     if (this.#lastMessageBytes > FLOW_BYTES_MAX) this.receivedPart();
     this.#isAckDue = this.#isPaced;
-    this.#outlet.wake();
+    // By the next turn, one acknowledgement covers all input that is waiting, and an answer may have carried it.
+    if (this.#receivedBytes - this.#reportedBytes < PROMPT_ACK_BYTES) this.#outlet.wakeSoon();
+    else this.#outlet.wake();
   }
 
   readAck(reader: ByteReader): void {

@@ -90,7 +90,7 @@ export class MultiplexedIncomingStream implements IncomingStream {
     if (this.#consumed < CREDIT_BYTES || this.#endReceived) return;
     this.#window += this.#consumed;
     this.#owner.outlet.control.push(Piece.STREAM_CREDIT, this.number, this.#consumed);
-    this.#owner.outlet.wake();
+    this.#owner.outlet.wakeSoon();
     this.#consumed = 0;
   }
 

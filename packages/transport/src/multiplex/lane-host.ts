@@ -19,4 +19,6 @@ export interface LaneOutlet {
   readonly control: ControlLane;
   /** Something was queued: send it at the end of the turn. */
   wake(): void;
+  /** Something was queued that can wait for the next turn, and may share a message by then. */
+  wakeSoon(): void;
 }

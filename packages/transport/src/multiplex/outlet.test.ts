@@ -18,7 +18,14 @@ function sent(frames: readonly Uint8Array[], messageBytesWanted: number | undefi
   const flowHost = { address: 'peer', runtime, isPaced: false, isQueued: () => false, ping: () => undefined, ...times };
   const outlet = new Outlet(
     { unsentBytes: 0, messageBytesWanted, send: (message) => messages.push(message), end: () => undefined },
-    { metrics, flowHost, woken: () => undefined, overflowed: () => undefined, emptied: () => undefined },
+    {
+      metrics,
+      flowHost,
+      woken: () => undefined,
+      wokenSoon: () => undefined,
+      overflowed: () => undefined,
+      emptied: () => undefined,
+    },
   );
   const lane = new FrameLane({ limits: defaultTransportLimits, metrics }, Piece.FRAME);
   outlet.carry(lane);

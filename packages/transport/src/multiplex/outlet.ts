@@ -37,6 +37,8 @@ export interface OutletOwner {
   readonly flowHost: FlowHost;
   /** Something was queued in the outlet. */
   woken(outlet: Outlet): void;
+  /** Something was queued that is sent with the connection's next message, or else in the next turn. */
+  wokenSoon(outlet: Outlet): void;
   /** The other side sends without reading. The connection must be broken. */
   overflowed(error: Error): void;
   /** A retired outlet has sent everything and ended its channel. */
@@ -82,6 +84,10 @@ export class Outlet implements LaneOutlet {
 
   wake(): void {
     this.#owner.woken(this);
+  }
+
+  wakeSoon(): void {
+    this.#owner.wokenSoon(this);
   }
 
   /** The most that could be written now, in bytes. */

@@ -62,11 +62,21 @@ export class Outlets implements OutletOwner {
 
   woken(outlet: Outlet): void {
     if (this.#stopped) return;
-    if (!outlet.isScheduled) {
-      outlet.isScheduled = true;
-      this.#scheduled.push(outlet);
-    }
+    if (!outlet.isScheduled) this.#schedule(outlet);
     this.#turnEnd.queued();
+  }
+
+  wokenSoon(outlet: Outlet): void {
+    if (this.#stopped || outlet.isScheduled) return;
+    this.#schedule(outlet);
+    this.flowHost.runtime.nextTurn(() => {
+      if (outlet.isScheduled) this.#turnEnd.queued();
+    });
+  }
+
+  #schedule(outlet: Outlet): void {
+    outlet.isScheduled = true;
+    this.#scheduled.push(outlet);
   }
 
   /** Sends all that is queued, without waiting for room on the link. */

@@ -4,6 +4,7 @@ import { createMessage, type Message, MessageType } from '@flotilla/raft-core';
 import { delay } from '@flotilla/runtime';
 import { backoffMs } from '@flotilla/runtime/internal';
 import type { StoredSnapshot } from '@flotilla/storage';
+import type { ConnectionFlow } from '@flotilla/transport';
 import { encodeSnapshotStreamHeader, type SnapshotStreamAnswer, type SnapshotStreamHeader } from '@flotilla/wire';
 import { decodeSnapshotStreamAnswer } from '@flotilla/wire/internal';
 import { Semaphore } from '../async/task-queues.js';
@@ -36,8 +37,8 @@ interface Running {
 
 /** The longest pause before a retry, as a multiple of the first. */
 const PAUSE_GROWTH_MAX = 64;
-/** A transfer makes progress if it sends this much within the stall timeout. */
-const STEP_BYTES = 64 * 1024;
+/** A transfer makes progress if it sends one step within the stall timeout. A step is what the link carries in `ms`. */
+const STEP = { ms: 20, bytesMin: 64 * 1024, bytesMax: 512 * 1024 };
 
 /**
  * Streams snapshots to peers that lag behind the log. Transfers are limited, throttled, checksummed and resumable. The
@@ -171,9 +172,11 @@ export class SnapshotSender {
             const chunk = piece.subarray(at, at + options.chunkBytes);
             await this.#throttle.take(chunk.length, signal);
             for (const bytes of [chunkHeader(chunk), chunk]) {
-              for (let sent = 0; sent < bytes.length; sent += STEP_BYTES) {
+              for (let sent = 0; sent < bytes.length;) {
                 if (isSilent()) throw transferAborted();
-                await step(stream.write(bytes.subarray(sent, sent + STEP_BYTES)));
+                const part = bytes.subarray(sent, sent + stepBytes(peers.flowOf(message.to)));
+                await step(stream.write(part));
+                sent += part.length;
               }
             }
           }
@@ -196,6 +199,11 @@ export class SnapshotSender {
     for (const { abort } of this.#running.values()) abort.abort(transferAborted());
     await Promise.all(this.#ended);
   }
+}
+
+function stepBytes(flow: ConnectionFlow | undefined): number {
+  if (flow === undefined || flow.bytesPerSecond === Infinity) return STEP.bytesMin;
+  return Math.min(Math.max(Math.floor((flow.bytesPerSecond * STEP.ms) / 1_000), STEP.bytesMin), STEP.bytesMax);
 }
 
 function headerOf(

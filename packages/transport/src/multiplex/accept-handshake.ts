@@ -18,8 +18,9 @@ export interface Accepting {
   accept(connection: MultiplexedConnection): void;
   /** Called when the dialler is known: just before `accept`, or for an anonymous one when it is admitted. */
   readonly verified?: (() => void) | undefined;
-  /** Called once, when the handshake has failed or the connection has ended. */
-  ended(): void;
+  failed(): void;
+  /** Called when the connection has ended. The connection keeps only this, so the rest of the handshake can be freed. */
+  readonly ended: (connection: MultiplexedConnection) => void;
 }
 
 /**
@@ -105,8 +106,8 @@ export class AcceptedHello extends HelloExchange {
       this.#timer.cancel();
       this.#accepting.verified?.();
     };
-    const probation = this.remote.anonymous === true ? new Probation(verified) : undefined;
-    const connection = (this.#connection = this.open(remote, () => this.#ended(), { probation, awaitsReady }));
+    const probation = this.remote.anonymous === true ? new Probation(verified, () => this.#timer.cancel()) : undefined;
+    const connection = (this.#connection = this.open(remote, this.#accepting.ended, { probation, awaitsReady }));
     try {
       if (probation === undefined) verified();
       this.#accepting.accept(connection);
@@ -117,11 +118,7 @@ export class AcceptedHello extends HelloExchange {
   }
 
   protected override failed(): void {
-    this.#ended();
-  }
-
-  #ended(): void {
     this.#timer.cancel();
-    this.#accepting.ended();
+    this.#accepting.failed();
   }
 }

@@ -28,6 +28,10 @@ export class ConnectionSet extends DialledConnections {
   readonly #pending = new Set<AcceptedHello>();
   /** Accepted sockets that have not ended. Dialled ones do not count against `connectionsMax`. */
   #accepted = 0;
+  readonly #acceptedEnded = (connection: MultiplexedConnection): void => {
+    this.#accepted--;
+    this.open.delete(connection);
+  };
 
   /** @throws {FlotillaError} InvalidConfig */
   constructor(options: CarrierOptions | MultiplexOptions = {}) {
@@ -52,21 +56,19 @@ export class ConnectionSet extends DialledConnections {
     const { limits } = this.options;
     if (!this.admits()) return socket.destroy(overloaded('connections', limits.connectionsMax));
     this.#accepted++;
-    let connection: MultiplexedConnection | undefined;
     const pending = new AcceptedHello(socket, accepting.handshake, this.options, {
       timeoutMs: accepting.timeoutMs ?? limits.handshakeTimeoutMs,
       proofs: accepting.proofs,
       verified: accepting.verified,
       accept: (accepted) => {
-        connection = accepted;
         this.#pending.delete(pending);
         this.open.add(accepted);
         accepting.accept(accepted);
       },
-      ended: () => {
+      ended: this.#acceptedEnded,
+      failed: () => {
         this.#accepted--;
         this.#pending.delete(pending);
-        if (connection !== undefined) this.open.delete(connection);
       },
     });
     this.#pending.add(pending);

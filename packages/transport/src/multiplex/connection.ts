@@ -45,7 +45,7 @@ export interface Opening {
   /** How long the other side took to answer, in ms. */
   readonly roundTripMs: number;
   /** Called once, when the connection has ended. */
-  ended(): void;
+  readonly ended: (connection: MultiplexedConnection) => void;
   readonly probation?: Probation | undefined;
   /** The last message of the dialler's handshake is still to come. */
   readonly awaitsReady?: boolean;
@@ -71,16 +71,17 @@ export class MultiplexedConnection implements Connection, MessageReaderHost, Liv
   readonly flow: FlowControl;
   readonly #socket: MessageSocket;
   readonly #options: ConnectionOptions;
-  readonly #opening: Opening;
+  readonly #ended: Opening['ended'];
   readonly #outlets: Outlets;
   /** The channel for keep-alive, and for all lanes if there is only one. */
   readonly #main: Inlet;
-  readonly #incomingChannels: IncomingChannels;
   readonly #framesOutlet: Outlet;
   readonly #frames: FrameLanes;
   readonly #requests: RequestLane;
   readonly #incomingRequests: IncomingRequests | undefined;
-  readonly #streams: StreamLane | undefined;
+  /** Made for the first stream. Most connections never have one. */
+  #streams: StreamLane | undefined;
+  #incomingChannels: IncomingChannels | undefined;
   readonly #reader: MessageReader;
 
   #state: 'open' | 'closing' | 'closed' = 'open';
@@ -103,7 +104,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost, Liv
   constructor(socket: MessageSocket, options: ConnectionOptions, opening: Opening) {
     this.#socket = socket;
     this.#options = options;
-    this.#opening = opening;
+    this.#ended = opening.ended;
     this.#probation = opening.probation;
     this.#awaitsReady = opening.awaitsReady === true;
     this.remote = opening.remote;
@@ -131,10 +132,6 @@ export class MultiplexedConnection implements Connection, MessageReaderHost, Liv
       sent: () => this.#sent(),
       overflowed: (error) => this.destroy(error),
     });
-    this.#incomingChannels = new IncomingChannels(
-      (channel) => void this.#streamOutlet(channel, undefined),
-      () => this.#abort(malformedFrame(this.address, 'too many open channels')),
-    );
     const { channels } = socket;
     const main = this.#outlets.add(socket);
     this.#main = { outlet: main, lane: channels === undefined ? undefined : PieceLane.CONTROL, stream: undefined };
@@ -143,25 +140,23 @@ export class MultiplexedConnection implements Connection, MessageReaderHost, Liv
     this.flow = frames.flow;
     const requests = channels === undefined ? main : this.#outlets.add(channels.requests);
     if (channels !== undefined) {
+      const isAnonymous = opening.probation !== undefined;
       this.#listen = () => {
         this.#read(channels.frames, { outlet: frames, lane: PieceLane.FRAMES, stream: undefined });
         this.#read(channels.requests, { outlet: requests, lane: PieceLane.REQUESTS, stream: undefined });
         // Anonymous diallers are clients, which open no streams. Each channel could hold a large message.
-        if (opening.probation === undefined) channels.accept((channel) => this.#incomingChannels.add(channel));
+        if (!isAnonymous) channels.accept((channel) => this.#acceptChannel(channel));
       };
     }
     this.#frames = new FrameLanes(this, frames, isPaced);
     this.#requests = new RequestLane(this, requests);
     const { parts } = options;
     this.#incomingRequests = parts && new parts.IncomingRequests(this, requests, this.#requests);
-    this.#streams = parts && new parts.StreamLane(this, channels === undefined ? main : this.#streamChannels(channels));
     requests.carry(this.#requests);
-    if (channels === undefined && this.#streams !== undefined) main.carry(this.#streams);
     this.#reader = new MessageReader(this, {
       frames: this.#frames,
       requests: this.#requests,
       incomingRequests: this.#incomingRequests,
-      streams: this.#streams,
       keepAlive: main,
     });
     this.metrics.connectionsOpen++;
@@ -185,10 +180,28 @@ export class MultiplexedConnection implements Connection, MessageReaderHost, Liv
       this.#stalls = parts && new parts.StallDetector(this.address, keepAlive, main.flow);
   }
 
+  streamLane(): StreamLane | undefined {
+    const { parts } = this.#options;
+    if (this.#streams !== undefined || parts === undefined) return this.#streams;
+    const { channels } = this.#socket;
+    const { outlet } = this.#main;
+    this.#streams = new parts.StreamLane(this, channels === undefined ? outlet : this.#streamChannels(channels));
+    if (channels === undefined) outlet.carry(this.#streams);
+    return this.#streams;
+  }
+
+  #acceptChannel(channel: MessageChannel): void {
+    this.#incomingChannels ??= new IncomingChannels(
+      (next) => void this.#streamOutlet(next, undefined),
+      () => this.#abort(malformedFrame(this.address, 'too many open channels')),
+    );
+    this.#incomingChannels.add(channel);
+  }
+
   #streamChannels(channels: MessageChannels): StreamChannels {
     return {
       open: (stream) => this.#streamOutlet(channels.open(), stream),
-      released: () => this.#incomingChannels.over(),
+      released: () => this.#incomingChannels?.over(),
     };
   }
 
@@ -261,8 +274,9 @@ export class MultiplexedConnection implements Connection, MessageReaderHost, Liv
 
   openStream(header: Uint8Array, options?: { readonly signal?: AbortSignal }): Promise<OutgoingStream> {
     if (this.#state !== 'open') return Promise.reject(this.#closedError());
-    if (this.#streams === undefined) return Promise.reject(invalidConfig('transports', 'must support streams'));
-    return this.#streams.open(header, options?.signal);
+    const streams = this.streamLane();
+    if (streams === undefined) return Promise.reject(invalidConfig('transports', 'must support streams'));
+    return streams.open(header, options?.signal);
   }
 
   #closedError(): FlotillaError<'ConnectionClosed'> {
@@ -406,7 +420,8 @@ export class MultiplexedConnection implements Connection, MessageReaderHost, Liv
       const error = reason.error ?? connectionClosed(this.address, reason, 'unknown');
       this.#options.observe({ type: 'connection-broken', address: this.address, error });
     }
-    this.#opening.ended();
+    this.#probation?.ended();
+    this.#ended(this);
     if (this.#events !== undefined) this.#reportClosedSoon(reason);
     for (const resolve of this.#closeWaiters.splice(0)) resolve();
   }

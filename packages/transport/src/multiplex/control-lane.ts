@@ -1,6 +1,6 @@
 import { ByteWriter } from '@flotilla/bytes';
 import { overloaded } from './errors.js';
-import { ABORT_TEXT_BYTES_MAX, Piece } from './pieces.js';
+import { ABORT_TEXT_BYTES_MAX, Piece, PIECE_HEADER_BYTES_MAX } from './pieces.js';
 import { Queue } from './queue.js';
 
 /** Approximate memory of a queued piece in addition to its bytes. */
@@ -16,7 +16,6 @@ export class ControlLane {
   readonly #pieces = new Queue<Uint8Array>();
   #bytes = 0;
   #pongDue = false;
-  readonly #writer = new ByteWriter(64);
   readonly #overflow: (error: Error) => void;
 
   /** @param overflow Called if the other side sends without reading. The connection must then be broken. */
@@ -31,17 +30,19 @@ export class ControlLane {
 
   /** Queues a piece with a kind and numbers. */
   push(kind: number, ...numbers: readonly number[]): void {
-    this.#writer.u8(kind);
-    for (const number of numbers) this.#writer.varint(number);
-    this.#add();
+    const writer = new ByteWriter(PIECE_HEADER_BYTES_MAX);
+    writer.u8(kind);
+    for (const number of numbers) writer.varint(number);
+    this.#add(writer.copy());
   }
 
   /** Queues a piece with a kind, a number and bytes. */
   pushBytes(kind: number, number: number, bytes: Uint8Array): void {
-    this.#writer.u8(kind);
-    this.#writer.varint(number);
-    this.#writer.bytes(bytes);
-    this.#add();
+    const writer = new ByteWriter(PIECE_HEADER_BYTES_MAX);
+    writer.u8(kind);
+    writer.varint(number);
+    writer.bytes(bytes);
+    this.#add(writer.copy());
   }
 
   /** Queues the answer to pings. One answer is enough for any number of them. */
@@ -49,9 +50,7 @@ export class ControlLane {
     this.#pongDue = true;
   }
 
-  #add(): void {
-    const piece = this.#writer.copy();
-    this.#writer.reset();
+  #add(piece: Uint8Array): void {
     const held = this.#bytes + this.#pieces.length * PIECE_OVERHEAD_BYTES;
     if (held + piece.length > CONTROL_BYTES_MAX) {
       this.#overflow(overloaded('unread control bytes', CONTROL_BYTES_MAX));

@@ -2,12 +2,12 @@ import type { ByteWriter } from '@flotilla/bytes';
 import type { FramePriority } from '../transport.js';
 import { FrameLane } from './frame-lane.js';
 import type { LaneHost } from './lane-host.js';
-import type { Outlet } from './outlet.js';
+import type { Lane, Outlet } from './outlet.js';
 import { Piece, PIECE_BYTES_MAX } from './pieces.js';
 import { Queue } from './queue.js';
 
 /** The lanes of urgent, ordinary and bulk frames. */
-export class FrameLanes {
+export class FrameLanes implements Lane {
   readonly #urgent: FrameLane;
   readonly #ordinary: FrameLane;
   readonly #bulk: FrameLane;
@@ -29,12 +29,12 @@ export class FrameLanes {
     this.#hasPriorities = hasPriorities;
     outlet.carryFirst(this.#urgent);
     outlet.carry(this.#ordinary);
-    outlet.carry({
-      get pendingBytes() {
-        return bulk.pendingBytes;
-      },
-      write: (writer, room) => this.#writeBulk(writer, room),
-    });
+    outlet.carry(this);
+  }
+
+  /** Of the bulk lane, which the outlet reaches through this object so that it keeps its order. */
+  get pendingBytes(): number {
+    return this.#bulk.pendingBytes;
   }
 
   /** Frames and bytes in all queues. */
@@ -60,7 +60,8 @@ export class FrameLanes {
     return priority === 'urgent' ? this.#urgent : this.#bulk;
   }
 
-  #writeBulk(writer: ByteWriter, room: number): void {
+  /** Writes bulk data, unless an earlier ordinary frame is still queued. */
+  write(writer: ByteWriter, room: number): void {
     if ((this.#bulkAfter.first ?? Infinity) > this.#ordinary.finished) return;
     this.#bulk.write(writer, room, 1);
     if (this.#bulkAfter.length > this.#bulk.frames) this.#bulkAfter.shift();

@@ -178,7 +178,7 @@ export abstract class HelloExchange {
   /** Both hellos are verified: turns the socket into a connection. */
   protected open(
     remote: RemoteHello,
-    ended: () => void,
+    ended: Opening['ended'],
     accepted?: Pick<Opening, 'probation' | 'awaitsReady'>,
   ): MultiplexedConnection {
     this.end();

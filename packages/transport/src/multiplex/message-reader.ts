@@ -15,6 +15,8 @@ export const PieceLane = { CONTROL: 0, FRAMES: 1, REQUESTS: 2, STREAMS: 3 } as c
 /** What the reader needs from the connection. */
 export interface MessageReaderHost extends LaneHost {
   readonly isOpen: boolean;
+  /** Undefined if this side serves no streams. */
+  streamLane(): StreamLane | undefined;
   /** Calls a user's callback. If it throws, the connection ends. */
   call(callback: () => void): void;
 }
@@ -24,7 +26,6 @@ export interface Lanes {
   readonly frames: FrameLanes;
   readonly requests: RequestLane;
   readonly incomingRequests: IncomingRequests | undefined;
-  readonly streams: StreamLane | undefined;
   readonly keepAlive: Outlet;
 }
 
@@ -76,7 +77,7 @@ export class MessageReader {
   }
 
   #readPiece(kind: number, reader: ByteReader, events: ConnectionEvents, inlet: Inlet): void {
-    const { requests, incomingRequests, streams, keepAlive } = this.#lanes;
+    const { requests, incomingRequests, keepAlive } = this.#lanes;
     const { flow } = inlet.outlet;
     switch (kind) {
       case Piece.ACK:
@@ -94,18 +95,18 @@ export class MessageReader {
       case Piece.CANCEL:
         return this.#served(incomingRequests).readCancel(reader);
       case Piece.STREAM_OPEN: {
-        const stream = this.#served(streams).readOpen(reader, inlet);
+        const stream = this.#served(this.#host.streamLane()).readOpen(reader, inlet);
         return this.#host.call(() => events.stream(stream));
       }
       case Piece.STREAM_DATA:
       case Piece.STREAM_END:
       case Piece.STREAM_ABORT:
         flow.receivedPart();
-        return this.#served(streams).readFromSender(kind, reader, inlet);
+        return this.#served(this.#host.streamLane()).readFromSender(kind, reader, inlet);
       case Piece.STREAM_CREDIT:
       case Piece.STREAM_ANSWER:
       case Piece.STREAM_REFUSE:
-        return this.#served(streams).readFromReceiver(kind, reader, inlet);
+        return this.#served(this.#host.streamLane()).readFromReceiver(kind, reader, inlet);
       case Piece.PING:
         keepAlive.control.pong();
         return keepAlive.wake();

@@ -7,9 +7,12 @@ export const ANONYMOUS_BYTES_MAX: number = 16 * 1024;
 export class Probation {
   /** Called when the dialler is admitted. */
   readonly passed: () => void;
+  /** Called instead if the connection ends first. */
+  readonly ended: () => void;
   #bytes = 0;
 
-  constructor(passed: () => void) {
+  constructor(passed: () => void, ended: () => void) {
+    this.ended = ended;
     this.passed = passed;
   }
 

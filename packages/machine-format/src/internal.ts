@@ -13,27 +13,33 @@ export {
 export { decodeHead, encodeHead, type Head, intactHead, NO_HEAD } from './stored/head.js';
 export { absentState, type InstanceState, loadState, type ShapedState, stateOf } from './stored/instance-state.js';
 export {
-  AWAITED_PREFIX,
   decodeOutboxItem,
+  FAILED_PREFIX,
   type Failure,
-  FAILURES_SUFFIX,
+  intactOutboxItem,
   keyWithSuffix,
   MAILBOX,
   OUTBOX_PREFIX,
   type OutboxItem,
+  publicItemOf,
   RECEIPT_PREFIX,
+  type StoredOutboxItem,
 } from './stored/outbox-format.js';
 export { inSlices, SLICE_MS, type Steps } from './stored/steps.js';
 export {
+  AWAITED_PREFIX,
   END_SUFFIX,
+  FAILURES_SUFFIX,
   partSuffix,
   type ReadKey,
   REPLY_PREFIX,
+  SAVE_DELETES_UNTIL,
   savePrefix,
   TIMER_PREFIX,
+  TRACE_CONTEXT_PREFIX,
   TRACE_SUFFIX,
 } from './stored/suffixes.js';
-export { decodeTimer, encodeTimer, scheduledCommandOf, timeOfTimer, timerIdOf } from './stored/timer-format.js';
+export { decodeTimer, encodeTimer, scheduledCommandOf, timeOfTimer, timerIdOf, versionOfTimer } from './stored/timer-format.js';
 export { decodeTrace, encodeTrace, failedTimerOf, type TraceRecord } from './stored/trace-format.js';
 export { copyOf, copyInSteps } from './values/copy.js';
 export { type Entries, entriesOf } from './values/entries.js';

@@ -17,6 +17,12 @@ export interface QueryContext {
 export interface CommandContext extends QueryContext {
   /** The instance whose message runs this command; otherwise undefined. */
   readonly sender: Pick<Receiver, 'machine' | 'key'> | undefined;
+  /**
+   * In a timer, a message, `done` and `failed`: the version of the machine that wrote the arguments, which `migrate` does
+   * not convert. For a message, it is a version of the sender's machine. Undefined in the command of a caller, and for
+   * work that release 0.5 stored.
+   */
+  readonly argumentsVersion?: number | undefined;
   /** A number from 0 to below 1. Not for secrets. */
   random(): number;
   /**
@@ -24,9 +30,12 @@ export interface CommandContext extends QueryContext {
    * at once. If this command throws, the timer is not set. Returns an id for `cancel`.
    */
   schedule(at: number | Date, command: string, ...args: unknown[]): string;
-  /** Cancels a timer of this instance. Returns whether it was still waiting. */
+  /**
+   * Cancels a timer or an effect of this instance. Returns whether it had not ended yet. A cancelled effect runs neither
+   * `done` nor `failed`. Its signal aborts, but an attempt that has begun may still do its work.
+   */
   cancel(id: string | undefined): boolean;
-  /** Runs one of the machine's `effects` at least once, after this command has committed. Returns its id. */
+  /** Runs one of the machine's `effects` at least once, after this command has committed. Returns its id, also for `cancel`. */
   effect(name: string, args?: readonly unknown[], options?: EffectOptions): string;
   /**
    * Runs a command of another instance exactly once, after this command has committed, and after this instance's earlier
@@ -45,12 +54,20 @@ export interface CommandContext extends QueryContext {
 export interface EffectOptions<Command = string> {
   /** The command for its result: `(state, result, ...args)`. */
   readonly done?: Command | undefined;
-  /** The command for its final error: `(state, { name, message }, ...args)`. */
+  /** The command for its final error: `(state, failure, ...args)`. */
   readonly failed?: Command | undefined;
-  /** How often it may throw (default 10, at most 10,000). An error with `retry: false` is final at once. */
+  /**
+   * How often it may throw (default 10, at most 10,000). An error with `retry: false` is final at once, and one with
+   * `retryAfterMs` names the pause before the next attempt.
+   */
   readonly attempts?: number | undefined;
   /** How long one attempt may take, in ms (default 60,000, at most a day). */
   readonly timeoutMs?: number | undefined;
+  /**
+   * How many effects of this name and machine may run at once in the whole cluster (at most 1,000). Only those that were
+   * given the option count.
+   */
+  readonly concurrency?: number | undefined;
 }
 
 /** The instance that gets a message. */
@@ -58,7 +75,7 @@ export interface Receiver<Command = string> {
   /** Its name in `machines`, or `default`. */
   readonly machine: string;
   readonly key?: string | undefined;
-  /** The sender's command for a refusal: `(state, { name, message }, ...args)`. */
+  /** The sender's command for a refusal: `(state, failure, ...args)`. `failure.to` is this receiver. */
   readonly failed?: Command | undefined;
 }
 
@@ -68,9 +85,11 @@ export interface EffectContext {
   readonly id: string;
   /** The instance's key. */
   readonly key: string | undefined;
-  /** 1, and one more for each attempt that has thrown. */
+  /** 1, and one more for each earlier attempt that has thrown, or that a stop or a crash may have interrupted. */
   readonly attempt: number;
-  /** Aborts when the attempt times out, or this member stops leading the instance. */
+  /** The version of the machine whose command ordered the effect. Undefined if release 0.5 stored it. */
+  readonly argumentsVersion?: number | undefined;
+  /** Aborts when the attempt times out, the effect is cancelled or dropped, or this member stops. */
   readonly signal: AbortSignal;
 }
 

@@ -11,4 +11,4 @@ export { type ChangeEntry, decodeEntry } from './instance/change-entry.js';
 export { runContext } from './instance/run-context.js';
 export { isEqual } from '@flotilla/machine-format/internal';
 export { checkName, messageOf } from './outbox/outgoing.js';
-export { failureOf } from './timers/timer-trace.js';
+export { failureOf } from './instance/failure.js';

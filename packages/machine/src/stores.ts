@@ -11,7 +11,7 @@ interface MachineStores {
   readonly finishUpgrade: () => Promise<void>;
   /**
    * Starts no more effects on this member. Resolves when the running ones have ended and are recorded, or when the signal
-   * aborts. Never rejects.
+   * aborts, which aborts them. It may hand its groups over meanwhile. Never rejects.
    */
   readonly drain: (signal: AbortSignal) => Promise<void>;
   /** When the first timer of any replica is due, in ms since 1970; Infinity if there is none. 0 while an outbox has work. */
@@ -25,7 +25,7 @@ export function storesOfMachines(machines: MachinesByName, options: TimerOptions
   return {
     groups,
     finishUpgrade: () => handler.finishUpgrade(),
-    drain: async (signal) => handler.next?.outbox.keeper.drain(signal),
+    drain: async (signal) => handler.next?.outbox.attempts.drain(signal),
     firstTimerMs: () => (handler.next?.outbox.keeper.isIdle === false ? 0 : (handler.next?.timers.firstMs ?? Infinity)),
   };
 }

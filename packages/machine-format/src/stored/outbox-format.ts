@@ -2,10 +2,18 @@
 import { malformedFrame } from '@flotilla/errors/internal';
 import { decodeValue } from '../values/value-codec.js';
 
-/** Why an effect failed, or a message was refused. Both texts are cut after 1,000 characters. */
+/** Why an effect failed, or a message was refused. The name and the message are cut after 1,000 characters. */
 export interface Failure {
   readonly name: string;
   readonly message: string;
+  /** The error's `code`, if that is a string or a number. */
+  readonly code?: string | number;
+  /** The error's `cause`, up to three deep. Its texts are cut after 200 characters. */
+  readonly cause?: Failure;
+  /** Set if any attempt of the effect timed out or was interrupted, so that its work may have happened. */
+  readonly outcome?: 'unknown';
+  /** The receiver that refused the message. */
+  readonly to?: { readonly machine: string; readonly key: string | undefined };
 }
 
 /** An effect or a message. */
@@ -14,21 +22,46 @@ export interface OutboxItem {
   readonly id: string;
   /** The effect, or the command of the receiver. */
   readonly name: string;
-  /** Among failures, undefined if they took more than 4 KiB. */
+  /** Among the last failures of an instance, undefined if they took more than 4 KiB. */
   readonly args: readonly unknown[] | undefined;
   /** The receiver of a message; undefined for an effect. */
   readonly to?: { readonly machine: string; readonly key: string | undefined };
   /** When its command ran, in ms since 1970. */
   readonly createdAtMs: number;
+  /** The version of the machine in which its command ran. Undefined if release 0.5 stored it. */
+  readonly version?: number | undefined;
   /** The commands that get its result and its final error. */
   readonly done?: string | undefined;
   readonly failed?: string | undefined;
   /** The limits of an effect. */
   readonly attempts?: number;
   readonly timeoutMs?: number;
+  readonly concurrency?: number;
   /** How often it has failed, and the last error. */
   readonly failures: number;
   readonly error?: Failure;
+  /** How often a member has stopped or died while it may have been running the effect. */
+  readonly interruptions?: number;
+  /** When the next attempt is due after a failed one, in ms since 1970. */
+  readonly retryAtMs?: number | undefined;
+  /** Whether the effect waits for an operator, because the members that ran it kept dying. */
+  readonly parked?: boolean;
+}
+
+/** An item with what only members need. Release 0.5 ignores the fields that it does not know, and keeps them. */
+export interface StoredOutboxItem extends OutboxItem {
+  /** The only process that may start the effect without a further entry. Empty for none; undefined from release 0.5. */
+  readonly runner?: string;
+  /** The interruptions in a row in which its runner vanished. */
+  readonly crashes?: number;
+  /** Whether an attempt has timed out. */
+  readonly timedOut?: boolean;
+  /** The length of the pause that ends at `retryAtMs`. It bounds the wait if a clock is wrong. */
+  readonly pauseMs?: number;
+  /** Whether an operator has dropped the message. Its receiver refuses it, unless it has run already. */
+  readonly dropped?: boolean;
+  /** See `Call.trace`. */
+  readonly trace?: string | undefined;
 }
 
 /**
@@ -39,10 +72,8 @@ export const MAILBOX = '~';
 export const OUTBOX_PREFIX = '~/out/';
 /** Begins the suffixes of receipts: the messages that have run here, and that their sender may still repeat. */
 export const RECEIPT_PREFIX = '~/got/';
-/** With an item's id, the key that says that this instance awaits its end. A successor under the same key does not. */
-export const AWAITED_PREFIX = '/waits/';
-/** The key with the last effects and messages that have failed for good. */
-export const FAILURES_SUFFIX = '/unsuccessful';
+/** Begins the suffixes of the items that have failed without a command to hear of it. An operator can retry them. */
+export const FAILED_PREFIX = '~/failed/';
 
 /** The key for a suffix, given that of the instance's head. */
 export function keyWithSuffix(head: string, suffix: string): string {
@@ -50,8 +81,24 @@ export function keyWithSuffix(head: string, suffix: string): string {
 }
 
 /** @throws {FlotillaError} MalformedFrame */
-export function decodeOutboxItem(bytes: Uint8Array): OutboxItem {
-  const item = decodeValue(bytes) as OutboxItem | undefined;
+export function decodeOutboxItem(bytes: Uint8Array): StoredOutboxItem {
+  const item = decodeValue(bytes) as StoredOutboxItem | undefined;
   if (typeof item?.id === 'string' && typeof item.name === 'string' && Array.isArray(item.args)) return item;
   throw malformedFrame('a client has overwritten an effect or a message');
+}
+
+/** Like `decodeOutboxItem`. Undefined if the key is missing, or a client has overwritten it. */
+export function intactOutboxItem(bytes: Uint8Array | undefined): StoredOutboxItem | undefined {
+  try {
+    return bytes && decodeOutboxItem(bytes);
+  } catch {
+    return undefined;
+  }
+}
+
+/** An item as users see it. */
+export function publicItemOf(stored: StoredOutboxItem): OutboxItem {
+  const item = { ...stored };
+  for (const field of ['runner', 'crashes', 'timedOut', 'pauseMs', 'dropped', 'trace'] as const) delete item[field];
+  return item;
 }

@@ -15,11 +15,29 @@ export function partSuffix(saveId: number, part: number): string {
   return `${savePrefix(saveId)}${part}`;
 }
 
-/** Begins the suffixes of timers. The timer's id follows. A save of the state spares the keys from here on. */
-export const TIMER_PREFIX = '/timer/';
+/**
+ * A save of the state deletes the instance's other keys below this suffix. The replicas of all releases must delete the
+ * same keys, so the bound can never move.
+ */
+export const SAVE_DELETES_UNTIL = '/timer/';
+
+/** A suffix that a save spares. The type admits only those that sort from `SAVE_DELETES_UNTIL` on. */
+type LastingSuffix = `/${'timer/' | 'tr' | 'u' | 'v' | 'w' | 'x' | 'y' | 'z'}${string}`;
+
+/** Begins the suffixes of timers. The timer's id follows. */
+export const TIMER_PREFIX: LastingSuffix = '/timer/';
 
 /** The key with the last timers that failed. */
-export const TRACE_SUFFIX = '/trace';
+export const TRACE_SUFFIX: LastingSuffix = '/trace';
+
+/** With the id of a timer for `done` or `failed`, the key with its W3C trace context. */
+export const TRACE_CONTEXT_PREFIX: LastingSuffix = '/traced/';
+
+/** The key with the last effects and messages that have failed for good. */
+export const FAILURES_SUFFIX: LastingSuffix = '/unsuccessful';
+
+/** With an item's id, the key that says that this instance awaits its end. A successor under the same key does not. */
+export const AWAITED_PREFIX: LastingSuffix = '/waits/';
 
 /** Ends the keys of an instance, since `0` is the character after `/`. */
 export const END_SUFFIX = '0';

@@ -21,8 +21,15 @@ const NUMBER_DIGITS = 9;
 const TIMER = /* @__PURE__ */ struct<Call>({ name: /* @__PURE__ */ utf8(), args: /* @__PURE__ */ blob() });
 const NOT_A_TIMER = /* @__PURE__ */ malformed('a timer');
 
-export function timerIdOf(atMs: number, number: number): string {
-  return `${atMs.toString(36).padStart(TIME_DIGITS, '0')}-${number.toString(36).padStart(NUMBER_DIGITS, '0')}`;
+/** @param version That of the machine which wrote the arguments. It is in the id, where earlier releases ignore it */
+export function timerIdOf(atMs: number, number: number, version?: number): string {
+  const id = `${atMs.toString(36).padStart(TIME_DIGITS, '0')}-${number.toString(36).padStart(NUMBER_DIGITS, '0')}`;
+  return version === undefined ? id : `${id}-${version}`;
+}
+
+/** Undefined for a timer of release 0.5 or earlier. */
+export function versionOfTimer(id: string): number | undefined {
+  return Number(id.split('-')[2]) || undefined;
 }
 
 /** In ms since 1970. */

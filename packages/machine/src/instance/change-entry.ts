@@ -18,7 +18,7 @@ export interface ChangeEntry {
   readonly baseId: number;
   /** Keys that earlier entries have staged for this one, or that it rewrites. It applies only if all exist. */
   readonly staged: readonly string[];
-  /** If set, the instance's other keys are deleted, except timers and those that begin with this suffix. */
+  /** If set, the instance's keys below `SAVE_DELETES_UNTIL` are deleted, except its head and those that begin with this suffix. */
   readonly keepOnly: string | undefined;
   /** The keys of timers, effects, messages and receipts that have ended. The entry applies only if all exist. */
   readonly deletes: readonly string[];

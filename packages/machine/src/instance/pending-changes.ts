@@ -7,6 +7,7 @@ import {
   sizeOf,
   SMALL_BYTES_MAX,
 } from '@flotilla/machine-format/internal';
+import { KEY_BYTES, type Outgoing } from '../outbox/outgoing.js';
 import { TimerChanges, type Timers } from '../timers/timer-changes.js';
 import type { Put } from './change-entry.js';
 import type { Run } from './machine-code.js';
@@ -37,7 +38,7 @@ export class PendingChanges {
   /** The new value of the instance's trace, if a timer has failed. */
   trace: Uint8Array | undefined;
   /** What becomes of the keys of effects and messages. The entry applies only if those in `deletes` and `required` exist. */
-  readonly puts: Put[] = [];
+  puts: Put[] = [];
   readonly deletes: string[] = [];
   readonly required: string[] = [];
   /** The new effects and messages. */
@@ -63,21 +64,35 @@ export class PendingChanges {
     if (run.removesInstance) this.removesInstance = true;
     else this.#changeState(run);
     if (run.timers !== undefined) this.#changeTimers(run.timers);
-    if (run.outgoing !== undefined) {
-      this.puts.push(...run.outgoing.puts);
-      this.outgoing += run.outgoing.count;
-      this.#outgoingBytes += run.outgoing.bytes;
-    }
+    if (run.outgoing !== undefined) this.#changeOutbox(run.outgoing);
     if (this.bytes > PATCH_BYTES_MAX) this.patches = undefined;
     this.growth += growth;
     this.timeMs = timeMs;
   }
 
-  /** Sets a timer that no command has asked for. @throws {FlotillaError} LimitExceeded */
-  setTimer(atMs: number, call: Call): void {
+  #changeOutbox({ puts, cancelled, count, bytes }: Outgoing): void {
+    this.puts.push(...puts);
+    this.outgoing += count;
+    this.#outgoingBytes += bytes + cancelled.size * KEY_BYTES;
+    if (cancelled.size === 0) return;
+    // An effect that is ordered and cancelled in one entry is never stored.
+    const stored = new Set(cancelled);
+    this.puts = this.puts.filter(({ suffix }) => !stored.delete(suffix));
+    this.deletes.push(...stored);
+  }
+
+  /** Gives a key a new value. The entry applies only if the key still exists. */
+  rewrite(suffix: string, value: Uint8Array): void {
+    this.required.push(suffix);
+    this.puts.push({ suffix, value });
+  }
+
+  /** Sets a timer that no command has asked for, as `TimerChanges.set` does. */
+  setTimer(atMs: number, call: Call, version: number | undefined): string {
     const changes = new TimerChanges(this.timers);
-    changes.set(atMs, call);
+    const id = changes.set(atMs, call, version);
     this.#changeTimers(changes);
+    return id;
   }
 
   /** Deletes a timer whose command does not count. */

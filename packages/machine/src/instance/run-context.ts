@@ -1,14 +1,13 @@
 import { badArgument } from '@flotilla/errors/internal';
 import { callOf, kindOf } from '@flotilla/machine-format/internal';
 import type { AnyMachine, CommandContext } from '../define-machine.js';
-import { Outgoing, type Post } from '../outbox/outgoing.js';
+import { isItemId, Outgoing, type OutgoingParts } from '../outbox/outgoing.js';
 import { TimerChanges, type Timers } from '../timers/timer-changes.js';
 
 /** What a command runs with, beside the state and its arguments. */
-export interface Circumstances extends Pick<CommandContext, 'key' | 'now' | 'caller'> {
+export interface Circumstances extends Pick<CommandContext, 'key' | 'caller' | 'argumentsVersion'>, OutgoingParts {
   readonly random: () => number;
   readonly timers: Timers;
-  readonly post: Post;
   readonly sender?: CommandContext['sender'];
   /** The id of the timer for which the command runs. */
   readonly dueTimer?: string | undefined;
@@ -29,10 +28,11 @@ const PLAUSIBLE_MS_MIN = 1e11;
 
 /** `this` for one run of a command. It only collects what the command does, since the run may not count. */
 export function runContext(
-  { key, now, caller, random, timers, post, sender, dueTimer }: Circumstances,
-  machine: Pick<AnyMachine, 'commands' | 'effects'>,
+  circumstances: Circumstances,
+  machine: Pick<AnyMachine, 'commands' | 'effects' | 'version'>,
 ): { readonly context: CommandContext; readonly actions: Actions } {
-  const { commands } = machine;
+  const { key, now, caller, random, timers, sender, dueTimer, argumentsVersion } = circumstances;
+  const { commands, version } = machine;
   const actions: Actions = { outgoing: undefined, timers: undefined, removesInstance: false, refusal: undefined };
   const refusing = <T>(act: () => T): T => {
     try {
@@ -43,12 +43,13 @@ export function runContext(
   };
   const changeTimers = <T>(change: (changes: TimerChanges) => T): T =>
     refusing(() => change((actions.timers ??= new TimerChanges(timers))));
-  const outgoing = (): Outgoing => (actions.outgoing ??= new Outgoing(machine, post, now));
+  const outgoing = (): Outgoing => (actions.outgoing ??= new Outgoing(machine, circumstances));
   const context: CommandContext = {
     key,
     now,
     caller,
     sender,
+    argumentsVersion,
     random,
     effect: (...given) => refusing(() => outgoing().effect(...given)),
     send: (...given: unknown[]) => refusing(() => outgoing().send(given)),
@@ -57,12 +58,12 @@ export function runContext(
         if (typeof command !== 'string' || !Object.hasOwn(commands, command)) {
           throw badArgument('command', `be one of ${Object.keys(commands).join(', ')}`, command);
         }
-        return changes.set(Math.max(now, msOf(at, now)), callOf(command, args));
+        return changes.set(Math.max(now, msOf(at, now)), callOf(command, args), version);
       }),
     cancel: (id) =>
       changeTimers((changes) => {
-        if (id !== undefined && typeof id !== 'string') throw badArgument('id', 'be a result of schedule', id);
-        return id !== undefined && changes.delete(id);
+        if (id !== undefined && typeof id !== 'string') throw badArgument('id', 'be a result of schedule or effect', id);
+        return id !== undefined && (changes.delete(id) || (isItemId(id) && outgoing().cancel(id)));
       }),
     remove: () => void (actions.removesInstance = true),
   };

@@ -10,6 +10,7 @@ import {
   MAILBOX,
   NO_HEAD,
   REPLY_PREFIX,
+  SAVE_DELETES_UNTIL,
   STALE_REPLY,
   staleRun,
   TIMER_PREFIX,
@@ -52,7 +53,7 @@ export function applyEntry(store: KvStore, key: string, entry: ChangeEntry): Uin
   const reply = entry.staged.length === 0 ? entry.reply : takeReply(store, key, entry);
   for (const suffix of entry.deletes) store.delete(keyWithSuffix(key, suffix));
   if (entry.removesInstance) deleteKeys(store, key, key + END_SUFFIX);
-  if (entry.keepOnly !== undefined) deleteKeys(store, `${key}/`, key + TIMER_PREFIX, key + entry.keepOnly);
+  if (entry.keepOnly !== undefined) deleteKeys(store, `${key}/`, key + SAVE_DELETES_UNTIL, key + entry.keepOnly);
   for (const [at, { suffix, value }] of entry.puts.entries()) {
     const isQueued = suffix.startsWith(MAILBOX) && suffix.endsWith('/');
     store.put(keyWithSuffix(key, isQueued ? suffix + positionOf(store.revision, at) : suffix), value, 0);

@@ -1,6 +1,6 @@
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { limitExceeded } from '@flotilla/errors/internal';
-import type { Call } from '@flotilla/kv/internal/protocol';
+import { type Call, toOneByteString } from '@flotilla/kv/internal/protocol';
 import {
   type Failure,
   failureOutcome,
@@ -8,12 +8,16 @@ import {
   type Reply,
   scheduledCommandOf,
   type Steps,
+  type StoredOutboxItem,
   throwIfRefused,
   thrownBy,
   timeOfTimer,
+  TRACE_CONTEXT_PREFIX,
+  versionOfTimer,
 } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { Put } from '../instance/change-entry.js';
+import { failureOf } from '../instance/failure.js';
 import type { InstanceAddress } from '../instance/instance-address.js';
 import { timeAfter } from '../instance/instance-time.js';
 import type { MachineCode, Run } from '../instance/machine-code.js';
@@ -22,12 +26,13 @@ import type { Circumstances } from '../instance/run-context.js';
 import type { ReceivedBatch } from '../instance/received-batch.js';
 import type { OutboxLevel } from '../outbox/outbox-level.js';
 import type { Post } from '../outbox/outgoing.js';
+import type { ProposedOutbox } from '../outbox/proposed-outbox.js';
 import type { CheckedClock } from '../replica/checked-clock.js';
 import type { CodeChoice } from '../replica/code-choice.js';
 import type { RunMeter } from '../replica/run-meter.js';
+import type { Tracing } from '../replica/tracing.js';
 import type { TimerFailure } from '../timers/timer-failure.js';
 import type { TimersRun } from '../timers/timer-keeper.js';
-import { failureOf } from '../timers/timer-trace.js';
 import { type Wait, WAIT_FOR_ROOM, waitAfter, waitForCode } from '../timers/timer-waits.js';
 
 /** A batch ends early after this time (ms), or with this many bytes of changes and outcomes. */
@@ -39,7 +44,10 @@ const OUTBOX_MAX = 10_000;
 
 /** A message that has not run yet. */
 export interface Message {
+  readonly item: StoredOutboxItem;
   readonly call: Call;
+  /** What its delivery frees at the sender. By that much, its receiver may grow at a full quota. */
+  readonly freedBytes: number;
   readonly sender: Circumstances['sender'];
   readonly receipt: (refusal: Failure | undefined) => Put;
 }
@@ -48,12 +56,14 @@ export interface Message {
 export interface MessagesRun {
   /** For each that has run: the error, if its command threw. */
   readonly refusals: readonly (Failure | undefined)[];
+  /** What the commands of the refused ones threw. */
+  readonly thrown: ReadonlyMap<StoredOutboxItem, unknown>;
   /** What the next one waits for, if it could not run. */
   readonly wait: Wait | undefined;
 }
 
 /** Who or what runs a command. */
-type Origin = Partial<Pick<Circumstances, 'caller' | 'sender' | 'dueTimer'>>;
+type Origin = Partial<Pick<Circumstances, 'caller' | 'sender' | 'dueTimer' | 'argumentsVersion'>>;
 
 interface RunnerParts {
   readonly runtime: Runtime;
@@ -61,6 +71,7 @@ interface RunnerParts {
   readonly meter: RunMeter;
   readonly level: OutboxLevel;
   readonly post: Post;
+  readonly tracing: Tracing;
 }
 
 /** What the leader has decided about the next commands of an instance. */
@@ -68,6 +79,7 @@ export interface Plan {
   readonly address: InstanceAddress;
   readonly code: MachineCode;
   readonly changes: PendingChanges;
+  readonly outbox: ProposedOutbox;
   /** The version in which they run. */
   readonly version: number;
   readonly choice: CodeChoice;
@@ -84,9 +96,11 @@ export class BatchRunner {
   readonly #meter: RunMeter;
   readonly #level: OutboxLevel;
   readonly #post: Post;
+  readonly #tracing: Tracing;
   readonly #random: () => number;
 
-  constructor({ runtime, clock, meter, level, post }: RunnerParts) {
+  constructor({ runtime, clock, meter, level, post, tracing }: RunnerParts) {
+    this.#tracing = tracing;
     this.#level = level;
     this.#post = post;
     this.#runtime = runtime;
@@ -125,12 +139,13 @@ export class BatchRunner {
   /** An error in place of the outcome means that the caller should send the call again. */
   #outcome(plan: Plan, batch: ReceivedBatch, call: Call): Uint8Array | Error {
     const { address, code, changes, version, choice } = plan;
-    const circumstances = this.#circumstances(plan, { caller: batch.caller });
+    const span = this.#tracing.start('command', address, call);
+    const circumstances = this.#circumstances(plan, { caller: batch.caller }, span.trace);
     const begun = this.#runtime.now();
     let outcome: Uint8Array;
     try {
       choice.checkCommand(version, call.name);
-      const run = code.command(changes.state, version, call, circumstances);
+      const run = span.run(() => code.command(changes.state, version, call, circumstances));
       const early = this.#belowLevel(run);
       if (isFlotillaError(early, 'NotReady')) return early;
       if (early !== undefined) throw early;
@@ -139,7 +154,10 @@ export class BatchRunner {
       changes.accept(run, circumstances.now);
       ({ outcome } = run);
     } catch (error) {
+      span.fail(thrownBy(error));
       outcome = failureOutcome(error, batch.caller);
+    } finally {
+      span.end();
     }
     this.#meter.ran(address.machine, 'command', begun, isReturned(outcome));
     return outcome;
@@ -152,14 +170,16 @@ export class BatchRunner {
     const failures: TimerFailure[] = [];
     for (const [at, [id, call]] of [...due].entries()) {
       if (at > 0 && (this.#mustEnd(changes, begun, 0) || !code.has('commands', version, call.name))) break;
+      const context = plan.outbox.read(TRACE_CONTEXT_PREFIX + id);
       try {
-        const wait = this.#runTimer(plan, id, call);
+        const wait = this.#runTimer(plan, id, context ? { ...call, trace: toOneByteString(context) } : call);
         if (wait !== undefined) return { failures, wait };
       } catch (error) {
         changes.dropTimer(id);
         const { machine, userKey: key } = address;
         failures.push({ machine, key, ...scheduledCommandOf(id, call), error: thrownBy(error) });
       }
+      if (context !== undefined) changes.deletes.push(TRACE_CONTEXT_PREFIX + id);
       yield;
     }
     return { failures, wait: undefined };
@@ -173,7 +193,7 @@ export class BatchRunner {
       changes.dropTimer(id);
       return undefined;
     }
-    return this.#runAccepted(plan, call, { dueTimer: id });
+    return this.#runAccepted(plan, call, { dueTimer: id, argumentsVersion: versionOfTimer(id) });
   }
 
   /** Runs messages in their order, and writes their receipts. One that cannot run yet holds back the later ones. */
@@ -181,47 +201,59 @@ export class BatchRunner {
     const { code, changes, version } = plan;
     const begun = this.#runtime.now();
     const refusals: (Failure | undefined)[] = [];
-    for (const [at, { call, sender, receipt }] of messages.entries()) {
+    const thrown = new Map<StoredOutboxItem, unknown>();
+    for (const [at, { item, call, sender, freedBytes, receipt }] of messages.entries()) {
       if (at > 0 && (this.#mustEnd(changes, begun, 0) || !code.has('commands', version, call.name))) break;
       let refusal: Failure | undefined;
       try {
-        const wait = this.#runAccepted(plan, call, { sender });
-        if (wait !== undefined) return { refusals, wait };
+        const origin = { sender, argumentsVersion: item.version };
+        const wait = this.#runAccepted(plan, { ...call, trace: item.trace }, origin, freedBytes);
+        if (wait !== undefined) return { refusals, thrown, wait };
       } catch (error) {
+        thrown.set(item, thrownBy(error));
         refusal = failureOf(thrownBy(error));
       }
       refusals.push(refusal);
       changes.puts.push(receipt(refusal));
       yield;
     }
-    return { refusals, wait: undefined };
+    return { refusals, thrown, wait: undefined };
   }
 
   /** Runs a timer or a message. No caller would send it again, so it waits for whatever it lacks. */
-  #runAccepted(plan: Plan, call: Call, origin: Origin): Wait | undefined {
+  #runAccepted(plan: Plan, call: Call, origin: Origin, freedBytes = 0): Wait | undefined {
     const { address, code, changes, version } = plan;
     try {
       code.checkCanStart(changes.state, version, call.name);
     } catch (error) {
       return waitForCode(error);
     }
-    const circumstances = this.#circumstances(plan, origin);
+    const kind = origin.sender === undefined ? 'timer' : 'message';
+    const span = this.#tracing.start(kind, address, call);
+    const circumstances = this.#circumstances(plan, origin, span.trace);
     const begun = this.#runtime.now();
     let hasSucceeded = false;
     try {
-      const run = code.command(changes.state, version, call, circumstances);
+      const run = span.run(() => code.command(changes.state, version, call, circumstances));
       const early = this.#belowLevel(run);
-      const wait = early === undefined ? (needsRoom(plan, run) ? WAIT_FOR_ROOM : undefined) : waitAfter(early);
-      if (wait === undefined) changes.accept(run, circumstances.now);
+      const wait = early === undefined ? (needsRoom(plan, run, freedBytes) ? WAIT_FOR_ROOM : undefined) : waitAfter(early);
+      if (wait === undefined) {
+        changes.accept(run, circumstances.now);
+        changes.growth -= freedBytes;
+      }
       hasSucceeded = true;
       return wait;
+    } catch (error) {
+      span.fail(thrownBy(error));
+      throw error;
     } finally {
-      this.#meter.ran(address.machine, origin.sender === undefined ? 'timer' : 'message', begun, hasSucceeded);
+      span.end();
+      this.#meter.ran(address.machine, kind, begun, hasSucceeded);
     }
   }
 
   #belowLevel({ outgoing }: Run): FlotillaError | undefined {
-    return outgoing === undefined ? undefined : this.#level.demand();
+    return outgoing === undefined || outgoing.count === 0 ? undefined : this.#level.demand();
   }
 
   #mustEnd(changes: PendingChanges, begun: number, outcomeBytes: number): boolean {
@@ -230,24 +262,25 @@ export class BatchRunner {
     );
   }
 
-  #circumstances({ address, changes }: Plan, { caller, sender, dueTimer }: Origin): Circumstances {
+  #circumstances({ address, changes, outbox }: Plan, origin: Origin, trace: string | undefined): Circumstances {
+    const { caller, sender, dueTimer, argumentsVersion } = origin;
     const now = Math.max(
       timeAfter(changes.timeMs, this.#clock.nowMs()),
       dueTimer === undefined ? 0 : timeOfTimer(dueTimer),
     );
     const { timers } = changes;
-    return { key: address.userKey, now, caller, sender, random: this.#random, post: this.#post, timers, dueTimer };
+    return { key: address.userKey, now, caller, sender, random: this.#random, post: this.#post, timers, dueTimer, argumentsVersion, trace, keysOfEffect: outbox.keysOfEffect };
   }
 }
 
 /** Only callers are held back. The timers and messages of a full instance go on, so that none is lost. */
 function checkOutbox({ waiting, changes }: Plan, { outgoing }: Run): void {
   const count = waiting + changes.outgoing + (outgoing?.count ?? 0);
-  if (outgoing === undefined || count <= OUTBOX_MAX) return;
+  if (outgoing === undefined || outgoing.count === 0 || count <= OUTBOX_MAX) return;
   const message = `an instance can have ${OUTBOX_MAX} effects and messages that wait; nothing was changed`;
   throw limitExceeded('effects and messages of one instance', OUTBOX_MAX, count, message);
 }
 
-function needsRoom({ quotaRefusal, changes }: Plan, run: Run): boolean {
-  return quotaRefusal !== undefined && growthOf(changes.state, run) > 0;
+function needsRoom({ quotaRefusal, changes }: Plan, run: Run, freedBytes = 0): boolean {
+  return quotaRefusal !== undefined && growthOf(changes.state, run) > freedBytes;
 }

@@ -1,4 +1,5 @@
 import { concat } from '@flotilla/bytes';
+import { invariant } from '@flotilla/errors';
 import {
   absentState,
   encodeChecked,
@@ -10,6 +11,7 @@ import {
   piecesOf,
   REPLACE,
   REPLY_PREFIX,
+  SAVE_DELETES_UNTIL,
   savePrefix,
   SMALL_BYTES_MAX,
   type Steps,
@@ -78,6 +80,9 @@ export class EntryWriter {
     for (const [id, value] of changed) if (value !== undefined) this.#puts.push({ suffix: TIMER_PREFIX + id, value });
     if (trace !== undefined) this.#puts.push({ suffix: TRACE_SUFFIX, value: trace });
     this.#puts.push(...puts.filter(({ suffix }) => !suffix.startsWith(MAILBOX)));
+    for (const { suffix } of this.#puts) {
+      invariant(suffix >= SAVE_DELETES_UNTIL, () => `the next save of the state would delete the key ${suffix}`);
+    }
     const keepOnly = yield* this.#writeState();
     // The leader has deleted the timers of a predecessor that it knew of. One whose store lagged may have missed some.
     const startsClean = this.#base.id === 0 && this.#puts.length > 0 && this.#staged.length === 0;

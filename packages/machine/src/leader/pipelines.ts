@@ -1,9 +1,14 @@
 import type { KvStore } from '@flotilla/kv';
-import { type InstanceState, type Steps, TIMER_PREFIX } from '@flotilla/machine-format/internal';
+import { type InstanceState, keyWithSuffix, type Steps, TIMER_PREFIX } from '@flotilla/machine-format/internal';
 import type { InstanceAddress } from '../instance/instance-address.js';
+import type { PendingChanges } from '../instance/pending-changes.js';
 import { headIn } from '../instance/stored-instance.js';
 import type { CommittedStates } from '../replica/committed-states.js';
-import type { ChangedTimers } from '../timers/timer-changes.js';
+
+/** Values by suffix. Undefined: the key is deleted. */
+type ChangedKeys = ReadonlyMap<string, Uint8Array | undefined>;
+
+const NO_CHANGES: ChangedKeys = new Map();
 
 /** An instance as it will be if all its pending entries apply. */
 export interface Pipeline {
@@ -12,14 +17,34 @@ export interface Pipeline {
   readonly state: InstanceState;
   /** For each pending entry, oldest first: the id of the state that it was computed from. */
   readonly baseIds: number[];
-  /** What the entries that may not be in the store yet do to timers, oldest first. */
-  readonly timerChanges: ChangedTimers[];
+  /** What the entries that may not be in the store yet do to timers and to the outbox, oldest first. */
+  readonly keyChanges: ChangedKeys[];
 }
 
-/** A timer of the proposed state. */
-export function proposedTimer({ store, address, timerChanges }: Pipeline, id: string): Uint8Array | undefined {
-  const changed = timerChanges.findLast((each) => each.has(id));
-  return changed === undefined ? store.latest(address.stored + TIMER_PREFIX + id)?.value : changed.get(id);
+/** What an entry adds to `keyChanges`. New messages are left out, since only replicas know their positions. */
+export function changedKeysOf({ timerChanges, puts, deletes }: PendingChanges): ChangedKeys {
+  if (timerChanges === undefined && puts.length + deletes.length === 0) return NO_CHANGES;
+  const changed = new Map<string, Uint8Array | undefined>();
+  for (const [id, timer] of timerChanges?.changed ?? []) changed.set(TIMER_PREFIX + id, timer);
+  for (const suffix of deletes) changed.set(suffix, undefined);
+  for (const { suffix, value } of puts) if (!suffix.endsWith('/')) changed.set(suffix, value);
+  return changed;
+}
+
+/** A timer or a key of the outbox, in the proposed state. */
+export function proposedKey({ store, address, keyChanges }: Pipeline, suffix: string): Uint8Array | undefined {
+  const changed = keyChanges.findLast((each) => each.has(suffix));
+  return changed === undefined ? store.latest(keyWithSuffix(address.stored, suffix))?.value : changed.get(suffix);
+}
+
+/** The suffixes with a prefix that the proposed state may have. `proposedKey` tells whether it does. */
+export function* candidateSuffixes({ store, address, keyChanges }: Pipeline, prefix: string): Generator<string, void> {
+  const first = keyWithSuffix(address.stored, prefix);
+  for (const [key] of store.ascending(first, 'live')) {
+    if (!key.startsWith(first)) break;
+    yield prefix + key.slice(first.length);
+  }
+  for (const changed of keyChanges) for (const suffix of changed.keys()) if (suffix.startsWith(prefix)) yield suffix;
 }
 
 /**
@@ -45,7 +70,7 @@ export class Pipelines {
         store,
         state: yield* this.#committed.take('commands', store, address, head),
         baseIds: [],
-        timerChanges: [],
+        keyChanges: [],
       };
       this.#open.set(address.stored, pipeline);
     }
@@ -62,7 +87,7 @@ export class Pipelines {
   /** An entry has left the log's queue. If it is not known to be committed, all that was built on it is discarded. */
   ended(pipeline: Pipeline, isCommitted: boolean): void {
     pipeline.baseIds.shift();
-    if (isCommitted) pipeline.timerChanges.shift();
+    if (isCommitted) pipeline.keyChanges.shift();
     if (!isCommitted || pipeline.baseIds.length === 0) this.#close(pipeline, isCommitted);
   }
 

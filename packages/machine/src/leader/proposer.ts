@@ -1,6 +1,7 @@
 import { ByteReader, toHex } from '@flotilla/bytes';
 import type { ClusterNode, ProposalSink } from '@flotilla/cluster';
-import { invalidArgument, notReady } from '@flotilla/errors/internal';
+import { stopReplica } from '@flotilla/cluster/internal';
+import { invalidArgument, InvariantViolation, notReady } from '@flotilla/errors/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
 import { type CallRequest, growthRefusal } from '@flotilla/kv/internal/endpoint';
 import { type Call, type CallOperation, FeatureLevel, isErrorBody } from '@flotilla/kv/internal/protocol';
@@ -12,6 +13,7 @@ import {
   returned,
   staleRun,
   type Steps,
+  TIMER_PREFIX,
   TRACE_SUFFIX,
 } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
@@ -23,28 +25,28 @@ import type { ReceivedBatch } from '../instance/received-batch.js';
 import { suffixesFromTimers } from '../instance/stored-instance.js';
 import type { Place } from '../outbox/outbox-keeper.js';
 import type { OutboxLevel } from '../outbox/outbox-level.js';
+import { ProposedOutbox } from '../outbox/proposed-outbox.js';
+import { workOrderOf } from '../outbox/work-orders.js';
 import type { CheckedClock } from '../replica/checked-clock.js';
 import type { CommittedStates } from '../replica/committed-states.js';
 import type { JobQueues } from '../replica/job-queues.js';
 import type { MachineTable } from '../replica/machine-table.js';
 import type { MemberCode } from '../replica/member-code.js';
 import type { RunMeter } from '../replica/run-meter.js';
-import type { ChangedTimers } from '../timers/timer-changes.js';
+import type { Tracing } from '../replica/tracing.js';
 import { dueTimers } from '../timers/timer-index.js';
 import type { TimersRun } from '../timers/timer-keeper.js';
 import { traceWith } from '../timers/timer-trace.js';
 import { BatchRunner, type Message, type MessagesRun, type Plan } from './batch-runner.js';
 import { DELETES_PER_STEP, EntryWriter } from './entry-writer.js';
 import type { Leadership } from './leadership.js';
-import { type Pipeline, Pipelines, proposedTimer } from './pipelines.js';
+import { changedKeysOf, type Pipeline, Pipelines, proposedKey } from './pipelines.js';
 import { RecentRequests } from './recent-requests.js';
 
 /** After a run of this length, the others may have elected another leader (ms). */
 const LONG_RUN_MS = 150;
 
 const ID_BYTES = 16;
-
-const NO_TIMER_CHANGES: ChangedTimers = new Map();
 
 /** Makes changes to the proposed state, and a result for when they are applied. */
 type Change<T> = (pipeline: Pipeline) => Steps<readonly [PendingChanges, T]>;
@@ -63,6 +65,9 @@ export interface ProposerParts {
   readonly committed: CommittedStates;
   readonly jobs: JobQueues;
   readonly level: OutboxLevel;
+  readonly tracing: Tracing;
+  /** The process that may start new effects. See `StoredOutboxItem.runner`. */
+  readonly runner: () => string;
   /** The committed effects and messages of an instance. */
   readonly outboxCount: (group: number, address: InstanceAddress) => number;
 }
@@ -76,6 +81,7 @@ export class Proposer {
   readonly #runner: BatchRunner;
   readonly #pipelines: Pipelines;
   readonly #recent = new RecentRequests();
+  readonly #newItemId = (): string => toHex(this.#parts.runtime.randomBytes(ID_BYTES));
   /** Ids count up from a random number of 52 bits, so that no two processes give an instance the same. */
   #lastId: number;
 
@@ -84,7 +90,8 @@ export class Proposer {
     this.#runner = new BatchRunner({
       ...parts,
       post: {
-        newId: () => toHex(parts.runtime.randomBytes(ID_BYTES)),
+        newId: this.#newItemId,
+        runner: parts.runner,
         checkReceiver: (machine, command) => parts.machines.checkReceiver(machine, command),
       },
     });
@@ -106,7 +113,7 @@ export class Proposer {
     // The group refuses this proposal, and names its leader.
     if (!request.isLeader()) return skip();
     const store = request.store();
-    const run = isRemoval(batch) ? removal : this.#commands(group, store, address, batch);
+    const run = this.#withoutCode(batch) ?? this.#commands(group, store, address, batch);
     // The session answers with the first attempt's reply. If that attempt was lost, the caller sends a new command.
     if (session !== undefined && batch.wantsBareOutcome !== true && this.#recent.isRepeat(session)) return skip();
     yield* this.#prepare(group, store, address);
@@ -121,9 +128,30 @@ export class Proposer {
       // The next entry of the instance builds on this one, and must not pass it.
       if (held !== undefined) yield held;
     } catch (error) {
-      this.#pipelines.ended(pipeline, false);
-      throw error;
+      this.#discard(group, pipeline, error);
     }
+  }
+
+  /** The change for a removal, or for an operator's order. No grant of a token allows these. */
+  #withoutCode({ calls, caller, question }: ReceivedBatch): Change<Reply> | undefined {
+    const call = calls[0] as Call;
+    if (caller !== undefined) return undefined;
+    if (question !== 'work') return call.name === REMOVAL.name ? removal : undefined;
+    const carryOut = workOrderOf(call);
+    const parts = { nowMs: this.#parts.clock.nowMs(), newId: this.#newItemId };
+    return function* (pipeline) {
+      const outbox = outboxOf(pipeline);
+      const wasFound = carryOut({ ...parts, outbox });
+      yield;
+      return [outbox.changes, { kind: 'outcomes', outcomes: [returned(wasFound)] }];
+    };
+  }
+
+  /** Discards an entry that could not be built. After a bug, the replica stops before it stores anything wrong. */
+  #discard(group: number, pipeline: Pipeline, error: unknown): never {
+    this.#pipelines.ended(pipeline, false);
+    if (error instanceof InvariantViolation) stopReplica(this.#parts.node, group, error);
+    throw error;
   }
 
   /** @throws {FlotillaError} NotReady if another member should run them, and as `MachineTable.require` does */
@@ -160,11 +188,13 @@ export class Proposer {
     const { groups, members, outboxCount } = this.#parts;
     const { address, state } = pipeline;
     members.noteStored(address.machine, state.current.version);
+    const outbox = outboxOf(pipeline);
     return {
       address,
       code,
       choice,
-      changes: new PendingChanges(state, (id) => proposedTimer(pipeline, id)),
+      outbox,
+      changes: outbox.changes,
       version: Math.max(choice.version, state.current.version),
       quotaRefusal: growthRefusal(groups.quota, group, caller !== undefined),
       waiting: outboxCount(group, address),
@@ -217,13 +247,14 @@ export class Proposer {
     return [run.refusals.length > 0 ? plan.changes : undefined, run];
   }
 
-  /** Changes keys of an instance without its code. A full quota does not hold that up. */
-  edit({ group, store, address }: Place, edit: (changes: PendingChanges) => void): Promise<void> {
+  /** Changes the mailbox of an instance without its code. A full quota does not hold that up. */
+  edit<T>({ group, store, address }: Place, edit: (outbox: ProposedOutbox) => T): Promise<T> {
     return this.#change(group, store, address, function* (pipeline) {
-      const changes = new PendingChanges(pipeline.state, (id) => proposedTimer(pipeline, id));
-      edit(changes);
+      const outbox = outboxOf(pipeline);
+      const result = edit(outbox);
+      const { changes } = outbox;
       yield;
-      return [changes, undefined];
+      return [changes.puts.length + changes.deletes.length > 0 ? changes : undefined, result];
     });
   }
 
@@ -289,14 +320,13 @@ export class Proposer {
       const logged = this.#log(group, operationOf(address, entry, netGrowthOf(changes)), ended);
       proposed(logged.then((isApplied) => (isApplied ? result : Promise.reject(staleRun()))));
     } catch (error) {
-      this.#pipelines.ended(pipeline, false);
-      throw error;
+      this.#discard(group, pipeline, error);
     }
   }
 
   *#write(
     group: number,
-    { address, timerChanges }: Pipeline,
+    { address, keyChanges }: Pipeline,
     changes: PendingChanges,
     reply: Uint8Array,
   ): Steps<ChangeEntry> {
@@ -305,7 +335,7 @@ export class Proposer {
       this.#log(group, operationOf(address, entry, netGrowthOf(changes)));
     const mayLeaveTimers = this.#parts.node.mayUse(FeatureLevel.removalsInSteps);
     const entry = yield* new EntryWriter(changes, ++this.#lastId, stage).write(reply, mayLeaveTimers);
-    timerChanges.push(changes.timerChanges?.changed ?? NO_TIMER_CHANGES);
+    keyChanges.push(changedKeysOf(changes));
     return entry;
   }
 
@@ -331,9 +361,10 @@ export class Proposer {
   }
 }
 
-/** No grant of a token allows a removal. */
-function isRemoval({ calls: [first], caller }: ReceivedBatch): boolean {
-  return first?.name === REMOVAL.name && caller === undefined;
+/** Begins the changes of the next entry. */
+function outboxOf(pipeline: Pipeline): ProposedOutbox {
+  const changes = new PendingChanges(pipeline.state, (id) => proposedKey(pipeline, TIMER_PREFIX + id));
+  return new ProposedOutbox(pipeline, changes);
 }
 
 /** Removes an instance, which needs none of its code. */

@@ -1,8 +1,10 @@
 import { utf8Encode } from '@flotilla/bytes';
 import type { ClusterNode } from '@flotilla/cluster';
-import { FlotillaError } from '@flotilla/errors';
-import { notReady, shown } from '@flotilla/errors/internal';
-import { headKeyOf, toOneByteString } from '@flotilla/kv/internal/protocol';
+import { reportEvent } from '@flotilla/cluster/internal';
+import { invariant } from '@flotilla/errors';
+import { malformedFrame, notReady, shown } from '@flotilla/errors/internal';
+import type { KvGroups } from '@flotilla/kv';
+import { FeatureLevel, headKeyOf, toOneByteString } from '@flotilla/kv/internal/protocol';
 import {
   callOf,
   decodeOutboxItem,
@@ -11,6 +13,7 @@ import {
   RECEIPT_PREFIX,
   type Steps,
 } from '@flotilla/machine-format/internal';
+import { stackOf } from '../instance/failure.js';
 import { addressOf } from '../instance/instance-address.js';
 import type { Message } from '../leader/batch-runner.js';
 import type { Proposer } from '../leader/proposer.js';
@@ -21,10 +24,14 @@ import {
   type MailRouter,
   type Offer,
   OFFER_MESSAGES,
+  OFFER_WITH_DETAILS,
 } from './mail-requests.js';
-import type { Pause, Place, Turn } from './outbox-keeper.js';
+import { type Pause, type Place, type Turn, valueAt } from './outbox-keeper.js';
+import { KEY_BYTES } from './outgoing.js';
+import type { StoredItem } from './proposed-outbox.js';
 import { decodeReceipt, encodeReceipt, type Receipt } from './receipt-format.js';
-import type { Recorder, StoredItem } from './recorder.js';
+import type { Recorder } from './recorder.js';
+import { DROPPED } from './work-orders.js';
 
 /** An offer ends with this many messages, or bytes. The timers for all their refusals fit into one entry. */
 const MESSAGES_MAX = 64;
@@ -34,6 +41,7 @@ const RECEIPTS_MAX = 256;
 
 interface CourierParts {
   readonly node: ClusterNode;
+  readonly groups: KvGroups;
   readonly router: MailRouter;
   readonly recorder: Recorder;
   readonly proposerFor: (group: number) => Proposer;
@@ -53,7 +61,7 @@ export class Courier {
 
   constructor(parts: CourierParts) {
     this.#parts = parts;
-    this.#offer = parts.router.connect(OFFER_MESSAGES, (offer) => this.#receive(offer));
+    this.#offer = parts.router.connect(OFFER_WITH_DETAILS, (offer) => this.#receive(offer), OFFER_MESSAGES);
     this.#fetch = parts.router.connect(FETCH_MESSAGES, (fetch) => this.#read(fetch));
   }
 
@@ -61,10 +69,12 @@ export class Courier {
   async send(turn: Turn): Promise<Pause | undefined> {
     const { to, items } = firstMessages(turn);
     const messages = items.map(({ suffix, item }) => ({ id: item.id, suffix }));
-    const { refusals, wait } = await this.#offer({ to: utf8Encode(to), from: turn.address.key, messages });
+    const isFull = this.#parts.groups.quota.exceeded(turn.group) !== undefined;
+    const { refusals, wait } = await this.#offer({ to: utf8Encode(to), from: turn.address.key, messages, isFull });
+    if (refusals.length > items.length) throw malformedFrame('a receiver has answered for messages that it was not offered');
     const endings = refusals.map((error, at) => ({ ...(items[at] as StoredItem), error }));
     if (endings.length === 0) return { reason: `a receiver of ${shown(items[0]?.item.to?.machine)} waits: ${wait}` };
-    await this.#parts.recorder.end(turn, endings);
+    await this.#parts.recorder.delivered(turn, endings);
     return undefined;
   }
 
@@ -72,9 +82,9 @@ export class Courier {
     const { node, router } = this.#parts;
     const group = router.groupOf(to);
     await node.readIndex(group);
-    const { store, address } = router.placeOf(group, to);
+    const place = router.placeOf(group, to);
     return suffixes.map((suffix) =>
-      suffix.startsWith(OUTBOX_PREFIX) ? store.latest(keyWithSuffix(address.stored, suffix))?.value : undefined,
+      suffix.startsWith(OUTBOX_PREFIX) ? valueAt(place, suffix) : undefined,
     );
   }
 
@@ -92,55 +102,69 @@ export class Courier {
   async #deliver(group: number, offer: Offer): Promise<Delivery> {
     const first = await this.#examine(group, offer);
     if (first.receipts.length > 0) return { refusals: first.receipts.map(({ refusal }) => refusal), wait: undefined };
+    const { node, router, proposerFor } = this.#parts;
     let { term } = first;
+    const isSameTerm = (): boolean => router.ledTerm(group) === term;
+    const dropped = leading(first.messages, ({ item }) => item.dropped === true);
+    if (dropped.length > 0) {
+      // Every later fetch finds them dropped. So they never run, unless another leader has fetched them before.
+      await node.readIndex(group);
+      if (!isSameTerm()) throw notReady('another leader may have delivered the messages');
+      return { refusals: dropped.map(() => DROPPED), wait: undefined };
+    }
+    const messages = wantedAmong(first.messages);
     const examineAgain = async (): Promise<void> => {
       const again = await this.#examine(group, offer);
-      if (again.receipts.length > 0) throw notReady('another leader has delivered the messages');
+      if (wantedAmong(again.messages).length < messages.length) throw notReady('another leader has ended the messages');
       ({ term } = again);
     };
-    const isSameTerm = (): boolean => this.#ledTerm(group) === term;
     // What was examined holds only while no other member has led the group.
     function* beforeLog(): Steps {
       while (!isSameTerm()) yield examineAgain();
     }
-    const { refusals, wait } = await this.#parts.proposerFor(group).deliver(first.place, first.messages, beforeLog);
+    const { refusals, thrown, wait } = await proposerFor(group).deliver(first.place, messages, beforeLog);
+    const { machine, userKey: key = '' } = first.place.address;
+    for (const [{ id, name: command, failed }, error] of thrown) {
+      const handled = failed !== undefined;
+      reportEvent(node, { name: 'message.refused', machine, key, command, id, handled, error: stackOf(error) });
+    }
     return { refusals, wait: wait?.reason };
   }
 
   /** Finds the receipts of the first messages. If there are none, it fetches the messages, which have then never run. */
   async #examine(
     group: number,
-    { to, from, messages: offered }: Offer,
+    { to, from, messages: offered, isFull = false }: Offer,
   ): Promise<{ term: number; place: Place; receipts: Receipt[]; messages: Message[] }> {
     const { node, router } = this.#parts;
-    const term = this.#ledTerm(group);
+    const term = router.ledTerm(group);
     await node.readIndex(group);
     const place = router.placeOf(group, to);
-    const receipts = offered
-      .flatMap(({ id }) => place.store.latest(keyWithSuffix(place.address.stored, RECEIPT_PREFIX + id))?.value ?? [])
+    const receiptOf = ({ id }: { readonly id: string }): Uint8Array | undefined => valueAt(place, RECEIPT_PREFIX + id);
+    const receipts = leading(offered, (each) => receiptOf(each) !== undefined)
+      .flatMap((each) => receiptOf(each) ?? [])
       .map(decodeReceipt);
-    const fetched =
-      receipts.length > 0 ? [] : await this.#fetch({ to: from, suffixes: offered.map(({ suffix }) => suffix) });
+    const suffixes = leading(offered, (each) => receiptOf(each) === undefined).map(({ suffix }) => suffix);
+    const fetched = suffixes.length === 0 ? [] : await this.#fetch({ to: from, suffixes });
     const { machine, userKey: key } = addressOf(from);
-    const messages = fetched.map((bytes, at): Message => {
+    const withDetails = node.mayUse(FeatureLevel.outboxDetails);
+    const messages = suffixes.map((suffix, at): Message => {
+      const bytes = fetched[at];
       if (bytes === undefined) throw notReady('the sender has recorded the message already');
-      const { id, name, args = [] } = decodeOutboxItem(bytes);
-      const { suffix } = offered[at] as Offer['messages'][number];
+      const item = decodeOutboxItem(bytes);
       return {
-        call: callOf(name, args),
+        item,
+        call: callOf(item.name, item.args ?? []),
         sender: { machine, key },
-        receipt: (refusal) => ({ suffix: RECEIPT_PREFIX + id, value: encodeReceipt({ from, suffix, refusal }) }),
+        // A sender that has room could otherwise fill this group beyond its quota, without end.
+        freedBytes: isFull ? KEY_BYTES + bytes.length : 0,
+        receipt: (refusal) => ({
+          suffix: RECEIPT_PREFIX + item.id,
+          value: encodeReceipt({ from, suffix, refusal }, withDetails),
+        }),
       };
     });
     return { term, place, receipts, messages };
-  }
-
-  /** @throws {FlotillaError} NotLeader */
-  #ledTerm(group: number): number {
-    const { role, term, leader } = this.#parts.node.groupStatus(group);
-    if (role === 'leader') return term;
-    const message = `this member does not lead group ${group}`;
-    throw new FlotillaError('NotLeader', { message, details: { group, ...(leader !== undefined && { leader }) } });
   }
 
   /** Drops the receipts of an instance whose messages have left their outboxes. */
@@ -149,10 +173,11 @@ export class Courier {
     const prefix = keyWithSuffix(address.stored, RECEIPT_PREFIX);
     const keys = [...lane.keys];
     for (let at = 0; at < keys.length && !signal.aborted; at += RECEIPTS_MAX) {
-      const receipts = keys.slice(at, at + RECEIPTS_MAX).map((key) => ({
-        ...decodeReceipt(store.latest(key)?.value as Uint8Array),
-        own: RECEIPT_PREFIX + key.slice(prefix.length),
-      }));
+      const receipts = keys.slice(at, at + RECEIPTS_MAX).flatMap((key) => {
+        // A client may have deleted it during the last round.
+        const value = store.latest(key)?.value;
+        return value === undefined ? [] : { ...decodeReceipt(value), own: RECEIPT_PREFIX + key.slice(prefix.length) };
+      });
       const bySender = Map.groupBy(receipts, ({ from }) => toOneByteString(from)).values();
       const spent = await Promise.all(
         Array.from(bySender, async (each) => {
@@ -164,10 +189,20 @@ export class Courier {
       );
       const suffixes = spent.flat();
       if (suffixes.length > 0)
-        await this.#parts.proposerFor(group).edit(turn, ({ deletes }) => deletes.push(...suffixes));
+        await this.#parts.proposerFor(group).edit(turn, ({ changes }) => changes.deletes.push(...suffixes));
     }
     return undefined;
   }
+}
+
+/** The items before the first for which a condition does not hold. */
+function leading<T>(items: readonly T[], holds: (item: T) => boolean): readonly T[] {
+  const end = items.findIndex((item) => !holds(item));
+  return end < 0 ? items : items.slice(0, end);
+}
+
+function wantedAmong(messages: readonly Message[]): readonly Message[] {
+  return leading(messages, ({ item }) => item.dropped !== true);
 }
 
 /** The first messages of a lane that have the same receiver, with the key of its head. */
@@ -177,7 +212,8 @@ function firstMessages({ store, address, lane }: Turn): { readonly to: string; r
   let [to, bytes] = ['', 0];
   for (const [key] of store.ascending(prefix, 'live')) {
     if (!key.startsWith(prefix) || items.length === MESSAGES_MAX || bytes >= BYTES_MAX) break;
-    const value = store.latest(key)?.value as Uint8Array;
+    const value = store.latest(key)?.value;
+    invariant(value !== undefined, () => `the live message ${key} has no value`);
     const item = decodeOutboxItem(value);
     const receiver = headKeyOf(item.to?.key, item.to?.machine);
     if (receiver !== (to ||= receiver)) break;

@@ -1,105 +1,157 @@
+import type { ClusterNode } from '@flotilla/cluster';
+import { type Peers, reportEvent } from '@flotilla/cluster/internal';
 import { shown } from '@flotilla/errors/internal';
-import {
-  checkSize,
-  copyOf,
-  decodeOutboxItem,
-  decodeValue,
-  encodeValue,
-  keyWithSuffix,
-  type OutboxItem,
-} from '@flotilla/machine-format/internal';
-import { type Runtime, withDeadline } from '@flotilla/runtime';
-import { type Backoff, backoffMs } from '@flotilla/runtime/internal';
-import { type EffectContext, type Effects, versionsOf } from '../define-machine.js';
+import { decodeOutboxItem, type StoredOutboxItem } from '@flotilla/machine-format/internal';
+import { delay, type Runtime } from '@flotilla/runtime';
+import { headIn } from '../instance/stored-instance.js';
+import type { Leadership } from '../leader/leadership.js';
 import type { MachinesByName } from '../named-machines.js';
-import type { RunMeter } from '../replica/run-meter.js';
-import { failureOf } from '../timers/timer-trace.js';
-import type { Pause, Turn } from './outbox-keeper.js';
-import { ITEM_BYTES_MAX } from './outgoing.js';
+import type { CheckedClock } from '../replica/checked-clock.js';
+import type { MemberCode } from '../replica/member-code.js';
+import { type Attempts, memberOfRunner, untilAborted } from './attempts.js';
+import { CRASHES_MAX, CrashGuard } from './crash-guard.js';
+import { type Effect, type EffectCode, eventFieldsOf } from './effect-code.js';
+import { interrupted, NO_RUNNER } from './effect-item.js';
+import { EffectSlots } from './effect-slots.js';
+import type { Lane } from './outbox-index.js';
+import { type Pause, type Turn, valueAt } from './outbox-keeper.js';
 import type { Recorder } from './recorder.js';
+import { StartGate } from './start-gate.js';
 
-/** The pauses between attempts. Each is shortened at random by up to a quarter. */
-const PAUSES: Backoff = { firstMs: 1_000, maxMs: 60_000 };
-
-type Effect = (this: EffectContext, ...args: readonly unknown[]) => unknown;
+/** How often a leader asks about an attempt on another member (ms). It learns of the attempt's end without asking. */
+const POLL_MS = 500;
 
 interface RunnerParts {
+  readonly node: ClusterNode;
+  readonly peers: Peers;
   readonly runtime: Runtime;
-  readonly meter: RunMeter;
+  readonly clock: CheckedClock;
+  readonly machines: MachinesByName;
+  readonly members: MemberCode;
+  readonly leadership: Leadership;
   readonly recorder: Recorder;
+  readonly attempts: Attempts;
+  readonly code: EffectCode;
 }
 
-/** Makes one attempt of an effect, and records what came of it. */
+/**
+ * Decides on the leader when an effect starts. Only the process that its item names as the runner may start it. The
+ * command's own entry names the first, so that a new effect waits for no second entry. Any other process asks the runner
+ * what has become of the effect, and then logs that it takes over. So even an attempt that kills its process is counted.
+ */
 export class EffectRunner {
   readonly #parts: RunnerParts;
-  /** By machine. An effect that a new version has dropped still runs from the earlier one. */
-  readonly #effects: ReadonlyMap<string, ReadonlyMap<string, unknown>>;
+  readonly #gate: StartGate;
+  readonly #guard: CrashGuard;
+  readonly #slots: EffectSlots;
+  /** When the pause with this `retryAtMs` ends, by the monotonic clock. */
+  readonly #pauses = new WeakMap<Lane, { readonly retryAtMs: number; readonly until: number }>();
 
-  /** @param standIns Run in place of the effects with their names */
-  constructor(parts: RunnerParts, machines: MachinesByName, standIns: Effects = {}) {
+  constructor(parts: RunnerParts) {
     this.#parts = parts;
-    this.#effects = new Map(
-      Array.from(machines, ([name, machine]) => {
-        const own = versionsOf(machine).flatMap(({ effects = {} }) => Object.entries(effects));
-        return [name, new Map(own.map(([each, run]) => [each, Object.hasOwn(standIns, each) ? standIns[each] : run]))];
-      }),
-    );
+    this.#gate = new StartGate(parts.runtime);
+    this.#guard = new CrashGuard(parts.runtime);
+    this.#slots = new EffectSlots(parts.peers, parts.runtime);
   }
 
   async run(turn: Turn): Promise<Pause | undefined> {
-    const { runtime, meter, recorder } = this.#parts;
-    const { store, address, lane, signal } = turn;
-    const suffix = lane.prefix;
-    const item = decodeOutboxItem(store.latest(keyWithSuffix(address.stored, suffix))?.value as Uint8Array);
-    const effect = this.#effects.get(address.machine)?.get(item.name) as Effect | undefined;
-    if (effect === undefined) return { reason: `the leading member has no effect ${shown(item.name)}` };
-    const begun = runtime.now();
-    let result: unknown;
-    let hasReturned = false;
-    try {
-      result = await this.#attempt(effect, item, turn);
-      hasReturned = true;
-      result = item.done === undefined ? undefined : storable(result);
-    } catch (thrown) {
-      // The next leader repeats the attempt, and it does not count.
-      if (signal.aborted) return undefined;
-      meter.ran(address.machine, 'effect', begun, false);
-      // An effect whose result cannot be stored has done its work, and would only do it again.
-      return this.#failed(turn, item, thrown, hasReturned || forbidsRetry(thrown));
-    }
-    meter.ran(address.machine, 'effect', begun, true);
-    await recorder.end(turn, [{ suffix, item, result }]);
-    return undefined;
+    const begunEarlier = this.#parts.attempts.recordOf(turn);
+    if (begunEarlier !== undefined) return this.#waitFor(turn, begunEarlier);
+    const stored = valueAt(turn, turn.lane.prefix);
+    if (stored === undefined) return undefined;
+    const item = decodeOutboxItem(stored);
+    return this.#pauseAfterFailure(turn, item) ?? this.#runDue(turn, stored, item);
   }
 
-  #attempt(effect: Effect, { id, args = [], failures, timeoutMs = 0 }: OutboxItem, turn: Turn): Promise<unknown> {
-    const expired = (): Error =>
-      Object.assign(new Error(`the effect took more than ${timeoutMs} ms`), { name: 'TimeoutError' });
-    return withDeadline(this.#parts.runtime, { ms: timeoutMs, signal: turn.signal, expired }, async (signal) =>
-      effect.call({ id, key: turn.address.userKey, attempt: failures + 1, signal }, ...copyOf(args)),
-    );
-  }
-
-  async #failed(turn: Turn, item: OutboxItem, thrown: unknown, isFinal: boolean): Promise<Pause | undefined> {
-    const { runtime, recorder } = this.#parts;
-    const [suffix, error, failures] = [turn.lane.prefix, failureOf(thrown), item.failures + 1];
-    if (isFinal || failures >= (item.attempts ?? 0)) {
-      await recorder.end(turn, [{ suffix, item, error }]);
+  async #runDue(turn: Turn, stored: Uint8Array, found: StoredOutboxItem): Promise<Pause | undefined> {
+    const { node, runtime, recorder } = this.#parts;
+    const status = await this.#statusOfRunner(turn, found);
+    if (status === 'busy') {
+      // The turn keeps its place in the pool, so that the attempt counts for the limit wherever it runs.
+      do await delay(runtime, POLL_MS, turn.signal);
+      while ((await this.#statusOfRunner(turn, found)) === 'busy');
       return undefined;
     }
-    await recorder.retry(turn, { suffix, item: { ...item, failures, error } });
-    const ms = backoffMs(PAUSES, failures) * (1 - runtime.random() / 4);
-    return { reason: `the effect ${shown(item.name)} fails`, ms };
+    const item = status === 'gone' ? interrupted(found, 'crash') : found;
+    const { name, crashes = 0 } = item;
+    const ms = status === 'gone' ? this.#guard.pauseAfter(found.runner, crashes) : 0;
+    if (ms > 0) return { reason: `a member was lost while it ran the effect ${shown(name)}`, ms };
+    if (status === 'gone' && crashes > CRASHES_MAX) {
+      await recorder.replace(turn, stored, { ...item, parked: true });
+      reportEvent(node, { name: 'effect.parked', ...eventFieldsOf(turn.address, item) });
+      return undefined;
+    }
+    const effect = this.#codeFor(turn, item);
+    if (effect === undefined) {
+      return { reason: `the leading member has no effect ${shown(name)}${item.version ? ` of version ${item.version}` : ''}` };
+    }
+    return this.#waitFor(turn, this.#guard.inTurn(crashes, () => this.#attempt(turn, stored, item, effect)));
   }
-}
 
-/** A copy, which the effect cannot change any more. @throws {FlotillaError} InvalidArgument, LimitExceeded */
-function storable(result: unknown): unknown {
-  const bytes = encodeValue(result, 'result');
-  checkSize('the result of an effect', bytes.length, ITEM_BYTES_MAX);
-  return decodeValue(bytes);
-}
+  async #statusOfRunner({ address, lane }: Turn, { runner }: StoredOutboxItem): ReturnType<Attempts['statusAt']> {
+    const { peers, attempts } = this.#parts;
+    if (runner === NO_RUNNER || runner === attempts.runner) return 'idle';
+    // Release 0.5 names no runner, and aborts its attempts when it stops leading.
+    if (runner === undefined) return 'gone';
+    // Each effect of a backlog would otherwise wait for a timeout of its own.
+    if (this.#guard.isGone(runner) && !peers.isAlive(memberOfRunner(runner))) return 'gone';
+    const status = await attempts.statusAt({ to: address.key, suffix: lane.prefix, runner });
+    if (status !== 'gone') this.#guard.answered(runner);
+    return status;
+  }
 
-function forbidsRetry(thrown: unknown): boolean {
-  return typeof thrown === 'object' && thrown !== null && 'retry' in thrown && thrown.retry === false;
+  /** @throws {FlotillaError} NotReady if a member with newer code takes the group */
+  #codeFor({ group, store, address }: Turn, item: StoredOutboxItem): Effect | undefined {
+    const { code, machines, members, leadership } = this.#parts;
+    const { machine } = address;
+    if (!machines.has(machine)) return undefined;
+    // Release 0.5 stored no version. The best guess is that of the instance's last command.
+    const version = item.version ?? (headIn(store, address.stored).version || members.choice(machine).version);
+    const effect = code.find(machine, item.name, version);
+    if (effect === undefined && !members.isFit(machine)) leadership.handOverTo(group, members.choice(machine).fitMembers);
+    return effect;
+  }
+
+  async #attempt(turn: Turn, stored: Uint8Array, item: StoredOutboxItem, effect: Effect): Promise<void> {
+    const { attempts, recorder, code } = this.#parts;
+    const { address, lane, signal } = turn;
+    const { runner } = attempts;
+    const { name, concurrency } = item;
+    const freeSlot = concurrency === undefined ? undefined : await this.#slots.take(`${address.machine} ${name}`, concurrency, signal);
+    try {
+      if (item.runner !== runner && this.#mayStart(turn)) await recorder.replace(turn, stored, { ...item, runner, retryAtMs: undefined });
+      await this.#gate.pass();
+      // Meanwhile a command may have cancelled the effect, or another member may have led the group.
+      const latest = valueAt(turn, lane.prefix);
+      const own = latest === stored ? item : latest && decodeOutboxItem(latest);
+      if (own?.runner !== runner || !this.#mayStart(turn)) return;
+      await attempts.make(turn, own, (cutOff) => code.attempt(effect, address, own, cutOff));
+    } finally {
+      freeSlot?.();
+    }
+  }
+
+  #mayStart(turn: Turn): boolean {
+    const { attempts, leadership } = this.#parts;
+    // After a split, the turn of the old index lasts until the keeper's next check.
+    return attempts.mayStart && !turn.signal.aborted && leadership.leads(turn.group) && !attempts.recordOf(turn);
+  }
+
+  /** The turn ends with the leadership, but its attempt goes on. */
+  async #waitFor(turn: Turn, attempt: Promise<void>): Promise<Pause | undefined> {
+    await untilAborted(attempt, turn.signal);
+    const stored = valueAt(turn, turn.lane.prefix);
+    return stored && this.#pauseAfterFailure(turn, decodeOutboxItem(stored));
+  }
+
+  /** The pause is stored, so that it also holds under the next leader. */
+  #pauseAfterFailure({ lane }: Turn, { name, retryAtMs, pauseMs = 0 }: StoredOutboxItem): Pause | undefined {
+    if (retryAtMs === undefined) return undefined;
+    const { runtime, clock } = this.#parts;
+    const known = this.#pauses.get(lane);
+    const until = known?.retryAtMs === retryAtMs ? known.until : runtime.now() + Math.min(pauseMs, retryAtMs - clock.nowMs());
+    this.#pauses.set(lane, { retryAtMs, until });
+    const ms = until - runtime.now();
+    return ms > 0 ? { reason: `the effect ${shown(name)} fails`, ms } : undefined;
+  }
 }

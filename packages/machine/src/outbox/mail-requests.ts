@@ -1,16 +1,18 @@
 // What the leaders of a sender and a receiver ask each other.
-import { blob, type Codec, list, optional, struct, utf8 } from '@flotilla/bytes/internal';
+import { blob, list, optional, struct, utf8 } from '@flotilla/bytes/internal';
 import type { ClusterNode } from '@flotilla/cluster';
 import { type Peers, RequestId, type RequestKind } from '@flotilla/cluster/internal';
-import { isFlotillaError } from '@flotilla/errors';
+import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
-import type { KvGroups } from '@flotilla/kv';
+import type { KvGroups, KvStore } from '@flotilla/kv';
 import { storeFor } from '@flotilla/kv/internal/endpoint';
 import type { Failure } from '@flotilla/machine-format/internal';
 import { groupOfVshard, vshardOfKey } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
 import { addressOf } from '../instance/instance-address.js';
+import { knowsDetails } from './effect-requests.js';
 import type { Place } from './outbox-keeper.js';
+import { FAILURE, FAILURE_WITH_DETAILS, FLAG } from './receipt-format.js';
 
 /** A request for the instance whose head has this key. */
 interface Addressed {
@@ -21,6 +23,8 @@ interface Addressed {
 export interface Offer extends Addressed {
   readonly from: Uint8Array;
   readonly messages: readonly { readonly id: string; readonly suffix: string }[];
+  /** Whether the sender's quota is full, so that only deliveries make room. Release 0.5 does not say. */
+  readonly isFull?: boolean | undefined;
 }
 
 export interface Delivery {
@@ -36,17 +40,25 @@ export interface Fetch extends Addressed {
 }
 
 const TEXT = utf8();
-export const FAILURE: Codec<Failure | undefined> = optional(struct<Failure>({ name: TEXT, message: TEXT }));
+const OFFER = {
+  to: blob(),
+  from: blob(),
+  messages: list(struct<Offer['messages'][number]>({ id: TEXT, suffix: TEXT })),
+};
 
+/** For a member of release 0.5. */
 export const OFFER_MESSAGES: RequestKind<Offer, Delivery> = {
   id: RequestId.OfferMessages,
   name: 'offer messages to an instance',
-  question: struct<Offer>({
-    to: blob(),
-    from: blob(),
-    messages: list(struct<Offer['messages'][number]>({ id: TEXT, suffix: TEXT })),
-  }),
+  question: struct<Omit<Offer, 'isFull'>>(OFFER),
   answer: struct<Delivery>({ refusals: list(FAILURE), wait: optional(TEXT) }),
+};
+
+export const OFFER_WITH_DETAILS: RequestKind<Offer, Delivery> = {
+  id: RequestId.OfferMessagesWithDetails,
+  name: OFFER_MESSAGES.name,
+  question: struct<Offer>({ ...OFFER, isFull: optional(FLAG) }),
+  answer: struct<Delivery>({ refusals: list(optional(FAILURE_WITH_DETAILS)), wait: optional(TEXT) }),
 };
 
 /** A linearizable read. An item that has been recorded is undefined, and never comes back. */
@@ -77,19 +89,24 @@ export class MailRouter {
     this.#parts = parts;
   }
 
-  /** Answers the requests of one kind, and returns the function that makes one attempt to send such a request. */
+  /**
+   * Answers the requests of one kind, and returns the function that makes one attempt to send such a request.
+   *
+   * @param earlierKind The form for members of release 0.5
+   */
   connect<Question extends Addressed, Answer>(
     kind: RequestKind<Question, Answer>,
     answer: Handler<Question, Answer>,
+    earlierKind: RequestKind<Question, Answer> = kind,
   ): Handler<Question, Answer> {
     const { node, peers } = this.#parts;
-    peers.handle(kind, answer);
+    for (const each of [kind, earlierKind]) peers.handle(each, answer);
     return async (question) => {
       const group = this.groupOf(question.to);
       const ask = (member: number): Promise<Answer> =>
         member === node.nodeId
           ? answer(question)
-          : peers.call(member, kind, question, { group, timeoutMs: TIMEOUT_MS });
+          : peers.call(member, knowsDetails(peers, member) ? kind : earlierKind, question, { group, timeoutMs: TIMEOUT_MS });
       try {
         return await ask(this.#memberFor(group));
       } catch (error) {
@@ -110,6 +127,24 @@ export class MailRouter {
   placeOf(group: number, key: Uint8Array): Place {
     const operation = { kind: 'query', key, body: key } as const;
     return { group, store: storeFor(this.#parts.groups, group, { keyspace: 0, operation }), address: addressOf(key) };
+  }
+
+  /** Undefined if this member has no replica of the instance. */
+  localStoreOf(head: Uint8Array): KvStore | undefined {
+    try {
+      return this.placeOf(this.groupOf(head), head).store;
+    } catch (error) {
+      if (isFlotillaError(error)) return undefined;
+      throw error;
+    }
+  }
+
+  /** The term in which this member leads a group. @throws {FlotillaError} NotLeader */
+  ledTerm(group: number): number {
+    const { role, term, leader } = this.#parts.node.groupStatus(group);
+    if (role === 'leader') return term;
+    const message = `this member does not lead group ${group}`;
+    throw new FlotillaError('NotLeader', { message, details: { group, ...(leader !== undefined && { leader }) } });
   }
 
   #memberFor(group: number): number {

@@ -1,13 +1,19 @@
+import { invariant } from '@flotilla/errors';
 import type { KvStore } from '@flotilla/kv';
-import { MAILBOX, OUTBOX_PREFIX, RECEIPT_PREFIX, type Steps } from '@flotilla/machine-format/internal';
+import { FAILED_PREFIX, intactOutboxItem, MAILBOX, type OutboxItem, OUTBOX_PREFIX, RECEIPT_PREFIX, type Steps } from '@flotilla/machine-format/internal';
+import type { Runtime } from '@flotilla/runtime';
 import { machineOfStored, STORED_PREFIX } from '../instance/instance-address.js';
 import type { StoreIndex } from '../replica/store-indexes.js';
 import { visitKeys } from '../replica/stored-keys.js';
+import { FairQueue } from './fair-queue.js';
 import { EFFECT_PREFIX } from './outgoing.js';
 
-/** Keys of a mailbox that are worked off together: one effect, the messages to one receiver, or all receipts. */
+/** The lanes of a pool that run at a time, unless its effects have a `concurrency`. See `FairQueue`. */
+const RUNNING_MAX = 64;
+
+/** Keys of a mailbox that are worked off together: one effect, the messages to one receiver, all receipts, or one failed item. */
 export interface Lane {
-  readonly kind: 'effect' | 'message' | 'receipt';
+  readonly kind: 'effect' | 'message' | 'receipt' | 'failed';
   readonly machine: string;
   /** The key of the instance's head in the store. */
   readonly owner: string;
@@ -15,13 +21,22 @@ export interface Lane {
   readonly prefix: string;
   /** Its keys in the store. */
   readonly keys: Set<string>;
+  readonly pool: Pool;
+  isParked: boolean;
+  /** When it last joined the queue of its pool, by the monotonic clock. */
+  readyAt: number;
 }
 
-/** The lanes of one kind and one machine. They share a limit, so a slow service holds up no other machine. */
+type LaneName = Pick<Lane, 'kind' | 'machine' | 'owner' | 'prefix'>;
+
+/**
+ * The lanes of one kind and one machine. They share a limit, so a slow service holds up no other machine. The effects of
+ * a name with a `concurrency` have a pool of their own.
+ */
 export interface Pool extends Pick<Lane, 'kind' | 'machine'> {
-  /** The lanes that nobody works on, the oldest first. */
-  readonly ready: Set<Lane>;
-  running: number;
+  /** Each lane is ready, parked, or has been taken by the keeper. */
+  readonly ready: FairQueue<Lane>;
+  readonly parked: Set<Lane>;
   /** The keys of all its lanes. */
   size: number;
 }
@@ -30,6 +45,9 @@ export interface Pool extends Pick<Lane, 'kind' | 'machine'> {
 export class OutboxIndex implements StoreIndex {
   readonly store: KvStore;
   readonly group: number;
+  /** The taken lanes in which an item was rewritten, or whose effect has ended. The keeper empties the set. */
+  readonly changed: Set<Lane> = new Set();
+  readonly #runtime: Runtime;
   readonly #pools = new Map<string, Pool>();
   readonly #lanes = new Map<string, Lane>();
   /** The effects and messages of each instance that has any. */
@@ -37,7 +55,8 @@ export class OutboxIndex implements StoreIndex {
   /** Up to where the store's history has been read. */
   #position: number;
 
-  constructor(store: KvStore, group: number) {
+  constructor(store: KvStore, group: number, runtime: Runtime) {
+    this.#runtime = runtime;
     this.store = store;
     this.group = group;
     this.#position = store.history.end;
@@ -49,6 +68,11 @@ export class OutboxIndex implements StoreIndex {
 
   get isEmpty(): boolean {
     return this.#lanes.size === 0;
+  }
+
+  /** Whether all that it has waits for an operator. */
+  get isIdle(): boolean {
+    return [...this.pools].every(({ kind, size, parked }) => kind === 'failed' || size === parked.size);
   }
 
   countOf(owner: string): number {
@@ -69,41 +93,63 @@ export class OutboxIndex implements StoreIndex {
 
   /** Ends the work on a lane that was taken out of `ready`. */
   putBack(lane: Lane): void {
-    if (lane.keys.size > 0) this.#poolOf(lane).ready.add(lane);
-    else this.#lanes.delete(lane.owner + lane.prefix);
+    const name = lane.owner + lane.prefix;
+    invariant(this.#lanes.get(name) === lane, () => `the lane ${name} was put back after its end`);
+    this.changed.delete(lane);
+    lane.readyAt = this.#runtime.now();
+    if (lane.keys.size === 0) this.#lanes.delete(name);
+    else lane.pool[lane.isParked ? 'parked' : 'ready'].add(lane);
   }
 
   #note(key: string, exists: boolean): void {
     const found = laneOf(key);
     if (found === undefined) return;
-    const name = found.owner + found.prefix;
-    const pool = this.#poolOf(found);
-    let lane = this.#lanes.get(name);
-    if ((lane?.keys.has(key) ?? false) === exists) return;
-    if (lane === undefined) {
-      this.#lanes.set(name, (lane = { ...found, keys: new Set() }));
-      pool.ready.add(lane);
-    }
-    if (exists) lane.keys.add(key);
-    else lane.keys.delete(key);
+    const known = this.#lanes.get(found.owner + found.prefix);
+    const existed = known?.keys.has(key) ?? false;
+    if (!existed && !exists) return;
+    const effect = exists && found.kind === 'effect' ? intactOutboxItem(this.store.latest(key)?.value) : undefined;
+    const lane = known ?? this.#newLane(found, effect);
+    lane.isParked = effect?.parked === true;
+    if (existed !== exists) this.#count(lane, key, exists);
+    if (known === undefined) return this.putBack(lane);
+    if (existed !== exists && lane.keys.size > 0) return;
     // A lane that is being worked on stays until `putBack`, so that it never runs twice at a time.
-    if (lane.keys.size === 0 && pool.ready.delete(lane)) this.#lanes.delete(name);
-    pool.size += exists ? 1 : -1;
-    if (lane.kind === 'receipt') return;
-    const count = this.countOf(lane.owner) + (exists ? 1 : -1);
-    if (count > 0) this.#counts.set(lane.owner, count);
-    else this.#counts.delete(lane.owner);
+    if (lane.pool.ready.delete(lane) || lane.pool.parked.delete(lane)) this.putBack(lane);
+    else if (exists || lane.kind === 'effect') this.changed.add(lane);
   }
 
-  #poolOf({ kind, machine }: Pick<Lane, 'kind' | 'machine'>): Pool {
-    const name = `${kind} ${machine}`;
-    const pool = this.#pools.get(name) ?? { kind, machine, ready: new Set(), running: 0, size: 0 };
-    this.#pools.set(name, pool);
+  #count({ kind, owner, keys, pool }: Lane, key: string, exists: boolean): void {
+    if (exists) keys.add(key);
+    else keys.delete(key);
+    pool.size += exists ? 1 : -1;
+    invariant(pool.size >= keys.size, () => `a pool of ${pool.size} keys has a lane of ${keys.size}`);
+    if (kind !== 'effect' && kind !== 'message') return;
+    const count = this.countOf(owner) + (exists ? 1 : -1);
+    invariant(count >= keys.size, () => `the instance ${owner} has ${count} items, and a lane of ${keys.size}`);
+    if (count > 0) this.#counts.set(owner, count);
+    else this.#counts.delete(owner);
+  }
+
+  #newLane(found: LaneName, effect: OutboxItem | undefined): Lane {
+    const lane = { ...found, keys: new Set<string>(), pool: this.#poolOf(found, effect), isParked: false, readyAt: 0 };
+    this.#lanes.set(found.owner + found.prefix, lane);
+    return lane;
+  }
+
+  #poolOf({ kind, machine }: LaneName, effect: OutboxItem | undefined): Pool {
+    const limit = typeof effect?.concurrency === 'number' ? effect.concurrency : undefined;
+    const name = limit === undefined ? `${kind} ${machine}` : `${kind} ${machine} ${limit} ${effect?.name}`;
+    let pool = this.#pools.get(name);
+    if (pool === undefined) {
+      // Failed items take no turns: the oldest is evicted first.
+      const ready = new FairQueue<Lane>(limit ?? RUNNING_MAX, ({ owner }) => (kind === 'failed' ? '' : owner));
+      this.#pools.set(name, (pool = { kind, machine, ready, parked: new Set(), size: 0 }));
+    }
     return pool;
   }
 }
 
-function laneOf(key: string): Omit<Lane, 'keys'> | undefined {
+function laneOf(key: string): LaneName | undefined {
   const mark = key.startsWith(STORED_PREFIX) ? key.indexOf('{') - 1 : -1;
   if (key[mark] !== MAILBOX) return undefined;
   const headEnd = key.indexOf('}') + 1;
@@ -112,6 +158,7 @@ function laneOf(key: string): Omit<Lane, 'keys'> | undefined {
   const machine = machineOfStored(owner);
   if (machine === undefined) return undefined;
   if (suffix.startsWith(EFFECT_PREFIX)) return { kind: 'effect', machine, owner, prefix: suffix };
+  if (suffix.startsWith(FAILED_PREFIX)) return { kind: 'failed', machine, owner, prefix: suffix };
   if (suffix.startsWith(RECEIPT_PREFIX)) return { kind: 'receipt', machine, owner, prefix: RECEIPT_PREFIX };
   if (!suffix.startsWith(OUTBOX_PREFIX)) return undefined;
   return { kind: 'message', machine, owner, prefix: suffix.slice(0, suffix.lastIndexOf('/') + 1) };

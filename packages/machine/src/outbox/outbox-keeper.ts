@@ -1,7 +1,10 @@
 import type { ClusterNode } from '@flotilla/cluster';
-import { notReady } from '@flotilla/errors/internal';
+import { stopReplica } from '@flotilla/cluster/internal';
+import { invariant } from '@flotilla/errors';
+import { InvariantViolation, notReady } from '@flotilla/errors/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
-import { delay, type Runtime, type Timer } from '@flotilla/runtime';
+import { keyWithSuffix } from '@flotilla/machine-format/internal';
+import type { Runtime, Timer } from '@flotilla/runtime';
 import { type Backoff, backoffMs } from '@flotilla/runtime/internal';
 import { addressOfStored, type InstanceAddress } from '../instance/instance-address.js';
 import type { Leadership } from '../leader/leadership.js';
@@ -10,8 +13,8 @@ import { StoreIndexes } from '../replica/store-indexes.js';
 import { waitAfter } from '../timers/timer-waits.js';
 import { type Lane, OutboxIndex, type Pool } from './outbox-index.js';
 
-/** The effects of one machine that run at a time in a group. As many of its instances send, and drop receipts. */
-const RUNNING_MAX = 64;
+/** The failed items of one machine that a group keeps for operators. */
+const FAILED_MAX = 1_000;
 /** The pauses of a lane that cannot go on. */
 const BLOCKED: Backoff = { firstMs: 100, maxMs: 5_000 };
 /** Receipts are collected for this long, and then dropped together (ms). */
@@ -24,10 +27,15 @@ export interface Place {
   readonly address: InstanceAddress;
 }
 
+/** The committed value of one of the instance's keys. */
+export function valueAt({ store, address }: Place, suffix: string): Uint8Array | undefined {
+  return store.latest(keyWithSuffix(address.stored, suffix))?.value;
+}
+
 /** The work on a lane. */
 export interface Turn extends Place {
   readonly lane: Lane;
-  /** Aborts when this member stops leading the instance. */
+  /** Aborts when this member stops leading the instance, or the lane has no keys left. */
   readonly signal: AbortSignal;
   /** Tells operators why the turn takes long. */
   readonly troubled: (reason: string) => void;
@@ -62,6 +70,7 @@ interface KeeperParts {
   readonly leadership: Leadership;
   /** Whether entries may change mailboxes. It is asked only if there is work. */
   readonly mayRun: () => boolean;
+  readonly mayStartEffects: () => boolean;
   readonly work: Readonly<Record<Lane['kind'], (turn: Turn) => Promise<Pause | undefined>>>;
 }
 
@@ -78,20 +87,19 @@ export class OutboxKeeper {
   readonly #current = new WeakMap<OutboxIndex, { readonly term: number; isKnown: boolean }>();
   readonly #due = new Set<OutboxIndex>();
   #open: ReadonlyMap<number, OutboxIndex> = new Map();
-  #isDraining = false;
 
   constructor(parts: KeeperParts) {
     this.#parts = parts;
     this.#indexes = new StoreIndexes(
       parts,
-      (store, group) => new OutboxIndex(store, group),
+      (store, group) => new OutboxIndex(store, group, parts.runtime),
       (index) => this.#wake(index),
     );
   }
 
-  /** Whether no replica here has an effect, a message or a receipt. */
+  /** Whether no replica here has an effect, a message or a receipt to work on. */
   get isIdle(): boolean {
-    return [...this.#indexes].every(([, index]) => index.isEmpty);
+    return [...this.#indexes].every(([, index]) => index.isIdle);
   }
 
   get troubles(): ReadonlyMap<Lane, Trouble> {
@@ -115,13 +123,9 @@ export class OutboxKeeper {
     const busy = [...this.#open.values()].filter(({ isEmpty }) => !isEmpty);
     const led = new Set(busy.filter(({ group }) => this.#parts.leadership.leads(group)));
     for (const [lane, taken] of this.#taken) if (!led.has(taken.index) || lane.keys.size === 0) this.#end(lane, taken);
+    const pools = new Set([...led].flatMap((index) => [...index.pools]));
+    for (const lane of this.#troubles.keys()) if (lane.keys.size === 0 || !pools.has(lane.pool)) this.#troubles.delete(lane);
     for (const index of led) this.#startAll(index);
-  }
-
-  async drain(signal: AbortSignal): Promise<void> {
-    this.#isDraining = true;
-    const isRunning = (): boolean => this.ledPools().some(({ kind, running }) => kind === 'effect' && running > 0);
-    while (isRunning() && !signal.aborted) await delay(this.#parts.runtime, 10);
   }
 
   stop(): void {
@@ -141,14 +145,28 @@ export class OutboxKeeper {
   }
 
   #startAll(index: OutboxIndex): void {
+    for (const lane of index.changed) {
+      const taken = this.#taken.get(lane);
+      if (taken !== undefined && lane.keys.size === 0) this.#end(lane, taken);
+      // An operator may have retried or dropped the item, so its pause ends. The next turn finds out.
+      else if (taken?.alarm !== undefined) this.#release(lane, taken);
+    }
+    index.changed.clear();
     if (!this.#parts.mayRun() || !this.#isCurrent(index)) return;
     for (const pool of index.pools) {
-      for (const lane of pool.ready) {
-        if (pool.running >= RUNNING_MAX || (this.#isDraining && pool.kind === 'effect')) break;
-        pool.ready.delete(lane);
-        void this.#run(index, pool, lane);
+      while (this.#isWanted(index, pool)) {
+        const lane = pool.ready.take();
+        if (lane === undefined) break;
+        void this.#run(index, lane);
       }
     }
+  }
+
+  #isWanted({ group }: OutboxIndex, { kind, size, ready }: Pool): boolean {
+    const { groups, mayStartEffects } = this.#parts;
+    if (kind === 'effect') return mayStartEffects();
+    // A backlog that fails must not keep the quota full.
+    return kind !== 'failed' || size - ready.running > FAILED_MAX || groups.quota.exceeded(group) !== undefined;
   }
 
   /** A new leader may still be replaying its log, and would run effects that have long been recorded. */
@@ -166,45 +184,46 @@ export class OutboxKeeper {
     return false;
   }
 
-  async #run(index: OutboxIndex, pool: Pool, lane: Lane): Promise<void> {
-    const { runtime, work } = this.#parts;
+  async #run(index: OutboxIndex, lane: Lane): Promise<void> {
+    const { node, runtime, work } = this.#parts;
     const taken: Taken = { index, end: new AbortController() };
     const { signal } = taken.end;
     const troubled = (reason: string): void => {
       const { since = runtime.now(), pauses = 0 } = this.#troubles.get(lane) ?? {};
       if (!signal.aborted) this.#troubles.set(lane, { since, reason, pauses: pauses + 1 });
     };
-    this.#taken.set(lane, taken);
-    pool.running++;
     let pause: Pause | undefined;
     try {
+      invariant(!this.#taken.has(lane), () => `the lane ${lane.owner}${lane.prefix} runs twice at a time`);
+      this.#taken.set(lane, taken);
       const { group, store } = index;
       pause = await work[lane.kind]({ group, store, address: addressOfStored(lane.owner), lane, signal, troubled });
     } catch (error) {
+      if (error instanceof InvariantViolation) stopReplica(node, index.group, error);
       pause = waitAfter(error);
     }
-    pool.running--;
+    lane.pool.ready.finish(lane);
     this.#wake(index);
     if (signal.aborted) return;
     if (pause === undefined) this.#troubles.delete(lane);
     else troubled(pause.reason);
     const usualMs = pause && backoffMs(BLOCKED, this.#troubles.get(lane)?.pauses ?? 1);
     const pauseMs = pause?.ms ?? (lane.kind === 'receipt' ? Math.max(RECEIPTS_MS, usualMs ?? 0) : usualMs);
-    if (pauseMs === undefined) this.#release(lane, index);
-    else taken.alarm = runtime.setTimer(pauseMs, () => this.#release(lane, index));
+    if (pauseMs === undefined) this.#release(lane, taken);
+    else taken.alarm = runtime.setTimer(Math.ceil(pauseMs), () => this.#release(lane, taken));
   }
 
-  #release(lane: Lane, index: OutboxIndex): void {
+  #release(lane: Lane, { index, alarm }: Taken): void {
+    alarm?.cancel();
     this.#taken.delete(lane);
     if (lane.keys.size === 0) this.#troubles.delete(lane);
     index.putBack(lane);
     this.#wake(index);
   }
 
-  #end(lane: Lane, { index, end, alarm }: Taken): void {
-    alarm?.cancel();
+  #end(lane: Lane, taken: Taken): void {
     this.#troubles.delete(lane);
-    this.#release(lane, index);
-    end.abort(notReady('this member no longer runs the effects and messages of the instance'));
+    this.#release(lane, taken);
+    taken.end.abort(notReady('this member no longer runs the effects and messages of the instance'));
   }
 }

@@ -3,12 +3,17 @@ import { shown } from '@flotilla/errors/internal';
 import type { MachinesReport } from '@flotilla/kv/internal/endpoint';
 import type { OutboxItem } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
-import type { OutboxKeeper, Turn } from './outbox-keeper.js';
+import type { InstanceAddress } from '../instance/instance-address.js';
+import type { Lane } from './outbox-index.js';
+import type { OutboxKeeper } from './outbox-keeper.js';
+import type { FailedItem } from './proposed-outbox.js';
 
 declare const console: { error(...parts: unknown[]): void };
 
 /** An election or a single failed attempt holds an item up for less (ms). */
 const STUCK_MS = 10_000;
+/** A burst is worked off sooner (ms). */
+const QUEUED_MS = 60_000;
 /** How long the health of the cluster shows a failure that no command was told of (ms). */
 const SHOWN_MS = 300_000;
 
@@ -50,24 +55,24 @@ export class OutboxMonitor {
   }
 
   /** An item has failed for good. */
-  failed({ address: { machine }, lane }: Turn, { name, failed }: OutboxItem): void {
-    const series = `${lane.kind} ${machine}`;
+  failed({ machine }: InstanceAddress, { item, isUnheard }: FailedItem): void {
+    const kind = item.to === undefined ? 'effect' : 'message';
+    const series = `${kind} ${machine}`;
     this.#failures.set(series, (this.#failures.get(series) ?? 0) + 1);
-    if (failed !== undefined) return;
+    if (!isUnheard) return;
     const count = (this.#recent(machine)?.count ?? 0) + 1;
-    this.#unheard.set(machine, { count, name: `the ${lane.kind} ${shown(name)}`, at: this.#runtime.now() });
+    this.#unheard.set(machine, { count, name: `the ${kind} ${shown(item.name)}`, at: this.#runtime.now() });
   }
 
   report(): Report {
-    const until = this.#runtime.now() - STUCK_MS;
-    const stuck = [...this.#keeper.troubles].filter(([{ kind }, { since }]) => kind !== 'receipt' && since <= until);
     const waiting = Array.from(
-      Map.groupBy(stuck, ([{ machine }]) => machine),
+      Map.groupBy(this.#stuckLanes(), ([{ machine }]) => machine),
       ([machine, lanes]): Report[number] => ({
         machine,
         state: 'stuck',
         items: lanes.reduce((sum, [{ keys }]) => sum + keys.size, 0),
-        reason: lanes[0]?.[1].reason ?? '',
+        reason: lanes[0]?.[1] ?? '',
+        ...(lanes.some(([{ isParked }]) => isParked) && { parked: lanes.filter(([{ isParked }]) => isParked).length }),
       }),
     );
     const failed = [...this.#unheard.keys()].flatMap((machine): Report => {
@@ -77,14 +82,32 @@ export class OutboxMonitor {
     return [...waiting, ...failed];
   }
 
+  /** Each with its reason. The parked ones come last. */
+  #stuckLanes(): ReadonlyMap<Lane, string> {
+    const now = this.#runtime.now();
+    const isWork = ({ kind }: Pick<Lane, 'kind'>): boolean => kind === 'effect' || kind === 'message';
+    const pools = this.#keeper.ledPools().filter(isWork);
+    const stuck = new Map<Lane, string>();
+    for (const [lane, { since, reason }] of this.#keeper.troubles) {
+      if (isWork(lane) && since <= now - STUCK_MS) stuck.set(lane, reason);
+    }
+    for (const { ready } of pools) {
+      for (const lane of ready) {
+        if (lane.readyAt <= now - QUEUED_MS && !stuck.has(lane)) stuck.set(lane, 'work has queued for over a minute');
+      }
+    }
+    for (const { parked } of pools) for (const lane of parked) stuck.set(lane, 'an effect is parked');
+    return stuck;
+  }
+
   #recent(machine: string): { readonly count: number; readonly name: string } | undefined {
     const last = this.#unheard.get(machine);
     return last !== undefined && this.#runtime.now() < last.at + SHOWN_MS ? last : undefined;
   }
 }
 
-export function printFailure({ address: { machine, userKey }, lane }: Turn, { name, error }: OutboxItem): void {
+export function printFailure({ machine, userKey }: InstanceAddress, { name, to, error }: OutboxItem, stack?: string): void {
   // The first argument is a format, so the key must not be in it.
   const what = `${shown(name)} of ${shown(userKey)} of ${shown(machine)}:`;
-  console.error(`flotilla: ${lane.kind === 'effect' ? 'an effect has failed' : 'a message was refused'}:`, what, error);
+  console.error(`flotilla: ${to === undefined ? 'an effect has failed' : 'a message was refused'}:`, what, stack ?? error);
 }

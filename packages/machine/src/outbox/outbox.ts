@@ -6,9 +6,14 @@ import type { Effects } from '../define-machine.js';
 import type { Leadership } from '../leader/leadership.js';
 import type { Proposer } from '../leader/proposer.js';
 import type { MachinesByName } from '../named-machines.js';
+import type { CheckedClock } from '../replica/checked-clock.js';
 import type { InOwnContext, JobQueues } from '../replica/job-queues.js';
+import type { MemberCode } from '../replica/member-code.js';
 import type { RunMeter } from '../replica/run-meter.js';
+import type { Tracing } from '../replica/tracing.js';
+import { Attempts } from './attempts.js';
 import { Courier } from './courier.js';
+import { EffectCode } from './effect-code.js';
 import { EffectRunner } from './effect-runner.js';
 import { MailRouter } from './mail-requests.js';
 import { OutboxKeeper } from './outbox-keeper.js';
@@ -31,6 +36,9 @@ interface OutboxParts {
   readonly machines: MachinesByName;
   readonly jobs: JobQueues;
   readonly inOwnContext: InOwnContext;
+  readonly clock: CheckedClock;
+  readonly members: MemberCode;
+  readonly tracing: Tracing;
   readonly meter: RunMeter;
   readonly leadership: Leadership;
   readonly level: OutboxLevel;
@@ -40,30 +48,36 @@ interface OutboxParts {
 
 export interface Outbox {
   readonly keeper: OutboxKeeper;
+  readonly attempts: Attempts;
   readonly monitor: OutboxMonitor;
 }
 
 /** Puts together the parts of a member that run effects and messages. */
 export function outboxOf(parts: OutboxParts, { standIns, printsFailures = true }: OutboxOptions): Outbox {
   const { node, runtime, machines } = parts;
+  const router = new MailRouter(parts);
   const recorder = new Recorder({
     ...parts,
-    onFailed(turn, item) {
-      monitor.failed(turn, item);
-      if (printsFailures && item.failed === undefined) printFailure(turn, item);
+    router,
+    onFailed(address, failed, stack) {
+      monitor.failed(address, failed);
+      if (printsFailures && failed.isUnheard) printFailure(address, failed.item, stack);
     },
   });
-  const effects = new EffectRunner({ ...parts, recorder }, machines, standIns);
-  const courier = new Courier({ ...parts, recorder, router: new MailRouter(parts) });
+  const attempts = new Attempts({ ...parts, router, recorder });
+  const effects = new EffectRunner({ ...parts, recorder, attempts, code: new EffectCode(parts, standIns) });
+  const courier = new Courier({ ...parts, router, recorder });
   const keeper = new OutboxKeeper({
     ...parts,
     mayRun: () => parts.level.demand() === undefined,
+    mayStartEffects: () => attempts.mayStart,
     work: {
-      effect: (turn) => parts.inOwnContext(() => effects.run(turn)),
+      effect: (turn) => effects.run(turn),
       message: (turn) => courier.send(turn),
       receipt: (turn) => courier.dropReceipts(turn),
+      failed: (turn) => recorder.evict(turn),
     },
   });
   const monitor: OutboxMonitor = new OutboxMonitor(keeper, runtime, node.metrics, [...machines.keys()]);
-  return { keeper, monitor };
+  return { keeper, attempts, monitor };
 }

@@ -10,7 +10,7 @@ import {
   record,
   TEXT,
 } from '@flotilla/errors/internal';
-import { headKeyOf, MACHINE_NAME } from '@flotilla/kv/internal/protocol';
+import { headKeyOf, MACHINE_NAME, traceHeadersOf } from '@flotilla/kv/internal/protocol';
 import {
   AWAITED_PREFIX,
   checkSize,
@@ -28,16 +28,19 @@ export const ITEM_BYTES_MAX: number = 128 * 1_024;
 /** What one command may add. With its timers, it leaves room in the entry for a part of the state and of the reply. */
 const COMMAND_BYTES_MAX = 256 * 1_024;
 /** What an item takes beside its value, roughly. */
-const KEY_BYTES = 100;
+export const KEY_BYTES = 100;
 
-/** The suffix of a new effect. Each replica appends the item's position to it. */
+/** Beyond this many bytes of one command, its items keep only the `traceparent` of their trace, so that the entry fits. */
+const TRACE_STATE_UNTIL_BYTES = 64 * 1_024;
+
+/** Begins the suffixes of effects. `itemName` follows, or the position that release 0.5 gave. */
 export const EFFECT_PREFIX: string = `${OUTBOX_PREFIX}effect/`;
 
 const upTo = (max: number): Rule => ({
   must: `be a whole number from 1 to ${max}`,
   holds: (value) => Number.isInteger(value) && (value as number) >= 1 && (value as number) <= max,
 });
-const LIMITS = { attempts: upTo(10_000), timeoutMs: upTo(86_400_000) };
+const LIMITS = { attempts: upTo(10_000), timeoutMs: upTo(86_400_000), concurrency: upTo(1_000) };
 const DEFAULTS = { attempts: 10, timeoutMs: 60_000 };
 
 /** What a command needs of its member to add effects and messages. */
@@ -45,58 +48,118 @@ export interface Post {
   readonly newId: () => string;
   /** @throws {FlotillaError} InvalidArgument if the members are known to lack the machine or its command */
   readonly checkReceiver: (machine: string, command: string) => void;
+  /** See `StoredOutboxItem.runner`. */
+  readonly runner?: () => string;
 }
+
+/** What the effects and messages of one run depend on. */
+export interface OutgoingParts {
+  readonly post: Post;
+  /** In ms since 1970. */
+  readonly now: number;
+  /** The trace context of the run. */
+  readonly trace?: string | undefined;
+  /** The suffixes of the keys of an effect that an earlier run has ordered. Empty if it has ended. */
+  readonly keysOfEffect?: (id: string) => readonly string[];
+}
+
+type Sender = Pick<AnyMachine, 'commands' | 'effects' | 'version'>;
 
 /** The effects and messages of one run of a command. Its methods throw InvalidArgument and LimitExceeded. */
 export class Outgoing {
   readonly puts: Put[] = [];
+  /** The suffixes of the keys of cancelled effects. Some may be among `puts`. */
+  readonly cancelled: Set<string> = new Set();
   count = 0;
+  /** By how many bytes the new items make the store grow. */
   bytes = 0;
-  readonly #machine: Pick<AnyMachine, 'commands' | 'effects'>;
-  readonly #post: Post;
-  readonly #nowMs: number;
+  /** The bytes that count for the limit. What Flotilla adds to an item does not. */
+  #limitedBytes = 0;
+  /** The suffixes of the keys of each new effect, by its id. */
+  readonly #effects = new Map<string, readonly string[]>();
+  readonly #machine: Sender;
+  readonly #parts: OutgoingParts;
 
-  constructor(machine: Pick<AnyMachine, 'commands' | 'effects'>, post: Post, nowMs: number) {
+  constructor(machine: Sender, parts: OutgoingParts) {
     this.#machine = machine;
-    this.#post = post;
-    this.#nowMs = nowMs;
+    this.#parts = parts;
   }
 
   effect(name: string, args: readonly unknown[] = [], options: EffectOptions = {}): string {
     checkName('effect', name, this.#machine.effects ?? {});
     check('args', args, LIST);
-    checkOptionNames(record('options', options), ['done', 'failed', 'attempts', 'timeoutMs']);
+    checkOptionNames(record('options', options), ['done', 'failed', ...Object.keys(LIMITS)]);
     checkOptions(options, LIMITS);
-    const { done, failed, attempts = DEFAULTS.attempts, timeoutMs = DEFAULTS.timeoutMs } = options;
-    return this.#add(EFFECT_PREFIX, { name, args, done, failed, attempts, timeoutMs });
+    const { done, failed, attempts = DEFAULTS.attempts, timeoutMs = DEFAULTS.timeoutMs, concurrency } = options;
+    const { post, now } = this.#parts;
+    const id = post.newId();
+    const item = { id, name, args, done, failed, attempts, timeoutMs, ...(concurrency !== undefined && { concurrency }) };
+    this.#effects.set(id, this.#add(EFFECT_PREFIX + itemName(now, id, this.count), item));
+    return id;
+  }
+
+  /** Returns whether the effect had not ended yet. */
+  cancel(id: string): boolean {
+    const keys = this.#effects.get(id) ?? this.#parts.keysOfEffect?.(id) ?? [];
+    if (keys.every((suffix) => this.cancelled.has(suffix))) return false;
+    this.#count(KEY_BYTES);
+    for (const suffix of keys) this.cancelled.add(suffix);
+    return true;
   }
 
   /** Takes the arguments of `this.send`, in either form. */
   send(given: readonly unknown[]): string {
     const { receiver, command, args } = messageOf(given);
     const { machine, key, failed } = receiver;
-    // Receivers with the same hash share a queue, which keeps the order of each.
-    const queue = crc32c(utf8Encode(headKeyOf(key, machine))).toString(36);
-    this.#post.checkReceiver(machine, command);
-    return this.#add(`${OUTBOX_PREFIX}to-${queue}/`, { name: command, args, to: { machine, key }, failed });
+    const queue = queueOf(receiver);
+    this.#parts.post.checkReceiver(machine, command);
+    const id = this.#parts.post.newId();
+    this.#add(queue, { id, name: command, args, to: { machine, key }, failed });
+    return id;
   }
 
-  #add(suffix: string, item: Omit<OutboxItem, 'id' | 'createdAtMs' | 'failures'>): string {
+  /** Returns the suffixes of the item's keys. */
+  #add(suffix: string, item: Omit<OutboxItem, 'createdAtMs' | 'failures'>): readonly string[] {
     for (const option of ['done', 'failed'] as const) {
       if (item[option] !== undefined) checkName(option, item[option], this.#machine.commands);
     }
     const args = encodeValue(item.args, 'arguments');
     checkSize('the arguments of an effect or a message', args.length, ITEM_BYTES_MAX);
-    const id = this.#post.newId();
-    const value = encodeChecked({ id, ...item, args: decodeValue(args), createdAtMs: this.#nowMs, failures: 0 });
-    const bytes = this.bytes + KEY_BYTES + value.length;
-    checkSize('the effects and messages of one command', bytes, COMMAND_BYTES_MAX);
-    this.bytes = bytes;
+    const { post, now, trace } = this.#parts;
+    const added = {
+      version: this.#machine.version,
+      ...(item.to === undefined && { runner: post.runner?.() }),
+      ...(trace !== undefined && { trace: this.bytes < TRACE_STATE_UNTIL_BYTES ? trace : traceHeadersOf(trace).traceparent }),
+    };
+    const value = encodeChecked({ ...item, args: decodeValue(args), createdAtMs: now, failures: 0, ...added });
+    this.#count(KEY_BYTES + value.length - encodeChecked(added).length);
+    this.bytes += KEY_BYTES + value.length;
     this.count++;
-    this.puts.push({ suffix, value });
-    if ((item.done ?? item.failed) !== undefined) this.puts.push({ suffix: AWAITED_PREFIX + id, value: NOTHING });
-    return id;
+    const puts: Put[] = [{ suffix, value }];
+    if ((item.done ?? item.failed) !== undefined) puts.push({ suffix: AWAITED_PREFIX + item.id, value: NOTHING });
+    this.puts.push(...puts);
+    return puts.map((put) => put.suffix);
   }
+
+  #count(bytes: number): void {
+    checkSize('the effects and messages of one command', this.#limitedBytes + bytes, COMMAND_BYTES_MAX);
+    this.#limitedBytes += bytes;
+  }
+}
+
+/** Whether it has the form of what `this.effect` and `this.send` return. */
+export function isItemId(text: string): boolean {
+  return /^[\da-f]{32}$/.test(text);
+}
+
+/** Ends the suffix of an effect or of a failed item. It sorts by time, after the positions of release 0.5. */
+export function itemName(timeMs: number, id: string, number: number = 0): string {
+  return `t${Math.floor(timeMs).toString(36).padStart(9, '0')}${number.toString(36).padStart(3, '0')}-${id}`;
+}
+
+/** The suffix of a new message. Each replica appends its position. Receivers with the same hash share a queue. */
+export function queueOf({ machine, key }: Receiver): string {
+  return `${OUTBOX_PREFIX}to-${crc32c(utf8Encode(headKeyOf(key, machine))).toString(36)}/`;
 }
 
 const NOTHING = new Uint8Array(0);

@@ -1,8 +1,23 @@
-import { blob, decode, struct, utf8 } from '@flotilla/bytes/internal';
+import type { ByteReader } from '@flotilla/bytes';
+import { blob, type Codec, decode, optional, struct, utf8 } from '@flotilla/bytes/internal';
 import { malformed } from '@flotilla/errors/internal';
 import { encodeWith } from '@flotilla/kv/internal/protocol';
-import type { Failure } from '@flotilla/machine-format/internal';
-import { FAILURE } from './mail-requests.js';
+import { decodeValue, encodeChecked, type Failure } from '@flotilla/machine-format/internal';
+import { failureOf } from '../instance/failure.js';
+
+export const FLAG: Codec<boolean> = { write: (writer, flag) => writer.boolean(flag), read: (reader) => reader.boolean() };
+
+/** A value that is known to be storable. */
+export const VALUE: Codec<unknown> = {
+  write: (writer, value) => writer.bytes(encodeChecked(value)),
+  read: (reader) => decodeValue(reader.bytes()),
+};
+
+/** As release 0.5 knows a failure. */
+export const FAILURE: Codec<Failure | undefined> = optional(struct<Pick<Failure, 'name' | 'message'>>({ name: utf8(), message: utf8() }));
+
+/** With its code and its causes. */
+export const FAILURE_WITH_DETAILS: Codec<Failure> = { ...VALUE, read: (reader) => failureOf(VALUE.read(reader)) };
 
 /** What a receiver keeps of a message that has run, until the sender has recorded that. */
 export interface Receipt {
@@ -15,11 +30,21 @@ export interface Receipt {
 const RECEIPT = struct<Receipt>({ from: blob(), suffix: utf8(), refusal: FAILURE });
 const NOT_A_RECEIPT = malformed('a receipt');
 
-export function encodeReceipt(receipt: Receipt): Uint8Array {
-  return encodeWith((writer) => RECEIPT.write(writer, receipt), undefined);
+/** @param withDetails Whether the code and the causes of a refusal follow. From cluster level 6 */
+export function encodeReceipt(receipt: Receipt, withDetails: boolean = false): Uint8Array {
+  return encodeWith((writer) => {
+    const { refusal } = receipt;
+    RECEIPT.write(writer, withDetails ? { ...receipt, refusal: undefined } : receipt);
+    if (withDetails && refusal !== undefined) FAILURE_WITH_DETAILS.write(writer, refusal);
+  }, undefined);
 }
 
 /** @throws {FlotillaError} MalformedFrame */
 export function decodeReceipt(bytes: Uint8Array): Receipt {
-  return decode(RECEIPT, bytes, NOT_A_RECEIPT);
+  return decode({ read }, bytes, NOT_A_RECEIPT);
+}
+
+function read(reader: ByteReader): Receipt {
+  const receipt = RECEIPT.read(reader);
+  return reader.remaining === 0 ? receipt : { ...receipt, refusal: FAILURE_WITH_DETAILS.read(reader) };
 }

@@ -1,125 +1,109 @@
-import {
-  AWAITED_PREFIX,
-  callOf,
-  decodeValue,
-  encodeChecked,
-  type Failure,
-  FAILURES_SUFFIX,
-  keyWithSuffix,
-  type OutboxItem,
-} from '@flotilla/machine-format/internal';
-import { delay, type Runtime } from '@flotilla/runtime';
-import type { PendingChanges } from '../instance/pending-changes.js';
+import { equals } from '@flotilla/bytes';
+import type { ClusterNode } from '@flotilla/cluster';
+import { notReady } from '@flotilla/errors/internal';
+import { intactOutboxItem, type StoredOutboxItem } from '@flotilla/machine-format/internal';
+import type { InstanceAddress } from '../instance/instance-address.js';
 import type { Proposer } from '../leader/proposer.js';
-import { AT_ONCE } from '../timers/timer-index.js';
-import { waitAfter } from '../timers/timer-waits.js';
-import type { Turn } from './outbox-keeper.js';
-
-const RETRY_MS = 250;
-/** What an instance keeps of its failures. */
-const FAILURES_MAX = 10;
-const ARGUMENT_BYTES_MAX = 4_096;
-
-/** An item, with the suffix of its key. */
-export interface StoredItem {
-  readonly suffix: string;
-  readonly item: OutboxItem;
-}
-
-/** How an item has ended: with an error, or else with a result. */
-export interface Ending extends StoredItem {
-  readonly result?: unknown;
-  readonly error?: Failure | undefined;
-}
+import type { CheckedClock } from '../replica/checked-clock.js';
+import { type AttemptEnd, attemptOf, interrupted, NO_RUNNER, withOutcome } from './effect-item.js';
+import { type AttemptReport, RECORD_ATTEMPT } from './effect-requests.js';
+import type { MailRouter } from './mail-requests.js';
+import { type Place, type Turn, valueAt } from './outbox-keeper.js';
+import { EFFECT_PREFIX } from './outgoing.js';
+import type { Ending, FailedItem, ProposedOutbox, StoredItem } from './proposed-outbox.js';
 
 interface RecorderParts {
-  readonly runtime: Runtime;
+  readonly node: ClusterNode;
+  readonly router: MailRouter;
+  readonly clock: CheckedClock;
   readonly proposerFor: (group: number) => Proposer;
-  readonly onFailed: (turn: Turn, item: OutboxItem) => void;
+  readonly onFailed: (address: InstanceAddress, failed: FailedItem, stack?: string) => void;
 }
 
-/**
- * Logs what has become of effects and messages. It runs no user code: the entry that deletes an item sets a timer for
- * its `done` or `failed`. So these commands run once, and wait as any timer does for their code and for room.
- */
+/** Logs what has become of effects and messages. Each method makes one try, and resolves once its entry is applied. */
 export class Recorder {
+  /** Takes the end of an attempt to whichever member leads the instance now. */
+  readonly report: (report: AttemptReport) => Promise<boolean>;
   readonly #parts: RecorderParts;
-  /** By instance, the last record with a failure. They rewrite one key, so they take turns. */
-  readonly #failing = new Map<string, Promise<unknown>>();
 
   constructor(parts: RecorderParts) {
     this.#parts = parts;
+    this.report = parts.router.connect(RECORD_ATTEMPT, (report) => this.#record(report));
   }
 
-  /** Counts an attempt that has failed. */
-  retry(turn: Turn, { suffix, item }: StoredItem): Promise<void> {
-    return this.#log(turn, suffix, (changes) => {
-      changes.required.push(suffix);
-      changes.puts.push({ suffix, value: encodeChecked(item) });
+  /** Replaces the item of an effect. @throws {FlotillaError} NotReady unless it still has the value `before` */
+  async replace(turn: Turn, before: Uint8Array, item: StoredOutboxItem): Promise<void> {
+    const suffix = turn.lane.prefix;
+    const isReplaced = await this.#edit(turn, (outbox) => {
+      const present = outbox.read(suffix);
+      if (present === undefined || !equals(present, before)) return false;
+      outbox.rewrite(suffix, item);
+      return true;
     });
+    if (!isReplaced) throw notReady('the effect has changed meanwhile');
   }
 
-  async end(turn: Turn, endings: readonly Ending[]): Promise<void> {
-    const { store, address } = turn;
-    const failures = endings.flatMap(({ item, error }) =>
-      error ? { ...item, failures: item.failures + 1, error } : [],
-    );
-    const log = (): Promise<void> =>
-      this.#log(turn, (endings[0] as Ending).suffix, (changes) => {
-        for (const ending of endings) this.#end(turn, ending, changes);
-        if (failures.length === 0 || changes.state.head.id === 0) return;
-        const value = failuresWith(store.latest(address.stored + FAILURES_SUFFIX)?.value, failures);
-        changes.puts.push({ suffix: FAILURES_SUFFIX, value });
+  /** Ends messages that their receiver has run or refused. */
+  async delivered(turn: Turn, endings: readonly Omit<Ending, 'item'>[]): Promise<void> {
+    const failures = await this.#edit(turn, (outbox) => {
+      const waiting = endings.flatMap(({ suffix, error }) => {
+        const item = outbox.itemAt(suffix);
+        return item?.to === undefined ? [] : { suffix, item, error: error && { ...error, to: item.to } };
       });
-    if (failures.length === 0) return log();
-    const logged = this.#failing.get(address.stored)?.then(log, log) ?? log();
-    this.#failing.set(address.stored, logged);
-    try {
-      await logged;
-    } finally {
-      if (this.#failing.get(address.stored) === logged) this.#failing.delete(address.stored);
+      return outbox.end(waiting, this.#parts.clock.nowMs());
+    });
+    for (const failed of failures) this.#parts.onFailed(turn.address, failed);
+  }
+
+  /** Deletes a failed item to make room. */
+  async evict(turn: Turn): Promise<undefined> {
+    const suffix = turn.lane.prefix;
+    await this.#edit(turn, (outbox) => outbox.read(suffix) && outbox.delete(suffix));
+    return undefined;
+  }
+
+  async #record(report: AttemptReport): Promise<boolean> {
+    const { node, router, onFailed } = this.#parts;
+    const { to, suffix, end } = report;
+    const group = router.groupOf(to);
+    router.ledTerm(group);
+    const place = router.placeOf(group, to);
+    const failures = await this.#edit(place, (outbox) => {
+      const item = outbox.itemAt(suffix);
+      return counts(report, item) ? this.#apply(outbox, { suffix, item }, end) : undefined;
+    });
+    for (const failed of failures ?? []) onFailed(place.address, failed, end.kind === 'threw' ? end.stack : undefined);
+    if (failures !== undefined) return true;
+    // The store may lag, and a pending entry may be lost. A result that is dropped by mistake costs another run.
+    await node.readIndex(group);
+    if (!counts(report, intactOutboxItem(valueAt(router.placeOf(group, to), suffix)))) return false;
+    throw notReady('the effect has changed meanwhile');
+  }
+
+  #apply(outbox: ProposedOutbox, { suffix, item }: StoredItem, end: AttemptEnd): readonly FailedItem[] {
+    const nowMs = Math.floor(this.#parts.clock.nowMs());
+    if (end.kind === 'returned') {
+      return outbox.end([{ suffix, item: { ...item, trace: end.trace ?? item.trace }, result: end.result }], nowMs);
     }
-    for (const item of failures) this.#parts.onFailed(turn, item);
-  }
-
-  #end({ store, address }: Turn, { suffix, item, result, error }: Ending, changes: PendingChanges): void {
-    changes.deletes.push(suffix);
-    const awaited = AWAITED_PREFIX + item.id;
-    if (changes.state.head.id === 0 || store.latest(address.stored + awaited) === undefined) return;
-    changes.deletes.push(awaited);
-    const command = error === undefined ? item.done : item.failed;
-    if (command === undefined) return;
-    changes.setTimer(AT_ONCE, callOf(command, [error ?? result, ...(item.args ?? [])]));
-  }
-
-  /** Tries until the item is gone or another member leads, since a result that is dropped costs another run. */
-  async #log(turn: Turn, suffix: string, edit: (changes: PendingChanges) => void): Promise<void> {
-    const { runtime, proposerFor } = this.#parts;
-    const { group, store, address, signal } = turn;
-    while (store.latest(keyWithSuffix(address.stored, suffix)) !== undefined) {
-      try {
-        return await proposerFor(group).edit(turn, edit);
-      } catch (error) {
-        turn.troubled(waitAfter(error).reason);
-        await delay(runtime, RETRY_MS, signal);
-      }
+    if (end.kind === 'stopped') {
+      outbox.rewrite(suffix, interrupted(item, 'stop'));
+      return [];
     }
-  }
-}
-
-function failuresWith(stored: Uint8Array | undefined, added: readonly OutboxItem[]): Uint8Array {
-  const cut = added.map((item) =>
-    encodeChecked(item.args).length > ARGUMENT_BYTES_MAX ? { ...item, args: undefined } : item,
-  );
-  return encodeChecked([...failuresIn(stored), ...cut].slice(-FAILURES_MAX));
-}
-
-function failuresIn(stored: Uint8Array | undefined): readonly unknown[] {
-  try {
-    const failures = stored && decodeValue(stored);
-    return Array.isArray(failures) ? failures : [];
-  } catch {
-    // A client has overwritten the key. That must not hold up the record.
+    const { pauseMs } = end;
+    const ended = { ...item, runner: NO_RUNNER, crashes: 0, timedOut: end.timedOut || item.timedOut === true };
+    const error = withOutcome(end.error, ended);
+    if (pauseMs === undefined) return outbox.end([{ suffix, item: ended, error }], nowMs);
+    outbox.rewrite(suffix, { ...ended, failures: item.failures + 1, error, pauseMs, retryAtMs: nowMs + pauseMs });
     return [];
   }
+
+  #edit<T>(place: Place, edit: (outbox: ProposedOutbox) => T): Promise<T> {
+    return this.#parts.proposerFor(place.group).edit(place, edit);
+  }
+}
+
+/** A success counts from any attempt, however late. Any other end counts only from the present attempt. */
+function counts({ suffix, runner, attempt, end }: AttemptReport, item: StoredOutboxItem | undefined): item is StoredOutboxItem {
+  if (item === undefined || !suffix.startsWith(EFFECT_PREFIX)) return false;
+  return end.kind === 'returned' || (item.runner === runner && attemptOf(item) === attempt);
 }

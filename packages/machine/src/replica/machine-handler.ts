@@ -1,3 +1,4 @@
+import type { OpenTelemetry } from '@flotilla/client';
 import type { ClusterNode } from '@flotilla/cluster';
 import type { Peers } from '@flotilla/cluster/internal';
 import { notReady } from '@flotilla/errors/internal';
@@ -27,12 +28,15 @@ import { MemberCode } from './member-code.js';
 import { Queries } from './queries.js';
 import { RunMeter } from './run-meter.js';
 import { visitHeads } from './stored-keys.js';
+import { Tracing } from './tracing.js';
 
 export interface TimerOptions extends OutboxOptions {
   /** Default: the failure goes to the console. */
   readonly onTimerFailed?: ((failure: TimerFailure) => void) | undefined;
   /** False for replicas whose writes are not kept (default true). They run no effects and messages either. */
   readonly runsTimers?: boolean;
+  /** The module `@opentelemetry/api`. Without it, no span is made and no trace context is stored. */
+  readonly openTelemetry?: OpenTelemetry | undefined;
   /** Starts each piece of the user's code (default: it just calls). */
   readonly inOwnContext?: InOwnContext | undefined;
 }
@@ -89,12 +93,13 @@ export class MachineHandler {
       jobs: (this.#jobs = new JobQueues(runtime, inOwnContext)),
       clock: new CheckedClock(node, runtime),
       meter: new RunMeter(machines.keys(), runtime),
+      tracing: new Tracing(options.openTelemetry),
       level: new OutboxLevel(node, peers),
     };
     this.#earlier = earlier;
     this.#runsTimers = runsTimers;
     this.outbox = outboxOf({ ...parts, machines, proposerFor: (group) => this.#proposerFor(group) }, options);
-    this.proposer = new Proposer({ ...parts, outboxCount: (...instance) => this.outbox.keeper.countOf(...instance) });
+    this.proposer = new Proposer({ ...parts, runner: () => this.outbox.attempts.runnerOfNewEffects, outboxCount: (...instance) => this.outbox.keeper.countOf(...instance) });
     this.timers = new TimerKeeper({
       ...parts,
       run: (group, ...rest) => this.#proposerFor(group).runTimers(group, ...rest),
@@ -118,6 +123,7 @@ export class MachineHandler {
     if (this.#runsTimers && node.mayUse(FeatureLevel.machineChanges)) {
       this.timers.check();
       this.outbox.keeper.check();
+      this.outbox.attempts.review();
     }
     this.#monitor.tick();
   }
@@ -126,6 +132,7 @@ export class MachineHandler {
     this.timers.stop();
     this.followed.stop();
     this.outbox.keeper.stop();
+    this.outbox.attempts.stop();
     this.#monitor.stop();
   }
 

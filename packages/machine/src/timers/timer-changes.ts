@@ -43,15 +43,20 @@ export class TimerChanges implements Timers {
     return this.#changed.has(id) ? this.#changed.get(id) : this.#base.timerOf(id);
   }
 
-  /** Returns the timer's id. @throws {FlotillaError} LimitExceeded */
-  set(atMs: number, call: Call): string {
+  /**
+   * Returns the timer's id.
+   *
+   * @param version That of the machine which wrote the arguments
+   * @throws {FlotillaError} LimitExceeded
+   */
+  set(atMs: number, call: Call, version: number | undefined): string {
     if (this.timers >= TIMERS_MAX) {
       const message = `an instance can have ${TIMERS_MAX} timers; nothing was changed`;
       throw limitExceeded('timers of one instance', TIMERS_MAX, this.timers + 1, message);
     }
     const timer = encodeTimer(call);
     this.#count(ENTRY_BYTES + timer.length);
-    const id = timerIdOf(atMs, this.timersSet++);
+    const id = timerIdOf(atMs, this.timersSet++, version);
     this.timers++;
     this.growth += STORED_BYTES + timer.length;
     this.#changed.set(id, timer);

@@ -1,0 +1,164 @@
+import { utf8Encode } from '@flotilla/bytes';
+import { invariant } from '@flotilla/errors';
+import {
+  AWAITED_PREFIX,
+  callOf,
+  decodeValue,
+  encodeChecked,
+  FAILED_PREFIX,
+  type Failure,
+  FAILURES_SUFFIX,
+  intactOutboxItem,
+  OUTBOX_PREFIX,
+  type OutboxItem,
+  publicItemOf,
+  type StoredOutboxItem,
+  TRACE_CONTEXT_PREFIX,
+} from '@flotilla/machine-format/internal';
+import type { PendingChanges } from '../instance/pending-changes.js';
+import { candidateSuffixes, type Pipeline, proposedKey } from '../leader/pipelines.js';
+import { AT_ONCE } from '../timers/timer-index.js';
+import { EFFECT_PREFIX, isItemId, itemName } from './outgoing.js';
+
+/** What an instance keeps of its failures. */
+const FAILURES_MAX = 10;
+const ARGUMENT_BYTES_MAX = 4_096;
+
+/** An item, with the suffix of its key. */
+export interface StoredItem {
+  readonly suffix: string;
+  readonly item: StoredOutboxItem;
+}
+
+/** How an item has ended: with an error, or else with a result. */
+export interface Ending extends StoredItem {
+  readonly result?: unknown;
+  readonly error?: Failure | undefined;
+}
+
+/** An item that has failed for good. It is unheard if neither a `failed` command nor an operator knows of that. */
+export interface FailedItem {
+  readonly item: OutboxItem;
+  readonly isUnheard: boolean;
+}
+
+/**
+ * Reads the outbox of an instance as it will be once its pending entries apply, and changes it in the next entry. It
+ * runs no user code: the entry that deletes an item sets a timer for its `done` or `failed`. So these commands run once,
+ * and wait as any timer does for their code and for room.
+ */
+export class ProposedOutbox {
+  readonly changes: PendingChanges;
+  readonly #pipeline: Pipeline;
+  /** The suffixes of the effects before this entry, by id. The first `cancel` of a batch reads them. */
+  #effects: ReadonlyMap<string | undefined, string> | undefined;
+
+  constructor(pipeline: Pipeline, changes: PendingChanges) {
+    this.#pipeline = pipeline;
+    this.changes = changes;
+  }
+
+  /** The value of a key before this entry. */
+  read(suffix: string): Uint8Array | undefined {
+    return proposedKey(this.#pipeline, suffix);
+  }
+
+  itemAt(suffix: string): StoredOutboxItem | undefined {
+    return intactOutboxItem(this.read(suffix));
+  }
+
+  /** The waiting or failed item with an id. */
+  find(id: string): StoredItem | undefined {
+    for (const prefix of [FAILED_PREFIX, OUTBOX_PREFIX]) {
+      for (const suffix of candidateSuffixes(this.#pipeline, prefix)) {
+        const item = this.#idAt(suffix) === id ? this.itemAt(suffix) : undefined;
+        if (item !== undefined) return { suffix, item };
+      }
+    }
+    return undefined;
+  }
+
+  /** See `OutgoingParts.keysOfEffect`. */
+  readonly keysOfEffect = (id: string): readonly string[] => {
+    const { puts, deletes } = this.changes;
+    const inThisEntry = puts.map(({ suffix }) => suffix).filter((suffix) => suffix.endsWith(id));
+    if (inThisEntry.some((suffix) => suffix.startsWith(EFFECT_PREFIX))) return inThisEntry;
+    this.#effects ??= new Map(
+      Array.from(candidateSuffixes(this.#pipeline, EFFECT_PREFIX), (suffix) => [this.#idAt(suffix), suffix]),
+    );
+    const suffix = this.#effects.get(id);
+    if (suffix === undefined || this.read(suffix) === undefined || deletes.includes(suffix)) return [];
+    return this.#isAwaited(id) ? [suffix, AWAITED_PREFIX + id] : [suffix];
+  };
+
+  /** Messages, and the effects of release 0.5, have their id only in their value. */
+  #idAt(suffix: string): string | undefined {
+    const last = suffix.slice(suffix.lastIndexOf('-') + 1);
+    return isItemId(last) ? last : this.itemAt(suffix)?.id;
+  }
+
+  #isAwaited(id: string): boolean {
+    return this.changes.state.head.id !== 0 && this.read(AWAITED_PREFIX + id) !== undefined;
+  }
+
+  rewrite(suffix: string, item: StoredOutboxItem): void {
+    invariant(this.itemAt(suffix)?.id === item.id, () => `the item ${item.id} would replace another at ${suffix}`);
+    this.changes.rewrite(suffix, encodeChecked(item));
+  }
+
+  /** Deletes an item, and tells no command. */
+  delete(suffix: string): void {
+    const { deletes } = this.changes;
+    invariant(this.read(suffix) !== undefined && !deletes.includes(suffix), () => `the item at ${suffix} ends twice`);
+    const id = this.#idAt(suffix);
+    deletes.push(suffix);
+    if (id !== undefined && this.#isAwaited(id)) deletes.push(AWAITED_PREFIX + id);
+  }
+
+  /** Ends items that wait, and returns those that have failed. */
+  end(endings: readonly Ending[], nowMs: number): readonly FailedItem[] {
+    const failures = endings.flatMap((ending) => this.#end(ending, nowMs) ?? []);
+    if (failures.length > 0 && this.changes.state.head.id !== 0) {
+      this.changes.puts.push({ suffix: FAILURES_SUFFIX, value: failuresWith(this.read(FAILURES_SUFFIX), failures) });
+    }
+    return failures;
+  }
+
+  #end({ suffix, item, result, error }: Ending, nowMs: number): FailedItem | undefined {
+    invariant(suffix.startsWith(OUTBOX_PREFIX), () => `the key ${suffix} is not in the outbox, and cannot end`);
+    invariant(error === undefined || result === undefined, () => `the item ${item.id} both succeeded and failed`);
+    const { changes } = this;
+    const command = this.#isAwaited(item.id) ? item[error === undefined ? 'done' : 'failed'] : undefined;
+    const failed = error && { ...item, failures: item.failures + 1, error, retryAtMs: undefined };
+    const isUnheard = failed !== undefined && command === undefined && item.dropped !== true;
+    if (isUnheard) {
+      // The instance goes on awaiting it, so that `done` runs if an operator's retry succeeds.
+      changes.deletes.push(suffix);
+      changes.puts.push({ suffix: FAILED_PREFIX + itemName(nowMs, item.id), value: encodeChecked(failed) });
+    } else {
+      this.delete(suffix);
+    }
+    if (command !== undefined) {
+      const timer = changes.setTimer(AT_ONCE, callOf(command, [error ?? result, ...(item.args ?? [])]), item.version);
+      if (item.trace !== undefined) changes.puts.push({ suffix: TRACE_CONTEXT_PREFIX + timer, value: utf8Encode(item.trace) });
+    }
+    return failed && { item: publicItemOf(failed), isUnheard };
+  }
+}
+
+function failuresWith(stored: Uint8Array | undefined, added: readonly FailedItem[]): Uint8Array {
+  const cut = added.map(({ item }) =>
+    encodeChecked(item.args).length > ARGUMENT_BYTES_MAX ? { ...item, args: undefined } : item,
+  );
+  return encodeChecked([...failuresIn(stored), ...cut].slice(-FAILURES_MAX));
+}
+
+function failuresIn(stored: Uint8Array | undefined): readonly unknown[] {
+  try {
+    const failures = stored && decodeValue(stored);
+    return Array.isArray(failures) ? failures : [];
+  } catch {
+    // A client has overwritten the key. That must not hold up the record.
+    return [];
+  }
+}

@@ -1,0 +1,54 @@
+// What an operator can do with one effect or message.
+import { badArgument } from '@flotilla/errors/internal';
+import type { Call } from '@flotilla/kv/internal/protocol';
+import { encodeChecked, FAILED_PREFIX, type Failure } from '@flotilla/machine-format/internal';
+import { argumentsOf } from '../instance/arguments.js';
+import { NO_RUNNER, withOutcome } from './effect-item.js';
+import { EFFECT_PREFIX, itemName, queueOf } from './outgoing.js';
+import type { ProposedOutbox, StoredItem } from './proposed-outbox.js';
+
+/** What `failed` gets for an item that an operator has dropped. */
+export const DROPPED: Failure = { name: 'DroppedError', message: 'an operator has dropped it' };
+
+interface OrderParts {
+  readonly outbox: ProposedOutbox;
+  readonly nowMs: number;
+  readonly newId: () => string;
+}
+
+/** Reads a call with the question `work`. Its function returns whether the item was found. @throws {FlotillaError} InvalidArgument */
+export function workOrderOf(call: Call): (parts: OrderParts) => boolean {
+  const [id] = argumentsOf(call, undefined);
+  if (call.name !== 'retry' && call.name !== 'drop') throw badArgument('name', 'be retry or drop', call.name);
+  if (typeof id !== 'string') throw badArgument('id', 'be the id of an effect or a message', id);
+  return (parts) => {
+    const found = parts.outbox.find(id);
+    if (found !== undefined) (call.name === 'retry' ? retry : drop)(parts, found);
+    return found !== undefined;
+  };
+}
+
+function retry({ outbox, nowMs, newId }: OrderParts, { suffix, item }: StoredItem): void {
+  // Its crashes stay on record, so an effect that is not mended runs alone, and is parked again after one more.
+  const due = { ...item, parked: false, retryAtMs: undefined };
+  if (!suffix.startsWith(FAILED_PREFIX)) return outbox.rewrite(suffix, due);
+  const { puts, deletes } = outbox.changes;
+  const again = { ...due, failures: 0 };
+  deletes.push(suffix);
+  if (item.to === undefined) {
+    puts.push({ suffix: EFFECT_PREFIX + itemName(nowMs, item.id), value: encodeChecked({ ...again, runner: NO_RUNNER }) });
+  } else {
+    // Under its old id, the receiver might answer from the receipt of the refusal.
+    puts.push({ suffix: queueOf(item.to), value: encodeChecked({ ...again, id: newId() }) });
+  }
+}
+
+function drop({ outbox, nowMs }: OrderParts, { suffix, item }: StoredItem): void {
+  if (suffix.startsWith(FAILED_PREFIX)) return outbox.delete(suffix);
+  const dropped = { ...item, dropped: true };
+  // Only the receiver knows whether a message has run. If `failed` ran for one that has, a refund would create money.
+  if (item.to !== undefined) return outbox.rewrite(suffix, dropped);
+  const mayBeRunning = item.runner !== NO_RUNNER;
+  const error: Failure = mayBeRunning ? { ...DROPPED, outcome: 'unknown' } : withOutcome(DROPPED, item);
+  outbox.end([{ suffix, item: dropped, error }], nowMs);
+}

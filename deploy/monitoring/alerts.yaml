@@ -32,7 +32,7 @@ groups:
           summary: 'Groups of {{ $labels.job }} have fewer working replicas than they should'
           description: They survive fewer failures than the replication factor promises. "flotilla status" names them.
       - alert: FlotillaMachineProblem
-        expr: max by (job, kind) (flotilla_cluster_problems{kind=~"timers_overdue|outbox_stuck|outbox_failed|machines_differ"}) > 0
+        expr: max by (job, kind) (flotilla_cluster_problems{kind=~"timers_overdue|outbox_stuck|outbox_parked|outbox_failed|machines_differ"}) > 0
         for: 15m
         labels: { severity: warning }
         annotations:

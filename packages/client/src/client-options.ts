@@ -12,6 +12,7 @@ import {
 } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { Transport } from '@flotilla/transport';
+import { OPEN_TELEMETRY, type OpenTelemetry } from './machine/open-telemetry.js';
 
 /** A token, or a function that gets one. The function is called again before a token expires, and after a refusal. */
 export type TokenSource = string | (() => string | Promise<string>);
@@ -63,6 +64,8 @@ export interface ClientOptions {
    * watches and locks go on. The client has the token's rights and no others.
    */
   readonly token?: TokenSource;
+  /** The module `@opentelemetry/api`. With it, each command of a machine carries the active trace context. */
+  readonly openTelemetry?: OpenTelemetry | undefined;
   /** Aborts `connect`. */
   readonly signal?: AbortSignal;
   readonly limits?: Partial<ClientLimits>;
@@ -86,6 +89,7 @@ export interface ClientSettings {
   readonly attemptTimeoutMs: number;
   readonly connectTimeoutMs: number;
   readonly limits: ClientLimits;
+  readonly openTelemetry?: OpenTelemetry | undefined;
 }
 
 /** Fills in defaults. @throws {FlotillaError} InvalidConfig for a value that cannot be used */
@@ -114,6 +118,7 @@ export function clientSettings(options: ClientOptions): ClientSettings {
     attemptTimeoutMs: options.attemptTimeoutMs ?? 2_000,
     connectTimeoutMs: options.connectTimeoutMs ?? requestTimeoutMs,
     limits,
+    openTelemetry: options.openTelemetry,
   };
 }
 
@@ -139,6 +144,7 @@ const OPTIONAL_RULES: Rules = {
   attemptTimeoutMs: FINITE,
   connectTimeoutMs: FINITE,
   limits: OBJECT,
+  openTelemetry: OPEN_TELEMETRY,
   signal: SIGNAL,
   token: {
     must: 'be a string or a function',

@@ -67,6 +67,8 @@ export type {
   QueryResult,
   UntypedMachine,
 } from './machine/instances-api.js';
+export type { OpenTelemetry } from './machine/open-telemetry.js';
+export type { ListWorkOptions, WorkItem } from './machine/work-api.js';
 export type { FailedTimer, Failure, OutboxItem, ScheduledCommand } from '@flotilla/machine-format';
 export type { RegisterOptions, Registration } from './presence/kept-registration.js';
 export type { ConnectedWatch, Watch, WatchBatch, WatchedEvent, WatchOptions } from './watch/watch-api.js';

@@ -1,3 +1,4 @@
+import { OPEN_TELEMETRY } from '@flotilla/client/internal/machine';
 import {
   check,
   checkOptions,
@@ -10,8 +11,8 @@ import {
   record,
   TEXT,
 } from '@flotilla/errors/internal';
-import type { AnyMachine, Machines, MemberOfMachines, TimerFailure } from '@flotilla/machine';
-import { machinesByName, memberOf, storesOfMachines } from '@flotilla/machine/internal';
+import type { AnyMachine, Machines, MemberOfMachines, OpenTelemetry, TimerFailure } from '@flotilla/machine';
+import { effectNamesOf, machinesByName, memberOf, storesOfMachines } from '@flotilla/machine/internal';
 import type { ServeOptions } from '@flotilla/node';
 import { embeddedServerOf, inOwnContext, startEmbedded } from '@flotilla/node/internal/server';
 
@@ -33,11 +34,13 @@ export type MemberOptions<M extends AnyMachine> = (ServeOptions | MemberList) & 
   readonly machine: M;
   /** Called on the leader for each timer whose command threw. Default: the failure goes to the console. */
   readonly onTimerFailed?: (failure: TimerFailure) => void;
+  /** The module `@opentelemetry/api`. With it, commands, effects and messages become spans in their caller's trace. */
+  readonly openTelemetry?: OpenTelemetry;
 };
 
 /** Options for `replicate` with several machines. */
 export type MachinesOptions<All extends Machines> = (ServeOptions | MemberList) &
-  Pick<MemberOptions<AnyMachine>, 'onTimerFailed'> & {
+  Pick<MemberOptions<AnyMachine>, 'onTimerFailed' | 'openTelemetry'> & {
     /** Results of `defineMachine`. The instances are stored under these names, so a name must stay. */
     readonly machines: All;
   };
@@ -50,18 +53,21 @@ export type TypedOptions = (MemberOptions<AnyMachine> | MachinesOptions<Machines
 
 /** `replicate` for machines of `defineMachine`. */
 export async function replicateTyped(options: TypedOptions): Promise<MemberOfMachines<Machines>> {
-  const { machine, machines: named, onTimerFailed, ...rest } = options;
+  const { machine, machines: named, onTimerFailed, openTelemetry, ...rest } = options;
   const machines = machinesByName({ machine, machines: named });
-  checkOptions(options, { onTimerFailed: FUNCTION });
+  checkOptions(options, { onTimerFailed: FUNCTION, openTelemetry: OPEN_TELEMETRY });
   const serveOptions = 'members' in rest || 'id' in rest ? fromList(rest as MemberList) : (rest as ServeOptions);
-  const hasEffects = [...machines.values()].some(({ effects = {} }) => Object.keys(effects).length > 0);
+  const hasEffects = effectNamesOf(machines.values()).length > 0;
   const started = await startEmbedded(serveOptions, ({ calls }) => {
     const { groups, drain, finishUpgrade } = storesOfMachines(machines, {
       onTimerFailed,
+      openTelemetry,
+      // A log gets them as events.
+      printsFailures: (serveOptions.logger ?? serveOptions.log) === undefined,
       // An effect may call its own member, and must be able to finish while that stops.
       inOwnContext: hasEffects ? (run) => inOwnContext(() => calls.admitCallsOf(run)) : inOwnContext,
     });
-    return { groups, drain, beforeHandOver: finishUpgrade };
+    return { groups, drain, openTelemetry, beforeHandOver: finishUpgrade };
   });
   const { gateway } = started.open;
   return memberOf({

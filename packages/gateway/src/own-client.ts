@@ -1,4 +1,4 @@
-import { type CallOptions, FlotillaClient } from '@flotilla/client';
+import { type CallOptions, FlotillaClient, type OpenTelemetry } from '@flotilla/client';
 import { type ClusterView, coreOf, OWN_ADDRESS } from '@flotilla/client/internal';
 import type { ClusterNode } from '@flotilla/cluster';
 import { aborted, shutdown, timedOut } from '@flotilla/errors/internal';
@@ -9,6 +9,8 @@ import { ownTransport } from './own-transport.js';
 
 /** A running server. */
 export interface OwnClientOptions {
+  /** See `ClientOptions.openTelemetry`. */
+  readonly openTelemetry?: OpenTelemetry | undefined;
   readonly node: ClusterNode;
   readonly endpoint: KvEndpoint;
   readonly runtime: Runtime;
@@ -44,7 +46,7 @@ export class OwnClient {
   }
 
   async #connect(): Promise<FlotillaClient> {
-    const { node, endpoint, runtime, transports } = this.#server;
+    const { node, endpoint, runtime, transports, openTelemetry } = this.#server;
     const { signal } = this.#closed;
     try {
       await node.whenReady(signal);
@@ -53,6 +55,7 @@ export class OwnClient {
         transports: [...transports, ownTransport(node, endpoint)],
         runtime,
         signal,
+        openTelemetry,
         limits: { watchesMax: WATCHES_MAX },
       });
       this.view = coreOf(client).services.parts.view;

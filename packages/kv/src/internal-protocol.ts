@@ -129,6 +129,7 @@ export {
   decodeBatch,
   encodeBatch,
 } from './protocol/call-batch.js';
+export { traceHeadersOf, traceOf } from './protocol/trace-context.js';
 export {
   DEFAULT_MACHINE,
   headKeyOf,

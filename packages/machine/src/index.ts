@@ -20,8 +20,11 @@ export type {
   InstanceReport,
   Instances,
   ListInstancesOptions,
+  ListWorkOptions,
+  OpenTelemetry,
   OutboxItem,
   ScheduledCommand,
+  WorkItem,
 } from '@flotilla/client';
 export type { Member, MemberOfMachines } from './member.js';
 export type { Machines } from './named-machines.js';

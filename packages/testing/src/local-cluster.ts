@@ -7,6 +7,7 @@ import {
   type Live,
   type QueryResult,
 } from '@flotilla/client';
+import { OPEN_TELEMETRY } from '@flotilla/client/internal/machine';
 import { CLUSTER_LEVEL, type ClusterEvent, type ClusterNode, type ClusterNodeConfig } from '@flotilla/cluster';
 import {
   badArgument,
@@ -26,6 +27,7 @@ import type {
   InstanceOptions,
   Instances,
   Machines,
+  OpenTelemetry,
   StandIns,
   StateOf,
   TimerFailure,
@@ -53,6 +55,8 @@ export interface LocalClusterOptions<M extends AnyMachine = AnyMachine> {
   readonly onTimerFailed?: (failure: TimerFailure) => void;
   /** Functions that run in place of the machines' effects with these names. The other effects run as they are. */
   readonly effects?: NoInfer<StandIns<M>> & Effects;
+  /** The module `@opentelemetry/api`, for the nodes and their clients, as for `replicate`. */
+  readonly openTelemetry?: OpenTelemetry;
   /** Number of nodes to start (default 3). Their names are n1, n2, … */
   readonly nodes?: number;
   /** Configuration of all nodes, except addresses and seeds. */
@@ -98,6 +102,7 @@ export class LocalCluster<M extends AnyMachine = AnyMachine> implements AsyncDis
       'machine',
       'machines',
       'onTimerFailed',
+      'openTelemetry',
       'effects',
       'nodes',
       'config',
@@ -106,7 +111,7 @@ export class LocalCluster<M extends AnyMachine = AnyMachine> implements AsyncDis
       'disk',
       'onEvent',
     ]);
-    checkOptions(options, { disk: FUNCTION, onEvent: FUNCTION, onTimerFailed: FUNCTION });
+    checkOptions(options, { disk: FUNCTION, onEvent: FUNCTION, onTimerFailed: FUNCTION, openTelemetry: OPEN_TELEMETRY });
     const { machine, machines } = options;
     const isTyped = machines !== undefined || (machine !== undefined && typeof machine !== 'function');
     this.#newestMachine = isTyped ? machinesByName(options) : (machine as ByteMachineFactory | undefined);
@@ -193,6 +198,7 @@ export class LocalCluster<M extends AnyMachine = AnyMachine> implements AsyncDis
     checkOptionNames(options, ['token']);
     return await FlotillaClient.connect({
       ...options,
+      openTelemetry: this.#options.openTelemetry,
       endpoints: this.#seeds,
       transports: [this.network.transport('client', { runtime: this.#runtime })],
       runtime: this.#runtime,
@@ -361,7 +367,7 @@ export class LocalCluster<M extends AnyMachine = AnyMachine> implements AsyncDis
         runtime: this.#runtime,
         onEvent: (event) => this.#options.onEvent?.(name, event),
       }),
-      { onTimerFailed: this.#options.onTimerFailed, standIns: this.#options.effects },
+      { onTimerFailed: this.#options.onTimerFailed, standIns: this.#options.effects, openTelemetry: this.#options.openTelemetry },
     );
   }
 

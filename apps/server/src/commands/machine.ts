@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import type { FailedTimer, FlotillaClient, InstanceReport, OutboxItem } from '@flotilla/client';
+import type { FlotillaClient, InstanceReport } from '@flotilla/client';
 import { listInstances } from '@flotilla/client/internal/machine';
 import { type InstanceName, RESERVED_PREFIX } from '@flotilla/kv/internal/protocol';
 import { jsonFormOf } from '@flotilla/machine-format/internal';
@@ -9,17 +9,16 @@ import { clusterCommand, commandGroup, type ConnectionOptions } from '../cli/com
 import { withClient } from '../cli/connection.js';
 import { NotFound } from '../errors/exit-code.js';
 import { json, line, stdoutDrained } from '../output/print.js';
+import { callText, itemText, MACHINE_HELP, WHOLE } from './machine-text.js';
+import { workCommands } from './machine-work.js';
 
 interface ListOptions extends ConnectionOptions {
   readonly prefix?: string;
 }
 
-const MACHINE_HELP = 'its name in replicate({ machines }), or "default" for that of replicate({ machine })';
-const WHOLE = { depth: Infinity, maxArrayLength: Infinity, maxStringLength: Infinity };
-
 /** `flotilla machine`: the instances of typed machines. It needs none of their code. */
 export function machineCommand(): Command {
-  return commandGroup('machine', 'list and show the instances of typed machines', [listCommand(), showCommand()]);
+  return commandGroup('machine', 'inspect typed machines, and retry or drop their effects and messages', [listCommand(), showCommand(), ...workCommands()]);
 }
 
 function listCommand(): Command {
@@ -83,18 +82,6 @@ function printReport(report: InstanceReport<object>): void {
       `${new Date(failedAtMs).toJSON()}  ${callText(timer)} failed: ${printable(`${error.name}: ${error.message}`)}`,
     );
   }
-  for (const item of outbox)
-    line(itemText(item, item.failures > 0 ? `waits after ${item.failures} failed attempts` : 'waits'));
+  for (const item of outbox) line(itemText(item, item.parked === true ? 'parked' : 'waiting'));
   for (const item of outboxFailures) line(itemText(item, 'failed'));
-}
-
-function itemText({ id, name, args, to, createdAtMs, error }: OutboxItem, state: string): string {
-  const kind = to === undefined ? `effect ${id}` : `message to ${to.machine} ${to.key ?? ''}`.trimEnd();
-  const why = error === undefined ? '' : `: ${error.name}: ${error.message}`;
-  return `${new Date(createdAtMs).toJSON()}  ${printable(`${kind}: ${callText({ command: name, args })} ${state}${why}`)}`;
-}
-
-function callText({ command, args }: Pick<FailedTimer, 'command' | 'args'>): string {
-  const shown = args?.map((value) => inspect(value, { ...WHOLE, compact: true, breakLength: Infinity }));
-  return `${command}(${shown?.join(', ') ?? '…'})`;
 }

@@ -58,7 +58,7 @@ export class CallOrder {
   }
 
   /** Resolves to the call's outcome. Only neighbours with the same `send` share a request. */
-  add(headKey: string, { name, args }: Call, options: CallOptions, send: Send): Promise<Uint8Array> {
+  add(headKey: string, { name, args, trace }: Call, options: CallOptions, send: Send): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
       const { signal, timeoutMs = this.#settings.requestTimeoutMs } = options;
       if (signal?.aborted === true) throw callAborted(name, signal.reason, 'definite');
@@ -69,6 +69,7 @@ export class CallOrder {
       const call = {
         name,
         args,
+        trace,
         queue,
         send,
         timeoutMs,

@@ -9,6 +9,7 @@ import type { CallerParts } from './caller-parts.js';
 import { headAmong, stateDecoder, type StateReader } from './instance-reader.js';
 import type { InstanceOptions } from './instances-api.js';
 import type { MachineCaller } from './instances.js';
+import { type OpenTelemetry, traced, withTraceFallback } from './open-telemetry.js';
 import { type InstanceRequest, needsUpgrade, sendCalls } from './send-calls.js';
 
 /**
@@ -32,9 +33,11 @@ export class ClientCaller implements MachineCaller {
   readonly #timeoutMs: number;
   readonly #runtime: Runtime;
   readonly #takesTrials: () => boolean;
+  readonly #openTelemetry: OpenTelemetry | undefined;
   readonly #kinds = new Map<string, 'command' | 'query'>();
 
-  constructor({ sender, runtime, settings, takesTrials }: CallerParts) {
+  constructor({ sender, runtime, settings, takesTrials, openTelemetry }: CallerParts) {
+    this.#openTelemetry = openTelemetry;
     this.#takesTrials = takesTrials;
     this.#sender = sender;
     this.#timeoutMs = settings.requestTimeoutMs;
@@ -49,7 +52,7 @@ export class ClientCaller implements MachineCaller {
     let outcome =
       this.#kinds.get(call.name) === 'query'
         ? IS_QUERY
-        : await this.order.add(headKey, call, options, this.#sendByKind);
+        : await this.order.add(headKey, traced(call, this.#openTelemetry), options, this.#sendByKind);
     if (outcome === IS_QUERY) outcome = await this.query(headKey, call, this.#timeLeft(options, begun));
     // The members may have got other code.
     if (isRefusal(outcome)) this.#kinds.delete(call.name);
@@ -123,8 +126,10 @@ export class ClientCaller implements MachineCaller {
     options: InstanceOptions,
   ): Promise<readonly Uint8Array[]> {
     const { name } = batch.calls[0] as Call;
-    const body = encodeBatch({ ...batch, version: ANY_VERSION });
-    const reply = await sendCalls(this.#sender, { kind, headKey, name, body, near: 0 }, options);
+    const reply = await withTraceFallback(batch.calls, (calls) => {
+      const body = encodeBatch({ ...batch, calls, version: ANY_VERSION });
+      return sendCalls(this.#sender, { kind, headKey, name, body, near: 0 }, options);
+    });
     return reply.kind === 'bare' ? [reply.outcome] : reply.kind === 'outcomes' ? reply.outcomes : [];
   }
 

@@ -11,6 +11,7 @@ import {
   keyWithSuffix,
   OUTBOX_PREFIX,
   type OutboxItem,
+  publicItemOf,
   scheduledCommandOf,
   TIMER_PREFIX,
   TRACE_SUFFIX,
@@ -64,7 +65,7 @@ async function outboxOf(client: Keyspace, headKey: string, options: InstanceOpti
   try {
     const prefix = keyWithSuffix(headKey, OUTBOX_PREFIX);
     const { kvs } = await client.range({ prefix }, { ...readOptionsOf(options), limit: SHOWN_MAX });
-    return kvs.map(({ value }) => decodeOutboxItem(value));
+    return kvs.map(({ value }) => publicItemOf(decodeOutboxItem(value)));
   } catch (error) {
     // A grant for the keys of single instances does not cover their mailboxes.
     if (isFlotillaError(error, 'PermissionDenied')) return [];

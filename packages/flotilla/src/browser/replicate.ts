@@ -77,6 +77,9 @@ export async function replicate<M extends AnyMachine>(options: ReplicateOptions<
     follow: instances.follow.bind(instances),
     remove: (key, given) => instances.remove(key, given),
     list: (given) => instances.list(given),
+    listWork: (given) => instances.listWork(given),
+    retryWork: (key, id, given) => instances.retryWork(key, id, given),
+    dropWork: (key, id, given) => instances.dropWork(key, id, given),
     show: (key, given) => instances.show(key, given),
     get node() {
       const [node] = stopped.signal.aborted ? [] : host.nodes;

@@ -9,7 +9,9 @@ import type {
   InstanceReport,
   Instances,
   ListInstancesOptions,
+  ListWorkOptions,
   StateOf,
+  WorkItem,
 } from '@flotilla/machine';
 import { instancesOf, isEqual } from '@flotilla/machine/internal';
 import type { Service } from './tab-connection.js';
@@ -66,13 +68,29 @@ export class TabInstances<M extends AnyMachine> implements Instances<M> {
     return this.#write((instances, signal) => instances.remove(key, { ...options, signal }), options?.signal);
   }
 
-  /** The keys are read at once, since the tabs may rest while the page uses them. */
-  async *list(options?: ListInstancesOptions): AsyncIterable<string | undefined> {
+  list(options?: ListInstancesOptions): AsyncIterable<string | undefined> {
+    return this.#readAll((instances, signal) => instances.list({ ...options, signal }), options?.signal);
+  }
+
+  listWork(options?: ListWorkOptions): AsyncIterable<WorkItem> {
+    return this.#readAll((instances, signal) => instances.listWork({ ...options, signal }), options?.signal);
+  }
+
+  retryWork(key: string | undefined, id: string, options?: Omit<InstanceOptions, 'consistency'>): Promise<boolean> {
+    return this.#write((instances, signal) => instances.retryWork(key, id, { ...options, signal }), options?.signal);
+  }
+
+  dropWork(key: string | undefined, id: string, options?: Omit<InstanceOptions, 'consistency'>): Promise<boolean> {
+    return this.#write((instances, signal) => instances.dropWork(key, id, { ...options, signal }), options?.signal);
+  }
+
+  /** A list is read at once, since the tabs may rest while the page uses it. */
+  async *#readAll<T>(list: (instances: Instances<M>, signal: AbortSignal) => AsyncIterable<T>, given: AbortSignal | undefined): AsyncIterable<T> {
     yield* await this.read(async (instances, signal) => {
-      const keys = [];
-      for await (const key of instances.list({ ...options, signal })) keys.push(key);
-      return keys;
-    }, options?.signal);
+      const items = [];
+      for await (const item of list(instances, signal)) items.push(item);
+      return items;
+    }, given);
   }
 
   show(key?: string, options?: InstanceOptions): Promise<InstanceReport<StateOf<M>> | undefined> {

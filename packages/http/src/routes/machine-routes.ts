@@ -1,23 +1,24 @@
 import { linkedAbort } from '@flotilla/client/internal';
 import { callerPartsOf, ClientCaller, followQuery } from '@flotilla/client/internal/machine';
 import { shutdown } from '@flotilla/errors/internal';
-import { headKeyOf, MACHINE_NAME_PATTERN } from '@flotilla/kv/internal/protocol';
+import { headKeyOf, MACHINE_NAME_PATTERN, traceOf } from '@flotilla/kv/internal/protocol';
 import { callOf, isError, isReturned, isThrown, jsonFormOf, settle } from '@flotilla/machine-format/internal';
 import * as v from 'valibot';
 import { jsonLine, jsonReply, type Reply } from '../exchange.js';
 import { jsonIn, type Route, route } from '../route.js';
-import { optional } from './fields.js';
+import { type Field, type Optional, optional } from './fields.js';
 import { DURATION, type Events, streamReply } from './server-events.js';
 
+export const MACHINE: Field<string> = v.pipe(v.string(), v.regex(MACHINE_NAME_PATTERN, 'must be the name of a machine'));
+
+/** The fields that name an instance. */
+export const INSTANCE: Readonly<Record<'machine' | 'key', Optional<string>>> = {
+  machine: optional(MACHINE, 'Its name in replicate({ machines }). Default: the machine of replicate({ machine }).'),
+  key: optional(v.pipe(v.string(), v.minLength(1)), 'The key of the instance, if it has one.'),
+};
+
 const CALL = {
-  machine: v.optional(
-    v.pipe(
-      v.string(),
-      v.regex(MACHINE_NAME_PATTERN, 'must be the name of a machine'),
-      v.description('Its name in replicate({ machines }). Default: the machine of replicate({ machine }).'),
-    ),
-  ),
-  key: v.optional(v.pipe(v.string(), v.minLength(1), v.description('The key of the instance, if it has one.'))),
+  ...INSTANCE,
   name: v.pipe(v.string(), v.description('The name of the function.')),
   args: v.optional(v.array(v.unknown())),
 };
@@ -40,9 +41,10 @@ export const MACHINE_ROUTES: readonly Route[] = [
     answer: ANSWER,
     writes: 'once',
     keys: (_, { machine, key }) => headKeyOf(key, machine),
-    async run({ visitor, body: { machine, key, name, args = [] } }) {
+    async run({ request, visitor, body: { machine, key, name, args = [] } }) {
+      const trace = traceOf({ traceparent: request.header('traceparent'), tracestate: request.header('tracestate') });
       const caller = new ClientCaller(callerPartsOf(visitor.client));
-      return replyOf(await caller.command(headKeyOf(key, machine), callOf(name, args), {}));
+      return replyOf(await caller.command(headKeyOf(key, machine), { ...callOf(name, args), trace }, {}));
     },
   }),
   route({

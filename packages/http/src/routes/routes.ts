@@ -7,6 +7,7 @@ import { RANGE_ROUTES } from './range-routes.js';
 import { SCAN_ROUTE } from './scan-route.js';
 import { TXN_ROUTE } from './txn-route.js';
 import { WATCH_ROUTE } from './watch-route.js';
+import { WORK_ROUTES } from './work-routes.js';
 
 export const ROUTES: readonly Route[] = [
   ...KEY_ROUTES,
@@ -16,5 +17,6 @@ export const ROUTES: readonly Route[] = [
   ...LOCK_ROUTES,
   WATCH_ROUTE,
   ...MACHINE_ROUTES,
+  ...WORK_ROUTES,
   ...LISTING_ROUTES,
 ];

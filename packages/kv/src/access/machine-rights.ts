@@ -33,6 +33,7 @@ export class InstanceRights {
   toRun({ kind, body }: CallOperation | QueryOperation): string | undefined {
     if (this.#grants.length === 0) return `use ${this.#place}`;
     const { calls, question } = decodeBatch(body);
+    if (question === 'work') return `retry or drop the effects and messages of ${this.#place}`;
     if (kind === 'query' && question === 'state') return this.toFollow();
     const refused = calls.find(({ name }) => !this.mayCall(kind, name, question));
     return refused && `call ${shown(refused.name)} on ${this.#place}`;

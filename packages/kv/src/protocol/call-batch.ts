@@ -4,11 +4,14 @@ import { decode } from '@flotilla/bytes/internal';
 import { malformed } from '@flotilla/errors/internal';
 import { decodeCommand, encodeWith } from './command-codec.js';
 import type { Command } from './operation.js';
+import { traceHeadersOf, traceOf } from './trace-context.js';
 
 /** A command or a query, with its arguments as an encoded array. */
 export interface Call {
   readonly name: string;
   readonly args: Uint8Array;
+  /** The caller's W3C trace context, from `traceOf`. Release 0.5 refuses a batch with one as malformed. */
+  readonly trace?: string | undefined;
 }
 
 /** The version of a caller that does not have the machine's code. Its calls run in the version that the members use. */
@@ -16,7 +19,7 @@ export const ANY_VERSION = 0;
 export const BATCH_CALLS_MAX = 256;
 
 /** Their places are their numbers on the wire. */
-const QUESTIONS = [undefined, 'kind', 'state', 'change'] as const;
+const QUESTIONS = [undefined, 'kind', 'state', 'change', 'work'] as const;
 
 /** Calls to one instance, which run in their order. A query has one. */
 export interface Batch {
@@ -31,6 +34,8 @@ export interface Batch {
    *
    * `change`, which members ask too, is a long poll: the query is answered once its result is another than `seen`.
    * Release 0.4 refuses it as malformed.
+   *
+   * `work` is an operator's order for an effect or a message: `retry` or `drop`, with its id. Release 0.5 refuses it too.
    */
   readonly question?: (typeof QUESTIONS)[number];
   /** For `change`: what the last reply said. Without it, the answer comes at once. */
@@ -41,23 +46,27 @@ export interface Batch {
 }
 
 const FORMAT = 2;
+const FORMAT_WITH_TRACES = 3;
 const NOT_A_CALL = /* @__PURE__ */ malformed('a call');
 
 function write(writer: ByteWriter, { version, isExact = false, question, caller = '', seen = '', calls }: Batch): void {
-  writer.u8(FORMAT);
+  const hasTraces = calls.some(({ trace }) => trace !== undefined);
+  writer.u8(hasTraces ? FORMAT_WITH_TRACES : FORMAT);
   writer.varint(version);
   writer.boolean(isExact);
   writer.u8(QUESTIONS.indexOf(question));
   writer.string(caller);
   if (question === 'change') writer.string(seen);
-  for (const { name, args } of calls) {
+  for (const { name, args, trace = '' } of calls) {
     writer.string(name);
     writer.bytes(args);
+    if (hasTraces) writer.string(trace);
   }
 }
 
 function read(reader: ByteReader): Batch {
-  if (reader.u8() !== FORMAT) reader.fail('unknown format');
+  const format = reader.u8();
+  if (format !== FORMAT && format !== FORMAT_WITH_TRACES) reader.fail('unknown format');
   const version = reader.varint();
   const isExact = reader.boolean();
   const question = reader.u8();
@@ -65,8 +74,10 @@ function read(reader: ByteReader): Batch {
   const caller = reader.string() || undefined;
   const seen = QUESTIONS[question] === 'change' ? reader.string() : '';
   const calls = [];
-  do calls.push({ name: reader.string(), args: reader.bytes() });
-  while (reader.remaining > 0 && calls.length < BATCH_CALLS_MAX);
+  do {
+    const call = { name: reader.string(), args: reader.bytes() };
+    calls.push(format === FORMAT ? call : { ...call, trace: traceOf(traceHeadersOf(reader.string())) });
+  } while (reader.remaining > 0 && calls.length < BATCH_CALLS_MAX);
   return { version, isExact, question: QUESTIONS[question], caller, calls, ...(seen !== '' && { seen }) };
 }
 
@@ -86,7 +97,7 @@ export function inspectRead(
   try {
     const decoded = decodeCommand(bytes);
     const { operation } = decoded;
-    const isBatch = operation.kind === 'query' && operation.body[0] === FORMAT;
+    const isBatch = operation.kind === 'query' && (operation.body[0] ?? 0) >= FORMAT;
     return { decoded, isLongPoll: isBatch && decodeBatch(operation.body).question === 'change' };
   } catch {
     // Whoever serves the read refuses it.

@@ -60,6 +60,8 @@ export interface MachinesReport {
     readonly machine: string;
     readonly state: 'stuck' | 'failed';
     readonly items: number;
+    /** The parked effects among the stuck items. They have no state of their own, which release 0.5 could not show. */
+    readonly parked?: number;
     readonly reason: string;
   }[];
   /** The members of a variant have the same versions and commands of the machine. Version 0: they lack it. */

@@ -10,6 +10,8 @@ import {
   sendCalls,
   stateDecoder,
   type StateReader,
+  traced,
+  withTraceFallback,
 } from '@flotilla/client/internal/machine';
 import { ANY_VERSION, type Batch, type Call, instanceOfHead } from '@flotilla/kv/internal/protocol';
 import {
@@ -60,7 +62,7 @@ export class MemberCaller implements MachineCaller {
 
   call(headKey: string, call: Call, options: InstanceOptions): Promise<Uint8Array> {
     return Object.hasOwn(this.#machine.commands, call.name)
-      ? this.order.add(headKey, call, options, this.#sendCommands)
+      ? this.order.add(headKey, traced(call, this.#parts.openTelemetry), options, this.#sendCommands)
       : this.query(headKey, call, options);
   }
 
@@ -79,7 +81,7 @@ export class MemberCaller implements MachineCaller {
   readonly #sendCommands: Send = async (headKey, calls, options) => {
     // Level 3 has no `ANY_VERSION`. Any reply but a bare one shows that the cluster is past that level.
     const version = this.order.mayBatch ? ANY_VERSION : this.#machine.version;
-    const reply = await this.#send('call', headKey, { version, calls }, options);
+    const reply = await withTraceFallback(calls, (sent) => this.#send('call', headKey, { version, calls: sent }, options));
     if (reply.kind === 'bare') return [reply.outcome];
     this.order.mayBatch = true;
     return reply.kind === 'outcomes' ? reply.outcomes : [];

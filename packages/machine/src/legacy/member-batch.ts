@@ -11,8 +11,8 @@ export function needsLevel4({ calls, version }: Batch): boolean {
 }
 
 export function encodeMemberBatch(batch: Batch): Uint8Array {
-  if (needsLevel4(batch)) return encodeBatch(batch);
-  const { name, args } = batch.calls[0] as Call;
+  const { name, args, trace } = batch.calls[0] as Call;
+  if (needsLevel4(batch) || trace !== undefined) return encodeBatch(batch);
   return encodeLegacyCall({ version: batch.version, timeMs: 0, seed: UNDERSTANDS_REPLIES, name, args });
 }
 

@@ -124,19 +124,19 @@ export class Attempts {
   }
 
   /** Asks another process about an effect. One that does not answer counts as gone. */
-  async statusAt(effect: EffectOfRunner): Promise<RunnerStatus['kind']> {
+  async statusAt(effect: EffectOfRunner): Promise<RunnerStatus> {
     const { peers } = this.#parts;
     const member = memberOfRunner(effect.runner);
     if (member === peers.nodeId || !knowsDetails(peers, member)) return 'gone';
-    return peers.call(member, ATTEMPT_STATUS, effect).then(({ kind }) => kind, () => 'gone');
+    return peers.call(member, ATTEMPT_STATUS, effect).catch(() => 'gone');
   }
 
   #ownStatus({ to, suffix, runner }: EffectOfRunner): RunnerStatus {
     const { leadership, router } = this.#parts;
-    if (runner !== this.runner || this.#stopped.signal.aborted) return { kind: 'gone' };
+    if (runner !== this.runner || this.#stopped.signal.aborted) return 'gone';
     // A deposed leader starts effects until it learns of its successor.
     const isBusy = this.#open.has(keyWithSuffix(storedKeyOf(to), suffix)) || leadership.leads(router.groupOf(to));
-    return { kind: isBusy ? 'busy' : 'idle' };
+    return isBusy ? 'busy' : 'idle';
   }
 
   /** See `MachineStores.drain`. */

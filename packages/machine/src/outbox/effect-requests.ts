@@ -1,9 +1,9 @@
 // What members ask each other about effects. Those of release 0.5 know none of these requests.
-import { blob, type Codec, struct, union, utf8, varint, optional } from '@flotilla/bytes/internal';
+import { blob, type Codec, flag, oneOf, optional, struct, union, utf8, varint } from '@flotilla/bytes/internal';
 import { type Peers, RequestId, type RequestKind } from '@flotilla/cluster/internal';
 import { FeatureLevel } from '@flotilla/kv/internal/protocol';
 import type { AttemptEnd } from './effect-item.js';
-import { FAILURE_WITH_DETAILS, FLAG, VALUE } from './receipt-format.js';
+import { FAILURE_WITH_DETAILS, VALUE } from './receipt-format.js';
 
 /** Whether a member is connected, and answers the requests of release 0.6. */
 export function knowsDetails(peers: Peers, member: number): boolean {
@@ -23,7 +23,7 @@ export interface AttemptReport extends EffectOfRunner {
 }
 
 /** `busy`: the process runs the effect, or may still start it. `idle`: it does neither. `gone`: it has ended. */
-export type RunnerStatus = { readonly kind: 'busy' } | { readonly kind: 'idle' } | { readonly kind: 'gone' };
+export type RunnerStatus = 'busy' | 'idle' | 'gone';
 
 /** What a member tells of the effects with one name and a `concurrency`. */
 export interface SlotUse {
@@ -37,7 +37,7 @@ const TEXT = utf8();
 const EFFECT = { to: blob(), suffix: TEXT, runner: TEXT };
 const END: Codec<AttemptEnd> = union('end of an attempt', {
   returned: [1, { result: VALUE, trace: optional(TEXT) }],
-  threw: [2, { error: FAILURE_WITH_DETAILS, stack: TEXT, timedOut: FLAG, pauseMs: optional(varint) }],
+  threw: [2, { error: FAILURE_WITH_DETAILS, stack: TEXT, timedOut: flag, pauseMs: optional(varint) }],
   stopped: [3, {}],
 });
 const SLOT_USE = struct<SlotUse>({ name: TEXT, running: varint, ticket: varint });
@@ -46,7 +46,7 @@ export const ATTEMPT_STATUS: RequestKind<EffectOfRunner, RunnerStatus> = {
   id: RequestId.AttemptStatus,
   name: 'ask whether an effect is running',
   question: struct<EffectOfRunner>(EFFECT),
-  answer: union('status of a runner', { busy: [1, {}], idle: [2, {}], gone: [3, {}] }),
+  answer: oneOf('status of a runner', ['busy', 'idle', 'gone']),
 };
 
 /** The answer says whether the attempt counted. A repeat of the request does not. */
@@ -54,7 +54,7 @@ export const RECORD_ATTEMPT: RequestKind<AttemptReport, boolean> = {
   id: RequestId.RecordAttempt,
   name: 'record the attempt of an effect',
   question: struct<AttemptReport>({ ...EFFECT, attempt: varint, end: END }),
-  answer: FLAG,
+  answer: flag,
 };
 
 export const EFFECT_SLOTS: RequestKind<SlotUse, SlotUse> = {

@@ -1,7 +1,7 @@
 import type { ClusterNode } from '@flotilla/cluster';
 import { type Peers, reportEvent } from '@flotilla/cluster/internal';
 import { shown } from '@flotilla/errors/internal';
-import { decodeOutboxItem, type StoredOutboxItem } from '@flotilla/machine-format/internal';
+import { decodeOutboxItem, intactOutboxItem, type StoredOutboxItem } from '@flotilla/machine-format/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
 import { headIn } from '../instance/stored-instance.js';
 import type { Leadership } from '../leader/leadership.js';
@@ -12,6 +12,7 @@ import { type Attempts, memberOfRunner, untilAborted } from './attempts.js';
 import { CRASHES_MAX, CrashGuard } from './crash-guard.js';
 import { type Effect, type EffectCode, eventFieldsOf } from './effect-code.js';
 import { interrupted, NO_RUNNER } from './effect-item.js';
+import type { RunnerStatus } from './effect-requests.js';
 import { EffectSlots } from './effect-slots.js';
 import type { Lane } from './outbox-index.js';
 import { type Pause, type Turn, valueAt } from './outbox-keeper.js';
@@ -88,7 +89,7 @@ export class EffectRunner {
     return this.#waitFor(turn, this.#guard.inTurn(crashes, () => this.#attempt(turn, stored, item, effect)));
   }
 
-  async #statusOfRunner({ address, lane }: Turn, { runner }: StoredOutboxItem): ReturnType<Attempts['statusAt']> {
+  async #statusOfRunner({ address, lane }: Turn, { runner }: StoredOutboxItem): Promise<RunnerStatus> {
     const { peers, attempts } = this.#parts;
     if (runner === NO_RUNNER || runner === attempts.runner) return 'idle';
     // Release 0.5 names no runner, and aborts its attempts when it stops leading.
@@ -122,8 +123,7 @@ export class EffectRunner {
       if (item.runner !== runner && this.#mayStart(turn)) await recorder.replace(turn, stored, { ...item, runner, retryAtMs: undefined });
       await this.#gate.pass();
       // Meanwhile a command may have cancelled the effect, or another member may have led the group.
-      const latest = valueAt(turn, lane.prefix);
-      const own = latest === stored ? item : latest && decodeOutboxItem(latest);
+      const own = intactOutboxItem(valueAt(turn, lane.prefix));
       if (own?.runner !== runner || !this.#mayStart(turn)) return;
       await attempts.make(turn, own, (cutOff) => code.attempt(effect, address, own, cutOff));
     } finally {

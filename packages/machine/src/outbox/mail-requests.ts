@@ -1,5 +1,5 @@
 // What the leaders of a sender and a receiver ask each other.
-import { blob, list, optional, struct, utf8 } from '@flotilla/bytes/internal';
+import { blob, flag, list, optional, struct, utf8 } from '@flotilla/bytes/internal';
 import type { ClusterNode } from '@flotilla/cluster';
 import { type Peers, RequestId, type RequestKind } from '@flotilla/cluster/internal';
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
@@ -12,7 +12,7 @@ import type { Runtime } from '@flotilla/runtime';
 import { addressOf } from '../instance/instance-address.js';
 import { knowsDetails } from './effect-requests.js';
 import type { Place } from './outbox-keeper.js';
-import { FAILURE, FAILURE_WITH_DETAILS, FLAG } from './receipt-format.js';
+import { FAILURE, FAILURE_WITH_DETAILS } from './receipt-format.js';
 
 /** A request for the instance whose head has this key. */
 interface Addressed {
@@ -57,7 +57,7 @@ export const OFFER_MESSAGES: RequestKind<Offer, Delivery> = {
 export const OFFER_WITH_DETAILS: RequestKind<Offer, Delivery> = {
   id: RequestId.OfferMessagesWithDetails,
   name: OFFER_MESSAGES.name,
-  question: struct<Offer>({ ...OFFER, isFull: optional(FLAG) }),
+  question: struct<Offer>({ ...OFFER, isFull: optional(flag) }),
   answer: struct<Delivery>({ refusals: list(optional(FAILURE_WITH_DETAILS)), wait: optional(TEXT) }),
 };
 

@@ -1,23 +1,18 @@
 import type { ByteReader } from '@flotilla/bytes';
-import { blob, type Codec, decode, optional, struct, utf8 } from '@flotilla/bytes/internal';
+import { blob, type Codec, decode, embedded, optional, struct, utf8 } from '@flotilla/bytes/internal';
 import { malformed } from '@flotilla/errors/internal';
 import { encodeWith } from '@flotilla/kv/internal/protocol';
 import { decodeValue, encodeChecked, type Failure } from '@flotilla/machine-format/internal';
 import { failureOf } from '../instance/failure.js';
 
-export const FLAG: Codec<boolean> = { write: (writer, flag) => writer.boolean(flag), read: (reader) => reader.boolean() };
-
 /** A value that is known to be storable. */
-export const VALUE: Codec<unknown> = {
-  write: (writer, value) => writer.bytes(encodeChecked(value)),
-  read: (reader) => decodeValue(reader.bytes()),
-};
+export const VALUE: Codec<unknown> = embedded(encodeChecked, decodeValue);
 
 /** As release 0.5 knows a failure. */
 export const FAILURE: Codec<Failure | undefined> = optional(struct<Pick<Failure, 'name' | 'message'>>({ name: utf8(), message: utf8() }));
 
 /** With its code and its causes. */
-export const FAILURE_WITH_DETAILS: Codec<Failure> = { ...VALUE, read: (reader) => failureOf(VALUE.read(reader)) };
+export const FAILURE_WITH_DETAILS: Codec<Failure> = embedded<Failure>(encodeChecked, (bytes) => failureOf(decodeValue(bytes)));
 
 /** What a receiver keeps of a message that has run, until the sender has recorded that. */
 export interface Receipt {

@@ -3,13 +3,16 @@ import type { MachinesReport } from '@flotilla/kv/internal/endpoint';
 import { type Problem, problem } from './problem.js';
 
 type NameOf = (node: number) => string;
-type OutboxFinding = NonNullable<MachinesReport['outbox']>[number] & { readonly node: number };
+type Reported = NonNullable<MachinesReport['outbox']>[number];
+type OutboxFinding = Omit<Reported, 'state'> & { readonly state: Reported['state'] | 'parked'; readonly node: number };
 
-/** For each machine: a problem for overdue timers, for stuck and for failed effects and messages, and for members that differ. */
+const WHY_PARKED = 'members kept dying during the attempts; see flotilla machine work --state parked';
+
+/** For each machine: a problem for overdue timers, for stuck, parked and failed effects and messages, and for members that differ. */
 export function machineProblems(reports: readonly NodeReport[], nameOf: NameOf): readonly Problem[] {
   const known = reports.map((report) => ({ node: report.id, ...(report['machines'] as MachinesReport | undefined) }));
   const overdue = known.flatMap(({ node, overdue: own = [] }) => own.map((each) => ({ ...each, node })));
-  const outbox = known.flatMap(({ node, outbox: own = [] }) => own.map((each) => ({ ...each, node })));
+  const outbox = known.flatMap(({ node, outbox: own = [] }) => own.flatMap((each) => findingsIn(each, node)));
   const differences = new Map(known.flatMap(({ differences: own = [] }) => own).map((each) => [each.machine, each]));
   return [
     ...Array.from(
@@ -35,10 +38,19 @@ function overdueProblem(
   });
 }
 
+function findingsIn({ parked = 0, ...reported }: Reported, node: number): OutboxFinding[] {
+  const findings: OutboxFinding[] = [
+    { ...reported, node, items: reported.items - parked },
+    { ...reported, node, items: parked, state: 'parked', reason: WHY_PARKED },
+  ];
+  return findings.filter(({ items }) => items > 0);
+}
+
 function outboxProblem(found: readonly OutboxFinding[]): Problem {
   const { machine, state, reason } = found[0] as OutboxFinding;
   const count = found.reduce((sum, { items }) => sum + items, 0);
-  const items = `${count} ${state} ${count === 1 ? 'effect or message' : 'effects or messages'}`;
+  const [one, many] = state === 'parked' ? ['effect', 'effects'] : ['effect or message', 'effects or messages'];
+  const items = `${count} ${state} ${count === 1 ? one : many}`;
   const nodes = found.map(({ node }) => node);
   return problem(`outbox_${state}`, `the machine "${machine}" has ${items}: ${reason}`, { nodes });
 }

@@ -28,6 +28,7 @@ export const SEVERITIES = {
   // A rolling restart waits for `healthy`, and is how both of these are mended.
   timers_overdue: 'warning',
   outbox_stuck: 'warning',
+  outbox_parked: 'warning',
   outbox_failed: 'warning',
   machines_differ: 'warning',
 } as const;

@@ -1,0 +1,78 @@
+import type { FlotillaClient, ListWorkOptions, WorkItem } from '@flotilla/client';
+import { listWork, WORK_STATES } from '@flotilla/client/internal/machine';
+import { jsonFormOf } from '@flotilla/machine-format/internal';
+import { printable } from '@flotilla/node/internal';
+import { type Command, Option } from 'commander';
+import { clusterCommand, type ConnectionOptions } from '../cli/command-options.js';
+import { withClient } from '../cli/connection.js';
+import { NotFound, UsageError } from '../errors/exit-code.js';
+import { json, line, stdoutDrained } from '../output/print.js';
+import { itemText, MACHINE_HELP } from './machine-text.js';
+
+type WorkOptions = ConnectionOptions & Pick<ListWorkOptions, 'state' | 'prefix'>;
+
+const PREFIX_HELP = 'only of the instances whose keys begin like this';
+
+/** `flotilla machine work`, `retry` and `drop`. */
+export function workCommands(): Command[] {
+  return [
+    listCommand(),
+    orderCommand('retry', 'retried', 'run effects or messages now that pause, are parked, or have failed'),
+    orderCommand('drop', 'dropped', 'end effects or messages, and run their failed commands'),
+  ];
+}
+
+function listCommand(): Command {
+  return clusterCommand('work', 'print the effects and messages that wait, are parked, or have failed, one per line')
+    .argument('[machine]', `${MACHINE_HELP} (default: all machines)`)
+    .addOption(new Option('--state <state>', 'only those in this state (default: all but handled)').choices(WORK_STATES))
+    .option('--prefix <text>', PREFIX_HELP)
+    .action((machine: string | undefined, options: WorkOptions) =>
+      withClient(options, async (client) => {
+        for await (const item of workIn(client, machine, options)) {
+          if (options.json === true) json(jsonFormOf({ ...item, key: item.key ?? null }));
+          else line(`${item.machine}\t${printable(item.key ?? '')}\t${itemText(item, item.state)}`);
+          await stdoutDrained();
+        }
+      }),
+    );
+}
+
+function orderCommand(order: 'retry' | 'drop', done: string, description: string): Command {
+  const states = WORK_STATES.filter((state) => state !== 'handled');
+  return clusterCommand(order, description)
+    .argument('<machine>', MACHINE_HELP)
+    .argument('[id]', 'the id of one, from flotilla machine work')
+    .addOption(new Option('--state <state>', 'all in this state, in place of an id').choices(states))
+    .option('--prefix <text>', PREFIX_HELP)
+    .action(async (machine: string, id: string | undefined, options: WorkOptions) => {
+      if ((id === undefined) === (options.state === undefined)) throw new UsageError('give either an id or --state');
+      const count = await withClient(options, async (client) => {
+        let found = 0;
+        for (const each of await selected(workIn(client, machine, options), id)) {
+          if (await client.machine(machine)[`${order}Work`](each.key, each.id)) found++;
+        }
+        return found;
+      });
+      if (id !== undefined && count === 0) {
+        throw new NotFound(`the machine "${machine}" has no effect or message "${id}" to ${order}; see flotilla machine work`);
+      }
+      if (options.json === true) json({ [done]: count });
+      else line(`${done} ${count}`);
+    });
+}
+
+/** The list is read first. Otherwise a retried item that fails again would come up a second time. */
+async function selected(work: AsyncIterable<WorkItem>, only: string | undefined): Promise<Pick<WorkItem, 'key' | 'id'>[]> {
+  const all = [];
+  for await (const { key, id } of work) {
+    if (id === only) return [{ key, id }];
+    if (only === undefined) all.push({ key, id });
+  }
+  return all;
+}
+
+function workIn(client: FlotillaClient, machine: string | undefined, { state, prefix = '' }: WorkOptions): AsyncIterable<WorkItem> {
+  const options = { prefix, ...(state !== undefined && { state }) };
+  return machine === undefined ? listWork(client, undefined, options) : client.machine(machine).listWork(options);
+}

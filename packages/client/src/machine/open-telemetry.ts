@@ -1,0 +1,55 @@
+import { isFlotillaError, type Rule } from '@flotilla/errors';
+import { type Call, traceOf } from '@flotilla/kv/internal/protocol';
+
+/** What Flotilla uses of the module that `import * as openTelemetry from '@opentelemetry/api'` gives. */
+export interface OpenTelemetry {
+  readonly ROOT_CONTEXT: unknown;
+  readonly SpanKind: { readonly SERVER: number; readonly CONSUMER: number };
+  readonly SpanStatusCode: { readonly ERROR: number };
+  readonly context: { active(): unknown; with(context: unknown, run: () => unknown): unknown };
+  readonly propagation: {
+    inject(context: unknown, carrier: object): void;
+    extract(context: unknown, carrier: object): unknown;
+  };
+  readonly trace: {
+    setSpan(context: unknown, span: unknown): unknown;
+    getTracer(name: string): {
+      startSpan(
+        name: string,
+        options: object,
+        context: unknown,
+      ): { recordException(error: Error): void; setStatus(status: object): unknown; end(): void };
+    };
+  };
+}
+
+export const OPEN_TELEMETRY: Rule = {
+  must: 'be the module @opentelemetry/api',
+  holds: (api) => ['ROOT_CONTEXT', 'SpanKind', 'SpanStatusCode', 'context', 'propagation', 'trace'].every((name) => name in Object(api)),
+};
+
+/** The W3C trace context of one of OpenTelemetry's contexts. Baggage is left out. */
+export function traceIn(api: OpenTelemetry, context: unknown): string | undefined {
+  const headers = {};
+  api.propagation.inject(context, headers);
+  return traceOf(headers);
+}
+
+/** A command with the caller's active trace context. */
+export function traced(call: Call, api: OpenTelemetry | undefined): Call {
+  return api === undefined ? call : { ...call, trace: traceIn(api, api.context.active()) };
+}
+
+/** Whether `sendCalls` failed because a server of an earlier release could not read the batch. Nothing was done then. */
+export function wasUnreadable(error: unknown): boolean {
+  return isFlotillaError(error, 'NotReady') && isFlotillaError(error.cause, 'MalformedFrame');
+}
+
+/** Sends calls again without their trace contexts, if the server is too old for those. */
+export function withTraceFallback<T>(calls: readonly Call[], send: (calls: readonly Call[]) => Promise<T>): Promise<T> {
+  if (calls.every(({ trace }) => trace === undefined)) return send(calls);
+  return send(calls).catch((error: unknown) => {
+    if (!wasUnreadable(error)) throw error;
+    return send(calls.map(({ name, args }) => ({ name, args })));
+  });
+}

@@ -1,0 +1,70 @@
+import { callerPartsOf, ClientCaller, listWork, WORK_STATES, workOrderBy } from '@flotilla/client/internal/machine';
+import { headKeyOf } from '@flotilla/kv/internal/protocol';
+import { callOf, jsonFormOf, settle, sizeOf } from '@flotilla/machine-format/internal';
+import * as v from 'valibot';
+import { jsonReply } from '../exchange.js';
+import { type Route, route } from '../route.js';
+import { described, given, integer, NOT_EMPTY, optional } from './fields.js';
+import { INSTANCE, MACHINE } from './machine-routes.js';
+
+const ITEMS = 100;
+const ITEMS_MAX = 1_000;
+/** An answer ends early once its items take this much. */
+const BYTES_MAX = 1_048_576;
+
+const ITEM = v.looseObject({
+  machine: v.string(),
+  key: v.nullable(v.string()),
+  state: v.picklist(WORK_STATES),
+  id: v.string(),
+  name: described(v.string(), 'The effect, or the command of the receiver.'),
+  createdAtMs: v.number(),
+  failures: integer(0),
+});
+
+export const WORK_ROUTES: readonly Route[] = [
+  route({
+    id: 'work',
+    method: 'GET',
+    path: '/v1/work',
+    summary: 'Lists the effects and messages of typed machines that wait, are parked, or have failed.',
+    input: v.strictObject({
+      machine: optional(MACHINE, 'Default: all machines.'),
+      state: optional(v.picklist(WORK_STATES), 'Default: all but handled.'),
+      prefix: optional(v.string(), 'Only the instances whose keys begin with this.'),
+      limit: optional(integer(1, ITEMS_MAX), `Default: ${ITEMS}.`),
+    }),
+    answer: v.object({ items: v.array(ITEM), more: v.boolean() }),
+    async run({ request: { signal }, visitor, input: { machine, state, prefix, limit = ITEMS } }) {
+      const items = [];
+      let bytes = 0;
+      for await (const item of listWork(visitor.client, machine, given({ state, prefix, signal }))) {
+        if (items.length === limit || bytes >= BYTES_MAX) return jsonReply({ items, more: true });
+        items.push(jsonFormOf({ ...item, key: item.key ?? null }));
+        bytes += sizeOf(item);
+      }
+      return jsonReply({ items, more: false });
+    },
+  }),
+  orderRoute('retry', 'Runs an effect or a message now that pauses, is parked, or has failed. No token allows it.'),
+  orderRoute('drop', 'Ends an effect or a message, and runs its failed command. No token allows it.'),
+];
+
+function orderRoute(order: 'retry' | 'drop', summary: string): Route {
+  return route({
+    id: `${order}Work`,
+    method: 'POST',
+    path: `/v1/work/${order}`,
+    summary,
+    input: v.object({}),
+    body: v.strictObject({ ...INSTANCE, id: described(NOT_EMPTY, 'As in the list.') }),
+    answer: v.object({ found: v.boolean() }),
+    writes: 'once',
+    keys: (_, { machine, key }) => headKeyOf(key, machine),
+    async run({ visitor, body: { machine, key, id } }) {
+      const parts = callerPartsOf(visitor.client);
+      const outcome = await new ClientCaller(parts).order.add(headKeyOf(key, machine), callOf(order, [id]), {}, workOrderBy(parts));
+      return jsonReply({ found: settle(outcome) });
+    },
+  });
+}

@@ -28,7 +28,8 @@ import {
 import { expect, test } from 'vitest';
 import { Draft } from './draft/draft.js';
 import { decodeEntry, encodeEntry } from './instance/change-entry.js';
-import { FETCH_MESSAGES, OFFER_MESSAGES } from './outbox/mail-requests.js';
+import { ATTEMPT_STATUS, EFFECT_SLOTS, RECORD_ATTEMPT } from './outbox/effect-requests.js';
+import { FETCH_MESSAGES, OFFER_MESSAGES, OFFER_WITH_DETAILS } from './outbox/mail-requests.js';
 import { Outgoing } from './outbox/outgoing.js';
 import { decodeReceipt, encodeReceipt } from './outbox/receipt-format.js';
 import { ALL_MACHINES } from './replica/code-exchange.js';
@@ -73,6 +74,9 @@ const change = { kind: 'change', seen: 's', outcome: byte } as const;
 
 const refusal = { name: 'n', message: 'm' };
 const receipt = { from: byte, suffix: 's', refusal };
+const detailed = { ...receipt, refusal: { ...refusal, code: 7 } };
+const effect = { to: byte, suffix: 's', runner: 'r' };
+const traced = { version: 0, isExact: false, question: 'work' as const, caller: undefined, calls: [{ name: 'c', args: byte, trace: `00-${'1'.repeat(32)}-${'2'.repeat(16)}-01 a=b` }] };
 
 type Format = [string, object, Uint8Array, (bytes: Uint8Array) => unknown];
 
@@ -102,6 +106,14 @@ const FORMATS: Format[] = [
   formatOf('delivery', OFFER_MESSAGES.answer, { refusals: [undefined, refusal], wait: 'w' }),
   formatOf('fetch', FETCH_MESSAGES.question, { to: byte, suffixes: ['s'] }),
   formatOf('list of fetched items', FETCH_MESSAGES.answer, [byte, undefined]),
+  ['batch with a trace', traced, encodeBatch(traced), decodeBatch],
+  ['receipt with details', detailed, encodeReceipt(detailed, true), decodeReceipt],
+  formatOf('offer with details', OFFER_WITH_DETAILS.question, { to: byte, from: byte, messages: [], isFull: true }),
+  formatOf('delivery with details', OFFER_WITH_DETAILS.answer, { refusals: [detailed.refusal], wait: undefined }),
+  formatOf('question to a runner', ATTEMPT_STATUS.question, effect),
+  formatOf('report of a result', RECORD_ATTEMPT.question, { ...effect, attempt: 1, end: { kind: 'returned', result: 1, trace: 't' } }),
+  formatOf('report of an error', RECORD_ATTEMPT.question, { ...effect, attempt: 1, end: { kind: 'threw', error: refusal, stack: 's', timedOut: true, pauseMs: 5 } }),
+  formatOf('use of slots', EFFECT_SLOTS.question, { name: 'n', running: 1, ticket: 2 }),
 ];
 
 test('heads, entries, batches, replies, timers and lists of machines keep their bytes', () => {
@@ -131,6 +143,7 @@ test('instances and timers keep their keys', () => {
     '_machine/{a%7B}',
     '_machine/hall/{%}/timer/00000000010-00000000z',
   ]);
+  expect(timerIdOf(36, 35, 2)).toBe('00000000010-00000000z-2');
 });
 
 test('the key of a trace, the call that removes, and the error of a stale run at level 4 stay as they are', () => {
@@ -142,8 +155,8 @@ test('the key of a trace, the call that removes, and the error of a stale run at
 });
 
 test('effects and messages keep their keys and bytes', () => {
-  const machine = { commands: { d() {} }, effects: { e() {} } };
-  const outgoing = new Outgoing(machine, { newId: () => 'i', checkReceiver() {} }, 1);
+  const machine = { version: 2, commands: { d() {} }, effects: { e() {} } };
+  const outgoing = new Outgoing(machine, { post: { newId: () => 'i', checkReceiver() {}, runner: () => 'r' }, now: 1, trace: 't' });
   outgoing.effect('e', [1], { done: 'd' });
   outgoing.send(['m', 'k', 'c', 1]);
   const keyOf = (suffix: string): string => keyWithSuffix(headKeyOf('a', 'hall'), suffix);

@@ -1,42 +1,8 @@
-import { defineMachine, type EffectContext, type EffectOptions, type Failure } from '@flotilla/machine';
+import { defineMachine, type EffectContext } from '@flotilla/machine';
 import { expect, test, vi } from 'vitest';
 import { samplesOf, withCluster } from '../test/machine-scene.js';
+import { heldCharges, initial, order } from '../test/order-machine.js';
 import { LocalCluster } from './index.js';
-
-const initial = () => ({ heard: [] as unknown[] });
-const order = defineMachine({
-  initial,
-  commands: {
-    pay(_, total: number, options: Omit<EffectOptions, 'done' | 'failed'> = {}): string {
-      const id = this.effect('charge', [total], { done: 'paid', failed: 'declined', ...options });
-      if (total < 0) throw new RangeError('undone');
-      return id;
-    },
-    payMany(_, count: number) {
-      for (let n = 0; n < count; n++) this.effect('charge', [n], { done: 'paid' });
-    },
-    any(_, ...given: unknown[]) {
-      this.effect(...(given as ['charge', [number]]));
-    },
-    paid(state, receipt: unknown, total: number) {
-      state.heard.push([receipt, total, this.caller]);
-    },
-    declined: (state, error: Failure, total: number) => void state.heard.push([error, total]),
-  },
-  queries: { heard: (state) => state.heard },
-  effects: { charge: async (total: number): Promise<unknown> => `receipt ${total}` },
-});
-
-/** A stand-in whose attempts end when the test says so. */
-function heldCharges() {
-  const attempts: (EffectContext & PromiseWithResolvers<unknown>)[] = [];
-  function charge(this: EffectContext): Promise<unknown> {
-    const attempt = { ...this, ...Promise.withResolvers<unknown>() };
-    attempts.push(attempt);
-    return attempt.promise;
-  }
-  return { attempts, effects: { charge } };
-}
 
 test('an effect runs after its command, blocks nothing, and its result reaches a command', () => {
   const { attempts, effects } = heldCharges();
@@ -58,19 +24,38 @@ test('an effect runs after its command, blocks nothing, and its result reaches a
   );
 });
 
-test('a leader that steps down aborts its attempt, the next one uses the same id, and one result counts', () => {
+test('an attempt outlives handovers, and its result reaches the next leader', () => {
   const { attempts, effects } = heldCharges();
-  return withCluster(
-    order,
-    async ({ cluster, wait, lead }) => {
+  return withCluster(order, async ({ cluster, wait, lead }) => {
+      await lead('n1');
+      await cluster.of('a').payMany(65);
+      await wait(20);
+      await lead('n2');
+      await wait(2_000);
+      await lead('n3');
+      await wait(2_000);
+      expect(attempts).toHaveLength(64);
+      attempts[0]!.resolve('r');
+      await wait(300);
+      expect(await cluster.of('a').heard()).toEqual([['r', 0, undefined]]);
+      // The one that had only queued does not count as interrupted.
+      expect(attempts.map(({ attempt, signal }) => signal.aborted || attempt)).toEqual(Array(65).fill(1));
+    },
+    { effects },
+  );
+});
+
+test('the attempt of a leader that is cut off is repeated with the same id, is aborted, and one result counts', () => {
+  const { attempts, effects } = heldCharges();
+  return withCluster(order, async ({ cluster, wait, lead }) => {
       await lead('n1');
       const id = await cluster.of('a').pay(5);
-      await lead('n2');
-      await wait(600);
-      expect(attempts.map((each) => [each.id, each.signal.aborted])).toEqual([
-        [id, true],
-        [id, false],
-      ]);
+      await wait(20);
+      cluster.network.isolate('n1');
+      await cluster.until('a second attempt', () => attempts.length === 2);
+      cluster.network.heal();
+      await cluster.until('the abort', () => attempts[0]!.signal.aborted);
+      expect(attempts[1]).toMatchObject({ id, attempt: 2, signal: { aborted: false } });
       for (const [at, attempt] of attempts.entries()) attempt.resolve(`r${at}`);
       await wait(1_000);
       expect(await cluster.of('a').heard()).toEqual([['r1', 5, undefined]]);
@@ -110,7 +95,7 @@ test('an effect is tried with growing pauses up to its limit, which a restart do
   );
 });
 
-test('a timeout, a final error and a result that cannot be stored all fail, and one that no command hears is shown', async () => {
+test('a timeout and a final error fail, a result that cannot be stored does not, and a failure that no command hears is shown', async () => {
   const { attempts, effects } = heldCharges();
   using printed = vi.spyOn(console, 'error').mockReturnValue();
   await withCluster(
@@ -125,8 +110,8 @@ test('a timeout, a final error and a result that cannot be stored all fail, and 
       expect(attempts[0]!.signal.aborted).toBe(true);
       expect(await one.heard()).toMatchObject([
         [{ message: 'stolen card' }, 2],
-        [{ message: expect.stringContaining('result') }, 3],
-        [{ name: 'TimeoutError' }, 1],
+        [undefined, 3, undefined],
+        [{ name: 'TimeoutError', outcome: 'unknown' }, 1],
       ]);
       attempts[3]!.reject({ retry: false });
       await wait(100);
@@ -217,6 +202,91 @@ test('an effect outlasts a deploy that lacks it, and its result one that lacks i
       expect(await cluster.of('a').heard()).toEqual([['r', 1, undefined]]);
     },
     { nodes: 1, effects },
+  );
+});
+
+test('an error names its pause, which outlasts a restart, and failed learns its code, its cause and an earlier timeout', () => {
+  const { attempts, effects } = heldCharges();
+  const logged: string[] = [];
+  return withCluster(order, async ({ cluster, wait }) => {
+      await cluster.of('a').pay(1, { attempts: 3, timeoutMs: 2_000 });
+      await wait(3_100);
+      attempts[1]!.reject({ retryAfterMs: 20_000 });
+      await wait(100);
+      await cluster.crash('n1');
+      await cluster.restart('n1');
+      await wait(17_000);
+      expect(attempts).toHaveLength(2);
+      await cluster.until('the third attempt', () => attempts.length === 3);
+      attempts[2]!.reject(new TypeError('fetch failed', { cause: { message: 'refused', code: 'ECONNREFUSED' } }));
+      await wait(300);
+      const cause = { name: 'Error', message: 'refused', code: 'ECONNREFUSED' };
+      expect(await cluster.of('a').heard()).toEqual([[{ name: 'TypeError', message: 'fetch failed', cause, outcome: 'unknown' }, 1]]);
+      expect(logged[2]).toMatch(/^TypeError: fetch failed\n.*machine-effects.*caused by Error: refused \(ECONNREFUSED\)$/s);
+    },
+    { nodes: 1, effects, onEvent: (_, event) => void (event.name === 'effect.failed' && logged.push(event.error)) },
+  );
+});
+
+test('concurrency holds across groups and members, and a member that dies leaks no slot', () => {
+  const { attempts, effects } = heldCharges();
+  return withCluster(order, async ({ cluster, wait }) => {
+      await cluster.settled();
+      for (const [at, name] of cluster.names.entries()) await cluster.node(name).transfer(at + 1, cluster.node(name).nodeId);
+      await Promise.all(Array.from({ length: 20 }, (_, n) => cluster.of(`k${n}`).pay(n, { concurrency: 2 })));
+      for (let ended = 0; ended < 10; attempts[ended++]!.resolve('r')) {
+        await wait(100);
+        expect(attempts).toHaveLength(ended + 2);
+      }
+      await cluster.crash(await cluster.leader(`{${attempts[10]!.key}}`));
+      await wait(12_000);
+      expect(attempts.slice(10).filter(({ signal }) => !signal.aborted)).toHaveLength(2);
+    },
+    { effects, config: { numGroups: 3 } },
+  );
+});
+
+test('a hanging backlog holds up no other instance, and is reported after a minute', () => {
+  const { attempts, effects } = heldCharges();
+  return withCluster(order, async ({ cluster, wait, report }) => {
+      await Promise.all(Array.from({ length: 70 }, () => cluster.of('dead').pay(1, { timeoutMs: 100_000 })));
+      await wait(61_000);
+      await cluster.of('healthy').pay(1);
+      await wait(20);
+      expect(attempts[64]?.key).toBe('healthy');
+      expect(await report()).toMatchObject({ outbox: [{ state: 'stuck', items: 6, reason: 'work has queued for over a minute' }] });
+    },
+    { nodes: 1, effects },
+  );
+});
+
+test('an effect runs in the version that ordered it, and timers, messages and done learn that version', () => {
+  let isUp = false;
+  const first = defineMachine({
+    initial,
+    commands: {
+      start() {
+        this.effect('unit', [], { done: 'note' });
+        this.schedule(this.now + 10_000, 'note', 'timer');
+        this.send('default', 'a', 'note', 'message');
+      },
+      note(state, what: string) {
+        state.heard.push(`${what} ${this.argumentsVersion}`);
+      },
+    },
+    queries: order.queries,
+    effects: { unit: () => (isUp ? 'euros' : Promise.reject(new Error('down'))) },
+  });
+  const second = defineMachine({ previous: first, initial, commands: first.commands, queries: order.queries, effects: { unit: () => 'cents' } });
+  return withCluster(first, async ({ cluster, wait }) => {
+      await cluster.of('a').start();
+      await cluster.restart('n1', { machine: second });
+      await cluster.of('a').start();
+      isUp = true;
+      await wait(11_000);
+      expect(new Set(await cluster.of('a').heard())).toEqual(new Set(['cents 2', 'euros 1', 'message 1', 'message 2', 'timer 1', 'timer 2']));
+    },
+    { nodes: 1 },
   );
 });
 

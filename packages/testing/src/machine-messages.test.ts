@@ -17,7 +17,7 @@ const post = defineMachine({
       this.send(machine, key, command);
     },
     take(state, value: unknown) {
-      if (value === 'bad') throw new RangeError('not that');
+      if (value === 'bad') throw Object.assign(new RangeError('not that'), { code: 'BAD' });
       state.got.push(value);
     },
     sign(state) {
@@ -38,7 +38,7 @@ test('messages run once and in order, the sender hears of a refusal, and no key 
       await cluster.of('a').any('default', 'a', 'sign');
       await wait(5_000);
       expect(await cluster.of('b').got()).toEqual([...numbers(100), 'last']);
-      const error = { name: 'RangeError', message: 'not that' };
+      const error = { name: 'RangeError', message: 'not that', code: 'BAD', to: { machine: 'default', key: 'b' } };
       const report = await cluster.client.machine<typeof post>().show('a');
       expect(report?.state.got).toContainEqual([error, 'bad']);
       expect(report?.state.got).toContainEqual([{ machine: 'default', key: 'a' }, undefined]);
@@ -87,6 +87,28 @@ test('messages wait for a deploy that has their command', () =>
       await cluster.restart('n1', { machine: post });
       await wait(3_000);
       expect(await cluster.of('b').got()).toEqual([0, 1, 2]);
+    },
+    { nodes: 1 },
+  ));
+
+test('a dropped message never runs, its sender hears of that, and the later ones go on', () =>
+  withCluster(post, async ({ cluster, wait }) => {
+      const migrate = (): never => {
+        throw new Error('broken');
+      };
+      const broken = defineMachine({ previous: post, migrate, initial, commands: post.commands });
+      await cluster.of('b').take(0);
+      await cluster.restart('n1', { machines: { default: broken, other: post } });
+      const senders = cluster.client.machine<typeof post>('other');
+      await senders.of('a').tell('b', 1, 2, 3, 4);
+      const waiting = await Array.fromAsync(senders.listWork());
+      for (const at of [0, 2]) expect(await senders.dropWork('a', waiting[at]!.id)).toBe(true);
+      await wait(1_000);
+      expect(await senders.of('a').got()).toMatchObject([[{ name: 'DroppedError' }, 1]]);
+      await cluster.restart('n1', { machines: { default: post, other: post } });
+      await wait(3_000);
+      expect(await cluster.of('b').got()).toEqual([0, 2, 4]);
+      expect(await senders.of('a').got()).toHaveLength(2);
     },
     { nodes: 1 },
   ));

@@ -19,7 +19,7 @@ interface Scene<M extends AnyMachine> {
 export function withCluster<M extends AnyMachine>(
   machine: M,
   steps: (scene: Scene<M>) => Promise<void>,
-  options: Pick<LocalClusterOptions<NoInfer<M>>, 'nodes' | 'config' | 'machines' | 'onTimerFailed' | 'effects'> = {},
+  options: Pick<LocalClusterOptions<NoInfer<M>>, 'nodes' | 'config' | 'machines' | 'onTimerFailed' | 'effects' | 'onEvent' | 'openTelemetry'> = {},
 ): Promise<void> {
   const world = new VirtualWorld({ seed: 1 });
   const runtime = world.createRuntime();

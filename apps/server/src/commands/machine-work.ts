@@ -1,11 +1,12 @@
 import type { FlotillaClient, ListWorkOptions, WorkItem } from '@flotilla/client';
 import { listWork, WORK_STATES } from '@flotilla/client/internal/machine';
+import { invalidArgument } from '@flotilla/errors/internal';
 import { jsonFormOf } from '@flotilla/machine-format/internal';
 import { printable } from '@flotilla/node/internal';
 import { type Command, Option } from 'commander';
 import { clusterCommand, type ConnectionOptions } from '../cli/command-options.js';
 import { withClient } from '../cli/connection.js';
-import { NotFound, UsageError } from '../errors/exit-code.js';
+import { NotFound } from '../errors/exit-code.js';
 import { json, line, stdoutDrained } from '../output/print.js';
 import { itemText, MACHINE_HELP } from './machine-text.js';
 
@@ -46,7 +47,7 @@ function orderCommand(order: 'retry' | 'drop', done: string, description: string
     .addOption(new Option('--state <state>', 'all in this state, in place of an id').choices(states))
     .option('--prefix <text>', PREFIX_HELP)
     .action(async (machine: string, id: string | undefined, options: WorkOptions) => {
-      if ((id === undefined) === (options.state === undefined)) throw new UsageError('give either an id or --state');
+      if ((id === undefined) === (options.state === undefined)) throw invalidArgument('id', 'give either an id or --state');
       const count = await withClient(options, async (client) => {
         let found = 0;
         for (const each of await selected(workIn(client, machine, options), id)) {

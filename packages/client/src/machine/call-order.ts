@@ -3,6 +3,7 @@ import { BATCH_CALLS_MAX, type Call } from '@flotilla/kv/internal/protocol';
 import { onAbort, type Runtime } from '@flotilla/runtime';
 import { callAborted, callTimedOut, clientOverloaded } from '../client-errors.js';
 import type { CallOptions } from '../data/requests.js';
+import { type OpenTelemetry, traceIn } from './open-telemetry.js';
 
 /** Sends calls to one instance. Resolves to the outcomes of the first ones; the others were not applied. */
 export type Send = (headKey: string, calls: readonly Call[], options: CallOptions) => Promise<readonly Uint8Array[]>;
@@ -10,6 +11,7 @@ export type Send = (headKey: string, calls: readonly Call[], options: CallOption
 /** What the order needs of the client's settings. */
 export interface OrderSettings {
   readonly requestTimeoutMs: number;
+  readonly openTelemetry?: OpenTelemetry | undefined;
   readonly limits: { readonly pendingRequestsMax: number; readonly pendingBytesMax: number };
 }
 
@@ -66,10 +68,12 @@ export class CallOrder {
       const busy = this.#queues.get(headKey);
       const queue = busy ?? new Set();
       const deadline = this.#runtime.now() + timeoutMs;
+      const api = this.#settings.openTelemetry;
       const call = {
         name,
         args,
-        trace,
+        // A call may be sent later, from the context of another.
+        trace: trace ?? (api && traceIn(api, api.context.active())),
         queue,
         send,
         timeoutMs,

@@ -2,7 +2,6 @@ import type { Runtime } from '@flotilla/runtime';
 import { coreOf, type Keyspace } from '../core/scoped-client.js';
 import type { Caller } from '../data/call.js';
 import type { OrderSettings } from './call-order.js';
-import type { OpenTelemetry } from './open-telemetry.js';
 
 /** What the calls to machines use of a client. */
 export interface CallerParts {
@@ -12,7 +11,6 @@ export interface CallerParts {
   readonly sender: Caller;
   readonly runtime: Runtime;
   readonly settings: OrderSettings;
-  readonly openTelemetry: OpenTelemetry | undefined;
   /** Whether the cluster is known to be at level 5, whose leaders take a call as a trial. */
   readonly takesTrials: () => boolean;
   /** See `RefreshSchedule.msUntilDial`. */
@@ -30,7 +28,6 @@ export function callerPartsOf(client: Keyspace): CallerParts {
     sender: caller,
     runtime,
     settings,
-    openTelemetry: settings.openTelemetry,
     takesTrials: () => view.generations.hasAny,
     msUntilDial: () => view.schedule.msUntilDial,
     closing: () => services.coordination.long.closing,

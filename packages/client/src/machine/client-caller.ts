@@ -9,7 +9,7 @@ import type { CallerParts } from './caller-parts.js';
 import { headAmong, stateDecoder, type StateReader } from './instance-reader.js';
 import type { InstanceOptions } from './instances-api.js';
 import type { MachineCaller } from './instances.js';
-import { type OpenTelemetry, traced, withTraceFallback } from './open-telemetry.js';
+import { withTraceFallback } from './open-telemetry.js';
 import { type InstanceRequest, needsUpgrade, sendCalls } from './send-calls.js';
 
 /**
@@ -33,11 +33,9 @@ export class ClientCaller implements MachineCaller {
   readonly #timeoutMs: number;
   readonly #runtime: Runtime;
   readonly #takesTrials: () => boolean;
-  readonly #openTelemetry: OpenTelemetry | undefined;
   readonly #kinds = new Map<string, 'command' | 'query'>();
 
-  constructor({ sender, runtime, settings, takesTrials, openTelemetry }: CallerParts) {
-    this.#openTelemetry = openTelemetry;
+  constructor({ sender, runtime, settings, takesTrials }: CallerParts) {
     this.#takesTrials = takesTrials;
     this.#sender = sender;
     this.#timeoutMs = settings.requestTimeoutMs;
@@ -52,7 +50,7 @@ export class ClientCaller implements MachineCaller {
     let outcome =
       this.#kinds.get(call.name) === 'query'
         ? IS_QUERY
-        : await this.order.add(headKey, traced(call, this.#openTelemetry), options, this.#sendByKind);
+        : await this.order.add(headKey, call, options, this.#sendByKind);
     if (outcome === IS_QUERY) outcome = await this.query(headKey, call, this.#timeLeft(options, begun));
     // The members may have got other code.
     if (isRefusal(outcome)) this.#kinds.delete(call.name);

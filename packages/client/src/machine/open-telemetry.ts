@@ -35,11 +35,6 @@ export function traceIn(api: OpenTelemetry, context: unknown): string | undefine
   return traceOf(headers);
 }
 
-/** A command with the caller's active trace context. */
-export function traced(call: Call, api: OpenTelemetry | undefined): Call {
-  return api === undefined ? call : { ...call, trace: traceIn(api, api.context.active()) };
-}
-
 /** Whether `sendCalls` failed because a server of an earlier release could not read the batch. Nothing was done then. */
 export function wasUnreadable(error: unknown): boolean {
   return isFlotillaError(error, 'NotReady') && isFlotillaError(error.cause, 'MalformedFrame');

@@ -10,7 +10,6 @@ import {
   sendCalls,
   stateDecoder,
   type StateReader,
-  traced,
   withTraceFallback,
 } from '@flotilla/client/internal/machine';
 import { ANY_VERSION, type Batch, type Call, instanceOfHead } from '@flotilla/kv/internal/protocol';
@@ -62,7 +61,7 @@ export class MemberCaller implements MachineCaller {
 
   call(headKey: string, call: Call, options: InstanceOptions): Promise<Uint8Array> {
     return Object.hasOwn(this.#machine.commands, call.name)
-      ? this.order.add(headKey, traced(call, this.#parts.openTelemetry), options, this.#sendCommands)
+      ? this.order.add(headKey, call, options, this.#sendCommands)
       : this.query(headKey, call, options);
   }
 

@@ -1,5 +1,6 @@
 import type { FailedTimer, OutboxItem, ScheduledCommand } from '@flotilla/machine-format';
 import type { FollowOptions, Live } from '../live/live-api.js';
+import type { ListWorkOptions, WorkItem } from './work-api.js';
 
 /** What a caller needs of a machine's type. Write `typeof machine` for it. */
 export interface MachineTypes {
@@ -106,4 +107,16 @@ export interface Instances<M extends MachineTypes> {
   list(options?: ListInstancesOptions): AsyncIterable<string | undefined>;
   /** The state, timers, effects and messages of an instance; undefined if it does not exist. */
   show(key?: string, options?: InstanceOptions): Promise<InstanceReport<ReturnType<M['initial']>> | undefined>;
+  /** Yields the effects and messages that wait, are parked or have failed, of all instances, also of removed ones. */
+  listWork(options?: ListWorkOptions): AsyncIterable<WorkItem>;
+  /**
+   * Runs an effect or a message now that pauses, is parked or has failed. A failed effect keeps its id, and gets its
+   * `attempts` anew. Resolves to whether the item was found. No token allows it.
+   */
+  retryWork(key: string | undefined, id: string, options?: Omit<InstanceOptions, 'consistency'>): Promise<boolean>;
+  /**
+   * Ends an effect or a message, whose `failed` command then gets a `DroppedError`. A message that has run already counts
+   * as delivered. Resolves to whether the item was found. No token allows it.
+   */
+  dropWork(key: string | undefined, id: string, options?: Omit<InstanceOptions, 'consistency'>): Promise<boolean>;
 }

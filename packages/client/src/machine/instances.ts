@@ -22,6 +22,7 @@ import type { StateReader } from './instance-reader.js';
 import type { Instance, InstanceOptions, InstanceReport, Instances, MachineTypes } from './instances-api.js';
 import { listInstances, showInstance } from './listing.js';
 import { removalBy } from './removal.js';
+import { WORK_STATES, workOfMachine, workOrderBy } from './work.js';
 
 /** What differs between a member, which has the machine's code, and a client, which has not. */
 export interface MachineCaller extends QueryCaller {
@@ -71,6 +72,17 @@ export function instancesFrom<M extends MachineTypes>(given: InstancesParts): In
     return settle(await connect(options, ({ caller }) => caller.call(headKey, call, options)));
   }
 
+  function workOrder(name: 'retry' | 'drop'): Instances<M>['retryWork'] {
+    return async (key, id, options = {}) => {
+      const headKey = headKeyOf(key, machine);
+      checkRules(options, REMOVE_RULES);
+      const outcome = await connect(options, ({ parts, caller }) =>
+        caller.order.add(headKey, callOf(name, [id]), options, workOrderBy(parts)),
+      );
+      return settle(outcome) === true;
+    };
+  }
+
   return {
     of(key, options = NO_OPTIONS) {
       const headKey = headKeyOf(key, machine);
@@ -115,6 +127,17 @@ export function instancesFrom<M extends MachineTypes>(given: InstancesParts): In
         },
       };
     },
+    listWork(options = {}) {
+      checkRules(options, { ...LIST_RULES, state: oneOf(...WORK_STATES) });
+      return {
+        async *[Symbol.asyncIterator]() {
+          const { parts } = await connect(options, async (connected) => connected);
+          yield* workOfMachine(parts.client, machine, options);
+        },
+      };
+    },
+    retryWork: workOrder('retry'),
+    dropWork: workOrder('drop'),
     async show(key, options = {}) {
       const headKey = headKeyOf(key, machine);
       checkRules(options, CALL_RULES);

@@ -39,7 +39,14 @@ export {
   TRACE_CONTEXT_PREFIX,
   TRACE_SUFFIX,
 } from './stored/suffixes.js';
-export { decodeTimer, encodeTimer, scheduledCommandOf, timeOfTimer, timerIdOf, versionOfTimer } from './stored/timer-format.js';
+export {
+  decodeTimer,
+  encodeTimer,
+  scheduledCommandOf,
+  timeOfTimer,
+  timerIdOf,
+  versionOfTimer,
+} from './stored/timer-format.js';
 export { decodeTrace, encodeTrace, failedTimerOf, type TraceRecord } from './stored/trace-format.js';
 export { copyOf, copyInSteps } from './values/copy.js';
 export { type Entries, entriesOf } from './values/entries.js';

@@ -76,7 +76,13 @@ const refusal = { name: 'n', message: 'm' };
 const receipt = { from: byte, suffix: 's', refusal };
 const detailed = { ...receipt, refusal: { ...refusal, code: 7 } };
 const effect = { to: byte, suffix: 's', runner: 'r' };
-const traced = { version: 0, isExact: false, question: 'work' as const, caller: undefined, calls: [{ name: 'c', args: byte, trace: `00-${'1'.repeat(32)}-${'2'.repeat(16)}-01 a=b` }] };
+const traced = {
+  version: 0,
+  isExact: false,
+  question: 'work' as const,
+  caller: undefined,
+  calls: [{ name: 'c', args: byte, trace: `00-${'1'.repeat(32)}-${'2'.repeat(16)}-01 a=b` }],
+};
 
 type Format = [string, object, Uint8Array, (bytes: Uint8Array) => unknown];
 
@@ -111,8 +117,16 @@ const FORMATS: Format[] = [
   formatOf('offer with details', OFFER_WITH_DETAILS.question, { to: byte, from: byte, messages: [], isFull: true }),
   formatOf('delivery with details', OFFER_WITH_DETAILS.answer, { refusals: [detailed.refusal], wait: undefined }),
   formatOf('question to a runner', ATTEMPT_STATUS.question, effect),
-  formatOf('report of a result', RECORD_ATTEMPT.question, { ...effect, attempt: 1, end: { kind: 'returned', result: 1, trace: 't' } }),
-  formatOf('report of an error', RECORD_ATTEMPT.question, { ...effect, attempt: 1, end: { kind: 'threw', error: refusal, stack: 's', timedOut: true, pauseMs: 5 } }),
+  formatOf('report of a result', RECORD_ATTEMPT.question, {
+    ...effect,
+    attempt: 1,
+    end: { kind: 'returned', result: 1, trace: 't' },
+  }),
+  formatOf('report of an error', RECORD_ATTEMPT.question, {
+    ...effect,
+    attempt: 1,
+    end: { kind: 'threw', error: refusal, stack: 's', timedOut: true, pauseMs: 5 },
+  }),
   formatOf('use of slots', EFFECT_SLOTS.question, { name: 'n', running: 1, ticket: 2 }),
 ];
 
@@ -164,7 +178,11 @@ test('the key of a trace, the call that removes, and the error of a stale run at
 
 test('effects and messages keep their keys and bytes', () => {
   const machine = { version: 2, commands: { d() {} }, effects: { e() {} } };
-  const outgoing = new Outgoing(machine, { post: { newId: () => 'i', checkReceiver() {}, runner: () => 'r' }, now: 1, trace: 't' });
+  const outgoing = new Outgoing(machine, {
+    post: { newId: () => 'i', checkReceiver() {}, runner: () => 'r' },
+    now: 1,
+    trace: 't',
+  });
   outgoing.effect('e', [1], { done: 'd' });
   outgoing.send(['m', 'k', 'c', 1]);
   const keyOf = (suffix: string): string => keyWithSuffix(headKeyOf('a', 'hall'), suffix);

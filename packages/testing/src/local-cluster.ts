@@ -111,7 +111,12 @@ export class LocalCluster<M extends AnyMachine = AnyMachine> implements AsyncDis
       'disk',
       'onEvent',
     ]);
-    checkOptions(options, { disk: FUNCTION, onEvent: FUNCTION, onTimerFailed: FUNCTION, openTelemetry: OPEN_TELEMETRY });
+    checkOptions(options, {
+      disk: FUNCTION,
+      onEvent: FUNCTION,
+      onTimerFailed: FUNCTION,
+      openTelemetry: OPEN_TELEMETRY,
+    });
     const { machine, machines } = options;
     const isTyped = machines !== undefined || (machine !== undefined && typeof machine !== 'function');
     this.#newestMachine = isTyped ? machinesByName(options) : (machine as ByteMachineFactory | undefined);
@@ -253,9 +258,9 @@ export class LocalCluster<M extends AnyMachine = AnyMachine> implements AsyncDis
     await this.#named(name).crash();
   }
 
-  /** Stops a node gracefully. */
+  /** Stops a node gracefully. Its running effects get 3 s to finish. */
   async stopNode(name: string): Promise<void> {
-    await this.#named(name).stop();
+    await this.#named(name).drainAndStop(this.#runtime);
   }
 
   /** Starts a stopped or crashed node with the data on its disk. Resolves when it is ready. */
@@ -279,7 +284,7 @@ export class LocalCluster<M extends AnyMachine = AnyMachine> implements AsyncDis
       checkOptionNames(options, ['machine', 'machines']);
       const machines = machinesByName(options);
       this.#checkServesClients('machine');
-      await node.stop();
+      await node.drainAndStop(this.#runtime);
       node.machine = this.#newestMachine = machines;
     }
     await this.#start(node);
@@ -367,7 +372,11 @@ export class LocalCluster<M extends AnyMachine = AnyMachine> implements AsyncDis
         runtime: this.#runtime,
         onEvent: (event) => this.#options.onEvent?.(name, event),
       }),
-      { onTimerFailed: this.#options.onTimerFailed, standIns: this.#options.effects, openTelemetry: this.#options.openTelemetry },
+      {
+        onTimerFailed: this.#options.onTimerFailed,
+        standIns: this.#options.effects,
+        openTelemetry: this.#options.openTelemetry,
+      },
     );
   }
 

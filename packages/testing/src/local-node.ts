@@ -2,6 +2,7 @@ import { ClusterNode, SessionStateMachine, type StateMachine } from '@flotilla/c
 import { type Gateway, startGateway } from '@flotilla/gateway';
 import { type KvNode, type KvNodeOptions, startKvNode } from '@flotilla/kv/endpoint';
 import { type MachinesByName, storesOfMachines } from '@flotilla/machine/internal';
+import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { InProcessNode } from './in-process-cluster.js';
 import type { LocalDisk } from './local-disk.js';
@@ -12,7 +13,14 @@ export type ByteMachineFactory = (group: number) => StateMachine;
 type MachineOptions = Parameters<typeof storesOfMachines>[1];
 
 /** A node, and its endpoint for clients if it has the key-value store. */
-type Serving = Pick<KvNode, 'node' | 'stop'> & Partial<Pick<KvNode, 'endpoint'>> & { readonly gateway?: Gateway };
+type Serving = Pick<KvNode, 'node' | 'stop'> &
+  Partial<Pick<KvNode, 'endpoint'>> & {
+    readonly gateway?: Gateway;
+    readonly drain?: (graceEnded: AbortSignal) => Promise<void>;
+  };
+
+/** Shorter than the grace of a real member, so that a test with a hanging effect ends within the usual 5 s (ms). */
+const GRACE_MS = 3_000;
 
 /** A node of a `LocalCluster`, on any runtime. */
 export class LocalNode extends InProcessNode<Serving, LocalDisk> {
@@ -37,6 +45,17 @@ export class LocalNode extends InProcessNode<Serving, LocalDisk> {
     await Promise.allSettled([serving.gateway?.stop(), serving.endpoint?.stop(), serving.node.stop()]);
   }
 
+  /** Lets its running effects finish first. */
+  async drainAndStop(runtime: Runtime): Promise<void> {
+    if (this.serving?.drain !== undefined) {
+      const grace = new AbortController();
+      const timer = runtime.setTimer(GRACE_MS, () => grace.abort());
+      await this.serving.drain(grace.signal);
+      timer.cancel();
+    }
+    await this.stop();
+  }
+
   protected stopNode(node: Serving): Promise<void> {
     this.serving = undefined;
     return node.stop();
@@ -53,8 +72,10 @@ async function serve(
   forMachines?: MachineOptions,
 ): Promise<Serving> {
   if (machine === undefined) return serveKeys(options);
-  if (typeof machine === 'object')
-    return serveKeys({ ...options, groups: storesOfMachines(machine, forMachines).groups });
+  if (typeof machine === 'object') {
+    const { groups, drain } = storesOfMachines(machine, forMachines);
+    return { ...(await serveKeys({ ...options, groups })), drain };
+  }
   const node = await ClusterNode.start({
     ...options,
     stateMachine: (group) => new SessionStateMachine(machine(group)),

@@ -26,7 +26,9 @@ test('an effect runs after its command, blocks nothing, and its result reaches a
 
 test('an attempt outlives handovers, and its result reaches the next leader', () => {
   const { attempts, effects } = heldCharges();
-  return withCluster(order, async ({ cluster, wait, lead }) => {
+  return withCluster(
+    order,
+    async ({ cluster, wait, lead }) => {
       await lead('n1');
       await cluster.of('a').payMany(65);
       await wait(20);
@@ -47,13 +49,15 @@ test('an attempt outlives handovers, and its result reaches the next leader', ()
 
 test('the attempt of a leader that is cut off is repeated with the same id, is aborted, and one result counts', () => {
   const { attempts, effects } = heldCharges();
-  return withCluster(order, async ({ cluster, wait, lead }) => {
+  return withCluster(
+    order,
+    async ({ cluster, wait, lead }) => {
       await lead('n1');
       const id = await cluster.of('a').pay(5);
       await wait(20);
       cluster.network.isolate('n1');
       await cluster.until('a second attempt', () => attempts.length === 2);
-      cluster.network.heal();
+      cluster.network.rejoin('n1');
       await cluster.until('the abort', () => attempts[0]!.signal.aborted);
       expect(attempts[1]).toMatchObject({ id, attempt: 2, signal: { aborted: false } });
       for (const [at, attempt] of attempts.entries()) attempt.resolve(`r${at}`);
@@ -61,6 +65,30 @@ test('the attempt of a leader that is cut off is repeated with the same id, is a
       expect(await cluster.of('a').heard()).toEqual([['r1', 5, undefined]]);
     },
     { effects },
+  );
+});
+
+test('a stop lets an attempt finish, starts no other, and does not count one that it cuts off as a crash', () => {
+  const { attempts, effects } = heldCharges();
+  return withCluster(
+    order,
+    async ({ cluster, wait }) => {
+      await cluster.of('a').payMany(2);
+      await wait(20);
+      const stopped = cluster.stopNode('n1');
+      await cluster.of('a').pay(2);
+      await wait(1_000);
+      attempts[0]!.resolve('r');
+      await stopped;
+      expect(attempts.map(({ signal }) => signal.aborted)).toEqual([false, true]);
+      for (let stops = 0; stops < 5; stops++) {
+        await cluster.restart('n1', { machine: order });
+        await cluster.until('both effects', () => attempts.length === 4 + 2 * stops);
+      }
+      expect(new Set(attempts.slice(2, 4).map(({ attempt }) => attempt))).toEqual(new Set([1, 2]));
+      expect(await cluster.of('a').heard()).toEqual([['r', 0, undefined]]);
+    },
+    { nodes: 1, effects },
   );
 });
 
@@ -186,6 +214,7 @@ test('an effect outlasts a deploy that lacks it, and its result one that lacks i
     order,
     async ({ cluster, wait }) => {
       await cluster.of('a').pay(1);
+      await wait(20);
       for (const machine of [
         defineMachine({ initial, commands: order.commands }),
         defineMachine({ initial, commands: {}, effects }),
@@ -208,7 +237,9 @@ test('an effect outlasts a deploy that lacks it, and its result one that lacks i
 test('an error names its pause, which outlasts a restart, and failed learns its code, its cause and an earlier timeout', () => {
   const { attempts, effects } = heldCharges();
   const logged: string[] = [];
-  return withCluster(order, async ({ cluster, wait }) => {
+  return withCluster(
+    order,
+    async ({ cluster, wait }) => {
       await cluster.of('a').pay(1, { attempts: 3, timeoutMs: 2_000 });
       await wait(3_100);
       attempts[1]!.reject({ retryAfterMs: 20_000 });
@@ -221,8 +252,12 @@ test('an error names its pause, which outlasts a restart, and failed learns its 
       attempts[2]!.reject(new TypeError('fetch failed', { cause: { message: 'refused', code: 'ECONNREFUSED' } }));
       await wait(300);
       const cause = { name: 'Error', message: 'refused', code: 'ECONNREFUSED' };
-      expect(await cluster.of('a').heard()).toEqual([[{ name: 'TypeError', message: 'fetch failed', cause, outcome: 'unknown' }, 1]]);
-      expect(logged[2]).toMatch(/^TypeError: fetch failed\n.*machine-effects.*caused by Error: refused \(ECONNREFUSED\)$/s);
+      expect(await cluster.of('a').heard()).toEqual([
+        [{ name: 'TypeError', message: 'fetch failed', cause, outcome: 'unknown' }, 1],
+      ]);
+      expect(logged[2]).toMatch(
+        /^TypeError: fetch failed\n.*machine-effects.*caused by Error: refused \(ECONNREFUSED\)$/s,
+      );
     },
     { nodes: 1, effects, onEvent: (_, event) => void (event.name === 'effect.failed' && logged.push(event.error)) },
   );
@@ -230,9 +265,12 @@ test('an error names its pause, which outlasts a restart, and failed learns its 
 
 test('concurrency holds across groups and members, and a member that dies leaks no slot', () => {
   const { attempts, effects } = heldCharges();
-  return withCluster(order, async ({ cluster, wait }) => {
+  return withCluster(
+    order,
+    async ({ cluster, wait }) => {
       await cluster.settled();
-      for (const [at, name] of cluster.names.entries()) await cluster.node(name).transfer(at + 1, cluster.node(name).nodeId);
+      for (const [at, name] of cluster.names.entries())
+        await cluster.node(name).transfer(at + 1, cluster.node(name).nodeId);
       await Promise.all(Array.from({ length: 20 }, (_, n) => cluster.of(`k${n}`).pay(n, { concurrency: 2 })));
       for (let ended = 0; ended < 10; attempts[ended++]!.resolve('r')) {
         await wait(100);
@@ -248,13 +286,17 @@ test('concurrency holds across groups and members, and a member that dies leaks 
 
 test('a hanging backlog holds up no other instance, and is reported after a minute', () => {
   const { attempts, effects } = heldCharges();
-  return withCluster(order, async ({ cluster, wait, report }) => {
+  return withCluster(
+    order,
+    async ({ cluster, wait, report }) => {
       await Promise.all(Array.from({ length: 70 }, () => cluster.of('dead').pay(1, { timeoutMs: 100_000 })));
       await wait(61_000);
       await cluster.of('healthy').pay(1);
       await wait(20);
       expect(attempts[64]?.key).toBe('healthy');
-      expect(await report()).toMatchObject({ outbox: [{ state: 'stuck', items: 6, reason: 'work has queued for over a minute' }] });
+      expect(await report()).toMatchObject({
+        outbox: [{ state: 'stuck', items: 6, reason: 'work has queued for over a minute' }],
+      });
     },
     { nodes: 1, effects },
   );
@@ -277,14 +319,24 @@ test('an effect runs in the version that ordered it, and timers, messages and do
     queries: order.queries,
     effects: { unit: () => (isUp ? 'euros' : Promise.reject(new Error('down'))) },
   });
-  const second = defineMachine({ previous: first, initial, commands: first.commands, queries: order.queries, effects: { unit: () => 'cents' } });
-  return withCluster(first, async ({ cluster, wait }) => {
+  const second = defineMachine({
+    previous: first,
+    initial,
+    commands: first.commands,
+    queries: order.queries,
+    effects: { unit: () => 'cents' },
+  });
+  return withCluster(
+    first,
+    async ({ cluster, wait }) => {
       await cluster.of('a').start();
       await cluster.restart('n1', { machine: second });
       await cluster.of('a').start();
       isUp = true;
       await wait(11_000);
-      expect(new Set(await cluster.of('a').heard())).toEqual(new Set(['cents 2', 'euros 1', 'message 1', 'message 2', 'timer 1', 'timer 2']));
+      expect(new Set(await cluster.of('a').heard())).toEqual(
+        new Set(['cents 2', 'euros 1', 'message 1', 'message 2', 'timer 1', 'timer 2']),
+      );
     },
     { nodes: 1 },
   );

@@ -1,6 +1,6 @@
 import { defineMachine, type Failure } from '@flotilla/machine';
 import { expect, test } from 'vitest';
-import { withCluster } from '../test/machine-scene.js';
+import { allOf, withCluster } from '../test/machine-scene.js';
 
 const initial = () => ({ got: [] as unknown[] });
 const post = defineMachine({
@@ -92,7 +92,9 @@ test('messages wait for a deploy that has their command', () =>
   ));
 
 test('a dropped message never runs, its sender hears of that, and the later ones go on', () =>
-  withCluster(post, async ({ cluster, wait }) => {
+  withCluster(
+    post,
+    async ({ cluster, wait }) => {
       const migrate = (): never => {
         throw new Error('broken');
       };
@@ -101,7 +103,7 @@ test('a dropped message never runs, its sender hears of that, and the later ones
       await cluster.restart('n1', { machines: { default: broken, other: post } });
       const senders = cluster.client.machine<typeof post>('other');
       await senders.of('a').tell('b', 1, 2, 3, 4);
-      const waiting = await Array.fromAsync(senders.listWork());
+      const waiting = await allOf(senders.listWork());
       for (const at of [0, 2]) expect(await senders.dropWork('a', waiting[at]!.id)).toBe(true);
       await wait(1_000);
       expect(await senders.of('a').got()).toMatchObject([[{ name: 'DroppedError' }, 1]]);

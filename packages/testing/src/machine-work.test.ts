@@ -2,12 +2,14 @@ import { fromHex } from '@flotilla/bytes';
 import { listWork } from '@flotilla/client/internal/machine';
 import { defineMachine, type EffectContext } from '@flotilla/machine';
 import { expect, test, vi } from 'vitest';
-import { withCluster } from '../test/machine-scene.js';
+import { allOf, withCluster } from '../test/machine-scene.js';
 import { heldCharges, order } from '../test/order-machine.js';
 
 test('cancel aborts an effect, also on an earlier leader, runs neither done nor failed, and leaves no key', () => {
   const { attempts, effects } = heldCharges();
-  return withCluster(order, async ({ cluster, wait, lead }) => {
+  return withCluster(
+    order,
+    async ({ cluster, wait, lead }) => {
       await lead('n1');
       const id = await cluster.of('a').pay(1);
       await wait(20);
@@ -51,7 +53,9 @@ test('an effect that keeps killing its process is parked while its neighbours fi
   function charge(this: EffectContext): Promise<unknown> {
     return run(this.key);
   }
-  return withCluster(order, async ({ cluster, wait, report }) => {
+  return withCluster(
+    order,
+    async ({ cluster, wait, report }) => {
       let crashes = 0;
       run = async (key) => {
         await wait(key === 'bad' ? 200 : 3_000);
@@ -64,7 +68,7 @@ test('an effect that keeps killing its process is parked while its neighbours fi
       const [, id] = await Promise.all(['a', 'bad', 'c'].map((key) => orders.of(key).pay(1)));
       await wait(60_000);
       expect(crashes).toBe(4);
-      expect(await Array.fromAsync(orders.listWork())).toMatchObject([{ key: 'bad', id, state: 'parked' }]);
+      expect(await allOf(orders.listWork())).toMatchObject([{ key: 'bad', id, state: 'parked' }]);
       expect(await report()).toMatchObject({ outbox: [{ items: 1, parked: 1 }] });
       run = async () => 'mended';
       expect(await orders.retryWork('bad', id!)).toBe(true);
@@ -78,7 +82,9 @@ test('an effect that keeps killing its process is parked while its neighbours fi
 test('work is listed across machines and removed instances, and is retried or dropped', async () => {
   const { attempts, effects } = heldCharges();
   using _ = vi.spyOn(console, 'error').mockReturnValue();
-  await withCluster(order, async ({ cluster, wait }) => {
+  await withCluster(
+    order,
+    async ({ cluster, wait }) => {
       const orders = cluster.client.machine<typeof order>('shop');
       await orders.of('a').any('charge', [1], { done: 'paid', attempts: 1 });
       await orders.of('b').pay(2);
@@ -87,13 +93,17 @@ test('work is listed across machines and removed instances, and is retried or dr
       for (const { reject } of attempts) reject({ message: 'down', retryAfterMs: 3_600_000 });
       await wait(100);
       const [a = '', b = '', gone = ''] = attempts.map(({ id }) => id);
-      const all = (): Promise<unknown> => Array.fromAsync(listWork(cluster.client, undefined, {}));
+      const all = (): Promise<unknown> => allOf(listWork(cluster.client, undefined, {}));
       expect(await all()).toMatchObject([
         { machine: 'default', key: '{gone~', state: 'failed', args: [3], error: { message: 'down' } },
         { machine: 'shop', key: 'a', state: 'failed' },
         { machine: 'shop', key: 'b', state: 'waiting' },
       ]);
-      expect([await orders.retryWork('a', a), await orders.retryWork('b', b), await orders.retryWork('a', b)]).toEqual([true, true, false]);
+      expect([await orders.retryWork('a', a), await orders.retryWork('b', b), await orders.retryWork('a', b)]).toEqual([
+        true,
+        true,
+        false,
+      ]);
       await wait(100);
       expect(attempts.slice(3).map(({ id }) => id)).toEqual([a, b]);
       attempts[3]!.resolve('r');
@@ -103,9 +113,9 @@ test('work is listed across machines and removed instances, and is retried or dr
       expect(await orders.of('a').heard()).toEqual([['r', 1, undefined]]);
       expect(await orders.of('b').heard()).toMatchObject([[{ name: 'DroppedError', outcome: 'unknown' }, 2]]);
       expect(await all()).toEqual([]);
-      expect(await Array.fromAsync(orders.listWork({ state: 'handled' }))).toMatchObject([{ key: 'b', id: b }]);
+      expect(await allOf(orders.listWork({ state: 'handled' }))).toMatchObject([{ key: 'b', id: b }]);
     },
-    { nodes: 1, effects, machines: { shop: order }, config: { numGroups: 2 } },
+    { nodes: 1, effects, machines: { shop: { ...order } }, config: { numGroups: 2 } },
   );
 });
 
@@ -124,10 +134,12 @@ test('a refused message runs again when it is retried, and a group keeps the las
     },
   });
   using _ = vi.spyOn(console, 'error').mockReturnValue();
-  await withCluster(door, async ({ cluster, wait }) => {
+  await withCluster(
+    door,
+    async ({ cluster, wait }) => {
       for (const first of [0, 505]) await cluster.of('a').knock(first);
       await wait(500);
-      const failed = await Array.fromAsync(cluster.client.machine().listWork({ state: 'failed' }));
+      const failed = await allOf(cluster.client.machine().listWork({ state: 'failed' }));
       expect(failed).toHaveLength(1_000);
       expect(Math.min(...failed.map(({ args }) => args?.[0] as number))).toBe(10);
       isOpen = true;
@@ -151,11 +163,14 @@ test('an effect as release 0.5 stored it runs with its id, and a damaged one sto
       },
     },
   });
-  return withCluster(old, async ({ cluster, wait, stopped }) => {
+  return withCluster(
+    old,
+    async ({ cluster, wait, stopped }) => {
       await cluster.of('a').d();
       await cluster.client.put('_machine/{a}/waits/i', '');
       await cluster.client.put('_machine/~{a}/out/effect/00000000001-0000', fromHex(stored));
-      for (const suffix of ['out/effect/x', 'out/to-x/1', 'got/x', 'failed/x']) await cluster.client.put(`_machine/~{a}/${suffix}`, 'junk');
+      for (const suffix of ['out/effect/x', 'out/to-x/1', 'got/x', 'failed/x'])
+        await cluster.client.put(`_machine/~{a}/${suffix}`, 'junk');
       await wait(3_000);
       await cluster.client.delete({ prefix: '_machine/~{a}' });
       await wait(500);

@@ -19,7 +19,10 @@ interface Scene<M extends AnyMachine> {
 export function withCluster<M extends AnyMachine>(
   machine: M,
   steps: (scene: Scene<M>) => Promise<void>,
-  options: Pick<LocalClusterOptions<NoInfer<M>>, 'nodes' | 'config' | 'machines' | 'onTimerFailed' | 'effects' | 'onEvent' | 'openTelemetry'> = {},
+  options: Pick<
+    LocalClusterOptions<NoInfer<M>>,
+    'nodes' | 'config' | 'machines' | 'onTimerFailed' | 'effects' | 'onEvent' | 'openTelemetry'
+  > = {},
 ): Promise<void> {
   const world = new VirtualWorld({ seed: 1 });
   const runtime = world.createRuntime();
@@ -48,6 +51,12 @@ export function withCluster<M extends AnyMachine>(
 export async function firstOf<T>(states: AsyncIterable<T>): Promise<T> {
   for await (const state of states) return state;
   throw new Error('no state came');
+}
+
+export async function allOf<T>(items: AsyncIterable<T>): Promise<T[]> {
+  const all = [];
+  for await (const item of items) all.push(item);
+  return all;
 }
 
 /** The values of a metric, by the values of their labels. */

@@ -37,4 +37,3 @@ export function heldCharges() {
   }
   return { attempts, effects: { charge } };
 }
-

@@ -22,7 +22,7 @@ function stateText({ failures, interruptions, failed }: OutboxItem, state: WorkI
 
 function failureText({ name, message, code, cause }: Failure): string {
   const own = `${name}: ${message}${code === undefined ? '' : ` (${code})`}`;
-  return cause === undefined ? own : `${own}, caused by ${failureText(cause)}`;
+  return cause === undefined ? own : `${own}, caused by ${failureText(cause as Failure)}`;
 }
 
 export function callText({ command, args }: Pick<FailedTimer, 'command' | 'args'>): string {

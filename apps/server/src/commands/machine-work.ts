@@ -26,7 +26,9 @@ export function workCommands(): Command[] {
 function listCommand(): Command {
   return clusterCommand('work', 'print the effects and messages that wait, are parked, or have failed, one per line')
     .argument('[machine]', `${MACHINE_HELP} (default: all machines)`)
-    .addOption(new Option('--state <state>', 'only those in this state (default: all but handled)').choices(WORK_STATES))
+    .addOption(
+      new Option('--state <state>', 'only those in this state (default: all but handled)').choices(WORK_STATES),
+    )
     .option('--prefix <text>', PREFIX_HELP)
     .action((machine: string | undefined, options: WorkOptions) =>
       withClient(options, async (client) => {
@@ -47,7 +49,8 @@ function orderCommand(order: 'retry' | 'drop', done: string, description: string
     .addOption(new Option('--state <state>', 'all in this state, in place of an id').choices(states))
     .option('--prefix <text>', PREFIX_HELP)
     .action(async (machine: string, id: string | undefined, options: WorkOptions) => {
-      if ((id === undefined) === (options.state === undefined)) throw invalidArgument('id', 'give either an id or --state');
+      if ((id === undefined) === (options.state === undefined))
+        throw invalidArgument('id', 'give either an id or --state');
       const count = await withClient(options, async (client) => {
         let found = 0;
         for (const each of await selected(workIn(client, machine, options), id)) {
@@ -56,7 +59,9 @@ function orderCommand(order: 'retry' | 'drop', done: string, description: string
         return found;
       });
       if (id !== undefined && count === 0) {
-        throw new NotFound(`the machine "${machine}" has no effect or message "${id}" to ${order}; see flotilla machine work`);
+        throw new NotFound(
+          `the machine "${machine}" has no effect or message "${id}" to ${order}; see flotilla machine work`,
+        );
       }
       if (options.json === true) json({ [done]: count });
       else line(`${done} ${count}`);
@@ -64,7 +69,10 @@ function orderCommand(order: 'retry' | 'drop', done: string, description: string
 }
 
 /** The list is read first. Otherwise a retried item that fails again would come up a second time. */
-async function selected(work: AsyncIterable<WorkItem>, only: string | undefined): Promise<Pick<WorkItem, 'key' | 'id'>[]> {
+async function selected(
+  work: AsyncIterable<WorkItem>,
+  only: string | undefined,
+): Promise<Pick<WorkItem, 'key' | 'id'>[]> {
   const all = [];
   for await (const { key, id } of work) {
     if (id === only) return [{ key, id }];
@@ -73,7 +81,11 @@ async function selected(work: AsyncIterable<WorkItem>, only: string | undefined)
   return all;
 }
 
-function workIn(client: FlotillaClient, machine: string | undefined, { state, prefix = '' }: WorkOptions): AsyncIterable<WorkItem> {
+function workIn(
+  client: FlotillaClient,
+  machine: string | undefined,
+  { state, prefix = '' }: WorkOptions,
+): AsyncIterable<WorkItem> {
   const options = { prefix, ...(state !== undefined && { state }) };
   return machine === undefined ? listWork(client, undefined, options) : client.machine(machine).listWork(options);
 }

@@ -18,7 +18,11 @@ interface ListOptions extends ConnectionOptions {
 
 /** `flotilla machine`: the instances of typed machines. It needs none of their code. */
 export function machineCommand(): Command {
-  return commandGroup('machine', 'inspect typed machines, and retry or drop their effects and messages', [listCommand(), showCommand(), ...workCommands()]);
+  return commandGroup('machine', 'inspect typed machines, and retry or drop their effects and messages', [
+    listCommand(),
+    showCommand(),
+    ...workCommands(),
+  ]);
 }
 
 function listCommand(): Command {

@@ -25,7 +25,10 @@ export interface OpenTelemetry {
 
 export const OPEN_TELEMETRY: Rule = {
   must: 'be the module @opentelemetry/api',
-  holds: (api) => ['ROOT_CONTEXT', 'SpanKind', 'SpanStatusCode', 'context', 'propagation', 'trace'].every((name) => name in Object(api)),
+  holds: (api) =>
+    ['ROOT_CONTEXT', 'SpanKind', 'SpanStatusCode', 'context', 'propagation', 'trace'].every(
+      (name) => name in Object(api),
+    ),
 };
 
 /** The W3C trace context of one of OpenTelemetry's contexts. Baggage is left out. */

@@ -1,12 +1,33 @@
 // The effects and messages of all instances, for operators.
 import { utf8Encode } from '@flotilla/bytes';
 import { notReady } from '@flotilla/errors/internal';
-import { ANY_VERSION, DEFAULT_MACHINE, encodeBatch, instanceOfHead, instancesPrefix, MACHINE_NAME, RESERVED_PREFIX, toOneByteString } from '@flotilla/kv/internal/protocol';
-import { decodeValue, END_SUFFIX, FAILED_PREFIX, FAILURES_SUFFIX, intactOutboxItem, keyWithSuffix, MAILBOX, type OutboxItem, publicItemOf, RECEIPT_PREFIX } from '@flotilla/machine-format/internal';
+import {
+  ANY_VERSION,
+  DEFAULT_MACHINE,
+  encodeBatch,
+  instanceOfHead,
+  instancesPrefix,
+  MACHINE_NAME,
+  RESERVED_PREFIX,
+  toOneByteString,
+} from '@flotilla/kv/internal/protocol';
+import {
+  decodeValue,
+  END_SUFFIX,
+  FAILED_PREFIX,
+  FAILURES_SUFFIX,
+  intactOutboxItem,
+  keyWithSuffix,
+  MAILBOX,
+  type OutboxItem,
+  publicItemOf,
+  RECEIPT_PREFIX,
+} from '@flotilla/machine-format/internal';
 import type { Keyspace } from '../core/scoped-client.js';
 import type { Send } from './call-order.js';
 import type { CallerParts } from './caller-parts.js';
 import { readOptionsOf } from './instance-reader.js';
+import type { InstanceOptions } from './instances-api.js';
 import { wasUnreadable } from './open-telemetry.js';
 import { sendCalls } from './send-calls.js';
 import type { ListWorkOptions, WorkItem } from './work-api.js';
@@ -14,16 +35,21 @@ import type { ListWorkOptions, WorkItem } from './work-api.js';
 export const WORK_STATES = ['waiting', 'parked', 'failed', 'handled'] as const;
 
 /** The work of one machine, or of all. */
-export async function* listWork(client: Keyspace, machine: string | undefined, options: ListWorkOptions): AsyncGenerator<WorkItem, void> {
+export async function* listWork(
+  client: Keyspace,
+  machine: string | undefined,
+  options: ListWorkOptions,
+): AsyncGenerator<WorkItem, void> {
   yield* workOfMachine(client, machine ?? DEFAULT_MACHINE, options);
   if (machine !== undefined) return;
-  for await (const name of namedMachines(client, options)) yield* workOfMachine(client, name, options);
+  const { state: _state, prefix: _prefix, ...call } = options;
+  for await (const name of namedMachines(client, call)) yield* workOfMachine(client, name, options);
 }
 
 /** It reads one key of each machine, and skips the others. */
-async function* namedMachines(client: Keyspace, options: ListWorkOptions): AsyncGenerator<string, void> {
+async function* namedMachines(client: Keyspace, options: InstanceOptions): AsyncGenerator<string, void> {
   const root = RESERVED_PREFIX.machine;
-  for (let key: string | Uint8Array = root; ; ) {
+  for (let key: string | Uint8Array = root; ;) {
     const page = await client.range({ key, end: `${root}{` }, { ...readOptionsOf(options), limit: 1, keysOnly: true });
     const [first] = page.kvs;
     if (first === undefined) return;
@@ -34,9 +60,13 @@ async function* namedMachines(client: Keyspace, options: ListWorkOptions): Async
   }
 }
 
-export async function* workOfMachine(client: Keyspace, machine: string, options: ListWorkOptions): AsyncGenerator<WorkItem, void> {
-  const heads = instancesPrefix(machine, options.prefix);
-  if (options.state === 'handled') return yield* handledWork(client, heads, options);
+export async function* workOfMachine(
+  client: Keyspace,
+  machine: string,
+  { state: wanted, prefix, ...options }: ListWorkOptions,
+): AsyncGenerator<WorkItem, void> {
+  const heads = instancesPrefix(machine, prefix);
+  if (wanted === 'handled') return yield* handledWork(client, heads, options);
   for await (const pair of client.scan({ prefix: keyWithSuffix(heads, MAILBOX) }, readOptionsOf(options))) {
     const key = pair.keyText().replace(MAILBOX, '');
     const headEnd = key.indexOf('}') + 1;
@@ -45,11 +75,15 @@ export async function* workOfMachine(client: Keyspace, machine: string, options:
     const item = suffix.startsWith(RECEIPT_PREFIX) ? undefined : intactOutboxItem(pair.value);
     if (instance === undefined || item === undefined) continue;
     const state = suffix.startsWith(FAILED_PREFIX) ? 'failed' : item.parked ? 'parked' : 'waiting';
-    if (state === (options.state ?? state)) yield { ...instance, state, ...publicItemOf(item) };
+    if (state === (wanted ?? state)) yield { ...instance, state, ...publicItemOf(item) };
   }
 }
 
-async function* handledWork(client: Keyspace, prefix: string, options: ListWorkOptions): AsyncGenerator<WorkItem, void> {
+async function* handledWork(
+  client: Keyspace,
+  prefix: string,
+  options: InstanceOptions,
+): AsyncGenerator<WorkItem, void> {
   for await (const pair of client.scan({ prefix }, { ...readOptionsOf(options), keysOnly: true })) {
     if (!pair.keyText().endsWith(FAILURES_SUFFIX)) continue;
     const instance = instanceOfHead(pair.key.subarray(0, -FAILURES_SUFFIX.length));

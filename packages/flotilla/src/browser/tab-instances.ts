@@ -85,7 +85,10 @@ export class TabInstances<M extends AnyMachine> implements Instances<M> {
   }
 
   /** A list is read at once, since the tabs may rest while the page uses it. */
-  async *#readAll<T>(list: (instances: Instances<M>, signal: AbortSignal) => AsyncIterable<T>, given: AbortSignal | undefined): AsyncIterable<T> {
+  async *#readAll<T>(
+    list: (instances: Instances<M>, signal: AbortSignal) => AsyncIterable<T>,
+    given: AbortSignal | undefined,
+  ): AsyncIterable<T> {
     yield* await this.read(async (instances, signal) => {
       const items = [];
       for await (const item of list(instances, signal)) items.push(item);

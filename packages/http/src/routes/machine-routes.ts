@@ -9,7 +9,10 @@ import { jsonIn, type Route, route } from '../route.js';
 import { type Field, type Optional, optional } from './fields.js';
 import { DURATION, type Events, streamReply } from './server-events.js';
 
-export const MACHINE: Field<string> = v.pipe(v.string(), v.regex(MACHINE_NAME_PATTERN, 'must be the name of a machine'));
+export const MACHINE: Field<string> = v.pipe(
+  v.string(),
+  v.regex(MACHINE_NAME_PATTERN, 'must be the name of a machine'),
+);
 
 /** The fields that name an instance. */
 export const INSTANCE: Readonly<Record<'machine' | 'key', Optional<string>>> = {

@@ -63,7 +63,12 @@ function orderRoute(order: 'retry' | 'drop', summary: string): Route {
     keys: (_, { machine, key }) => headKeyOf(key, machine),
     async run({ visitor, body: { machine, key, id } }) {
       const parts = callerPartsOf(visitor.client);
-      const outcome = await new ClientCaller(parts).order.add(headKeyOf(key, machine), callOf(order, [id]), {}, workOrderBy(parts));
+      const outcome = await new ClientCaller(parts).order.add(
+        headKeyOf(key, machine),
+        callOf(order, [id]),
+        {},
+        workOrderBy(parts),
+      );
       return jsonReply({ found: settle(outcome) });
     },
   });

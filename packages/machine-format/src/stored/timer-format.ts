@@ -18,7 +18,10 @@ export interface ScheduledCommand {
 const TIME_DIGITS = 11;
 const NUMBER_DIGITS = 9;
 
-const TIMER = /* @__PURE__ */ struct<Omit<Call, 'trace'>>({ name: /* @__PURE__ */ utf8(), args: /* @__PURE__ */ blob() });
+const TIMER = /* @__PURE__ */ struct<Omit<Call, 'trace'>>({
+  name: /* @__PURE__ */ utf8(),
+  args: /* @__PURE__ */ blob(),
+});
 const NOT_A_TIMER = /* @__PURE__ */ malformed('a timer');
 
 /** @param version That of the machine which wrote the arguments. It is in the id, where earlier releases ignore it */

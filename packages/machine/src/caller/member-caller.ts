@@ -80,7 +80,9 @@ export class MemberCaller implements MachineCaller {
   readonly #sendCommands: Send = async (headKey, calls, options) => {
     // Level 3 has no `ANY_VERSION`. Any reply but a bare one shows that the cluster is past that level.
     const version = this.order.mayBatch ? ANY_VERSION : this.#machine.version;
-    const reply = await withTraceFallback(calls, (sent) => this.#send('call', headKey, { version, calls: sent }, options));
+    const reply = await withTraceFallback(calls, (sent) =>
+      this.#send('call', headKey, { version, calls: sent }, options),
+    );
     if (reply.kind === 'bare') return [reply.outcome];
     this.order.mayBatch = true;
     return reply.kind === 'outcomes' ? reply.outcomes : [];

@@ -62,7 +62,8 @@ export function runContext(
       }),
     cancel: (id) =>
       changeTimers((changes) => {
-        if (id !== undefined && typeof id !== 'string') throw badArgument('id', 'be a result of schedule or effect', id);
+        if (id !== undefined && typeof id !== 'string')
+          throw badArgument('id', 'be a result of schedule or effect', id);
         return id !== undefined && (changes.delete(id) || (isItemId(id) && outgoing().cancel(id)));
       }),
     remove: () => void (actions.removesInstance = true),

@@ -236,7 +236,8 @@ export class BatchRunner {
     try {
       const run = span.run(() => code.command(changes.state, version, call, circumstances));
       const early = this.#belowLevel(run);
-      const wait = early === undefined ? (needsRoom(plan, run, freedBytes) ? WAIT_FOR_ROOM : undefined) : waitAfter(early);
+      const wait =
+        early === undefined ? (needsRoom(plan, run, freedBytes) ? WAIT_FOR_ROOM : undefined) : waitAfter(early);
       if (wait === undefined) {
         changes.accept(run, circumstances.now);
         changes.growth -= freedBytes;
@@ -269,7 +270,19 @@ export class BatchRunner {
       dueTimer === undefined ? 0 : timeOfTimer(dueTimer),
     );
     const { timers } = changes;
-    return { key: address.userKey, now, caller, sender, random: this.#random, post: this.#post, timers, dueTimer, argumentsVersion, trace, keysOfEffect: outbox.keysOfEffect };
+    return {
+      key: address.userKey,
+      now,
+      caller,
+      sender,
+      random: this.#random,
+      post: this.#post,
+      timers,
+      dueTimer,
+      argumentsVersion,
+      trace,
+      keysOfEffect: outbox.keysOfEffect,
+    };
   }
 }
 

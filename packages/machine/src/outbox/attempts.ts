@@ -8,13 +8,21 @@ import { type InstanceAddress, storedKeyOf } from '../instance/instance-address.
 import type { Leadership } from '../leader/leadership.js';
 import { waitAfter } from '../timers/timer-waits.js';
 import { type AttemptEnd, attemptOf, NO_RUNNER } from './effect-item.js';
-import { ATTEMPT_STATUS, type AttemptReport, type EffectOfRunner, knowsDetails, type RunnerStatus } from './effect-requests.js';
+import {
+  ATTEMPT_STATUS,
+  type AttemptReport,
+  type EffectOfRunner,
+  knowsDetails,
+  type RunnerStatus,
+} from './effect-requests.js';
 import type { MailRouter } from './mail-requests.js';
 import type { Turn } from './outbox-keeper.js';
 import type { Recorder } from './recorder.js';
 
 /** The pause between two tries to record an attempt (ms). */
 const RETRY_MS = 250;
+/** How long a stop waits for the records of the attempts that it has cut off (ms). */
+const LAST_RECORDS_MS = 100;
 const PROCESS_BYTES = 4;
 
 interface Attempt {
@@ -82,7 +90,13 @@ export class Attempts {
     const unwatch = onAbort(turn.signal, () => this.#review(key, attempt));
     try {
       const end = await run(attempt.running.signal);
-      await this.#record(turn, attempt, { to: address.key, suffix: lane.prefix, runner, attempt: attemptOf(item), end });
+      await this.#record(turn, attempt, {
+        to: address.key,
+        suffix: lane.prefix,
+        runner,
+        attempt: attemptOf(item),
+        end,
+      });
     } finally {
       unwatch();
       this.#open.delete(key);
@@ -142,9 +156,15 @@ export class Attempts {
   /** See `MachineStores.drain`. */
   async drain(signal: AbortSignal): Promise<void> {
     this.#mayStart = false;
-    await untilAborted(Promise.all(Array.from(this.#open.values(), ({ recorded }) => recorded)), signal);
-    // Their records may still get out. They tell the next leader that this was not a crash.
+    const recorded = Promise.all(Array.from(this.#open.values(), (attempt) => attempt.recorded));
+    await untilAborted(recorded, signal);
+    if (this.#open.size === 0) return;
     this.#abortAll();
+    // Their records tell the next leader that this was not a crash.
+    const late = new AbortController();
+    const timer = this.#parts.runtime.setTimer(LAST_RECORDS_MS, () => late.abort());
+    await untilAborted(recorded, late.signal);
+    timer.cancel();
   }
 
   stop(): void {

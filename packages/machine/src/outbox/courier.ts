@@ -71,7 +71,8 @@ export class Courier {
     const messages = items.map(({ suffix, item }) => ({ id: item.id, suffix }));
     const isFull = this.#parts.groups.quota.exceeded(turn.group) !== undefined;
     const { refusals, wait } = await this.#offer({ to: utf8Encode(to), from: turn.address.key, messages, isFull });
-    if (refusals.length > items.length) throw malformedFrame('a receiver has answered for messages that it was not offered');
+    if (refusals.length > items.length)
+      throw malformedFrame('a receiver has answered for messages that it was not offered');
     const endings = refusals.map((error, at) => ({ ...(items[at] as StoredItem), error }));
     if (endings.length === 0) return { reason: `a receiver of ${shown(items[0]?.item.to?.machine)} waits: ${wait}` };
     await this.#parts.recorder.delivered(turn, endings);
@@ -83,9 +84,7 @@ export class Courier {
     const group = router.groupOf(to);
     await node.readIndex(group);
     const place = router.placeOf(group, to);
-    return suffixes.map((suffix) =>
-      suffix.startsWith(OUTBOX_PREFIX) ? valueAt(place, suffix) : undefined,
-    );
+    return suffixes.map((suffix) => (suffix.startsWith(OUTBOX_PREFIX) ? valueAt(place, suffix) : undefined));
   }
 
   async #receive(offer: Offer): Promise<Delivery> {

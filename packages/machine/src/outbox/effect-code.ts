@@ -55,7 +55,12 @@ export class EffectCode {
   }
 
   /** Makes one attempt, which the signal cuts off. */
-  async attempt(effect: Effect, address: InstanceAddress, item: StoredOutboxItem, signal: AbortSignal): Promise<AttemptEnd> {
+  async attempt(
+    effect: Effect,
+    address: InstanceAddress,
+    item: StoredOutboxItem,
+    signal: AbortSignal,
+  ): Promise<AttemptEnd> {
     const { runtime, meter, tracing, inOwnContext } = this.#parts;
     const { id, args = [], timeoutMs = 0, version } = item;
     const context = { id, key: address.userKey, attempt: attemptOf(item), argumentsVersion: version };
@@ -100,7 +105,13 @@ export class EffectCode {
     const fields = { ...eventFieldsOf(address, item), attempt: attemptOf(item), final, error: stack };
     reportEvent(this.#parts.node, { name: 'effect.failed', ...fields });
     const timedOut = error.name === 'TimeoutError' || fieldOf(thrown, 'outcome') === 'unknown';
-    return { kind: 'threw', error, stack, timedOut, pauseMs: final ? undefined : Math.ceil(this.#pauseMs(thrown, failures)) };
+    return {
+      kind: 'threw',
+      error,
+      stack,
+      timedOut,
+      pauseMs: final ? undefined : Math.ceil(this.#pauseMs(thrown, failures)),
+    };
   }
 
   #pauseMs(thrown: unknown, failures: number): number {

@@ -26,7 +26,12 @@ export function attemptOf({ failures, interruptions = 0 }: StoredOutboxItem): nu
 /** The item after an attempt whose end nobody will learn. It uses up none of the `attempts`: it may not have begun. */
 export function interrupted(item: StoredOutboxItem, by: 'stop' | 'crash'): StoredOutboxItem {
   const { interruptions = 0, crashes = 0 } = item;
-  return { ...item, runner: NO_RUNNER, interruptions: interruptions + 1, crashes: by === 'crash' ? crashes + 1 : crashes };
+  return {
+    ...item,
+    runner: NO_RUNNER,
+    interruptions: interruptions + 1,
+    crashes: by === 'crash' ? crashes + 1 : crashes,
+  };
 }
 
 /** The last error does not tell what earlier attempts have done. */

@@ -12,7 +12,8 @@ const unreadable = {
     throw new Error('no');
   },
 };
-const nested = (depth: number, wrap: (inner: unknown) => unknown): unknown => (depth === 0 ? 1 : wrap(nested(depth - 1, wrap)));
+const nested = (depth: number, wrap: (inner: unknown) => unknown): unknown =>
+  depth === 0 ? 1 : wrap(nested(depth - 1, wrap));
 
 test.each([
   ['an instance of a class', [new Charge()], [{ id: 7n, at: new Date(5) }]],

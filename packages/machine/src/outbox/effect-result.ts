@@ -14,7 +14,10 @@ export function storedResultOf(returned: unknown): StoredResult {
     return { result: storable(returned) };
   } catch {
     try {
-      return { result: storable(plainCopyOf(returned)), change: 'it is not plain data, so done gets a copy of the data in it' };
+      return {
+        result: storable(plainCopyOf(returned)),
+        change: 'it is not plain data, so done gets a copy of the data in it',
+      };
     } catch {
       return { result: undefined, change: `it is unreadable or above ${ITEM_BYTES_MAX} bytes, so done gets undefined` };
     }

@@ -84,9 +84,14 @@ export class EffectRunner {
     }
     const effect = this.#codeFor(turn, item);
     if (effect === undefined) {
-      return { reason: `the leading member has no effect ${shown(name)}${item.version ? ` of version ${item.version}` : ''}` };
+      return {
+        reason: `the leading member has no effect ${shown(name)}${item.version ? ` of version ${item.version}` : ''}`,
+      };
     }
-    return this.#waitFor(turn, this.#guard.inTurn(crashes, () => this.#attempt(turn, stored, item, effect)));
+    return this.#waitFor(
+      turn,
+      this.#guard.inTurn(crashes, () => this.#attempt(turn, stored, item, effect)),
+    );
   }
 
   async #statusOfRunner({ address, lane }: Turn, { runner }: StoredOutboxItem): Promise<RunnerStatus> {
@@ -109,7 +114,8 @@ export class EffectRunner {
     // Release 0.5 stored no version. The best guess is that of the instance's last command.
     const version = item.version ?? (headIn(store, address.stored).version || members.choice(machine).version);
     const effect = code.find(machine, item.name, version);
-    if (effect === undefined && !members.isFit(machine)) leadership.handOverTo(group, members.choice(machine).fitMembers);
+    if (effect === undefined && !members.isFit(machine))
+      leadership.handOverTo(group, members.choice(machine).fitMembers);
     return effect;
   }
 
@@ -118,9 +124,11 @@ export class EffectRunner {
     const { address, lane, signal } = turn;
     const { runner } = attempts;
     const { name, concurrency } = item;
-    const freeSlot = concurrency === undefined ? undefined : await this.#slots.take(`${address.machine} ${name}`, concurrency, signal);
+    const freeSlot =
+      concurrency === undefined ? undefined : await this.#slots.take(`${address.machine} ${name}`, concurrency, signal);
     try {
-      if (item.runner !== runner && this.#mayStart(turn)) await recorder.replace(turn, stored, { ...item, runner, retryAtMs: undefined });
+      if (item.runner !== runner && this.#mayStart(turn))
+        await recorder.replace(turn, stored, { ...item, runner, retryAtMs: undefined });
       await this.#gate.pass();
       // Meanwhile a command may have cancelled the effect, or another member may have led the group.
       const own = intactOutboxItem(valueAt(turn, lane.prefix));
@@ -149,7 +157,8 @@ export class EffectRunner {
     if (retryAtMs === undefined) return undefined;
     const { runtime, clock } = this.#parts;
     const known = this.#pauses.get(lane);
-    const until = known?.retryAtMs === retryAtMs ? known.until : runtime.now() + Math.min(pauseMs, retryAtMs - clock.nowMs());
+    const until =
+      known?.retryAtMs === retryAtMs ? known.until : runtime.now() + Math.min(pauseMs, retryAtMs - clock.nowMs());
     this.#pauses.set(lane, { retryAtMs, until });
     const ms = until - runtime.now();
     return ms > 0 ? { reason: `the effect ${shown(name)} fails`, ms } : undefined;

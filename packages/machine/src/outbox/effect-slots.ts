@@ -44,7 +44,14 @@ export class EffectSlots {
 
   /** Resolves to the function that frees the slot. Rejects with the signal's reason. */
   take(name: string, limit: number, signal: AbortSignal): Promise<() => void> {
-    const line = this.#lines.get(name) ?? { name, waiters: new Set(), running: 0, ticket: 0, heard: new Map(), wake: () => undefined };
+    const line = this.#lines.get(name) ?? {
+      name,
+      waiters: new Set(),
+      running: 0,
+      ticket: 0,
+      heard: new Map(),
+      wake: () => undefined,
+    };
     this.#lines.set(name, line);
     return new Promise((resolve, reject) => {
       if (signal.aborted) return reject(signal.reason);

@@ -12,17 +12,20 @@ test('owners take turns, and the items of each keep their order', () => {
 
 test('fewer than twice the limit run, and an owner waits with nothing running only while as many others are served', () => {
   fc.assert(
-    fc.property(fc.array(fc.oneof(fc.constantFrom('a', 'a', 'b', 'c', 'd'), fc.nat(9)), { size: 'medium' }), (steps) => {
-      const queue = new FairQueue(3, ownerOf);
-      const running: string[] = [];
-      for (const [at, step] of steps.entries()) {
-        if (typeof step === 'string') queue.add(step + at);
-        else for (const item of running.splice(step, 1)) queue.finish(item);
-        for (let item; (item = queue.take()) !== undefined; ) running.push(item);
-        const served = new Set(running.map(ownerOf));
-        const mayWait = (item: string): boolean => (served.has(ownerOf(item)) ? running.length : served.size) >= 3;
-        expect(running.length < 6 && [...queue].every(mayWait)).toBe(true);
-      }
-    }),
+    fc.property(
+      fc.array(fc.oneof(fc.constantFrom('a', 'a', 'b', 'c', 'd'), fc.nat(9)), { size: 'medium' }),
+      (steps) => {
+        const queue = new FairQueue(3, ownerOf);
+        const running: string[] = [];
+        for (const [at, step] of steps.entries()) {
+          if (typeof step === 'string') queue.add(step + at);
+          else for (const item of running.splice(step, 1)) queue.finish(item);
+          for (let item; (item = queue.take()) !== undefined;) running.push(item);
+          const served = new Set(running.map(ownerOf));
+          const mayWait = (item: string): boolean => (served.has(ownerOf(item)) ? running.length : served.size) >= 3;
+          expect(running.length < 6 && [...queue].every(mayWait)).toBe(true);
+        }
+      },
+    ),
   );
 });

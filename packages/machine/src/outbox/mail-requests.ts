@@ -106,7 +106,10 @@ export class MailRouter {
       const ask = (member: number): Promise<Answer> =>
         member === node.nodeId
           ? answer(question)
-          : peers.call(member, knowsDetails(peers, member) ? kind : earlierKind, question, { group, timeoutMs: TIMEOUT_MS });
+          : peers.call(member, knowsDetails(peers, member) ? kind : earlierKind, question, {
+              group,
+              timeoutMs: TIMEOUT_MS,
+            });
       try {
         return await ask(this.#memberFor(group));
       } catch (error) {

@@ -1,6 +1,14 @@
 import { invariant } from '@flotilla/errors';
 import type { KvStore } from '@flotilla/kv';
-import { FAILED_PREFIX, intactOutboxItem, MAILBOX, type OutboxItem, OUTBOX_PREFIX, RECEIPT_PREFIX, type Steps } from '@flotilla/machine-format/internal';
+import {
+  FAILED_PREFIX,
+  intactOutboxItem,
+  MAILBOX,
+  type OutboxItem,
+  OUTBOX_PREFIX,
+  RECEIPT_PREFIX,
+  type Steps,
+} from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { machineOfStored, STORED_PREFIX } from '../instance/instance-address.js';
 import type { StoreIndex } from '../replica/store-indexes.js';

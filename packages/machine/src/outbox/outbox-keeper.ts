@@ -124,7 +124,8 @@ export class OutboxKeeper {
     const led = new Set(busy.filter(({ group }) => this.#parts.leadership.leads(group)));
     for (const [lane, taken] of this.#taken) if (!led.has(taken.index) || lane.keys.size === 0) this.#end(lane, taken);
     const pools = new Set([...led].flatMap((index) => [...index.pools]));
-    for (const lane of this.#troubles.keys()) if (lane.keys.size === 0 || !pools.has(lane.pool)) this.#troubles.delete(lane);
+    for (const lane of this.#troubles.keys())
+      if (lane.keys.size === 0 || !pools.has(lane.pool)) this.#troubles.delete(lane);
     for (const index of led) this.#startAll(index);
   }
 

@@ -106,8 +106,16 @@ export class OutboxMonitor {
   }
 }
 
-export function printFailure({ machine, userKey }: InstanceAddress, { name, to, error }: OutboxItem, stack?: string): void {
+export function printFailure(
+  { machine, userKey }: InstanceAddress,
+  { name, to, error }: OutboxItem,
+  stack?: string,
+): void {
   // The first argument is a format, so the key must not be in it.
   const what = `${shown(name)} of ${shown(userKey)} of ${shown(machine)}:`;
-  console.error(`flotilla: ${to === undefined ? 'an effect has failed' : 'a message was refused'}:`, what, stack ?? error);
+  console.error(
+    `flotilla: ${to === undefined ? 'an effect has failed' : 'a message was refused'}:`,
+    what,
+    stack ?? error,
+  );
 }

@@ -93,7 +93,16 @@ export class Outgoing {
     const { done, failed, attempts = DEFAULTS.attempts, timeoutMs = DEFAULTS.timeoutMs, concurrency } = options;
     const { post, now } = this.#parts;
     const id = post.newId();
-    const item = { id, name, args, done, failed, attempts, timeoutMs, ...(concurrency !== undefined && { concurrency }) };
+    const item = {
+      id,
+      name,
+      args,
+      done,
+      failed,
+      attempts,
+      timeoutMs,
+      ...(concurrency !== undefined && { concurrency }),
+    };
     this.#effects.set(id, this.#add(EFFECT_PREFIX + itemName(now, id, this.count), item));
     return id;
   }
@@ -129,7 +138,9 @@ export class Outgoing {
     const added = {
       version: this.#machine.version,
       ...(item.to === undefined && { runner: post.runner?.() }),
-      ...(trace !== undefined && { trace: this.bytes < TRACE_STATE_UNTIL_BYTES ? trace : traceHeadersOf(trace).traceparent }),
+      ...(trace !== undefined && {
+        trace: this.bytes < TRACE_STATE_UNTIL_BYTES ? trace : traceHeadersOf(trace).traceparent,
+      }),
     };
     const value = encodeChecked({ ...item, args: decodeValue(args), createdAtMs: now, failures: 0, ...added });
     this.#count(KEY_BYTES + value.length - encodeChecked(added).length);

@@ -140,7 +140,8 @@ export class ProposedOutbox {
     }
     if (command !== undefined) {
       const timer = changes.setTimer(AT_ONCE, callOf(command, [error ?? result, ...(item.args ?? [])]), item.version);
-      if (item.trace !== undefined) changes.puts.push({ suffix: TRACE_CONTEXT_PREFIX + timer, value: utf8Encode(item.trace) });
+      if (item.trace !== undefined)
+        changes.puts.push({ suffix: TRACE_CONTEXT_PREFIX + timer, value: utf8Encode(item.trace) });
     }
     return failed && { item: publicItemOf(failed), isUnheard };
   }

@@ -9,10 +9,14 @@ import { failureOf } from '../instance/failure.js';
 export const VALUE: Codec<unknown> = embedded(encodeChecked, decodeValue);
 
 /** As release 0.5 knows a failure. */
-export const FAILURE: Codec<Failure | undefined> = optional(struct<Pick<Failure, 'name' | 'message'>>({ name: utf8(), message: utf8() }));
+export const FAILURE: Codec<Failure | undefined> = optional(
+  struct<Pick<Failure, 'name' | 'message'>>({ name: utf8(), message: utf8() }),
+);
 
 /** With its code and its causes. */
-export const FAILURE_WITH_DETAILS: Codec<Failure> = embedded<Failure>(encodeChecked, (bytes) => failureOf(decodeValue(bytes)));
+export const FAILURE_WITH_DETAILS: Codec<Failure> = embedded<Failure>(encodeChecked, (bytes) =>
+  failureOf(decodeValue(bytes)),
+);
 
 /** What a receiver keeps of a message that has run, until the sender has recorded that. */
 export interface Receipt {

@@ -103,7 +103,10 @@ export class Recorder {
 }
 
 /** A success counts from any attempt, however late. Any other end counts only from the present attempt. */
-function counts({ suffix, runner, attempt, end }: AttemptReport, item: StoredOutboxItem | undefined): item is StoredOutboxItem {
+function counts(
+  { suffix, runner, attempt, end }: AttemptReport,
+  item: StoredOutboxItem | undefined,
+): item is StoredOutboxItem {
   if (item === undefined || !suffix.startsWith(EFFECT_PREFIX)) return false;
   return end.kind === 'returned' || (item.runner === runner && attemptOf(item) === attempt);
 }

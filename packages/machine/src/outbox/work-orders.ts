@@ -36,7 +36,10 @@ function retry({ outbox, nowMs, newId }: OrderParts, { suffix, item }: StoredIte
   const again = { ...due, failures: 0 };
   deletes.push(suffix);
   if (item.to === undefined) {
-    puts.push({ suffix: EFFECT_PREFIX + itemName(nowMs, item.id), value: encodeChecked({ ...again, runner: NO_RUNNER }) });
+    puts.push({
+      suffix: EFFECT_PREFIX + itemName(nowMs, item.id),
+      value: encodeChecked({ ...again, runner: NO_RUNNER }),
+    });
   } else {
     // Under its old id, the receiver might answer from the receipt of the refusal.
     puts.push({ suffix: queueOf(item.to), value: encodeChecked({ ...again, id: newId() }) });

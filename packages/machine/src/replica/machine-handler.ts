@@ -99,7 +99,11 @@ export class MachineHandler {
     this.#earlier = earlier;
     this.#runsTimers = runsTimers;
     this.outbox = outboxOf({ ...parts, machines, proposerFor: (group) => this.#proposerFor(group) }, options);
-    this.proposer = new Proposer({ ...parts, runner: () => this.outbox.attempts.runnerOfNewEffects, outboxCount: (...instance) => this.outbox.keeper.countOf(...instance) });
+    this.proposer = new Proposer({
+      ...parts,
+      runner: () => this.outbox.attempts.runnerOfNewEffects,
+      outboxCount: (...instance) => this.outbox.keeper.countOf(...instance),
+    });
     this.timers = new TimerKeeper({
       ...parts,
       run: (group, ...rest) => this.#proposerFor(group).runTimers(group, ...rest),

@@ -1,9 +1,4 @@
-import {
-  decodeTrace,
-  encodeChecked,
-  encodeTrace,
-  type TraceRecord,
-} from '@flotilla/machine-format/internal';
+import { decodeTrace, encodeChecked, encodeTrace, type TraceRecord } from '@flotilla/machine-format/internal';
 import { failureOf } from '../instance/failure.js';
 import type { TimerFailure } from './timer-failure.js';
 

@@ -1,3 +1,4 @@
+import type { OpenTelemetry } from '@flotilla/client';
 import type { ClusterEvent, ClusterNode, GroupObserver, ReplaceRebalancerParts, StateMachine } from '@flotilla/cluster';
 import { type Gateway, startGateway } from '@flotilla/gateway';
 import type { KvGroups } from '@flotilla/kv';
@@ -58,6 +59,8 @@ export interface ProgramParts {
   readonly onEvent?: ((event: ClusterEvent) => void) | undefined;
   /** At a stop, finishes the program's work on this server, such as effects. It must end when the signal aborts. */
   readonly drain?: (graceEnded: AbortSignal) => Promise<void>;
+  /** For the server's own client. */
+  readonly openTelemetry?: OpenTelemetry | undefined;
   /** Runs at a stop when the program's calls have ended, while this server still leads. */
   readonly beforeHandOver?: () => Promise<void>;
 }
@@ -157,6 +160,7 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
       endpoint,
       runtime,
       transports,
+      openTelemetry: around.openTelemetry,
       log: (event, fields) => logger.warn(event, fields),
     }),
   );

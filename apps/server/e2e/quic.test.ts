@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { Fleet, temporaryFolder, type TemporaryFolder, until } from '@flotilla/fleet';
+import { Fleet, freePorts, Server, Servers, temporaryFolder, type TemporaryFolder, until } from '@flotilla/fleet';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Certificates, tlsFlags, tlsOf, type TlsSettings } from './harness/certificates.js';
 import { connect, type TestClient } from './harness/client.js';
@@ -69,6 +69,38 @@ describe('a cluster of Node and Deno that uses only QUIC', () => {
       );
     });
   }
+});
+
+test('keys, watches and locks work over wt:, with a server that listens on all addresses', async () => {
+  await using folder = await temporaryFolder();
+  const certificates = await Certificates.make(join(folder.path, 'certificates'));
+  const [ofNode, person] = await Promise.all([certificates.node('node', { nodeId: 1 }), certificates.client('person')]);
+  const [port = 0, httpPort = 0] = await freePorts(2);
+  const address = `wt://127.0.0.1:${port}`;
+  const settings = {
+    ...ofNode,
+    numGroups: 1,
+    listen: [`wt://0.0.0.0:${port}`],
+    advertise: [address],
+    seeds: [address],
+  };
+  const server = new Server({
+    folder: join(folder.path, 'server'),
+    ports: [port, httpPort],
+    runtime: 'node',
+    settings,
+  });
+  await using servers = new Servers([server], 1);
+  server.start();
+  await servers.settled(1);
+  await using connected = await connect([address], { tls: await tlsOf(person) });
+  const { client } = connected;
+  const watch = client.watch('photo');
+  await watch.started;
+  const value = 'x'.repeat(500_000);
+  await client.lock('job', () => client.put('photo', value));
+  expect((await client.get('photo'))?.text()).toBe(value);
+  expect((await watch.events()[Symbol.asyncIterator]().next()).value?.kv.text()).toBe(value);
 });
 
 test('a server that listens on QUIC without certificates names the missing settings and writes nothing', async () => {

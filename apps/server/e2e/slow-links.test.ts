@@ -8,7 +8,8 @@ import { run } from './harness/program.js';
 import { type SlowLink, startSlowLink } from './harness/slow-link.js';
 import { step } from './harness/step.js';
 
-test.each(['ws', 'quic'] as const)(
+// Both mostly wait for their links.
+test.concurrent.each(['ws', 'quic'] as const)(
   'real servers and clients keep leaders and locks on slow %s: links',
   async (scheme) => {
     await using folder = await temporaryFolder();

@@ -1,6 +1,7 @@
 // A listener of the native library beyond loopback, on paths that are less kind.
-import { createSocket } from 'node:dgram';
+import { createSocket, type RemoteInfo } from 'node:dgram';
 import { once } from 'node:events';
+import { networkInterfaces } from 'node:os';
 import { startUdpProxy } from '@flotilla/udp-proxy';
 import { beforeAll, expect, test } from 'vitest';
 import { connect, listen, type QuicListener, type QuicSession } from '../src/index.js';
@@ -48,6 +49,22 @@ export function pathTests(): void {
       expect(await transfer(server, client, 50_000)).toBe(50_000);
     }
     expect(proxy.counters('to-client').tooLong).toBe(0);
+  });
+
+  test('a listener on 0.0.0.0 answers from the address at which it was called', async (context) => {
+    context.skip(process.platform !== 'linux', 'the relay exists only on Linux');
+    await using listener = await listenOn('0.0.0.0');
+    // The route back to this caller starts at 127.0.0.1, whatever address it calls.
+    const caller = createSocket('udp4').bind(0, '127.0.0.1');
+    context.onTestFinished(() => void caller.close());
+    // An Initial packet of version 1 with a connection id of 20 bytes. Its content is not read before the Retry.
+    const initial = Buffer.concat([Buffer.of(0xc0, 0, 0, 0, 1, 20)], 1_200);
+    for (const { address, family } of Object.values(networkInterfaces()).flatMap((entries = []) => entries)) {
+      if (family !== 'IPv4') continue;
+      caller.send(initial, listener.address.port, address);
+      const [, from] = (await once(caller, 'message')) as [Buffer, RemoteInfo];
+      expect(from.address).toBe(address);
+    }
   });
 
   test.each(['127.0.0.1', '0.0.0.0'])('a listener on %s shares its port with nobody, until it closes', async (host) => {

@@ -112,7 +112,7 @@ function checkedHashes(hashes: CertificateHashes | undefined): CertificateHashes
 /** Minimum time for QUIC to connect, in ms: it resends its first packet after one second and after two more. */
 const CONNECT_TIMEOUT_MIN_MS = 4_000;
 /** A silent peer counts as unreachable this share of the handshake timeout before the dial would time out. */
-const CONNECT_MARGIN_SHARE = 0.2;
+const CONNECT_MARGIN_SHARE = 0.05;
 /** The streams for control, frames and requests. */
 const LANE_STREAMS = 3;
 /**

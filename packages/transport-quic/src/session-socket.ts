@@ -22,8 +22,11 @@ const CLOSE_TIMEOUT_MS = 1_000;
 /** Number of streams accepted before the handshake has finished: control, frames and requests. */
 const STREAMS_BEFORE_HANDSHAKE = 3;
 
-/** Approximate size of messages for frames and requests: a few packets, so that a lost packet delays little. */
-const LANE_MESSAGE_BYTES = 4_096;
+/**
+ * Largest size of messages for frames and requests. A lost packet delays its whole message, but each message of a burst
+ * costs an acknowledgement. On slow links, pacing makes them shorter.
+ */
+const LANE_MESSAGE_BYTES = 16_384;
 
 /** The part of a session that is used here. */
 export type Session = Pick<

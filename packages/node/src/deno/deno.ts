@@ -4,9 +4,9 @@ import { invalidConfig, isError, toFlotillaError } from '@flotilla/errors/intern
 /** A permission as `Deno.permissions` names it. */
 export type DenoPermission =
   | { readonly name: 'read' | 'write'; readonly path: string }
-  | { readonly name: 'net'; readonly host: string }
+  | { readonly name: 'net'; readonly host?: string }
   | { readonly name: 'env'; readonly variable?: string }
-  | { readonly name: 'sys'; readonly kind: 'statfs' | 'hostname' | 'homedir' };
+  | { readonly name: 'sys'; readonly kind: 'statfs' | 'hostname' | 'homedir' | 'networkInterfaces' };
 
 /** The parts of Deno's API that the program uses. */
 export interface Deno {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { DenoPermission } from './deno.js';
-import { requireServePermissions } from './serve-permissions.js';
+import { lacksQuicPermissions, requireServePermissions } from './serve-permissions.js';
 
 const config = {
   node: {
@@ -45,7 +45,7 @@ test('with all these flags, the check passes', () => {
 
 test('the error names only the missing permission', () => {
   expect(missing((needed) => needed.name !== 'sys')).toBe('--allow-sys=statfs');
-  expect(missing((needed) => !(needed.name === 'net' && needed.host.endsWith(':7201')))).toBe(
+  expect(missing((needed) => !(needed.name === 'net' && String(needed.host).endsWith(':7201')))).toBe(
     '--allow-net=127.0.0.1:7201',
   );
 });
@@ -75,7 +75,7 @@ test.each([
   ['quic://127.0.0.1:7101', '127.0.0.1:0'],
 ])('the seed %s is dialled from %s', (seed, from) => {
   const permission = (needed: DenoPermission) =>
-    needed.name === 'net' && needed.host.endsWith(':0') ? 'prompt' : 'granted';
+    needed.name === 'net' && String(needed.host).endsWith(':0') ? 'prompt' : 'granted';
   const node = { ...config.node, seeds: [seed] };
   expect(() => requireServePermissions({ ...config, node }, { permission, hasQuic: true }, () => true)).toThrow(
     `add --allow-net=${from} to`,
@@ -98,4 +98,13 @@ test('a missing data folder needs read permission for its parents, and none is r
 test('an embedded server needs no permission for HTTP', () => {
   const deno = { permission: () => 'granted' as const, hasQuic: false };
   expect(() => requireServePermissions({ ...config, http: '' }, deno, () => true)).not.toThrow();
+});
+
+test('a quic: listener beyond loopback wants the permission for all hosts', () => {
+  const someHosts = {
+    permission: (asked: DenoPermission) => (asked.name === 'net' && asked.host === undefined ? 'prompt' : 'granted'),
+  } as const;
+  expect(lacksQuicPermissions(['quic://10.0.0.1:7101'], someHosts)).toBe(true);
+  expect(lacksQuicPermissions(['quic://127.0.0.1:7101', 'wss://10.0.0.1:7101'], someHosts)).toBe(false);
+  expect(lacksQuicPermissions(['quic://10.0.0.1:7101'], { permission: () => 'granted' })).toBe(false);
 });

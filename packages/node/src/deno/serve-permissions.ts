@@ -34,6 +34,20 @@ export function requireServePermissions(
   if (flags.length > 0) throw notPermitted(flags);
 }
 
+/** Whether a `quic:` listener beyond loopback lacks the permissions with which it fits its packets to the path. */
+export function lacksQuicPermissions(listen: readonly string[], deno: Pick<Deno, 'permission'> | undefined): boolean {
+  if (deno === undefined) return false;
+  const needed: DenoPermission[] = [{ name: 'net' }, { name: 'sys', kind: 'networkInterfaces' }];
+  return (
+    listen.some((address) => address.startsWith('quic:') && !isLoopback(new URL(address).hostname)) &&
+    needed.some((permission) => deno.permission(permission) !== 'granted')
+  );
+}
+
+function isLoopback(host: string): boolean {
+  return host === '[::1]' || /^127(\.\d+){3}$/.test(host);
+}
+
 /** Whether the server listens on QUIC, or needs it to reach its peers. */
 function usesQuic({ node: { listen, seeds = [] } }: Pick<Resources, 'node'>): boolean {
   return listen.some(isQuicAddress) || (seeds.length > 0 && seeds.every(isQuicAddress));
@@ -44,7 +58,6 @@ function neededToDialQuic({ listen, seeds = [] }: Resources['node']): DenoPermis
   const hostsOf = (addresses: readonly string[]): string[] =>
     addresses.filter(isQuicAddress).map((address) => new URL(address).hostname);
   const wildcardFor = (host: string): string => (host.startsWith('[') ? '[::]' : '0.0.0.0');
-  const isLoopback = (host: string): boolean => host === '[::1]' || /^127(\.\d+){3}$/.test(host);
   const peers = hostsOf(seeds.filter((seed) => !listen.includes(seed)));
   const bound =
     peers.length === 0
@@ -103,7 +116,7 @@ function valueOf(permission: DenoPermission): string {
     case 'write':
       return permission.path;
     case 'net':
-      return permission.host;
+      return permission.host ?? '';
     case 'env':
       return permission.variable ?? '';
     case 'sys':

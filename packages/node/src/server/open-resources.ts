@@ -6,6 +6,7 @@ import { CertificateProofVerifier } from '../certificates/proof-verifier.js';
 import type { ServerIdentity } from '../certificates/server-identity.js';
 import { CleanupStack } from '../cleanup-stack.js';
 import { denoHere } from '../deno/deno.js';
+import { lacksQuicPermissions } from '../deno/serve-permissions.js';
 import type { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
 import { logTransportEvent } from '../log/logger.js';
 import { borrowedTransports } from '../transports/borrowed-transports.js';
@@ -65,6 +66,11 @@ export async function openResources(
     observe: (event) => logTransportEvent(logger, event),
     warn: (text) => logger.warn('transport.insecure', { note: text }),
   };
+  if (lacksQuicPermissions(config.node.listen, denoHere())) {
+    logger.warn('transport.quic_needs_permissions', {
+      note: 'quic: may stall behind tunnels and NATs, and be silent at a second address; run Deno with --allow-net for all hosts and --allow-sys=networkInterfaces, or use wss:',
+    });
+  }
   const builtIn = spiffe === undefined ? transportsOf(settings) : [webSocketTransportOf(settings, spiffe)];
   for (const transport of builtIn) stack.use(transport);
   const storage = config.storage ?? stack.use(await openNodeStorage({ folder: dataFolder, runtime, blockingWrites }));

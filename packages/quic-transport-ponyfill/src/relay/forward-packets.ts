@@ -55,8 +55,11 @@ export function forwardPackets(requests: MessagePort, { front, back }: ForwardOp
 
   /** Adds a socket to a table. One that cannot be bound leaves the table again, so that it is tried anew. */
   function open<Key>(table: Map<Key, Socket>, key: Key, at: PeerAddress): Socket {
+    let isBound = false;
     const socket = createSocket({
       type: at.hostname.includes(':') ? 'udp6' : 'udp4',
+      // All hosts are IP addresses, so a packet need not wait. Binding must, or nobody would hear its events.
+      lookup: (host, _family, found) => (isBound ? found(null, host, 0) : process.nextTick(found, null, host)),
       recvBufferSize: BUFFER_BYTES,
       sendBufferSize: BUFFER_BYTES,
     });
@@ -64,7 +67,10 @@ export function forwardPackets(requests: MessagePort, { front, back }: ForwardOp
     table.set(key, socket);
     // Later errors lose a packet, which QUIC sends again.
     socket.on('error', () => undefined).once('error', unbound);
-    return socket.bind({ address: at.hostname, port: at.port, exclusive: true }, () => socket.off('error', unbound));
+    return socket.bind({ address: at.hostname, port: at.port, exclusive: true }, () => {
+      isBound = true;
+      socket.off('error', unbound);
+    });
   }
 
   async function close<Key>(table: Map<Key, Socket>, key: Key): Promise<void> {

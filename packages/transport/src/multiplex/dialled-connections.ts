@@ -22,7 +22,7 @@ export interface DialOptions {
 type Connect = (signal: AbortSignal, timeoutMs: number) => Promise<MessageSocket>;
 
 /** Connecting is slow beyond this share of the handshake timeout. QUIC ends a little early, with an error of its own. */
-const SLOW_SHARE = 0.75;
+const SLOW_SHARE = 0.9;
 
 /** The connections that a transport has dialled, including handshakes in progress. */
 export class DialledConnections {

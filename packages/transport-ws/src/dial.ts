@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import { isIP, type LookupFunction, type Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { FlotillaError } from '@flotilla/errors';
-import { reasonOf, toFlotillaError, unauthorized, unreachable } from '@flotilla/errors/internal';
+import { awaitsRenewal, reasonOf, toFlotillaError, unauthorized, unreachable } from '@flotilla/errors/internal';
 import { isLoopbackAddress, type RemoteIdentity } from '@flotilla/transport';
 import { unauthorizedPeer } from '@flotilla/transport/internal';
 import type { MessageSocket } from '@flotilla/transport/multiplex';
@@ -165,10 +165,11 @@ function connectError(url: string, error: NodeJS.ErrnoException): Error {
   if (CERTIFICATE_ERROR.test(code)) {
     const isUnclear = 'Deno' in globalThis && code === 'UNABLE_TO_VERIFY_LEAF_SIGNATURE';
     const hint = isUnclear ? '; Deno also says this if the certificate of the listener has expired' : '';
-    return unauthorized(code, {
+    const overrides = {
       message: `${url}: a certificate was not accepted, either theirs or ours (${code}: ${error.message})${hint}`,
       cause: error,
-    });
+    };
+    return code === 'CERT_HAS_EXPIRED' ? awaitsRenewal('certificate', code, overrides) : unauthorized(code, overrides);
   }
   const messages = isAggregate(error) ? error.errors.map((each) => String(each)).join('; ') : error.message;
   return unreachable(url, `${url} cannot be reached: ${messages}`, { cause: error });

@@ -1,4 +1,4 @@
-import { bulkCrc32c, ByteReader, ByteWriter, concat, MalformedBytes } from '@flotilla/bytes';
+import { bulkCrc32c, ByteReader, ByteWriter, MalformedBytes } from '@flotilla/bytes';
 import { FlotillaError } from '@flotilla/errors';
 import { incompatibleVersion } from '@flotilla/errors/internal';
 import { SplitHistory } from '@flotilla/routing';
@@ -51,7 +51,6 @@ const CHUNK_RECORDS_MAX = 2_048;
 const WRITER_BYTES = 4_096;
 /** A chunk is emitted after this many visited keys, even if it is small. */
 const VISITS_MAX = 4_096;
-const EMPTY = new Uint8Array(0);
 
 /**
  * Encodes a store in chunks of up to about 128 KiB. The order is: a head with both revisions; the leases; the live
@@ -202,7 +201,8 @@ const JOINED_BYTES_MIN = 1_024;
  */
 export class SnapshotDecoder {
   readonly #store = new KvStore();
-  #rest: Uint8Array = EMPTY;
+  /** The beginning of a record that the last chunk has cut. */
+  readonly #rest = new ByteWriter();
   #offset = 0;
   #crc = 0;
   #records = 0;
@@ -223,12 +223,15 @@ export class SnapshotDecoder {
     // Only the record that was cut is copied, and not the whole chunk.
     while (this.#rest.length > 0 && at < chunk.length) {
       const piece = chunk.subarray(at, at + Math.max(JOINED_BYTES_MIN, this.#rest.length));
-      const unread = this.#readItems(concat([this.#rest, piece]));
+      this.#rest.raw(piece);
+      const unread = this.#readItems(this.#rest.view());
       const isInChunk = unread.length <= piece.length;
       at += isInChunk ? piece.length - unread.length : piece.length;
-      this.#rest = isInChunk ? EMPTY : unread;
+      if (unread.length === this.#rest.length) continue;
+      this.#rest.reset();
+      if (!isInChunk) this.#rest.raw(unread);
     }
-    if (at < chunk.length) this.#rest = new Uint8Array(this.#readItems(chunk.subarray(at)));
+    if (at < chunk.length) this.#rest.raw(this.#readItems(chunk.subarray(at)));
   }
 
   /** Reads the complete items, and returns the bytes after them. */

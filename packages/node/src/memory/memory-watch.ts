@@ -10,13 +10,16 @@ const POLL_MS_MIN = 20;
 const POLL_MS_MAX = 1_000;
 /** The limit moves in steps of this part of the memory, so that it does not follow each measurement. */
 const STEP_SHARE = 1 / 128;
-/** Garbage is collected once this part of the memory is in use, if it may be the second part. */
-const TIGHT_SHARE = 1 / 2;
-const GARBAGE_SHARE = 1 / 16;
+/**
+ * When garbage is collected: once `used` of the memory is in use, and `garbage` of it may be garbage. The collections
+ * take at most `time` of the time. The first row that applies counts.
+ */
+const PRESSURES = [
+  { used: 4 / 5, garbage: 1 / 32, time: 2 / 3 },
+  { used: 1 / 2, garbage: 1 / 16, time: 1 / 8 },
+] as const;
 /** While writes are refused, garbage is also collected this often: an idle program would keep what it has dropped. */
 const REFUSING_COLLECT_MS = 10_000;
-/** The part of the time that these collections may take. */
-const COLLECTING_SHARE = 1 / 8;
 /** With a larger heap, a collection would pause the server for long enough to cause elections. */
 const COLLECTED_HEAP_BYTES_MAX = 256 * 1_048_576;
 
@@ -81,9 +84,10 @@ export class MemoryWatch implements Disposable {
   #isCollectionDue(usedBytes: number, otherBytes: number): boolean {
     const { runtime, totalBytes } = this.#process;
     const sinceMs = runtime.now() - this.#collectedAtMs;
-    if (usedBytes < totalBytes * TIGHT_SHARE || sinceMs * COLLECTING_SHARE < this.#collectionMs) return false;
+    const pressure = PRESSURES.find(({ used }) => usedBytes >= totalBytes * used);
+    if (pressure === undefined || sinceMs * pressure.time < this.#collectionMs) return false;
     if (this.#quota.state === 'exceeded' && sinceMs >= REFUSING_COLLECT_MS) return true;
-    return otherBytes - this.#otherBytesMin >= totalBytes * GARBAGE_SHARE;
+    return otherBytes - this.#otherBytesMin >= totalBytes * pressure.garbage;
   }
 
   #collect(): void {

@@ -10,11 +10,11 @@ import type { ProposalSink, Proposed, ReadSink } from '../group/completion-sink.
 import { EMPTY_LOG, GroupLog } from '../group/group-log.js';
 import type { GroupObserver, GroupTraceSink } from '../group/group-observer.js';
 import {
-  DEFAULT_GROUP_LIMITS,
   DEFAULT_GROUP_RULES,
   DEFAULT_GROUP_TIMING,
   DEFAULT_TICK_MS,
   type GroupLimits,
+  groupLimitsFor,
   type GroupRules,
   type GroupTiming,
 } from '../group/group-options.js';
@@ -100,7 +100,7 @@ export class HostedGroups {
         nodeId: options.nodeId,
         timing: { ...DEFAULT_GROUP_TIMING, ...options.timing },
         rules: { ...DEFAULT_GROUP_RULES, ...options.rules },
-        limits: { ...DEFAULT_GROUP_LIMITS, ...options.limits },
+        limits: { ...groupLimitsFor(options.runtime.memory?.()), ...options.limits },
         tickMs: options.tickMs ?? DEFAULT_TICK_MS,
         mayVote: options.mayVote,
         random: () => options.runtime.random(),

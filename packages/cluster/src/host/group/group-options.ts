@@ -1,3 +1,4 @@
+import type { HostMemory } from '@flotilla/runtime';
 import { defaultsOf, integer, type SettingsFor } from '../options/config-setting.js';
 
 /** Timing of elections, in ticks of the loop. */
@@ -81,3 +82,12 @@ export const GROUP_LIMITS: SettingsFor<GroupLimits> = {
 
 /** Defaults of GroupLimits. */
 export const DEFAULT_GROUP_LIMITS: GroupLimits = defaultsOf(GROUP_LIMITS) as GroupLimits;
+
+/** The part of the container's or machine's memory that logs may take. */
+const LOG_MEMORY_SHARE = 1 / 4;
+
+/** The default limits for a process with this memory. */
+export function groupLimitsFor(memory: HostMemory | undefined): GroupLimits {
+  const share = Math.floor((memory?.totalBytes ?? Infinity) * LOG_MEMORY_SHARE);
+  return { ...DEFAULT_GROUP_LIMITS, nodeLogBytesMax: Math.min(DEFAULT_GROUP_LIMITS.nodeLogBytesMax, share) };
+}

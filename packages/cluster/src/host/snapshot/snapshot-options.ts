@@ -1,5 +1,5 @@
 import type { HostMemory } from '@flotilla/runtime';
-import { DEFAULT_GROUP_LIMITS } from '../group/group-options.js';
+import { DEFAULT_GROUP_LIMITS, groupLimitsFor } from '../group/group-options.js';
 import { LOG_ENTRY_BYTES } from '../group/group-status.js';
 import { DEFAULT_SNAPSHOT_POLICY, type SnapshotPolicy } from './snapshot-policy.js';
 
@@ -30,9 +30,10 @@ export interface SnapshotOptions {
   readonly orphanPartialMaxAgeMs: number;
 }
 
-/** Parts of the heap and of the container's or machine's memory that logs may take. */
+/** The part of the heap that logs may take. */
 const HEAP_SHARE = 1 / 4;
-const MEMORY_SHARE = 1 / 4;
+/** A transfer holds several MiB of buffers, so a node sends one and receives two for this much of its memory. */
+const MEMORY_PER_TRANSFER_BYTES = 256 * 1024 * 1024;
 
 /** The default limits for all logs of a node. They are lower if the process has little memory. */
 export function nodeLogBounds(
@@ -41,7 +42,7 @@ export function nodeLogBounds(
   const { nodeBytesMax, nodeEntriesMax } = DEFAULT_SNAPSHOT_OPTIONS;
   if (memory === undefined) return { nodeBytesMax, nodeEntriesMax };
   return {
-    nodeBytesMax: Math.min(nodeBytesMax, (memory.totalBytes ?? Infinity) * MEMORY_SHARE),
+    nodeBytesMax: groupLimitsFor(memory).nodeLogBytesMax,
     nodeEntriesMax: Math.floor((memory.heapLimitBytes * HEAP_SHARE) / LOG_ENTRY_BYTES),
   };
 }
@@ -51,7 +52,14 @@ export function snapshotOptionsOf(
   given: Partial<SnapshotOptions> | undefined,
   memory: HostMemory | undefined,
 ): SnapshotOptions {
-  return { ...DEFAULT_SNAPSHOT_OPTIONS, ...nodeLogBounds(memory), ...given };
+  const transfersMax = Math.ceil((memory?.totalBytes ?? Infinity) / MEMORY_PER_TRANSFER_BYTES);
+  return {
+    ...DEFAULT_SNAPSHOT_OPTIONS,
+    ...nodeLogBounds(memory),
+    sendsMax: Math.min(DEFAULT_SNAPSHOT_OPTIONS.sendsMax, transfersMax),
+    receivesMax: Math.min(DEFAULT_SNAPSHOT_OPTIONS.receivesMax, 2 * transfersMax),
+    ...given,
+  };
 }
 
 /** Defaults of SnapshotOptions; see `nodeLogBounds`, too. */

@@ -7,12 +7,10 @@ import {
   type OutboxItem,
   OUTBOX_PREFIX,
   RECEIPT_PREFIX,
-  type Steps,
 } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { machineOfStored, STORED_PREFIX } from '../instance/instance-address.js';
 import type { StoreIndex } from '../replica/store-indexes.js';
-import { visitKeys } from '../replica/stored-keys.js';
 import { FairQueue } from './fair-queue.js';
 import { EFFECT_PREFIX } from './outgoing.js';
 
@@ -87,8 +85,8 @@ export class OutboxIndex implements StoreIndex {
     return this.#counts.get(owner) ?? 0;
   }
 
-  load(): Steps {
-    return visitKeys(this.store, (key) => this.#note(key, true));
+  load(key: string): void {
+    this.#note(key, true);
   }
 
   catchUp(): void {

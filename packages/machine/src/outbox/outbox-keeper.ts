@@ -8,7 +8,7 @@ import type { Runtime, Timer } from '@flotilla/runtime';
 import { type Backoff, backoffMs } from '@flotilla/runtime/internal';
 import { addressOfStored, type InstanceAddress } from '../instance/instance-address.js';
 import type { Leadership } from '../leader/leadership.js';
-import type { JobQueues } from '../replica/job-queues.js';
+import type { KeyWalks } from '../replica/key-walks.js';
 import { StoreIndexes } from '../replica/store-indexes.js';
 import { waitAfter } from '../timers/timer-waits.js';
 import { type Lane, OutboxIndex, type Pool } from './outbox-index.js';
@@ -66,7 +66,7 @@ interface KeeperParts {
   readonly node: ClusterNode;
   readonly groups: KvGroups;
   readonly runtime: Runtime;
-  readonly jobs: JobQueues;
+  readonly walks: KeyWalks;
   readonly leadership: Leadership;
   /** Whether entries may change mailboxes. It is asked only if there is work. */
   readonly mayRun: () => boolean;

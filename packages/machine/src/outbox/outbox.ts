@@ -8,6 +8,7 @@ import type { Proposer } from '../leader/proposer.js';
 import type { MachinesByName } from '../named-machines.js';
 import type { CheckedClock } from '../replica/checked-clock.js';
 import type { InOwnContext, JobQueues } from '../replica/job-queues.js';
+import type { KeyWalks } from '../replica/key-walks.js';
 import type { MemberCode } from '../replica/member-code.js';
 import type { RunMeter } from '../replica/run-meter.js';
 import type { Tracing } from '../replica/tracing.js';
@@ -35,6 +36,7 @@ interface OutboxParts {
   readonly groups: KvGroups;
   readonly machines: MachinesByName;
   readonly jobs: JobQueues;
+  readonly walks: KeyWalks;
   readonly inOwnContext: InOwnContext;
   readonly clock: CheckedClock;
   readonly members: MemberCode;

@@ -1,8 +1,7 @@
 import type { KvStore } from '@flotilla/kv';
-import type { Steps } from '@flotilla/machine-format/internal';
 import { machineOfStored } from '../instance/instance-address.js';
 import type { StoreIndex } from './store-indexes.js';
-import { isHeadKey, visitKeys } from './stored-keys.js';
+import { isHeadKey } from './stored-keys.js';
 
 /** Above every key of a store, whose characters are bytes. */
 const ALL_KEYS = '\u0100';
@@ -21,8 +20,12 @@ export class InstanceCount implements StoreIndex {
     this.#position = store.history.end;
   }
 
-  *load(): Steps {
-    yield* visitKeys(this.store, (key) => this.#count((this.#loadedThrough = key), 1));
+  load(key: string): void {
+    this.#loadedThrough = key;
+    this.#count(key, 1);
+  }
+
+  loaded(): void {
     this.#loadedThrough = ALL_KEYS;
   }
 

@@ -22,12 +22,13 @@ import { CheckedClock } from './checked-clock.js';
 import { CommittedStates, type LegacyStateOf } from './committed-states.js';
 import { FollowedQueries } from './followed-queries.js';
 import { IN_ANY_CONTEXT, type InOwnContext, JobQueues } from './job-queues.js';
+import { KeyWalks } from './key-walks.js';
 import { MachineMonitor } from './machine-monitor.js';
 import { MachineTable } from './machine-table.js';
 import { MemberCode } from './member-code.js';
 import { Queries } from './queries.js';
 import { RunMeter } from './run-meter.js';
-import { visitHeads } from './stored-keys.js';
+import { headsOnly } from './stored-keys.js';
 import { Tracing } from './tracing.js';
 
 export interface TimerOptions extends OutboxOptions {
@@ -72,7 +73,7 @@ export class MachineHandler {
   readonly #member: MemberNode;
   readonly #earlier: EarlierLevel;
   readonly #runsTimers: boolean;
-  readonly #jobs: JobQueues;
+  readonly #walks: KeyWalks;
   readonly #queries: Queries;
   readonly #monitor: MachineMonitor;
   /** The stores whose instances have been looked at. A snapshot or a split brings a new one. */
@@ -83,6 +84,7 @@ export class MachineHandler {
     const { onTimerFailed = printTimerFailure, runsTimers = true, inOwnContext = IN_ANY_CONTEXT } = options;
     const members = (this.members = new MemberCode(machines, peers, () => earlier.memberStarted()));
     const leadership = new Leadership(node, runtime, members);
+    const jobs = new JobQueues(runtime, inOwnContext);
     const parts = {
       ...member,
       members,
@@ -90,7 +92,8 @@ export class MachineHandler {
       inOwnContext,
       machines: (this.machines = new MachineTable(machines, members, leadership)),
       committed: new CommittedStates(earlier.stateOf),
-      jobs: (this.#jobs = new JobQueues(runtime, inOwnContext)),
+      jobs,
+      walks: (this.#walks = new KeyWalks(jobs)),
       clock: new CheckedClock(node, runtime),
       meter: new RunMeter(machines.keys(), runtime),
       tracing: new Tracing(options.openTelemetry),
@@ -130,6 +133,7 @@ export class MachineHandler {
       this.outbox.attempts.review();
     }
     this.#monitor.tick();
+    this.#walks.start();
   }
 
   stop(): void {
@@ -167,11 +171,11 @@ export class MachineHandler {
     const store = this.#member.groups.machine(group)?.store;
     if (store === undefined || this.#surveyed.has(store)) return;
     this.#surveyed.add(store);
-    const steps = visitHeads(store, (head, key) => {
+    const visit = headsOnly((head, key) => {
       if (head.version > 1) this.members.noteStored(addressOfStored(key).machine, head.version);
       this.#earlier.surveyed(group, key, head);
     });
-    this.#jobs.add('survey', steps, () => this.#surveyed.delete(store));
+    this.#walks.add(store, { visit, failed: () => this.#surveyed.delete(store) });
   }
 }
 

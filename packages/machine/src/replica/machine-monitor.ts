@@ -9,6 +9,7 @@ import type { TimerKeeper } from '../timers/timer-keeper.js';
 import type { CheckedClock } from './checked-clock.js';
 import { InstanceCount } from './instance-count.js';
 import type { JobQueues } from './job-queues.js';
+import type { KeyWalks } from './key-walks.js';
 import type { MemberCode } from './member-code.js';
 import type { RunMeter } from './run-meter.js';
 import { StoreIndexes } from './store-indexes.js';
@@ -22,6 +23,7 @@ interface MonitorParts {
   readonly groups: KvGroups;
   readonly runtime: Runtime;
   readonly jobs: JobQueues;
+  readonly walks: KeyWalks;
   readonly clock: CheckedClock;
   readonly meter: RunMeter;
   readonly members: MemberCode;

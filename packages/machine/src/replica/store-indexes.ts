@@ -1,12 +1,13 @@
 import type { KvGroups, KvStateMachine, KvStore } from '@flotilla/kv';
-import type { Steps } from '@flotilla/machine-format/internal';
-import type { JobQueues } from './job-queues.js';
+import type { KeyWalks } from './key-walks.js';
 
 /** Something that follows from the keys of one store. Snapshots do not contain it. */
 export interface StoreIndex {
   readonly store: KvStore;
-  /** Reads what the store held when the index was made. */
-  load(): Steps;
+  /** Takes the next key that the store held when the index was made. */
+  load(key: string): void;
+  /** All those keys were loaded. */
+  loaded?(): void;
   /** Reads the writes since the last call. */
   catchUp(): void;
 }
@@ -14,19 +15,19 @@ export interface StoreIndex {
 /** Keeps an index for the store of each group on this node. A snapshot or a split starts it anew. */
 export class StoreIndexes<Index extends StoreIndex> {
   readonly #groups: KvGroups;
-  readonly #jobs: JobQueues;
+  readonly #walks: KeyWalks;
   readonly #indexOf: (store: KvStore, group: number) => Index;
   readonly #changed: ((index: Index) => void) | undefined;
   readonly #open = new Map<number, { readonly index: Index; readonly stopListening: () => void }>();
 
-  /** @param changed Called when an index has caught up with a batch of writes */
+  /** @param changed Called when an index is loaded, or has caught up with a batch of writes */
   constructor(
-    { groups, jobs }: { readonly groups: KvGroups; readonly jobs: JobQueues },
+    { groups, walks }: { readonly groups: KvGroups; readonly walks: KeyWalks },
     indexOf: (store: KvStore, group: number) => Index,
     changed?: (index: Index) => void,
   ) {
     this.#groups = groups;
-    this.#jobs = jobs;
+    this.#walks = walks;
     this.#indexOf = indexOf;
     this.#changed = changed;
   }
@@ -54,7 +55,11 @@ export class StoreIndexes<Index extends StoreIndex> {
     };
     const forget = (): void => this.#forget(group);
     this.#open.set(group, { index, stopListening: machine.listen({ applied, restored: forget, forked: forget }) });
-    this.#jobs.add('indexes', index.load(), forget);
+    const done = (): void => {
+      index.loaded?.();
+      if (this.#open.get(group)?.index === index) this.#changed?.(index);
+    };
+    this.#walks.add(index.store, { visit: (key) => index.load(key), done, failed: forget });
   }
 
   #forget(group: number): void {

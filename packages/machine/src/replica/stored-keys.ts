@@ -31,14 +31,14 @@ export function isHeadKey(key: string): boolean {
   return key.endsWith('}') && key.startsWith(STORED_PREFIX);
 }
 
-/** Visits the head of each instance in a store, with its key in the store. */
-export function visitHeads(store: KvStore, visit: (head: Head, key: string) => void): Steps {
-  return visitKeys(store, (key, version) => {
+/** Makes a visit of all keys from a visit of the instances' heads. */
+export function headsOnly(visit: (head: Head, key: string) => void): Visit {
+  return (key, version) => {
     try {
       if (isHeadKey(key)) visit(decodeHead(version.value, version.mod), key);
     } catch (error) {
       // A client wrote this key. A call to it reports that.
       if (!isFlotillaError(error)) throw error;
     }
-  });
+  };
 }

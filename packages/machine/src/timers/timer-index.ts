@@ -1,10 +1,10 @@
 import type { KvStore } from '@flotilla/kv';
 import { BATCH_CALLS_MAX, type Call } from '@flotilla/kv/internal/protocol';
-import { decodeTimer, type Steps, timeOfTimer, TIMER_PREFIX } from '@flotilla/machine-format/internal';
+import { decodeTimer, timeOfTimer, TIMER_PREFIX } from '@flotilla/machine-format/internal';
 import { Heap } from '@flotilla/runtime/internal';
 import { STORED_PREFIX } from '../instance/instance-address.js';
 import type { StoreIndex } from '../replica/store-indexes.js';
-import { isHeadKey, visitKeys } from '../replica/stored-keys.js';
+import { isHeadKey } from '../replica/stored-keys.js';
 import type { Wait } from './timer-waits.js';
 
 /** The time of a timer that is due by every clock, however wrong. */
@@ -57,6 +57,7 @@ export class TimerIndex implements StoreIndex {
   };
   /** Up to where the store's history has been read. */
   #position: number;
+  #loadedHead = '';
 
   constructor(store: KvStore) {
     this.store = store;
@@ -72,12 +73,9 @@ export class TimerIndex implements StoreIndex {
     return this.#taken.size;
   }
 
-  load(): Steps {
-    let last = '';
-    return visitKeys(this.store, (key) => {
-      const head = headOfTimer(key);
-      if (head !== undefined && head !== last) this.#refresh((last = head));
-    });
+  load(key: string): void {
+    const head = headOfTimer(key);
+    if (head !== undefined && head !== this.#loadedHead) this.#refresh((this.#loadedHead = head));
   }
 
   /** It sees all writes, also the removal of an instance by a client. */

@@ -4,7 +4,7 @@ import type { Runtime, Timer } from '@flotilla/runtime';
 import { addressOfStored, type InstanceAddress } from '../instance/instance-address.js';
 import type { Leadership } from '../leader/leadership.js';
 import type { CheckedClock } from '../replica/checked-clock.js';
-import type { JobQueues } from '../replica/job-queues.js';
+import type { KeyWalks } from '../replica/key-walks.js';
 import { StoreIndexes } from '../replica/store-indexes.js';
 import { MajorityClock } from './majority-clock.js';
 import type { TimerFailure } from './timer-failure.js';
@@ -32,7 +32,7 @@ interface KeeperParts {
   readonly node: ClusterNode;
   readonly groups: KvGroups;
   readonly runtime: Runtime;
-  readonly jobs: JobQueues;
+  readonly walks: KeyWalks;
   readonly clock: CheckedClock;
   readonly leadership: Leadership;
   /** Runs the first timers of an instance that are due at a time. Resolves once that is applied. */

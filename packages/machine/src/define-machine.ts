@@ -2,6 +2,7 @@ import type { StandardSchema } from '@flotilla/client';
 import { checkSchema } from '@flotilla/client/internal/machine';
 import { badArgument, check, checkOptionNames, FUNCTION, invalidArgument, record } from '@flotilla/errors/internal';
 import { checkState } from '@flotilla/machine-format/internal';
+import type { EffectCall, Linked, LongMessage, ShortMessage } from './typed-links.js';
 
 /** `this` in a query. */
 export interface QueryContext {
@@ -128,12 +129,20 @@ type EffectArguments<Effect> = Effect extends (...args: infer Args) => void
  * unless they are spread from an array.
  */
 interface CheckedContext<Names, Functions, E> extends Omit<CommandContext, 'schedule' | 'effect' | 'send'> {
+  /** As `this.effect<typeof machine>(…)`, it also checks that `done` and `failed` take what they will get. */
+  effect<M extends Linked = never>(
+    ...call: [M] extends [never] ? [never] : EffectCall<NoInfer<M>, EffectOptions>
+  ): string;
   /** See {@link CommandContext.effect}. */
   effect<Name extends keyof E & string>(
     name: Name,
     ...rest: [] extends EffectArguments<E[Name]>
       ? [args?: EffectArguments<E[Name]>, options?: EffectOptions<Names>]
       : [args: EffectArguments<E[Name]>, options?: EffectOptions<Names>]
+  ): string;
+  /** As `this.send<typeof machines>(…)`, it checks the machine, the command, its arguments and `failed`. */
+  send<All extends Record<keyof All, Linked> = Record<never, never>>(
+    ...message: ShortMessage<NoInfer<All>> | LongMessage<NoInfer<All>, Names, Functions>
   ): string;
   /** See {@link CommandContext.send}. */
   send(machine: string, key: string | undefined, command: string, ...args: unknown[]): string;

@@ -9,6 +9,7 @@ export {
   simulateMachine,
   type SimulateMachineOptions,
   type SimulateMachineResult,
+  type SimulateMachinesOptions,
   SimulationFailure,
 } from '@flotilla/simulator';
 export { MemoryNetwork } from '@flotilla/transport/memory';

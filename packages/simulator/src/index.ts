@@ -13,7 +13,7 @@ export {
 export type { QueueBounds } from './invariants/health-rules.js';
 export type { Invariant } from './invariants/invariant.js';
 export { INVARIANTS } from './invariants/invariants.js';
-export type { SimulateMachineOptions } from './machines/machine-options.js';
+export type { SimulateMachineOptions, SimulateMachinesOptions } from './machines/machine-options.js';
 export { simulateMachine, type SimulateMachineResult, SimulationFailure } from './machines/simulate-machine.js';
 export type { NodeEnd, Observation, ObservationKind, Observer, ReplicaId } from './observation/observation.js';
 export { ObservedCluster } from './observation/observed-cluster.js';

@@ -5,6 +5,12 @@ import { valueText } from './value-text.js';
 /** The key of an instance; undefined for the one without a key. */
 export type Key = string | undefined;
 
+/** An instance of any machine. */
+export interface InstanceName {
+  readonly machine: string;
+  readonly key: Key;
+}
+
 /** A command or a query that a client makes. */
 export interface DrawnCall {
   readonly number: number;
@@ -17,7 +23,9 @@ export interface DrawnCall {
   /** A timer makes it, and no client. */
   readonly isTimer?: boolean;
   /** Set if a message makes it. */
-  readonly sender?: { readonly machine: string; readonly key: Key };
+  readonly sender?: InstanceName;
+  /** The version of a message's sender. */
+  readonly senderVersion?: number;
   /** See `Sent`. */
   readonly depth?: number;
 }

@@ -1,3 +1,4 @@
+import { DEFAULT_MACHINE } from '@flotilla/kv/internal/protocol';
 import { violated } from '../invariants/invariant.js';
 import { callText, type DrawnCall, type Outcome, outcomeText } from './call-outcome.js';
 
@@ -7,14 +8,21 @@ interface Failures {
   readonly outcome: Outcome;
 }
 
-/** Finds the commands and queries that never succeed: they are broken, or their arguments test nothing. */
+/** Finds the commands and queries that never succeed: they are broken, or their arguments test nothing. It also counts lost messages. */
 export class CallTally {
+  /** How many messages went nowhere, by `machine.command`. */
+  readonly undelivered: Map<string, number> = new Map();
   readonly #succeeded = new Set<string>();
   readonly #failures = new Map<string, Failures>();
 
-  count(call: DrawnCall, outcome: Outcome): void {
-    if (!outcome.isThrown) this.#succeeded.add(call.name);
-    else this.#failures.set(call.name, { count: (this.#failures.get(call.name)?.count ?? 0) + 1, call, outcome });
+  count(machine: string, call: DrawnCall, outcome: Outcome): void {
+    const name = machine === DEFAULT_MACHINE ? call.name : `${machine}.${call.name}`;
+    if (!outcome.isThrown) this.#succeeded.add(name);
+    else this.#failures.set(name, { count: (this.#failures.get(name)?.count ?? 0) + 1, call, outcome });
+  }
+
+  countUndelivered(message: string): void {
+    this.undelivered.set(message, (this.undelivered.get(message) ?? 0) + 1);
   }
 
   /** @throws {InvariantViolation} */

@@ -1,5 +1,6 @@
 import { equals } from '@flotilla/bytes';
 import { badArgument } from '@flotilla/errors/internal';
+import { DEFAULT_MACHINE } from '@flotilla/kv/internal/protocol';
 import { decodeValue, encodeValue } from '@flotilla/machine-format/internal';
 import type { Prng } from '@flotilla/runtime/virtual';
 import { violated } from '../invariants/invariant.js';
@@ -17,18 +18,20 @@ import type { CallTally } from './call-tally.js';
 import { TimerModel } from './timer-model.js';
 import { brokenInvariant, type Invariants } from './user-invariants.js';
 import { valueText } from './value-text.js';
-import { type OutboxTest, type Run, runQuery, type WatchedMachine } from './watched-machine.js';
+import { type Run, runQuery, type WatchedMachine } from './watched-machine.js';
 
-/** What a user wants to have tested. */
-export interface MachineTest extends OutboxTest {
+/** What a user wants to have tested of one machine. */
+export interface MachineTest {
+  readonly watched: WatchedMachine;
+  /** The instances that clients call. Empty if the machine gets only messages. */
   readonly keys: readonly Key[];
   /** What calls see as `this.caller` (default: undefined). */
   readonly callers?: readonly string[] | undefined;
   /** By command or query: draws its arguments. */
   readonly calls: Readonly<Record<string, (random: Prng, state: never) => unknown>>;
   readonly invariants: Invariants<[state: never, key: Key]>;
-  /** Rules for all instances together, while no effect and no message is on its way. */
-  readonly atRest?: Invariants<[states: never]> | undefined;
+  /** Called for each message that no machine of the test takes, as `machine.command`. */
+  readonly onUndelivered?: (message: string, sentBy: DrawnCall) => void;
 }
 
 /** A failure shows this many of the commands that led to it. */
@@ -39,17 +42,18 @@ const RECENT_MAX = 8;
  * state that the one before left, and the user's invariants must hold after it. Its methods throw InvariantViolation.
  */
 export class MachineModel {
-  readonly #watched: WatchedMachine;
-  readonly #test: MachineTest;
+  readonly watched: WatchedMachine;
+  readonly test: MachineTest;
   readonly #tally: CallTally | undefined;
   /** By key: the encoded state, and the last commands. */
   readonly #instances = new Map<Key, { readonly state: Uint8Array; readonly recent: readonly DrawnCall[] }>();
   readonly #timers = new Map<Key, TimerModel>();
   #numbers = 0;
 
-  constructor(watched: WatchedMachine, test: MachineTest, tally?: CallTally) {
-    this.#watched = watched;
-    this.#test = test;
+  constructor(test: MachineTest, tally?: CallTally) {
+    const { watched } = test;
+    this.watched = watched;
+    this.test = test;
     this.#tally = tally;
     for (const key of test.keys) this.start(key, watched.initial, 'initial()');
   }
@@ -71,24 +75,23 @@ export class MachineModel {
   }
 
   #reach(key: Key): void {
-    if (!this.#instances.has(key)) this.start(key, this.#watched.initial, 'initial()');
+    if (!this.#instances.has(key)) this.start(key, this.watched.initial, 'initial()');
   }
 
-  checkAtRest(): void {
-    const states = new Map(this.keys.map((key) => [key, this.state(key)]));
-    const broken = brokenInvariant(this.#test.atRest ?? {}, states as never);
-    if (broken === undefined) return;
-    violated('invariant', `${broken} when all effects and messages have ended.\nThe states: ${valueText(states)}`);
+  /** Such as `the command add(3) on the key "berlin" of stock`. */
+  #textOf(call: DrawnCall): string {
+    const { name } = this.watched;
+    return name === DEFAULT_MACHINE ? callText(call) : `${callText(call)} of ${name}`;
   }
 
   /** Draws a call with the user's functions. */
   draw(prng: Prng, key: Key): DrawnCall {
-    const [name, drawArguments] = prng.pick(Object.entries(this.#test.calls));
+    const [name, drawArguments] = prng.pick(Object.entries(this.test.calls));
     const args = drawArguments(prng, this.state(key) as never);
     if (!Array.isArray(args)) throw badArgument(`calls.${name}`, 'return the arguments as an array', args);
-    const isCommand = Object.hasOwn(this.#watched.original.commands, name);
+    const isCommand = Object.hasOwn(this.watched.original.commands, name);
     const copy = decodeValue(encodeValue(args, `calls.${name}()`)) as unknown[];
-    const caller = this.#test.callers && prng.pick(this.#test.callers);
+    const caller = this.test.callers && prng.pick(this.test.callers);
     return { number: ++this.#numbers, isCommand, key, name, args: copy, caller };
   }
 
@@ -100,7 +103,7 @@ export class MachineModel {
 
   /** Lets a run of a command count. */
   apply(call: DrawnCall, run: Run | Error): Outcome {
-    const what = callText(call);
+    const what = this.#textOf(call);
     if (run instanceof Error) return violated('storable', `${what} is refused: ${run.message}`);
     this.#reach(call.key);
     const { state, recent = [] } = this.#instances.get(call.key) ?? {};
@@ -112,11 +115,12 @@ export class MachineModel {
       const advice = 'Use the UTC methods, or Intl.DateTimeFormat with a timeZone.';
       violated('time-zone', `${what} calls ${run.localTime}, so its result depends on which member leads. ${advice}`);
     }
-    this.#tally?.count(call, run.outcome);
+    this.#tally?.count(this.watched.name, call, run.outcome);
+    for (const message of run.outbox.undelivered) this.test.onUndelivered?.(message, call);
     this.timersOf(call.key).apply(call, run);
     this.#setState(
       call.key,
-      run.removesInstance ? this.#watched.initial : run.after,
+      run.removesInstance ? this.watched.initial : run.after,
       what,
       [...recent, call].slice(-RECENT_MAX),
     );
@@ -126,14 +130,14 @@ export class MachineModel {
   /** The answer to a query in the present state; undefined if it differs from run to run. */
   answer(call: DrawnCall): Outcome | undefined {
     const outcome = this.#query(call);
-    this.#tally?.count(call, outcome);
+    this.#tally?.count(this.watched.name, call, outcome);
     return isSame(outcome, this.#query(call)) ? outcome : undefined;
   }
 
   #query(call: DrawnCall): Outcome {
     let result: unknown;
     try {
-      result = runQuery(this.#watched.original, this.state(call.key), call);
+      result = runQuery(this.watched.original, this.state(call.key), call);
     } catch (error) {
       return thrown(error);
     }
@@ -146,7 +150,7 @@ export class MachineModel {
 
   #setState(key: Key, state: Uint8Array, what: string, recent: readonly DrawnCall[]): void {
     this.#instances.set(key, { state, recent });
-    const broken = brokenInvariant(this.#test.invariants, this.state(key) as never, key);
+    const broken = brokenInvariant(this.test.invariants, this.state(key) as never, key);
     if (broken === undefined) return;
     const commands =
       recent.length > 1 ? `\nThe last commands on this key: ${recent.map(invocationText).join(', ')}` : '';

@@ -7,9 +7,9 @@ import {
   FUNCTION,
   invalidArgument,
   POSITIVE,
-  record,
   WHOLE,
 } from '@flotilla/errors/internal';
+import type { Machines } from '@flotilla/machine';
 import { isMachine } from '@flotilla/machine/internal';
 import { Prng } from '@flotilla/runtime/virtual';
 import { FAULTS } from '../faults/faults.js';
@@ -17,15 +17,14 @@ import { InvariantViolation } from '../invariants/invariant.js';
 import { INVARIANTS } from '../invariants/invariants.js';
 import { SimulationTally } from '../simulation-tally.js';
 import { Simulation, type SimulationResult } from '../simulation.js';
-import { BUSY_INSTANCES } from '../subjects/machine-subject.js';
 import { byteTrial } from './byte-trial.js';
 import { CallTally } from './call-tally.js';
 import type { ByteChecks } from './checked-byte-machine.js';
-import type { MachineTest } from './machine-model.js';
-import type { SimulateMachineOptions, Testable } from './machine-options.js';
+import type { SimulateMachineOptions, SimulateMachinesOptions, Testable, UncheckedOptions } from './machine-options.js';
 import { machinePlan } from './machine-plan.js';
 import type { Trial } from './trial.js';
 import { typedTrial } from './typed-trial.js';
+import { checkedRules } from './user-invariants.js';
 
 /** What a machine has passed. */
 export interface SimulateMachineResult {
@@ -34,6 +33,8 @@ export interface SimulateMachineResult {
   readonly calls: number;
   /** How often each kind of fault took effect. */
   readonly faults: Readonly<Record<string, number>>;
+  /** Only if messages went nowhere, because their machine was not in the test: their number by `machine.command`. */
+  readonly undelivered?: Readonly<Record<string, number>>;
 }
 
 /** A machine failed in the simulator. The message says what went wrong, and how to repeat it. */
@@ -50,44 +51,45 @@ export class SimulationFailure extends Error {
 
 const ONLY_TYPED = ['keys', 'callers', 'name', 'effects', 'atRest'] as const;
 
-type UncheckedOptions = Readonly<
-  Partial<Record<'machine' | 'calls' | 'invariants' | (typeof ONLY_TYPED)[number], unknown>>
->;
-
 const SEEDS = 3;
 
 /**
  * Runs your machine in simulated clusters, with your calls, under crashes, partitions, snapshots, member changes and
- * splits. It needs no test runner.
+ * splits. With `machines`, it runs several together, with the messages between them. It needs no test runner.
  *
  * @throws {SimulationFailure} at the first failure
  * @throws {FlotillaError} InvalidArgument for invalid options
  */
-export async function simulateMachine<M extends Testable>(
-  options: SimulateMachineOptions<M>,
+export async function simulateMachine<M extends Testable | Machines>(
+  options: SimulateMachineOptions<M> | SimulateMachinesOptions<M>,
 ): Promise<SimulateMachineResult> {
-  checkOptionNames(options, ['machine', 'calls', 'invariants', ...ONLY_TYPED, 'seeds', 'seed']);
+  checkOptionNames(options, ['machine', 'machines', 'calls', 'invariants', ...ONLY_TYPED, 'seeds', 'seed']);
   checkOptions(options, { seeds: POSITIVE, seed: WHOLE });
-  const { seed: only, seeds = SEEDS, invariants = {} } = options;
+  const { seed: only, seeds = SEEDS } = options;
   if (only !== undefined && options.seeds !== undefined) throw invalidArgument('seed', 'give seed or seeds, not both');
-  for (const [name, rule] of Object.entries(record('invariants', invariants)))
-    check(`invariants.${name}`, rule, FUNCTION);
   const tally = new SimulationTally();
   const calls = new CallTally();
   const last = only ?? seeds;
   for (let seed = only ?? 1; seed <= last; seed++) tally.add(await runSeed(options, seed, calls, seed === last));
   const total = tally.result();
-  return { seeds: total.seeds, calls: total.operations, faults: Object.fromEntries(total.counts) };
+  const result = { seeds: total.seeds, calls: total.operations, faults: Object.fromEntries(total.counts) };
+  if (calls.undelivered.size === 0) return result;
+  console.warn(
+    `flotilla: the messages ${[...calls.undelivered.keys()].join(', ')} went nowhere, so nothing that follows them was ` +
+      'tested. Pass all machines to simulateMachine, in the option machines.',
+  );
+  return { ...result, undelivered: Object.fromEntries(calls.undelivered) };
 }
 
 function trialOf(options: UncheckedOptions, tally: CallTally, report: (violation: InvariantViolation) => void): Trial {
-  const { machine, calls, invariants = {}, keys = BUSY_INSTANCES } = options;
-  if (isMachine(machine)) return typedTrial(machine, { ...options, invariants, keys } as MachineTest, tally);
+  const { machine, machines, calls } = options;
+  if (machines !== undefined || isMachine(machine)) return typedTrial(options, tally);
   if (typeof machine !== 'function')
     throw badArgument('machine', 'be the result of defineMachine, or a function that creates a StateMachine', machine);
   const misplaced = ONLY_TYPED.find((option) => options[option] !== undefined);
   if (misplaced !== undefined) throw invalidArgument(misplaced, `only a typed machine has ${misplaced}`);
   check('calls', calls, FUNCTION);
+  const invariants = checkedRules('invariants', options.invariants ?? {});
   return byteTrial({ create: machine, invariants, report } as ByteChecks<StateMachine>, calls as () => Uint8Array);
 }
 

@@ -1,12 +1,13 @@
-// Runs a typed machine without a cluster: from its initial state, and from states of each earlier version.
-import type { AnyMachine } from '@flotilla/machine';
+// Runs typed machines without a cluster: from their initial states, and from states of each earlier version.
+import type { AnyMachine, Failure } from '@flotilla/machine';
 import { checkState, decodeValue, encodeValue } from '@flotilla/machine-format/internal';
 import { checkName, failureOf, runContext, versionsOf } from '@flotilla/machine/internal';
 import type { Prng } from '@flotilla/runtime/virtual';
 import { InvariantViolation, violated } from '../invariants/invariant.js';
+import { ApplicationModel, type ApplicationTest } from './application-model.js';
 import type { DrawnCall } from './call-outcome.js';
 import { CallTally } from './call-tally.js';
-import { MachineModel, type MachineTest } from './machine-model.js';
+import type { MachineModel } from './machine-model.js';
 import { withSeededOutside } from './outside-reads.js';
 import type { TimerModel } from './timer-model.js';
 import { REHEARSED_CALLS } from './trial.js';
@@ -25,86 +26,87 @@ const TIMERS_PER_GAP = 20;
 const SENT_PER_GAP = 20;
 const ATTEMPTS_MAX = 10;
 
+/** How an effect or a message has ended. */
+interface Ending {
+  readonly failure?: Failure | undefined;
+  readonly result?: unknown;
+}
+
 /** Its methods throw InvariantViolation. */
 export class TypedRehearsal {
-  readonly #watched: WatchedMachine;
-  readonly #test: MachineTest;
+  readonly #test: ApplicationTest;
   readonly #prng: Prng;
   #now = FIXED_OUTSIDE.now;
   #timersSet = 0;
-  /** The effects and messages on their way, the oldest first. */
-  #sent: Sent[] = [];
+  /** The effects and messages on their way by their ids, the oldest first. */
+  readonly #sent = new Map<string, Sent>();
 
-  constructor(watched: WatchedMachine, test: MachineTest, prng: Prng) {
-    this.#watched = watched;
+  constructor(test: ApplicationTest, prng: Prng) {
     this.#test = test;
     this.#prng = prng;
   }
 
   async run(tally: CallTally): Promise<void> {
-    await this.#makeCalls(new MachineModel(this.#watched, this.#test, tally), true);
-    for (const earlier of versionsOf(this.#watched.original).slice(0, -1)) {
-      try {
-        await this.#upgradeFrom(earlier);
-      } catch (error) {
-        if (!(error instanceof InvariantViolation)) throw error;
-        violated('upgrade', `an instance of version ${earlier.version} fails. ${error.message}`);
+    await this.#makeCalls(new ApplicationModel(this.#test, tally), true);
+    for (const { watched } of this.#test.machines) {
+      for (const earlier of versionsOf(watched.original).slice(0, -1)) {
+        try {
+          await this.#upgradeFrom(watched, earlier);
+        } catch (error) {
+          if (!(error instanceof InvariantViolation)) throw error;
+          const machine = this.#test.isByName === true ? ` of ${watched.name}` : '';
+          violated('upgrade', `an instance of version ${earlier.version}${machine} fails. ${error.message}`);
+        }
       }
     }
   }
 
-  /** @param isWhole Whether the model has seen all that the instances have sent */
-  async #makeCalls(model: MachineModel, isWhole: boolean): Promise<void> {
-    this.#sent = [];
+  /** @param isWhole Whether the models have seen all that the instances have sent */
+  async #makeCalls(application: ApplicationModel, isWhole: boolean): Promise<void> {
+    this.#sent.clear();
     for (let calls = 0; calls < REHEARSED_CALLS; calls++) {
-      const call = model.draw(this.#prng, this.#prng.pick(this.#test.keys));
+      const { model, key } = this.#prng.pick(application.targets);
+      const call = model.draw(this.#prng, key);
       if (call.isCommand) this.#applyAfterGap(model, call);
       else model.answer(call);
       // A result may be late, so commands sometimes come before it.
-      for (let count = 0; count < SENT_PER_GAP && this.#sent.length > 0 && this.#prng.chance(0.7); count++) {
-        await this.#end(model, this.#sent[0] as Sent);
+      for (let count = 0; count < SENT_PER_GAP && this.#sent.size > 0 && this.#prng.chance(0.7); count++) {
+        await this.#endOldest(application);
       }
-      if (isWhole && this.#sent.length === 0) model.checkAtRest();
+      if (isWhole && this.#sent.size === 0) application.checkAtRest();
     }
   }
 
   /** Runs the oldest effect or message, and the command that hears of it. */
-  async #end(model: MachineModel, oldest: Sent): Promise<void> {
-    const { error, result } =
+  async #endOldest(application: ApplicationModel): Promise<void> {
+    const [id, oldest] = this.#sent.entries().next().value as [string, Sent];
+    const sender = application.of(oldest.from.machine);
+    const { failure, result } =
       oldest.to === undefined
-        ? await this.#runEffect(oldest)
-        : { error: this.#apply(model, deliveryOf(oldest, this.#watched.name)).failure, result: undefined };
+        ? await runEffect(sender.watched, id, oldest)
+        : this.#deliver(application.of(oldest.to.machine), oldest);
     // The message may have removed its own sender.
-    const sent = this.#sent.shift() as Sent;
-    const command = error === undefined ? sent.done : sent.failed;
-    if (command !== undefined) this.#apply(model, reportOf(sent, command, error ?? result));
+    const sent = this.#sent.get(id) as Sent;
+    this.#sent.delete(id);
+    const command = failure === undefined ? sent.done : sent.failed;
+    if (command !== undefined) this.#apply(sender, reportOf(sent, command, failure ?? result));
   }
 
-  async #runEffect(sent: Sent): Promise<{ readonly error?: unknown; readonly result?: unknown }> {
-    const context = {
-      id: sent.number.toString(16).padStart(32, '0'),
-      key: sent.from,
-      signal: new AbortController().signal,
-    };
-    for (let number = 1; ; number++) {
-      try {
-        return { result: await attempt(this.#watched.standIns, { ...context, attempt: number }, sent) };
-      } catch (error) {
-        if (number === ATTEMPTS_MAX || (error as { retry?: unknown } | undefined)?.retry === false)
-          return { error: failureOf(error) };
-      }
-    }
+  #deliver(receiver: MachineModel, message: Sent): Ending {
+    const call = deliveryOf(message);
+    const { failure } = this.#apply(receiver, call);
+    return { failure: failure && { ...failure, to: { machine: receiver.watched.name, key: call.key } } };
   }
 
   #apply(model: MachineModel, call: DrawnCall): Run {
-    const run = this.#command(this.#watched.original, model.state(call.key), call, model.timersOf(call.key));
+    const { watched } = model;
+    const run = this.#command(watched, watched.original, model.state(call.key), call, model.timersOf(call.key));
     model.apply(call, run);
-    const { sent, removesInstance } = run as Run;
-    this.#sent.push(...sent);
-    if (removesInstance) {
-      this.#sent = this.#sent.map((each) =>
-        each.from === call.key ? { ...each, done: undefined, failed: undefined } : each,
-      );
+    const { outbox, removesInstance } = run as Run;
+    for (const [id, sent] of outbox.sent) this.#sent.set(id, sent);
+    for (const id of outbox.cancelled) this.#sent.delete(id);
+    for (const [id, sent] of removesInstance ? this.#sent : []) {
+      if (isFrom(sent, watched, call)) this.#sent.set(id, { ...sent, done: undefined, failed: undefined });
     }
     return run as Run;
   }
@@ -127,9 +129,16 @@ export class TypedRehearsal {
     return this.#prng.integer(0, this.#prng.pick(GAPS_MS));
   }
 
-  #command(machine: AnyMachine, state: unknown, call: DrawnCall, waiting?: TimerModel): Run | Error {
+  #command(
+    watched: WatchedMachine,
+    machine: AnyMachine,
+    state: unknown,
+    call: DrawnCall,
+    waiting?: TimerModel,
+  ): Run | Error {
     const timerOf = (id: string): Uint8Array | undefined => (waiting?.has(id) === true ? new Uint8Array(0) : undefined);
     const timers = { timers: 0, timersSet: this.#timersSet, timerOf };
+    const { name, hasReceiver } = watched;
     const circumstances = {
       key: call.key,
       caller: undefined,
@@ -137,54 +146,84 @@ export class TypedRehearsal {
       random: () => this.#prng.float(),
       timers,
       post: {
-        newId: () => `${this.#prng.float()}`,
-        checkReceiver: (_: string, name: string) => checkName('command', name, machine.commands),
+        newId: () =>
+          Math.floor(this.#prng.float() * 2 ** 52)
+            .toString(16)
+            .padStart(32, '0'),
+        checkReceiver: (receiver: string, command: string) => {
+          if (receiver === name) checkName('command', command, machine.commands);
+        },
+      },
+      keysOfEffect: (id: string) => {
+        const sent = this.#sent.get(id);
+        return sent !== undefined && sent.to === undefined && isFrom(sent, watched, call) ? [id] : [];
       },
     };
     const { context, actions } = runContext(circumstances, machine);
     const run = runOrError(() =>
-      runCommand(machine, context, state, call, { name: this.#watched.name, isEnding: false }),
+      runCommand(machine, context, state, call, { name, version: machine.version, hasReceiver, isEnding: false }),
     );
     this.#timersSet = actions.timers?.timersSet ?? this.#timersSet;
     return run;
   }
 
   /** The earlier version gets the calls that it has too. Each of its states must migrate, and the last one is used on. */
-  async #upgradeFrom(earlier: AnyMachine): Promise<void> {
+  async #upgradeFrom(watched: WatchedMachine, earlier: AnyMachine): Promise<void> {
     const tally = new CallTally();
-    const model = new MachineModel(this.#watched, this.#test, tally);
+    const application = new ApplicationModel(this.#test, tally);
+    const model = application.of(watched.name);
     const initial = encodeValue(withSeededOutside(FIXED_OUTSIDE, earlier.initial));
-    checkFields(decodeValue(this.#watched.initial) as object, decodeValue(this.#migrated(earlier, initial)) as object);
-    for (const key of this.#test.keys) {
+    checkFields(
+      decodeValue(watched.initial) as object,
+      decodeValue(migratedState(watched, earlier, initial)) as object,
+    );
+    for (const key of model.test.keys) {
       let state = initial;
       for (let calls = 0; calls < EARLIER_CALLS; calls++) {
-        model.start(key, this.#migrated(earlier, state), 'migrate()');
+        model.start(key, migratedState(watched, earlier, state), 'migrate()');
         const call = model.draw(this.#prng, key);
         if (!Object.hasOwn(earlier.commands, call.name)) continue;
         this.#now += this.#gapMs();
-        const run = this.#command(earlier, decodeValue(state), { ...call, isCommand: true });
+        const run = this.#command(watched, earlier, decodeValue(state), { ...call, isCommand: true });
         if (!(run instanceof Error)) state = run.removesInstance ? initial : run.after;
       }
     }
-    await this.#makeCalls(model, false);
+    await this.#makeCalls(application, false);
     // A command may rightly refuse an instance that was used before.
     tally.check(({ isTypeError }) => isTypeError === true);
   }
+}
 
-  #migrated({ version }: AnyMachine, stored: Uint8Array): Uint8Array {
-    let state = stored;
-    for (const { migrate = (old: object) => old } of versionsOf(this.#watched.original).slice(version)) {
-      const old = decodeValue(state) as never;
-      try {
-        const next = withSeededOutside(FIXED_OUTSIDE, () => migrate(old));
-        checkState(next, 'migrate()');
-        state = encodeValue(next);
-      } catch (error) {
-        violated('migrate', `it throws (${messageOf(error)}) for the state ${valueText(decodeValue(state))}`);
-      }
+function migratedState(watched: WatchedMachine, { version }: AnyMachine, stored: Uint8Array): Uint8Array {
+  let state = stored;
+  for (const { migrate = (old: object) => old } of versionsOf(watched.original).slice(version)) {
+    const old = decodeValue(state) as never;
+    try {
+      const next = withSeededOutside(FIXED_OUTSIDE, () => migrate(old));
+      checkState(next, 'migrate()');
+      state = encodeValue(next);
+    } catch (error) {
+      violated('migrate', `it throws (${messageOf(error)}) for the state ${valueText(decodeValue(state))}`);
     }
-    return state;
   }
+  return state;
+}
+
+async function runEffect({ standIns }: WatchedMachine, id: string, sent: Sent): Promise<Ending> {
+  const context = { id, key: sent.from.key, signal: new AbortController().signal };
+  for (let number = 1; ; number++) {
+    try {
+      return { result: await attempt(standIns, { ...context, attempt: number }, sent) };
+    } catch (error) {
+      if (number < ATTEMPTS_MAX && (error as { retry?: unknown } | undefined)?.retry !== false) continue;
+      // Every other effect fails as if a crash had interrupted an earlier attempt.
+      return { failure: { ...failureOf(error), ...(sent.number % 2 === 0 && { outcome: 'unknown' }) } };
+    }
+  }
+}
+
+function isFrom({ from }: Sent, { name }: WatchedMachine, { key }: DrawnCall): boolean {
+  return from.machine === name && from.key === key;
 }
 
 function checkFields(initial: object, migrated: object): void {

@@ -7,13 +7,15 @@ import {
   type Failure,
 } from '@flotilla/machine';
 import { callOf, decodeValue, encodeValue } from '@flotilla/machine-format/internal';
-import { argumentsOf, effectNamesOf, type Effects, failureOf } from '@flotilla/machine/internal';
+import { argumentsOf, effectNamesOf, type Effects, failureOf, isItemId } from '@flotilla/machine/internal';
 import { type DrawnCall, type Outcome, returned, thrown } from './call-outcome.js';
 import { withSeededOutside } from './outside-reads.js';
 import {
   attempt,
   deliveryOf,
+  emptyOutbox,
   errorWith,
+  type Outbox,
   recordingOutbox,
   reportOf,
   type Sent,
@@ -37,7 +39,7 @@ export interface Run {
   readonly localTime: string | undefined;
   /** Empty if it threw. */
   readonly timerSteps: readonly TimerStep[];
-  readonly sent: readonly Sent[];
+  readonly outbox: Outbox;
   readonly removesInstance: boolean;
   /** Set if it threw. */
   readonly failure?: Failure;
@@ -54,6 +56,8 @@ export interface RunMark {
 export interface OutboxTest {
   readonly name?: string | undefined;
   readonly effects?: Effects | undefined;
+  /** Default: the machine's own instances are the only receivers. */
+  readonly hasReceiver?: Surroundings['hasReceiver'] | undefined;
 }
 
 /** What `initial`, `migrate` and queries see of the outside, so that they give the same everywhere. */
@@ -105,7 +109,7 @@ export function runCommand(
       (name) => (localTime ??= name),
     );
   } catch (error) {
-    const nothing = { after: before, timerSteps: [], sent: [], removesInstance: false };
+    const nothing = { after: before, timerSteps: [], outbox: emptyOutbox(), removesInstance: false };
     return { now, before, outcome: thrown(error), localTime, failure: failureOf(error), ...nothing };
   }
   return { now, before, after: encodeValue(state, 'state'), outcome: returned(result), localTime, ...actions };
@@ -115,14 +119,15 @@ function recordingContext(
   real: CommandContext,
   running: DrawnCall,
   surroundings: Surroundings,
-): { readonly context: CommandContext; readonly actions: Pick<Run, 'timerSteps' | 'sent' | 'removesInstance'> } {
+): { readonly context: CommandContext; readonly actions: Pick<Run, 'timerSteps' | 'outbox' | 'removesInstance'> } {
   const [{ key, caller, sender }, { isEnding }] = [running, surroundings];
-  const actions = { timerSteps: [] as TimerStep[], sent: [] as Sent[], removesInstance: false };
+  const actions = { timerSteps: [] as TimerStep[], outbox: emptyOutbox(), removesInstance: false };
   const context: CommandContext = {
     ...real,
-    ...recordingOutbox(real, running, surroundings, actions.sent),
+    ...recordingOutbox(real, running, surroundings, actions.outbox),
     caller,
     sender,
+    argumentsVersion: running.isTimer === true ? surroundings.version : running.senderVersion,
     schedule(given, name, ...args) {
       const [at, number] = [isEnding ? NEVER_MS : given, Math.floor(real.random() * 2 ** 52)];
       const call = {
@@ -139,7 +144,8 @@ function recordingContext(
     },
     cancel(id) {
       const wasWaiting = real.cancel(id);
-      actions.timerSteps.push({ kind: 'cancel', id: id ?? '', wasWaiting });
+      if (id === undefined || !isItemId(id)) actions.timerSteps.push({ kind: 'cancel', id: id ?? '', wasWaiting });
+      else if (wasWaiting) actions.outbox.cancelled.push(id);
       return wasWaiting;
     },
     remove() {
@@ -159,6 +165,8 @@ function recordingContext(
 export class WatchedMachine implements Surroundings {
   readonly original: AnyMachine;
   readonly name: string;
+  readonly version: number;
+  readonly hasReceiver: Surroundings['hasReceiver'];
   readonly standIns: Effects;
   /** The machine and its edited forms. Their functions take one argument: the whole `DrawnCall`. */
   readonly editions: readonly AnyMachine[];
@@ -179,10 +187,12 @@ export class WatchedMachine implements Surroundings {
   constructor(
     original: AnyMachine,
     edits: readonly AnyMachine['commands'][] = [],
-    { name = 'default', effects: standIns = {} }: OutboxTest = {},
+    { name = 'default', effects: standIns = {}, hasReceiver = (machine) => machine === name }: OutboxTest = {},
   ) {
     this.original = original;
     this.name = name;
+    this.version = original.version;
+    this.hasReceiver = hasReceiver;
     this.standIns = standIns;
     const effects = Object.fromEntries(effectNamesOf([original]).map((each) => [each, attempting(this)]));
     this.initial = encodeValue(withSeededOutside(FIXED_OUTSIDE, original.initial));
@@ -226,7 +236,7 @@ function callIn(
 ): DrawnCall {
   if (ended !== undefined) return reportOf(ended as Sent, name, given);
   if (sender === undefined) return given as DrawnCall;
-  const call = deliveryOf(given as Sent, watched.name);
+  const call = deliveryOf(given as Sent);
   watched.deliveries.set(call.number, call);
   return call;
 }

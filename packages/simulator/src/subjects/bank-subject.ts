@@ -58,5 +58,5 @@ export function bankSubject(): Subject {
   };
   const watched = new WatchedMachine(account, [], { effects: account.effects });
   const deploys = new BrokenDeploys(watched.editions[0] as AnyMachine);
-  return machineSubject(watched, { keys: BUSY_INSTANCES, calls, invariants, atRest }, { deploys });
+  return machineSubject({ machines: [{ watched, keys: BUSY_INSTANCES, calls, invariants }], atRest }, { deploys });
 }

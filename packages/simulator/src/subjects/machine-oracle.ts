@@ -1,5 +1,5 @@
 import { isFlotillaError } from '@flotilla/errors';
-import { decodeCommand, errorOfAnswer, instanceOfHead } from '@flotilla/kv/internal/protocol';
+import { type CallOperation, decodeCommand, errorOfAnswer, instanceOfHead } from '@flotilla/kv/internal/protocol';
 import { decodeAnswer } from '@flotilla/kv/protocol';
 import { decodeReply, settle } from '@flotilla/machine-format/internal';
 import { decodeEntry } from '@flotilla/machine/internal';
@@ -45,7 +45,8 @@ export class MachineOracle {
   readonly #logged = new Set<string>();
 
   /** @param clocks The wall clocks of the running nodes */
-  constructor(model: MachineModel, watched: WatchedMachine, clocks: () => readonly number[]) {
+  constructor(model: MachineModel, clocks: () => readonly number[]) {
+    const { watched } = model;
     this.#watched = watched;
     this.#clocks = clocks;
     this.#model = model;
@@ -72,23 +73,22 @@ export class MachineOracle {
       errorOfAnswer(answer) !== undefined
     )
       return;
-    if (envelope.kind === 'bare') return this.#appliedForLeader(envelope.command);
+    const { operation } = decodeCommand(envelope.command);
+    if (operation.kind !== 'call' || instanceOfHead(operation.key)?.machine !== this.#watched.name) return;
+    if (envelope.kind === 'bare') return this.#appliedForLeader(operation);
     const id = sessionCommandKey(group, envelope);
     const decoded = decodeAnswer(answer).answer;
     if (decoded.kind !== 'call' || this.#logged.has(id)) return;
     this.#logged.add(id);
     const reply = decodeReply(decoded.result);
-    const { operation } = decodeCommand(envelope.command);
     const hasApplied = reply.kind === 'outcomes' && reply.outcomes.length > 0;
-    if (hasApplied && operation.kind === 'call' && operation.effect !== undefined)
-      this.outbox.count(decodeEntry(operation.body));
+    if (hasApplied && operation.effect !== undefined) this.outbox.count(decodeEntry(operation.body));
     for (const mark of reply.kind === 'outcomes' ? reply.outcomes.map(markOf) : [])
       if (mark !== undefined) this.#count(mark);
   }
 
-  #appliedForLeader(command: Uint8Array): void {
-    const { operation } = decodeCommand(command);
-    if (operation.kind !== 'call' || operation.effect === undefined) return;
+  #appliedForLeader(operation: CallOperation): void {
+    if (operation.effect === undefined) return;
     const key = instanceOfHead(operation.key)?.key;
     const entry = decodeEntry(operation.body);
     this.outbox.count(entry);

@@ -6,6 +6,7 @@ import { simulate, type SimulateOptions } from '../simulate.js';
 import type { SimulationResult } from '../simulation.js';
 import { bankSubject } from './bank-subject.js';
 import type { Access } from './machine-subject.js';
+import { shopSubject } from './shop-subject.js';
 import { warehouseSubject } from './warehouse-subject.js';
 
 const BUSY: Omit<SimulateOptions, 'seeds'> = {
@@ -62,6 +63,19 @@ test('money that moves by messages and effects keeps its sum', async () => {
   const result = await simulate({ ...BUSY, seeds: { from: 2, to: 2 }, workload, subject: bankSubject() });
   expect(result.violations.map(({ violation }) => violation)).toEqual([]);
   expect(result.counts.get('split')).toBeGreaterThan(0);
+});
+
+test('an order saga balances through a deploy from euros to cents, and through effects that crash', async () => {
+  const faults = ['split', 'connection-reset'];
+  const result = await simulate({
+    ...BUSY,
+    faults,
+    faultsMs: 30_000,
+    seeds: { from: 1, to: 1 },
+    subject: shopSubject(),
+  });
+  expect(result.violations.map(({ violation }) => violation)).toEqual([]);
+  expect([...result.counts.keys()]).toEqual(expect.arrayContaining(['deploy', 'crashing-effect', 'split']));
 });
 
 test('a wrong clock does not delay the command that hears how an effect or message ended', async () => {

@@ -1,18 +1,18 @@
 import { FlotillaClient } from '@flotilla/client';
 import { isFlotillaError } from '@flotilla/errors';
-import type { KvGroups } from '@flotilla/kv';
 import { FeatureLevel } from '@flotilla/kv/internal/protocol';
 import type { AnyMachine, Instances } from '@flotilla/machine';
-import { instancesOf, machinesByName, storesOfMachines } from '@flotilla/machine/internal';
+import { instancesOf, storesOfMachines } from '@flotilla/machine/internal';
 import { delay } from '@flotilla/runtime';
 import type { Prng } from '@flotilla/runtime/virtual';
 import { violated } from '../invariants/invariant.js';
-import { callText, type DrawnCall, isSame, type Key, returned, thrown } from '../machines/call-outcome.js';
-import { MachineModel, type MachineTest } from '../machines/machine-model.js';
+import { ApplicationModel, type ApplicationTest, type Target } from '../machines/application-model.js';
+import { callText, type DrawnCall, isSame, returned, thrown } from '../machines/call-outcome.js';
+import type { MachineModel } from '../machines/machine-model.js';
 import { valueText } from '../machines/value-text.js';
 import type { Run, RunMark, WatchedMachine } from '../machines/watched-machine.js';
 import type { Observation } from '../observation/observation.js';
-import { kvApplicationWith } from '../world/application.js';
+import { type ApplicationLife, kvApplicationWith } from '../world/application.js';
 import { type BrokenDeploys, isFromBrokenDeploy } from './broken-deploys.js';
 import { kvSubject } from './kv-subject.js';
 import { MachineOracle } from './machine-oracle.js';
@@ -26,26 +26,26 @@ export type Access = (machine: AnyMachine, client: FlotillaClient) => Instances<
 
 interface SubjectOptions {
   readonly access?: Access | undefined;
+  /** Only for a test of one machine. */
   readonly deploys?: BrokenDeploys;
 }
 
-/** The key-value server with a typed machine, and clients that call its instances. */
-export function machineSubject(watched: WatchedMachine, test: MachineTest, options: SubjectOptions = {}): Subject {
-  const { editions } = watched;
-  const editionAt = (chance: number): AnyMachine => editions[Math.floor(chance * editions.length)] as AnyMachine;
+/** The key-value server with typed machines, and clients that call their instances. */
+export function machineSubject(test: ApplicationTest, options: SubjectOptions = {}): Subject {
+  const editionOf = ({ editions }: WatchedMachine, { node, runtime }: ApplicationLife): AnyMachine =>
+    options.deploys?.editionFor(node) ?? (editions[Math.floor(runtime.random() * editions.length)] as AnyMachine);
   // The oracle checks the timers that throw, and the simulator itself fails effects.
-  const groupsOf = (machine: AnyMachine): KvGroups =>
-    storesOfMachines(machinesByName({ machine }), { onTimerFailed: () => undefined, printsFailures: false }).groups;
+  const quiet = { onTimerFailed: () => undefined, printsFailures: false };
   return {
     ...kvSubject,
     raisesLevelAtOnce: true,
     application: {
-      open: (context) =>
-        kvApplicationWith(() =>
-          groupsOf(options.deploys?.editionFor(context.node) ?? editionAt(context.runtime.random())),
-        ).open(context),
+      open(life) {
+        const machines = new Map(test.machines.map(({ watched }) => [watched.name, editionOf(watched, life)]));
+        return kvApplicationWith(() => storesOfMachines(machines, quiet).groups).open(life);
+      },
     },
-    workload: (context) => new MachineWorkload(context, watched, test, options),
+    workload: (context) => new MachineWorkload(context, test, options),
   };
 }
 
@@ -65,36 +65,32 @@ const LOOPS = 3;
 
 type Methods = Readonly<Record<string, (...args: unknown[]) => Promise<unknown>>>;
 
+/** The instances of each machine, through one client. */
+type Caller = ReadonlyMap<MachineModel, Instances<AnyMachine>>;
+
 /** Clients with sessions and short attempts, so that they often send a command again. */
 class MachineWorkload implements Workload {
   operations = 0;
   readonly undecided = 0;
   readonly #context: WorkloadContext;
-  readonly #model: MachineModel;
-  readonly #oracle: MachineOracle;
-  readonly #keys: MachineTest['keys'];
-  readonly #watched: WatchedMachine;
+  readonly #application: ApplicationModel;
+  readonly #oracles: ReadonlyMap<MachineModel, MachineOracle>;
   readonly #access: Access | undefined;
   readonly #deploys: BrokenDeploys | undefined;
   readonly #clients: FlotillaClient[] = [];
   readonly #loops: Promise<void>[] = [];
-  #prober: Instances<AnyMachine> | undefined;
+  #prober: Caller | undefined;
   #isStopped = false;
   #isProbing = false;
   #failure: Error | undefined;
 
-  constructor(
-    context: WorkloadContext,
-    watched: WatchedMachine,
-    test: MachineTest,
-    { access, deploys }: SubjectOptions,
-  ) {
+  constructor(context: WorkloadContext, test: ApplicationTest, { access, deploys }: SubjectOptions) {
     this.#context = context;
-    watched.reset();
-    this.#model = new MachineModel(watched, test);
-    this.#oracle = new MachineOracle(this.#model, watched, () => this.#clocks());
-    this.#keys = test.keys;
-    this.#watched = watched;
+    for (const { watched } of test.machines) watched.reset();
+    this.#application = new ApplicationModel(test);
+    this.#oracles = new Map(
+      this.#application.machines.map((model) => [model, new MachineOracle(model, () => this.#clocks())]),
+    );
     this.#access = access;
     this.#deploys = deploys;
   }
@@ -105,7 +101,7 @@ class MachineWorkload implements Workload {
 
   observe(observation: Observation): void {
     if (this.#failure !== undefined) throw this.#failure;
-    this.#oracle.observe(observation);
+    for (const oracle of this.#oracles.values()) oracle.observe(observation);
   }
 
   async start(): Promise<void> {
@@ -113,33 +109,38 @@ class MachineWorkload implements Workload {
     this.#prober = await this.#connect('prober', 2_000);
     for (let number = 1; number <= plan.clients; number++) {
       const own = prng.fork(`client ${number}`);
-      const instances = await this.#connect(`client${number}`, own.pick([200, 1_000]));
+      const caller = await this.#connect(`client${number}`, own.pick([200, 1_000]));
       for (let loop = 1; loop <= LOOPS; loop++) {
-        const running = this.#loop(instances, own.fork(loop));
+        const running = this.#loop(caller, own.fork(loop));
         this.#loops.push(running.catch((error: unknown) => void (this.#failure ??= error as Error)));
       }
     }
   }
 
-  async #connect(name: string, attemptTimeoutMs: number): Promise<Instances<AnyMachine>> {
+  async #connect(name: string, attemptTimeoutMs: number): Promise<Caller> {
     const { world, network, endpoints } = this.#context.cluster;
     const runtime = world.createRuntime();
     const transports = [network.transport(name, { runtime })];
     const connectTimeoutMs = PROBE_TIMEOUT_MS;
     const client = await FlotillaClient.connect({ endpoints, transports, runtime, connectTimeoutMs, attemptTimeoutMs });
     this.#clients.push(client);
-    // Every other client calls without the machine's code.
-    if (this.#access === undefined && this.#clients.length % 2 === 0) return client.machine();
-    return (this.#access ?? instancesOf)(this.#watched.editions[0] as AnyMachine, client);
+    const instancesFor = ({ name: machine, editions }: WatchedMachine): Instances<AnyMachine> => {
+      const code = editions[0] as AnyMachine;
+      if (this.#access !== undefined) return this.#access(code, client);
+      // Every other client calls without the machine's code.
+      return this.#clients.length % 2 === 0 ? client.machine(machine) : instancesOf(code, client, undefined, machine);
+    };
+    return new Map(this.#application.machines.map((model) => [model, instancesFor(model.watched)]));
   }
 
-  async #loop(instances: Instances<AnyMachine>, prng: Prng): Promise<void> {
+  async #loop(caller: Caller, prng: Prng): Promise<void> {
     const { cluster, plan } = this.#context;
     while (!this.#isStopped) {
       await delay(cluster.director, prng.integer(1, 2 * LOOPS * plan.pauseMs));
       if (!this.#logsChanges) continue;
       if (this.operations === 0) this.#deploys?.begin(cluster, prng);
-      await this.#call(instances, this.#model.draw(prng, prng.pick(this.#keys)), prng.pick(TIMEOUTS_MS));
+      const { model, key } = prng.pick(this.#application.targets);
+      await this.#call(caller, model, model.draw(prng, key), prng.pick(TIMEOUTS_MS));
     }
   }
 
@@ -149,17 +150,18 @@ class MachineWorkload implements Workload {
   }
 
   /** Resolves to whether the call was answered. */
-  async #call(instances: Instances<AnyMachine>, call: DrawnCall, timeoutMs: number): Promise<boolean> {
+  async #call(caller: Caller, model: MachineModel, call: DrawnCall, timeoutMs: number): Promise<boolean> {
+    const oracle = this.#oracles.get(model) as MachineOracle;
     this.operations++;
-    this.#oracle.begin(call);
+    oracle.begin(call);
     let answer: unknown;
     let outcomeOf = returned;
     try {
-      const instance = instances.of(call.key, { timeoutMs }) as Methods;
+      const instance = caller.get(model)?.of(call.key, { timeoutMs }) as Methods;
       answer = await instance[call.name]?.(call);
     } catch (error) {
       if (this.#deploys !== undefined && isFromBrokenDeploy(error)) {
-        this.#oracle.failed(call, {
+        oracle.failed(call, {
           code: 'InvalidArgument',
           outcome: isFlotillaError(error) ? error.outcome : 'definite',
         });
@@ -168,26 +170,27 @@ class MachineWorkload implements Workload {
       if (isFlotillaError(error)) {
         if (REFUSALS.has(error.code)) violated('storable', `${callText(call)} is refused: ${error.message}`);
         if (error.code === 'Internal') throw error;
-        this.#oracle.failed(call, error);
+        oracle.failed(call, error);
         return false;
       }
       [answer, outcomeOf] = [error, thrown];
     }
-    if (call.isCommand) this.#oracle.commandAnswered(call, answer as RunMark);
-    else this.#oracle.queryAnswered(call, outcomeOf(answer));
-    if (call.isCommand && this.#isProbing) this.#checkTime(call, answer as RunMark);
+    if (call.isCommand) oracle.commandAnswered(call, answer as RunMark);
+    else oracle.queryAnswered(call, outcomeOf(answer));
+    if (call.isCommand && this.#isProbing) this.#checkTime(model, call, answer as RunMark);
     return true;
   }
 
   /** Once the clocks are right again, no instance may keep the time of a wrong one. */
-  #checkTime(call: DrawnCall, { run }: RunMark): void {
-    const aheadMs = (this.#watched.runs.get(run) as Run).now - Math.max(...this.#clocks());
+  #checkTime({ watched }: MachineModel, call: DrawnCall, { run }: RunMark): void {
+    const aheadMs = (watched.runs.get(run) as Run).now - Math.max(...this.#clocks());
     if (aheadMs > AHEAD_MS_MAX)
       violated('timers', `in ${callText(call)}, this.now was ${aheadMs} ms ahead of all clocks`);
   }
 
   async stop(): Promise<void> {
-    this.#isStopped = this.#watched.isEnding = true;
+    this.#isStopped = true;
+    for (const { watched } of this.#application.machines) watched.isEnding = true;
     await Promise.all(this.#loops);
     this.#deploys?.end();
   }
@@ -198,8 +201,8 @@ class MachineWorkload implements Workload {
     if (this.#prober === undefined || !this.#logsChanges) return;
     await this.#deploys?.takeBack(cluster);
     this.#isProbing = true;
-    for (const key of this.#keys) {
-      while (!(await this.#call(this.#prober, this.#model.draw(prng, key), PROBE_TIMEOUT_MS)))
+    for (const { model, key } of this.#application.targets) {
+      while (!(await this.#call(this.#prober, model, model.draw(prng, key), PROBE_TIMEOUT_MS)))
         await delay(cluster.director, RETRY_MS);
     }
   }
@@ -207,31 +210,32 @@ class MachineWorkload implements Workload {
   async check(): Promise<void> {
     if (this.#failure !== undefined) throw this.#failure;
     await this.#awaitOutboxes();
-    for (const key of this.#keys) {
-      await this.#awaitDueTimers(key);
-      await this.#checkStored(key);
+    for (const instance of this.#application.instances) {
+      await this.#awaitDueTimers(instance);
+      await this.#checkStored(instance);
     }
   }
 
   /** All effects and messages must end, and leave no key behind. The commands that hear of them are due timers. */
   async #awaitOutboxes(): Promise<void> {
-    const hasDueTimer = (key: Key): boolean =>
-      (this.#model.timersOf(key).waiting[0]?.atMs ?? Infinity) <= Math.max(...this.#clocks());
-    for (let waitedMs = 0; this.#oracle.outbox.keys > 0 || this.#model.keys.some(hasDueTimer); waitedMs += RETRY_MS) {
+    const hasDueTimer = ({ model, key }: Target): boolean =>
+      (model.timersOf(key).waiting[0]?.atMs ?? Infinity) <= Math.max(...this.#clocks());
+    const keysLeft = (): number => [...this.#oracles.values()].reduce((sum, { outbox }) => sum + outbox.keys, 0);
+    for (let waitedMs = 0; keysLeft() > 0 || this.#application.instances.some(hasDueTimer); waitedMs += RETRY_MS) {
       if (waitedMs >= OUTBOX_TIMEOUT_MS) {
-        if (this.#oracle.outbox.keys === 0) return;
-        violated('outbox', `${this.#oracle.outbox.keys} effects, messages or receipts never end`);
+        if (keysLeft() === 0) return;
+        violated('outbox', `${keysLeft()} effects, messages or receipts never end`);
       }
       await delay(this.#context.cluster.director, RETRY_MS);
     }
-    if (!this.#watched.wasCut) this.#model.checkAtRest();
+    if (!this.#application.machines.some(({ watched }) => watched.wasCut)) this.#application.checkAtRest();
   }
 
   /** The timers that are due by all clocks must run. */
-  async #awaitDueTimers(key: Key): Promise<void> {
+  async #awaitDueTimers({ model, key }: Target): Promise<void> {
     const nowMs = Math.min(...this.#clocks());
     for (let waitedMs = 0; ; waitedMs += RETRY_MS) {
-      const [first] = this.#model.timersOf(key).waiting;
+      const [first] = model.timersOf(key).waiting;
       if (first === undefined || first.atMs > nowMs) return;
       if (waitedMs >= PROBE_TIMEOUT_MS) violated('timers', `${callText(first.call)} is due, and never runs`);
       await delay(this.#context.cluster.director, RETRY_MS);
@@ -239,13 +243,13 @@ class MachineWorkload implements Workload {
   }
 
   /** The stored state must be the model's. It would differ if the replicas had applied a retry. */
-  async #checkStored(key: Key): Promise<void> {
-    const [first] = this.#model.timersOf(key).waiting;
-    for await (const state of this.#prober?.follow(key) ?? []) {
-      const expected = this.#model.state(key);
+  async #checkStored({ model, key }: Target): Promise<void> {
+    const [first] = model.timersOf(key).waiting;
+    for await (const state of this.#prober?.get(model)?.follow(key) ?? []) {
+      const expected = model.state(key);
       if (isSame(returned(state), returned(expected))) return;
       // A timer has run meanwhile.
-      if (first !== this.#model.timersOf(key).waiting[0]) return await this.#checkStored(key);
+      if (first !== model.timersOf(key).waiting[0]) return await this.#checkStored({ model, key });
       const found = `the key ${valueText(key)} ends with the state ${valueText(state)}`;
       violated('exactly-once', `${found}, but its commands, each applied once, give ${valueText(expected)}`);
     }

@@ -38,8 +38,10 @@ export class OutboxOracle {
 
   /** Lets an entry of a leader count, if it delivers messages or records what has ended. Returns whether it does. */
   apply(key: Key, entry: ChangeEntry): boolean {
+    const deletes = (prefix: string): boolean => entry.deletes.some((suffix) => suffix.startsWith(prefix));
     if (entry.puts.some(({ suffix }) => suffix.startsWith(RECEIPT_PREFIX))) this.#deliver(key, entry);
-    else if (entry.deletes.some((suffix) => suffix.startsWith(OUTBOX_PREFIX))) this.#report(key, entry);
+    // A timer that cancels an effect deletes both.
+    else if (deletes(OUTBOX_PREFIX) && !deletes(TIMER_PREFIX)) this.#report(key, entry);
     else return false;
     return true;
   }

@@ -86,5 +86,5 @@ export function warehouseSubject(access?: Access): Subject {
   };
   const watched = new WatchedMachine(warehouse, [edited]);
   const deploys = new BrokenDeploys(watched.editions[0] as AnyMachine);
-  return machineSubject(watched, { keys: BUSY_INSTANCES, calls, invariants }, { access, deploys });
+  return machineSubject({ machines: [{ watched, keys: BUSY_INSTANCES, calls, invariants }] }, { access, deploys });
 }

@@ -1,5 +1,5 @@
 import type { SeedRange, Subject } from '@flotilla/simulator';
-import { backupSubject, bankSubject, kvSubject, warehouseSubject } from '@flotilla/simulator/internal';
+import { backupSubject, bankSubject, kvSubject, shopSubject, warehouseSubject } from '@flotilla/simulator/internal';
 import { InvalidArgumentError } from 'commander';
 
 /** `7`: an integer of 0 or more. */
@@ -41,15 +41,16 @@ export function mode(text: string): 'safety' | 'liveness' {
 }
 
 /** What runs on the nodes: the key-value store, or a typed machine. */
-export type SubjectName = 'kv' | 'machine' | 'bank' | 'backups';
+export type SubjectName = 'kv' | 'machine' | 'bank' | 'shop' | 'backups';
 
 export function subjectName(text: string): SubjectName {
-  if (text === 'kv' || text === 'machine' || text === 'bank' || text === 'backups') return text;
-  throw new InvalidArgumentError('Expected kv, machine, bank or backups.');
+  if (text === 'kv' || text === 'machine' || text === 'bank' || text === 'shop' || text === 'backups') return text;
+  throw new InvalidArgumentError('Expected kv, machine, bank, shop or backups.');
 }
 
 export function subjectOf(name: SubjectName | undefined): Subject {
   if (name === 'backups') return backupSubject();
+  if (name === 'shop') return shopSubject();
   if (name === 'bank') return bankSubject();
   return name === 'machine' ? warehouseSubject() : kvSubject;
 }

@@ -66,7 +66,7 @@ describe('routes to nodes', () => {
   });
 });
 
-test('a client whose QUIC connections open, but keep stalling, changes to the wss: address of the node', async () => {
+test.for(['stall', 'never open'])('a client changes to wss: if new QUIC connections %s', async (fault) => {
   // With fewer nodes, the search for a new map would dial every address anyway.
   const cluster = await FakeCluster.start(5, 1);
   cluster.node(1).advertised = ['quic://n1:1', 'wss://n1:1'];
@@ -81,6 +81,7 @@ test('a client whose QUIC connections open, but keep stalling, changes to the ws
       dials.push(address);
       if (address.startsWith('wss:')) return delay(runtime, 100).then(() => tcp.dial('mem://n1:1', options));
       const path = `udp${dials.length}`;
+      if (stalls && fault === 'never open') cluster.network.clog('n1', path);
       const connection = await cluster.network.transport(path, { runtime }).dial('mem://n1:1', options);
       if (stalls) cluster.network.clog('n1', path);
       return connection;

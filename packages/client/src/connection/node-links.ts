@@ -254,6 +254,7 @@ export class NodeLinks {
       if (other !== undefined) this.#openByNode.set(nodeId, other);
       else if (link.isSilent || link.failure !== undefined) this.#dialFallbacks(link);
     }
+    this.#breakReplacedByFallback(nodeId);
     if (!link.isOpen && !link.isSilent) this.#keepOrDropExtra(link, false);
     if (this.#closedWith === undefined) this.#options.changed?.(link);
   }
@@ -266,6 +267,17 @@ export class NodeLinks {
     if (this.#closedWith !== undefined) return;
     for (const address of [...failing.advertised, ...this.#options.endpoints]) {
       if (isFallbackFor(failing.address, address) && this.reaches(address)) this.at(address).preconnect();
+    }
+  }
+
+  /** A write waits on a silent connection until that breaks. Only then can it be retried over the fallback. */
+  #breakReplacedByFallback(nodeId: number): void {
+    const open = this.#openByNode.get(nodeId);
+    if (open === undefined) return;
+    for (const link of this.#all()) {
+      if (link.nodeId === nodeId && link.isSilent && isFallbackFor(link.address, open.address)) {
+        link.disconnect(`it is silent, and ${open.address} takes over`);
+      }
     }
   }
 

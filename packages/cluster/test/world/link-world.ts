@@ -49,8 +49,9 @@ export class LinkNode {
     const { dial } = transport;
     transport.dial = (address, options) => {
       this.dials.push(address);
-      return dial.call(transport, address, options);
+      return dial.call(transport, world.routes.get(address) ?? address, options);
     };
+    Object.assign(transport, { schemes: ['mem:', 'quic:', 'wss:'] });
     this.hostEpoch = hostEpoch;
     this.links = new PeerLinks({
       runtime: this.runtime,
@@ -107,6 +108,8 @@ export class LinkWorld {
   readonly virtual = new VirtualWorld({ seed: 7 });
   readonly network = new MemoryNetwork({ runtime: this.virtual.createRuntime(), latency: 2 });
   readonly directory = new Map<number, NodeInfo>();
+  /** The addresses in memory that stand for those of other transports. */
+  readonly routes = new Map<string, string>();
   /** Called after a node has fetched the topology from an unknown peer. */
   learned: (() => void) | undefined;
 

@@ -177,7 +177,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost, Liv
     this.#liveness = new Liveness(keepAlive, this);
     options.keepAliveChecks?.add(this.#liveness);
     if (channels !== undefined && isPaced)
-      this.#stalls = parts && new parts.StallDetector(this.address, keepAlive, main.flow);
+      this.#stalls = parts && new parts.StallDetector(this.address, keepAlive, main.flow, channels);
   }
 
   streamLane(): StreamLane | undefined {

@@ -126,12 +126,6 @@ test('after any bursts and pauses every frame arrives, with no traffic the other
     pauseMs: fc.constantFrom(0, 200, 10_000),
     mbit: fc.constantFrom(1, 50, 10_000, 10_000),
   });
-  // The window shrinks during the pause, below the bytes for which no acknowledgement was requested.
-  const shrinkingWindow = [
-    { frames: 20, bytes: 50_000, priority: undefined, gapMs: 0, pauseMs: 200, mbit: 10_000 },
-    { frames: 15, bytes: 3_000, priority: undefined, gapMs: 2, pauseMs: 10_000, mbit: 10_000 },
-    { frames: 1, bytes: 1, priority: undefined, gapMs: 0, pauseMs: 0, mbit: 10_000 },
-  ] as const;
   const bursts = fc.array(burst, { minLength: 3, maxLength: 8 });
   const property = fc.asyncProperty(fc.constantFrom(2, 40, 600), bursts, async (roundTripMs, steps) => {
     const { net, a, b, msUntil } = await link(10_000, roundTripMs);
@@ -150,7 +144,21 @@ test('after any bursts and pauses every frame arrives, with no traffic the other
     await net.world.advance(60_000);
     expect(b.connection.flow?.silentMs).toBeGreaterThan(50_000);
   });
-  await fc.assert(property, { numRuns: 40, examples: [[2, [...shrinkingWindow]]] });
+  await fc.assert(property, { numRuns: 40 });
+});
+
+test('a frame is sent after a pause in which the window has shrunk below the unacknowledged bytes', async () => {
+  const net = new Net({ latency: 1 });
+  const { a, b } = await net.pair();
+  const send = async (bytes: number, pauseMs: number) => {
+    a.connection.sendFrame(new Uint8Array(bytes));
+    await net.world.advance(pauseMs);
+  };
+  await send(1_000_000, 200);
+  for (let frame = 0; frame < 15; frame++) await send(3_000, 2);
+  await net.world.advance(10_000);
+  await send(1, 10);
+  expect(b.received).toHaveLength(17);
 });
 
 test('a ping is answered, and does not count as a transfer', async () => {

@@ -67,7 +67,7 @@ export class LinkModel {
   #baseDelayMs = Infinity;
   /** When the last acknowledged message arrived, by the other side's clock. */
   #arrivedAtMs = -Infinity;
-  /** `sentBytes` after the last message behind which more was waiting. Such a message is acknowledged at once. */
+  /** `sentBytes` after the last message behind which more was waiting. Such a message asks for an acknowledgement. */
   #limitedBytes = 0;
   /** Nothing is sent until this much has arrived. The next message then shows the base delay. */
   #drainToBytes: number | undefined;

@@ -25,7 +25,7 @@
  * | PING, PONG | none | both |
  * | URGENT_PART, URGENT; BULK_PART, BULK | bytes | both, from version 2: like FRAME_PART and FRAME, each pair with its own order |
  * | ACK | bytes of all messages received on this channel since the handshake; when the last one arrived, in µs since the channel opened; µs from that until now | both, from version 2, on any channel |
- * | ACK_WANTED | none | both, from version 2, on any channel: asks for an ACK at once |
+ * | ACK_WANTED | none | both, from version 2, on any channel: asks for an ACK; alone, it serves as a ping |
  */
 export const Piece = {
   HELLO: 0x01,

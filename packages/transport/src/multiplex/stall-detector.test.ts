@@ -61,7 +61,7 @@ test('a connection breaks if all its channels stall, and only probes are answere
   const { world, socket, a } = await connected();
   for (const channel of [socket.control, socket.frames, socket.requests]) channel.hold();
   a.send('x');
-  await world.advance(7_100);
+  await world.advance(5_100);
   expect(a.end?.error?.message).toContain('has stalled');
 });
 

@@ -37,6 +37,7 @@ function bugOf(name: string, patch: Patch): PlantedBug {
 
 /** Bugs of different areas that take a second or two each. The command searches for all. */
 const SAMPLE = [
+  'large-batch-reserved-twice',
   'vote-cleared-on-step-down',
   'commit-from-unsorted-matches',
   'acknowledged-before-the-disk',

@@ -101,6 +101,24 @@ describe('a node with several addresses', () => {
     expect(new Set(gone)).toEqual(new Set([2]));
   });
 
+  test('is linked again over wss: within a second if its QUIC address has stopped answering', async () => {
+    const world = new LinkWorld(1, 2, 3);
+    const one = await world.start(1);
+    await world.start(2);
+    (await world.start(3)).runtime.pause();
+    // Node 2 cannot dial back.
+    world.routes.set(addressOf(1), 'mem://nowhere:1');
+    world.routes.set('quic://n2:1', addressOf(2)).set('wss://n2:1', addressOf(2));
+    one.links.setPeers([{ id: 2, addresses: ['quic://n2:1', 'wss://n2:1'] }]);
+    await world.virtual.advance(1_000);
+    world.routes.set('quic://n2:1', addressOf(3));
+    world.network.breakConnections('n1', 'n2', { inFlight: 'dropped' });
+    await world.virtual.advance(1_000);
+    expect(one.dials).toEqual(['quic://n2:1', 'quic://n2:1', 'wss://n2:1']);
+    await world.virtual.advance(10_000);
+    expect(one.states).toEqual(['+2', '-2', '+2']);
+  });
+
   test('is not dialled at its next address after it answered NotReady', async () => {
     const world = new LinkWorld(1, 2);
     const one = await world.start(1);

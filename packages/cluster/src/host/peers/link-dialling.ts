@@ -14,6 +14,8 @@ import { Redial } from './redial.js';
 /** How long the node with the higher id waits for the other to dial first: at the start, and after a break (ms). */
 export const HIGHER_ID_WAIT_MS = 200;
 const HIGHER_ID_REDIAL_MS = 10;
+/** How long a QUIC dial runs alone when a link was lost (ms). */
+const QUIC_HEAD_START_MS = 500;
 
 /** Options for `LinkDialling`. */
 export interface LinkDiallingOptions extends Omit<PeerLinksOptions, 'transports'> {
@@ -95,7 +97,7 @@ export class LinkDialling {
       const index = (link.firstAddressIndex + turn) % addresses.length;
       const address = addresses[index];
       if (address === undefined || link.connection !== undefined || links.get(link.node) !== link) return;
-      const failure = await this.#dialMember(address, link);
+      const failure = await this.#dialWithFallback(address, link);
       if (failure === undefined) {
         link.firstAddressIndex = index;
         return;
@@ -105,6 +107,23 @@ export class LinkDialling {
       if (!isFlotillaError(failure, 'Unreachable')) allUnreachable = false;
     }
     if (allUnreachable && link.connection === undefined) unreachable?.(link.node);
+  }
+
+  /**
+   * A path that drops UDP refuses nothing, and locks may end before the dial times out. So the fallback is dialled too
+   * after a moment, as in RFC 8305. If QUIC answers after all, its connection is the one that stays.
+   */
+  async #dialWithFallback(address: string, link: PeerLink): Promise<FlotillaError | undefined> {
+    const fallback = link.hello === undefined ? undefined : link.fallbackFor(address);
+    if (fallback === undefined) return this.#dialMember(address, link);
+    const fallbackDial = new AbortController();
+    const timer = this.#options.runtime.setTimer(QUIC_HEAD_START_MS, () => {
+      if (link.connection === undefined) void this.#dialMember(fallback, link, { signal: fallbackDial.signal });
+    });
+    const failure = await this.#dialMember(address, link);
+    timer.cancel();
+    fallbackDial.abort();
+    return failure;
   }
 
   /**
@@ -140,15 +159,19 @@ export class LinkDialling {
     const { transports, signal } = this.#options;
     // After a failed lookup, the dial tries one of its own.
     const ips = await transports.resolve(address, signal).catch(() => []);
-    await Promise.all((ips.length > 0 ? ips : [undefined]).map((ip) => this.#dialMember(address, undefined, ip)));
+    await Promise.all((ips.length > 0 ? ips : [undefined]).map((ip) => this.#dialMember(address, undefined, { ip })));
   }
 
   /**
    * Dials the node of `link`, or without a link any member at the address. Resolves to the error if it fails; never
    * rejects.
    */
-  async #dialMember(address: string, link: PeerLink | undefined, ip?: string): Promise<FlotillaError | undefined> {
-    const { transports, hellos, links, signal, admit, identity, evicted } = this.#options;
+  async #dialMember(
+    address: string,
+    link: PeerLink | undefined,
+    { ip, signal = this.#options.signal }: { readonly ip?: string | undefined; readonly signal?: AbortSignal } = {},
+  ): Promise<FlotillaError | undefined> {
+    const { transports, hellos, links, admit, identity, evicted } = this.#options;
     let answered = 0;
     const handshake = hellos.dialling((hello, remote) => {
       answered = hello.nodeId;

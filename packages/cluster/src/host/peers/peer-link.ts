@@ -95,6 +95,11 @@ export class PeerLink {
     return [...this.#addresses, ...this.#learned].filter((address) => this.#supports(address));
   }
 
+  /** The address to try if the transport of `failing` does not work. */
+  fallbackFor(failing: string): string | undefined {
+    return this.dialAddresses.find((address) => isFallbackFor(failing, address));
+  }
+
   /** Whether the address is the node's, from the topology or learned. */
   hasAddress(address: string): boolean {
     return this.#addresses.includes(address) || this.#learned.has(address);
@@ -155,9 +160,8 @@ export class PeerLink {
     const atMs = this.#runtime.now();
     this.#lastBreak = { atMs, hostEpoch };
     if (before?.hostEpoch !== hostEpoch || atMs - before.atMs > REPEATED_BREAK_MS) return;
-    const failing = this.connection?.remote.address ?? '';
-    const fallback = this.dialAddresses.findIndex((address) => isFallbackFor(failing, address));
-    if (fallback >= 0) this.firstAddressIndex = fallback;
+    const fallback = this.connection && this.fallbackFor(this.connection.remote.address);
+    if (fallback !== undefined) this.firstAddressIndex = this.dialAddresses.indexOf(fallback);
   }
 
   /** The connection is gone. */

@@ -1,45 +1,76 @@
-// The API reference, from the doc comments of what `flotilla` exports. TypeDoc needs the compiler API of TypeScript 6,
-// which is why this folder has its own dependencies.
+// The API reference, from the doc comments of what `flotilla` and the scoped packages export. TypeDoc needs the compiler
+// API of TypeScript 6, which is why this folder has its own dependencies.
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Application } from 'typedoc';
+import { Application, Converter } from 'typedoc';
+import { ENTRY_POINTS, SCOPED_ENTRY_POINTS } from './entry-points.mjs';
 import { repository, staged } from './folders.mjs';
 
-const ENTRIES = ['index', 'client', 'browser', 'http', 'tokens', 'testing'];
+const OPTIONS = {
+  tsconfig: join(staged, 'tsconfig.api.json'),
+  // `npm run typecheck` does that, with the repository's own compiler.
+  skipErrorChecking: true,
+  excludeProtected: true,
+  excludeExternals: true,
+  disableSources: true,
+  readme: 'none',
+  sortEntryPoints: false,
+  groupOrder: ['Functions', 'Classes', 'Methods', 'Variables', '*'],
+  sort: ['source-order'],
+  plugin: ['typedoc-plugin-markdown'],
+  entryFileName: 'index',
+  hidePageHeader: true,
+  useCodeBlocks: true,
+  expandParameters: true,
+  useHTMLAnchors: true,
+  anchorPrefix: 'api-',
+  indexFormat: 'table',
+  parametersFormat: 'table',
+  interfacePropertiesFormat: 'table',
+  classPropertiesFormat: 'table',
+  typeDeclarationFormat: 'table',
+  tableColumnSettings: { hideInherited: true, hideModifiers: true, hideOverrides: true },
+};
+
+/** The tag stands on the export, where TypeDoc does not look. */
+const INTERNAL_EXPORT = /@deprecated Internal to Flotilla\. \*\/ (?:type )?(\w+)/g;
 
 export async function writeApiPages() {
-  const library = join(repository, 'packages/flotilla').replaceAll('\\', '/');
-  const typedoc = await Application.bootstrapWithPlugins({
-    name: 'API',
-    entryPoints: ENTRIES.map((entry) => `${library}/src/${entry}.ts`),
-    tsconfig: `${library}/tsconfig.json`,
-    // `npm run typecheck` does that, with the repository's own compiler.
-    skipErrorChecking: true,
-    excludeProtected: true,
-    excludeExternals: true,
-    disableSources: true,
-    readme: 'none',
-    sortEntryPoints: false,
-    groupOrder: ['Functions', 'Classes', 'Methods', 'Variables', '*'],
-    sort: ['source-order'],
-    plugin: ['typedoc-plugin-markdown'],
-    out: join(staged, 'api'),
-    entryFileName: 'index',
-    hidePageHeader: true,
-    useCodeBlocks: true,
-    expandParameters: true,
-    useHTMLAnchors: true,
-    anchorPrefix: 'api-',
-    indexFormat: 'table',
-    parametersFormat: 'table',
-    interfacePropertiesFormat: 'table',
-    classPropertiesFormat: 'table',
-    typeDeclarationFormat: 'table',
-    tableColumnSettings: { hideInherited: true, hideModifiers: true, hideOverrides: true },
+  const files = [...ENTRY_POINTS, ...SCOPED_ENTRY_POINTS].map(sourceOf);
+  const tsconfig = {
+    extends: join(repository, 'tools/tsconfig/node.json'),
+    compilerOptions: { lib: ['esnext', 'dom'] },
+    files,
+  };
+  writeFileSync(OPTIONS.tsconfig, JSON.stringify(tsconfig));
+  await writePages(ENTRY_POINTS, { name: 'API', out: join(staged, 'api') });
+  // One page for each entry point, since a page for each name would slow the build.
+  await writePages(SCOPED_ENTRY_POINTS, {
+    name: 'Scoped packages',
+    out: join(staged, 'api/packages'),
+    router: 'module',
+  });
+}
+
+async function writePages(names, options) {
+  const entryPoints = names.map(sourceOf);
+  const typedoc = await Application.bootstrapWithPlugins({ ...OPTIONS, ...options, entryPoints });
+  // Names must be removed before TypeDoc sorts them into groups.
+  typedoc.converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => {
+    for (const [at, entry] of project.children.entries()) {
+      entry.name = names[at];
+      const internal = [...readFileSync(entryPoints[at], 'utf8').matchAll(INTERNAL_EXPORT)].map(([, name]) => name);
+      for (const child of entry.children.filter(({ name }) => internal.includes(name))) project.removeReflection(child);
+    }
   });
   const project = await typedoc.convert();
-  if (project === undefined) throw new Error('TypeDoc could not read the library');
-  for (const entry of project.children) entry.name = entry.name === 'index' ? 'flotilla' : `flotilla/${entry.name}`;
+  if (project?.children.length !== names.length) throw new Error(`TypeDoc could not read all of ${names.join(', ')}`);
   const bare = project.children.filter(({ comment }) => comment === undefined).map(({ name }) => name);
   if (bare.length > 0) throw new Error(`these entry points have no @module comment: ${bare.join(', ')}`);
   await typedoc.generateOutputs(project);
+}
+
+function sourceOf(entryPoint) {
+  const [folder, file = 'index'] = entryPoint.replace('@flotilla/', '').split('/');
+  return join(repository, `packages/${folder}/src/${file}.ts`).replaceAll('\\', '/');
 }

@@ -2,7 +2,7 @@
 // it leads to, and gives each link the path that its target has on the site.
 import { cpSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
-import { repository, staged } from './folders.mjs';
+import { repository, site, staged } from './folders.mjs';
 
 const IMAGE = /\.(png|svg)$/;
 /** Code blocks are matched only so that the links in them stay as they are. */
@@ -18,11 +18,23 @@ export function stagePages() {
     else if (path.endsWith('.md')) writeFileSync(to, withSiteLinks(path, readFileSync(from, 'utf8'), found));
     else writeFileSync(to, sourcePage(path, readFileSync(from, 'utf8')));
   }
+  stageHome();
+}
+
+/** The home page shows the README's first example, which the checks run. */
+function stageHome() {
+  const [example] = /^```ts\n[^]*?^```$/m.exec(readFileSync(join(repository, 'README.md'), 'utf8'));
+  writeFileSync(
+    join(staged, 'index.md'),
+    readFileSync(join(site, 'home.md'), 'utf8').replace('<!-- example -->', () => example),
+  );
+  // VitePress does not process the picture of a hero, and copies only what is in this folder.
+  cpSync(join(repository, 'docs/playground.png'), join(staged, 'public/playground.png'));
 }
 
 /** The path on the site of a file of the repository. */
 export function sitePath(path) {
-  if (path === 'README.md') return '/index.md';
+  if (path === 'README.md') return '/overview.md';
   if (path === 'docs/README.md') return '/contents.md';
   // Many servers hide names that begin with a dot.
   const visible = `/${path.replace(/^docs\/|^\./, '')}`;

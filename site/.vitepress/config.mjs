@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { slug } from 'github-slugger';
 import { defineConfig } from 'vitepress';
+import { ENTRY_POINTS, SCOPED_ENTRY_POINTS } from '../entry-points.mjs';
 import { base, output, repository, site, staged } from '../folders.mjs';
 import { sitePath } from '../stage-pages.mjs';
 
@@ -27,7 +28,6 @@ const COMMON_NAMES = [
   'functions/signToken',
   'testing/classes/LocalCluster',
 ];
-const ENTRY_POINTS = ['', '/client', '/browser', '/http', '/tokens', '/testing'].map((path) => `flotilla${path}`);
 
 const apiSidebar = [
   {
@@ -35,6 +35,7 @@ const apiSidebar = [
     items: COMMON_NAMES.map((page) => ({ text: posix.basename(page), link: `/api/flotilla/${page}` })),
   },
   { text: 'Entry points', items: ENTRY_POINTS.map((text) => ({ text, link: `/api/${text}/` })) },
+  { text: 'Scoped packages', items: SCOPED_ENTRY_POINTS.map((text) => ({ text, link: `/api/packages/${text}` })) },
 ];
 
 export default defineConfig({
@@ -56,6 +57,7 @@ export default defineConfig({
   vite: { build: { chunkSizeWarningLimit: 4_000 } },
   themeConfig: {
     nav: [
+      { text: 'Overview', link: '/overview' },
       { text: 'Guide', link: '/guide/start', activeMatch: '^/guide/' },
       { text: 'Reference', link: '/reference/library', activeMatch: '^/reference/' },
       { text: 'API', link: '/api/', activeMatch: '^/api/' },

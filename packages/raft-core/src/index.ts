@@ -1,3 +1,8 @@
+/**
+ * Raft as a pure step function, without I/O, clocks or dependencies.
+ *
+ * @module
+ */
 export {
   asConfChangeV2,
   decodeConfChange,

@@ -1,3 +1,8 @@
+/**
+ * The vShard of a key, routing tables, and plans for placement, as pure functions.
+ *
+ * @module
+ */
 export { type InitialPlacementOptions, initialRoutingTable } from './placement/initial-placement.js';
 export { type JoinPlanInput, type JoinStep, planJoin } from './placement/join-placement.js';
 export {

@@ -1,3 +1,8 @@
+/**
+ * Log, snapshots and catalog in IndexedDB or the origin's private file system.
+ *
+ * @module
+ */
 export {
   type IndexedDbOptions,
   openBrowserStorage,

@@ -1,3 +1,8 @@
+/**
+ * The transport over WebSocket: `ws:` and `wss:`.
+ *
+ * @module
+ */
 export { webSocketTransport } from './web-socket-transport.js';
 export type {
   PlainOffLoopback,

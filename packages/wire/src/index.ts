@@ -1,3 +1,8 @@
+/**
+ * Codecs for Raft's messages and for the rest of the wire protocol.
+ *
+ * @module
+ */
 export { type VersionRange, WIRE_VERSIONS } from './format-constants.js';
 export { type ControlPush, encodeControlPush } from './frame/control-push.js';
 export { encodeOpaqueFrame, frameKind, FrameKind } from './frame/frame-kind.js';

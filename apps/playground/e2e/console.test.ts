@@ -77,6 +77,8 @@ describe.skipIf(findChromium() === undefined)('the console of a server', () => {
     await page.getByTestId('group-1').waitFor();
     await page.setViewportSize({ width, height: 800 });
     await page.waitForFunction(() => document.documentElement.scrollWidth === innerWidth);
+    const { x, width: wide } = (await page.getByTestId('group-1').getByRole('cell').last().boundingBox())!;
+    expect(x + wide).toBeLessThan(width);
   });
 
   test('shows that a server is down', async () => {

@@ -50,6 +50,8 @@ describe.skipIf(findChromium() === undefined)("the console's views of data", () 
       db.put('bytes', Uint8Array.of(255, 0)),
       db.put('long', `\u202e${'x'.repeat(100_000)}end`),
       db.keyspace('shop').put('stock', '7'),
+      db.keyspace('shop').put('order', JSON.stringify({ note: MARKUP })),
+      db.lock('unnamed', { ttlMs: 600_000 }),
       db.machine<typeof hall>('hall').of(MARKUP).hold('A7', MARKUP),
       db.lock(MARKUP, { value: 'worker 1', ttlMs: 600_000 }),
     ]);
@@ -98,6 +100,8 @@ describe.skipIf(findChromium() === undefined)("the console's views of data", () 
       await page.getByLabel('Keyspace').fill('shop');
       await press(page, 'Show');
       await rowWith(page, 'stock').waitFor();
+      await press(page, 'order');
+      expect(await page.locator('dialog .state code').innerText()).toBe(JSON.stringify({ note: MARKUP }, undefined, 2));
     }));
 
   test("page through a prefix, and leave out the machines' keys", () =>
@@ -119,6 +123,7 @@ describe.skipIf(findChromium() === undefined)("the console's views of data", () 
       expect(await rowWith(page, MARKUP).innerText()).toMatch(
         /worker 1 fencing token \d+\s+worker 2 fencing token \d+$/,
       );
+      expect(await rowWith(page, 'unnamed').innerText()).toContain(`pid ${process.pid} on `);
       await page
         .getByRole('region', { name: 'Memory' })
         .getByText(/iB of 64 MiB$/)
@@ -132,6 +137,15 @@ describe.skipIf(findChromium() === undefined)("the console's views of data", () 
       expect(await rowWith(page, 'release("A7")').innerText()).toMatch(/in (2 h|1 h 59 min)$/);
       await rowWith(page, 'print("A7")').waitFor();
       expect(await rowWith(page, 'mail(').innerText()).toContain(`Error: no address for ${MARKUP}`);
+    }));
+
+  test('list the work of all instances by its state', () =>
+    visit(`${local}#work`, async (page) => {
+      expect(await rowWith(page, 'print("A7")').innerText()).toMatch(/id \S+\s+hall <img .*>\s+waiting/);
+      await page.getByLabel('State').selectOption('handled');
+      await press(page, 'Show');
+      expect(await rowWith(page, 'mail(').innerText()).toContain(`Error: no address for ${MARKUP}`);
+      expect(await page.locator('tbody tr').count()).toBe(1);
     }));
 
   test('show what a token may read, and nothing without one', async () => {

@@ -6,8 +6,9 @@ import { Outcome } from './listing.js';
 import { LocksView } from './locks-view.js';
 import { MachinesView } from './machines-view.js';
 import { useReading } from './use-reading.js';
+import { WorkView } from './work-view.js';
 
-export type DataTab = 'keys' | 'locks' | 'machines';
+export type DataTab = 'keys' | 'locks' | 'machines' | 'work';
 
 interface DataViewProps {
   readonly tab: DataTab;
@@ -41,6 +42,7 @@ export function DataView({ tab, token, setToken }: DataViewProps): VNode {
         {tab === 'keys' ? <KeysView api={api} keyspaces={keyspaces} /> : null}
         {tab === 'locks' ? <LocksView api={api} keyspaces={keyspaces} /> : null}
         {tab === 'machines' ? <MachinesView api={api} /> : null}
+        {tab === 'work' ? <WorkView api={api} /> : null}
       </Outcome>
       {token === '' ? null : (
         <p class="note empty">

@@ -13,6 +13,8 @@ export interface Pair {
   readonly keyBase64?: string;
   readonly value?: string;
   readonly valueBase64?: string;
+  readonly version: number;
+  readonly createRevision: number;
   readonly modRevision: number;
   readonly lease: number;
   readonly ttlMs?: number;

@@ -8,6 +8,8 @@ export interface Page<Entry, Start> {
   readonly entries: readonly Entry[];
   /** Undefined on the last page. */
   readonly next: Start | undefined;
+  /** There are more entries, but no page leads to them. */
+  readonly isCut?: boolean;
 }
 
 /** The text of each field of a search form, by its name. */
@@ -27,7 +29,7 @@ export function Listing<Entry, Start>({ children, read, show, ifEmpty }: Listing
   /** Where the pages after the first begin, up to the one that is shown. */
   const [starts, setStarts] = useState<readonly Start[]>([]);
   const reading = useReading((signal) => read(search, starts.at(-1), signal), [search, starts]);
-  const { entries = [], next } = reading.answer ?? {};
+  const { entries = [], next, isCut } = reading.answer ?? {};
   const submit = (event: Event): void => {
     event.preventDefault();
     setSearch(Object.fromEntries(new FormData(event.currentTarget as HTMLFormElement)) as Search);
@@ -40,6 +42,9 @@ export function Listing<Entry, Start>({ children, read, show, ifEmpty }: Listing
         <button class="primary">Show</button>
       </form>
       <Outcome reading={reading}>{entries.length === 0 ? <p class="note empty">{ifEmpty}</p> : show(entries)}</Outcome>
+      {isCut === true ? (
+        <p class="empty">These are the first {entries.length}. Narrow the search to see others.</p>
+      ) : null}
       <div class="pager">
         <p class="note">
           Page {starts.length + 1}
@@ -96,37 +101,5 @@ export function Field(props: {
         ))}
       </datalist>
     </label>
-  );
-}
-
-/** A table whose rows become cards on a phone. */
-export function Rows(props: {
-  readonly titles: readonly string[];
-  readonly rows: readonly (readonly ComponentChildren[])[];
-}): VNode {
-  const { titles, rows } = props;
-  return (
-    <table class="rows">
-      <thead>
-        <tr>
-          {titles.map((title) => (
-            <th scope="col" key={title}>
-              {title}
-            </th>
-          ))}
-        </tr>
-      </thead>
-      <tbody>
-        {rows.map((cells, row) => (
-          <tr key={row}>
-            {cells.map((cell, at) => (
-              <td key={titles[at]} data-title={titles[at]}>
-                {cell}
-              </td>
-            ))}
-          </tr>
-        ))}
-      </tbody>
-    </table>
   );
 }

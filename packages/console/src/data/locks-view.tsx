@@ -1,6 +1,7 @@
 import type { VNode } from 'preact';
+import { Table } from '../view/table.js';
 import type { ApiReader } from './api-reader.js';
-import { Field, Listing, type Page, Rows, type Search } from './listing.js';
+import { Field, Listing, type Page, type Search } from './listing.js';
 import { StoredText } from './stored-text.js';
 
 /** A lock as the HTTP API lists it. */
@@ -36,7 +37,7 @@ export function LocksView({
   return (
     <Listing
       read={read}
-      show={(queues) => <Rows titles={['Name', 'Held by', 'Waiting']} rows={queues.map(cellsOf)} />}
+      show={(queues) => <Table of="texts" titles={['Name', 'Held by', 'Waiting']} rows={queues.map(cellsOf)} />}
       ifEmpty="None is held."
     >
       <Field label="Prefix" name="prefix" placeholder="all names" />
@@ -66,7 +67,7 @@ function Contenders({ shown, further }: { readonly shown: readonly Contender[]; 
     <ul>
       {shown.map(({ token, value, valueBase64, shared }) => (
         <li key={token}>
-          {value === '' ? null : <StoredText text={value} base64={valueBase64} />}
+          {value === '' ? 'a client that gave no name ' : <StoredText text={value} base64={valueBase64} />}
           <span class="note">
             fencing token {token}
             {shared ? ', shared' : ''}

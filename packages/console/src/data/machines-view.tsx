@@ -1,36 +1,20 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import { Table } from '../view/table.js';
 import type { ApiReader } from './api-reader.js';
-import { Field, Listing, Outcome, type Page, Rows, type Search } from './listing.js';
-import { countText, durationText, jsonText, printable } from './shown-text.js';
+import { Field, Listing, Outcome, type Page, type Search } from './listing.js';
+import { countText, dueText, jsonText, printable } from './shown-text.js';
 import { StoredText } from './stored-text.js';
 import { useReading } from './use-reading.js';
+import { callText, type Failure, type InstanceName, itemText, type OutboxItem } from './work-item.js';
 
 const STATE_PREVIEW_CHARACTERS = 2_000;
-
-interface InstanceName {
-  readonly machine: string;
-  readonly key?: string;
-}
-
-interface Failure {
-  readonly name: string;
-  readonly message: string;
-}
 
 /** `args` is missing from a failure if they were too long to keep. */
 interface Timer {
   readonly atMs: number;
   readonly command: string;
   readonly args?: readonly unknown[];
-}
-
-/** An effect, or with `to` a message. */
-interface OutboxItem extends Pick<Timer, 'args'> {
-  readonly name: string;
-  readonly to?: InstanceName;
-  readonly createdAtMs: number;
-  readonly error?: Failure;
 }
 
 /** An instance as the HTTP API shows it. */
@@ -107,27 +91,17 @@ function InstanceReport({ api, name }: { readonly api: ApiReader; readonly name:
       <div class="state">
         <StoredText text={jsonText(state)} previewCharacters={STATE_PREVIEW_CHARACTERS} />
       </div>
-      {due.length === 0 ? null : <Rows titles={['Timer', 'Time', 'Due']} rows={due} />}
+      {due.length === 0 ? null : <Table of="texts" titles={['Timer', 'Time', 'Due']} rows={due} />}
       {outbox.length === 0 ? null : (
-        <Rows titles={['Effect or message', 'Since', 'Last error']} rows={outbox.map(rowOfItem)} />
+        <Table of="texts" titles={['Effect or message', 'Since', 'Last error']} rows={outbox.map(rowOfItem)} />
       )}
-      {failed.length === 0 ? null : <Rows titles={['Failed', 'Time', 'Error']} rows={failed} />}
+      {failed.length === 0 ? null : <Table of="texts" titles={['Failed', 'Time', 'Error']} rows={failed} />}
     </div>
   );
 }
 
-function callText(name: string, args: Timer['args']): string {
-  return `${name}(${args ? JSON.stringify(args).slice(1, -1) : '…'})`;
-}
-
-function dueText(atMs: number, nowMs: number): string {
-  if (atMs === 0) return 'at once';
-  return atMs >= nowMs ? `in ${durationText(atMs - nowMs)}` : `${durationText(nowMs - atMs)} ago`;
-}
-
-function rowOfItem({ name, args, to, createdAtMs, error }: OutboxItem): (VNode | string)[] {
-  const receiver = to === undefined ? '' : ` to ${to.machine} ${to.key ?? ''}`.trimEnd();
-  return rowOf(callText(name, args) + receiver, createdAtMs, error);
+function rowOfItem(item: OutboxItem): (VNode | string)[] {
+  return rowOf(itemText(item), item.createdAtMs, item.error);
 }
 
 function rowOf(call: string, atMs: number, error: Failure | undefined): (VNode | string)[] {

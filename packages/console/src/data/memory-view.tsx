@@ -3,14 +3,14 @@ import type { ConsoleStatus } from '../page/console-data.js';
 import { sizeText } from './shown-text.js';
 
 const QUOTAS: Readonly<Record<string, string>> = {
-  heap: 'Heap',
-  memory: 'Memory of the computer',
-  data: 'Data (--quota-bytes)',
-  visitors: 'Visitors (--visitor-quota-bytes)',
+  heap: 'Heap quota: leases, log entries and sessions',
+  memory: 'Memory quota: all that Flotilla stores',
+  data: 'Data quota (--quota-bytes)',
+  visitors: 'Quota of visitors (--visitor-quota-bytes)',
 };
 
 const STATES = {
-  room: 'There is room.',
+  room: 'There is room. Quotas count stored data, not all the memory that the process uses.',
   low: 'Memory runs low. Delete keys, or give the server more.',
   exceeded: 'The quota is used up: writes that add data are refused.',
 } as const;
@@ -19,7 +19,7 @@ const STATES = {
 export function MemoryView({ memory }: { readonly memory: NonNullable<ConsoleStatus['memory']> }): VNode {
   return (
     <section class="card" aria-label="Memory">
-      <h2>Memory of this server</h2>
+      <h2>Quotas of this server</h2>
       <p class={memory.state === 'room' ? 'note' : 'failure'}>
         {memory.quotas.length === 0 ? 'It has no quota.' : STATES[memory.state]}
       </p>

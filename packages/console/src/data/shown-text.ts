@@ -58,3 +58,8 @@ export function durationText(ms: number): string {
 export function countText(count: number, thing: string): string {
   return `${count.toLocaleString('en')} ${thing}${count === 1 ? '' : 's'}`;
 }
+
+export function dueText(atMs: number, nowMs: number): string {
+  if (atMs === 0) return 'at once';
+  return atMs >= nowMs ? `in ${durationText(atMs - nowMs)}` : `${durationText(nowMs - atMs)} ago`;
+}

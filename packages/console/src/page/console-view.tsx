@@ -4,6 +4,7 @@ import { DataView } from '../data/data-view.js';
 import { MemoryView } from '../data/memory-view.js';
 import { sizeText } from '../data/shown-text.js';
 import { type Choice, Ring } from '../view/ring.js';
+import { Table } from '../view/table.js';
 import { TimeLine } from '../view/time-line.js';
 import {
   type ConsoleData,
@@ -73,9 +74,7 @@ export function ConsoleView(): VNode {
                   downWord="not connected"
                 />
               </div>
-              <div class="card">
-                <Groups status={status} shown={group} show={showGroup} />
-              </div>
+              <Groups status={status} shown={group} show={showGroup} />
             </div>
             <Moves status={status} />
             <div class="card">
@@ -170,49 +169,39 @@ function Groups(props: {
   const { status, shown, show } = props;
   const names = namesOf(status);
   const nameOf = (id: number): string => names.get(id) ?? `node ${id}`;
+  const groups = groupsOf(status);
+  const rows = groups.map((group) => [
+    group.group === 0 ? (
+      'metadata'
+    ) : (
+      <button type="button" aria-pressed={shown === group.group} onClick={() => show(group.group)}>
+        group {group.group}
+      </button>
+    ),
+    group.leader === 0 ? <em>none</em> : nameOf(group.leader),
+    group.term ?? '–',
+    group.commitIndex ?? '–',
+    group.lag ?? '–',
+    group.group === 0 ? null : group.vshardCount,
+    <>
+      {group.voters.map(nameOf).join(', ')}
+      {group.learners.length === 0 ? null : ` · learners: ${group.learners.map(nameOf).join(', ')}`}
+      {typeof group.stopped !== 'string' ? null : <em> stopped: {group.stopped}</em>}
+    </>,
+  ]);
   return (
-    <div class="scrolls" tabIndex={0} role="region" aria-label="Groups">
-      <table class="figures">
-        <thead>
-          <tr>
-            {['Group', 'Leader', 'Term', 'Committed', 'Behind', 'vShards', 'Voters'].map((title) => (
-              <th scope="col" key={title}>
-                {title}
-              </th>
-            ))}
-          </tr>
-        </thead>
-        <tbody>
-          {groupsOf(status).map((group) => (
-            <tr key={group.group} data-testid={`group-${group.group}`}>
-              <th scope="row">
-                {group.group === 0 ? (
-                  'metadata'
-                ) : (
-                  <button type="button" aria-pressed={shown === group.group} onClick={() => show(group.group)}>
-                    group {group.group}
-                  </button>
-                )}
-              </th>
-              <td>{group.leader === 0 ? <em>none</em> : nameOf(group.leader)}</td>
-              <td>{group.term ?? '–'}</td>
-              <td>{group.commitIndex ?? '–'}</td>
-              <td>{group.lag ?? '–'}</td>
-              <td>{group.group === 0 ? '' : group.vshardCount}</td>
-              <td>
-                {group.voters.map(nameOf).join(', ')}
-                {group.learners.length === 0 ? null : ` · learners: ${group.learners.map(nameOf).join(', ')}`}
-                {typeof group.stopped !== 'string' ? null : <em> stopped: {group.stopped}</em>}
-              </td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
+    <section class="card" aria-label="Groups">
+      <Table
+        of="figures"
+        titles={['Group', 'Leader', 'Term', 'Committed', 'Behind', 'vShards', 'Voters']}
+        rows={rows}
+        testIds={groups.map(({ group }) => `group-${group}`)}
+      />
       <p class="note">
         “Behind”: entries that are committed, and that this server has not applied yet. “–”: this server has no replica
         of the group.
       </p>
-    </div>
+    </section>
   );
 }
 
@@ -242,7 +231,7 @@ function Moves({ status }: { readonly status: ConsoleStatus }): VNode {
       {rows.length === 0 ? (
         <p class="note">No group is moving.</p>
       ) : (
-        <Figures titles={['Group', 'From', 'To', 'State']} rows={rows} />
+        <Table of="figures" titles={['Group', 'From', 'To', 'State']} rows={rows} />
       )}
     </section>
   );
@@ -259,7 +248,8 @@ function Servers({ status, metrics }: { readonly status: ConsoleStatus; readonly
   return (
     <section class="card" aria-label="Servers">
       <h2>Other servers</h2>
-      <Figures
+      <Table
+        of="figures"
         titles={['Server', 'State', 'Address', 'Round trip', 'Backlog', 'Behind']}
         rows={peersOf(status).map(({ id, state, alive, address, addresses, error, roundTripMs, backlogBytes }) => [
           names.get(id) ?? '',
@@ -274,41 +264,6 @@ function Servers({ status, metrics }: { readonly status: ConsoleStatus; readonly
   );
 }
 
-/** A table that scrolls by itself where the page is narrow. */
-function Figures({
-  titles,
-  rows,
-}: {
-  readonly titles: readonly string[];
-  readonly rows: readonly (readonly string[])[];
-}): VNode {
-  return (
-    <div class="scrolls" tabIndex={0} role="region" aria-label={titles[0] ?? ''}>
-      <table class="figures">
-        <thead>
-          <tr>
-            {titles.map((title) => (
-              <th scope="col" key={title}>
-                {title}
-              </th>
-            ))}
-          </tr>
-        </thead>
-        <tbody>
-          {rows.map(([name, ...figures], row) => (
-            <tr key={row}>
-              <th scope="row">{name}</th>
-              {figures.map((figure, at) => (
-                <td key={titles[at + 1]}>{figure}</td>
-              ))}
-            </tr>
-          ))}
-        </tbody>
-      </table>
-    </div>
-  );
-}
-
 /** How long requests took since the oldest answer that is kept. */
 function Requests({ before, now }: { readonly before: readonly Sample[]; readonly now: readonly Sample[] }): VNode {
   const found = latencies(before, now);
@@ -318,7 +273,8 @@ function Requests({ before, now }: { readonly before: readonly Sample[]; readonl
       {found.length === 0 ? (
         <p class="note">None.</p>
       ) : (
-        <Figures
+        <Table
+          of="figures"
           titles={['Kind', 'Requests', 'Half took at most', '99 % took at most']}
           rows={found.map(({ kind, count, medianMs, p99Ms }) => [kind, String(count), msText(medianMs), msText(p99Ms)])}
         />

@@ -9,6 +9,7 @@ const TITLES: Readonly<Record<Tab, string>> = {
   keys: 'Keys',
   locks: 'Locks',
   machines: 'Machines',
+  work: 'Work',
 };
 
 /** The tab that the address names, so that links, reloads and the back button work. */

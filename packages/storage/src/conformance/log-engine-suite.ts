@@ -57,6 +57,9 @@ function recoveryTests(test: Test<LogEngineUnderTest>): void {
       await engine.close();
     }
   });
+  // Finds keys that sort as text or by their lowest byte, and a read that ends with its first page.
+  test('a long log is recovered whole and in order', (under) =>
+    expectAfter(under, [[{ group: 1, entries: entriesOf(1, 1_100, 1, 1) }]]));
   test('groups are recovered in ascending order', async (under) => {
     await expectAfter(under, [[5, 3, 4, 1, 2].map((group) => ({ group, hardState: hardState(1) }))]);
   });

@@ -52,3 +52,13 @@ test('appends that wait share one transaction', async () => {
   await Promise.all([1, 2, 3].map((group) => engine.append([{ group, entries: entriesOf(1, 1, 1, 10) }])));
   expect(engine.stats()).toMatchObject({ appends: 3, syncs: 1, bytesWritten: 30 });
 });
+
+test.for([
+  [2, 3],
+  [1, 3],
+  [2, 1],
+])('a store that has only the entries %i and %i is corrupt', async (indexes) => {
+  const entries = indexes.flatMap((index) => entriesOf(index, 1, 1, 0));
+  const read = () => [{ group: 1, hardState: { term: 1, vote: 0, commit: 0 }, snapshotMark: undefined, entries }];
+  await expect(storeLogEngine({ ...listStore([]), read }).recover()).rejects.toMatchObject({ code: 'StorageCorrupt' });
+});

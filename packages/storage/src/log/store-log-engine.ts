@@ -2,13 +2,13 @@ import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { check, checkOptions, FUNCTION, record } from '@flotilla/errors/internal';
 import { DURABILITY, type Durability } from '../files.js';
 import type { GroupWrite, LogBatch, LogEngine, LogEngineStats, RecoveredGroup } from '../log-engine.js';
-import { asStorageError, failed, invalid } from '../storage-errors.js';
+import { asStorageError, corrupt, failed, invalid } from '../storage-errors.js';
 import { LogShape } from './log-shape.js';
 
 /** Keeps a log in something with transactions, such as a database. It gets one call at a time. */
 export interface LogStore {
   readonly durability: Durability;
-  /** All groups with any stored data, in any order. Called once, before the first `write`. */
+  /** All groups with any stored data, in any order. Called once, before the first `write`. A gap is StorageCorrupt. */
   read(): readonly RecoveredGroup[] | Promise<readonly RecoveredGroup[]>;
   /**
    * Applies valid writes in their order and in one transaction, which is durable when the call ends. A group may occur
@@ -70,6 +70,7 @@ class StoreLogEngine implements LogEngine {
     const groups = await this.#inOrder('recover', async () =>
       (await this.#store.read()).toSorted((a, b) => a.group - b.group),
     );
+    for (const group of groups) requireContiguous(group);
     this.#accepted.reset(groups);
     this.#durable.reset(groups);
     this.#state = 'open';
@@ -136,4 +137,11 @@ class StoreLogEngine implements LogEngine {
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
+}
+
+/** A node must not vote with a log from which its store has lost entries. */
+function requireContiguous({ group, snapshotMark, entries }: RecoveredGroup): void {
+  const first = Math.min(entries[0]?.index ?? 0, (snapshotMark?.index ?? 0) + 1);
+  const at = entries.findIndex(({ index }, offset) => index !== first + offset);
+  if (at >= 0) throw corrupt(PATH, 0, `group ${group}: expected entry ${first + at}, got ${entries[at]?.index}`);
 }

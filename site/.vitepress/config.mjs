@@ -57,14 +57,13 @@ export default defineConfig({
   vite: { build: { chunkSizeWarningLimit: 4_000 } },
   themeConfig: {
     nav: [
-      { text: 'Overview', link: '/overview' },
       { text: 'Guide', link: '/guide/start', activeMatch: '^/guide/' },
       { text: 'Reference', link: '/reference/library', activeMatch: '^/reference/' },
       { text: 'API', link: '/api/', activeMatch: '^/api/' },
       { text: 'Changelog', link: '/CHANGELOG' },
       { text: 'Playground', link: '/playground/', target: '_self' },
     ],
-    sidebar: { '/api/': apiSidebar, '/': manualSidebar() },
+    sidebar: { '/api/': apiSidebar, '/': [{ text: 'Overview', link: '/overview' }, ...manualSidebar()] },
     outline: [2, 3],
     search: {
       provider: 'local',

@@ -43,15 +43,17 @@ if (process.env.FLOTILLA_FULL === '1') {
     project.env.PATH += delimiter + join(projectWith('pnpm@12.31.0'), 'node_modules/.bin');
     await type(`npm init --yes\n${withPnpm}pnpm add ${QUIC_LIBRARY}`, project);
     await expectOutputs('node', [...EXAMPLES, QUIC], project);
+    // `deno add` would need the library's binaries for all platforms, which not every registry has.
+    await expectOutputs('deno run --no-lock --allow-all --unstable-net', [QUIC], project);
     expect(project.asked).toEqual([]);
   });
 
   test("on Deno, the project's checks pass, and no start asks a registry", async () => {
     const project = await packedProject();
-    await type(`${withDeno}deno add npm:${QUIC_LIBRARY}`, project);
+    await type(withDeno, project);
     // Deno looks up even a linked name when it installs, and then takes the folder.
     project.asked.length = 0;
-    await expectOutputs('deno run --allow-all --unstable-net', [...EXAMPLES, QUIC], project);
+    await expectOutputs('deno run --allow-all', EXAMPLES, project);
     await expectOutputs('deno run', [cluster], project);
     await type('deno fmt example.mts\ndeno check\ndeno lint\ndeno fmt --check', project);
     expect(project.asked).toEqual([]);

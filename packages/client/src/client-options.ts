@@ -9,6 +9,7 @@ import {
   type Rules,
   shown,
   SIGNAL,
+  TEXT,
 } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { Transport } from '@flotilla/transport';
@@ -66,6 +67,11 @@ export interface ClientOptions {
   readonly token?: TokenSource;
   /** The module `@opentelemetry/api`. With it, each command of a machine carries the active trace context. */
   readonly openTelemetry?: OpenTelemetry | undefined;
+  /**
+   * The `value` of locks that are taken without one, which names their holder in the console and in `flotilla locks`.
+   * On Node and Deno, `connect` without a token sets it to text such as `pid 4711 on web-1`. Elsewhere it is empty.
+   */
+  readonly lockHolder?: string | undefined;
   /** Aborts `connect`. */
   readonly signal?: AbortSignal;
   readonly limits?: Partial<ClientLimits>;
@@ -83,6 +89,7 @@ export const DEFAULT_CLIENT_LIMITS: ClientLimits = {
 /** Validated options, with all defaults filled in. */
 export interface ClientSettings {
   readonly hasToken: boolean;
+  readonly lockHolder: string | undefined;
   readonly sessions: 'on' | 'off';
   readonly sessionTtlMs: number;
   readonly requestTimeoutMs: number;
@@ -112,6 +119,7 @@ export function clientSettings(options: ClientOptions): ClientSettings {
   const requestTimeoutMs = options.requestTimeoutMs ?? 10_000;
   return {
     hasToken: options.token !== undefined,
+    lockHolder: options.lockHolder,
     sessions: options.sessions ?? 'on',
     requestTimeoutMs,
     sessionTtlMs: Math.ceil(Math.max(options.sessionTtlMs ?? 60_000, 2 * requestTimeoutMs)),
@@ -145,6 +153,7 @@ const OPTIONAL_RULES: Rules = {
   connectTimeoutMs: FINITE,
   limits: OBJECT,
   openTelemetry: OPEN_TELEMETRY,
+  lockHolder: TEXT,
   signal: SIGNAL,
   token: {
     must: 'be a string or a function',

@@ -2,7 +2,7 @@ import type { FlotillaClient } from '@flotilla/client';
 import { checkOptions, FLAG, invalidArgument, invalidConfig } from '@flotilla/errors/internal';
 import type { Credentials } from '@flotilla/node';
 import { transportsOf } from '@flotilla/node';
-import { bundleTransport, SpiffePolicy, svidTransport } from '@flotilla/node/internal';
+import { bundleTransport, processName, SpiffePolicy, svidTransport } from '@flotilla/node/internal';
 import { webSocketClientTransport } from '@flotilla/transport-ws/browser';
 import { connectBy, type ConnectedClientOptions } from './connect-by.js';
 import { readCredentials } from './credentials.js';
@@ -42,6 +42,8 @@ export async function connect(
 ): Promise<FlotillaClient> {
   checkOptions(given, { allowPlain: FLAG });
   const { tls, spiffeServers, allowPlain = false, ...options } = given;
+  // Visitors must not learn the names of each other's computers.
+  if (options.token === undefined) options.lockHolder ??= processName();
   const authority = authorityAlone(tls);
   if (authority !== undefined && options.token === undefined)
     throw invalidArgument('tls', 'tls with only ca needs a token, or else cert and key');

@@ -16,6 +16,8 @@ export interface OwnClientOptions {
   readonly runtime: Runtime;
   /** Those of the node, which show its certificate to the other servers. They stay open. */
   readonly transports: readonly Transport[];
+  /** The `value` of the client's locks that are taken without one (default: empty). */
+  readonly lockHolder?: string;
 }
 
 /** That of the client's calls, in ms. */
@@ -56,6 +58,7 @@ export class OwnClient {
         runtime,
         signal,
         openTelemetry,
+        lockHolder: this.#server.lockHolder,
         limits: { watchesMax: WATCHES_MAX },
       });
       this.view = coreOf(client).services.parts.view;

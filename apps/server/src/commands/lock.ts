@@ -1,5 +1,4 @@
-import { hostname } from 'node:os';
-import { denoHere } from '@flotilla/node/internal';
+import { processName } from '@flotilla/node/internal';
 import { type Command, Option } from 'commander';
 import { hold } from '../held-command/hold.js';
 import { holdCommand, type HoldOptions, seconds } from '../held-command/hold-options.js';
@@ -36,12 +35,6 @@ In the command, flotilla kv put --lock writes only while the lock is held.
 The command finds its fencing token in FLOTILLA_LOCK_TOKEN. Without a command, the lock is held until interrupted.`,
     )
     .action(async (name: string, command: readonly string[], options: LockCommandOptions) => {
-      await hold({ name, election: false, shared: options.shared === true, value: identity() }, command, options);
+      await hold({ name, election: false, shared: options.shared === true, value: processName() }, command, options);
     });
-}
-
-/** The description of this process in `flotilla locks`. */
-function identity(): string {
-  const mayAsk = (denoHere()?.permission({ name: 'sys', kind: 'hostname' }) ?? 'granted') === 'granted';
-  return mayAsk ? `pid ${process.pid} on ${hostname()}` : `pid ${process.pid}`;
 }

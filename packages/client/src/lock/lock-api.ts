@@ -9,7 +9,7 @@ export interface TryLockOptions extends KeyCallOptions {
   readonly ttlMs?: number;
   /** Takes a shared lock, which many readers can hold together (default false). */
   readonly shared?: boolean;
-  /** Identifies the holder to other clients (default: empty). */
+  /** Identifies the holder to other clients (default: the client's `lockHolder`). */
   readonly value?: BytesLike;
 }
 

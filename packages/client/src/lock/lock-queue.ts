@@ -78,7 +78,7 @@ export class LockQueue {
 
   /** Takes the lock if it is free now. */
   tryOnce(core: CallRunner, name: BytesLike, options: LockOptions): Promise<QueueEntry | undefined> {
-    const request = preparedRequest(core, 'lock', name, options);
+    const request = preparedRequest(core, 'lock', name, options, this.#parts.settings.lockHolder);
     const send = (scoped: LockOptions): Promise<QueueEntry | undefined> =>
       this.#tryOnce({ ...request, keyspace: scoped.keyspace ?? 0 }, scoped);
     return core.run({ name: 'trying the lock', options, send });
@@ -97,7 +97,9 @@ export class LockQueue {
 
   /** Waits until the lock is held, and queues again whenever the entry is lost. Leaves the queue if it rejects. */
   wait(core: CallRunner, kind: QueueKind, name: BytesLike, options: LockOptions): Promise<QueueEntry> {
-    const request = preparedRequest(core, kind, name, options);
+    // The value of an election is for programs, which may take it for an address.
+    const holder = kind === 'lock' ? this.#parts.settings.lockHolder : undefined;
+    const request = preparedRequest(core, kind, name, options, holder);
     const send = (scoped: LockOptions): Promise<QueueEntry> =>
       this.#wait({ ...request, keyspace: scoped.keyspace ?? 0 }, scoped);
     return core.run({ name: 'waiting for the lock', options, waits: true, send });
@@ -231,9 +233,14 @@ export class LockQueue {
 }
 
 /** @throws {FlotillaError} InvalidArgument, LimitExceeded */
-export function lockRequestOf(kind: QueueKind, name: BytesLike, options: LockOptions): Omit<LockRequest, 'keyspace'> {
+export function lockRequestOf(
+  kind: QueueKind,
+  name: BytesLike,
+  options: LockOptions,
+  holder: string = '',
+): Omit<LockRequest, 'keyspace'> {
   checkLeaseOptions(kind, options, 'shared', 'value');
-  const { shared = false, ttlMs = TTL_MS_DEFAULT, value = '' } = options;
+  const { shared = false, ttlMs = TTL_MS_DEFAULT, value = holder } = options;
   return { keys: new LockKeys(kind, name), shared, ttlMs, value: copiedBytesOf(value, 'value') };
 }
 
@@ -249,8 +256,9 @@ function preparedRequest(
   kind: QueueKind,
   name: BytesLike,
   options: LockOptions,
+  holder: string | undefined,
 ): Omit<LockRequest, 'keyspace'> {
-  const request = lockRequestOf(kind, name, options);
+  const request = lockRequestOf(kind, name, options, holder);
   if (typeof core.scope.keyspace !== 'string') return request;
   const success = entering(request, { kind: 'leaseGrant', lease: 1, ttlMs: request.ttlMs });
   core.prepare({ kind: 'txn', compares: [], success, failure: [] }, options);

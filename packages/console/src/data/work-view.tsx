@@ -57,7 +57,7 @@ function cellsOf(item: WorkItem): ComponentChildren[] {
   return [
     <div>
       <StoredText text={itemText(item)} />
-      <p class="note stored">id {id}</p>
+      <p class="note id">id {id}</p>
     </div>,
     <div>
       <span class="note">{machine}</span> {key === null ? null : <StoredText text={key} />}

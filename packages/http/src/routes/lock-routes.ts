@@ -43,7 +43,8 @@ const acquire = route({
     await keepAlive({ visitor }, await stillHeld({ visitor, lock: await lockOf(visitor, id) }));
   },
   async run(call) {
-    const { name, ttlMs, waitMs = 0, shared, value } = call.input;
+    // Without a value, the lock would name this server as its holder.
+    const { name, ttlMs, waitMs = 0, shared, value = '' } = call.input;
     const options = given({ ttlMs, shared, value });
     const free = await call.db.tryLock(name, options);
     const lock = free ?? (waitMs === 0 ? undefined : await waitFor(call, name, { ...options, timeoutMs: waitMs }));

@@ -13,6 +13,7 @@ import type { CertificateReloader, CertificateStatus } from '../certificates/cer
 import { CleanupStack } from '../cleanup-stack.js';
 import type { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
 import type { Logger } from '../log/logger.js';
+import { processName } from '../process-name.js';
 import { VERSION } from '../version.js';
 import {
   givenMemory,
@@ -161,6 +162,7 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
       runtime,
       transports,
       openTelemetry: around.openTelemetry,
+      lockHolder: processName(),
       log: (event, fields) => logger.warn(event, fields),
     }),
   );

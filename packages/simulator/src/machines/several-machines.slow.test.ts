@@ -55,6 +55,32 @@ test('messages travel between machines, a refusal names its receiver, and a canc
   expect([taken > 0, refusals]).toEqual([true, ['stock tea SOLD_OUT']]);
 });
 
+test('an effect that the simulator fails after its work has the outcome unknown', async () => {
+  const worked = new Set<string>();
+  const outcomes = new Set<unknown>();
+  const payer = defineMachine({
+    initial: () => ({ surelyUnpaid: '' }),
+    commands: {
+      pay() {
+        this.effect('charge', [`${this.random()}`], { failed: 'declined' });
+      },
+      declined(state, { outcome }: Failure, payment: string) {
+        outcomes.add(outcome);
+        if (outcome === undefined) state.surelyUnpaid = payment;
+      },
+    },
+    effects: { charge: (payment: string) => void worked.add(payment) },
+  });
+  await simulateMachine({
+    machine: payer,
+    calls: { pay: () => [] },
+    effects: payer.effects!,
+    invariants: { 'not charged': ({ surelyUnpaid }) => !worked.has(surelyUnpaid) },
+    seeds: 1,
+  });
+  expect(outcomes).toEqual(new Set(['unknown', undefined]));
+});
+
 const placing = { calls: { order: { place: () => [1] as const } }, effects: { mail: () => 0 } };
 
 test('a rule of a machine that gets only messages is checked', async () => {

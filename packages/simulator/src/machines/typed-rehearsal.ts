@@ -13,7 +13,7 @@ import type { TimerModel } from './timer-model.js';
 import { REHEARSED_CALLS } from './trial.js';
 import { messageOf, valueText } from './value-text.js';
 import { FIXED_OUTSIDE, type Run, runCommand, runOrError, type WatchedMachine } from './watched-machine.js';
-import { attempt, deliveryOf, reportOf, type Sent } from './watched-outbox.js';
+import { attempt, deliveryOf, reportOf, type Sent, steeringOf } from './watched-outbox.js';
 
 /** The time between two commands is below one of these, so that short and long deadlines pass (ms). */
 const GAPS_MS = [1, 100, 1_000, 1_000, 60_000, 86_400_000];
@@ -211,13 +211,15 @@ function migratedState(watched: WatchedMachine, { version }: AnyMachine, stored:
 
 async function runEffect({ standIns }: WatchedMachine, id: string, sent: Sent): Promise<Ending> {
   const context = { id, key: sent.from.key, signal: new AbortController().signal };
+  let mayHaveWorked = false;
   for (let number = 1; ; number++) {
     try {
       return { result: await attempt(standIns, { ...context, attempt: number }, sent) };
     } catch (error) {
-      if (number < ATTEMPTS_MAX && (error as { retry?: unknown } | undefined)?.retry !== false) continue;
-      // Every other effect fails as if a crash had interrupted an earlier attempt.
-      return { failure: { ...failureOf(error), ...(sent.number % 2 === 0 && { outcome: 'unknown' }) } };
+      const { retry, outcome } = steeringOf(error);
+      mayHaveWorked ||= outcome === 'unknown';
+      if (number < ATTEMPTS_MAX && retry !== false) continue;
+      return { failure: { ...failureOf(error), ...(mayHaveWorked && { outcome: 'unknown' }) } };
     }
   }
 }

@@ -19,6 +19,7 @@ import {
   recordingOutbox,
   reportOf,
   type Sent,
+  steeringOf,
   type Surroundings,
 } from './watched-outbox.js';
 
@@ -221,8 +222,9 @@ function attempting(watched: WatchedMachine): (this: EffectContext, sent: Sent) 
     try {
       return await attempt(watched.standIns, this, sent);
     } catch (error) {
+      const { outcome } = steeringOf(error);
       // Long pauses would keep the cluster from coming to rest.
-      throw watched.isEnding ? Object.assign(errorWith(failureOf(error)), { retry: false }) : error;
+      throw watched.isEnding ? Object.assign(errorWith(failureOf(error)), { retry: false, outcome }) : error;
     }
   };
 }

@@ -101,21 +101,21 @@ export async function attempt(
 ): Promise<unknown> {
   const chance = new Prng(`${context.id}/${context.attempt}`);
   const isDoomed = new Prng(context.id).chance(DOOMED);
-  const fail = (): never => {
-    throw Object.assign(new Error('the simulator has failed this effect'), { retry: !isDoomed });
+  const fail = (outcome?: 'unknown'): never => {
+    throw Object.assign(new Error('the simulator has failed this effect'), { retry: !isDoomed, outcome });
   };
   if (chance.chance(FAILS_BEFORE)) fail();
   const standIn = standIns[name] as (this: EffectContext, ...given: unknown[]) => unknown;
   const result = await standIn.call({ ...context, argumentsVersion: version }, ...args);
-  return isDoomed || chance.chance(FAILS_AFTER) ? fail() : result;
+  return isDoomed || chance.chance(FAILS_AFTER) ? fail('unknown') : result;
+}
+
+/** The fields by which an effect's error steers what follows. */
+export function steeringOf(error: unknown): { readonly retry?: unknown; readonly outcome?: unknown } {
+  return error ?? {};
 }
 
 /** An error for a stored failure. It has no stack, so the log has the same bytes on every computer. */
-export function errorWith({
-  name,
-  message,
-  code,
-  cause,
-}: Omit<Failure, 'cause'> & { readonly cause?: unknown }): Error {
+export function errorWith({ name, message, code, cause }: Failure): Error {
   return Object.assign(new Error(message), { name, code, cause, stack: '' });
 }

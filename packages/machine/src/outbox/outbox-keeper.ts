@@ -199,6 +199,9 @@ export class OutboxKeeper {
       this.#taken.set(lane, taken);
       const { group, store } = index;
       pause = await work[lane.kind]({ group, store, address: addressOfStored(lane.owner), lane, signal, troubled });
+      // A split takes keys without telling the index, and until the next check their lanes would spin.
+      const [first] = lane.keys;
+      if (first !== undefined && store.latest(first) === undefined) pause ??= { reason: 'the group was split' };
     } catch (error) {
       if (error instanceof InvariantViolation) stopReplica(node, index.group, error);
       pause = waitAfter(error);

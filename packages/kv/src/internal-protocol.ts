@@ -31,7 +31,7 @@ export {
   type UnwatchMessage,
 } from './protocol/client-frame.js';
 export { encodeClusterMap } from './protocol/cluster-map.js';
-export { checkCommand, checkRange, invalidArgument, limitExceeded } from './protocol/command-check.js';
+export { checkCommand, checkRange, invalidCommand, commandOverLimit } from './protocol/command-check.js';
 export { commandVersion, decodeCommand, writeCommand } from './protocol/command-codec.js';
 export {
   belowLevelReason,

@@ -2,7 +2,7 @@ import { toHex } from '@flotilla/bytes';
 import type { Runtime } from '@flotilla/runtime';
 import { microtask } from '@flotilla/runtime/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
-import { abortError, shutdown } from '@flotilla/transport/internal/multiplex';
+import { abortError, transportClosed } from '@flotilla/transport/internal/multiplex';
 import { type BroadcastMessage, broadcastMessage } from './broadcast-message.js';
 import { nameInUse, type PortListening, type PortRendezvous, noListener } from './rendezvous.js';
 import type { PortLike, PortMessage } from './port.js';
@@ -69,7 +69,7 @@ class BroadcastRendezvous implements PortRendezvous {
   }
 
   async listen(name: string, accept: (port: PortLike, from: string) => void): Promise<PortListening> {
-    if (!this.#open) throw shutdown(`listening on port://${name}`);
+    if (!this.#open) throw transportClosed(`listening on port://${name}`);
     if (this.#listeners.has(name) || this.#claims.has(name)) throw nameInUse(name);
     const won = await new Promise<boolean>((resolve) => {
       const settle = (result: boolean): void => {
@@ -81,7 +81,7 @@ class BroadcastRendezvous implements PortRendezvous {
       this.#claims.set(name, settle);
       this.#post({ kind: 'claim', from: this.#id, name });
     });
-    if (!this.#open) throw shutdown(`listening on port://${name}`);
+    if (!this.#open) throw transportClosed(`listening on port://${name}`);
     if (!won) throw nameInUse(name);
     renewDenoSubscription();
     this.#listeners.set(name, accept);
@@ -93,7 +93,7 @@ class BroadcastRendezvous implements PortRendezvous {
   }
 
   async connect(name: string, signal: AbortSignal): Promise<PortLike> {
-    if (!this.#open) throw shutdown(`dialling port://${name}`);
+    if (!this.#open) throw transportClosed(`dialling port://${name}`);
     const connection = `${this.#id}/${++this.#connections}`;
     try {
       return await new Promise<PortLike>((resolve, reject) => {

@@ -1,4 +1,4 @@
-import { abortError, shutdown } from '@flotilla/transport/internal/multiplex';
+import { abortError, transportClosed } from '@flotilla/transport/internal/multiplex';
 import { type ControlMessage, controlMessage } from './control-message.js';
 import { nameInUse, type PortListening, type PortRendezvous, noListener } from './rendezvous.js';
 import { newPortPair, type PortLike, type PortMessage } from './port.js';
@@ -30,7 +30,7 @@ class HubRendezvous implements PortRendezvous {
     const done = await this.#request((id) => this.#port.postMessage({ kind: 'listen', id, name }));
     if (!done) {
       this.#listeners.delete(name);
-      throw this.#open ? nameInUse(name) : shutdown(`listening on port://${name}`);
+      throw this.#open ? nameInUse(name) : transportClosed(`listening on port://${name}`);
     }
     return { close: () => this.#unlisten(name, accept) };
   }
@@ -43,7 +43,7 @@ class HubRendezvous implements PortRendezvous {
     });
     try {
       if (await Promise.race([asked, aborted])) return ours;
-      throw this.#open ? noListener(name) : shutdown(`dialling port://${name}`);
+      throw this.#open ? noListener(name) : transportClosed(`dialling port://${name}`);
     } catch (error) {
       ours.close();
       throw error;

@@ -3,7 +3,7 @@ import { Acceptor, ListeningTransport, type ListenOptions } from '@flotilla/tran
 import type { CarrierOptions, DialOptions, KeepAlive, MultiplexOptions } from '@flotilla/transport/multiplex';
 import {
   formatAddress,
-  invalidConfig,
+  invalidOption,
   KEEP_ALIVE_DEFAULT,
   multiplexOptions,
   parseAddress,
@@ -84,7 +84,7 @@ function identity(address: string): RemoteIdentity {
 /** @throws {FlotillaError} InvalidArgument; InvalidConfig for another scheme or a port number */
 function portAddress(text: string): { readonly name: string; readonly url: string } {
   const parsed = parseAddress(text);
-  if (parsed.scheme !== 'port:') throw invalidConfig('address', `must have the form port://name, got ${text}`);
-  if (parsed.port !== undefined) throw invalidConfig('address', `must have no port number, got ${text}`);
+  if (parsed.scheme !== 'port:') throw invalidOption('address', `must have the form port://name, got ${text}`);
+  if (parsed.port !== undefined) throw invalidOption('address', `must have no port number, got ${text}`);
   return { name: parsed.host, url: formatAddress(parsed) };
 }

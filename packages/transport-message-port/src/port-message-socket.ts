@@ -3,7 +3,7 @@ import { microtask } from '@flotilla/runtime/internal';
 import type { CloseReason, RemoteIdentity, TransportMetrics } from '@flotilla/transport';
 import { WAITED_FOR_BYTES } from '@flotilla/transport/internal';
 import type { MessageSocket, MessageSocketEvents } from '@flotilla/transport/multiplex';
-import { malformedFrame, MESSAGE_BYTES_MAX } from '@flotilla/transport/internal/multiplex';
+import { MESSAGE_BYTES_MAX, protocolViolated } from '@flotilla/transport/internal/multiplex';
 import type { PortLike, PortMessage } from './port.js';
 
 /**
@@ -78,7 +78,7 @@ export class PortMessageSocket implements MessageSocket {
       return this.#close({ by, error: undefined });
     }
     this.#metrics.malformed++;
-    this.destroy(malformedFrame(this.remote.address, `unexpected port message of type ${typeof data}`));
+    this.destroy(protocolViolated(this.remote.address, `unexpected port message of type ${typeof data}`));
   }
 
   #message(message: Uint8Array): void {

@@ -1,5 +1,5 @@
 import type { ParsedAddress } from '@flotilla/transport/multiplex';
-import { formatAddress, invalidConfig, parseAddress } from '@flotilla/transport/internal/multiplex';
+import { formatAddress, invalidOption, parseAddress } from '@flotilla/transport/internal/multiplex';
 
 /** A parsed address of this transport. */
 export interface QuicAddress {
@@ -17,7 +17,7 @@ export interface QuicAddress {
 export function quicAddress(text: string): QuicAddress {
   const parsed = parseAddress(text);
   if (parsed.scheme !== 'quic:' && parsed.scheme !== 'wt:') {
-    throw invalidConfig('address', `must begin with quic: or wt:, got ${text}`);
+    throw invalidOption('address', `must begin with quic: or wt:, got ${text}`);
   }
   return {
     parsed,

@@ -1,6 +1,6 @@
 import type { Connection } from '@flotilla/transport';
 import { ConnectionSet, type DialOptions } from '@flotilla/transport/multiplex';
-import { invalidConfig, PageTransport } from '@flotilla/transport/internal/multiplex';
+import { invalidOption, PageTransport } from '@flotilla/transport/internal/multiplex';
 import { quicAddress } from './address.js';
 import { connectSession } from './dial.js';
 import { type CheckedOptions, checkedOptions, type QuicTransport, type QuicTransportOptions } from './options.js';
@@ -15,7 +15,7 @@ export type { CertificateHashes, QuicTls, QuicTransport, QuicTransportOptions } 
  */
 export function quicTransport(options: QuicTransportOptions = {}): QuicTransport {
   if (options.tls !== undefined) {
-    throw invalidConfig('tls', 'must be omitted in pages: the browser manages certificates');
+    throw invalidOption('tls', 'must be omitted in pages: the browser manages certificates');
   }
   return new BrowserTransport(checkedOptions(options));
 }
@@ -33,7 +33,7 @@ class BrowserTransport extends PageTransport implements QuicTransport {
   async dial(text: string, options: DialOptions): Promise<Connection> {
     const address = quicAddress(text);
     if (address.mode !== 'webtransport')
-      throw invalidConfig('address', `must begin with wt: in pages, got ${address.url}`);
+      throw invalidOption('address', `must begin with wt: in pages, got ${address.url}`);
     return this.connections.dial(address.url, { ...options, proof: this.#options.proof }, (signal, timeoutMs) =>
       connectSession(
         address,

@@ -1,4 +1,4 @@
-import { limitExceeded, malformedFrame } from '@flotilla/transport/internal/multiplex';
+import { protocolViolated, tooManyBytes } from '@flotilla/transport/internal/multiplex';
 
 /**
  * How messages are sent over QUIC streams, version 1. All streams are bidirectional. The opener begins with one byte
@@ -83,7 +83,7 @@ export class MessageSplitter {
       this.#take(this.#held === 0 ? next : this.#joined(next), bytesMax);
     }
     if (at === bytes.length) return;
-    if (this.#state === 'over') throw malformedFrame(this.#address, 'bytes after the end of a channel');
+    if (this.#state === 'over') throw protocolViolated(this.#address, 'bytes after the end of a channel');
     this.#parts.push(at === 0 ? bytes : bytes.subarray(at));
     this.#held += bytes.length - at;
   }
@@ -113,7 +113,7 @@ export class MessageSplitter {
     } else if (number === END) {
       this.#expect('end', LENGTH_BYTES);
     } else if (number > bytesMax) {
-      throw limitExceeded('a message', bytesMax, number);
+      throw tooManyBytes('a message', bytesMax, number);
     } else {
       this.#expect('body', number);
     }

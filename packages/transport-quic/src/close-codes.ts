@@ -1,5 +1,5 @@
 import { connectionClosed } from '@flotilla/errors/internal';
-import { overloaded } from '@flotilla/transport/internal/multiplex';
+import { tooMany } from '@flotilla/transport/internal/multiplex';
 
 /** Codes for closing a QUIC connection (application codes of CONNECTION_CLOSE, RFC 9000 section 19.19). */
 export const CloseCode = {
@@ -18,7 +18,7 @@ export function closeError(address: string, code: number, reason: string): Error
     case CloseCode.NORMAL:
       return undefined;
     case CloseCode.FULL:
-      return overloaded(`connections of ${address}`, 0);
+      return tooMany(`connections of ${address}`, 0);
     default:
       return connectionClosed(address, `the connection with ${address} broke (close code ${code}${why})`);
   }

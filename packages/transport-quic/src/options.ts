@@ -3,7 +3,7 @@ import type { BackendChoice, SessionLimits } from '@flotilla/quic-transport-pony
 import type { PeerProof, ProofVerifier, Transport, TransportMetrics } from '@flotilla/transport';
 import type { TlsCredentials } from '@flotilla/transport/internal';
 import type { CarrierOptions, KeepAlive, MultiplexOptions } from '@flotilla/transport/multiplex';
-import { invalidConfig, multiplexOptions, originMatcher, STREAMS_MAX } from '@flotilla/transport/internal/multiplex';
+import { invalidOption, multiplexOptions, originMatcher, STREAMS_MAX } from '@flotilla/transport/internal/multiplex';
 
 /** TLS certificates of this side and trusted authorities, all as PEM text, not as file names. */
 export interface QuicTls extends TlsCredentials {
@@ -104,7 +104,7 @@ export function checkedOptions(options: QuicTransportOptions): CheckedOptions {
 
 function checkedHashes(hashes: CertificateHashes | undefined): CertificateHashes | undefined {
   if (hashes?.some((hash) => hash.length !== 32) === true) {
-    throw invalidConfig('serverCertificateHashes', 'each SHA-256 hash must have 32 bytes');
+    throw invalidOption('serverCertificateHashes', 'each SHA-256 hash must have 32 bytes');
   }
   return hashes;
 }

@@ -4,7 +4,7 @@ import type { ConnectTlsOptions } from '@flotilla/quic-transport-ponyfill';
 import type { Connection, Listener, PeerProof } from '@flotilla/transport';
 import { ListeningTransport, type ListenOptions, requireTls } from '@flotilla/transport/internal';
 import type { DialOptions } from '@flotilla/transport/multiplex';
-import { invalidConfig } from '@flotilla/transport/internal/multiplex';
+import { invalidOption } from '@flotilla/transport/internal/multiplex';
 import { certificateProof } from '@flotilla/transport/proof';
 import { atIp, type QuicAddress, quicAddress } from './address.js';
 import { connectSession } from './dial.js';
@@ -109,7 +109,7 @@ class NodeTransport extends ListeningTransport<QuicListener> implements QuicTran
   }
 
   reloadTls(tls: QuicTls): void {
-    if (this.#tls === undefined) throw invalidConfig('tls', 'this transport was created without certificates');
+    if (this.#tls === undefined) throw invalidOption('tls', 'this transport was created without certificates');
     this.#tls = tlsMaterial(tls);
     for (const listener of this.endpoints.listeners) listener.reloadTls(this.#tls);
   }

@@ -9,7 +9,7 @@ import {
 } from '@flotilla/errors/internal';
 import { isQuicError, type QuicError } from '@flotilla/quic-transport-ponyfill';
 import { bindFailed } from '@flotilla/transport/internal';
-import { asError, invalidConfig, malformedFrame } from '@flotilla/transport/internal/multiplex';
+import { asError, invalidOption, protocolViolated } from '@flotilla/transport/internal/multiplex';
 
 const WHY_SILENT = 'if the server runs, the path may drop UDP or long packets: open the UDP port, or use wss:';
 
@@ -51,9 +51,9 @@ function quicError(url: string, error: QuicError): Error {
     case 'NativeLibraryMissing':
     case 'Unsupported':
     case 'InvalidArgument':
-      return invalidConfig('quic', `${url}: ${error.message}`, error);
+      return invalidOption('quic', `${url}: ${error.message}`, error);
     case 'ProtocolViolation':
-      return malformedFrame(url, error.message, error);
+      return protocolViolated(url, error.message, error);
     case 'ListenFailed':
       return listenError(url, error);
     case 'IdleTimeout':

@@ -8,7 +8,7 @@ import type {
   MessageSocket,
   MessageSocketEvents,
 } from '@flotilla/transport/multiplex';
-import { HANDSHAKE_BYTES_MAX, malformedFrame, MESSAGE_BYTES_MAX } from '@flotilla/transport/internal/multiplex';
+import { HANDSHAKE_BYTES_MAX, MESSAGE_BYTES_MAX, protocolViolated } from '@flotilla/transport/internal/multiplex';
 import { isFlotillaError } from '@flotilla/errors';
 import { StreamKind } from './channel-format.js';
 import { CloseCode, closeError } from './close-codes.js';
@@ -199,7 +199,7 @@ export class SessionSocket implements MessageSocket {
       return expected(stream);
     }
     if (kind !== StreamKind.BYTES) {
-      return this.#malformed(malformedFrame(this.remote.address, `unexpected QUIC stream of kind ${kind}`));
+      return this.#malformed(protocolViolated(this.remote.address, `unexpected QUIC stream of kind ${kind}`));
     }
     const channel = this.#addChannel(Promise.resolve(stream), kind, 'there');
     if (this.#accepted === undefined) this.#unaccepted.push(channel);

@@ -11,7 +11,7 @@ import type {
 } from '@flotilla/transport';
 import { transportLimits, transportMetrics } from '@flotilla/transport/internal';
 import { type AcceptOptions, ConnectionSet, type DialOptions, type KeepAlive } from '@flotilla/transport/multiplex';
-import { shutdown } from '@flotilla/transport/internal/multiplex';
+import { transportClosed } from '@flotilla/transport/internal/multiplex';
 import { CloseCode } from '../src/close-codes.js';
 import { SessionSocket } from '../src/session-socket.js';
 import { type FakePair, fakeSessions } from './fake-sessions.js';
@@ -59,7 +59,7 @@ export class FakeTransport implements Transport {
   ): Promise<Listener> {
     const match = /^fake:\/\/127\.0\.0\.1:(\d+)$/.exec(text);
     if (match === null) throw invalid(text);
-    if (!this.#open) throw shutdown(`listening on ${text}`);
+    if (!this.#open) throw transportClosed(`listening on ${text}`);
     const port = Number(match[1]) === 0 ? this.#network.nextPort++ : Number(match[1]);
     const address = `fake://127.0.0.1:${port}`;
     if (this.#network.listeners.has(address)) {

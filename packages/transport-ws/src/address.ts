@@ -1,6 +1,6 @@
 import type { FlotillaError } from '@flotilla/errors';
 import type { ParsedAddress } from '@flotilla/transport/multiplex';
-import { formatAddress, invalidConfig, parseAddress } from '@flotilla/transport/internal/multiplex';
+import { formatAddress, invalidOption, parseAddress } from '@flotilla/transport/internal/multiplex';
 import type { CheckedOptions } from './options.js';
 
 /** A parsed address of this transport. */
@@ -16,7 +16,7 @@ export interface WebSocketAddress {
 export function webSocketAddress(text: string): WebSocketAddress {
   const parsed = parseAddress(text);
   if (parsed.scheme !== 'ws:' && parsed.scheme !== 'wss:') {
-    throw invalidConfig('address', `must begin with ws: or wss:, got ${text}`);
+    throw invalidOption('address', `must begin with ws: or wss:, got ${text}`);
   }
   const secure = parsed.scheme === 'wss:';
   return {
@@ -49,7 +49,7 @@ export function requirePlainAllowed(options: CheckedOptions, address: string, re
 
 /** @returns the error for an unencrypted connection to another computer. */
 export function plainRefused(address: string, reason: string): FlotillaError<'InvalidConfig'> {
-  return invalidConfig(
+  return invalidOption(
     'address',
     `unencrypted ${address} is allowed on loopback only (${reason}); use wss: with certificates, or set plainOffLoopback: 'i-know-this-is-insecure'`,
   );

@@ -2,7 +2,7 @@ import type { FlotillaError } from '@flotilla/errors';
 import { toFlotillaError, unreachable } from '@flotilla/errors/internal';
 import { isLoopbackAddress, type Connection } from '@flotilla/transport';
 import { ConnectionSet, DialledConnections, type DialOptions, type MessageSocket } from '@flotilla/transport/multiplex';
-import { abortError, asError, invalidConfig, PageTransport } from '@flotilla/transport/internal/multiplex';
+import { abortError, asError, invalidOption, PageTransport } from '@flotilla/transport/internal/multiplex';
 import { dialledAddress, requirePlainAllowed, type WebSocketAddress } from './address.js';
 import { hostWebSocket } from './host-web-socket.js';
 import {
@@ -44,7 +44,7 @@ export function webSocketClientTransport(options: WebSocketTransportOptions = {}
 
 function pageOptions(options: WebSocketTransportOptions): CheckedOptions {
   if (options.tls !== undefined || options.authority !== undefined) {
-    throw invalidConfig(
+    throw invalidOption(
       options.tls === undefined ? 'authority' : 'tls',
       'must be omitted in pages: the browser manages certificates',
     );
@@ -102,14 +102,14 @@ class BrowserTransport extends PageTransport implements WebSocketTransport {
 function opened(url: string): WebSocketLike {
   const WebSocket = hostWebSocket();
   if (WebSocket === undefined) {
-    throw invalidConfig('runtime', "this runtime has no WebSocket; on Node, import connect from 'flotilla'");
+    throw invalidOption('runtime', "this runtime has no WebSocket; on Node, import connect from 'flotilla'");
   }
   try {
     return new WebSocket(url, [SUBPROTOCOL]);
   } catch (error) {
     if (asError(error).name === 'NotCapable') throw toFlotillaError(error);
     // HTTPS pages, and pages with a security policy, may not open every socket (SecurityError).
-    throw invalidConfig('address', `the browser does not let this page dial ${url}: ${asError(error).message}`, error);
+    throw invalidOption('address', `the browser does not let this page dial ${url}: ${asError(error).message}`, error);
   }
 }
 

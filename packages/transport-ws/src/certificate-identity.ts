@@ -1,6 +1,6 @@
 import { createHash, X509Certificate } from 'node:crypto';
 import type { TlsIdentity } from '@flotilla/transport';
-import { invalidConfig } from '@flotilla/transport/internal/multiplex';
+import { invalidOption } from '@flotilla/transport/internal/multiplex';
 
 /**
  * The identity that others see in a certificate: the hash of its public key, and its names. If the PEM contains several
@@ -23,7 +23,7 @@ function parsed(encoded: string | Uint8Array): X509Certificate {
   try {
     return new X509Certificate(encoded);
   } catch (error) {
-    throw invalidConfig('certificate', 'must be a certificate in PEM (-----BEGIN CERTIFICATE-----)', error);
+    throw invalidOption('certificate', 'must be a certificate in PEM (-----BEGIN CERTIFICATE-----)', error);
   }
 }
 

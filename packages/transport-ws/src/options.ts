@@ -2,7 +2,7 @@ import { checkUnknownOptions } from '@flotilla/errors/internal';
 import type { PeerProof, ProofVerifier, TlsIdentity, Transport, TransportMetrics } from '@flotilla/transport';
 import type { TlsCredentials } from '@flotilla/transport/internal';
 import type { CarrierOptions, KeepAlive, MultiplexOptions } from '@flotilla/transport/multiplex';
-import { invalidConfig, multiplexOptions } from '@flotilla/transport/internal/multiplex';
+import { invalidOption, multiplexOptions } from '@flotilla/transport/internal/multiplex';
 
 /** TLS certificates of this side and trusted authorities, all as PEM text, not as file names. */
 export interface WebSocketTls extends TlsCredentials {
@@ -125,7 +125,7 @@ export function checkedOptions(options: WebSocketTransportOptions): CheckedOptio
   checkUnknownOptions(options, { call: 'a WebSocket transport', names: OPTION_NAMES, refused: /^(ssl|ca|cert|key)$/ });
   const { plainOffLoopback } = options;
   if (plainOffLoopback !== undefined && plainOffLoopback !== INSECURE) {
-    throw invalidConfig('plainOffLoopback', "must be 'i-know-this-is-insecure' or omitted");
+    throw invalidOption('plainOffLoopback', "must be 'i-know-this-is-insecure' or omitted");
   }
   return {
     ...multiplexOptions(options, KEEP_ALIVE_DEFAULT),

@@ -1,7 +1,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { createSecureContext, type PeerCertificate, type TLSSocket } from 'node:tls';
 import type { TlsIdentity } from '@flotilla/transport';
-import { asError, checkCredentials, invalidConfig } from '@flotilla/transport/internal/multiplex';
+import { asError, checkCredentials, invalidOption } from '@flotilla/transport/internal/multiplex';
 import { certificateIdentity } from './certificate-identity.js';
 import type { IdentifyPeer, WebSocketTls } from './options.js';
 
@@ -27,7 +27,7 @@ export function tlsMaterial(tls: WebSocketTls): TlsMaterial {
     createSecureContext(material);
     return material;
   } catch (error) {
-    throw invalidConfig('tls', `invalid certificates: ${asError(error).message}`, error);
+    throw invalidOption('tls', `invalid certificates: ${asError(error).message}`, error);
   }
 }
 
@@ -68,7 +68,7 @@ export function checkAuthority(pem: string): X509Certificate {
     trustAnchors([pem]);
     return new X509Certificate(pem);
   } catch (error) {
-    throw invalidConfig('tls.ca', 'must be a certificate in PEM (-----BEGIN CERTIFICATE-----)', error);
+    throw invalidOption('tls.ca', 'must be a certificate in PEM (-----BEGIN CERTIFICATE-----)', error);
   }
 }
 

@@ -4,7 +4,7 @@ import { microtask } from '@flotilla/runtime/internal';
 import type { CloseReason, RemoteIdentity, TransportMetrics } from '@flotilla/transport';
 import { WAITED_FOR_BYTES } from '@flotilla/transport/internal';
 import type { MessageSocket, MessageSocketEvents } from '@flotilla/transport/multiplex';
-import { malformedFrame } from '@flotilla/transport/internal/multiplex';
+import { protocolViolated } from '@flotilla/transport/internal/multiplex';
 import { CLOSE_BROKEN, CLOSE_NORMAL, closeReason } from './close-codes.js';
 
 /** Polling interval for a full socket, in ms: the web's WebSocket has no event for free space. */
@@ -88,7 +88,7 @@ export class WebSocketMessageSocket implements MessageSocket {
       this.#events.message(new Uint8Array(data));
     } else {
       this.#metrics.malformed++;
-      this.destroy(malformedFrame(this.remote.address, 'unexpected text message'));
+      this.destroy(protocolViolated(this.remote.address, 'unexpected text message'));
     }
   }
 

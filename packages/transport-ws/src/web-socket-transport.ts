@@ -1,7 +1,7 @@
 import type { Connection, Listener, PeerProof } from '@flotilla/transport';
 import { ListeningTransport, type ListenOptions, requireTls } from '@flotilla/transport/internal';
 import type { DialOptions } from '@flotilla/transport/multiplex';
-import { invalidConfig, originMatcher } from '@flotilla/transport/internal/multiplex';
+import { invalidOption, originMatcher } from '@flotilla/transport/internal/multiplex';
 import { certificateProof } from '@flotilla/transport/proof';
 import { dialledAddress, type WebSocketAddress, webSocketAddress } from './address.js';
 import { connect } from './dial.js';
@@ -56,7 +56,7 @@ class NodeTransport extends ListeningTransport<WebSocketListener> implements Web
     this.#http = http;
     this.#options = options;
     this.#challenging = new Set(challenging.map((address) => webSocketAddress(address).url));
-    if (tls !== undefined && options.authority !== undefined) throw invalidConfig('authority', 'contradicts tls');
+    if (tls !== undefined && options.authority !== undefined) throw invalidOption('authority', 'contradicts tls');
     if (options.authority !== undefined) checkAuthority(options.authority);
     if (tls !== undefined) this.#tls = { given: tls, material: tlsMaterial(tls) };
   }
@@ -88,10 +88,10 @@ class NodeTransport extends ListeningTransport<WebSocketListener> implements Web
   async dial(text: string, options: DialOptions): Promise<Connection> {
     const address = dialledAddress(text);
     if (address.secure && this.#tls === undefined && options.handshake.anonymous !== true) {
-      throw invalidConfig('tls', `${address.url} needs ca, cert and key, or a token`);
+      throw invalidOption('tls', `${address.url} needs ca, cert and key, or a token`);
     }
     if (!address.secure && this.#options.identify !== undefined)
-      throw invalidConfig('tls', `${address.url} cannot show the identity that is expected of it; use wss:`);
+      throw invalidOption('tls', `${address.url} cannot show the identity that is expected of it; use wss:`);
     return this.endpoints.dialled.dial(address.url, { ...options, proof: this.#proofFor(address) }, (signal) =>
       connect(
         address,
@@ -118,7 +118,7 @@ class NodeTransport extends ListeningTransport<WebSocketListener> implements Web
   }
 
   reloadTls(tls: WebSocketTls): void {
-    if (this.#tls === undefined) throw invalidConfig('tls', 'this transport was created without certificates');
+    if (this.#tls === undefined) throw invalidOption('tls', 'this transport was created without certificates');
     const material = tlsMaterial(tls);
     this.#tls = { given: tls, material };
     for (const listener of this.endpoints.listeners) listener.reloadTls(material);

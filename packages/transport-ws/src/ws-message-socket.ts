@@ -5,7 +5,7 @@ import { microtask } from '@flotilla/runtime/internal';
 import type { CloseReason, RemoteIdentity, TransportMetrics } from '@flotilla/transport';
 import { Queue, WAITED_FOR_BYTES } from '@flotilla/transport/internal';
 import type { MessageSocket, MessageSocketEvents } from '@flotilla/transport/multiplex';
-import { malformedFrame, MESSAGE_BYTES_MAX } from '@flotilla/transport/internal/multiplex';
+import { MESSAGE_BYTES_MAX, protocolViolated } from '@flotilla/transport/internal/multiplex';
 import type { ClientOptions, RawData, ServerOptions, WebSocket } from 'ws';
 import { CLOSE_NORMAL, closeReason } from './close-codes.js';
 
@@ -75,7 +75,7 @@ export class WsMessageSocket implements MessageSocket {
     socket.on('error', (error: Error & { code?: string }) => {
       if (error.code?.startsWith('WS_ERR_') === true) {
         metrics.malformed++;
-        this.#error ??= malformedFrame(remote.address, error.message, error);
+        this.#error ??= protocolViolated(remote.address, error.message, error);
         socket.terminate();
       } else {
         this.#error ??= error;
@@ -155,7 +155,7 @@ export class WsMessageSocket implements MessageSocket {
       this.#events.message(new Uint8Array(data.buffer, data.byteOffset, data.byteLength));
     } else {
       this.#metrics.malformed++;
-      this.destroy(malformedFrame(this.remote.address, 'unexpected text message'));
+      this.destroy(protocolViolated(this.remote.address, 'unexpected text message'));
     }
   }
 

@@ -1,17 +1,17 @@
 // For the other packages of Flotilla only. These names may change in any release.
 export { formatAddress, parseAddress } from './address/address.js';
-export { invalidConfig, KEEP_ALIVE_DEFAULT, multiplexOptions } from './multiplex/carrier-options.js';
+export { invalidOption, KEEP_ALIVE_DEFAULT, multiplexOptions } from './multiplex/carrier-options.js';
 export { checkCredentials } from './multiplex/check-credentials.js';
 export { Endpoints } from './multiplex/endpoints.js';
 export {
   abortError,
   asError,
-  limitExceeded,
+  tooManyBytes,
   malformedBy,
-  malformedFrame,
-  overloaded,
+  protocolViolated,
+  tooMany,
   OwnAbort,
-  shutdown,
+  transportClosed,
 } from './multiplex/errors.js';
 export { HANDSHAKE_BYTES_MAX } from './multiplex/hello-exchange.js';
 export { canonicalOrigin, LOCAL_ORIGINS, originMatcher } from './multiplex/origins.js';

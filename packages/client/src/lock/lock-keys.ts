@@ -1,7 +1,7 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { badArgument } from '@flotilla/errors/internal';
 import { KEY_BYTES_MAX, type KeyRange, type RangeOperation, rangeOperation } from '@flotilla/kv/protocol';
-import { escapedLockName, limitExceeded, prefixRange, RESERVED_PREFIX } from '@flotilla/kv/internal/protocol';
+import { commandOverLimit, escapedLockName, prefixRange, RESERVED_PREFIX } from '@flotilla/kv/internal/protocol';
 import { type BytesLike, bytesOf, losslessText } from '../data/arguments.js';
 
 /** Locks and elections have separate names. */
@@ -31,7 +31,7 @@ export class LockKeys {
     if (bytes.length === 0) throw badArgument('name', 'not be empty', name);
     const escaped = bytes.length > NAME_BYTES_MAX ? bytes : escapedLockName(bytes);
     if (escaped.length > NAME_BYTES_MAX) {
-      throw limitExceeded('bytes in the name of a lock or election', NAME_BYTES_MAX, escaped.length);
+      throw commandOverLimit('bytes in the name of a lock or election', NAME_BYTES_MAX, escaped.length);
     }
     this.kind = kind;
     this.name = losslessText(bytes);

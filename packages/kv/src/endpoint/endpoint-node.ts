@@ -1,5 +1,5 @@
 import type { ClusterNode } from '@flotilla/cluster';
-import { invalidArgument } from '../protocol/command-check.js';
+import { invalidCommand } from '../protocol/command-check.js';
 
 type OptionalMembers = Pick<
   ClusterNode,
@@ -70,7 +70,7 @@ export function withDefaults(node: EndpointNode): FullNode {
 /** The node as admin handlers see it. It refuses an operation that it lacks, so a new one needs no line in this file. */
 export function forAdmin(node: FullNode): ClusterNode {
   return withFallback(node, (name) => () => {
-    throw invalidArgument('op', `this node does not support ${name}`);
+    throw invalidCommand('op', `this node does not support ${name}`);
   });
 }
 

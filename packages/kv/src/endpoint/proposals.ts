@@ -1,12 +1,12 @@
 import type { ProposalSink } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
-import { invalidArgument as wrongArgument, limitExceeded, toFlotillaError } from '@flotilla/errors/internal';
+import { invalidArgument, limitExceeded, toFlotillaError } from '@flotilla/errors/internal';
 import { decodeSessionEnvelope, encodeSessionEnvelope, type SessionEnvelope } from '@flotilla/wire';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import { needsTime } from '../expiry/key-expiry.js';
 import { isLeadersOwn, withExactTtl } from '../lease/lease.js';
 import { isErrorBody } from '../protocol/client-frame.js';
-import { checkCommand, invalidArgument } from '../protocol/command-check.js';
+import { checkCommand, invalidCommand } from '../protocol/command-check.js';
 import { commandVersion, decodeCommand, encodeCommand } from '../protocol/command-codec.js';
 import { LEVEL_3_COMMAND_VERSION, LEVEL_4_COMMAND_VERSION } from '../protocol/command-version.js';
 import { SHARDED_KEYSPACE } from '../protocol/keyspace.js';
@@ -155,9 +155,9 @@ export class Proposals implements ProposalSink {
       encodeSessionEnvelope({ ...envelope, command: encodeCommand({ keyspace, operation: logged }) });
     try {
       if (this.#calls === undefined) throw noMachine();
-      if (keyspace !== SHARDED_KEYSPACE) throw invalidArgument('keyspace', 'instances are in keyspace 0');
+      if (keyspace !== SHARDED_KEYSPACE) throw invalidCommand('keyspace', 'instances are in keyspace 0');
       if (operation.effect !== undefined)
-        throw invalidArgument('operation', 'only the leader writes the changes of a call');
+        throw invalidCommand('operation', 'only the leader writes the changes of a call');
       this.#calls.call({
         group,
         operation,
@@ -223,10 +223,9 @@ export class Proposals implements ProposalSink {
     this.#operation = meteredOperation(command.operation.kind);
     checkCommand(command, envelope.command.length);
     if (command.operation.kind === 'leaseExpire')
-      throw invalidArgument('operation', 'leases are expired by their leader');
-    if (command.operation.kind === 'query') throw invalidArgument('operation', 'a query is read, not proposed');
-    if (isLeadersOwn(command))
-      throw invalidArgument('operation', 'only the leader writes checkpoints and exact grants');
+      throw invalidCommand('operation', 'leases are expired by their leader');
+    if (command.operation.kind === 'query') throw invalidCommand('operation', 'a query is read, not proposed');
+    if (isLeadersOwn(command)) throw invalidCommand('operation', 'only the leader writes checkpoints and exact grants');
     // The version of a command is the level that it needs. Leases and calls of version 3 have refusals of their own.
     const level = commandVersion(envelope.command) ?? 0;
     const isCheckedHere =
@@ -244,7 +243,7 @@ export class Proposals implements ProposalSink {
     if (envelope.kind === 'command' && envelope.vshard !== (vshard ?? GROUP_WIDE_VSHARD)) {
       const owner = command.keyspace === SHARDED_KEYSPACE && vshard !== undefined ? vshard : 'the whole group';
       const message = `the session is of vShard ${envelope.vshard}, the command of ${owner}; nothing was written`;
-      throw wrongArgument('vshard', 'not the vShard of the command', { message });
+      throw invalidArgument('vshard', 'not the vShard of the command', { message });
     }
     return { bytes, envelope, command };
   }

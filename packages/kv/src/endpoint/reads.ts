@@ -2,7 +2,7 @@ import type { ReadSink } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
 import { aborted, notReady, overloaded } from '@flotilla/errors/internal';
 import type { GatedRead } from '../access/connection-gate.js';
-import { checkCommand, invalidArgument } from '../protocol/command-check.js';
+import { checkCommand, invalidCommand } from '../protocol/command-check.js';
 import { decodeCommand } from '../protocol/command-codec.js';
 import { SHARDED_KEYSPACE } from '../protocol/keyspace.js';
 import { type LeaseReadOperation, vshardOfLease } from '../protocol/lease-operation.js';
@@ -117,7 +117,7 @@ export class Reads implements ReadSink {
       query.kind !== 'leaseKeepAlive' &&
       query.kind !== 'leaseList'
     ) {
-      throw invalidArgument('operation', 'only ranges, queries and leases can be read; propose what writes');
+      throw invalidCommand('operation', 'only ranges, queries and leases can be read; propose what writes');
     }
     const vshard = vshardOfCommand(command);
     checkOwner(this.#context.node, group, keyspace, vshard);

@@ -2,7 +2,7 @@ import { peersOf } from '@flotilla/cluster/internal';
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { incompatibleVersion, notReady } from '@flotilla/errors/internal';
 import { groupOfVshard } from '@flotilla/routing';
-import { invalidArgument } from '../protocol/command-check.js';
+import { invalidCommand } from '../protocol/command-check.js';
 import { belowLevelReason } from '../protocol/command-version.js';
 import { groupOfKeyspace } from '../protocol/keyspace.js';
 import type { Command } from '../protocol/operation.js';
@@ -88,7 +88,7 @@ export function checkOwner(node: FullNode, group: number, keyspace: number, vsha
   const pinned = groupOfKeyspace(keyspace);
   if (pinned !== undefined) {
     if (pinned === group) return;
-    throw invalidArgument('group', `keyspace ${keyspace} lives in group ${pinned}, not in ${group}`);
+    throw invalidCommand('group', `keyspace ${keyspace} lives in group ${pinned}, not in ${group}`);
   }
   if (vshard === undefined) return;
   const owner = groupOfVshard(node.routing(), vshard);
@@ -109,7 +109,7 @@ export function checkOwner(node: FullNode, group: number, keyspace: number, vsha
 
 /** The refusal of a request for keys by an endpoint that serves admin operations alone. */
 export function noKeys(): FlotillaError {
-  return invalidArgument('operation', 'this cluster runs a state machine over bytes, and has no keys');
+  return invalidCommand('operation', 'this cluster runs a state machine over bytes, and has no keys');
 }
 
 /** The store that serves a command now. @throws {FlotillaError} GroupNotFound, or as `checkOwnership` does */

@@ -1,4 +1,4 @@
-import { invalidArgument } from '../protocol/command-check.js';
+import { invalidCommand } from '../protocol/command-check.js';
 import { keyspacePrefix, toOneByteString } from '../protocol/keyspace.js';
 import { NO_DEADLINE } from '../protocol/lease-operation.js';
 import type { Command } from '../protocol/operation.js';
@@ -63,7 +63,7 @@ export function isDue(version: Version | undefined, timeMs: number): boolean {
 /** The deadline of a write. One ms is added, because the leader has rounded its time down. */
 export function deadlineOf(ttlMs: number | undefined, timeMs: number | undefined): number {
   if (ttlMs === undefined) return NO_DEADLINE;
-  if (timeMs === undefined) throw invalidArgument('ttlMs', "the command lacks the leader's time");
+  if (timeMs === undefined) throw invalidCommand('ttlMs', "the command lacks the leader's time");
   return timeMs + ttlMs + 1;
 }
 

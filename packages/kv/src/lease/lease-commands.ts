@@ -1,5 +1,5 @@
 import { FlotillaError } from '@flotilla/errors';
-import { invalidArgument, limitExceeded } from '../protocol/command-check.js';
+import { commandOverLimit, invalidCommand } from '../protocol/command-check.js';
 import {
   LEASE_KEYS_MAX,
   type LeaseGrantAnswer,
@@ -17,11 +17,11 @@ export function grantLease(
   { keyspace, owner: sender }: Command,
   { lease, ttlMs, isExact = false, isPermit = false }: LeaseGrantOperation,
 ): LeaseGrantAnswer {
-  if (store.leases.get(keyspace, lease) !== undefined) throw invalidArgument('lease', 'lease already exists');
+  if (store.leases.get(keyspace, lease) !== undefined) throw invalidCommand('lease', 'lease already exists');
   const owner = isPermit ? NOBODY : sender;
   // Only the snapshots of a group with a time have owners.
   if (owner !== undefined && store.leases.time.loggedMs === 0)
-    throw invalidArgument('lease', "the command lacks the leader's time");
+    throw invalidCommand('lease', "the command lacks the leader's time");
   const granted = store.leases.grant(keyspace, lease, isExact || isPermit ? ttlMs : roundedTtl(ttlMs), owner);
   return { kind: 'leaseGrant', ttlMs: granted.ttlMs };
 }
@@ -72,7 +72,7 @@ export function checkAttachable(store: KvStore, { keyspace, owner }: Command, id
   // Anybody may revoke a permit, so it must not have keys.
   if (lease === undefined || lease.owner === NOBODY) throw leaseExpired(id);
   const keys = lease.keys?.size ?? 0;
-  if (keys >= LEASE_KEYS_MAX) throw limitExceeded('keys of one lease', LEASE_KEYS_MAX, keys + 1);
+  if (keys >= LEASE_KEYS_MAX) throw commandOverLimit('keys of one lease', LEASE_KEYS_MAX, keys + 1);
 }
 
 /** The error for a lease that no longer exists. */

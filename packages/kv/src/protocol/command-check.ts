@@ -1,5 +1,5 @@
 import { assertNever, type FlotillaError } from '@flotilla/errors';
-import * as errors from '@flotilla/errors/internal';
+import { invalidArgument, limitExceeded } from '@flotilla/errors/internal';
 import { needsLeases } from './command-version.js';
 import { isOpenEnd, type KeyRange } from './key-range.js';
 import { checkKeyspace, DIRECTORY_KEYSPACE, isNamedKeyspace, toOneByteString } from './keyspace.js';
@@ -30,12 +30,12 @@ import { NO_SUCH_LEASE } from './operation-codec.js';
  * @throws {FlotillaError} InvalidArgument or LimitExceeded
  */
 export function checkCommand(command: Command, encodedBytes: number = 0): void {
-  if (encodedBytes > REQUEST_BYTES_MAX) throw limitExceeded('request bytes', REQUEST_BYTES_MAX, encodedBytes);
+  if (encodedBytes > REQUEST_BYTES_MAX) throw commandOverLimit('request bytes', REQUEST_BYTES_MAX, encodedBytes);
   checkKeyspace(command.keyspace);
   const { keyspace, operation } = command;
   switch (operation.kind) {
     case 'compact':
-      if (operation.revision < 1) throw invalidArgument('revision', 'revisions begin at 1');
+      if (operation.revision < 1) throw invalidCommand('revision', 'revisions begin at 1');
       return;
     case 'leaseRevoke':
       return checkLease(operation.lease);
@@ -43,19 +43,19 @@ export function checkCommand(command: Command, encodedBytes: number = 0): void {
     case 'leaseExpire':
     case 'leaseKeepAlive':
       if (operation.leases.length <= LEASES_AT_ONCE_MAX) return;
-      throw limitExceeded('leases in one command', LEASES_AT_ONCE_MAX, operation.leases.length);
+      throw commandOverLimit('leases in one command', LEASES_AT_ONCE_MAX, operation.leases.length);
     case 'leaseList':
       return;
     case 'keyCheckpoint':
       if (command.time?.keyTimeMs !== undefined) return;
-      throw invalidArgument('operation', "the checkpoint lacks the leader's time");
+      throw invalidCommand('operation', "the checkpoint lacks the leader's time");
     case 'call':
     case 'query':
       return checkKey(operation.key);
     case 'keyspaceCreate':
     case 'keyspaceDrop':
       if (isNamedKeyspace(keyspace) && keyspace !== DIRECTORY_KEYSPACE) return;
-      throw invalidArgument('keyspace', 'only named keyspaces are created and dropped');
+      throw invalidCommand('keyspace', 'only named keyspaces are created and dropped');
     default:
       checkOperation(operation, TXN_OPERATIONS_MAX);
       if (needsLeases(operation)) checkAttachments(keyspace, operation);
@@ -63,7 +63,7 @@ export function checkCommand(command: Command, encodedBytes: number = 0): void {
 }
 
 function checkLease(lease: number): void {
-  if (!Number.isSafeInteger(lease) || lease < 1) throw invalidArgument('lease', `must be an integer ≥ 1, got ${lease}`);
+  if (!Number.isSafeInteger(lease) || lease < 1) throw invalidCommand('lease', `must be an integer ≥ 1, got ${lease}`);
 }
 
 /** Refuses puts that attach a key to a lease of another vShard. */
@@ -73,7 +73,7 @@ function checkAttachments(keyspace: number, operation: Operation): void {
     for (const member of operation.failure) checkAttachments(keyspace, member);
   } else if (operation.kind === 'put' && operation.lease !== 0) {
     if (mayAttach(keyspace, operation.lease, operation.key)) return;
-    throw invalidArgument(
+    throw invalidCommand(
       'lease',
       'the lease belongs to another vShard than the key; grant it for this key, or give the keys of one lease one hash tag, such as {user:7}',
     );
@@ -83,7 +83,7 @@ function checkAttachments(keyspace: number, operation: Operation): void {
 function checkGrant({ lease, ttlMs }: LeaseGrantOperation): void {
   checkLease(lease);
   if (ttlMs >= LEASE_TTL_MS_MIN && ttlMs <= LEASE_TTL_MS_MAX) return;
-  throw invalidArgument('ttlMs', `must be from ${LEASE_TTL_MS_MIN} to ${LEASE_TTL_MS_MAX} ms, got ${ttlMs}`);
+  throw invalidCommand('ttlMs', `must be from ${LEASE_TTL_MS_MIN} to ${LEASE_TTL_MS_MAX} ms, got ${ttlMs}`);
 }
 
 function checkOperation(operation: Operation, operationsLeft: number): void {
@@ -109,35 +109,35 @@ function checkOperation(operation: Operation, operationsLeft: number): void {
 export function checkRange(range: KeyRange): void {
   checkKey(range.key);
   if (range.end !== undefined && range.end.length > KEY_BYTES_MAX) {
-    throw limitExceeded('bytes of a range end', KEY_BYTES_MAX, range.end.length);
+    throw commandOverLimit('bytes of a range end', KEY_BYTES_MAX, range.end.length);
   }
 }
 
 function checkKey(key: Uint8Array): void {
-  if (key.length === 0) throw invalidArgument('key', 'key is not provided');
-  if (key.length > KEY_BYTES_MAX) throw limitExceeded('key bytes', KEY_BYTES_MAX, key.length);
+  if (key.length === 0) throw invalidCommand('key', 'key is not provided');
+  if (key.length > KEY_BYTES_MAX) throw commandOverLimit('key bytes', KEY_BYTES_MAX, key.length);
 }
 
 function checkPut(put: PutOperation): void {
   checkKey(put.key);
-  if (put.value.length > VALUE_BYTES_MAX) throw limitExceeded('value bytes', VALUE_BYTES_MAX, put.value.length);
-  if (put.ignoreValue && put.value.length > 0) throw invalidArgument('value', 'value is provided');
-  if (put.lease === NO_SUCH_LEASE) throw invalidArgument('lease', 'requested lease not found');
+  if (put.value.length > VALUE_BYTES_MAX) throw commandOverLimit('value bytes', VALUE_BYTES_MAX, put.value.length);
+  if (put.ignoreValue && put.value.length > 0) throw invalidCommand('value', 'value is provided');
+  if (put.lease === NO_SUCH_LEASE) throw invalidCommand('lease', 'requested lease not found');
   if (put.lease !== 0 && (put.ttlMs !== undefined || put.keepTtl === true)) {
-    throw invalidArgument('lease', 'a key ends with a lease or by its own time: leave out lease, or ttlMs and keepTtl');
+    throw invalidCommand('lease', 'a key ends with a lease or by its own time: leave out lease, or ttlMs and keepTtl');
   }
   checkExpiry(put);
 }
 
 function checkExpiry({ ttlMs }: Expiry): void {
   if (ttlMs === undefined || (ttlMs >= 1 && ttlMs <= KEY_TTL_MS_MAX)) return;
-  throw invalidArgument('ttlMs', `must be from 1 to ${KEY_TTL_MS_MAX} ms, got ${ttlMs}`);
+  throw invalidCommand('ttlMs', `must be from 1 to ${KEY_TTL_MS_MAX} ms, got ${ttlMs}`);
 }
 
 function checkTxn(txn: TxnOperation, operationsLeft: number): void {
   const total = countAll(txn);
   if (total > TXN_TOTAL_MAX)
-    throw limitExceeded('operations and compares in all of a transaction', TXN_TOTAL_MAX, total);
+    throw commandOverLimit('operations and compares in all of a transaction', TXN_TOTAL_MAX, total);
   checkTxnOperations(txn, operationsLeft);
   writesOf(txn.success);
   writesOf(txn.failure);
@@ -153,7 +153,7 @@ function countAll(txn: TxnOperation): number {
 function checkTxnOperations(txn: TxnOperation, operationsLeft: number): void {
   const operations = Math.max(txn.compares.length, txn.success.length, txn.failure.length);
   if (operations > operationsLeft) {
-    throw limitExceeded(
+    throw commandOverLimit(
       'operations in a transaction',
       TXN_OPERATIONS_MAX,
       TXN_OPERATIONS_MAX - operationsLeft + operations,
@@ -172,10 +172,10 @@ function checkTxnMember(operation: Operation, operationsLeft: number): void {
 function checkCompare(compare: Compare): void {
   checkRange(compare);
   if (compare.isNumeric === true && compare.target !== 'value') {
-    throw invalidArgument('target', 'only values are compared as decimal numbers');
+    throw invalidCommand('target', 'only values are compared as decimal numbers');
   }
   if ((compare.target === 'value') === (typeof compare.operand === 'number')) {
-    throw invalidArgument(
+    throw invalidCommand(
       'operand',
       `a compare of ${compare.target} needs ${compare.target === 'value' ? 'bytes' : 'a number'}`,
     );
@@ -223,7 +223,7 @@ function writesOf(operations: readonly Operation[]): BranchWrites {
 
 function refuseTwice(key: string, puts: ReadonlySet<string>, deletes: readonly Interval[]): void {
   if (!puts.has(key) && !deletes.some(({ low, high }) => key >= low && (high === undefined || key < high))) return;
-  throw invalidArgument('operations', 'duplicate key given in txn request');
+  throw invalidCommand('operations', 'duplicate key given in txn request');
 }
 
 function intervalOf(range: KeyRange): Interval {
@@ -233,12 +233,12 @@ function intervalOf(range: KeyRange): Interval {
 }
 
 /** An InvalidArgument error. `reason` uses etcd's wording if there is one. */
-export function invalidArgument(argument: string, reason: string): FlotillaError<'InvalidArgument'> {
-  return errors.invalidArgument(argument, reason, { message: `${argument}: ${reason}; nothing was written` });
+export function invalidCommand(argument: string, reason: string): FlotillaError<'InvalidArgument'> {
+  return invalidArgument(argument, reason, { message: `${argument}: ${reason}; nothing was written` });
 }
 
 /** The error for an exceeded limit of the key-value data. */
-export function limitExceeded(limit: string, maximum: number, actual: number): FlotillaError<'LimitExceeded'> {
+export function commandOverLimit(limit: string, maximum: number, actual: number): FlotillaError<'LimitExceeded'> {
   const message = `${actual} ${limit} where at most ${maximum} are allowed; nothing was written`;
-  return errors.limitExceeded(limit, maximum, actual, message);
+  return limitExceeded(limit, maximum, actual, message);
 }

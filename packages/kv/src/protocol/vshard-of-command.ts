@@ -1,7 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
 import { compare } from '@flotilla/bytes';
 import { VSHARD_COUNT, vshardOfKey } from '@flotilla/routing';
-import { invalidArgument } from './command-check.js';
+import { invalidCommand } from './command-check.js';
 import { isOpenEnd, type KeyRange, prefixEnd } from './key-range.js';
 import { SHARDED_KEYSPACE } from './keyspace.js';
 import { vshardOfLease } from './lease-operation.js';
@@ -87,7 +87,7 @@ function joinOperation(vshard: number | undefined, operation: Operation): number
 function vshardInTxn(range: KeyRange): number {
   const vshard = vshardOfRange(range);
   if (vshard !== undefined) return vshard;
-  throw invalidArgument(
+  throw invalidCommand(
     'range',
     'a range in a transaction of keyspace 0 must lie within one hash tag, such as all keys that begin with {user:7}; a named keyspace takes any range',
   );

@@ -5,7 +5,7 @@ import { crc32c } from '@flotilla/bytes';
 import type { Split } from '@flotilla/routing';
 import { expireLeases } from '../lease/lease-commands.js';
 import { encodeAnswer, encodeErrorAnswer } from '../protocol/answer-codec.js';
-import { checkCommand, invalidArgument } from '../protocol/command-check.js';
+import { checkCommand, invalidCommand } from '../protocol/command-check.js';
 import { commandVersion, decodeCommand, isKnownVersion, unknownCommandVersion } from '../protocol/command-codec.js';
 import type { CommandAnswer } from '../protocol/operation.js';
 import { checkOwnership } from '../split/ownership.js';
@@ -132,7 +132,7 @@ export class KvStateMachine implements StateMachine {
       checkCommand(command, bytes.length);
       checkOwnership(this.#store.splits, command);
       if (command.operation.kind === 'leaseCheckpoint' && command.operation.term !== term) {
-        throw invalidArgument('term', 'the checkpoint is of another term');
+        throw invalidCommand('term', 'the checkpoint is of another term');
       }
       if (command.time !== undefined && command.time.term !== term) throw staleTime();
       const { keyspace, operation } = command;

@@ -1,7 +1,7 @@
 import { compare as compareBytes } from '@flotilla/bytes';
 import { assertNever, invariant } from '@flotilla/errors';
 import { applyKeyCheckpoint, deadlineOf, expireKeys, keyTimeOf, setClocks } from '../expiry/key-expiry.js';
-import { invalidArgument, limitExceeded } from '../protocol/command-check.js';
+import { commandOverLimit, invalidCommand } from '../protocol/command-check.js';
 import {
   COMMAND_ANSWER_BYTES_MAX,
   COMMAND_KEYS_READ_MAX,
@@ -75,10 +75,10 @@ export function executeCommand(store: KvStore, command: Command): CommandAnswer 
       return dropKeyspace(store, keyspace);
     case 'leaseKeepAlive':
     case 'leaseList':
-      throw invalidArgument('operation', 'leases are kept alive and listed by reads');
+      throw invalidCommand('operation', 'leases are kept alive and listed by reads');
     case 'call':
     case 'query':
-      throw invalidArgument('operation', 'calls and queries need a state machine');
+      throw invalidCommand('operation', 'calls and queries need a state machine');
     default:
       return execute(store, command, operation);
   }
@@ -171,7 +171,7 @@ class Execution {
     let { value } = put;
     if (put.ignoreValue) {
       const present = this.#store.latest(key);
-      if (present === undefined) throw invalidArgument('key', 'key not found');
+      if (present === undefined) throw invalidCommand('key', 'key not found');
       value = present.value;
     }
     const before = this.#write(key, value, put.lease, put);
@@ -277,19 +277,19 @@ class Execution {
 
   #countRead(keys: number): void {
     this.#read += keys;
-    if (this.#read > this.#readMax) throw limitExceeded('keys read by one command', this.#readMax, this.#read);
+    if (this.#read > this.#readMax) throw commandOverLimit('keys read by one command', this.#readMax, this.#read);
   }
 
   #countWritten(keys: number): void {
     this.#written += keys;
     if (this.#written <= COMMAND_KEYS_WRITTEN_MAX) return;
-    throw limitExceeded('keys written by one command', COMMAND_KEYS_WRITTEN_MAX, this.#written);
+    throw commandOverLimit('keys written by one command', COMMAND_KEYS_WRITTEN_MAX, this.#written);
   }
 
   #countAnswer(bytes: number): void {
     this.#answerBytes += bytes;
     if (this.#answerBytes <= COMMAND_ANSWER_BYTES_MAX) return;
-    throw limitExceeded('bytes in one answer', COMMAND_ANSWER_BYTES_MAX, this.#answerBytes);
+    throw commandOverLimit('bytes in one answer', COMMAND_ANSWER_BYTES_MAX, this.#answerBytes);
   }
 }
 
@@ -302,7 +302,7 @@ function holdsFor(condition: Compare, found: Version | undefined): boolean {
 
 function numberOf({ target }: Compare, found: Version | undefined): number {
   if (found === undefined) return 0;
-  if (target === 'value') throw invalidArgument('operand', 'a compare of value needs bytes');
+  if (target === 'value') throw invalidCommand('operand', 'a compare of value needs bytes');
   return found[target];
 }
 

@@ -1,4 +1,4 @@
-import { invalidArgument, limitExceeded } from '../protocol/command-check.js';
+import { commandOverLimit, invalidCommand } from '../protocol/command-check.js';
 import { shownKey } from '../protocol/key-range.js';
 import { fromOneByteString, toOneByteString } from '../protocol/keyspace.js';
 import { NUMBER_DIGITS_MAX } from '../protocol/limits.js';
@@ -41,9 +41,9 @@ export function calculate(
   const [b, a] = [parse(operand), parse(present, key)];
   const result = action === 'add' ? plus(a, b) : difference(a, b) < 0 === (action === 'min') ? a : b;
   const text = format(result);
-  if (isBigInt && text.includes('.')) throw invalidArgument('operand', `the result ${text} is no bigint; use a number`);
+  if (isBigInt && text.includes('.')) throw invalidCommand('operand', `the result ${text} is no bigint; use a number`);
   if (!isBigInt && difference({ ...result, units: magnitude(result) }, SAFE_MAX) > 0) {
-    throw invalidArgument('operand', `the result ${text} is too large for a number; use a bigint`);
+    throw invalidCommand('operand', `the result ${text} is too large for a number; use a bigint`);
   }
   return fromOneByteString(text);
 }
@@ -75,7 +75,7 @@ function parse(bytes: Uint8Array, key?: Uint8Array): Decimal {
   const match = bytes.length > TEXT_BYTES_MAX ? null : NUMBER.exec(toOneByteString(bytes));
   if (match === null) {
     const what = key === undefined ? 'it' : `the value of ${JSON.stringify(shownKey(key))}`;
-    throw invalidArgument(key === undefined ? 'operand' : 'key', `${what} is not a decimal number, such as 42 or -0.5`);
+    throw invalidCommand(key === undefined ? 'operand' : 'key', `${what} is not a decimal number, such as 42 or -0.5`);
   }
   const [, sign = '', whole = '', fraction = '', exponent = '0'] = match;
   const scale = fraction.length - Number(exponent);
@@ -94,7 +94,7 @@ function format(number: Decimal): string {
 }
 
 function checkDigits(digits: number): void {
-  if (digits > NUMBER_DIGITS_MAX) throw limitExceeded('digits on one side of the point', NUMBER_DIGITS_MAX, digits);
+  if (digits > NUMBER_DIGITS_MAX) throw commandOverLimit('digits on one side of the point', NUMBER_DIGITS_MAX, digits);
 }
 
 function magnitude({ units }: Decimal): bigint {

@@ -5,7 +5,7 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import { Prng } from '@flotilla/runtime/virtual';
 import { formatAddress, parseAddress, type ParsedAddress } from '../address/address.js';
 import { transportLimits } from '../limits.js';
-import { abortError, overloaded } from '../multiplex/errors.js';
+import { abortError, tooMany } from '../multiplex/errors.js';
 import type { MessageSocket } from '../multiplex/message-socket.js';
 import type { KeepAlive } from '../multiplex/options.js';
 import { type TransportEvent, transportMetrics } from '../observe.js';
@@ -279,7 +279,7 @@ export class MemoryNetwork {
         deliver: () => {
           const listener = this.#listeners.get(url);
           if (listener === undefined) return refuse(noListener(url));
-          if (!listener.admits()) return refuse(overloaded(`connections of ${url}`, listener.connectionsMax));
+          if (!listener.admits()) return refuse(tooMany(`connections of ${url}`, listener.connectionsMax));
           const loopback = listener.node.tls === undefined && node.tls === undefined;
           const dialled = new MemorySocket(
             node,

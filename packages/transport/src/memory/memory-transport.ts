@@ -3,7 +3,7 @@ import { formatAddress, parseAddress, type ParsedAddress } from '../address/addr
 import { Acceptor, type ListenOptions } from '../multiplex/acceptor.js';
 import { ConnectionSet } from '../multiplex/connection-set.js';
 import type { DialOptions } from '../multiplex/dialled-connections.js';
-import { shutdown } from '../multiplex/errors.js';
+import { transportClosed } from '../multiplex/errors.js';
 import type { MessageSocket } from '../multiplex/message-socket.js';
 import type { MultiplexOptions } from '../multiplex/options.js';
 import type { TransportMetrics } from '../observe.js';
@@ -101,7 +101,7 @@ export class MemoryTransport implements Transport {
 
   async listen(address: string, options: ListenOptions): Promise<Listener> {
     const parsed = memoryAddress(address);
-    if (!this.#open) throw shutdown(`listening on ${address}`);
+    if (!this.#open) throw transportClosed(`listening on ${address}`);
     if (parsed.host !== this.#node.name) {
       throw invalidConfig('listen', 'the address belongs to another node', {
         message: `node ${this.#node.name} cannot listen on ${address}, which belongs to another node`,

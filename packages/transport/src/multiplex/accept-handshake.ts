@@ -3,7 +3,7 @@ import type { Timer } from '@flotilla/runtime';
 import { NONCE_BYTES, type ProofVerifier } from '../proof/peer-proof.js';
 import type { Handshake } from '../transport.js';
 import type { MultiplexedConnection } from './connection.js';
-import { asError, limitExceeded, malformedFrame } from './errors.js';
+import { asError, protocolViolated, tooManyBytes } from './errors.js';
 import { handshakeBytesOf, handshakeTimeout, HelloExchange, type RemoteHello } from './hello-exchange.js';
 import type { MessageSocket } from './message-socket.js';
 import type { ConnectionOptions } from './options.js';
@@ -62,7 +62,7 @@ export class AcceptedHello extends HelloExchange {
       reader.end();
       this.#accept(this.#remoteHello);
     } else {
-      throw malformedFrame(this.remote.address, `unexpected piece of kind ${kind} during the handshake`);
+      throw protocolViolated(this.remote.address, `unexpected piece of kind ${kind} during the handshake`);
     }
   }
 
@@ -80,7 +80,7 @@ export class AcceptedHello extends HelloExchange {
     { nonce, hello }: { readonly nonce: Uint8Array; readonly hello: Uint8Array },
     proof: Uint8Array,
   ): void {
-    if (proof.length > PROOF_BYTES_MAX) throw limitExceeded('a proof', PROOF_BYTES_MAX, proof.length);
+    if (proof.length > PROOF_BYTES_MAX) throw tooManyBytes('a proof', PROOF_BYTES_MAX, proof.length);
     try {
       this.remote =
         proof.length === 0

@@ -2,7 +2,7 @@ import type { FlotillaError } from '@flotilla/errors';
 import { addressInUse } from '@flotilla/errors/internal';
 import type { ProofVerifier } from '../proof/peer-proof.js';
 import type { Transport, TransportLimits } from '../transport.js';
-import { invalidConfig } from './carrier-options.js';
+import { invalidOption } from './carrier-options.js';
 import { ConnectionSet } from './connection-set.js';
 import { unauthorizedPeer } from './errors.js';
 import type { MessageSocket } from './message-socket.js';
@@ -48,6 +48,6 @@ export function peerAddress(scheme: string, hostname: string = 'unknown', port: 
 }
 
 export function bindFailed(url: string, cause: Error, isInUse: boolean): FlotillaError {
-  if (!isInUse) return invalidConfig('listen', `cannot bind ${url}: ${cause.message}`, cause);
+  if (!isInUse) return invalidOption('listen', `cannot bind ${url}: ${cause.message}`, cause);
   return addressInUse(url, `${url} is in use by another process; choose another port, or 0 for a free one`, { cause });
 }

@@ -1,4 +1,4 @@
-import { limitExceeded } from './errors.js';
+import { tooManyBytes } from './errors.js';
 
 /** Assembles the parts of a long frame or body. Its memory is limited by the data received and by the limit. */
 export class Assembly {
@@ -38,7 +38,7 @@ export class Assembly {
 
   #check(more: number): void {
     if (this.#bytes + more > this.#bytesMax) {
-      throw limitExceeded(this.#limit, this.#bytesMax, this.#bytes + more);
+      throw tooManyBytes(this.#limit, this.#bytesMax, this.#bytes + more);
     }
   }
 }

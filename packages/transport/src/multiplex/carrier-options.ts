@@ -1,4 +1,5 @@
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
+import { invalidConfig } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { basicRuntime } from '@flotilla/runtime/system';
 import { transportLimits } from '../limits.js';
@@ -27,7 +28,7 @@ export interface CarrierOptions {
 export function multiplexOptions(options: CarrierOptions, keepAliveDefault: KeepAlive): MultiplexOptions {
   const { keepAlive = keepAliveDefault } = options;
   if (keepAlive !== 'off' && !(keepAlive.intervalMs > 0 && keepAlive.missedMax > 0)) {
-    throw invalidConfig('keepAlive', "must be 'off', or have an intervalMs and a missedMax above 0");
+    throw invalidOption('keepAlive', "must be 'off', or have an intervalMs and a missedMax above 0");
   }
   return {
     runtime: options.runtime ?? basicRuntime,
@@ -39,6 +40,6 @@ export function multiplexOptions(options: CarrierOptions, keepAliveDefault: Keep
 }
 
 /** @returns the error for an invalid configuration value. */
-export function invalidConfig(key: string, reason: string, cause?: unknown): FlotillaError<'InvalidConfig'> {
-  return new FlotillaError('InvalidConfig', { message: `${key}: ${reason}`, details: { key, reason }, cause });
+export function invalidOption(key: string, reason: string, cause?: unknown): FlotillaError<'InvalidConfig'> {
+  return invalidConfig(key, reason, { cause });
 }

@@ -1,4 +1,4 @@
-import { invalidConfig } from './carrier-options.js';
+import { invalidOption } from './carrier-options.js';
 
 /** TLS certificates of this side and trusted authorities, all as PEM text, not as file names. */
 export interface TlsCredentials {
@@ -12,7 +12,7 @@ export interface TlsCredentials {
 
 /** @throws {FlotillaError} InvalidConfig if there are no certificates */
 export function requireTls<T>(url: string, tls: T | undefined): T {
-  if (tls === undefined) throw invalidConfig('tls', `${url} needs ca, cert and key`);
+  if (tls === undefined) throw invalidOption('tls', `${url} needs ca, cert and key`);
   return tls;
 }
 
@@ -35,12 +35,12 @@ export function checkCredentials<Key, Certificate extends { checkPrivateKey(key:
     try {
       return new X509Certificate(pem);
     } catch (error) {
-      throw invalidConfig(option, 'must be a certificate in PEM (-----BEGIN CERTIFICATE-----)', error);
+      throw invalidOption(option, 'must be a certificate in PEM (-----BEGIN CERTIFICATE-----)', error);
     }
   };
   const ca = (typeof tls.ca === 'string' ? [tls.ca] : [...tls.ca]).filter((pem) => pem.trim() !== '');
   // Without an authority here, the system's authorities would be trusted.
-  if (ca.length === 0) throw invalidConfig('tls.ca', 'must contain at least one certificate in PEM');
+  if (ca.length === 0) throw invalidOption('tls.ca', 'must contain at least one certificate in PEM');
   for (const pem of ca) parse('tls.ca', pem);
   const certificate = parse('tls.cert', tls.cert);
   let key: Key;
@@ -48,8 +48,8 @@ export function checkCredentials<Key, Certificate extends { checkPrivateKey(key:
     key = createPrivateKey(tls.key);
   } catch {
     // Without the cause, which could leak the key into a log.
-    throw invalidConfig('tls.key', 'must be a private key in PEM (-----BEGIN PRIVATE KEY-----) without a passphrase');
+    throw invalidOption('tls.key', 'must be a private key in PEM (-----BEGIN PRIVATE KEY-----) without a passphrase');
   }
-  if (!certificate.checkPrivateKey(key)) throw invalidConfig('tls.key', 'must be the private key of tls.cert');
+  if (!certificate.checkPrivateKey(key)) throw invalidOption('tls.key', 'must be the private key of tls.cert');
   return { ca, certificate };
 }

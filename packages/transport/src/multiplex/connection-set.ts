@@ -4,7 +4,7 @@ import { AcceptedHello } from './accept-handshake.js';
 import { type CarrierOptions, KEEP_ALIVE_DEFAULT, multiplexOptions } from './carrier-options.js';
 import type { MultiplexedConnection } from './connection.js';
 import { DialledConnections } from './dialled-connections.js';
-import { overloaded, shutdown } from './errors.js';
+import { tooMany, transportClosed } from './errors.js';
 import { IncomingRequests } from './incoming-requests.js';
 import type { MessageSocket } from './message-socket.js';
 import type { MultiplexOptions } from './options.js';
@@ -52,9 +52,9 @@ export class ConnectionSet extends DialledConnections {
 
   /** Runs the accepting side of the handshake on a new socket. Destroys the socket if the set is full or closed. */
   accept(socket: MessageSocket, accepting: AcceptOptions): void {
-    if (this.closed) return socket.destroy(shutdown('accepting'));
+    if (this.closed) return socket.destroy(transportClosed('accepting'));
     const { limits } = this.options;
-    if (!this.admits()) return socket.destroy(overloaded('connections', limits.connectionsMax));
+    if (!this.admits()) return socket.destroy(tooMany('connections', limits.connectionsMax));
     this.#accepted++;
     const pending = new AcceptedHello(socket, accepting.handshake, this.options, {
       timeoutMs: accepting.timeoutMs ?? limits.handshakeTimeoutMs,

@@ -12,8 +12,8 @@ import type {
   RemoteIdentity,
   TransportLimits,
 } from '../transport.js';
-import { invalidConfig } from './carrier-options.js';
-import { asError, connectionClosed, limitExceeded, malformedBy, malformedFrame } from './errors.js';
+import { invalidOption } from './carrier-options.js';
+import { asError, connectionEnded, malformedBy, protocolViolated, tooManyBytes } from './errors.js';
 import type { FlowControl, FlowHost } from './flow-control.js';
 import { FrameLanes } from './frame-lanes.js';
 import { IncomingChannels } from './incoming-channels.js';
@@ -193,7 +193,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost, Liv
   #acceptChannel(channel: MessageChannel): void {
     this.#incomingChannels ??= new IncomingChannels(
       (next) => void this.#streamOutlet(next, undefined),
-      () => this.#abort(malformedFrame(this.address, 'too many open channels')),
+      () => this.#abort(protocolViolated(this.address, 'too many open channels')),
     );
     this.#incomingChannels.add(channel);
   }
@@ -253,7 +253,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost, Liv
 
   sendFrame(frame: Uint8Array, priority?: FramePriority): boolean {
     if (frame.length > this.sendLimits.frameBytesMax) {
-      throw limitExceeded('frameBytesMax', this.sendLimits.frameBytesMax, frame.length);
+      throw tooManyBytes('frameBytesMax', this.sendLimits.frameBytesMax, frame.length);
     }
     if (this.#state !== 'open' || !this.#frames.push(frame, priority)) {
       this.metrics.framesRefused++;
@@ -275,12 +275,12 @@ export class MultiplexedConnection implements Connection, MessageReaderHost, Liv
   openStream(header: Uint8Array, options?: { readonly signal?: AbortSignal }): Promise<OutgoingStream> {
     if (this.#state !== 'open') return Promise.reject(this.#closedError());
     const streams = this.streamLane();
-    if (streams === undefined) return Promise.reject(invalidConfig('transports', 'must support streams'));
+    if (streams === undefined) return Promise.reject(invalidOption('transports', 'must support streams'));
     return streams.open(header, options?.signal);
   }
 
   #closedError(): FlotillaError<'ConnectionClosed'> {
-    return connectionClosed(this.address, this.#closeReason ?? { by: 'local', error: undefined }, 'definite');
+    return connectionEnded(this.address, this.#closeReason ?? { by: 'local', error: undefined }, 'definite');
   }
 
   #sent(): void {
@@ -417,7 +417,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost, Liv
     this.metrics.connectionsOpen--;
     if (reason.by === 'broken') {
       this.metrics.connectionsBroken++;
-      const error = reason.error ?? connectionClosed(this.address, reason, 'unknown');
+      const error = reason.error ?? connectionEnded(this.address, reason, 'unknown');
       this.#options.observe({ type: 'connection-broken', address: this.address, error });
     }
     this.#probation?.ended();

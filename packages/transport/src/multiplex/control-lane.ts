@@ -1,5 +1,5 @@
 import { ByteWriter } from '@flotilla/bytes';
-import { overloaded } from './errors.js';
+import { tooMany } from './errors.js';
 import { ABORT_TEXT_BYTES_MAX, Piece, PIECE_HEADER_BYTES_MAX } from './pieces.js';
 import { Queue } from './queue.js';
 
@@ -53,7 +53,7 @@ export class ControlLane {
   #add(piece: Uint8Array): void {
     const held = this.#bytes + this.#pieces.length * PIECE_OVERHEAD_BYTES;
     if (held + piece.length > CONTROL_BYTES_MAX) {
-      this.#overflow(overloaded('unread control bytes', CONTROL_BYTES_MAX));
+      this.#overflow(tooMany('unread control bytes', CONTROL_BYTES_MAX));
       return;
     }
     this.#pieces.push(piece);

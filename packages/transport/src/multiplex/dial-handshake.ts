@@ -2,7 +2,7 @@ import type { ByteReader } from '@flotilla/bytes';
 import { NONCE_BYTES, type PeerProof } from '../proof/peer-proof.js';
 import type { Handshake } from '../transport.js';
 import type { MultiplexedConnection } from './connection.js';
-import { abortError, asError, limitExceeded, malformedFrame, unauthorizedPeer } from './errors.js';
+import { abortError, asError, protocolViolated, tooManyBytes, unauthorizedPeer } from './errors.js';
 import { HelloExchange } from './hello-exchange.js';
 import type { MessageSocket } from './message-socket.js';
 import type { ConnectionOptions } from './options.js';
@@ -44,7 +44,7 @@ export class DialledHello extends HelloExchange {
   protected override read(kind: number, reader: ByteReader): void {
     if (kind === Piece.CHALLENGE && this.#stage === 'greeted') return this.#challenged(reader);
     if (kind !== Piece.HELLO || this.#stage === 'proving')
-      throw malformedFrame(this.remote.address, `expected a hello, got a piece of kind ${kind}`);
+      throw protocolViolated(this.remote.address, `expected a hello, got a piece of kind ${kind}`);
     const remote = this.verifyHello(reader);
     if (remote === undefined) return;
     this.socket.send(Uint8Array.of(Piece.READY));
@@ -66,7 +66,7 @@ export class DialledHello extends HelloExchange {
   async #prove(proof: PeerProof, nonce: Uint8Array): Promise<void> {
     try {
       const bytes = await proof.prove(nonce, this.remote.address);
-      if (bytes.length > PROOF_BYTES_MAX) throw limitExceeded('a proof', PROOF_BYTES_MAX, bytes.length);
+      if (bytes.length > PROOF_BYTES_MAX) throw tooManyBytes('a proof', PROOF_BYTES_MAX, bytes.length);
       if (this.over) return;
       this.sendPiece(Piece.PROOF, bytes);
       this.#stage = 'proven';

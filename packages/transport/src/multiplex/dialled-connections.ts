@@ -2,7 +2,7 @@ import type { Connection, Handshake } from '../transport.js';
 import type { PeerProof } from '../proof/peer-proof.js';
 import type { MultiplexedConnection } from './connection.js';
 import { DialledHello } from './dial-handshake.js';
-import { abortError, OwnAbort, shutdown } from './errors.js';
+import { abortError, OwnAbort, transportClosed } from './errors.js';
 import { handshakeTimeout } from './hello-exchange.js';
 import { IntervalChecks } from './interval-checks.js';
 import type { MessageSocket } from './message-socket.js';
@@ -52,7 +52,7 @@ export class DialledConnections {
    */
   async dial(address: string, options: DialOptions, connect: Connect): Promise<Connection> {
     const { signal } = options;
-    if (this.closed) throw shutdown(`dialling ${address}`);
+    if (this.closed) throw transportClosed(`dialling ${address}`);
     if (signal?.aborted === true) throw abortError(`dialling ${address}`, signal);
     const dial = new AbortController();
     const onAbort = (): void => dial.abort(signal?.reason);
@@ -113,7 +113,7 @@ export class DialledConnections {
 
   /** Closes all connections gracefully and aborts handshakes and dials. */
   async close(): Promise<void> {
-    this.abandonPending(shutdown('the handshake'));
+    this.abandonPending(transportClosed('the handshake'));
     await Promise.all([...this.open].map((connection) => connection.close()));
   }
 

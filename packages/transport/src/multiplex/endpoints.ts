@@ -1,7 +1,7 @@
 import type { TransportMetrics } from '../observe.js';
 import type { Listener } from '../transport.js';
 import { ConnectionSet } from './connection-set.js';
-import { shutdown } from './errors.js';
+import { transportClosed } from './errors.js';
 import type { MultiplexOptions } from './options.js';
 
 /** Everything that a transport opened: its dialled connections and its listeners. They are closed together. */
@@ -20,11 +20,11 @@ export class Endpoints<L extends Listener> {
    * @throws {FlotillaError} Shutdown if the transport is closed, or is closed before the listener is open
    */
   async listen(url: string, open: () => Promise<L>): Promise<L> {
-    if (!this.#isOpen) throw shutdown(`listening on ${url}`);
+    if (!this.#isOpen) throw transportClosed(`listening on ${url}`);
     const listener = await open();
     if (!this.#isOpen) {
       await listener.close();
-      throw shutdown(`listening on ${url}`);
+      throw transportClosed(`listening on ${url}`);
     }
     this.listeners.add(listener);
     return listener;

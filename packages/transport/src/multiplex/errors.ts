@@ -1,21 +1,27 @@
 import { MalformedBytes } from '@flotilla/bytes';
-import { FlotillaError, type Outcome } from '@flotilla/errors';
-import { aborted, invalidArgument, isError, unauthorized } from '@flotilla/errors/internal';
+import type { FlotillaError, Outcome } from '@flotilla/errors';
+import {
+  aborted,
+  connectionClosed,
+  invalidArgument,
+  isError,
+  limitExceeded,
+  malformedFrame,
+  overloaded,
+  shutdown,
+  unauthorized,
+} from '@flotilla/errors/internal';
 import type { CloseReason } from '../transport.js';
 
 /** @returns the error for operations that were pending when the connection ended. */
-export function connectionClosed(
+export function connectionEnded(
   address: string,
   reason: CloseReason,
   outcome: Outcome,
 ): FlotillaError<'ConnectionClosed'> {
   const how = { local: 'was closed on this side', remote: 'was closed by the other side', broken: 'broke' }[reason.by];
-  return new FlotillaError('ConnectionClosed', {
-    message: `the connection with ${address} ${how}${reason.error === undefined ? '' : `: ${reason.error.message}`}`,
-    details: { address },
-    outcome,
-    cause: reason.error,
-  });
+  const why = reason.error === undefined ? '' : `: ${reason.error.message}`;
+  return connectionClosed(address, `the connection with ${address} ${how}${why}`, { outcome, cause: reason.error });
 }
 
 /** @returns the error for an aborted operation. */
@@ -39,41 +45,30 @@ export function abortError(operation: string, signal: AbortSignal): Error {
 }
 
 /** @returns the error for any call on a closed transport. */
-export function shutdown(what: string): FlotillaError<'Shutdown'> {
-  return new FlotillaError('Shutdown', {
-    message: `${what} failed: the transport is closed`,
-    details: {},
-    outcome: 'definite',
-  });
+export function transportClosed(what: string): FlotillaError<'Shutdown'> {
+  return shutdown(`${what} failed: the transport is closed`, { outcome: 'definite' });
 }
 
 /** @returns the error for bytes that violate the protocol. */
-export function malformedFrame(address: string, reason: string, cause?: unknown): FlotillaError<'MalformedFrame'> {
-  return new FlotillaError('MalformedFrame', {
-    message: `${address} violated the protocol: ${reason}`,
-    details: { reason },
-    cause,
-  });
+export function protocolViolated(address: string, reason: string, cause?: unknown): FlotillaError<'MalformedFrame'> {
+  return malformedFrame(reason, { message: `${address} violated the protocol: ${reason}`, cause });
 }
 
 /** @returns the error for an exception thrown while reading a message. */
 export function malformedBy(address: string, error: unknown): Error {
-  if (error instanceof MalformedBytes) return malformedFrame(address, error.message, error);
+  if (error instanceof MalformedBytes) return protocolViolated(address, error.message, error);
   return asError(error);
 }
 
 /** @returns the error for something that exceeds a limit. */
-export function limitExceeded(
+export function tooManyBytes(
   limit: string,
   maximum: number,
   actual: number,
   outcome: Outcome = 'definite',
 ): FlotillaError<'LimitExceeded'> {
-  return new FlotillaError('LimitExceeded', {
-    message: `${limit}: at most ${maximum} bytes are allowed, got ${actual}`,
-    details: { limit, maximum, actual },
-    outcome,
-  });
+  const message = `${limit}: at most ${maximum} bytes are allowed, got ${actual}`;
+  return limitExceeded(limit, maximum, actual, message, { outcome });
 }
 
 /** @returns the error for a peer that was refused, or that refused this side. */
@@ -82,11 +77,8 @@ export function unauthorizedPeer(address: string, reason: string): FlotillaError
 }
 
 /** @returns the error for a full queue. */
-export function overloaded(resource: string, limit: number): FlotillaError<'Overloaded'> {
-  return new FlotillaError('Overloaded', {
-    message: `too many ${resource}: the limit is ${limit}`,
-    details: { resource, limit },
-  });
+export function tooMany(resource: string, limit: number): FlotillaError<'Overloaded'> {
+  return overloaded(resource, limit, { message: `too many ${resource}: the limit is ${limit}` });
 }
 
 /** @returns `thrown` if it is an Error, otherwise an Error that describes it. */

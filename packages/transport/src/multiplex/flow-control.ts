@@ -1,7 +1,7 @@
 import type { ByteReader, ByteWriter } from '@flotilla/bytes';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import type { ConnectionFlow, FramePriority } from '../transport.js';
-import { malformedFrame } from './errors.js';
+import { protocolViolated } from './errors.js';
 import { LinkModel } from './link-model.js';
 import { Piece } from './pieces.js';
 
@@ -231,7 +231,7 @@ export class FlowControl implements ConnectionFlow {
     const [total, arrivedAtUs, heldUs] = [reader.varint(), reader.varint(), reader.varint()];
     const model = this.#model;
     if (total > model.sentBytes) {
-      throw malformedFrame(this.#host.address, `acknowledged ${total} bytes, but ${model.sentBytes} were sent`);
+      throw protocolViolated(this.#host.address, `acknowledged ${total} bytes, but ${model.sentBytes} were sent`);
     }
     const nowMs = (this.#acknowledgedAtMs = this.#receivedAtMs);
     model.acknowledged(nowMs, total, arrivedAtUs / 1_000, heldUs / 1_000);

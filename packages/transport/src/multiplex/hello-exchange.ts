@@ -3,7 +3,7 @@ import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { incompatibleVersion, timedOut, unreachable } from '@flotilla/errors/internal';
 import type { CloseReason, Handshake, RemoteIdentity, TransportLimits } from '../transport.js';
 import { MultiplexedConnection, type Opening } from './connection.js';
-import { asError, limitExceeded, malformedBy, malformedFrame } from './errors.js';
+import { asError, malformedBy, protocolViolated, tooManyBytes } from './errors.js';
 import type { MessageSocket } from './message-socket.js';
 import type { ConnectionOptions } from './options.js';
 import { FORMAT_VERSION_MAX, FORMAT_VERSION_MIN, HELLO_BYTES_MAX, MAGIC, Piece } from './pieces.js';
@@ -59,7 +59,7 @@ export abstract class HelloExchange {
     if (this.over) return;
     try {
       if (bytes.length > HANDSHAKE_BYTES_MAX) {
-        throw limitExceeded('a handshake message', HANDSHAKE_BYTES_MAX, bytes.length);
+        throw tooManyBytes('a handshake message', HANDSHAKE_BYTES_MAX, bytes.length);
       }
       const reader = new ByteReader(bytes);
       const kind = reader.u8();
@@ -112,7 +112,7 @@ export abstract class HelloExchange {
 
   #encodeHello(theirs: Uint8Array | undefined): Uint8Array {
     const hello = this.handshake.hello(this.remote, theirs);
-    if (hello.length > HELLO_BYTES_MAX) throw limitExceeded('a hello', HELLO_BYTES_MAX, hello.length);
+    if (hello.length > HELLO_BYTES_MAX) throw tooManyBytes('a hello', HELLO_BYTES_MAX, hello.length);
     const writer = new ByteWriter(HELLO_HEADER_BYTES + hello.length);
     writer.u8(Piece.HELLO);
     writer.u32(MAGIC);
@@ -127,7 +127,7 @@ export abstract class HelloExchange {
   /** Reads and verifies the other side's hello. Returns undefined after sending a refusal. */
   protected verifyHello(reader: ByteReader): RemoteHello | undefined {
     const magic = reader.u32();
-    if (magic !== MAGIC) throw malformedFrame(this.remote.address, 'not a hello');
+    if (magic !== MAGIC) throw protocolViolated(this.remote.address, 'not a hello');
     const versionMin = reader.u8();
     const versionMax = reader.u8();
     const limits = { frameBytesMax: reader.u32(), requestsInFlightMax: reader.u32() };
@@ -149,7 +149,7 @@ export abstract class HelloExchange {
     writer.u8(Piece.REFUSED);
     try {
       const refusal = this.handshake.refusal(error);
-      if (refusal.length > HELLO_BYTES_MAX) throw limitExceeded('a refusal', HELLO_BYTES_MAX, refusal.length);
+      if (refusal.length > HELLO_BYTES_MAX) throw tooManyBytes('a refusal', HELLO_BYTES_MAX, refusal.length);
       writer.raw(refusal);
     } catch (thrown) {
       this.options.observe({ type: 'callback-failed', address: this.remote.address, error: asError(thrown) });

@@ -1,7 +1,7 @@
 import type { ByteReader } from '@flotilla/bytes';
 import { isBytes } from '@flotilla/errors/internal';
 import type { CloseReason, ConnectionEvents } from '../transport.js';
-import { operationAborted, asError, connectionClosed, limitExceeded, malformedFrame } from './errors.js';
+import { asError, connectionEnded, operationAborted, protocolViolated, tooManyBytes } from './errors.js';
 import type { LaneHost, LaneOutlet } from './lane-host.js';
 import { Failure, Piece } from './pieces.js';
 import type { RequestLane } from './request-lane.js';
@@ -31,7 +31,7 @@ export class IncomingRequests {
   read(reader: ByteReader, events: ConnectionEvents): void {
     const number = reader.varint();
     if (number <= this.#lastReceivedNumber) {
-      throw malformedFrame(this.#host.address, `request ${number} after ${this.#lastReceivedNumber}`);
+      throw protocolViolated(this.#host.address, `request ${number} after ${this.#lastReceivedNumber}`);
     }
     this.#lastReceivedNumber = number;
     const body = this.#lane.readBody(reader);
@@ -65,7 +65,7 @@ export class IncomingRequests {
     if (!this.#finish(number)) return;
     const { frameBytesMax } = this.#host.sendLimits;
     if (reply.length > frameBytesMax) {
-      this.#host.report(limitExceeded('frameBytesMax (of a reply)', frameBytesMax, reply.length, 'unknown'));
+      this.#host.report(tooManyBytes('frameBytesMax (of a reply)', frameBytesMax, reply.length, 'unknown'));
       this.#fail(number, Failure.REPLY_TOO_LARGE, frameBytesMax, reply.length);
       return;
     }
@@ -99,7 +99,7 @@ export class IncomingRequests {
   readCancel(reader: ByteReader): void {
     const number = reader.varint();
     if (number > this.#lastReceivedNumber) {
-      throw malformedFrame(this.#host.address, `cancellation of unknown request ${number}`);
+      throw protocolViolated(this.#host.address, `cancellation of unknown request ${number}`);
     }
     const handled = this.#handled.get(number);
     if (handled === undefined || !this.#finish(number)) return;
@@ -113,7 +113,7 @@ export class IncomingRequests {
     this.#handled.clear();
     this.#handledBytes = 0;
     for (const request of handled) {
-      request.controller.abort(connectionClosed(this.#host.address, reason, 'unknown'));
+      request.controller.abort(connectionEnded(this.#host.address, reason, 'unknown'));
     }
   }
 }

@@ -1,7 +1,7 @@
 import { aborted } from '@flotilla/errors/internal';
 import type { IncomingStream } from '../transport.js';
 import { abortText } from './control-lane.js';
-import { operationAborted, limitExceeded, malformedFrame, misuse } from './errors.js';
+import { misuse, operationAborted, protocolViolated, tooManyBytes } from './errors.js';
 import type { LaneHost, LaneOutlet } from './lane-host.js';
 import { Piece, STREAM_HEADER_BYTES_MAX, STREAM_WINDOW_BYTES } from './pieces.js';
 
@@ -49,7 +49,7 @@ export class MultiplexedIncomingStream implements IncomingStream {
   answer(bytes: Uint8Array): void {
     if (this.#answered) throw misuse('answer was called twice');
     if (bytes.length > STREAM_HEADER_BYTES_MAX) {
-      throw limitExceeded('the answer to a stream', STREAM_HEADER_BYTES_MAX, bytes.length);
+      throw tooManyBytes('the answer to a stream', STREAM_HEADER_BYTES_MAX, bytes.length);
     }
     this.#answered = true;
     this.#settle(Piece.STREAM_ANSWER, bytes);
@@ -129,7 +129,7 @@ export class MultiplexedIncomingStream implements IncomingStream {
   readData(bytes: Uint8Array): void {
     this.#refuseAfterEnd();
     if (bytes.length === 0 || bytes.length > this.#window) {
-      throw malformedFrame(
+      throw protocolViolated(
         this.#owner.host.address,
         `${bytes.length} bytes for stream ${this.number}, whose window allows ${this.#window}`,
       );
@@ -167,6 +167,6 @@ export class MultiplexedIncomingStream implements IncomingStream {
 
   #refuseAfterEnd(): void {
     if (this.#endReceived)
-      throw malformedFrame(this.#owner.host.address, `data for stream ${this.number} after its end`);
+      throw protocolViolated(this.#owner.host.address, `data for stream ${this.number} after its end`);
   }
 }

@@ -1,6 +1,6 @@
 import { ByteReader } from '@flotilla/bytes';
 import type { ConnectionEvents } from '../transport.js';
-import { limitExceeded, malformedFrame } from './errors.js';
+import { protocolViolated, tooManyBytes } from './errors.js';
 import type { FrameLanes } from './frame-lanes.js';
 import type { IncomingRequests } from './incoming-requests.js';
 import type { LaneHost } from './lane-host.js';
@@ -41,15 +41,15 @@ export class MessageReader {
 
   /** @throws {FlotillaError} LimitExceeded, MalformedFrame; MalformedBytes */
   read(bytes: Uint8Array, events: ConnectionEvents, inlet: Inlet): void {
-    if (bytes.length > MESSAGE_BYTES_MAX) throw limitExceeded('a message', MESSAGE_BYTES_MAX, bytes.length);
-    if (bytes.length === 0) throw malformedFrame(this.#host.address, 'empty message');
+    if (bytes.length > MESSAGE_BYTES_MAX) throw tooManyBytes('a message', MESSAGE_BYTES_MAX, bytes.length);
+    if (bytes.length === 0) throw protocolViolated(this.#host.address, 'empty message');
     const reader = new ByteReader(bytes);
     let frames: Uint8Array[] = [];
     try {
       while (reader.remaining > 0 && this.#host.isOpen) {
         const kind = reader.u8();
         if (inlet.lane !== undefined && kind >> 4 !== inlet.lane && kind !== Piece.ACK && kind !== Piece.ACK_WANTED) {
-          throw malformedFrame(this.#host.address, `a piece of kind ${kind} on the channel of another lane`);
+          throw protocolViolated(this.#host.address, `a piece of kind ${kind} on the channel of another lane`);
         }
         const lane = this.#lanes.frames.laneOfPiece(kind);
         if (lane !== undefined && kind % 2 === 0) {
@@ -113,12 +113,12 @@ export class MessageReader {
       case Piece.PONG:
         return;
       default:
-        throw malformedFrame(this.#host.address, `unknown piece kind ${kind}`);
+        throw protocolViolated(this.#host.address, `unknown piece kind ${kind}`);
     }
   }
 
   #served<Part>(part: Part | undefined): Part {
-    if (part === undefined) throw malformedFrame(this.#host.address, 'unexpected request or stream');
+    if (part === undefined) throw protocolViolated(this.#host.address, 'unexpected request or stream');
     return part;
   }
 }

@@ -1,4 +1,4 @@
-import { invalidConfig } from './carrier-options.js';
+import { invalidOption } from './carrier-options.js';
 
 /** The pages of this computer, on any port. A site whose name resolves to this computer still sends its own origin. */
 export const LOCAL_ORIGINS: readonly string[] = /* @__PURE__ */ ['localhost', '127.0.0.1', '[::1]'].flatMap((host) => [
@@ -39,7 +39,7 @@ export function canonicalOrigin(given: string): string {
   }
   const [, scheme] = WEB_VIEW_ORIGIN.exec(written) ?? [];
   if (url?.origin === 'null' && scheme !== undefined) return scheme.toLowerCase() + written.slice(scheme.length);
-  throw invalidConfig(
+  throw invalidOption(
     'allowedOrigins',
     `must be an origin such as https://host, https://host:port, http://localhost:* or capacitor://localhost, got ${JSON.stringify(given)}`,
   );

@@ -2,7 +2,7 @@ import type { ByteWriter } from '@flotilla/bytes';
 import { aborted } from '@flotilla/errors/internal';
 import type { OutgoingStream } from '../transport.js';
 import { abortText } from './control-lane.js';
-import { operationAborted, malformedFrame, misuse, overloaded } from './errors.js';
+import { misuse, operationAborted, protocolViolated, tooMany } from './errors.js';
 import type { LaneHost, LaneOutlet } from './lane-host.js';
 import { PART_BYTES_MIN, Piece, PIECE_BYTES_MAX, STREAM_WINDOW_BYTES } from './pieces.js';
 
@@ -65,7 +65,7 @@ export class MultiplexedOutgoingStream implements OutgoingStream {
     if (chunk.length === 0 || this.#answer !== undefined) return Promise.resolve();
     const { queuedBytesMax } = this.#owner.host.limits;
     if (this.#queuedBytes > 0 && this.#queuedBytes + chunk.length > queuedBytesMax) {
-      return Promise.reject(overloaded('stream bytes written without waiting', queuedBytesMax));
+      return Promise.reject(tooMany('stream bytes written without waiting', queuedBytesMax));
     }
     return new Promise((resolve, reject) => {
       this.#chunks.push({ bytes: chunk, resolve, reject });
@@ -160,7 +160,7 @@ export class MultiplexedOutgoingStream implements OutgoingStream {
   readCredit(bytes: number): void {
     const credit = this.#credit + bytes;
     if (bytes === 0 || credit > STREAM_WINDOW_BYTES) {
-      throw malformedFrame(this.#owner.host.address, `invalid credit of ${bytes} for stream ${this.number}`);
+      throw protocolViolated(this.#owner.host.address, `invalid credit of ${bytes} for stream ${this.number}`);
     }
     this.#credit = credit;
     if (this.pendingBytes > 0) this.#owner.ready(this);
@@ -187,7 +187,7 @@ export class MultiplexedOutgoingStream implements OutgoingStream {
 
   #settled(): void {
     if (this.#settledByReceiver) {
-      throw malformedFrame(this.#owner.host.address, `a second end of stream ${this.number}`);
+      throw protocolViolated(this.#owner.host.address, `a second end of stream ${this.number}`);
     }
     this.#settledByReceiver = true;
   }

@@ -1,6 +1,6 @@
 import type { TransportMetrics } from '../observe.js';
 import type { Connection, Listener, Transport } from '../transport.js';
-import { invalidConfig } from './carrier-options.js';
+import { invalidOption } from './carrier-options.js';
 import type { DialledConnections, DialOptions } from './dialled-connections.js';
 import type { MultiplexOptions } from './options.js';
 
@@ -19,12 +19,12 @@ export abstract class PageTransport implements Transport {
 
   /** Always rejects. */
   listen(address: string): Promise<Listener> {
-    return Promise.reject(invalidConfig('listen', `a page can only dial, not listen on ${address}`));
+    return Promise.reject(invalidOption('listen', `a page can only dial, not listen on ${address}`));
   }
 
   /** Always throws. */
   reloadTls(tls: { readonly cert: string }): void {
-    throw invalidConfig(
+    throw invalidOption(
       'tls',
       `must be omitted in pages (cert is a ${typeof tls.cert}): the browser manages certificates`,
     );

@@ -1,4 +1,4 @@
-import { limitExceeded } from './errors.js';
+import { tooManyBytes } from './errors.js';
 
 /** What an anonymous dialler may send before it is admitted, in bytes: enough for a token. */
 export const ANONYMOUS_BYTES_MAX: number = 16 * 1024;
@@ -19,7 +19,6 @@ export class Probation {
   /** @throws {FlotillaError} LimitExceeded */
   received(bytes: number): void {
     this.#bytes += bytes;
-    if (this.#bytes > ANONYMOUS_BYTES_MAX)
-      throw limitExceeded('bytes before a token', ANONYMOUS_BYTES_MAX, this.#bytes);
+    if (this.#bytes > ANONYMOUS_BYTES_MAX) throw tooManyBytes('bytes before a token', ANONYMOUS_BYTES_MAX, this.#bytes);
   }
 }

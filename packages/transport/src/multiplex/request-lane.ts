@@ -2,7 +2,7 @@ import type { ByteReader, ByteWriter } from '@flotilla/bytes';
 import { internalError } from '@flotilla/errors/internal';
 import type { CloseReason } from '../transport.js';
 import { Assembly } from './assembly.js';
-import { operationAborted, connectionClosed, limitExceeded, malformedFrame, overloaded } from './errors.js';
+import { connectionEnded, operationAborted, protocolViolated, tooMany, tooManyBytes } from './errors.js';
 import type { LaneHost, LaneOutlet } from './lane-host.js';
 import { Failure, PART_BYTES_MIN, Piece, PIECE_BYTES_MAX } from './pieces.js';
 import { Queue } from './queue.js';
@@ -77,13 +77,13 @@ export class RequestLane {
   #refusalOf(body: Uint8Array, signal: AbortSignal | undefined): Error | undefined {
     if (signal?.aborted === true) return operationAborted('the request', signal.reason, 'definite');
     if (body.length > this.#host.sendLimits.frameBytesMax) {
-      return limitExceeded('frameBytesMax', this.#host.sendLimits.frameBytesMax, body.length);
+      return tooManyBytes('frameBytesMax', this.#host.sendLimits.frameBytesMax, body.length);
     }
     const { requestsInFlightMax } = this.#host.sendLimits;
-    if (this.#pending.size >= requestsInFlightMax) return overloaded('requests in flight', requestsInFlightMax);
+    if (this.#pending.size >= requestsInFlightMax) return tooMany('requests in flight', requestsInFlightMax);
     const { queuedBytesMax } = this.#host.limits;
     if (this.#requestBytes > 0 && this.#requestBytes + body.length > queuedBytesMax) {
-      return overloaded('queued request bytes', queuedBytesMax);
+      return tooMany('queued request bytes', queuedBytesMax);
     }
     return undefined;
   }
@@ -198,20 +198,20 @@ export class RequestLane {
           message: `the request handler at ${address} failed; see its log`,
         });
       case Failure.OVERLOADED:
-        return overloaded(`requests handled by ${address}`, maximum);
+        return tooMany(`requests handled by ${address}`, maximum);
       case Failure.REPLY_TOO_LARGE:
-        return limitExceeded('frameBytesMax (of a reply)', maximum, actual, 'unknown');
+        return tooManyBytes('frameBytesMax (of a reply)', maximum, actual, 'unknown');
       case Failure.CANCELLED:
         return operationAborted('the request', undefined, 'unknown');
       default:
-        throw malformedFrame(address, `unexpected failure reason ${reason}`);
+        throw protocolViolated(address, `unexpected failure reason ${reason}`);
     }
   }
 
   #answered(number: number): PendingRequest {
     const pending = this.#pending.get(number);
     if (pending === undefined || pending.state !== 'sent') {
-      throw malformedFrame(this.#host.address, `unexpected answer to request ${number}`);
+      throw protocolViolated(this.#host.address, `unexpected answer to request ${number}`);
     }
     this.#pending.delete(number);
     this.#settle(pending);
@@ -227,7 +227,7 @@ export class RequestLane {
       if (request.abandoned) continue;
       request.abandoned = true;
       const outcome = request.state === 'queued' ? 'definite' : 'unknown';
-      request.reject(connectionClosed(this.#host.address, reason, outcome));
+      request.reject(connectionEnded(this.#host.address, reason, outcome));
     }
   }
 

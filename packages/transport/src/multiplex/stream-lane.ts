@@ -2,7 +2,7 @@ import type { ByteReader, ByteWriter } from '@flotilla/bytes';
 import { onAbort } from '@flotilla/runtime';
 import type { CloseReason, OutgoingStream } from '../transport.js';
 import { readAbortText } from './control-lane.js';
-import { operationAborted, connectionClosed, limitExceeded, malformedFrame } from './errors.js';
+import { connectionEnded, operationAborted, protocolViolated, tooManyBytes } from './errors.js';
 import { MultiplexedIncomingStream } from './incoming-stream.js';
 import type { LaneHost, LaneOutlet } from './lane-host.js';
 import { MultiplexedOutgoingStream } from './outgoing-stream.js';
@@ -50,7 +50,7 @@ export class StreamLane {
     if (signal?.aborted === true)
       return Promise.reject(operationAborted('opening a stream', signal.reason, 'definite'));
     if (header.length > STREAM_HEADER_BYTES_MAX) {
-      return Promise.reject(limitExceeded('the header of a stream', STREAM_HEADER_BYTES_MAX, header.length));
+      return Promise.reject(tooManyBytes('the header of a stream', STREAM_HEADER_BYTES_MAX, header.length));
     }
     if (this.#outgoing.size < STREAMS_MAX && this.#waiting.length === 0) return Promise.resolve(this.#start(header));
     return new Promise((resolve, reject) => {
@@ -150,7 +150,7 @@ export class StreamLane {
     const known = inlet.lane === undefined ? number <= this.#lastReceived : this.#incoming.has(number);
     const unexpected = known || number === 0 || inlet.stream !== undefined;
     if (unexpected || header.length > STREAM_HEADER_BYTES_MAX || this.#incoming.size >= STREAMS_MAX) {
-      throw malformedFrame(
+      throw protocolViolated(
         this.host.address,
         `unexpected stream ${number} (${header.length} bytes of header, last stream ${this.#lastReceived}, ${this.#incoming.size} open)`,
       );
@@ -177,7 +177,7 @@ export class StreamLane {
   #readNumber(reader: ByteReader, inlet: Inlet): number {
     const number = reader.varint();
     if (inlet.lane !== undefined && number !== inlet.stream) {
-      throw malformedFrame(this.host.address, `a piece of stream ${number} on the channel of another stream`);
+      throw protocolViolated(this.host.address, `a piece of stream ${number} on the channel of another stream`);
     }
     return number;
   }
@@ -186,7 +186,7 @@ export class StreamLane {
   readFromSender(kind: number, reader: ByteReader, inlet: Inlet): void {
     const number = this.#readNumber(reader, inlet);
     const stream = this.#incoming.get(number);
-    if (stream === undefined) throw malformedFrame(this.host.address, `stream ${number} is not open`);
+    if (stream === undefined) throw protocolViolated(this.host.address, `stream ${number} is not open`);
     if (kind === Piece.STREAM_DATA) stream.readData(reader.bytes(PIECE_BYTES_MAX));
     else if (kind === Piece.STREAM_END) stream.readEnd();
     else stream.readAbort(readAbortText(reader.bytes()));
@@ -202,7 +202,7 @@ export class StreamLane {
       if (stream === undefined && number <= this.#lastOpened) return;
       if (stream !== undefined) return stream.readCredit(bytes);
     }
-    if (stream === undefined) throw malformedFrame(this.host.address, `stream ${number} is not open`);
+    if (stream === undefined) throw protocolViolated(this.host.address, `stream ${number} is not open`);
     const bytes = reader.bytes();
     if (kind === Piece.STREAM_ANSWER) stream.readAnswer(bytes);
     else stream.readRefusal(readAbortText(bytes));
@@ -210,10 +210,10 @@ export class StreamLane {
 
   /** The connection has ended, and all streams with it. */
   end(reason: CloseReason): void {
-    const error = connectionClosed(this.host.address, reason, 'unknown');
+    const error = connectionEnded(this.host.address, reason, 'unknown');
     for (const waiting of this.#waiting.splice(0)) {
       waiting.ignoreSignal?.();
-      waiting.reject(connectionClosed(this.host.address, reason, 'definite'));
+      waiting.reject(connectionEnded(this.host.address, reason, 'definite'));
     }
     this.#ring.length = 0;
     for (const stream of this.#outgoing.values()) stream.fail(error);

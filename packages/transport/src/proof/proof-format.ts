@@ -1,6 +1,6 @@
 import { concat, utf8Encode } from '@flotilla/bytes';
 import { blob, decode, encode, refine, rest, struct, utf8, versioned } from '@flotilla/bytes/internal';
-import { malformedFrame } from '../multiplex/errors.js';
+import { protocolViolated } from '../multiplex/errors.js';
 
 /** The contents of a proof. */
 export interface CertificateProof {
@@ -41,5 +41,5 @@ export function encodeProof(proof: CertificateProof): Uint8Array {
 
 /** Decodes a proof. @throws {FlotillaError} MalformedFrame */
 export function decodeProof(bytes: Uint8Array): CertificateProof {
-  return decode(PROOF, bytes, (cause) => malformedFrame('a proof', cause.message, cause));
+  return decode(PROOF, bytes, (cause) => protocolViolated('a proof', cause.message, cause));
 }

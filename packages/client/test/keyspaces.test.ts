@@ -32,6 +32,7 @@ describe('a named keyspace', () => {
       const orders = db.keyspace('orders');
       const ofCluster: Record<Exclude<keyof FlotillaClient, keyof Keyspace> | 'constructor', 0> = {
         core: 0,
+        behind: 0,
         constructor: 0,
         clusterId: 0,
         pending: 0,

@@ -14,7 +14,7 @@ export const EXPIRY = '.*ttl.*|.*expir.*|[ep]x(at)?|maxage|lifetime|lease.*|.*le
 export const DRY_RUN = 'dry.*|preview|plan.*|simulate';
 
 /** A condition, as in `{ NX: true }` or `{ cas }`. Ignoring it would overwrite a value. */
-export const CONDITION =
+export const CONDITION: string =
   'if.*|only.*|unless.*|when|where|[nx]x|cas|compar.*|check.*|condition.*|expect.*|.*exists?|prev(value|index)|' +
   'version.*|(mod|create)?rev(ision)?|etag|overwrite|replace|upsert|create(only)?|append|merge|lock|token|fenc.*';
 

@@ -1,4 +1,3 @@
-import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';
 import { StartGate } from './start-gate.js';
 
@@ -9,8 +8,7 @@ test.each([
   const tasks: (() => void)[] = [];
   let now = 0;
   let turn = 0;
-  const runtime = new VirtualWorld({ seed: 1 }).createRuntime();
-  const gate = new StartGate({ ...runtime, now: () => now, nextTurn: (task) => void tasks.push(task) });
+  const gate = new StartGate({ now: () => now, nextTurn: (task) => void tasks.push(task) });
   const starts = expected.map(async () => {
     await gate.pass();
     now += computeMs;

@@ -6,11 +6,11 @@ import type { Runtime } from '@flotilla/runtime';
  * a task of its own. So the time also counts that an effect computes after awaiting something that was ready.
  */
 export class StartGate {
-  readonly #runtime: Runtime;
+  readonly #runtime: Pick<Runtime, 'now' | 'nextTurn'>;
   /** When the first effect of this turn started. */
   #since: number | undefined;
 
-  constructor(runtime: Runtime) {
+  constructor(runtime: Pick<Runtime, 'now' | 'nextTurn'>) {
     this.#runtime = runtime;
   }
 

@@ -13,7 +13,11 @@ const hall = defineMachine({
       return state.held.set(seat, this.caller).size;
     },
     clear: (state) => state.held.clear(),
+    announce(): string {
+      return this.effect('hang');
+    },
   },
+  effects: { hang: () => new Promise(() => undefined) },
   queries: {
     mine(state) {
       return [...state.held.keys()].filter((seat) => state.held.get(seat) === this.caller);
@@ -127,6 +131,23 @@ async function post(path: string, fields: object, headers: object = {}) {
   const response = await httpApi(cluster.client)(new Request(`http://localhost/v1/${path}`, init));
   return [response.status, await response.json()];
 }
+
+test('work is listed, retried and dropped over HTTP, but not by a visitor', async () => {
+  const id = await cluster.client.machine<typeof hall>('hall').of('public/http').announce();
+  const api = httpApi(cluster.client, { auth: 'none' });
+  const ask = async (path: string, init?: RequestInit) =>
+    (await api(new Request(`http://localhost/v1/${path}`, init))).json();
+  const headers = { authorization: `Bearer ${await tokenOf('ada', { commands: ['retry', 'drop'], follow: true })}` };
+  const order = { method: 'POST', body: JSON.stringify({ machine: 'hall', key: 'public/http', id }) };
+  const denied = { error: { code: 'PermissionDenied' } };
+  expect([await ask('work?machine=hall', { headers }), await ask('work/drop', { ...order, headers })]).toMatchObject([
+    denied,
+    denied,
+  ]);
+  expect(await ask('work')).toMatchObject({ items: [{ machine: 'hall', id, state: 'waiting' }], more: false });
+  const answers = [await ask('work/retry', order), await ask('work/drop', order), await ask('work/drop', order)];
+  expect(answers).toEqual([{ found: true }, { found: true }, { found: false }]);
+});
 
 test('commands and queries work over HTTP, with the same rights', async () => {
   const hold = { name: 'hold', args: ['a'] };

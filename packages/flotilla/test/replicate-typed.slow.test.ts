@@ -165,6 +165,26 @@ test('at a full quota, timers that add nothing run, and one that adds data waits
   await expect.poll(() => jars.of('grows').bytes(), { timeout: 60_000 }).toBe(1_000);
 });
 
+test('a backlog of messages that fills the quota drains, although each makes its receiver grow', async () => {
+  const list = defineMachine({
+    initial: () => ({}),
+    commands: {
+      publish() {
+        for (let n = 0; n < 20; n++) this.send('jar', `${n}`, 'fill', 1, 'x'.repeat(10_000));
+      },
+    },
+  });
+  await using member = await replicate({
+    ...QUICK,
+    ...(await newPlace()),
+    machines: { jar, list },
+    quotaBytes: 150_000,
+  });
+  await member.machine('list').of().publish();
+  await expect.poll(async () => (await member.machine('list').show())?.outbox.length, { timeout: 60_000 }).toBe(0);
+  expect(await member.machine('jar').of('19').bytes()).toBe(1);
+});
+
 test('at a full quota, effects and messages drain, and results and messages that add data wait for room', async () => {
   const release = Promise.withResolvers<void>();
   const relay = defineMachine({

@@ -59,10 +59,29 @@ test('the attempt of a leader that is cut off is repeated with the same id, is a
       await cluster.until('a second attempt', () => attempts.length === 2);
       cluster.network.rejoin('n1');
       await cluster.until('the abort', () => attempts[0]!.signal.aborted);
+      expect(attempts[0]!.signal.reason).toMatchObject({ name: 'AbortError' });
       expect(attempts[1]).toMatchObject({ id, attempt: 2, signal: { aborted: false } });
       for (const [at, attempt] of attempts.entries()) attempt.resolve(`r${at}`);
       await wait(1_000);
       expect(await cluster.of('a').heard()).toEqual([['r1', 5, undefined]]);
+    },
+    { effects },
+  );
+});
+
+test('a split repeats no running effect, and loses no result', () => {
+  const { attempts, effects } = heldCharges();
+  return withCluster(
+    order,
+    async ({ cluster, wait }) => {
+      await cluster.settled();
+      const orders = Array.from({ length: 12 }, (_, n) => cluster.of(`k${n}`));
+      await Promise.all(orders.map((each) => each.pay(1)));
+      await cluster.client.admin.split(1);
+      for (const attempt of attempts) await wait(100).then(() => attempt.resolve('r'));
+      await wait(2_000);
+      expect(attempts).toHaveLength(12);
+      for (const each of orders) expect(await each.heard()).toEqual([['r', 1, undefined]]);
     },
     { effects },
   );

@@ -105,7 +105,10 @@ test('work is listed across machines and removed instances, and is retried or dr
         false,
       ]);
       await wait(100);
-      expect(attempts.slice(3).map(({ id }) => id)).toEqual([a, b]);
+      expect(attempts.slice(3)).toMatchObject([
+        { id: a, attempt: 2 },
+        { id: b, attempt: 2 },
+      ]);
       attempts[3]!.resolve('r');
       await orders.dropWork('b', b);
       await cluster.client.machine().dropWork('{gone~', gone);

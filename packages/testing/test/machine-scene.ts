@@ -21,7 +21,7 @@ export function withCluster<M extends AnyMachine>(
   steps: (scene: Scene<M>) => Promise<void>,
   options: Pick<
     LocalClusterOptions<NoInfer<M>>,
-    'nodes' | 'config' | 'machines' | 'onTimerFailed' | 'effects' | 'onEvent' | 'openTelemetry'
+    'nodes' | 'config' | 'machines' | 'onTimerFailed' | 'effects' | 'onEvent'
   > = {},
 ): Promise<void> {
   const world = new VirtualWorld({ seed: 1 });

@@ -54,6 +54,8 @@ export interface StoredOutboxItem extends OutboxItem {
   readonly runner?: string;
   /** The interruptions in a row in which its runner vanished. */
   readonly crashes?: number;
+  /** The failures before an operator's last retry, which do not count for `attempts`. */
+  readonly retriedAfter?: number;
   /** Whether an attempt has timed out. */
   readonly timedOut?: boolean;
   /** The length of the pause that ends at `retryAtMs`. It bounds the wait if a clock is wrong. */
@@ -99,6 +101,7 @@ export function intactOutboxItem(bytes: Uint8Array | undefined): StoredOutboxIte
 /** An item as users see it. */
 export function publicItemOf(stored: StoredOutboxItem): OutboxItem {
   const item = { ...stored };
-  for (const field of ['runner', 'crashes', 'timedOut', 'pauseMs', 'dropped', 'trace'] as const) delete item[field];
+  for (const field of ['runner', 'crashes', 'retriedAfter', 'timedOut', 'pauseMs', 'dropped', 'trace'] as const)
+    delete item[field];
   return item;
 }

@@ -100,7 +100,7 @@ export class EffectCode {
   #threw(address: InstanceAddress, item: StoredOutboxItem, thrown: unknown): AttemptEnd {
     const error = failureOf(thrown);
     const stack = stackOf(thrown);
-    const failures = item.failures + 1;
+    const failures = item.failures + 1 - (item.retriedAfter ?? 0);
     const final = fieldOf(thrown, 'retry') === false || failures >= (item.attempts ?? 0);
     const fields = { ...eventFieldsOf(address, item), attempt: attemptOf(item), final, error: stack };
     reportEvent(this.#parts.node, { name: 'effect.failed', ...fields });

@@ -59,8 +59,9 @@ export class EffectRunner {
     const begunEarlier = this.#parts.attempts.recordOf(turn);
     if (begunEarlier !== undefined) return this.#waitFor(turn, begunEarlier);
     const stored = valueAt(turn, turn.lane.prefix);
-    if (stored === undefined) return undefined;
-    const item = decodeOutboxItem(stored);
+    const item = stored && decodeOutboxItem(stored);
+    // After a split, the old index lags until the keeper's next check.
+    if (stored === undefined || item === undefined || item.parked === true) return { reason: 'the effect has moved' };
     return this.#pauseAfterFailure(turn, item) ?? this.#runDue(turn, stored, item);
   }
 

@@ -8,7 +8,7 @@ import type { CheckedClock } from '../replica/checked-clock.js';
 import { type AttemptEnd, attemptOf, interrupted, NO_RUNNER, withOutcome } from './effect-item.js';
 import { type AttemptReport, RECORD_ATTEMPT } from './effect-requests.js';
 import type { MailRouter } from './mail-requests.js';
-import { type Place, type Turn, valueAt } from './outbox-keeper.js';
+import { type Pause, type Place, type Turn, valueAt } from './outbox-keeper.js';
 import { EFFECT_PREFIX } from './outgoing.js';
 import type { Ending, FailedItem, ProposedOutbox, StoredItem } from './proposed-outbox.js';
 
@@ -56,10 +56,10 @@ export class Recorder {
   }
 
   /** Deletes a failed item to make room. */
-  async evict(turn: Turn): Promise<undefined> {
+  async evict(turn: Turn): Promise<Pause | undefined> {
     const suffix = turn.lane.prefix;
     await this.#edit(turn, (outbox) => outbox.read(suffix) && outbox.delete(suffix));
-    return undefined;
+    return turn.lane.keys.size === 0 ? undefined : { reason: 'the item is being changed' };
   }
 
   async #record(report: AttemptReport): Promise<boolean> {

@@ -33,7 +33,7 @@ function retry({ outbox, nowMs, newId }: OrderParts, { suffix, item }: StoredIte
   const due = { ...item, parked: false, retryAtMs: undefined };
   if (!suffix.startsWith(FAILED_PREFIX)) return outbox.rewrite(suffix, due);
   const { puts, deletes } = outbox.changes;
-  const again = { ...due, failures: 0 };
+  const again = { ...due, retriedAfter: item.failures };
   deletes.push(suffix);
   if (item.to === undefined) {
     puts.push({

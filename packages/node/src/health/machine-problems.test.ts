@@ -17,6 +17,13 @@ test('stuck and failed effects and messages are a problem each, for all members 
   ]);
 });
 
+test('parked effects are a problem of their own', () => {
+  const stuck = { machine: 'shop', state: 'stuck', items: 1, parked: 1, reason: '' } as const;
+  expect(problemsOf({ outbox: [stuck] })).toEqual([
+    ['outbox_parked', expect.stringContaining('1 parked effect:'), [1]],
+  ]);
+});
+
 test('the overdue timers of a machine are one problem, whichever members lead them', () => {
   const overdue = { machine: 'shop', timers: 2, lateMs: 12_000, reason: null };
   expect(

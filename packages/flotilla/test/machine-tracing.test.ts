@@ -79,7 +79,9 @@ test('each call of a member, of a client and over HTTP has one trace through its
   const overHttp = 'a'.repeat(32);
   const headers = { traceparent: `00-${overHttp}-${'b'.repeat(16)}-01`, tracestate: 'vendor=1' };
   const body = JSON.stringify({ machine: 'order', name: 'pay' });
-  await httpApi(await member.client(), { auth: 'none' })(new Request('http://localhost/v1/command', { method: 'POST', headers, body }));
+  await httpApi(await member.client(), { auth: 'none' })(
+    new Request('http://localhost/v1/command', { method: 'POST', headers, body }),
+  );
   for (const id of [...traces, overHttp]) await expect.poll(() => linksOf(id), PATIENT).toEqual(WHOLE_ORDER);
   expect(spansOf(overHttp).at(-1)?.spanContext().traceState?.get('vendor')).toBe('1');
   await expect.poll(async () => (await client.range({ prefix: '_machine/order/' })).kvs, PATIENT).toHaveLength(2);

@@ -13,7 +13,7 @@ const ANY_PATH = new RegExp(`(?:${PATHS.join('|').replaceAll('.', '\\.')})(?:/|$
 /** The routes of a path, one for each method. */
 export function routesAt(path: string): readonly Route[] | undefined {
   const restAt = path.indexOf('/', '/v1/'.length);
-  if (restAt < 0) return BY_PATH.get(path);
+  if (restAt < 0 || BY_PATH.has(path)) return BY_PATH.get(path);
   const routes = BY_PATH.get(path.slice(0, restAt));
   return routes?.[0]?.rest === undefined ? undefined : routes;
 }

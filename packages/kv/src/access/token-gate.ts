@@ -80,7 +80,9 @@ export class TokenGate {
    * then sends again. So a refusal always concerns the first call.
    */
   #admitCalls(keyspace: number, operation: CallOperation): CallOperation {
-    const { calls } = decodeBatch(operation.body);
+    const { calls, question } = decodeBatch(operation.body);
+    // This refuses an operator's order. Below, it would lose its question, and become a command of the same name.
+    if (question === 'work') this.authorize({ kind: 'command', command: { keyspace, operation } });
     const rights = InstanceRights.of(this.#rights, keyspace, operation.key);
     const refusedAt = calls.findIndex(({ name }) => rights?.mayCall('call', name) !== true);
     const granted = refusedAt < 0 ? calls : calls.slice(0, Math.max(1, refusedAt));

@@ -10,5 +10,5 @@ export { argumentsOf } from './instance/arguments.js';
 export { type ChangeEntry, decodeEntry } from './instance/change-entry.js';
 export { runContext } from './instance/run-context.js';
 export { isEqual } from '@flotilla/machine-format/internal';
-export { checkName, isItemId, messageOf } from './outbox/outgoing.js';
+export { checkName, EFFECT_PREFIX, isItemId, messageOf } from './outbox/outgoing.js';
 export { failureOf } from './instance/failure.js';

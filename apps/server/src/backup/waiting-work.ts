@@ -2,10 +2,10 @@
 import { type BackupParts, sum } from '@flotilla/kv/internal/backup';
 import { RESERVED_PREFIX, type StoredPair, toOneByteString } from '@flotilla/kv/internal/protocol';
 import { AWAITED_PREFIX, decodeOutboxItem, MAILBOX, OUTBOX_PREFIX } from '@flotilla/machine-format/internal';
+import { EFFECT_PREFIX } from '@flotilla/machine/internal';
 
 /** Machines are stored in keyspace 0, whose prefix is one zero byte. */
 const MACHINE_KEYS = `\0${RESERVED_PREFIX.machine}`;
-const EFFECT_PREFIX = `${OUTBOX_PREFIX}effect/`;
 
 /** The waiting work of one group. */
 class GroupWork {

@@ -1,6 +1,7 @@
 export type { Credentials, EmbeddedOptions, LogRecord, RecordLogger } from './embedded/embedded-options.js';
 export type { GroupServer } from './embedded/group-node.js';
-export { type EmbeddedServer, serve, type ServeOptions } from './serve.js';
+export type { EmbeddedServer, ServeOptions } from './embedded/embedded-server.js';
+export { serve } from './serve.js';
 export type { SpiffeOptions } from './spiffe/spiffe-policy.js';
 export { transportsOf } from './transports/transports.js';
 export type { TransportSettings } from './transports/web-socket.js';

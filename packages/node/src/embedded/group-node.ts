@@ -14,7 +14,7 @@ import type { CertificateReloader } from '../certificates/certificate-reloader.j
 import { closeInOrder } from '../cleanup-stack.js';
 import { inOwnContext } from '../lifecycle/own-context.js';
 import type { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
-import type { EmbeddedServer } from '../serve.js';
+import type { EmbeddedServer } from './embedded-server.js';
 import type { FolderWatch } from '../server/folder-watch.js';
 
 /** A member of a single group. Its `stop` lets running calls finish, and hands over leadership. */

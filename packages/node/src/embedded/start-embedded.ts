@@ -17,7 +17,7 @@ import { closeInOrder } from '../cleanup-stack.js';
 import { parseAllowedHosts } from '../http/http-address.js';
 import { archiveDataFolder, wasRemovedBeforeStart, whenClusterAnswers } from '../lifecycle/removed-member.js';
 import { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
-import type { EmbeddedServer, ServeOptions } from '../serve.js';
+import type { EmbeddedServer, ServeOptions } from './embedded-server.js';
 import { heapTooSmall } from '../server/heap-too-small.js';
 import type { ProgramParts } from '../server/open-node.js';
 import type { ServerConfig } from '../server/server-config.js';

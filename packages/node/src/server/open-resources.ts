@@ -3,7 +3,6 @@ import { openNodeStorage } from '@flotilla/storage-node';
 import type { Transport } from '@flotilla/transport';
 import type { PageHttp } from '@flotilla/transport-ws/internal';
 import { CertificateProofVerifier } from '../certificates/proof-verifier.js';
-import type { ServerIdentity } from '../certificates/server-identity.js';
 import { CleanupStack } from '../cleanup-stack.js';
 import { denoHere } from '../deno/deno.js';
 import { lacksQuicPermissions } from '../deno/serve-permissions.js';
@@ -11,23 +10,19 @@ import type { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
 import { logTransportEvent } from '../log/logger.js';
 import { borrowedTransports } from '../transports/borrowed-transports.js';
 import { transportsOf } from '../transports/transports.js';
-import { type TlsFiles, type TransportSettings, webSocketTransportOf } from '../transports/web-socket.js';
+import { type TransportSettings, webSocketTransportOf } from '../transports/web-socket.js';
 import { listenerConnectionsOf } from './connection-limits.js';
 import { FolderWatch } from './folder-watch.js';
 import { checkDataFolder, checkMount } from './preconditions.js';
 import type { ServerConfig } from './server-config.js';
-import { readServerIdentity } from './tls.js';
+import { readServerIdentity, type TlsResources } from './tls.js';
 
 /** What a node stands on, whether it has one group or many. */
-export interface Resources extends AsyncDisposable {
-  /** Undefined without TLS. */
-  readonly identity: ServerIdentity | undefined;
+export interface Resources extends TlsResources, AsyncDisposable {
   readonly transports: readonly Transport[];
   readonly storage: NodeStorage;
   /** Undefined if the program has given the storage. */
   readonly folder: FolderWatch | undefined;
-  /** Passes renewed certificates to all parts that use them. */
-  readonly reloadTls: (tls: TlsFiles) => void;
 }
 
 /**

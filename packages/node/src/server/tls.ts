@@ -17,11 +17,18 @@ import {
 import { whenSettled } from '../certificates/settled-files.js';
 import type { Logger } from '../log/logger.js';
 import type { TlsFiles } from '../transports/web-socket.js';
-import type { Resources } from './open-resources.js';
 import { builtInAddresses, type ServerConfig } from './server-config.js';
 
 /** The longest validity for `serverCertificateHashes` (W3C WebTransport, custom certificate requirements). */
 const BROWSER_LIFETIME_MS = 14 * 86_400_000;
+
+/** The certificate that a server has started with, and the way to replace it. */
+export interface TlsResources {
+  /** Undefined without TLS. */
+  readonly identity: ServerIdentity | undefined;
+  /** Passes renewed certificates to all parts that use them. */
+  readonly reloadTls: (tls: TlsFiles) => void;
+}
 
 /** Reads and validates the server's certificates, if it has any. @throws {FlotillaError} InvalidConfig */
 export async function readServerIdentity(config: ServerConfig): Promise<ServerIdentity | undefined> {
@@ -78,7 +85,7 @@ export function pinOption(
 /** Starts reloading renewed certificates into the transports. Undefined without TLS. */
 export function certificateReloaderOf(
   config: ServerConfig,
-  { identity, reloadTls: apply }: Resources,
+  { identity, reloadTls: apply }: TlsResources,
   holder: Pick<CertificateReloaderOptions, 'record' | 'addresses'>,
   logger: Logger,
 ): CertificateReloader | undefined {
@@ -91,7 +98,7 @@ export function certificateReloaderOf(
 /** The same for a node of a cluster. It also warns of a certificate that others will refuse. */
 export function startCertificateReloader(
   config: ServerConfig,
-  resources: Resources,
+  resources: TlsResources,
   node: ClusterNode,
   logger: Logger,
 ): CertificateReloader | undefined {

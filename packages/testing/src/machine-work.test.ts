@@ -1,4 +1,4 @@
-import { fromHex } from '@flotilla/bytes';
+import { fromHex } from '@flotilla/bytes/internal';
 import { listWork } from '@flotilla/client/internal/machine';
 import { defineMachine, type EffectContext } from '@flotilla/machine';
 import { expect, test, vi } from 'vitest';

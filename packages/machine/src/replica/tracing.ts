@@ -5,7 +5,7 @@ import { failureOf, stackOf } from '../instance/failure.js';
 import type { InstanceAddress } from '../instance/instance-address.js';
 
 /** One run of user code in a trace. */
-export interface Span {
+interface Span {
   /** The context for the work that the run orders. See `Call.trace`. */
   readonly trace: string | undefined;
   /** Makes it the active span, so that those of the user's own instrumentation become its children. */

@@ -11,7 +11,7 @@ const ENTRY_BYTES = 32;
 const STORED_BYTES = 100;
 
 /** Encoded timers by id. Undefined: the timer is deleted. */
-export type ChangedTimers = ReadonlyMap<string, Uint8Array | undefined>;
+type ChangedTimers = ReadonlyMap<string, Uint8Array | undefined>;
 
 /** The timers of an instance at one moment. */
 export interface Timers extends Pick<Head, 'timers' | 'timersSet'> {

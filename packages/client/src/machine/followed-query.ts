@@ -8,7 +8,7 @@ import { callAborted, clientClosed } from '../client-errors.js';
 import { backoffMs, WATCH_BACKOFF } from '../connection/backoff.js';
 import type { FollowOptions } from '../live/live-api.js';
 import { DONE, linkedAbort, pause } from '../request/long-calls.js';
-import { failureKind, limitWaitMs } from '../request/retry-rules.js';
+import { exceedsWatches, failureKind, limitWaitMs } from '../request/retry-rules.js';
 import type { CallerParts } from './caller-parts.js';
 import type { InstanceOptions } from './instances-api.js';
 import { mayAskAgain, sendCalls } from './send-calls.js';
@@ -67,6 +67,8 @@ export async function* followQuery(
       } catch (error) {
         if (signal.aborted) break;
         if (!isFlotillaError(error)) throw error;
+        // A follower that resumes may still be counted on its former connection, so only a new one is one too many.
+        if (last === undefined && exceedsWatches(error)) throw error;
         // After a lost poll, a question that does not wait finds out whether the failure lasts.
         if (seen === undefined && !mayAskAgain(error)) throw error;
         if (failureKind(error) !== 'busy') report(false);

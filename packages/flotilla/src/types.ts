@@ -70,7 +70,7 @@ export type {
   WriteResult,
 } from '@flotilla/client';
 export type { BackupOptions, BackupStream } from '@flotilla/client/internal/backup';
-export type { BackupGroup, BackupSummary, Exactness } from '@flotilla/kv/internal/backup';
+export type { BackupGroup, BackupSummary, Exactness } from '@flotilla/kv/internal/protocol';
 export type { Change, LockCallback, NumberLike, RepairOptions, TokenSource } from '@flotilla/client/internal';
 export type {
   AddedMember,

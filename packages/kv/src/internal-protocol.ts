@@ -144,3 +144,6 @@ export { isErrorBody } from './protocol/client-frame.js';
 export { withoutMachines } from './protocol/watch-event.js';
 export { spansMachines } from './protocol/reserved-keys.js';
 export { type GroupAtMoment, type Moment, MOMENT_KEPT_MS } from './protocol/moment.js';
+export type { BackupHead, Exactness } from './protocol/backup-format.js';
+export { type BackupGroup, type BackupSummary, summaryOf } from './protocol/backup-summary.js';
+export { type BackupMark, BackupWriter, emptyAccess } from './protocol/backup-writer.js';

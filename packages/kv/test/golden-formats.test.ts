@@ -4,8 +4,8 @@ import { type Codec, decode, encode, fromHex, utf8Decode } from '@flotilla/bytes
 import { VSHARD_COUNT } from '@flotilla/routing';
 import { EMPTY_ROUTING_TABLE, EMPTY_TOPOLOGY } from '@flotilla/routing/internal';
 import { expect, test } from 'vitest';
-import { type BackupHead, GROUP_END, HEAD } from '../src/backup/backup-format.js';
-import { BackupWriter } from '../src/backup/backup-writer.js';
+import { type BackupHead, GROUP_END, HEAD } from '../src/protocol/backup-format.js';
+import { BackupWriter } from '../src/protocol/backup-writer.js';
 import { CHECK_GROUPS, CONFIRM_MOMENT, HOLD_WRITES } from '../src/backup/moment-requests.js';
 import * as internal from '../src/internal-protocol.js';
 import * as protocol from '../src/protocol.js';

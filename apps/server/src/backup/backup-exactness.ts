@@ -1,4 +1,4 @@
-import type { Exactness } from '@flotilla/kv/internal/backup';
+import type { Exactness } from '@flotilla/kv/internal/protocol';
 
 const REASONS = {
   stale: 'it was made with --consistency stale',

@@ -7,8 +7,9 @@ import {
   type BackupSummary,
   BackupWriter,
   summaryOf,
-} from '@flotilla/kv/internal/backup';
-import { FeatureLevel, readStoredPairs } from '@flotilla/kv/internal/protocol';
+  FeatureLevel,
+  readStoredPairs,
+} from '@flotilla/kv/internal/protocol';
 import type { NodeAnswer } from '../admin/admin-api.js';
 import { callerOf } from '../admin/flotilla-admin.js';
 import { type BackupContext, type BackupSource, silentEndpoints } from './backup-source.js';

@@ -17,7 +17,7 @@ import {
   HEAD,
   PREAMBLE_BYTES,
   preambleChecksum,
-} from './backup-format.js';
+} from '../protocol/backup-format.js';
 
 /**
  * A part of a backup. The head comes first, then each group with its pairs. In a streamed backup, the head or the

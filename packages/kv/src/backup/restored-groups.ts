@@ -3,7 +3,7 @@ import type { RestoreClusterOptions } from '@flotilla/cluster/internal';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import type { StoredPair } from '../protocol/group-export.js';
 import type { BackupPart } from './backup-reader.js';
-import type { BackupContent } from './backup-summary.js';
+import type { BackupContent } from './inspect-backup.js';
 import { RestoredState } from './restored-state.js';
 
 interface RestoredGroupsOptions {

@@ -1,33 +1,10 @@
 import type { AccessState } from '@flotilla/cluster/internal';
 import type { StoredPair } from '../protocol/group-export.js';
-import type { BackupHead, Exactness } from './backup-format.js';
+import type { BackupHead } from '../protocol/backup-format.js';
+import { type BackupGroup, type BackupSummary, sum, summaryOf } from '../protocol/backup-summary.js';
 import type { BackupParts } from './backup-reader.js';
 import { RestoreFilter } from './restore-filter.js';
 import type { PairCount } from './restored-state.js';
-
-/** A group in a backup. */
-export interface BackupGroup {
-  readonly group: number;
-  /** All its pairs are as of this revision. */
-  readonly revision: number;
-  readonly keys: number;
-  /** Total size of keys and values. */
-  readonly bytes: number;
-}
-
-/** What a backup holds. */
-export interface BackupSummary {
-  readonly clusterId: string;
-  /** The release that wrote it. */
-  readonly software: string;
-  readonly replicationFactor: number;
-  readonly exactness: Exactness;
-  /** When it was begun: ISO 8601. */
-  readonly time: string;
-  readonly keys: number;
-  readonly bytes: number;
-  readonly groups: readonly BackupGroup[];
-}
 
 /** A group in a backup, and the part of it that a restore keeps. */
 export interface GroupContent {
@@ -114,23 +91,4 @@ export async function inspectBackup(parts: BackupParts, nowMs: number): Promise<
     expiredKeys: sum(groups, ({ fates }) => fates.expired),
     needsLevel3: groups.some(({ filter }) => filter.needsLevel3),
   };
-}
-
-/** Sums up the groups of a backup. */
-export function summaryOf(head: BackupHead, groups: readonly BackupGroup[], exactness: Exactness): BackupSummary {
-  const { clusterId, time, software, replicationFactor } = head;
-  return {
-    clusterId,
-    time: new Date(time).toISOString(),
-    software,
-    replicationFactor,
-    exactness,
-    keys: sum(groups, ({ keys }) => keys),
-    bytes: sum(groups, ({ bytes }) => bytes),
-    groups,
-  };
-}
-
-export function sum<T>(items: readonly T[], of: (item: T) => number): number {
-  return items.reduce((total, item) => total + of(item), 0);
 }

@@ -1,6 +1,5 @@
 import { ByteWriter, concat, crc32c } from '@flotilla/bytes';
 import { encode } from '@flotilla/bytes/internal';
-import { ACCESS_STATE, EMPTY_ACCESS } from '@flotilla/cluster/internal';
 import {
   BACKUP_VERSION,
   type BackupHead,
@@ -89,5 +88,6 @@ export class BackupWriter {
 
 /** The argument of `BackupWriter.end` for a cluster without token keys and revocations. */
 export function emptyAccess(): Uint8Array {
-  return encode(ACCESS_STATE, EMPTY_ACCESS);
+  // Three empty lists and the time 0. A client must not import the codec, which is code of a server.
+  return new Uint8Array(4);
 }

@@ -1,4 +1,8 @@
+import { setImmediate } from 'node:timers/promises';
 import { processMemory } from '@flotilla/runtime/internal';
+import { systemRuntime } from '@flotilla/runtime/system';
+import { openStorage } from '@flotilla/storage';
+import { MemoryFiles } from '@flotilla/storage/memory';
 import { expect, test } from 'vitest';
 import { collectGarbage } from './garbage-collection.js';
 
@@ -12,4 +16,13 @@ test('a measurement right after a collection no longer counts dead buffers', () 
   buffers.length = 0;
   collectGarbage();
   expect(before.bufferBytes - processMemory()!.bufferBytes).toBeGreaterThan(30 * MIB);
+});
+
+test('an open log does not keep what it has recovered in memory', async () => {
+  await using storage = await openStorage({ files: new MemoryFiles(), runtime: systemRuntime, segmentBytes: 4_096 });
+  const log = await storage.log(0);
+  const recovered = await log.recover().then((groups) => new WeakRef(groups));
+  await setImmediate();
+  collectGarbage();
+  expect(recovered.deref()).toBeUndefined();
 });

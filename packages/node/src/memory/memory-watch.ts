@@ -6,6 +6,9 @@ import { MemoryInUse } from './memory-in-use.js';
 
 /** The next measurement comes before the process could fill the free memory at this rate. */
 const GROWTH_BYTES_PER_MS = 2 * 1_048_576;
+/** It comes sooner by this factor while large buffers come and go. */
+const CHURN_FACTOR = 4;
+const CHURN_BYTES = 524_288;
 const POLL_MS_MIN = 20;
 const POLL_MS_MAX = 1_000;
 /** The limit moves in steps of this part of the memory, so that it does not follow each measurement. */
@@ -42,6 +45,7 @@ export class MemoryWatch implements Disposable {
   readonly #inUse: MemoryInUse;
   /** The least that heap and buffers have held beside the data since the last collection. More may be garbage. */
   #otherBytesMin = Infinity;
+  #bufferBytes = 0;
   #collectedAtMs = -Infinity;
   #collectionMs = 0;
   #timer: Timer;
@@ -71,7 +75,13 @@ export class MemoryWatch implements Disposable {
       return 0;
     }
     this.#setLimit(dataLimitBytes(totalBytes, usedBytes - dataBytes, largestBytes));
-    return Math.min(POLL_MS_MAX, Math.max(POLL_MS_MIN, (totalBytes - usedBytes) / GROWTH_BYTES_PER_MS));
+    return this.#pollMs(totalBytes - usedBytes, memory);
+  }
+
+  #pollMs(freeBytes: number, { bufferBytes }: ProcessMemory): number {
+    const factor = Math.abs(bufferBytes - this.#bufferBytes) < CHURN_BYTES ? 1 : CHURN_FACTOR;
+    this.#bufferBytes = bufferBytes;
+    return Math.min(POLL_MS_MAX, Math.max(POLL_MS_MIN, freeBytes / GROWTH_BYTES_PER_MS) / factor);
   }
 
   /** The bytes that the quota counts, and those of the largest store. During a start, the quota has no limits yet. */

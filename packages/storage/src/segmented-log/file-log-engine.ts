@@ -104,8 +104,8 @@ export class FileLogEngine implements LogEngine {
     if (this.#state !== 'new') throw failed('recover', this.#folder, 'the log is already recovered, or closed');
     this.#state = 'recovering';
     const recovered = this.#recover();
-    // The caller gets the error; `close` only waits.
-    this.#recovering = recovered.catch(() => undefined);
+    // The caller gets the error; `close` only waits. A kept result would hold all recovered entries in memory.
+    this.#recovering = Promise.allSettled([recovered]).then(() => undefined);
     return await recovered;
   }
 

@@ -19,7 +19,14 @@ export type {
   VirtualRuntimeOptions,
   VirtualWorldOptions,
 } from '@flotilla/runtime/virtual';
-export type { Calls, Invariants, Testable } from '@flotilla/simulator/internal';
+export type {
+  Calls,
+  CallsOfAll,
+  Invariants,
+  InvariantsOfAll,
+  StandInsOfAll,
+  Testable,
+} from '@flotilla/simulator/internal';
 export type { ByteMachineFactory } from '@flotilla/testing/internal';
 export type { ListenOptions } from '@flotilla/transport/internal';
 export type {

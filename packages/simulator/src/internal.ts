@@ -29,5 +29,5 @@ export { checkLinearizable } from './workload/linearizable.js';
 export { unpadded } from './workload/operation-mark.js';
 export { Watcher } from './workload/watcher.js';
 export { kvApplication } from './world/application.js';
-export type { Calls, Testable } from './machines/machine-options.js';
+export type { Calls, CallsOfAll, InvariantsOfAll, StandInsOfAll, Testable } from './machines/machine-options.js';
 export type { Invariants } from './machines/user-invariants.js';

@@ -59,11 +59,11 @@ interface TrialOptions<M> {
   readonly seed?: number | undefined;
 }
 
-type CallsOfAll<All extends Machines> = { readonly [Name in keyof All]?: Calls<All[Name]> };
-type InvariantsOfAll<All> = { readonly [Name in keyof All]?: Invariants<Checked<All[Name]>> };
+export type CallsOfAll<All extends Machines> = { readonly [Name in keyof All]?: Calls<All[Name]> };
+export type InvariantsOfAll<All> = { readonly [Name in keyof All]?: Invariants<Checked<All[Name]>> };
 
 /** The intersection of the stand-ins of those machines that have effects. */
-type StandInsOfAll<All extends Machines> = {
+export type StandInsOfAll<All extends Machines> = {
   [Name in keyof All]: (standIns: string extends keyof StandIns<All[Name]> ? object : StandIns<All[Name]>) => void;
 }[keyof All] extends (standIns: infer Each) => void
   ? Each

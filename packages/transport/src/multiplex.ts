@@ -15,7 +15,8 @@ export type {
   MessageSocket,
   MessageSocketEvents,
 } from './multiplex/message-socket.js';
-export type { KeepAlive, MultiplexOptions } from './multiplex/options.js';
+export type { KeepAlive } from './multiplex/liveness.js';
+export type { MultiplexOptions } from './multiplex/options.js';
 export { MESSAGE_BYTES_MAX } from './multiplex/pieces.js';
 
 export {

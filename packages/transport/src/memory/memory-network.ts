@@ -7,7 +7,7 @@ import { formatAddress, parseAddress, type ParsedAddress } from '../address/addr
 import { transportLimits } from '../limits.js';
 import { abortError, tooMany } from '../multiplex/errors.js';
 import type { MessageSocket } from '../multiplex/message-socket.js';
-import type { KeepAlive } from '../multiplex/options.js';
+import type { KeepAlive } from '../multiplex/liveness.js';
 import { type TransportEvent, transportMetrics } from '../observe.js';
 import type { TlsIdentity, TransportLimits } from '../transport.js';
 import type { Delay } from './delay.js';

@@ -5,7 +5,8 @@ import { basicRuntime } from '@flotilla/runtime/system';
 import { transportLimits } from '../limits.js';
 import { type TransportEvent, transportMetrics } from '../observe.js';
 import type { TransportLimits } from '../transport.js';
-import type { KeepAlive, MultiplexOptions } from './options.js';
+import type { KeepAlive } from './liveness.js';
+import type { MultiplexOptions } from './options.js';
 
 export const KEEP_ALIVE_DEFAULT: KeepAlive = { intervalMs: 5_000, missedMax: 3 };
 

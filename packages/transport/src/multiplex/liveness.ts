@@ -1,6 +1,17 @@
 import { timedOut } from '@flotilla/errors/internal';
 import type { Checked } from './interval-checks.js';
-import type { KeepAlive } from './options.js';
+
+/** When a silent connection is probed, and when it is broken. */
+export interface KeepAlive {
+  /** A connection that received nothing for this long is probed, in ms. */
+  readonly intervalMs: number;
+  /**
+   * The connection is broken after this many intervals without a byte. Intervals are counted instead of time, so that a
+   * process that was paused asks first. A connection with several channels is also broken if a single one does not answer
+   * for that long.
+   */
+  readonly missedMax: number;
+}
 
 /** The connection whose peer may fall silent. */
 export interface LivenessHost {

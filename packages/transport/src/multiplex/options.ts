@@ -3,20 +3,9 @@ import type { TransportEvent, TransportMetrics } from '../observe.js';
 import type { TransportLimits } from '../transport.js';
 import type { IncomingRequests } from './incoming-requests.js';
 import type { IntervalChecks } from './interval-checks.js';
+import type { KeepAlive } from './liveness.js';
 import type { StallDetector } from './stall-detector.js';
 import type { StreamLane } from './stream-lane.js';
-
-/** When a silent connection is probed, and when it is broken. */
-export interface KeepAlive {
-  /** A connection that received nothing for this long is probed, in ms. */
-  readonly intervalMs: number;
-  /**
-   * The connection is broken after this many intervals without a byte. Intervals are counted instead of time, so that a
-   * process that was paused asks first. A connection with several channels is also broken if a single one does not answer
-   * for that long.
-   */
-  readonly missedMax: number;
-}
 
 /** Options shared by all connections of a transport. */
 export interface MultiplexOptions {

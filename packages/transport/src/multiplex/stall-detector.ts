@@ -1,7 +1,7 @@
 import { timedOut } from '@flotilla/errors/internal';
 import type { FlowControl } from './flow-control.js';
 import type { MessageChannels } from './message-socket.js';
-import type { KeepAlive } from './options.js';
+import type { KeepAlive } from './liveness.js';
 
 /** A channel gets this many times as long if a slow link or a busy peer could explain its silence. */
 const DOUBT_FACTOR = 3;

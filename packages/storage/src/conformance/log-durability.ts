@@ -1,11 +1,14 @@
-import type { Abandon } from './abandon.js';
+import type { LogEngine } from '../log-engine.js';
+import type { Abandon, Abandonable } from './abandon.js';
 import { prefixOf, recovered } from './log-crash.js';
-import type { LogEngineUnderTest } from './log-engine-suite.js';
 import { randomBatches, scriptedBatches, workloadOf } from './log-workload.js';
 import { seededRandom, type Test } from './suite.js';
 
 /** What an engine has acknowledged is there, although the engine was never closed (Raft thesis, 3.8). */
-export function durabilityTests(test: Test<LogEngineUnderTest>, abandon: Abandon): void {
+export function durabilityTests(
+  test: Test<Abandonable<LogEngine> & { open(): Promise<LogEngine> }>,
+  abandon: Abandon,
+): void {
   // Each kind of write is once the last before a crash, so no later write can make it durable.
   test('every kind of write survives if the engine is abandoned right after it', async (under) => {
     const workload = await workloadOf([...scriptedBatches(1), [{ group: 9, removed: true }]]);

@@ -63,12 +63,13 @@ export type {
   InstanceReport,
   Instances,
   ListInstancesOptions,
+  ListWorkOptions,
   MachineTypes,
   QueryResult,
   UntypedMachine,
+  WorkItem,
 } from './machine/instances-api.js';
 export type { OpenTelemetry } from './machine/open-telemetry.js';
-export type { ListWorkOptions, WorkItem } from './machine/work-api.js';
 export type { FailedTimer, Failure, OutboxItem, ScheduledCommand } from '@flotilla/machine-format';
 export type { RegisterOptions, Registration } from './presence/kept-registration.js';
 export type { ConnectedWatch, Watch, WatchBatch, WatchedEvent, WatchOptions } from './watch/watch-api.js';

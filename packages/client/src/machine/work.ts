@@ -27,10 +27,9 @@ import type { Keyspace } from '../core/scoped-client.js';
 import type { Send } from './call-order.js';
 import type { CallerParts } from './caller-parts.js';
 import { readOptionsOf } from './instance-reader.js';
-import type { InstanceOptions } from './instances-api.js';
+import type { InstanceOptions, ListWorkOptions, WorkItem } from './instances-api.js';
 import { wasUnreadable } from './open-telemetry.js';
 import { sendCalls } from './send-calls.js';
-import type { ListWorkOptions, WorkItem } from './work-api.js';
 
 export const WORK_STATES = ['waiting', 'parked', 'failed', 'handled'] as const;
 

@@ -53,4 +53,13 @@ describe('a node that transfers its leaderships before it stops (thesis, section
     await world.settle(Promise.all(nodes.map(({ node }) => node.handOver({ timeoutMs: 3_000 }))));
     expect(world.virtual.now() - at).toBeLessThanOrEqual(3_100);
   });
+
+  test('stops waiting for a transfer when the other nodes have stopped meanwhile', async () => {
+    const { world, nodes } = await cluster('a', 'b', 'c');
+    const last = nodes.find((node) => ledBy(node).length > 0)!;
+    const at = world.virtual.now();
+    const others = nodes.filter((node) => node !== last);
+    await world.settle(Promise.all([last.node.handOver(), ...others.map(({ node }) => node.stop())]));
+    expect(world.virtual.now() - at).toBeLessThan(500);
+  });
 });

@@ -90,11 +90,21 @@ export class LeadershipHandover {
     if (to === undefined) return;
     this.#asked.set(group, (this.#asked.get(group) ?? new Set()).add(to));
     this.#given.set(to, (this.#given.get(to) ?? 0) + 1);
+    const ended = new AbortController();
     try {
-      await this.#options.groups.transferLeadership(group, to, { signal });
+      const transfer = this.#options.groups.transferLeadership(group, to, { signal });
+      await Promise.race([transfer, this.#untilGone(to, ended.signal)]);
     } catch {
       // Another voter is asked in the next round.
+    } finally {
+      ended.abort();
     }
+  }
+
+  /** A successor may be stopping too. Its transfer would then fail only after two election timeouts. */
+  async #untilGone(node: number, signal: AbortSignal): Promise<void> {
+    const { runtime, config, peers } = this.#options;
+    while (peers.isAlive(node)) await delay(runtime, config.heartbeatMs, signal);
   }
 
   /**

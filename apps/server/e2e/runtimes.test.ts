@@ -37,14 +37,14 @@ test('Node and Deno take turns on one data folder', async () => {
   });
 
   await step('while one server holds the folder, the other is refused with the holder’s pid', async () => {
-    const refused = await onNode.start().ended;
+    const refused = await onNode.start({ startWaitMs: 0 }).ended;
     expect(refused).toMatchObject({ code: 7 });
     expect(refused.stderr).toMatch(new RegExp(`StorageLocked: .*in use by process ${onDeno.process.pid}\\.`));
     await write('on-deno', 150);
     await onDeno.kill();
     onNode.start();
     await onNode.ready();
-    const vice = await onDeno.start().ended;
+    const vice = await onDeno.start({ startWaitMs: 0 }).ended;
     expect(vice).toMatchObject({ code: 7 });
     expect(vice.stderr).toMatch(new RegExp(`StorageLocked: .*in use by process ${onNode.process.pid}\\b`));
   });

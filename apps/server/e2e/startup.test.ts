@@ -169,7 +169,7 @@ describe.each(runtimesInUse)('startup failures of a server on %s', (runtime) => 
   test('a port for peers that is taken: AddressInUse', async () => {
     const listen = servers.list[0]?.listen;
     expectRefusal(
-      await another('port-taken', { listen: [listen], seeds: [listen] }),
+      await another('port-taken', { listen: [listen], seeds: [listen], startWaitMs: 0 }),
       4,
       new RegExp(`${listen}.*(taken|in use)`),
     );
@@ -178,7 +178,7 @@ describe.each(runtimesInUse)('startup failures of a server on %s', (runtime) => 
   test('a port for HTTP that is taken: AddressInUse', async () => {
     const http = servers.list[0]?.http;
     expectRefusal(
-      await another('http-taken', { http }),
+      await another('http-taken', { http, startWaitMs: 0 }),
       4,
       new RegExp(`${http} is taken by another process; give another one with --http`),
     );

@@ -34,7 +34,7 @@ test('Retry-After is the real wait, and a write that can never fit gets 413', ()
   }));
 
 test('a refused write creates no keyspace, and costs no bytes', () =>
-  served({ config: { numGroups: 1 } }, async ({ a, db, cluster }) => {
+  served({ config: { numGroups: 1 } }, async ({ a, db, cluster, sleep }) => {
     const ada = visiting(a, 'ada', { writeBytesPerHour: 400 });
     await db.put('full', '');
     for (const line of ['PUT /kv/other', 'POST /lock/other']) {
@@ -43,6 +43,8 @@ test('a refused write creates no keyspace, and costs no bytes', () =>
     for (const { groups } of cluster.all) groups.quota.limit([{ quota: 'memory', limit: 1 }]);
     expect(await ada.verdict('PUT /kv/k')).toBe('507 QuotaExceeded');
     for (const { groups } of cluster.all) groups.quota.limit([]);
+    // The leader must hear that its followers have room again.
+    await sleep(100);
     expect(await ada.verdict('PUT /kv/k')).toBe('200');
     expect(await ada.verdict('PUT /kv/own?keyspace=shop')).toBe('429 Overloaded');
     expect(await db.keyspaces.list()).toEqual([]);

@@ -6,7 +6,11 @@ import { decodeRaftMessage, encodeRaftMessage } from '../index.js';
 const VOTE = Uint8Array.of(1, 2, 5, 3, 0, 1, 7);
 
 test('a single message is decoded as it was encoded', () => {
-  fc.assert(fc.property(message, (one) => expect(decodeRaftMessage(encodeRaftMessage(one))).toEqual(one)));
+  fc.assert(
+    fc.property(message, (one) => {
+      expect(decodeRaftMessage(encodeRaftMessage(one))).toEqual(one);
+    }),
+  );
 });
 
 test('a single message keeps its format (golden bytes)', () => {

@@ -10,8 +10,7 @@ async function withLargeState({ limits = {} } = {}) {
   const world = await RaftWorld.of(3, [1], { limits, snapshotting: { policy: POLICY } });
   const leader = await world.elect(1, 1);
   const write = async (count: number): Promise<void> => {
-    for (let at = 0; at < count; at += 10)
-      await proposeAll(world, leader, 1, numbered(`${at}-`.padStart(99), 10));
+    for (let at = 0; at < count; at += 10) await proposeAll(world, leader, 1, numbered(`${at}-`.padStart(99), 10));
   };
   const snapshotIndex = (id: number): number => world.node(id).groups.snapshotMetadata(1)?.index ?? 0;
   const inMemory = (id: number): number => world.node(id).groups.set.get(1)!.log.length;

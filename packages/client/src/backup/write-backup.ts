@@ -60,7 +60,12 @@ export async function writeBackup(options: WriteBackupOptions): Promise<WrittenB
     const { layout, answers, exactness } = source;
     try {
       await rewind(options, writer, start);
-      const summary = await writeGroups(options, source, time, writer).finally(() => source.release?.());
+      let summary: BackupSummary;
+      try {
+        summary = await writeGroups(options, source, time, writer);
+      } finally {
+        await source.release?.();
+      }
       // On older servers, a split moves keys to a group that the head does not list, so the backup starts again.
       if (exactness !== 'older-servers' || client.layout.groups.length === layout.groups.length) {
         const access = await newestAccess(options, answers);

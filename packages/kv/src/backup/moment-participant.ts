@@ -39,7 +39,9 @@ export class MomentParticipant {
     serveRequests(node, CHECK_GROUPS, (groups, _from, signal) => this.check(groups, signal));
     serveRequests(node, HOLD_WRITES, (request, _from, signal) => this.hold(request, signal));
     serveRequests(node, CONFIRM_MOMENT, (part, _from, signal) => this.confirm(part, signal));
-    serveRequests(node, KEEP_MOMENT, async (part) => void this.keep(part));
+    serveRequests(node, KEEP_MOMENT, async (part): Promise<undefined> => {
+      this.keep(part);
+    });
   }
 
   /** Rejects if a group has no quorum or is in the middle of a split. Writers of the others then need not wait. */

@@ -198,6 +198,7 @@ export type {
   LogBatch,
   LogEngine,
   LogEngineStats,
+  MachineFolders,
   NodeStorage,
   OpenOptions as OpenFileOptions,
   RecoveredGroup,

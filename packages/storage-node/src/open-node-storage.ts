@@ -6,12 +6,14 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import { type Durability, type NodeStorage, openStorage } from '@flotilla/storage';
 import { storageError } from './node-error.js';
 import { nodeFiles, type NodeFilesOptions } from './node-files.js';
+import { nodeMachineFolders } from './node-machine-folders.js';
 
 /** File systems in memory, by their numbers in Linux: tmpfs and ramfs. */
 const MEMORY_FILE_SYSTEMS: ReadonlySet<number> = new Set([0x0102_1994, 0x8584_58f6]);
 
 /** Names each part instead of `*`, because the folder may hold other files of a project. */
-const GITIGNORE = '/.gitignore\n/lock\n/lock.*\n/identity/\n/catalog/\n/log-*/\n/snapshots/\n/recoveries.log\n';
+const GITIGNORE =
+  '/.gitignore\n/lock\n/lock.*\n/identity/\n/catalog/\n/log-*/\n/snapshots/\n/machines/group-*/\n/recoveries.log\n';
 
 /** Options for `openNodeStorage`. */
 export interface OpenNodeStorageOptions {
@@ -49,7 +51,7 @@ export async function openNodeStorage(options: OpenNodeStorageOptions): Promise<
   const storage = await openStorage({ files, runtime, segmentBytes });
   // A node can run without this file, so ignore it if it exists or cannot be written.
   await writeFile(join(folder, '.gitignore'), GITIGNORE, { flag: 'wx', mode: 0o600 }).catch(() => undefined);
-  return storage;
+  return { ...storage, machineFolders: nodeMachineFolders(folder, files) };
 }
 
 async function durabilityOf(folder: string): Promise<Durability> {

@@ -3,6 +3,7 @@ import type { Catalog } from './catalog.js';
 import { DURABILITY, type Durability } from './files.js';
 import { OpenLogs } from './log/open-logs.js';
 import type { LogEngine } from './log-engine.js';
+import type { MachineFolders } from './machine-folders.js';
 import type { SnapshotStore } from './snapshot-store.js';
 
 /** The storage of one node. */
@@ -16,6 +17,8 @@ export interface NodeStorage extends AsyncDisposable {
   log(worker: number): Promise<LogEngine>;
   readonly snapshots: SnapshotStore;
   readonly catalog: Catalog;
+  /** Needed only for state machines that keep their state on disk. */
+  readonly machineFolders?: MachineFolders | undefined;
   /** Closes everything that was opened here, then releases the lock. */
   close(): Promise<void>;
 }

@@ -12,3 +12,4 @@ export type { SnapshotReadOptions, SnapshotStore, SnapshotWriter, StoredSnapshot
 export { FileSnapshotStore, type FileSnapshotStoreOptions } from './snapshots/file-snapshot-store.js';
 
 export { /** @deprecated Internal to Flotilla. */ SECTOR_BYTES } from './internal.js';
+export type { MachineFolders } from './machine-folders.js';

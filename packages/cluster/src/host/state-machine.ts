@@ -89,4 +89,20 @@ export interface StateMachine {
    * other groups hardly wait. Otherwise chunks have up to 256 KiB. Either way, they are cut anywhere.
    */
   readonly restoresInSlices?: boolean;
+  /**
+   * A machine with `open`, `checkpoint` and `close` keeps its state on disk. `open` comes first. It brings the state to
+   * exactly that of the last checkpoint, and resolves to the record of that checkpoint, or to undefined if there was none.
+   * Whatever was applied after it must be gone, since it is applied again.
+   */
+  open?(replica: { readonly group: number; readonly folder: string }): Promise<Uint8Array | undefined>;
+  /**
+   * Stores the state together with `record`, in one atomic step, and resolves when both would survive a power cut. The
+   * record has the index, the sessions and the members. No command is applied meanwhile, but queries may come.
+   *
+   * `snapshot` is called only right after a checkpoint, and no other begins until it is released. A rejection stops the
+   * replica, unless it is StorageFull, which says that the state is intact and that the call may be repeated later.
+   */
+  checkpoint?(record: Uint8Array): Promise<void>;
+  /** Closes the files, also after `open` has failed. It must not store what was applied since the last checkpoint. */
+  close?(): Promise<void>;
 }

@@ -129,9 +129,9 @@ function tlsOf(options: EmbeddedOptions): Pick<ServerConfig, 'tls' | 'isTlsText'
 
 /** A start that finds its port taken is repeated. So the node must not close the storage, and gets the same log again. */
 function borrowedStorage(storage: NodeStorage): NodeStorage {
-  const { durability, snapshots, catalog } = storage;
+  const { durability, snapshots, catalog, machineFolders } = storage;
   const leaveOpen = (): Promise<void> => Promise.resolve();
   let onlyLog: LogEngine | undefined;
   const log = async (worker: number): Promise<LogEngine> => (onlyLog ??= await storage.log(worker));
-  return { durability, snapshots, catalog, log, close: leaveOpen, [Symbol.asyncDispose]: leaveOpen };
+  return { durability, snapshots, catalog, machineFolders, log, close: leaveOpen, [Symbol.asyncDispose]: leaveOpen };
 }

@@ -44,7 +44,7 @@ import { VshardRequests } from './vshard-requests.js';
 /** Options for a `ClusterMember`: those of its node, and what the node has once it belongs to a cluster. */
 export interface ClusterMemberOptions
   extends
-    Pick<ResolvedNodeOptions, 'snapshots' | 'stateMachine' | 'metadataStateMachine' | 'trace'>,
+    Pick<ResolvedNodeOptions, 'snapshots' | 'machineFolders' | 'stateMachine' | 'metadataStateMachine' | 'trace'>,
     Omit<ControlPlaneOptions, 'groups' | 'peers' | 'replicas' | 'firstSnapshots' | 'stopping' | 'isReady'> {
   readonly nodeId: number;
   readonly hostEpoch: number;
@@ -348,6 +348,8 @@ function newRaftLoop(options: ClusterMemberOptions, peers: Peers): RaftLoop {
     groups: newHostedGroups(options, peers),
     log,
     snapshots,
+    machineFolders: options.machineFolders,
+    folderId: options.incarnation,
     peers: links.network(),
     runtime,
     tickMs: config.tickMs,

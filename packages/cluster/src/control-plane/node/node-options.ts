@@ -1,6 +1,6 @@
 import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
-import type { Catalog, LogEngine, NodeStorage, SnapshotStore } from '@flotilla/storage';
+import type { Catalog, LogEngine, MachineFolders, NodeStorage, SnapshotStore } from '@flotilla/storage';
 import type { Transport } from '@flotilla/transport';
 import { closeAll } from '../../host/async/waits.js';
 import { argumentError } from '../../host/errors.js';
@@ -54,6 +54,7 @@ export interface ResolvedNodeOptions extends Omit<ClusterNodeOptions, 'storage'>
   readonly log: (worker: number) => LogEngine | Promise<LogEngine>;
   readonly snapshots: SnapshotStore;
   readonly catalog: Catalog;
+  readonly machineFolders?: MachineFolders | undefined;
   readonly runtime: Runtime;
   /** Closes storage and transports. @param opened the log, if `log` opened it */
   close(opened?: LogEngine): Promise<void>;
@@ -67,6 +68,7 @@ export function resolveNodeOptions({ storage, ...options }: ClusterNodeOptions):
       log: (worker: number) => storage.log(worker),
       snapshots: storage.snapshots,
       catalog: storage.catalog,
+      machineFolders: storage.machineFolders,
     };
     return { ...options, ...parts, runtime, close: () => closeAll([storage, ...transports]) };
   }

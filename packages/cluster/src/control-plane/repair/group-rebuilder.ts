@@ -1,5 +1,6 @@
 import { notReady, toFlotillaError } from '@flotilla/errors/internal';
 import { delay } from '@flotilla/runtime';
+import { isOnDisk } from '../../host/group/machine-checks.js';
 import type { FirstSnapshots } from '../../host/snapshot/first-snapshots.js';
 import { onlyVoters } from '../../host/snapshot/staged-snapshot.js';
 import type { StateMachine } from '../../host/state-machine.js';
@@ -86,10 +87,11 @@ export class GroupRebuilder {
 
   /** Closes the old replica, if there is one, and returns all that is left of the group. */
   async #survivingState({ group, source }: GroupRepair, splits: RecoveredSplits): Promise<StateMachine> {
-    const { groups } = this.#options;
+    const { groups, firstSnapshots } = this.#options;
     if (source !== 'replica') {
       groups.set.close(group);
       const machine = groups.newStateMachine(group);
+      if (isOnDisk(machine)) await firstSnapshots.disk.openEmpty(group, machine);
       if (source === 'none' || (await splits.restore(group, machine))) return machine;
       throw notReady(`the parent of group ${group} does not hold its data`);
     }
@@ -99,6 +101,7 @@ export class GroupRebuilder {
     }
     if (replica.delivery.isInstalling) throw notReady(`group ${group} is still installing a snapshot`);
     groups.set.close(group);
+    if (isOnDisk(replica.machine)) await firstSnapshots.disk.settled(group);
     for (const commands of unappliedCommands(replica)) replica.machine.apply(commands);
     return replica.machine;
   }
@@ -107,6 +110,7 @@ export class GroupRebuilder {
     const { metadata, groups, replicas, firstSnapshots } = this.#options;
     const mark = { index, term, confState: { ...onlyVoters([node]), learners } };
     const stored = await this.#retried(group, async () => {
+      if (isOnDisk(machine)) await firstSnapshots.disk.checkpointAt(group, mark);
       const state = machine.snapshot();
       return firstSnapshots.writeBeyondLog(group, { mark, state }).finally(() => state.release());
     });

@@ -28,6 +28,8 @@ export interface GroupDriver {
   wake(): void;
   /** Writes the hard state even if only its commit index has changed. */
   persistCommit(group: number): void;
+  /** A replica was opened with an empty log and a new state machine. */
+  added?(group: Group): void;
   /** Deletes the group's log and snapshots; resolves when that is durable. */
   drop(group: Group): Promise<void>;
 }

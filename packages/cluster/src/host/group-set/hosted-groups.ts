@@ -179,7 +179,12 @@ export class HostedGroups {
       });
     }
     const { hardState } = this.keptVotes?.logOf(spec.group) ?? EMPTY_LOG;
-    this.set.open(spec, new GroupLog({ ...EMPTY_LOG, hardState }), this.#options.stateMachine(spec.group));
+    const group = this.set.open(
+      spec,
+      new GroupLog({ ...EMPTY_LOG, hardState }),
+      this.#options.stateMachine(spec.group),
+    );
+    driver?.added?.(group);
     return true;
   }
 

@@ -47,6 +47,8 @@ interface DeliveredGroup {
 export class CommittedDelivery {
   /** Bytes of commands applied since the newest snapshot. */
   bytesSinceSnapshot = 0;
+  /** Set while a machine on disk opens, or writes a checkpoint. */
+  isPaused = false;
   readonly #group: DeliveredGroup;
   readonly #queue = new ApplyQueue();
   #confState: ConfState;
@@ -72,6 +74,7 @@ export class CommittedDelivery {
 
   /** Whether entries can be delivered now. */
   get isDue(): boolean {
+    if (this.isPaused) return false;
     return this.#installing === undefined && this.#commitAwaited <= this.#commitDurable && !this.#queue.isEmpty;
   }
 

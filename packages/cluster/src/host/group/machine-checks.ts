@@ -2,6 +2,18 @@ import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { invalidArgument, isBytes, isError, shown } from '@flotilla/errors/internal';
 import type { Command, PinnedSnapshot, StateMachine } from '../state-machine.js';
 
+/** A state machine that keeps its state on disk. */
+export type DiskMachine = StateMachine & Required<Pick<StateMachine, 'open' | 'checkpoint' | 'close'>>;
+
+/** It takes all three methods, since a machine in memory may use one of these names for something else. */
+export function isOnDisk(machine: StateMachine): machine is DiskMachine {
+  return (
+    typeof machine.checkpoint === 'function' &&
+    typeof machine.open === 'function' &&
+    typeof machine.close === 'function'
+  );
+}
+
 /**
  * Applies commands, and checks the results on every replica: only one of them answers the caller, but all must stop
  * alike.

@@ -6,10 +6,10 @@ import { storageCorrupt } from '../errors.js';
 import { EMPTY_LOG, type GroupLogStart } from '../group/group-log.js';
 
 /** How a group starts from its stored log and snapshot. */
-export interface RecoveryPlan {
+export interface RecoveryPlan<Stored extends SnapshotMark = StoredSnapshot> {
   readonly log: GroupLogStart;
   /** The snapshot to restore the state machine from; undefined if it starts empty. */
-  readonly restoreFrom: StoredSnapshot | undefined;
+  readonly restoreFrom: Stored | undefined;
   /** A write that completes an interrupted installation. It must be durable first. */
   readonly repair: GroupWrite | undefined;
   /** The hard state as the disk has it once `repair` is written. */
@@ -17,7 +17,7 @@ export interface RecoveryPlan {
 }
 
 /**
- * Reconciles the log of a group with its newest snapshot.
+ * Reconciles the log of a group with its newest snapshot, or with the checkpoint of a machine on disk.
  *
  * - The state machine begins with the newest complete snapshot, and delivery begins just after it.
  * - A snapshot that is newer than the log's mark, and within the log, was taken here, and its mark was lost with the
@@ -29,11 +29,11 @@ export interface RecoveryPlan {
  * @throws StorageCorrupt when the log was compacted under a snapshot that is not there, or claims more to be committed
  * than it holds.
  */
-export function planRecovery(
+export function planRecovery<Stored extends SnapshotMark>(
   group: number,
   found: RecoveredGroup | undefined,
-  stored: StoredSnapshot | undefined,
-): RecoveryPlan {
+  stored: Stored | undefined,
+): RecoveryPlan<Stored> {
   const hardState = found?.hardState ?? EMPTY_LOG.hardState;
   const entries = found?.packed ?? found?.entries ?? [];
   const mark = found?.snapshotMark;
@@ -58,14 +58,18 @@ export function planRecovery(
 }
 
 /** Whether the log agrees with the snapshot: its index is the log's own mark, or an entry of the same term. */
-function holds(entries: GroupLogStart['entries'], mark: SnapshotMark | undefined, stored: StoredSnapshot): boolean {
+function holds(entries: GroupLogStart['entries'], mark: SnapshotMark | undefined, stored: SnapshotMark): boolean {
   if (mark !== undefined && mark.index === stored.index) return mark.term === stored.term;
   const first = entries.at(0);
   if (first === undefined || stored.index < first.index) return false;
   return entries.at(stored.index - first.index)?.term === stored.term;
 }
 
-function finishInstallation(group: number, before: HardState, stored: StoredSnapshot): RecoveryPlan {
+function finishInstallation<Stored extends SnapshotMark>(
+  group: number,
+  before: HardState,
+  stored: Stored,
+): RecoveryPlan<Stored> {
   const term = Math.max(before.term, stored.term);
   const hardState: HardState = {
     term,
@@ -81,7 +85,7 @@ function finishInstallation(group: number, before: HardState, stored: StoredSnap
   };
 }
 
-function markOf(stored: StoredSnapshot): SnapshotMark {
+function markOf(stored: SnapshotMark): SnapshotMark {
   return { index: stored.index, term: stored.term, confState: stored.confState };
 }
 

@@ -33,7 +33,8 @@ export async function openGroups(
   const writes = [...found.values()]
     .filter(({ group }) => !listed.has(group))
     .flatMap((each): GroupWrite[] => groups.keptVotes?.recovered(each) ?? [{ group: each.group, removed: true }]);
-  const leftovers = new Set([...writes.map(({ group }) => group), ...files.newest.keys()]);
+  const withFolder = (await context.machineFolders?.list()) ?? [];
+  const leftovers = new Set([...writes.map(({ group }) => group), ...files.newest.keys(), ...withFolder]);
   for (const { plan } of replicas) if (plan?.repair !== undefined) writes.push(plan.repair);
   signal.throwIfAborted();
   if (writes.length > 0) await log.append(writes);

@@ -1,6 +1,6 @@
 import type { FlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
-import type { LogEngine, SnapshotStore } from '@flotilla/storage';
+import type { LogEngine, MachineFolders, SnapshotStore } from '@flotilla/storage';
 import type { HostedGroups } from '../group-set/hosted-groups.js';
 import type { EpochMark, PeerNetwork } from '../peers/peer-network.js';
 import type { SnapshotOptions } from '../snapshot/snapshot-options.js';
@@ -11,6 +11,10 @@ export interface RaftLoopOptions {
   readonly groups: HostedGroups;
   readonly log: LogEngine;
   readonly snapshots: SnapshotStore;
+  /** For state machines on disk. */
+  readonly machineFolders?: MachineFolders | undefined;
+  /** Tells this node's data folder from any other, in the checkpoints of those machines. */
+  readonly folderId?: string | undefined;
   /** When snapshots are taken, and how they are sent. */
   readonly snapshotting?: Partial<SnapshotOptions> | undefined;
   readonly peers: PeerNetwork;

@@ -97,12 +97,15 @@ export class RaftLoop implements AsyncDisposable {
       wake: () => this.#wake(),
       proposalRefusal: () => this.#writer.noRoom,
       persistCommit: (group) => this.#appends.addCommit(group),
+      added: (group) => this.#snapshots.disk.added(group),
       drop: (group) => this.#drop(group),
     };
     this.#snapshots = new Snapshots({
       runtime,
       groups,
       store: options.snapshots,
+      machineFolders: options.machineFolders,
+      owner: `node ${groups.nodeId} (${options.folderId ?? ''})`,
       options: snapshotOptionsOf(options.snapshotting, runtime.memory?.()),
       peers,
       epoch: this.#epoch,
@@ -211,7 +214,10 @@ export class RaftLoop implements AsyncDisposable {
 
   /** Fails pending requests with Shutdown, and waits for the writes in flight. Does not close log, store or peers. */
   async stop(): Promise<void> {
-    if (this.#state === 'running' && !this.isSilent) this.#outbox.drain(this.#epoch.current());
+    if (this.#state === 'running' && !this.isSilent) {
+      this.#outbox.drain(this.#epoch.current());
+      this.#snapshots.disk.checkpointLast(this.groups.set.all());
+    }
     if (this.#state !== 'failed') this.#state = 'stopped';
     // After a restart without a quorum, nobody could tell the groups that their last entries are committed.
     const commits = this.#appends.takeCommits();

@@ -1,16 +1,18 @@
 import { toHex } from '@flotilla/bytes';
 import { encode, varint } from '@flotilla/bytes/internal';
 import { FlotillaError, invariant, isFlotillaError } from '@flotilla/errors';
+import { isBytes } from '@flotilla/errors/internal';
 import type { Split, SplitHistory } from '@flotilla/routing';
 import { decodeSessionEnvelope, type SessionCommand, type SessionEnvelope } from '@flotilla/wire';
 import { ANY_VSHARD } from '@flotilla/wire/internal';
-import { applyChecked, restoreChecked } from '../group/machine-checks.js';
+import { applyChecked, type DiskMachine, isOnDisk, restoreChecked } from '../group/machine-checks.js';
 import { GroupSplits, type HeldFork, NEVER_SPLIT } from '../split/group-splits.js';
 import { decodeSplitCommand } from '../split/split-command.js';
 import type { Command, ForkedState, PinnedSnapshot, StateMachine } from '../state-machine.js';
+import { checkpointWithSessions, readCheckpoint } from './session-checkpoint.js';
 import { decodeNextGeneration, SessionGenerations } from './session-generations.js';
 import { EMPTY_RESULT, failedResult, okResult } from './session-result.js';
-import { readSessions, sessionSnapshot } from './session-snapshot.js';
+import { type ReadSessions, readSessions, sessionSnapshot, type SessionState } from './session-snapshot.js';
 import {
   copyOfSession,
   DEFAULT_SESSION_LIMITS,
@@ -56,6 +58,10 @@ interface Repeated {
  */
 export class SessionStateMachine implements StateMachine {
   readonly inner: StateMachine;
+  /** These exist if the wrapped machine is on disk. The sessions are then part of each checkpoint's record. */
+  declare readonly open?: NonNullable<StateMachine['open']>;
+  declare readonly checkpoint?: NonNullable<StateMachine['checkpoint']>;
+  declare readonly close?: NonNullable<StateMachine['close']>;
   #table: SessionTable;
   #lastIndex = 0;
   readonly #splits: GroupSplits;
@@ -67,6 +73,19 @@ export class SessionStateMachine implements StateMachine {
     this.inner = inner;
     this.#table = new SessionTable({ ...DEFAULT_SESSION_LIMITS, ...limits });
     this.#splits = new GroupSplits(inner, (split, forked) => this.#withSessions(split, forked));
+    if (!isOnDisk(inner)) return;
+    this.open = (replica) => this.#open(inner, replica);
+    this.checkpoint = async (record) => inner.checkpoint(await checkpointWithSessions(this.#state, record));
+    this.close = () => inner.close();
+  }
+
+  async #open(inner: DiskMachine, replica: Parameters<DiskMachine['open']>[0]): Promise<Uint8Array | undefined> {
+    if (inner.fork !== undefined) throw new TypeError('a machine on disk cannot be split, so it must not have fork');
+    const stored = await inner.open(replica);
+    if (!isBytes(stored)) return stored;
+    const { record, ...sessions } = await readCheckpoint(stored, this.#table.limits);
+    this.#adopt(sessions);
+    return record;
   }
 
   /** The sessions, read-only. */
@@ -268,15 +287,22 @@ export class SessionStateMachine implements StateMachine {
     this.inner.repaired?.(wallClockMs);
   }
 
-  snapshot(): PinnedSnapshot {
+  get #state(): SessionState {
     const { generations } = this.#table;
-    const state = { lastIndex: this.#lastIndex, sessions: [...this.#table.all()], generations, splits: this.#splits };
-    return sessionSnapshot(state, this.inner.snapshot());
+    return { lastIndex: this.#lastIndex, sessions: [...this.#table.all()], generations, splits: this.#splits };
+  }
+
+  snapshot(): PinnedSnapshot {
+    return sessionSnapshot(this.#state, this.inner.snapshot());
   }
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    const { table, lastIndex, splits, rest } = await readSessions(chunks, this.#table.limits);
+    const { rest, ...sessions } = await readSessions(chunks, this.#table.limits);
     await restoreChecked(this.inner, rest);
+    this.#adopt(sessions);
+  }
+
+  #adopt({ table, lastIndex, splits }: Omit<ReadSessions, 'rest'>): void {
     this.#table = table;
     this.#lastIndex = lastIndex;
     this.#splits.restore(splits);

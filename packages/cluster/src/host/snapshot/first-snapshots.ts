@@ -1,6 +1,7 @@
 import type { SnapshotMark, StoredSnapshot } from '@flotilla/storage';
 import type { GroupSpec } from '../group-set/group-set.js';
 import type { ForkedState } from '../state-machine.js';
+import type { DiskStates } from './disk-states.js';
 import { openReplica, restoreReplica } from './restored-replica.js';
 import type { Snapshots } from './snapshots.js';
 
@@ -18,6 +19,11 @@ export class FirstSnapshots {
 
   constructor(snapshots: Snapshots) {
     this.#snapshots = snapshots;
+  }
+
+  /** The machines on disk, for a caller that builds a first state in one. */
+  get disk(): DiskStates {
+    return this.#snapshots.disk;
   }
 
   /** Prepares a first state in the background: repeats a short step until it returns false. */

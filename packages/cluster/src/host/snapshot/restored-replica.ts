@@ -1,15 +1,17 @@
-import type { RecoveredGroup, StoredSnapshot } from '@flotilla/storage';
+import type { RecoveredGroup, SnapshotMark, StoredSnapshot } from '@flotilla/storage';
 import type { GroupSpec } from '../group-set/group-set.js';
 import { EMPTY_LOG, GroupLog } from '../group/group-log.js';
+import { isOnDisk } from '../group/machine-checks.js';
 import { planRecovery, type RecoveryPlan } from '../log/recovery.js';
 import type { ForkedState, StateMachine } from '../state-machine.js';
+import { recoverOnDisk } from './disk-recovery.js';
 import type { Snapshots } from './snapshots.js';
 
 /** A replica whose state machine is restored, before it is opened. */
 export interface RestoredReplica {
   readonly spec: GroupSpec;
   /** Undefined if its stored state is damaged; `failure` says how. */
-  readonly plan: RecoveryPlan | undefined;
+  readonly plan: RecoveryPlan<SnapshotMark> | undefined;
   readonly machine: StateMachine;
   readonly failure: unknown;
 }
@@ -21,7 +23,7 @@ export interface RestoredReplica {
  * @throws Shutdown as soon as the loop stops
  */
 export async function restoreReplica(
-  { context, files }: Snapshots,
+  { context, files, disk }: Snapshots,
   spec: GroupSpec,
   found: RecoveredGroup | undefined,
   stored: StoredSnapshot | undefined,
@@ -30,9 +32,11 @@ export async function restoreReplica(
   context.signal.throwIfAborted();
   const machine = context.groups.newStateMachine(spec.group);
   try {
+    if (isOnDisk(machine))
+      return { spec, plan: await recoverOnDisk(disk, spec.group, machine, found, stored), machine, failure: undefined };
     const plan = planRecovery(spec.group, found, stored);
-    if (plan.restoreFrom !== undefined && forked?.handOver?.(machine) !== true) {
-      await files.restore(plan.restoreFrom, machine, 'urgent');
+    if (stored !== undefined && forked?.handOver?.(machine) !== true) {
+      await files.restore(stored, machine, 'urgent');
     }
     return { spec, plan, machine, failure: undefined };
   } catch (failure) {
@@ -51,6 +55,6 @@ export function openReplica({ context, files }: Snapshots, { spec, plan, machine
     return;
   }
   appends.recovered(spec.group, plan.hardState);
-  groups.set.open(spec, new GroupLog(plan.log), machine);
-  if (plan.restoreFrom !== undefined) files.pruneBefore(plan.restoreFrom);
+  const group = groups.set.open(spec, new GroupLog(plan.log), machine);
+  if (plan.log.snapshot !== undefined) files.pruneSoon(group, plan.log.snapshot.index);
 }

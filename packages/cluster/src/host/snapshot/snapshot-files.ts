@@ -1,10 +1,12 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { shutdown } from '@flotilla/errors/internal';
 import type { Runtime, Timer } from '@flotilla/runtime';
-import type { SnapshotMark, SnapshotStore, StoredSnapshot } from '@flotilla/storage';
+import type { MachineFolders, SnapshotMark, SnapshotStore, StoredSnapshot } from '@flotilla/storage';
 import { KeyedMutex } from '../async/task-queues.js';
 import type { GroupDriver } from '../group-set/group-set.js';
 import type { HostedGroups } from '../group-set/hosted-groups.js';
+import type { Group } from '../group/group.js';
+import { isOnDisk } from '../group/machine-checks.js';
 import type { AppendQueue } from '../log/append-queue.js';
 import type { EpochMark, PeerNetwork } from '../peers/peer-network.js';
 import type { PinnedSnapshot, StateMachine } from '../state-machine.js';
@@ -17,6 +19,9 @@ export interface SnapshotContext {
   readonly runtime: Runtime;
   readonly groups: HostedGroups;
   readonly store: SnapshotStore;
+  readonly machineFolders: MachineFolders | undefined;
+  /** Names this node and its data folder in checkpoints. */
+  readonly owner: string;
   readonly options: SnapshotOptions;
   readonly peers: PeerNetwork;
   readonly epoch: EpochMark;
@@ -128,15 +133,20 @@ export class SnapshotFiles {
     });
   }
 
-  /** Removes the snapshots of a group below `index`, except those that are being sent. */
-  async prune(group: number, index: number): Promise<void> {
+  /**
+   * Removes the snapshots that a replica does not need once its state at `index` is durable, except those that are being
+   * sent. A machine on disk has its checkpoint, so it does not need the one at `index` either.
+   */
+  async prune({ id, machine }: Group, index: number): Promise<void> {
     const { store, signal } = this.#context;
-    if (!signal.aborted) await store.prune(group, { below: Math.min(index, this.#oldestSending(group)) });
+    const below = Math.min(isOnDisk(machine) ? index + 1 : index, this.#oldestSending(id));
+    if ((this.newest.get(id)?.index ?? Infinity) < below) this.newest.delete(id);
+    if (!signal.aborted) await store.prune(id, { below });
   }
 
-  /** Removes the older snapshots in the background, after a state machine was restored from this one. */
-  pruneBefore({ group, index }: StoredSnapshot): void {
-    this.exclusive.run(group, () => this.prune(group, index)).catch(this.#context.failed);
+  /** Does the same in the background. */
+  pruneSoon(group: Group, index: number): void {
+    this.exclusive.run(group.id, () => this.prune(group, index)).catch(this.#context.failed);
   }
 
   /** Removes all snapshots of a group. */

@@ -8,6 +8,8 @@ import { decodeSnapshotStreamHeader } from '@flotilla/wire/internal';
 import { KeyedMutex, Semaphore } from '../async/task-queues.js';
 import { asError, groupNotFound, wrongLeader } from '../errors.js';
 import type { Group } from '../group/group.js';
+import { isOnDisk } from '../group/machine-checks.js';
+import type { DiskStates } from './disk-states.js';
 import type { SnapshotContext, SnapshotFiles } from './snapshot-files.js';
 import type { SnapshotReceiver } from './snapshot-receiver.js';
 
@@ -28,6 +30,7 @@ export class SnapshotInstaller {
   readonly #context: SnapshotContext;
   readonly #files: SnapshotFiles;
   readonly #receiver: SnapshotReceiver;
+  readonly #disk: DiskStates;
   readonly #slots: Semaphore;
   /**
    * The next snapshot can arrive during a restore. If the older one finished last, it would replace the newer state
@@ -39,7 +42,8 @@ export class SnapshotInstaller {
   /** Received and not yet accepted, by group. */
   readonly #received = new Map<Group, StoredSnapshot>();
 
-  constructor(context: SnapshotContext, files: SnapshotFiles, receiver: SnapshotReceiver) {
+  constructor(context: SnapshotContext, files: SnapshotFiles, receiver: SnapshotReceiver, disk: DiskStates) {
+    this.#disk = disk;
     this.#context = context;
     this.#files = files;
     this.#receiver = receiver;
@@ -121,13 +125,14 @@ export class SnapshotInstaller {
     if (!isWanted()) return;
     try {
       const restore = (): Promise<void> => this.#files.restore(stored, group.machine, 'background');
-      await ((group.machine.bytes ?? 0) < LARGE_STATE_BYTES ? restore() : this.#largeRestores.run(restore));
+      if (isOnDisk(group.machine)) await this.#disk.restore(stored, group.machine);
+      else await ((group.machine.bytes ?? 0) < LARGE_STATE_BYTES ? restore() : this.#largeRestores.run(restore));
       group.installed({ index, term, confState });
     } catch (error) {
       group.fail(error, 'restoring a snapshot');
       return;
     }
-    if (isWanted()) this.#files.pruneBefore(stored);
+    if (isWanted()) this.#files.pruneSoon(group, index);
   }
 }
 

@@ -10,6 +10,7 @@ import { decodeSnapshotStreamAnswer } from '@flotilla/wire/internal';
 import { Semaphore } from '../async/task-queues.js';
 import { asError, wrongLeader } from '../errors.js';
 import type { Group } from '../group/group.js';
+import { isOnDisk } from '../group/machine-checks.js';
 import { chunkHeader } from './chunk-framing.js';
 import type { SnapshotContext, SnapshotFiles } from './snapshot-files.js';
 import { Throttle, transferAborted, withStepTimeout } from './throttle.js';
@@ -25,6 +26,9 @@ interface TransferEnd {
   readonly error: Error | undefined;
   readonly peerTerm: number;
 }
+
+/** Stores a snapshot of a machine on disk, at `index` or later, unless there is one. */
+type TakeForPeer = (group: Group, index: number) => Promise<void>;
 
 interface Running {
   readonly group: number;
@@ -47,6 +51,7 @@ const STEP = { ms: 20, bytesMin: 64 * 1024, bytesMax: 512 * 1024 };
 export class SnapshotSender {
   readonly #context: SnapshotContext;
   readonly #files: SnapshotFiles;
+  readonly #takeForPeer: TakeForPeer;
   readonly #slots: Semaphore;
   readonly #throttle: Throttle;
   /**
@@ -56,7 +61,8 @@ export class SnapshotSender {
   readonly #running = new Map<string, Running>();
   readonly #ended = new Set<Promise<TransferEnd>>();
 
-  constructor(context: SnapshotContext, files: SnapshotFiles) {
+  constructor(context: SnapshotContext, files: SnapshotFiles, takeForPeer: TakeForPeer) {
+    this.#takeForPeer = takeForPeer;
     this.#context = context;
     this.#files = files;
     this.#slots = new Semaphore(context.options.sendsMax);
@@ -80,6 +86,8 @@ export class SnapshotSender {
     this.#ended.delete(ended);
     if (this.#running.get(key) !== running) return;
     this.#running.delete(key);
+    // After a failure, the snapshot stays until the next checkpoint, so that the transfer can resume.
+    if (isOnDisk(group.machine) && end.error === undefined) this.#files.pruneSoon(group, running.index ?? 0);
     this.#report(group, message.to, end);
   }
 
@@ -130,6 +138,10 @@ export class SnapshotSender {
   async #transfer(request: SnapshotRequest, askFirst: boolean, running: Running): Promise<SnapshotStreamAnswer> {
     const { group, message } = request;
     const { signal } = running.abort;
+    if (isOnDisk(group.machine)) {
+      running.index = message.snapshot?.index ?? 0;
+      await this.#takeForPeer(group, running.index);
+    }
     const stored = this.#files.newest.get(group.id);
     if (stored === undefined || stored.index < (message.snapshot?.index ?? 0)) {
       throw internalError('snapshot not stored', {

@@ -1,29 +1,32 @@
-import { type FlotillaError, invariant } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
 import type { SnapshotMark, StoredSnapshot } from '@flotilla/storage';
 import { Semaphore } from '../async/task-queues.js';
 import type { Group } from '../group/group.js';
-import { pinChecked } from '../group/machine-checks.js';
+import { isOnDisk, pinChecked } from '../group/machine-checks.js';
+import { appliedMark } from './applied-mark.js';
+import type { DiskStates } from './disk-states.js';
 import { FollowerNeeds } from './follower-needs.js';
 import { IdleLogs } from './idle-logs.js';
 import { ShrunkStates } from './shrunk-states.js';
 import { logAllowance, type LogSize, sharedPolicy, type SnapshotPolicy } from './snapshot-policy.js';
-import type { PinnedSnapshot } from '../state-machine.js';
 import { snapshotAborted, type SnapshotContext, type SnapshotFiles } from './snapshot-files.js';
 import type { SnapshotSender } from './snapshot-sender.js';
 
 /** Bytes of commands that stay in the log when it is released. */
 const RELEASED_LOG_BYTES = 65_536;
+/** Commands wait during a checkpoint, so a machine on disk gets one after at most this many bytes of them. */
+const CHECKPOINT_BYTES = 8 * 1_048_576;
 
 /**
  * Takes snapshots of a group's own state, by policy or on demand. The order: pin the state, write it, record its mark
- * in the log and compact the log in one write, then remove older snapshots.
+ * in the log and compact the log in one write, then remove older snapshots. For a machine on disk, a checkpoint takes the
+ * place of the first two steps.
  */
 export class SnapshotTaker {
   readonly shrunk: ShrunkStates;
   readonly #context: SnapshotContext;
   readonly #files: SnapshotFiles;
   readonly #sender: SnapshotSender;
+  readonly #disk: DiskStates;
   readonly #slots: Semaphore;
   readonly #running = new Map<number, Promise<SnapshotMark>>();
   readonly #followers: FollowerNeeds;
@@ -31,7 +34,8 @@ export class SnapshotTaker {
   /** The log that may follow each snapshot. It is computed once, because that reads all groups. */
   readonly #allowances = new WeakMap<StoredSnapshot, LogSize>();
 
-  constructor(context: SnapshotContext, files: SnapshotFiles, sender: SnapshotSender) {
+  constructor(context: SnapshotContext, files: SnapshotFiles, sender: SnapshotSender, disk: DiskStates) {
+    this.#disk = disk;
     this.#context = context;
     this.#files = files;
     this.#sender = sender;
@@ -52,7 +56,12 @@ export class SnapshotTaker {
     const policy = this.#policy;
     const entries = group.appliedIndex - (group.log.snapshotMark?.index ?? 0);
     const bytes = group.delivery.bytesSinceSnapshot;
-    if (entries < policy.entriesMax && bytes < policy.bytesMax) return;
+    const isDue = entries >= policy.entriesMax || bytes >= policy.bytesMax;
+    if (isOnDisk(group.machine)) {
+      if (isDue || bytes >= CHECKPOINT_BYTES || group.log.firstIndex() === 1) this.request(group);
+      return;
+    }
+    if (!isDue) return;
     const snapshot = this.#files.newest.get(group.id);
     if (snapshot === undefined) return this.request(group);
     const allowed = this.#allowanceAfter(snapshot);
@@ -105,6 +114,14 @@ export class SnapshotTaker {
     return taking;
   }
 
+  /** Stores a full snapshot of a machine on disk, at `index` or later, unless there is one. */
+  takeForPeer(group: Group, index: number): Promise<void> {
+    return this.#files.exclusive.run(group.id, async () => {
+      if ((this.#files.newest.get(group.id)?.index ?? -1) >= index) return;
+      await this.#recordInLog(group, await this.#disk.checkpoint(group, (mark) => this.#write(group, mark)));
+    });
+  }
+
   /** Replaces the snapshot of a state that has shrunk, and drops the log entries that the policy would keep. */
   async #release(group: Group): Promise<void> {
     // A snapshot that is being written may be of the large state.
@@ -127,19 +144,25 @@ export class SnapshotTaker {
   async #take(group: Group): Promise<SnapshotMark> {
     const refusal = this.#context.signal.aborted ? snapshotAborted() : group.refusal();
     if (refusal !== undefined) throw refusal;
-    if (group.delivery.isInstalling || group.appliedIndex === 0) throw nothingToTake(group);
-    const newest = group.log.snapshotMark;
-    if (newest !== undefined && newest.index === group.appliedIndex) return newest;
-    const { mark, pinned } = pin(group);
+    let mark = appliedMark(group);
+    if (group.log.snapshotMark?.index === mark.index) return group.log.snapshotMark;
     this.#idle.forget(group);
+    if (isOnDisk(group.machine)) mark = await this.#disk.checkpoint(group);
+    else await this.#write(group, mark);
+    await this.#recordInLog(group, mark);
+    await this.#files.prune(group, mark.index);
+    return mark;
+  }
+
+  /** Pins the state at once, and writes it. An error of the state machine stops the group. */
+  async #write(group: Group, mark: SnapshotMark): Promise<void> {
+    group.delivery.bytesSinceSnapshot = 0;
+    const pinned = pinChecked(group.machine, (error) => group.fail(error, 'taking a snapshot'));
     try {
       await this.#files.write(group.id, mark, pinned, 'background', () => group.state === 'running');
     } finally {
       pinned.release();
     }
-    await this.#recordInLog(group, mark);
-    await this.#files.prune(group.id, mark.index);
-    return mark;
   }
 
   /** Records the snapshot in the log and compacts the log; resolves when both are durable. */
@@ -148,8 +171,12 @@ export class SnapshotTaker {
     if (group.state !== 'running' || mark.index <= newest) return Promise.resolve();
     const policy = this.#policy;
     group.log.snapshotTaken(mark);
-    const unneeded = Math.min(mark.index, Math.max(newest, this.#keptForFollowersAfter(group, policy)));
-    return this.#compactLog(group, mark, this.#compactionIndex(group, unneeded, policy));
+    const kept = this.#keptForFollowersAfter(group, policy);
+    // Checkpoints are frequent, so a follower may be several of them behind.
+    const unneeded = Math.min(mark.index, isOnDisk(group.machine) ? kept : Math.max(newest, kept));
+    // A state on disk need not have begun empty. Without the first entry, every new replica gets a snapshot.
+    const least = isOnDisk(group.machine) ? Math.min(1, droppableIndex(group)) : 0;
+    return this.#compactLog(group, mark, Math.max(least, this.#compactionIndex(group, unneeded, policy)));
   }
 
   /** A slow follower may keep up to `bytesMax` from being compacted, unless the policy has fixed limits. */
@@ -195,20 +222,4 @@ export class SnapshotTaker {
  */
 function droppableIndex({ appliedIndex, raw }: Group): number {
   return Math.min(appliedIndex, raw.applied);
-}
-
-/** Pins the state at the applied index. An error of the state machine stops the group. */
-function pin(group: Group): { readonly mark: SnapshotMark; readonly pinned: PinnedSnapshot } {
-  const index = group.appliedIndex;
-  const term = group.log.term(index);
-  invariant(typeof term === 'number', () => `the applied entry ${index} of group ${group.id} is not in its log`);
-  const mark: SnapshotMark = { index, term, confState: group.confState };
-  group.delivery.bytesSinceSnapshot = 0;
-  return { mark, pinned: pinChecked(group.machine, (error) => group.fail(error, 'taking a snapshot')) };
-}
-
-function nothingToTake({ id, delivery: { isInstalling } }: Group): FlotillaError<'NotReady'> {
-  return notReady(isInstalling ? 'a snapshot is being installed' : 'nothing is applied', {
-    message: `group ${id} has no state of its own to take a snapshot of`,
-  });
 }

@@ -1,3 +1,4 @@
+import { DiskStates } from './disk-states.js';
 import { type SnapshotContext, SnapshotFiles } from './snapshot-files.js';
 import { SnapshotInstaller } from './snapshot-installer.js';
 import { SnapshotReceiver } from './snapshot-receiver.js';
@@ -10,6 +11,7 @@ import { SnapshotTaker } from './snapshot-taker.js';
 export class Snapshots {
   readonly context: SnapshotContext;
   readonly files: SnapshotFiles;
+  readonly disk: DiskStates;
   readonly taker: SnapshotTaker;
   readonly sender: SnapshotSender;
   readonly installer: SnapshotInstaller;
@@ -18,10 +20,11 @@ export class Snapshots {
   constructor(context: SnapshotContext) {
     this.context = context;
     this.files = new SnapshotFiles(context, (group) => this.sender.oldestSending(group));
-    this.sender = new SnapshotSender(context, this.files);
-    this.taker = new SnapshotTaker(context, this.files, this.sender);
+    this.disk = new DiskStates(context);
+    this.sender = new SnapshotSender(context, this.files, (group, index) => this.taker.takeForPeer(group, index));
+    this.taker = new SnapshotTaker(context, this.files, this.sender, this.disk);
     this.#receiver = new SnapshotReceiver(context);
-    this.installer = new SnapshotInstaller(context, this.files, this.#receiver);
+    this.installer = new SnapshotInstaller(context, this.files, this.#receiver, this.disk);
   }
 
   /** Aborts the transfers of a group, in both directions. */
@@ -30,10 +33,11 @@ export class Snapshots {
     this.#receiver.drop(group);
   }
 
-  /** Aborts the transfers of a group, then removes all its snapshots. */
+  /** Aborts the transfers of a group, then removes all its snapshots, and its state on disk. */
   async drop(group: number): Promise<void> {
     this.abortTransfers(group);
     await this.files.exclusive.run(group, () => this.files.removeAll(group));
+    await this.disk.remove(group);
   }
 
   /** Aborts all snapshot work. Resolves when no write is in flight. */
@@ -41,5 +45,6 @@ export class Snapshots {
     this.taker.stop();
     this.#receiver.stop();
     await Promise.all([this.sender.stop(), this.files.stop()]);
+    await this.disk.stop();
   }
 }

@@ -217,7 +217,22 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
     };
     const peers = links.network();
     const onRoom = (error: FlotillaError | undefined): void => this.roomChanged?.(error);
-    const loop = new RaftLoop({ groups, log, snapshots, peers, runtime, tickMs, snapshotting, onRoom, onFailed });
+    const onDisk = {
+      machineFolders: this.#options.storage?.machineFolders,
+      folderId: setup.folders?.known.get(this.id) ?? setup.clusterId(),
+    };
+    const loop = new RaftLoop({
+      ...onDisk,
+      groups,
+      log,
+      snapshots,
+      peers,
+      runtime,
+      tickMs,
+      snapshotting,
+      onRoom,
+      onFailed,
+    });
     groups.observe({
       appliedTo: (group) => this.#watchSave(setup.replicas?.established(group)),
       groupStopped: (group) => this.#reportGroupStopped(groups.set.get(group)?.refusal() as FlotillaError, setup),

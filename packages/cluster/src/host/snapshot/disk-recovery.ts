@@ -1,0 +1,47 @@
+import type { FlotillaError } from '@flotilla/errors';
+import type { RecoveredGroup, SnapshotMark, StoredSnapshot } from '@flotilla/storage';
+import { storageCorrupt } from '../errors.js';
+import type { DiskMachine } from '../group/machine-checks.js';
+import { planRecovery, type RecoveryPlan } from '../log/recovery.js';
+import type { DiskStates, OpenedState } from './disk-states.js';
+
+/**
+ * Opens a machine on disk, and reconciles it with the log. Its checkpoint takes the place of a snapshot. A stored
+ * snapshot counts only if it is newer, as after a crash during its installation, or if the machine was in memory so far.
+ *
+ * @throws StorageCorrupt if the state is missing, too old or another replica's, and no snapshot can rebuild it
+ */
+export async function recoverOnDisk(
+  disk: DiskStates,
+  group: number,
+  machine: DiskMachine,
+  found: RecoveredGroup | undefined,
+  stored: StoredSnapshot | undefined,
+): Promise<RecoveryPlan<SnapshotMark>> {
+  const opened = await disk.open(group, machine);
+  const own = opened.isOwn ? opened.record?.mark : undefined;
+  const needed = found?.snapshotMark?.index ?? 0;
+  if (stored !== undefined && stored.index >= needed && stored.index > (own?.index ?? 0)) {
+    const plan = planRecovery(group, found, stored);
+    await disk.restore(stored, machine);
+    return plan;
+  }
+  const isForeign = opened.record !== undefined && !opened.isOwn;
+  if (isForeign || (own?.index ?? 0) < needed) throw unusable(group, opened, needed);
+  return planRecovery(group, found, own);
+}
+
+function unusable(group: number, opened: OpenedState, needed: number): FlotillaError<'StorageCorrupt'> {
+  const reason = faultOf(opened, needed);
+  return storageCorrupt(
+    { path: opened.folder, offset: 0, reason },
+    `the state of group ${group} in ${opened.folder} ${reason}. Put its own files back, or replace this member by one ` +
+      'with an empty data folder, which its peers then fill',
+  );
+}
+
+function faultOf({ record, isOwn }: OpenedState, needed: number): string {
+  if (record === undefined) return `is missing, although it had a checkpoint at entry ${needed}`;
+  if (!isOwn) return `belongs to another replica: group ${record.group} of ${record.owner}`;
+  return `is too old: its checkpoint is at entry ${record.mark.index}, although it had one at ${needed}`;
+}

@@ -1,0 +1,174 @@
+import { decode, encode } from '@flotilla/bytes/internal';
+import { isFlotillaError } from '@flotilla/errors';
+import { invalidConfig, isBytes, notReady, shown } from '@flotilla/errors/internal';
+import type { SnapshotMark, StoredSnapshot } from '@flotilla/storage';
+import { KeyedMutex } from '../async/task-queues.js';
+import type { Group } from '../group/group.js';
+import { type DiskMachine, isOnDisk } from '../group/machine-checks.js';
+import { appliedMark } from './applied-mark.js';
+import { CHECKPOINT_RECORD, type CheckpointRecord } from './checkpoint-record.js';
+import { restoreMachine } from './restore-machine.js';
+import type { SnapshotContext } from './snapshot-files.js';
+
+/** What a machine has found in its folder. */
+export interface OpenedState {
+  readonly folder: string;
+  /** Undefined if the state has no checkpoint. */
+  readonly record: CheckpointRecord | undefined;
+  /** Whether this replica has written the checkpoint. */
+  readonly isOwn: boolean;
+}
+
+/**
+ * Opens, checkpoints and closes the state machines that keep their state on disk (thesis, section 5.2). The calls on one
+ * machine never overlap, and no command is applied during one.
+ */
+export class DiskStates {
+  readonly #context: SnapshotContext;
+  readonly #turns = new KeyedMutex();
+  readonly #open = new Map<number, DiskMachine>();
+  /** A machine whose checkpoint has failed may have lost commands, so it must never get a later record. */
+  readonly #broken = new WeakSet<DiskMachine>();
+
+  constructor(context: SnapshotContext) {
+    this.#context = context;
+  }
+
+  /** Opens a machine on the folder of its group, after it has closed the group's earlier machine. */
+  open(group: number, machine: DiskMachine): Promise<OpenedState> {
+    return this.#turns.run(group, async () => {
+      const { machineFolders, owner, signal } = this.#context;
+      if (machineFolders === undefined)
+        throw invalidConfig('storage', 'has no machineFolders, which a state machine on disk needs');
+      await this.#close(group);
+      signal.throwIfAborted();
+      const folder = await machineFolders.open(group);
+      this.#open.set(group, machine);
+      const bytes: unknown = await machine.open({ group, folder });
+      if (bytes !== undefined && !isBytes(bytes))
+        throw new TypeError(`open must resolve to the bytes of the last checkpoint, or undefined, got ${shown(bytes)}`);
+      const record = bytes && decode(CHECKPOINT_RECORD, bytes);
+      return { folder, record, isOwn: record?.owner === owner && record.group === group };
+    });
+  }
+
+  /** Opens a machine on an empty folder. */
+  async openEmpty(group: number, machine: DiskMachine): Promise<void> {
+    // Both take their turns now, ahead of any snapshot that arrives meanwhile.
+    await Promise.all([this.remove(group), this.open(group, machine)]);
+  }
+
+  /** Opens the machine of a new replica, which applies nothing until then. */
+  added(group: Group): void {
+    const { id, machine } = group;
+    if (!isOnDisk(machine)) return;
+    group.delivery.isPaused = true;
+    this.openEmpty(id, machine).then(
+      () => resume(group),
+      (error: unknown) => group.fail(error, 'opening its state'),
+    );
+  }
+
+  /**
+   * Makes the state of a running replica durable. A full disk only rejects; any other error also stops the group.
+   *
+   * @param withState Starts before the next command is applied. No other checkpoint begins until it has ended
+   */
+  checkpoint(group: Group, withState?: (mark: SnapshotMark) => Promise<void>): Promise<SnapshotMark> {
+    return this.#turns.run(group.id, async () => {
+      const refusal = group.refusal();
+      if (refusal !== undefined) throw refusal;
+      const mark = appliedMark(group);
+      group.delivery.isPaused = true;
+      try {
+        await this.#store(group.id, mark);
+      } catch (error) {
+        if (!isFlotillaError(error, 'StorageFull')) group.fail(error, 'writing a checkpoint');
+        throw error;
+      } finally {
+        resume(group);
+      }
+      group.delivery.bytesSinceSnapshot = 0;
+      await withState?.(mark);
+      return mark;
+    });
+  }
+
+  /** Makes the state of a replica durable that is not running. */
+  checkpointAt(group: number, mark: SnapshotMark): Promise<void> {
+    return this.#turns.run(group, () => this.#store(group, mark));
+  }
+
+  /**
+   * Replaces a state with a snapshot, and gives it a checkpoint. The snapshot must stay until this resolves: after a
+   * crash in between, it is newer than any checkpoint of this replica, and is restored again.
+   */
+  restore(snapshot: StoredSnapshot, machine: DiskMachine): Promise<void> {
+    const { store, signal } = this.#context;
+    return this.#turns.run(snapshot.group, async () => {
+      await restoreMachine(machine, store.read(snapshot), signal);
+      await this.#store(snapshot.group, snapshot);
+    });
+  }
+
+  /** Resolves when the calls on a group's machine have ended. @throws if it has lost commands in one of them */
+  settled(group: number): Promise<void> {
+    return this.#turns.run(group, async () => void this.#machineOf(group));
+  }
+
+  /** Closes the machine of a replica that has left this node, and frees its folder. */
+  remove(group: number): Promise<void> {
+    return this.#turns.run(group, async () => {
+      await this.#close(group);
+      this.#context.signal.throwIfAborted();
+      await this.#context.machineFolders?.remove(group);
+    });
+  }
+
+  /** Call it in the turn in which the groups stop. Their next start then replays nothing. */
+  checkpointLast(groups: Iterable<Group>): void {
+    for (const group of groups) {
+      if (!isOnDisk(group.machine) || group.state !== 'running' || group.delivery.isInstalling) continue;
+      if (group.appliedIndex === (group.log.snapshotMark?.index ?? 0)) continue;
+      this.checkpointAt(group.id, appliedMark(group)).catch(this.#context.failed);
+    }
+  }
+
+  /** Closes all machines. */
+  async stop(): Promise<void> {
+    await this.#turns.idle();
+    await Promise.all([...this.#open.keys()].map((group) => this.#turns.run(group, () => this.#close(group))));
+  }
+
+  async #store(group: number, mark: SnapshotMark): Promise<void> {
+    const machine = this.#machineOf(group);
+    try {
+      await machine.checkpoint(encode(CHECKPOINT_RECORD, { owner: this.#context.owner, group, mark }));
+    } catch (error) {
+      if (!isFlotillaError(error, 'StorageFull')) this.#broken.add(machine);
+      throw error;
+    }
+  }
+
+  #machineOf(group: number): DiskMachine {
+    const machine = this.#open.get(group);
+    if (machine !== undefined && !this.#broken.has(machine)) return machine;
+    throw notReady(`the state of group ${group} is closed, or its last checkpoint has failed. Restart this server`);
+  }
+
+  async #close(group: number): Promise<void> {
+    const machine = this.#open.get(group);
+    this.#open.delete(group);
+    try {
+      await machine?.close();
+    } catch {
+      // Only the last checkpoint counts, so nothing is lost.
+      this.#context.failed();
+    }
+  }
+}
+
+function resume(group: Group): void {
+  group.delivery.isPaused = false;
+  group.wake();
+}

@@ -17,7 +17,7 @@ import {
   versioned,
 } from '@flotilla/bytes/internal';
 import { malformedFrame, unsupportedVersion } from '@flotilla/errors/internal';
-import { type GroupPlacement, type RoutingTable, routingTableFault } from './routing-table/routing-table.js';
+import { decodedTableFault, type GroupPlacement, type RoutingTable } from './routing-table/routing-table.js';
 import { type ClusterTopology, decodedNodeFault, type NodeInfo, TOPOLOGY_LIMITS } from './topology/topology.js';
 import { VSHARD_COUNT } from './vshard/vshard.js';
 
@@ -62,7 +62,7 @@ const ROUTING_TABLE = refine(
     groups: sortedMap('groups', GROUP, ({ group }) => group),
     vshards: list(varint, VSHARD_COUNT),
   }),
-  routingTableFault,
+  decodedTableFault,
 );
 
 export function encodeTopology(topology: ClusterTopology): Uint8Array {

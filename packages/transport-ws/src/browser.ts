@@ -1,8 +1,14 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { toFlotillaError, unreachable } from '@flotilla/errors/internal';
 import { isLoopbackAddress, type Connection } from '@flotilla/transport';
-import { ConnectionSet, DialledConnections, type DialOptions, type MessageSocket } from '@flotilla/transport/multiplex';
-import { abortError, asError, invalidOption, PageTransport } from '@flotilla/transport/internal/multiplex';
+import { ConnectionSet, type DialOptions, type MessageSocket } from '@flotilla/transport/multiplex';
+import {
+  abortError,
+  asError,
+  BasicDialledConnections,
+  invalidOption,
+  PageTransport,
+} from '@flotilla/transport/internal/multiplex';
 import { dialledAddress, requirePlainAllowed, type WebSocketAddress } from './address.js';
 import { hostWebSocket } from './host-web-socket.js';
 import {
@@ -39,7 +45,7 @@ export function webSocketTransport(options: WebSocketTransportOptions = {}): Web
 /** Like `webSocketTransport`, but smaller in a bundle. It is for clients: it has no streams and answers no requests. */
 export function webSocketClientTransport(options: WebSocketTransportOptions = {}): WebSocketTransport {
   const checked = pageOptions(options);
-  return new BrowserTransport(checked, new DialledConnections({ ...checked, parts: undefined }));
+  return new BrowserTransport(checked, new BasicDialledConnections({ ...checked, parts: undefined }));
 }
 
 function pageOptions(options: WebSocketTransportOptions): CheckedOptions {
@@ -56,7 +62,7 @@ class BrowserTransport extends PageTransport implements WebSocketTransport {
   readonly schemes: readonly string[] = ['ws:', 'wss:'];
   readonly #options: CheckedOptions;
 
-  constructor(options: CheckedOptions, connections: DialledConnections) {
+  constructor(options: CheckedOptions, connections: BasicDialledConnections) {
     super(options, connections);
     this.#options = options;
   }

@@ -2,6 +2,7 @@
 export { formatAddress, parseAddress } from './address/address.js';
 export { invalidOption, KEEP_ALIVE_DEFAULT, multiplexOptions } from './multiplex/carrier-options.js';
 export { checkCredentials } from './multiplex/check-credentials.js';
+export { BasicDialledConnections } from './multiplex/dialled-connections.js';
 export { Endpoints } from './multiplex/endpoints.js';
 export {
   abortError,

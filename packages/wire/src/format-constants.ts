@@ -8,10 +8,10 @@ export interface VersionRange {
 }
 
 /** Maximum size of a frame: 8 MiB, the default of `TransportLimits.frameBytesMax`. */
-export const FRAME_BYTES_MAX: number = 8 * 1024 * 1024;
+export const FRAME_BYTES_MAX: number = 8_388_608;
 
 /** Batches are split into frames of at most 1 MiB. Only a single larger message makes a larger frame. */
-export const BATCH_BYTES_TARGET: number = 1024 * 1024;
+export const BATCH_BYTES_TARGET: number = 1_048_576;
 
 /**
  * Maximum number of heartbeats, and of heartbeat responses, in one frame. Without a limit, a few bytes could announce a

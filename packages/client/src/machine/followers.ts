@@ -1,5 +1,5 @@
 import { isFlotillaError } from '@flotilla/errors';
-import { copyInSteps, copyOf, inSlices, isEqual, isLarge } from '@flotilla/machine-format/internal';
+import { copyInSteps, inSlices, isEqual } from '@flotilla/machine-format/internal';
 import { onAbort, type Runtime, turn } from '@flotilla/runtime';
 import { microtask } from '@flotilla/runtime/internal';
 import { callAborted } from '../client-errors.js';
@@ -32,6 +32,8 @@ export class Followers {
   readonly #runtime: Runtime;
   readonly #readerOf: (headKey: string) => StateReader;
   readonly #feeds = new Map<string, Feed>();
+  /** The states whose copy takes more than one step. */
+  readonly #largeStates = new WeakSet<object>();
   /** The last copy in turn that was started. */
   #copying: Promise<unknown> = Promise.resolve();
 
@@ -70,7 +72,7 @@ export class Followers {
         if (feed.state === last || (last === undefined && (await isCurrent?.()) === false)) continue;
         const isNew = last === undefined || !isEqualToNewest(feed, last);
         last = feed.state as object;
-        if (isNew) yield isLarge(last) ? await this.#copyInTurn(last) : copyOf(last);
+        if (isNew) yield this.#copyOf(last);
       }
     } finally {
       forgetSignal?.();
@@ -78,9 +80,15 @@ export class Followers {
     }
   }
 
-  /** One copy at a time and with pauses, so that many followers do not stall their process. */
-  #copyInTurn(state: object): Promise<object> {
-    const copy = this.#copying.then(() => turn(this.#runtime)).then(() => inSlices(this.#runtime, copyInSteps(state)));
+  /** Large states are copied one at a time and with pauses, so that many followers do not stall their process. */
+  #copyOf(state: object): object | Promise<object> {
+    const steps = copyInSteps(state);
+    if (!this.#largeStates.has(state)) {
+      const first = steps.next();
+      if (first.done === true) return first.value;
+      this.#largeStates.add(state);
+    }
+    const copy = this.#copying.then(() => turn(this.#runtime)).then(() => inSlices(this.#runtime, steps));
     this.#copying = copy.then(() => undefined);
     return copy;
   }

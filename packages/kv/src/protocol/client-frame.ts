@@ -150,8 +150,19 @@ export type ServerMessage =
   | WatchProgressMessage
   | WatchEndedMessage;
 
-const ClientKind = { propose: 1, read: 2, cancel: 3, watch: 4, unwatch: 5, progress: 6 } as const;
-const ServerKind = { answer: 1, watchStarted: 2, watchEvents: 3, watchProgress: 4, watchEnded: 5 } as const;
+/** The kinds of message, by their sender. */
+const CLIENT_PROPOSE = 1;
+const CLIENT_READ = 2;
+const CLIENT_CANCEL = 3;
+const CLIENT_WATCH = 4;
+const CLIENT_UNWATCH = 5;
+const CLIENT_PROGRESS = 6;
+
+const SERVER_ANSWER = 1;
+const SERVER_WATCH_STARTED = 2;
+const SERVER_WATCH_EVENTS = 3;
+const SERVER_WATCH_PROGRESS = 4;
+const SERVER_WATCH_ENDED = 5;
 
 /** Added to the kind of a message that the server may forward. */
 const MAY_RELAY = 64;
@@ -189,16 +200,6 @@ class FrameWriter {
     return this.writer.cut();
   }
 
-  /** Takes the last message, which begins at `offset`, as a frame of its own. The frame may be kept for long. */
-  takeLast(offset: number): Uint8Array | undefined {
-    // A short frame is copied, or it would keep the array in memory that it shares with those of other connections.
-    if (offset === 0) return this.length < SHARED_BYTES ? this.take()?.slice() : this.take();
-    const frame = this.writer.view().slice(offset - FRAME_HEADER.length);
-    frame.set(FRAME_HEADER);
-    this.writer.truncate(offset);
-    return frame;
-  }
-
   /** Begins a frame, unless one is begun. A frame that stays without messages is a heartbeat. */
   beginFrame(): void {
     if (this.writer.length > 0) return;
@@ -223,25 +224,25 @@ export class ClientFrameWriter extends FrameWriter {
   }
 
   propose(id: number, group: number, envelope: Uint8Array): void {
-    this.begin(ClientKind.propose, id);
+    this.begin(CLIENT_PROPOSE, id);
     this.writer.varint(group);
     this.writer.bytes(envelope);
   }
 
   read(id: number, group: number, consistency: Consistency, command: Uint8Array): void {
-    this.begin(ClientKind.read, id);
+    this.begin(CLIENT_READ, id);
     this.writer.varint(group);
     this.writer.u8(CONSISTENCIES.indexOf(consistency));
     this.writer.bytes(command);
   }
 
   cancel(id: number): void {
-    this.begin(ClientKind.cancel, id);
+    this.begin(CLIENT_CANCEL, id);
   }
 
   watch(message: Omit<WatchMessage, 'kind'>): void {
     const { range, splits = 0 } = message;
-    this.begin(ClientKind.watch, message.id);
+    this.begin(CLIENT_WATCH, message.id);
     this.writer.varint(message.group);
     this.writer.u8(
       (range.end === undefined ? 0 : WATCH_HAS_END) |
@@ -259,11 +260,11 @@ export class ClientFrameWriter extends FrameWriter {
   }
 
   unwatch(id: number): void {
-    this.begin(ClientKind.unwatch, id);
+    this.begin(CLIENT_UNWATCH, id);
   }
 
   progress(id: number): void {
-    this.begin(ClientKind.progress, id);
+    this.begin(CLIENT_PROGRESS, id);
   }
 }
 
@@ -271,9 +272,19 @@ export class ClientFrameWriter extends FrameWriter {
 const ANSWER_BODY = /* @__PURE__ */ new ByteWriter(0);
 
 export class ServerFrameWriter extends FrameWriter {
+  /** Takes the last message, which begins at `offset`, as a frame of its own. The frame may be kept for long. */
+  takeLast(offset: number): Uint8Array | undefined {
+    // A short frame is copied, or it would keep the array in memory that it shares with those of other connections.
+    if (offset === 0) return this.length < SHARED_BYTES ? this.take()?.slice() : this.take();
+    const frame = this.writer.view().slice(offset - FRAME_HEADER.length);
+    frame.set(FRAME_HEADER);
+    this.writer.truncate(offset);
+    return frame;
+  }
+
   /** An answer that is already encoded: the result of a session's state machine. */
   answer(id: number, body: Uint8Array): void {
-    this.begin(ServerKind.answer, id);
+    this.begin(SERVER_ANSWER, id);
     this.writer.bytes(body);
   }
 
@@ -295,13 +306,13 @@ export class ServerFrameWriter extends FrameWriter {
   }
 
   watchStarted(id: number, nextRevision: number): void {
-    this.begin(ServerKind.watchStarted, id);
+    this.begin(SERVER_WATCH_STARTED, id);
     this.writer.varint(nextRevision);
   }
 
   /** `events`: each encoded by `writeWatchEvent`. */
   watchEvents(id: number, through: number, partial: boolean, events: readonly Uint8Array[]): void {
-    this.begin(ServerKind.watchEvents, id);
+    this.begin(SERVER_WATCH_EVENTS, id);
     this.writer.varint(through);
     this.writer.boolean(partial);
     this.writer.varint(events.length);
@@ -309,12 +320,12 @@ export class ServerFrameWriter extends FrameWriter {
   }
 
   watchProgress(id: number, through: number): void {
-    this.begin(ServerKind.watchProgress, id);
+    this.begin(SERVER_WATCH_PROGRESS, id);
     this.writer.varint(through);
   }
 
   watchEnded(id: number, error: unknown): void {
-    this.begin(ServerKind.watchEnded, id);
+    this.begin(SERVER_WATCH_ENDED, id);
     this.writer.bytes(encodeError(error));
   }
 }
@@ -351,20 +362,20 @@ function readFrame(frame: Uint8Array, next: (reader: ByteReader) => void): void 
 function readClientMessage(reader: ByteReader, kind: number): ClientMessage {
   const id = reader.varint();
   switch (kind) {
-    case ClientKind.propose:
+    case CLIENT_PROPOSE:
       return { kind: 'propose', id, group: reader.varint(), envelope: reader.bytes() };
-    case ClientKind.read: {
+    case CLIENT_READ: {
       const group = reader.varint();
       const consistency = CONSISTENCIES[reader.u8()] ?? reader.fail('unknown consistency');
       return { kind: 'read', id, group, consistency, command: reader.bytes() };
     }
-    case ClientKind.cancel:
+    case CLIENT_CANCEL:
       return { kind: 'cancel', id };
-    case ClientKind.watch:
+    case CLIENT_WATCH:
       return readWatch(reader, id);
-    case ClientKind.unwatch:
+    case CLIENT_UNWATCH:
       return { kind: 'unwatch', id };
-    case ClientKind.progress:
+    case CLIENT_PROGRESS:
       return { kind: 'progress', id };
     default:
       return reader.fail(`unknown kind of message ${kind}`);
@@ -397,15 +408,15 @@ function readServerMessage(reader: ByteReader): ServerMessage {
   const kind = reader.u8();
   const id = reader.varint();
   switch (kind) {
-    case ServerKind.answer:
+    case SERVER_ANSWER:
       return { kind: 'answer', id, body: reader.bytes() };
-    case ServerKind.watchStarted:
+    case SERVER_WATCH_STARTED:
       return { kind: 'watchStarted', id, nextRevision: reader.varint() };
-    case ServerKind.watchEvents:
+    case SERVER_WATCH_EVENTS:
       return readWatchEvents(reader, id);
-    case ServerKind.watchProgress:
+    case SERVER_WATCH_PROGRESS:
       return { kind: 'watchProgress', id, through: reader.varint() };
-    case ServerKind.watchEnded:
+    case SERVER_WATCH_ENDED:
       return { kind: 'watchEnded', id, error: decodeError(reader.bytes()) };
     default:
       return reader.fail(`unknown kind of message ${kind}`);

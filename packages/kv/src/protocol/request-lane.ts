@@ -20,17 +20,16 @@ import { KEY_BYTES_MAX } from './limits.js';
  *
  * `relay` has an export request behind it, which a server without a replica forwards.
  */
-const RequestKind = {
-  map: 1,
-  admin: 2,
-  export: 3,
-  ping: 4,
-  exportWithExpiry: 5,
-  token: 6,
-  verify: 7,
-  keyspace: 8,
-  relay: 9,
-} as const;
+const REQUEST_MAP = 1;
+const REQUEST_ADMIN = 2;
+const REQUEST_EXPORT = 3;
+const REQUEST_PING = 4;
+const REQUEST_EXPORT_WITH_EXPIRY = 5;
+const REQUEST_TOKEN = 6;
+const REQUEST_VERIFY = 7;
+const REQUEST_KEYSPACE = 8;
+const REQUEST_RELAY = 9;
+
 const REPLY_OK = 0;
 const REPLY_ERROR = 1;
 const ADMIN_REQUEST_BYTES_MAX = 65_536;
@@ -58,31 +57,31 @@ export type LaneRequest =
 
 /** The bytes of a request for the cluster's map. */
 export function encodeMapRequest(): Uint8Array {
-  return Uint8Array.of(RequestKind.map);
+  return Uint8Array.of(REQUEST_MAP);
 }
 
 /** The bytes of a ping. A node that does not know pings answers with an error, which also shows that it is alive. */
 export function encodePing(): Uint8Array {
-  return Uint8Array.of(RequestKind.ping);
+  return Uint8Array.of(REQUEST_PING);
 }
 
 /** Whether a request is a ping, whose reply is empty. */
 export function isPing(bytes: Uint8Array): boolean {
-  return bytes.length === 1 && bytes[0] === RequestKind.ping;
+  return bytes.length === 1 && bytes[0] === REQUEST_PING;
 }
 
 /** The bytes of a request that presents a token, or asks for its claims. */
 export function encodeTokenRequest(token: string, kind: 'token' | 'verify' = 'token'): Uint8Array {
-  return tagged(RequestKind[kind], encode(TOKEN, token));
+  return tagged(kind === 'token' ? REQUEST_TOKEN : REQUEST_VERIFY, encode(TOKEN, token));
 }
 
 export function encodeKeyspaceRequest(name: string, create: boolean): Uint8Array {
-  return tagged(RequestKind.keyspace, encode(KEYSPACE_REQUEST, { create, name }));
+  return tagged(REQUEST_KEYSPACE, encode(KEYSPACE_REQUEST, { create, name }));
 }
 
 /** The bytes of an operator's request. */
 export function encodeAdminRequest(request: AdminRequest): Uint8Array {
-  return tagged(RequestKind.admin, utf8Encode(JSON.stringify(request)));
+  return tagged(REQUEST_ADMIN, utf8Encode(JSON.stringify(request)));
 }
 
 /**
@@ -90,18 +89,18 @@ export function encodeAdminRequest(request: AdminRequest): Uint8Array {
  * MalformedFrame. So do those of release 0.2, if it has `withExpiry`.
  */
 export function encodeExportRequest(request: ExportRequest): Uint8Array {
-  const kind = request.withExpiry === true ? RequestKind.exportWithExpiry : RequestKind.export;
+  const kind = request.withExpiry === true ? REQUEST_EXPORT_WITH_EXPIRY : REQUEST_EXPORT;
   return tagged(kind, encode(EXPORT_REQUEST, request));
 }
 
 /** Wraps a request that the server may forward. Only for a server that announced a relay. */
 export function encodeRelayRequest(request: Uint8Array): Uint8Array {
-  return tagged(RequestKind.relay, request);
+  return tagged(REQUEST_RELAY, request);
 }
 
 /** The request that `encodeRelayRequest` has wrapped; undefined for any other. */
 export function relayedRequestOf(bytes: Uint8Array): Uint8Array | undefined {
-  return bytes[0] === RequestKind.relay ? bytes.subarray(1) : undefined;
+  return bytes[0] === REQUEST_RELAY ? bytes.subarray(1) : undefined;
 }
 
 /**
@@ -109,20 +108,20 @@ export function relayedRequestOf(bytes: Uint8Array): Uint8Array | undefined {
  * @throws {FlotillaError} MalformedFrame, LimitExceeded or InvalidArgument
  */
 export function decodeLaneRequest(bytes: Uint8Array): LaneRequest {
-  if (bytes[0] === RequestKind.map && bytes.length === 1) return { kind: 'map' };
-  const withExpiry = bytes[0] === RequestKind.exportWithExpiry;
-  if (bytes[0] === RequestKind.export || withExpiry) {
+  if (bytes[0] === REQUEST_MAP && bytes.length === 1) return { kind: 'map' };
+  const withExpiry = bytes[0] === REQUEST_EXPORT_WITH_EXPIRY;
+  if (bytes[0] === REQUEST_EXPORT || withExpiry) {
     const request = decode(EXPORT_REQUEST, bytes.subarray(1), unreadable('request for a page of a group'));
     return { kind: 'export', request: { ...request, withExpiry } };
   }
-  if (bytes[0] === RequestKind.token || bytes[0] === RequestKind.verify) {
+  if (bytes[0] === REQUEST_TOKEN || bytes[0] === REQUEST_VERIFY) {
     const token = decode(TOKEN, bytes.subarray(1), unreadable('token'));
-    return { kind: bytes[0] === RequestKind.token ? 'token' : 'verify', token };
+    return { kind: bytes[0] === REQUEST_TOKEN ? 'token' : 'verify', token };
   }
-  if (bytes[0] === RequestKind.keyspace) {
+  if (bytes[0] === REQUEST_KEYSPACE) {
     return { kind: 'keyspace', ...decode(KEYSPACE_REQUEST, bytes.subarray(1), unreadable('request for a keyspace')) };
   }
-  if (bytes[0] !== RequestKind.admin) throw malformedFrame(`unknown kind of request ${bytes[0]}`);
+  if (bytes[0] !== REQUEST_ADMIN) throw malformedFrame(`unknown kind of request ${bytes[0]}`);
   if (bytes.length > ADMIN_REQUEST_BYTES_MAX) {
     const message = `request too large: ${bytes.length} bytes, limit ${ADMIN_REQUEST_BYTES_MAX}`;
     throw limitExceeded('admin request bytes', ADMIN_REQUEST_BYTES_MAX, bytes.length, message);

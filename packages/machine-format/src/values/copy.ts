@@ -1,20 +1,49 @@
 import type { Steps } from '../stored/steps.js';
-import { applyPatch, piecesOf } from './patch.js';
-import { type Fields, isObject, kindOf, setField } from './value-kind.js';
+import { entriesOf } from './entries.js';
+import { type Fields, isObject, type Kind, kindOf, setField } from './value-kind.js';
+
+/** A step of `copyInSteps` copies this many keys and values. */
+const STEP_PARTS = 1_024;
+/** So many bytes of a Uint8Array count as one part. */
+const PART_BYTES = 32;
 
 /** A deep copy of a storable value. It equals what encoding and decoding would give: a tree of this realm's values. */
 export function copyOf<T>(value: T): T {
   return isObject(value) ? (copyOfObject(value) as T) : value;
 }
 
-/** Like `copyOf`, for a large value that does not change meanwhile. */
+/** Like `copyOf`, for a value that does not change meanwhile. A small one is copied without a pause. */
 export function* copyInSteps<T>(value: T): Steps<T> {
-  let copy: unknown;
-  for (const piece of piecesOf(value)) {
-    copy = applyPatch(copy, copyOf(piece));
-    yield;
+  const unfilled: [source: unknown, copy: object][] = [];
+  let parts = 0;
+  /** The copy of a container begins empty, and is filled later. */
+  const begin = (part: unknown): unknown => {
+    const kind = kindOf(part);
+    parts += kind === 'bytes' ? 1 + (part as Uint8Array).length / PART_BYTES : 1;
+    const copy = emptyContainer(kind);
+    if (copy !== undefined) unfilled.push([part, copy]);
+    return copy ?? copyOf(part);
+  };
+  const root = begin(value);
+  for (let next = unfilled.pop(); next !== undefined; next = unfilled.pop()) {
+    const [source, copy] = next;
+    const [from, to] = [entriesOf(source), entriesOf(copy)];
+    for (const member of Array.isArray(source) ? (source as unknown[]) : from.keys()) {
+      if (Array.isArray(copy)) copy.push(begin(member));
+      else to.set(begin(member), begin(from.get(member)));
+      if (parts < STEP_PARTS) continue;
+      parts = 0;
+      yield;
+    }
   }
-  return copy as T;
+  return root as T;
+}
+
+function emptyContainer(kind: Kind): object | undefined {
+  if (kind === 'object') return {};
+  if (kind === 'array') return [];
+  if (kind === 'map') return new Map();
+  return kind === 'set' ? new Set() : undefined;
 }
 
 function copyOfObject(value: object): object {

@@ -160,11 +160,8 @@ export function withVshardMoved(table: RoutingTable, vshard: number, group: numb
 /** The first error in a table; undefined if it is valid. */
 export function routingTableFault(table: RoutingTable): string | undefined {
   if (!Number.isSafeInteger(table.version) || table.version < 0) return `version ${table.version}`;
-  if (table.vshards.length !== VSHARD_COUNT) return `${table.vshards.length} vShards instead of ${VSHARD_COUNT}`;
-  for (const [vshard, group] of table.vshards.entries()) {
-    if (group !== METADATA_GROUP && !table.groups.has(group))
-      return `vShard ${vshard} belongs to group ${group}, which does not exist`;
-  }
+  const ownersFault = vshardOwnersFault(table);
+  if (ownersFault !== undefined) return ownersFault;
   for (const [group, placement] of table.groups) {
     if (group !== placement.group) return `group ${placement.group} is stored under the id ${group}`;
     const fault = placementFault(placement);
@@ -173,12 +170,30 @@ export function routingTableFault(table: RoutingTable): string | undefined {
   return undefined;
 }
 
+/** Like `routingTableFault`, for a table whose codec has checked the numbers and their order. */
+export function decodedTableFault(table: RoutingTable): string | undefined {
+  return vshardOwnersFault(table) ?? Array.from(table.groups.values(), rolesFault).find((fault) => fault !== undefined);
+}
+
+function vshardOwnersFault(table: RoutingTable): string | undefined {
+  if (table.vshards.length !== VSHARD_COUNT) return `${table.vshards.length} vShards instead of ${VSHARD_COUNT}`;
+  for (const [vshard, group] of table.vshards.entries()) {
+    if (group !== METADATA_GROUP && !table.groups.has(group))
+      return `vShard ${vshard} belongs to group ${group}, which does not exist`;
+  }
+  return undefined;
+}
+
+function rolesFault({ group, voters, learners }: GroupPlacement): string | undefined {
+  if (learners.some((learner) => voters.includes(learner))) return `group ${group} has a learner that is a voter`;
+  return undefined;
+}
+
 function placementFault(placement: GroupPlacement): string | undefined {
   const { group, incarnation, confIndex, voters, learners } = placement;
   if (!isCount(group) || !isCount(incarnation) || !isCount(confIndex)) return `group ${group} has invalid numbers`;
   if (!ascends(voters) || !ascends(learners)) return `group ${group} has node ids that do not ascend`;
-  if (learners.some((learner) => voters.includes(learner))) return `group ${group} has a learner that is a voter`;
-  return undefined;
+  return rolesFault(placement);
 }
 
 function withGroup(table: RoutingTable, placement: GroupPlacement): RoutingTable {

@@ -7,7 +7,8 @@ import { asError, protocolViolated, tooManyBytes } from './errors.js';
 import { handshakeBytesOf, handshakeTimeout, HelloExchange, type RemoteHello } from './hello-exchange.js';
 import type { MessageSocket } from './message-socket.js';
 import type { ConnectionOptions } from './options.js';
-import { Piece, PROOF_BYTES_MAX } from './pieces.js';
+import * as Piece from './piece-kinds.js';
+import { PROOF_BYTES_MAX } from './pieces.js';
 import { Probation } from './probation.js';
 
 /** Options for `AcceptedHello`. */

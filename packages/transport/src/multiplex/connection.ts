@@ -13,22 +13,23 @@ import type {
   TransportLimits,
 } from '../transport.js';
 import { invalidOption } from './carrier-options.js';
-import { asError, connectionEnded, malformedBy, protocolViolated, tooManyBytes } from './errors.js';
+import { asError, connectionEnded, malformedBy, tooManyBytes } from './errors.js';
 import type { FlowControl, FlowHost } from './flow-control.js';
 import { FrameLanes } from './frame-lanes.js';
-import { IncomingChannels } from './incoming-channels.js';
 import type { IncomingRequests } from './incoming-requests.js';
-import { MessageReader, type MessageReaderHost, PieceLane } from './message-reader.js';
+import type { LaneChannels } from './lane-channels.js';
+import { MessageReader, type MessageReaderHost } from './message-reader.js';
 import { Liveness, type LivenessHost } from './liveness.js';
-import type { MessageChannel, MessageChannels, MessageSocket } from './message-socket.js';
+import type { MessageSocket } from './message-socket.js';
 import type { ConnectionOptions } from './options.js';
 import type { Inlet, Outlet } from './outlet.js';
 import { Outlets } from './outlets.js';
-import { PACED_FORMAT_VERSION, Piece } from './pieces.js';
+import * as Piece from './piece-kinds.js';
+import { PACED_FORMAT_VERSION } from './pieces.js';
 import type { Probation } from './probation.js';
 import { RequestLane } from './request-lane.js';
 import type { StallDetector } from './stall-detector.js';
-import type { StreamChannels, StreamLane } from './stream-lane.js';
+import type { StreamLane } from './stream-lane.js';
 
 /** How long `close` waits for queued bytes to be sent, in ms. */
 const CLOSE_TIMEOUT_MS = 1_000;
@@ -81,15 +82,14 @@ export class MultiplexedConnection implements Connection, MessageReaderHost, Liv
   readonly #incomingRequests: IncomingRequests | undefined;
   /** Made for the first stream. Most connections never have one. */
   #streams: StreamLane | undefined;
-  #incomingChannels: IncomingChannels | undefined;
+  /** Undefined if the carrier has a single channel. */
+  readonly #channels: LaneChannels | undefined;
   readonly #reader: MessageReader;
 
   #state: 'open' | 'closing' | 'closed' = 'open';
   #events: ConnectionEvents | undefined;
   #probation: Probation | undefined;
   #awaitsReady: boolean;
-  /** Starts reading the channels, if there are any. */
-  #listen: (() => void) | undefined;
   /** Messages that arrived before `attach`, and the end if it arrived too. */
   #early: { readonly bytes: Uint8Array; readonly inlet: Inlet }[] = [];
   #earlyEnd: CloseReason | undefined;
@@ -134,23 +134,23 @@ export class MultiplexedConnection implements Connection, MessageReaderHost, Liv
     });
     const { channels } = socket;
     const main = this.#outlets.add(socket);
-    this.#main = { outlet: main, lane: channels === undefined ? undefined : PieceLane.CONTROL, stream: undefined };
-    const frames = channels === undefined ? main : this.#outlets.add(channels.frames);
+    const { parts, LaneChannels: Channels } = options;
+    this.#channels =
+      channels &&
+      Channels &&
+      new Channels(channels, this.#outlets, {
+        address: this.address,
+        isAnonymous: opening.probation !== undefined,
+        message: (bytes, inlet) => this.#message(bytes, inlet),
+        abort: (error) => this.#abort(error),
+      });
+    this.#main = { outlet: main, lane: this.#channels?.mainLane, stream: undefined };
+    const frames = this.#channels?.frames ?? main;
     this.#framesOutlet = frames;
     this.flow = frames.flow;
-    const requests = channels === undefined ? main : this.#outlets.add(channels.requests);
-    if (channels !== undefined) {
-      const isAnonymous = opening.probation !== undefined;
-      this.#listen = () => {
-        this.#read(channels.frames, { outlet: frames, lane: PieceLane.FRAMES, stream: undefined });
-        this.#read(channels.requests, { outlet: requests, lane: PieceLane.REQUESTS, stream: undefined });
-        // Anonymous diallers are clients, which open no streams. Each channel could hold a large message.
-        if (!isAnonymous) channels.accept((channel) => this.#acceptChannel(channel));
-      };
-    }
+    const requests = this.#channels?.requests ?? main;
     this.#frames = new FrameLanes(this, frames, isPaced);
     this.#requests = new RequestLane(this, requests);
-    const { parts } = options;
     this.#incomingRequests = parts && new parts.IncomingRequests(this, requests, this.#requests);
     requests.carry(this.#requests);
     this.#reader = new MessageReader(this, {
@@ -183,47 +183,17 @@ export class MultiplexedConnection implements Connection, MessageReaderHost, Liv
   streamLane(): StreamLane | undefined {
     const { parts } = this.#options;
     if (this.#streams !== undefined || parts === undefined) return this.#streams;
-    const { channels } = this.#socket;
     const { outlet } = this.#main;
-    this.#streams = new parts.StreamLane(this, channels === undefined ? outlet : this.#streamChannels(channels));
-    if (channels === undefined) outlet.carry(this.#streams);
+    this.#streams = new parts.StreamLane(this, this.#channels ?? outlet);
+    if (this.#channels === undefined) outlet.carry(this.#streams);
     return this.#streams;
-  }
-
-  #acceptChannel(channel: MessageChannel): void {
-    this.#incomingChannels ??= new IncomingChannels(
-      (next) => void this.#streamOutlet(next, undefined),
-      () => this.#abort(protocolViolated(this.address, 'too many open channels')),
-    );
-    this.#incomingChannels.add(channel);
-  }
-
-  #streamChannels(channels: MessageChannels): StreamChannels {
-    return {
-      open: (stream) => this.#streamOutlet(channels.open(), stream),
-      released: () => this.#incomingChannels?.over(),
-    };
-  }
-
-  /** Reads and writes the channel of one stream. @param stream Its number; undefined until the other side sends it. */
-  #streamOutlet(channel: MessageChannel, stream: number | undefined): Outlet {
-    const outlet = this.#outlets.add(channel);
-    this.#read(channel, { outlet, lane: PieceLane.STREAMS, stream });
-    return outlet;
-  }
-
-  #read(channel: MessageChannel, inlet: Inlet): void {
-    channel.attach({
-      message: (bytes) => this.#message(bytes, inlet),
-      sent: () => this.#outlets.roomAgain(inlet.outlet),
-    });
   }
 
   attach(events: ConnectionEvents): void {
     if (this.#events !== undefined)
       throw new InvariantViolation(`attach was called twice on the connection with ${this.address}`);
     this.#events = events;
-    if (this.#state === 'open') this.#listen?.();
+    if (this.#state === 'open') this.#channels?.listen();
     if (this.#early.length > 0 || this.#earlyEnd !== undefined) microtask(() => this.#deliverEarly());
     else if (this.#closeReason !== undefined) this.#reportClosedSoon(this.#closeReason);
   }

@@ -1,6 +1,7 @@
 import { ByteWriter } from '@flotilla/bytes';
 import { tooMany } from './errors.js';
-import { ABORT_TEXT_BYTES_MAX, Piece, PIECE_HEADER_BYTES_MAX } from './pieces.js';
+import * as Piece from './piece-kinds.js';
+import { ABORT_TEXT_BYTES_MAX, PIECE_HEADER_BYTES_MAX } from './pieces.js';
 import { Queue } from './queue.js';
 
 /** Approximate memory of a queued piece in addition to its bytes. */

@@ -6,7 +6,8 @@ import { abortError, asError, protocolViolated, tooManyBytes, unauthorizedPeer }
 import { HelloExchange } from './hello-exchange.js';
 import type { MessageSocket } from './message-socket.js';
 import type { ConnectionOptions } from './options.js';
-import { Piece, PROOF_BYTES_MAX } from './pieces.js';
+import * as Piece from './piece-kinds.js';
+import { PROOF_BYTES_MAX } from './pieces.js';
 
 const NO_PROOF: PeerProof = { prove: () => Promise.resolve(new Uint8Array(0)) };
 

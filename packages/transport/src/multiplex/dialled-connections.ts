@@ -5,6 +5,7 @@ import { DialledHello } from './dial-handshake.js';
 import { abortError, OwnAbort, transportClosed } from './errors.js';
 import { handshakeTimeout } from './hello-exchange.js';
 import { IntervalChecks } from './interval-checks.js';
+import { LaneChannels } from './lane-channels.js';
 import type { MessageSocket } from './message-socket.js';
 import type { ConnectionOptions } from './options.js';
 
@@ -24,8 +25,8 @@ type Connect = (signal: AbortSignal, timeoutMs: number) => Promise<MessageSocket
 /** Connecting is slow beyond this share of the handshake timeout. QUIC ends a little early, with an error of its own. */
 const SLOW_SHARE = 0.9;
 
-/** The connections that a transport has dialled, including handshakes in progress. */
-export class DialledConnections {
+/** `DialledConnections` without the code for several channels, which a WebSocket client does not need. */
+export class BasicDialledConnections {
   protected readonly options: ConnectionOptions;
   protected readonly open: Set<MultiplexedConnection> = new Set();
   readonly #dials = new Set<AbortController>();
@@ -126,6 +127,13 @@ export class DialledConnections {
   protected abandonPending(error: Error): void {
     this.closed = true;
     for (const dial of this.#dials) dial.abort(new OwnAbort(error));
+  }
+}
+
+/** The connections that a transport has dialled, including handshakes in progress. */
+export class DialledConnections extends BasicDialledConnections {
+  constructor(options: ConnectionOptions) {
+    super({ ...options, LaneChannels });
   }
 }
 

@@ -3,7 +3,7 @@ import type { Runtime, Timer } from '@flotilla/runtime';
 import type { ConnectionFlow, FramePriority } from '../transport.js';
 import { protocolViolated } from './errors.js';
 import { LinkModel } from './link-model.js';
-import { Piece } from './pieces.js';
+import * as Piece from './piece-kinds.js';
 
 /** Maximum size of an ACK and an ACK_WANTED together. */
 export const FLOW_BYTES_MAX = 26;

@@ -3,7 +3,8 @@ import type { FramePriority } from '../transport.js';
 import { FrameLane } from './frame-lane.js';
 import type { LaneHost } from './lane-host.js';
 import type { Lane, Outlet } from './outlet.js';
-import { Piece, PIECE_BYTES_MAX } from './pieces.js';
+import * as Piece from './piece-kinds.js';
+import { PIECE_BYTES_MAX } from './pieces.js';
 import { Queue } from './queue.js';
 
 /** The lanes of urgent, ordinary and bulk frames. */

@@ -6,7 +6,8 @@ import { MultiplexedConnection, type Opening } from './connection.js';
 import { asError, malformedBy, protocolViolated, tooManyBytes } from './errors.js';
 import type { MessageSocket } from './message-socket.js';
 import type { ConnectionOptions } from './options.js';
-import { FORMAT_VERSION_MAX, FORMAT_VERSION_MIN, HELLO_BYTES_MAX, MAGIC, Piece } from './pieces.js';
+import * as Piece from './piece-kinds.js';
+import { FORMAT_VERSION_MAX, FORMAT_VERSION_MIN, HELLO_BYTES_MAX, MAGIC } from './pieces.js';
 
 /** A kind, the magic number, two versions, two limits. */
 const HELLO_HEADER_BYTES = 15;

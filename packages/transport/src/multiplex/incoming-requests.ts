@@ -2,8 +2,9 @@ import type { ByteReader } from '@flotilla/bytes';
 import { isBytes } from '@flotilla/errors/internal';
 import type { CloseReason, ConnectionEvents } from '../transport.js';
 import { asError, connectionEnded, operationAborted, protocolViolated, tooManyBytes } from './errors.js';
+import * as Failure from './failure-reasons.js';
 import type { LaneHost, LaneOutlet } from './lane-host.js';
-import { Failure, Piece } from './pieces.js';
+import * as Piece from './piece-kinds.js';
 import type { RequestLane } from './request-lane.js';
 
 /** A request of the other side that has not been answered yet. */

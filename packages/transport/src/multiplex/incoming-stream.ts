@@ -3,7 +3,8 @@ import type { IncomingStream } from '../transport.js';
 import { abortText } from './control-lane.js';
 import { misuse, operationAborted, protocolViolated, tooManyBytes } from './errors.js';
 import type { LaneHost, LaneOutlet } from './lane-host.js';
-import { Piece, STREAM_HEADER_BYTES_MAX, STREAM_WINDOW_BYTES } from './pieces.js';
+import * as Piece from './piece-kinds.js';
+import { STREAM_HEADER_BYTES_MAX, STREAM_WINDOW_BYTES } from './pieces.js';
 
 /** Credit is returned in steps of this size. What waits for the next step is missing from the window of a far link. */
 const CREDIT_BYTES = STREAM_WINDOW_BYTES / 8;

@@ -5,12 +5,10 @@ import type { FrameLanes } from './frame-lanes.js';
 import type { IncomingRequests } from './incoming-requests.js';
 import type { LaneHost } from './lane-host.js';
 import type { Inlet, Outlet } from './outlet.js';
-import { MESSAGE_BYTES_MAX, Piece, PIECE_BYTES_MAX } from './pieces.js';
+import * as Piece from './piece-kinds.js';
+import { MESSAGE_BYTES_MAX, PIECE_BYTES_MAX } from './pieces.js';
 import type { RequestLane } from './request-lane.js';
 import type { StreamLane } from './stream-lane.js';
-
-/** The lane of a piece is the upper half of its kind. */
-export const PieceLane = { CONTROL: 0, FRAMES: 1, REQUESTS: 2, STREAMS: 3 } as const;
 
 /** What the reader needs from the connection. */
 export interface MessageReaderHost extends LaneHost {

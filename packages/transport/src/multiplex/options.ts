@@ -3,6 +3,7 @@ import type { TransportEvent, TransportMetrics } from '../observe.js';
 import type { TransportLimits } from '../transport.js';
 import type { IncomingRequests } from './incoming-requests.js';
 import type { IntervalChecks } from './interval-checks.js';
+import type { LaneChannels } from './lane-channels.js';
 import type { KeepAlive } from './liveness.js';
 import type { StallDetector } from './stall-detector.js';
 import type { StreamLane } from './stream-lane.js';
@@ -27,6 +28,8 @@ export interface ServingParts {
 export interface ConnectionOptions extends MultiplexOptions {
   /** Undefined: a stream or a request from the other side breaks the connection. */
   readonly parts: ServingParts | undefined;
+  /** Needed for a carrier with several channels. `DialledConnections` provides it. */
+  readonly LaneChannels?: typeof LaneChannels;
   /** The timer of `keepAlive`, which the set of connections provides for all of them. */
   readonly keepAliveChecks?: IntervalChecks | undefined;
 }

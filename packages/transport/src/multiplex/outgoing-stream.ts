@@ -4,7 +4,8 @@ import type { OutgoingStream } from '../transport.js';
 import { abortText } from './control-lane.js';
 import { misuse, operationAborted, protocolViolated, tooMany } from './errors.js';
 import type { LaneHost, LaneOutlet } from './lane-host.js';
-import { PART_BYTES_MIN, Piece, PIECE_BYTES_MAX, STREAM_WINDOW_BYTES } from './pieces.js';
+import * as Piece from './piece-kinds.js';
+import { PART_BYTES_MIN, PIECE_BYTES_MAX, STREAM_WINDOW_BYTES } from './pieces.js';
 
 /** A kind, a number, a length. */
 const HEADER_BYTES = 14;

@@ -1,16 +1,16 @@
 import type { TransportMetrics } from '../observe.js';
 import type { Connection, Listener, Transport } from '../transport.js';
 import { invalidOption } from './carrier-options.js';
-import type { DialledConnections, DialOptions } from './dialled-connections.js';
+import type { BasicDialledConnections, DialOptions } from './dialled-connections.js';
 import type { MultiplexOptions } from './options.js';
 
 /** What transports in web pages have in common: a page can only dial, and the browser manages its certificates. */
 export abstract class PageTransport implements Transport {
   abstract readonly schemes: readonly string[];
   readonly metrics: Readonly<TransportMetrics>;
-  protected readonly connections: DialledConnections;
+  protected readonly connections: BasicDialledConnections;
 
-  constructor(options: MultiplexOptions, connections: DialledConnections) {
+  constructor(options: MultiplexOptions, connections: BasicDialledConnections) {
     this.metrics = options.metrics;
     this.connections = connections;
   }

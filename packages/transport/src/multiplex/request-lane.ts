@@ -3,8 +3,10 @@ import { internalError } from '@flotilla/errors/internal';
 import type { CloseReason } from '../transport.js';
 import { Assembly } from './assembly.js';
 import { connectionEnded, operationAborted, protocolViolated, tooMany, tooManyBytes } from './errors.js';
+import * as Failure from './failure-reasons.js';
 import type { LaneHost, LaneOutlet } from './lane-host.js';
-import { Failure, PART_BYTES_MIN, Piece, PIECE_BYTES_MAX } from './pieces.js';
+import * as Piece from './piece-kinds.js';
+import { PART_BYTES_MIN, PIECE_BYTES_MAX } from './pieces.js';
 import { Queue } from './queue.js';
 
 /** A kind, a number, a length. */

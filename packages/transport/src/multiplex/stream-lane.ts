@@ -7,7 +7,8 @@ import { MultiplexedIncomingStream } from './incoming-stream.js';
 import type { LaneHost, LaneOutlet } from './lane-host.js';
 import { MultiplexedOutgoingStream } from './outgoing-stream.js';
 import type { Inlet, Outlet } from './outlet.js';
-import { Piece, PIECE_BYTES_MAX, STREAM_HEADER_BYTES_MAX, STREAMS_MAX } from './pieces.js';
+import * as Piece from './piece-kinds.js';
+import { PIECE_BYTES_MAX, STREAM_HEADER_BYTES_MAX, STREAMS_MAX } from './pieces.js';
 
 interface WaitingOpen {
   readonly header: Uint8Array;

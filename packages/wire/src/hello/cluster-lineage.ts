@@ -17,7 +17,7 @@ const STEP_BYTES = 5;
 const STAMP_BITS = 62;
 const RANDOM_BITS = 8n;
 /** A stamp that is up to a year ahead comes from a wrong clock. Further ahead, it is the random id of a new cluster. */
-const CLOCK_ERROR_MAX = (365n * 86_400_000n) << RANDOM_BITS;
+const CLOCK_ERROR_MS_MAX = 31_536_000_000n;
 
 /**
  * The id of a cluster's next incarnation: the first number after the present one that ends in the stamp of this moment.
@@ -39,7 +39,7 @@ export function nextIncarnation(
   if (wallClockMs !== undefined) {
     const noise = BigInt.asUintN(Number(RANDOM_BITS), random);
     const stamp = (BigInt(Math.floor(wallClockMs)) << RANDOM_BITS) + noise;
-    const isClockBehind = BigInt.asUintN(STAMP_BITS, present - stamp) < CLOCK_ERROR_MAX;
+    const isClockBehind = BigInt.asUintN(STAMP_BITS, present - stamp) < CLOCK_ERROR_MS_MAX << RANDOM_BITS;
     // The smallest step, so that the clock catches up soon.
     step = isClockBehind ? 1n + noise : BigInt.asUintN(STAMP_BITS, stamp - present);
   }

@@ -14,10 +14,9 @@ import { replaceImportByRequire } from './require-for-import.mjs';
 const OWN_PACKAGES = /^@flotilla\//;
 const entries = (extension) =>
   Object.fromEntries(
-    ['index', 'browser-index', 'browser', 'client', 'conformance', 'http', 'parts', 'testing', 'tokens'].map((name) => [
-      name,
-      `packages/flotilla/dist/${name}${extension}`,
-    ]),
+    ['index', 'browser-index', 'browser', 'client', 'conformance', 'http', 'parts', 'sqlite', 'testing', 'tokens'].map(
+      (name) => [name, `packages/flotilla/dist/${name}${extension}`],
+    ),
   );
 const shared = {
   target: 'node22.12',

@@ -1,7 +1,7 @@
 import type { RaftNodeOptions, StateMachine } from '@flotilla/cluster';
 import { invalidArgument, isMap, record } from '@flotilla/errors/internal';
-import type { EmbeddedOptions, GroupServer } from '@flotilla/node';
-import { startGroup } from '@flotilla/node/internal/server';
+import type { EmbeddedOptions } from '@flotilla/node';
+import { type GroupNode, startGroup } from '@flotilla/node/internal/server';
 import { readCredentials } from './credentials.js';
 
 /** Options for `replicate`. */
@@ -26,7 +26,7 @@ export interface ReplicateOptions
 }
 
 /** `replicate` for a state machine over bytes. */
-export async function replicateBytes(options: ReplicateOptions): Promise<GroupServer> {
+export async function replicateBytes(options: ReplicateOptions): Promise<GroupNode> {
   if (options.members === undefined && ('listen' in options || 'seeds' in options))
     throw invalidArgument(
       'machine',

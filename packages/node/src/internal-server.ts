@@ -1,4 +1,5 @@
 // For `flotilla serve` and `replicate` only. These names may change in any release.
+export type { GroupNode } from './embedded/group-node.js';
 export { embeddedServerOf, startEmbedded } from './embedded/start-embedded.js';
 export { startGroup } from './embedded/start-group.js';
 export { closingOnFailure } from './embedded/start-in-program.js';

@@ -27,6 +27,8 @@ interface GroupNodeParts {
   readonly reloader: CertificateReloader | undefined;
   /** Why the node takes no part any more; undefined while it does. */
   readonly failure: () => FlotillaError | undefined;
+  /** Tells the program of a failure. */
+  readonly report: (error: FlotillaError) => void;
   /** Closes all that is around the node. */
   readonly close: () => Promise<void>;
 }
@@ -71,6 +73,38 @@ export class GroupNode extends RaftNode implements GroupServer {
 
   #run<T>(call: () => Promise<T>): Promise<T> {
     return this.#parts.lifecycle.calls.run(() => inOwnContext(call));
+  }
+
+  /** Runs work of an adapter that consists of several calls. A stop refuses it, or waits for all of it. */
+  asOneCall<T>(work: () => Promise<T>): Promise<T> {
+    return this.#parts.lifecycle.calls.run(() => this.admitCallsOf(work));
+  }
+
+  /** Runs work of an adapter that calls of the program wait for. Its own calls pass also during a stop. */
+  admitCallsOf<T>(work: () => T): T {
+    return this.#parts.lifecycle.calls.admitCallsOf(work);
+  }
+
+  /** Resolves when a checkpoint has all that is applied now. */
+  async checkpoint(): Promise<void> {
+    const { appliedIndex } = this.status();
+    // The first call may only join a checkpoint that began earlier.
+    for (let index = -1; index < appliedIndex;) ({ index } = await this.runningParts().loop.snapshotNow(ONLY_GROUP));
+  }
+
+  /** Why the replica has stopped; undefined while it runs. */
+  get refusal(): FlotillaError | undefined {
+    return this.runningParts().groups.set.get(ONLY_GROUP)?.refusal();
+  }
+
+  /** Stops the replica, because its state machine has failed outside of `apply`. */
+  fail(error: Error): void {
+    this.runningParts().groups.set.get(ONLY_GROUP)?.fail(error);
+  }
+
+  /** Tells the program of a failure that leaves the replica running. */
+  report(error: FlotillaError): void {
+    this.#parts.report(error);
   }
 
   readiness(): Readiness {

@@ -10,7 +10,7 @@ import { type SpiffeOptions, SpiffePolicy } from '../spiffe/spiffe-policy.js';
 import { VERSION } from '../version.js';
 import { EMBEDDED_OPTION_NAMES, embeddedConfig } from './embedded-config.js';
 import type { EmbeddedOptions } from './embedded-options.js';
-import { GroupNode, type GroupServer } from './group-node.js';
+import { GroupNode } from './group-node.js';
 import { type Program, startInProgram } from './start-in-program.js';
 
 type GroupOptions = Omit<RaftNodeOptions, keyof EmbeddedOptions>;
@@ -18,7 +18,7 @@ type GroupOptions = Omit<RaftNodeOptions, keyof EmbeddedOptions>;
 /** Starts a member of a single group inside this program. */
 export async function startGroup(
   options: GroupOptions & EmbeddedOptions & Pick<SpiffeOptions, 'spiffeMembers'>,
-): Promise<GroupServer> {
+): Promise<GroupNode> {
   const { spiffeMembers, ...rest } = options;
   const group = Object.fromEntries(Object.entries(rest).filter(([name]) => !EMBEDDED_OPTION_NAMES.includes(name)));
   // The node reports invalid addresses.
@@ -54,7 +54,7 @@ async function openGroup(
   const close = (): Promise<void> => closeInOrder(() => kept[Symbol.asyncDispose](), program.close);
   const node = new GroupNode(
     { runtime: lifecycle.runtime, ...options, storage, transports, onFailed },
-    { lifecycle, folder, reloader, failure: () => failure, close },
+    { lifecycle, folder, reloader, failure: () => failure, report: program.failed, close },
   );
   await node.start();
   const kept = stack.move();

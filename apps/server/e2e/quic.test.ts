@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { Fleet, freePorts, Server, Servers, temporaryFolder, type TemporaryFolder, until } from '@flotilla/fleet';
+import { createTokenKey, signToken } from '@flotilla/tokens';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Certificates, tlsFlags, tlsOf, type TlsSettings } from './harness/certificates.js';
 import { connect, type TestClient } from './harness/client.js';
@@ -71,7 +72,7 @@ describe('a cluster of Node and Deno that uses only QUIC', () => {
   }
 });
 
-test('keys, watches and locks work over wt:, with a server that listens on all addresses', async () => {
+test('keys, watches, locks and tokens work over wt:, with a server that listens on all addresses', async () => {
   await using folder = await temporaryFolder();
   const certificates = await Certificates.make(join(folder.path, 'certificates'));
   const [ofNode, person] = await Promise.all([certificates.node('node', { nodeId: 1 }), certificates.client('person')]);
@@ -101,6 +102,14 @@ test('keys, watches and locks work over wt:, with a server that listens on all a
   await client.lock('job', () => client.put('photo', value));
   expect((await client.get('photo'))?.text()).toBe(value);
   expect((await watch.events()[Symbol.asyncIterator]().next()).value?.kv.text()).toBe(value);
+
+  const { privateKey, publicKey } = await createTokenKey();
+  await client.admin.tokens.addKey(publicKey);
+  const token = await signToken(privateKey, { subject: 'ada', grants: [{ prefix: 'ada/', allow: ['write'] }] });
+  const put = (key: string) =>
+    run(['kv', 'put', key, 'v', '--endpoints', address, '--tls-ca', person.tlsCa], { env: { FLOTILLA_TOKEN: token } });
+  expect(await put('ada/name')).toMatchObject({ code: 0 });
+  expect((await put('bob/name')).stderr).toContain('PermissionDenied');
 });
 
 test('a server that listens on QUIC without certificates names the missing settings and writes nothing', async () => {

@@ -11,7 +11,7 @@ import { readCredentials } from './credentials.js';
 export interface ConnectOptions extends ConnectedClientOptions {
   /**
    * For `wss:` and `quic:` addresses: the folder that `flotilla cert client` made, or its contents. With a token, `wss:`
-   * needs only `{ ca }`, the cluster's authority, or nothing if the address has a public certificate.
+   * and `wt:` need only `{ ca }`, the cluster's authority. `wss:` needs nothing if the address has a public certificate.
    */
   readonly tls?: string | Credentials | Pick<Credentials, 'ca'>;
   /**

@@ -14,9 +14,8 @@ export type { CertificateHashes, QuicTls, QuicTransport, QuicTransportOptions } 
  * @throws {FlotillaError} InvalidConfig
  */
 export function quicTransport(options: QuicTransportOptions = {}): QuicTransport {
-  if (options.tls !== undefined) {
-    throw invalidOption('tls', 'must be omitted in pages: the browser manages certificates');
-  }
+  const given = (['tls', 'authority'] as const).find((name) => options[name] !== undefined);
+  if (given !== undefined) throw invalidOption(given, 'must be omitted in pages: the browser manages certificates');
   return new BrowserTransport(checkedOptions(options));
 }
 

@@ -34,6 +34,8 @@ export interface QuicTransportOptions extends CarrierOptions {
   readonly keepAlive?: KeepAlive | 'off';
   /** Required for listening, and for dialling `quic:`. */
   readonly tls?: QuicTls;
+  /** For a program with a token and without `tls`: the cluster's authority in PEM, which it trusts at `wt:`. */
+  readonly authority?: string;
   /** Origins of the pages that may connect to `wt:` listeners (default none: any request with an Origin is refused). */
   readonly allowedOrigins?: readonly string[];
   /**
@@ -64,6 +66,7 @@ const IDLE_TIMEOUT_MIN_MS = 10_000;
 
 export interface CheckedOptions extends MultiplexOptions {
   readonly allowsOrigin: (origin: string) => boolean;
+  readonly authority: string | undefined;
   readonly proof: PeerProof | undefined;
   readonly proofs: ProofVerifier | undefined;
   readonly certificateHashes: (address: string) => Promise<CertificateHashes | undefined>;
@@ -76,6 +79,7 @@ const OPTION_NAMES: readonly (keyof QuicTransportOptions)[] = [
   'limits',
   'keepAlive',
   'tls',
+  'authority',
   'allowedOrigins',
   'serverCertificateHashes',
   'proofs',
@@ -94,6 +98,7 @@ export function checkedOptions(options: QuicTransportOptions): CheckedOptions {
   return {
     ...multiplex,
     allowsOrigin: originMatcher(options.allowedOrigins ?? []),
+    authority: options.authority,
     proof: options.proof,
     proofs: options.proofs,
     certificateHashes: async (address) => checkedHashes(typeof hashes === 'function' ? await hashes(address) : hashes),

@@ -2,7 +2,12 @@ import { lookup } from 'node:dns/promises';
 import { unreachable } from '@flotilla/errors/internal';
 import type { ConnectTlsOptions } from '@flotilla/quic-transport-ponyfill';
 import type { Connection, Listener, PeerProof } from '@flotilla/transport';
-import { ListeningTransport, type ListenOptions, requireTls } from '@flotilla/transport/internal';
+import {
+  ListeningTransport,
+  type ListenOptions,
+  NODE_CERTIFICATE_NAME,
+  requireTls,
+} from '@flotilla/transport/internal';
 import type { DialOptions } from '@flotilla/transport/multiplex';
 import { invalidOption } from '@flotilla/transport/internal/multiplex';
 import { certificateProof } from '@flotilla/transport/proof';
@@ -102,7 +107,9 @@ class NodeTransport extends ListeningTransport<QuicListener> implements QuicTran
 
   #dialTls(address: QuicAddress): ConnectTlsOptions | undefined {
     const tls = address.mode === 'quic' ? requireTls(address.url, this.#tls) : this.#tls;
-    if (tls === undefined) return undefined;
+    const { authority } = this.#options;
+    if (tls === undefined)
+      return authority === undefined ? undefined : { ca: authority, serverName: NODE_CERTIFICATE_NAME };
     const { ca, cert, key, serverName } = tls;
     if (address.mode === 'webtransport') return { ca, serverName };
     return { ca, cert, key, serverName, proof: tls.clientCertificatesRequired ? 'bound' : 'unbound' };

@@ -115,10 +115,13 @@ async function newTransports(
     if (tls === undefined) return [bundleTransport(spiffe, authority)];
     return [await svidTransport(spiffe, async () => (await readCredentials(options, process.env)).tls ?? tls)];
   }
-  requireCertificates('endpoints', token === undefined ? endpoints : endpoints.filter(isQuicAddress), tls);
+  const overQuic = endpoints.filter(isQuicAddress);
+  // With a token, `wt:` needs only the authority.
+  const needingOwn = overQuic.filter((address) => authority === undefined || !/^wt:/i.test(address));
+  requireCertificates('endpoints', token === undefined ? endpoints : needingOwn, tls);
   const settings = { tls, authority, allowPlain: options.allowPlain === true };
   // QUIC needs certificates, so it is not even loaded without them.
-  if (tls === undefined) return [webSocketTransportOf(settings)];
+  if (tls === undefined && overQuic.length === 0) return [webSocketTransportOf(settings)];
   return (await import('@flotilla/node/internal/transports')).transportsOf(settings);
 }
 

@@ -7,14 +7,15 @@ import { type CertifiedTransport, type TransportSettings, webSocketTransportOf }
  * the first use of a `quic:` or `wt:` address.
  */
 export function transportsOf(settings: TransportSettings): CertifiedTransport[] {
-  const { tls, allowedOrigins = [], proofs, observe } = settings;
+  const { tls, authority, allowedOrigins = [], proofs, observe } = settings;
   const webSocket = webSocketTransportOf(settings);
-  if (tls === undefined) return [webSocket];
+  if (tls === undefined && authority === undefined) return [webSocket];
   const quic = quicTransport({
     runtime: systemRuntime,
     allowedOrigins,
     limits: settings.limits ?? {},
-    tls,
+    ...(tls === undefined ? {} : { tls }),
+    ...(authority === undefined ? {} : { authority }),
     ...(observe === undefined ? {} : { observe }),
     ...(proofs === undefined ? {} : { proofs }),
   });

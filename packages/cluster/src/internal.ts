@@ -25,7 +25,7 @@ export { DEFAULT_SESSION_LIMITS } from './host/session/session-table.js';
 export { DEFAULT_SNAPSHOT_OPTIONS } from './host/snapshot/snapshot-options.js';
 export { DEFAULT_SNAPSHOT_POLICY } from './host/snapshot/snapshot-policy.js';
 export { decodeSplitCommand, type SplitCommand } from './host/split/split-command.js';
-export { applyChecked, pinChecked, refusalOf } from './host/group/machine-checks.js';
+export { applyChecked, isOnDisk, pinChecked, refusalOf } from './host/group/machine-checks.js';
 export type { Peers } from './control-plane/control/peers.js';
 export {
   accessOf,

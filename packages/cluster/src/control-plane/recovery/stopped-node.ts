@@ -1,6 +1,6 @@
-import { EntryType } from '@flotilla/raft-core';
 import type { Catalog, LogEngine, RecoveredGroup, SnapshotStore, StoredSnapshot } from '@flotilla/storage';
 import { planRecovery, type RecoveryPlan } from '../../host/log/recovery.js';
+import { replayCommands } from '../../host/log/replay.js';
 import { restoreMachine } from '../../host/snapshot/restore-machine.js';
 import type { StateMachine } from '../../host/state-machine.js';
 import { finishStaged, NodeCatalog, type NodeRecord } from '../bootstrap/node-catalog.js';
@@ -35,9 +35,6 @@ export async function readStoppedNode(node: StoppedNode): Promise<StoredNode> {
   const snapshots = new Map((await node.snapshots.list()).map((snapshot) => [snapshot.group, snapshot]));
   return { catalog, record, logs, snapshots };
 }
-
-/** Commands that are applied in one batch. */
-const RUN_MAX = 1_024;
 
 /** A replica in the storage of a stopped node. */
 export class StoredReplica {
@@ -77,9 +74,7 @@ export class StoredReplica {
     const { restoreFrom, log } = this.#plan;
     if (restoreFrom !== undefined) await restoreMachine(machine, store.read(restoreFrom));
     const from = restoreFrom?.index ?? 0;
-    const commands = log.entries
-      .slice()
-      .filter(({ index, type, data }) => index > from && type === EntryType.Normal && data.length > 0);
-    for (let at = 0; at < commands.length; at += RUN_MAX) machine.apply(commands.slice(at, at + RUN_MAX));
+    const entries = log.entries.slice().filter(({ index }) => index > from);
+    replayCommands(machine, entries);
   }
 }

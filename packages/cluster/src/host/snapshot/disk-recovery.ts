@@ -3,13 +3,15 @@ import type { RecoveredGroup, SnapshotMark, StoredSnapshot } from '@flotilla/sto
 import { storageCorrupt } from '../errors.js';
 import type { DiskMachine } from '../group/machine-checks.js';
 import { planRecovery, type RecoveryPlan } from '../log/recovery.js';
+import { replayCommands } from '../log/replay.js';
 import type { DiskStates, OpenedState } from './disk-states.js';
 
 /**
  * Opens a machine on disk, and reconciles it with the log. Its checkpoint takes the place of a snapshot. A stored
  * snapshot counts only if it is newer, as after a crash during its installation, or if the machine was in memory so far.
  *
- * @throws StorageCorrupt if the state is missing, too old or another replica's, and no snapshot can rebuild it
+ * @throws StorageCorrupt if the state is missing, too old or another replica's, and neither a snapshot nor the log can
+ * rebuild it
  */
 export async function recoverOnDisk(
   disk: DiskStates,
@@ -27,8 +29,15 @@ export async function recoverOnDisk(
     return plan;
   }
   const isForeign = opened.record !== undefined && !opened.isOwn;
-  if (isForeign || (own?.index ?? 0) < needed) throw unusable(group, opened, needed);
-  return planRecovery(group, found, own);
+  if (isForeign) throw unusable(group, opened, needed);
+  const reached = own?.index ?? 0;
+  if (found?.snapshotMark === undefined || reached >= needed) return planRecovery(group, found, own);
+  // The state is older than the log's mark, such as a copy that was put back.
+  const missed = (found.packed ?? found.entries).slice().filter(({ index }) => index > reached && index <= needed);
+  if (missed.length < needed - reached) throw unusable(group, opened, needed);
+  replayCommands(machine, missed);
+  await disk.checkpointAt(group, found.snapshotMark);
+  return planRecovery(group, found, found.snapshotMark);
 }
 
 function unusable(group: number, opened: OpenedState, needed: number): FlotillaError<'StorageCorrupt'> {

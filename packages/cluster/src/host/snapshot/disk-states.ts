@@ -1,14 +1,18 @@
 import { decode, encode } from '@flotilla/bytes/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { invalidConfig, isBytes, notReady, shown } from '@flotilla/errors/internal';
+import { delay } from '@flotilla/runtime';
 import type { SnapshotMark, StoredSnapshot } from '@flotilla/storage';
 import { KeyedMutex } from '../async/task-queues.js';
 import type { Group } from '../group/group.js';
 import { type DiskMachine, isOnDisk } from '../group/machine-checks.js';
 import { appliedMark } from './applied-mark.js';
 import { CHECKPOINT_RECORD, type CheckpointRecord } from './checkpoint-record.js';
-import { restoreMachine } from './restore-machine.js';
+import { restoreInAttempts, restoreMachine } from './restore-machine.js';
 import type { SnapshotContext } from './snapshot-files.js';
+
+/** Pause before an installation is repeated on a full disk, in ms. */
+const FULL_DISK_PAUSE_MS = 2_000;
 
 /** What a machine has found in its folder. */
 export interface OpenedState {
@@ -104,11 +108,25 @@ export class DiskStates {
    * crash in between, it is newer than any checkpoint of this replica, and is restored again.
    */
   restore(snapshot: StoredSnapshot, machine: DiskMachine): Promise<void> {
-    const { store, signal } = this.#context;
+    const { runtime, store, signal } = this.#context;
     return this.#turns.run(snapshot.group, async () => {
-      await restoreMachine(machine, store.read(snapshot), signal);
+      await restoreInAttempts(runtime, signal, () => restoreMachine(machine, store.read(snapshot), signal));
       await this.#store(snapshot.group, snapshot);
     });
+  }
+
+  /** Does the same for a running replica, and waits for room on a full disk while the snapshot is wanted. */
+  async install(snapshot: StoredSnapshot, machine: DiskMachine, isWanted: () => boolean): Promise<void> {
+    const { runtime, signal, failed } = this.#context;
+    while (isWanted()) {
+      try {
+        return await this.restore(snapshot, machine);
+      } catch (error) {
+        if (!isFlotillaError(error, 'StorageFull')) throw error;
+        failed();
+      }
+      await delay(runtime, FULL_DISK_PAUSE_MS, signal);
+    }
   }
 
   /** Resolves when the calls on a group's machine have ended. @throws if it has lost commands in one of them */

@@ -1,7 +1,6 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { delay, type Runtime } from '@flotilla/runtime';
 import { backoffMs } from '@flotilla/runtime/internal';
-import { abortable } from '../async/waits.js';
 import { restoreChecked } from '../group/machine-checks.js';
 import type { StateMachine } from '../state-machine.js';
 
@@ -12,8 +11,6 @@ const BACKOFF = { firstMs: 200, maxMs: 1_600 };
 /**
  * Restores a state machine from a snapshot. A failed read is retried: unlike a failed write it leaves nothing in doubt,
  * and a state machine takes all of a snapshot or nothing. Other errors, such as damage, are final.
- *
- * Rejects with the signal's reason as soon as it aborts.
  */
 export async function restoreInAttempts(
   runtime: Runtime,
@@ -22,7 +19,7 @@ export async function restoreInAttempts(
 ): Promise<void> {
   for (let attempt = 1; ; attempt++) {
     try {
-      return await abortable(signal, restore);
+      return await restore();
     } catch (error) {
       if (!isFlotillaError(error, 'StorageFailed') || attempt === ATTEMPTS) throw error;
     }

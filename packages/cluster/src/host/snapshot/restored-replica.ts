@@ -1,3 +1,4 @@
+import { isFlotillaError } from '@flotilla/errors';
 import type { RecoveredGroup, SnapshotMark, StoredSnapshot } from '@flotilla/storage';
 import type { GroupSpec } from '../group-set/group-set.js';
 import { EMPTY_LOG, GroupLog } from '../group/group-log.js';
@@ -20,7 +21,7 @@ export interface RestoredReplica {
  * Creates a replica's state machine, and restores it from `stored`.
  *
  * @param forked The content of `stored`, if it is still in memory
- * @throws Shutdown as soon as the loop stops
+ * @throws StorageFull; Shutdown as soon as the loop stops
  */
 export async function restoreReplica(
   { context, files, disk }: Snapshots,
@@ -40,6 +41,8 @@ export async function restoreReplica(
     }
     return { spec, plan, machine, failure: undefined };
   } catch (failure) {
+    // Nothing is damaged, and a stopped replica would stay so when there is room again.
+    if (isFlotillaError(failure, 'StorageFull')) throw failure;
     context.signal.throwIfAborted();
     return { spec, plan: undefined, machine, failure };
   }

@@ -3,6 +3,7 @@ import { shutdown } from '@flotilla/errors/internal';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import type { MachineFolders, SnapshotMark, SnapshotStore, StoredSnapshot } from '@flotilla/storage';
 import { KeyedMutex } from '../async/task-queues.js';
+import { abortable } from '../async/waits.js';
 import type { GroupDriver } from '../group-set/group-set.js';
 import type { HostedGroups } from '../group-set/hosted-groups.js';
 import type { Group } from '../group/group.js';
@@ -126,11 +127,12 @@ export class SnapshotFiles {
    */
   restore(snapshot: StoredSnapshot, machine: StateMachine, priority: Priority): Promise<void> {
     const { runtime, store, signal } = this.#context;
-    return restoreInAttempts(runtime, signal, () => {
+    const restore = (): Promise<void> => {
       const content = store.read(snapshot);
       const chunks = machine.restoresInSlices === true ? timeSlices(content, this.#paces[priority]) : content;
       return restoreMachine(machine, chunks, signal);
-    });
+    };
+    return restoreInAttempts(runtime, signal, () => abortable(signal, restore));
   }
 
   /**

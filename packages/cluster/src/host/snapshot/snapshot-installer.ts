@@ -125,7 +125,7 @@ export class SnapshotInstaller {
     if (!isWanted()) return;
     try {
       const restore = (): Promise<void> => this.#files.restore(stored, group.machine, 'background');
-      if (isOnDisk(group.machine)) await this.#disk.restore(stored, group.machine);
+      if (isOnDisk(group.machine)) await this.#disk.install(stored, group.machine, isWanted);
       else await ((group.machine.bytes ?? 0) < LARGE_STATE_BYTES ? restore() : this.#largeRestores.run(restore));
       group.installed({ index, term, confState });
     } catch (error) {

@@ -12,6 +12,7 @@ import { asError, wrongLeader } from '../errors.js';
 import type { Group } from '../group/group.js';
 import { isOnDisk } from '../group/machine-checks.js';
 import { chunkHeader } from './chunk-framing.js';
+import { InterruptedTransfers } from './interrupted-transfers.js';
 import type { SnapshotContext, SnapshotFiles } from './snapshot-files.js';
 import { Throttle, transferAborted, withStepTimeout } from './throttle.js';
 
@@ -52,6 +53,7 @@ export class SnapshotSender {
   readonly #context: SnapshotContext;
   readonly #files: SnapshotFiles;
   readonly #takeForPeer: TakeForPeer;
+  readonly #interrupted: InterruptedTransfers;
   readonly #slots: Semaphore;
   readonly #throttle: Throttle;
   /**
@@ -65,6 +67,7 @@ export class SnapshotSender {
     this.#takeForPeer = takeForPeer;
     this.#context = context;
     this.#files = files;
+    this.#interrupted = new InterruptedTransfers(context.runtime, (group) => this.#pruneUnsent(group));
     this.#slots = new Semaphore(context.options.sendsMax);
     this.#throttle = new Throttle(context.runtime, context.options.bytesPerSecond);
   }
@@ -86,9 +89,18 @@ export class SnapshotSender {
     this.#ended.delete(ended);
     if (this.#running.get(key) !== running) return;
     this.#running.delete(key);
-    // After a failure, the snapshot stays until the next checkpoint, so that the transfer can resume.
-    if (isOnDisk(group.machine) && end.error === undefined) this.#files.pruneSoon(group, running.index ?? 0);
+    if (isOnDisk(group.machine) && group.state === 'running') {
+      const mayResume = end.error !== undefined && group.isLeader;
+      if (mayResume && running.index !== undefined) this.#interrupted.add(group, message.to, running.index);
+      else this.#interrupted.forget(group.id, message.to);
+      this.#pruneUnsent(group);
+    }
     this.#report(group, message.to, end);
+  }
+
+  /** A machine on disk keeps snapshots only for its peers, or beyond its applied index, while it installs one. */
+  #pruneUnsent(group: Group): void {
+    if (group.state === 'running') this.#files.pruneSoon(group, group.appliedIndex);
   }
 
   #report(group: Group, peer: number, { error, peerTerm }: TransferEnd): void {
@@ -105,7 +117,7 @@ export class SnapshotSender {
    * must be kept.
    */
   oldestSending(group: number): number {
-    let oldest = Infinity;
+    let oldest = this.#interrupted.oldest(group);
     for (const running of this.#running.values()) {
       if (running.group === group && running.index !== undefined) oldest = Math.min(oldest, running.index);
     }
@@ -138,12 +150,21 @@ export class SnapshotSender {
   async #transfer(request: SnapshotRequest, askFirst: boolean, running: Running): Promise<SnapshotStreamAnswer> {
     const { group, message } = request;
     const { signal } = running.abort;
+    const least = this.#interrupted.resumable(group, message.to) ?? message.snapshot?.index ?? 0;
     if (isOnDisk(group.machine)) {
-      running.index = message.snapshot?.index ?? 0;
-      await this.#takeForPeer(group, running.index);
+      signal.throwIfAborted();
+      if (!group.isLeader) throw lostLeadership(group.id);
+      running.index = least;
+      try {
+        await this.#takeForPeer(group, least);
+      } catch (error) {
+        // There is nothing to resume, so the log need not be kept.
+        running.index = undefined;
+        throw error;
+      }
     }
     const stored = this.#files.newest.get(group.id);
-    if (stored === undefined || stored.index < (message.snapshot?.index ?? 0)) {
+    if (stored === undefined || stored.index < least) {
       throw internalError('snapshot not stored', {
         message: `the snapshot of group ${group.id} that node ${message.to} needs is not stored`,
       });
@@ -203,11 +224,13 @@ export class SnapshotSender {
 
   /** Aborts the transfers of a group. */
   drop(group: number): void {
+    this.#interrupted.drop(group);
     for (const running of this.#running.values()) if (running.group === group) running.abort.abort(transferAborted());
   }
 
   /** Aborts all transfers, and resolves when they have ended. */
   async stop(): Promise<void> {
+    this.#interrupted.stop();
     for (const { abort } of this.#running.values()) abort.abort(transferAborted());
     await Promise.all(this.#ended);
   }

@@ -107,9 +107,7 @@ export class SnapshotTaker {
     const running = this.#running.get(group.id);
     if (running !== undefined) return running;
     if (this.#context.signal.aborted) return Promise.reject(snapshotAborted());
-    const taking = this.#slots
-      .run(() => this.#files.exclusive.run(group.id, () => this.#take(group)))
-      .finally(() => this.#running.delete(group.id));
+    const taking = this.#takeInTurn(group).finally(() => this.#running.delete(group.id));
     this.#running.set(group.id, taking);
     return taking;
   }
@@ -139,6 +137,14 @@ export class SnapshotTaker {
       const cut = this.#compactionIndex(group, mark.index, { ...this.#policy, keepBytes: RELEASED_LOG_BYTES });
       if (cut >= group.log.firstIndex()) await this.#compactLog(group, mark, cut);
     });
+  }
+
+  #takeInTurn(group: Group): Promise<SnapshotMark> {
+    const { exclusive } = this.#files;
+    const take = (): Promise<SnapshotMark> => this.#take(group);
+    // A checkpoint may wait long for a snapshot of its group. If it held a slot meanwhile, other groups would wait too.
+    if (isOnDisk(group.machine)) return exclusive.run(group.id, () => this.#slots.run(take));
+    return this.#slots.run(() => exclusive.run(group.id, take));
   }
 
   async #take(group: Group): Promise<SnapshotMark> {

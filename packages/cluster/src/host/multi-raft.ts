@@ -75,7 +75,7 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
   protected override async openFolder(runtime: Runtime): Promise<MultiRaftSetup> {
     const { storage, transports, stateMachine, clusterId } = this.#options;
     const { claim } = await readFolder(storage.catalog, { id: this.id, clusterId }, runtime);
-    const { replicas } = await claim();
+    const { replicas, folders } = await claim();
     const specs = replicas.all;
     return {
       isSingleGroup: false,
@@ -90,6 +90,7 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
       stateMachine,
       specs,
       replicas,
+      folderId: folders.known.get(this.id),
     };
   }
 

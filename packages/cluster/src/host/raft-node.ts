@@ -127,6 +127,7 @@ export class RaftNode extends StandaloneNode {
       specs: [{ group: GROUP, incarnation: 0, founders: roster?.founders.includes(id) ? roster.founders : undefined }],
       replicas: folder?.replicas,
       folders: folder?.folders,
+      folderId: folder?.folders.known.get(id),
     };
   }
 

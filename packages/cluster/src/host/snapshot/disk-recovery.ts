@@ -31,7 +31,13 @@ export async function recoverOnDisk(
   const isForeign = opened.record !== undefined && !opened.isOwn;
   if (isForeign) throw unusable(group, opened, needed);
   const reached = own?.index ?? 0;
-  if (found?.snapshotMark === undefined || reached >= needed) return planRecovery(group, found, own);
+  if (found?.snapshotMark === undefined || reached >= needed) {
+    const plan = planRecovery(group, found, own);
+    // A process that was killed may have left its checkpoint only in the kernel's cache. It must be durable before a
+    // snapshot or the log is dropped for it.
+    if (own !== undefined && (stored !== undefined || plan.repair !== undefined)) await disk.checkpointAt(group, own);
+    return plan;
+  }
   // The state is older than the log's mark, such as a copy that was put back.
   const missed = (found.packed ?? found.entries).slice().filter(({ index }) => index > reached && index <= needed);
   if (missed.length < needed - reached) throw unusable(group, opened, needed);

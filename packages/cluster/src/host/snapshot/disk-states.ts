@@ -2,7 +2,7 @@ import { decode, encode } from '@flotilla/bytes/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { invalidConfig, isBytes, notReady, shown } from '@flotilla/errors/internal';
 import { delay } from '@flotilla/runtime';
-import type { SnapshotMark, StoredSnapshot } from '@flotilla/storage';
+import type { MachineFolders, SnapshotMark, StoredSnapshot } from '@flotilla/storage';
 import { KeyedMutex } from '../async/task-queues.js';
 import type { Group } from '../group/group.js';
 import { type DiskMachine, isOnDisk } from '../group/machine-checks.js';
@@ -38,15 +38,23 @@ export class DiskStates {
     this.#context = context;
   }
 
+  /** @throws InvalidConfig if the storage has no folders for machines */
+  requireFolders(): MachineFolders {
+    const { machineFolders } = this.#context;
+    if (machineFolders !== undefined) return machineFolders;
+    throw invalidConfig(
+      'storage',
+      'has no machineFolders, which a state machine on disk needs. Give the node a real folder',
+    );
+  }
+
   /** Opens a machine on the folder of its group, after it has closed the group's earlier machine. */
   open(group: number, machine: DiskMachine): Promise<OpenedState> {
     return this.#turns.run(group, async () => {
-      const { machineFolders, owner, signal } = this.#context;
-      if (machineFolders === undefined)
-        throw invalidConfig('storage', 'has no machineFolders, which a state machine on disk needs');
+      const { owner, signal } = this.#context;
       await this.#close(group);
       signal.throwIfAborted();
-      const folder = await machineFolders.open(group);
+      const folder = await this.requireFolders().open(group);
       this.#open.set(group, machine);
       const bytes: unknown = await machine.open({ group, folder });
       if (bytes !== undefined && !isBytes(bytes))

@@ -21,7 +21,7 @@ export interface RestoredReplica {
  * Creates a replica's state machine, and restores it from `stored`.
  *
  * @param forked The content of `stored`, if it is still in memory
- * @throws StorageFull; Shutdown as soon as the loop stops
+ * @throws InvalidConfig, StorageFull; Shutdown as soon as the loop stops
  */
 export async function restoreReplica(
   { context, files, disk }: Snapshots,
@@ -32,6 +32,7 @@ export async function restoreReplica(
 ): Promise<RestoredReplica> {
   context.signal.throwIfAborted();
   const machine = context.groups.newStateMachine(spec.group);
+  if (isOnDisk(machine)) disk.requireFolders();
   try {
     if (isOnDisk(machine))
       return { spec, plan: await recoverOnDisk(disk, spec.group, machine, found, stored), machine, failure: undefined };

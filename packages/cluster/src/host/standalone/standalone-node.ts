@@ -50,6 +50,8 @@ export interface NodeSetup {
   readonly replicas: ReplicaList | undefined;
   /** With it, a member that returns with another folder is refused. */
   readonly folders?: MemberFolders | undefined;
+  /** The random id of this node's folder. */
+  readonly folderId?: string | undefined;
   /** Without it, unknown nodes are refused. */
   readonly changing?: ChangingMembers;
 }
@@ -217,12 +219,9 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
     };
     const peers = links.network();
     const onRoom = (error: FlotillaError | undefined): void => this.roomChanged?.(error);
-    const onDisk = {
-      machineFolders: this.#options.storage?.machineFolders,
-      folderId: setup.folders?.known.get(this.id) ?? setup.clusterId(),
-    };
     const loop = new RaftLoop({
-      ...onDisk,
+      machineFolders: this.#options.storage?.machineFolders,
+      folderId: setup.folderId,
       groups,
       log,
       snapshots,

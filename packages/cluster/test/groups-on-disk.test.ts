@@ -1,0 +1,136 @@
+import { utf8Encode } from '@flotilla/bytes';
+import { utf8Decode } from '@flotilla/bytes/internal';
+import { describe, expect, test } from 'vitest';
+import { type ComputerOptions, TestCluster, TestNode } from '../../testing/test/test-cluster.js';
+import { ClusterNode, MultiRaft, type MultiRaftOptions, SessionStateMachine } from '../src/index.js';
+import { DiskMachine, MachineDisk, machineDisks } from './world/disk-machine.js';
+import { membersOf, StaticCluster } from './world/raft-nodes.js';
+
+class Fleet extends StaticCluster<MultiRaft> {
+  readonly disk = machineDisks();
+
+  start(id: number, options: Partial<MultiRaftOptions> = {}): Promise<MultiRaft> {
+    return this.run(
+      id,
+      ({ runtime, storage, transport }) =>
+        new MultiRaft({
+          id,
+          members: membersOf(1, 2),
+          storage: { ...storage, machineFolders: this.disk(id) },
+          transports: [transport],
+          stateMachine: () => new DiskMachine(this.disk(id)),
+          snapshotting: { takesMax: 1, policy: { entriesMax: 1, bytesMax: 1e6, keepEntries: 1, keepBytes: 1e6 } },
+          runtime,
+          ...options,
+        }),
+    );
+  }
+}
+
+/** Node 1 is the only member of groups 1 and 2. */
+async function twoGroups() {
+  const fleet = new Fleet();
+  const node = await fleet.start(1);
+  for (const group of [1, 2]) {
+    await fleet.settle(node.addGroup(group, [1]));
+    await fleet.settle(node.propose(group, utf8Encode('first')));
+  }
+  return { fleet, node, disk: fleet.disk(1) };
+}
+
+describe('MultiRaft with machines on disk', () => {
+  test('a removed replica frees its folder, at the next start if the removal was interrupted', async () => {
+    const { fleet, node, disk } = await twoGroups();
+    const saved = disk.folders.get(2);
+    await fleet.settle(node.removeGroup(2));
+    expect([await disk.list(), disk.machine(2).phase]).toEqual([[1], 'closed']);
+    fleet.node(1).crash();
+    disk.folders.set(2, saved);
+    await fleet.start(1);
+    expect(await disk.list()).toEqual([1]);
+  });
+
+  test('its states stay its own when it is given a cluster id', async () => {
+    const { fleet, disk } = await twoGroups();
+    await fleet.stopAll();
+    const node = await fleet.start(1, { clusterId: 'ab'.repeat(16) });
+    await fleet.settle(node.propose(1, utf8Encode('second')));
+    expect(disk.texts()).toEqual(['first', 'second']);
+  });
+
+  test("a slow snapshot does not delay another group's checkpoints", async () => {
+    const { fleet, node, disk } = await twoGroups();
+    disk.before = (step) => step === 'read' && new Promise(() => undefined);
+    await fleet.settle((await fleet.start(2)).joinGroup(1));
+    await fleet.settle(node.changeMembers(1, [{ addLearner: 2 }]));
+    await fleet.until(() => disk.machine(1).snapshots > 0);
+    for (const group of [1, 2]) await fleet.settle(node.propose(group, utf8Encode('second')));
+    await fleet.virtual.advance(100);
+    expect([1, 2].map((group) => disk.folders.get(group)?.applied.length)).toEqual([1, 2]);
+  });
+});
+
+class DiskNode extends TestNode {
+  readonly states = new MachineDisk();
+
+  protected startNode({ storage, transport, ...options }: ComputerOptions): Promise<ClusterNode> {
+    return ClusterNode.start({
+      ...options,
+      transports: [transport],
+      storage: { ...storage, machineFolders: this.states },
+      stateMachine: () => new SessionStateMachine(new DiskMachine(this.states)),
+    });
+  }
+}
+
+class DiskCluster extends TestCluster<DiskNode> {
+  protected createComputer(name: string): DiskNode {
+    return new DiskNode(this, name);
+  }
+}
+
+/** Three nodes, of which two hold the only data group. */
+async function cluster() {
+  const world = new DiskCluster({ config: { numGroups: 1, replicationFactor: 2, rebalanceIntervalMs: 0 } });
+  const nodes = await world.startCluster('a', 'b', 'c');
+  await world.until(() => world.settled(2) && world.leader(0)?.node.groupStatus(0).members.length === 3);
+  await world.until(() => nodes.every(({ node }) => node.mayUse(4)), 180_000);
+  const [spare, one, other] = nodes.toSorted((a, b) => a.states.folders.size - b.states.folders.size) as [
+    DiskNode,
+    DiskNode,
+    DiskNode,
+  ];
+  await world.settle(spare.node.call('key', utf8Encode('before')));
+  const expectNothingLost = async (): Promise<void> => {
+    await world.settle(spare.node.call('key', utf8Encode('after')));
+    await world.until(() => spare.states.texts().length === 2);
+    expect(utf8Decode(await world.settle(spare.node.query('key', utf8Encode('all'))))).toBe('before,after');
+  };
+  return { world, spare, one, other, expectNothingLost };
+}
+
+describe('ClusterNode with machines on disk', () => {
+  test('a replica that moves away frees its folder', async () => {
+    const { world, spare, one, expectNothingLost } = await cluster();
+    await world.settle(spare.node.members.remove(one.node.nodeId));
+    await expectNothingLost();
+    expect(await one.states.list()).toEqual([]);
+  });
+
+  test.each([undefined, 'checkpoint', 'read'])('a repair keeps the state (power cut in: %s)', async (cut) => {
+    const { world, spare, one, other, expectNothingLost } = await cluster();
+    other.crash();
+    await world.virtual.advance(5_000);
+    let isReached = false;
+    one.states.before = (step) => (isReached = step === cut) && new Promise(() => undefined);
+    const repairing = spare.node.repair().catch((error: unknown) => expect(cut, String(error)).toBeDefined());
+    if (cut !== undefined) {
+      await world.until(() => isReached);
+      one.crash('none');
+      one.states.before = () => undefined;
+      await one.start();
+    }
+    await world.settle(repairing);
+    await expectNothingLost();
+  });
+});

@@ -1,0 +1,270 @@
+import { utf8Encode } from '@flotilla/bytes';
+import { FlotillaError } from '@flotilla/errors';
+import { describe, expect, test } from 'vitest';
+import { RaftNode, type RaftNodeOptions } from '../src/index.js';
+import { DiskMachine, machineDisks } from './world/disk-machine.js';
+import { membersOf, RaftNodes, StaticCluster } from './world/raft-nodes.js';
+import { RecordingMachine } from './world/recording-machine.js';
+
+const policy = { entriesMax: 10, bytesMax: 1e6, keepEntries: 2, keepBytes: 1e6 };
+const full = (): Promise<never> =>
+  Promise.reject(new FlotillaError('StorageFull', { message: 'no room', details: {} }));
+const forever = (): Promise<never> => new Promise(() => undefined);
+
+/** Three members with machines on disk. Member 1 leads. */
+class Members extends StaticCluster<RaftNode> {
+  readonly disk = machineDisks();
+  readonly failures: string[] = [];
+  readonly written: string[] = [];
+
+  static async started(options: () => Partial<RaftNodeOptions> = () => ({})): Promise<Members> {
+    const world = new Members();
+    for (const id of [1, 2, 3]) await world.start(id, options());
+    const { node } = await world.awaitLeader(1);
+    if (node.id !== 1) await world.settle(node.transferLeadership(1));
+    await world.write(3);
+    return world;
+  }
+
+  start(id: number, options: Partial<RaftNodeOptions> = {}): Promise<RaftNode> {
+    return this.run(
+      id,
+      ({ runtime, storage, transport }) =>
+        new RaftNode({
+          id,
+          members: membersOf(1, 2, 3),
+          storage: { ...storage, machineFolders: this.disk(id) },
+          transports: [transport],
+          stateMachine: new DiskMachine(this.disk(id)),
+          exactlyOnce: true,
+          snapshotting: { policy, chunkBytes: 10_000, bytesPerSecond: 100_000 },
+          runtime,
+          onFailed: ({ message }) => this.failures.push(message),
+          ...options,
+        }),
+    );
+  }
+
+  async write(count: number): Promise<void> {
+    for (let at = 0; at < count; at++) {
+      const text = `command ${this.written.length}`;
+      await this.settle(this.node(1).node.call(utf8Encode(text)));
+      this.written.push(text);
+    }
+    await this.virtual.advance(200);
+  }
+
+  /** Stops member 3, and writes until it needs a snapshot. */
+  async leaveBehind(): Promise<void> {
+    await this.node(3).stop();
+    await this.write(25);
+  }
+
+  async caughtUp(id: number): Promise<void> {
+    await this.until(() => this.failures.length > 0 || this.disk(id).texts().length >= this.written.length);
+    await this.virtual.advance(200);
+    expect(this.failures).toEqual([]);
+    expect(this.disk(id).texts()).toEqual(this.written);
+  }
+
+  /** The snapshots of the data group on all disks. */
+  get snapshotFiles(): string[] {
+    return this.all.flatMap(({ files }) => files.paths().filter((path) => path.endsWith('.snapshot')));
+  }
+
+  /** Starts member 3, and returns why it does not run. */
+  async refusal(): Promise<string> {
+    const outcome = await this.start(3).catch((error: unknown) => error);
+    return outcome instanceof Error ? outcome.message : this.failures.join();
+  }
+}
+
+describe('the start of a machine on disk', () => {
+  test('replays only what follows the checkpoint, and nothing after a stop', async () => {
+    const world = await Members.started();
+    await world.write(22);
+    world.node(3).crash('none');
+    const unsaved = 25 - (world.disk(3).folders.get(1)?.applied.length ?? 0);
+    expect(unsaved).toSatisfy((count: number) => count > 0 && count < policy.entriesMax);
+    await world.start(3);
+    await world.caughtUp(3);
+    await world.node(3).stop();
+    expect(world.disk(3).machine()).toMatchObject({ commands: unsaved, phase: 'closed', state: { restores: 0 } });
+    await world.start(3);
+    await world.caughtUp(3);
+    expect(world.disk(3).machine().commands).toBe(0);
+  });
+
+  test('refuses a state that is missing, too old or foreign, and accepts its own again', async () => {
+    const world = await Members.started();
+    const { folders } = world.disk(3);
+    const old = folders.get(1);
+    await world.write(25);
+    await world.node(3).stop();
+    const own = folders.get(1);
+    const foreign = world.disk(2).folders.get(1);
+    const faults = {
+      'is missing': undefined,
+      'is too old': old,
+      'belongs to another replica: group 1 of node 2': foreign,
+    };
+    for (const [reason, state] of Object.entries(faults)) {
+      folders.set(1, state);
+      expect(await world.refusal()).toContain(`the state of group 1 in group-1 ${reason}`);
+      await world.node(3).stop();
+      expect(world.disk(3).machine().phase).toBe('closed');
+      world.node(3).crash();
+      world.failures.length = 0;
+    }
+    folders.set(1, own);
+    await world.start(3);
+    await world.caughtUp(3);
+  });
+
+  test('brings an old state up to date if the log has all that it lacks', async () => {
+    const world = await Members.started(() => ({ snapshotting: { policy: { ...policy, keepEntries: 100 } } }));
+    await world.write(10);
+    const old = world.disk(3).folders.get(1);
+    await world.write(25);
+    await world.node(3).stop();
+    world.disk(3).folders.set(1, old);
+    await world.start(3);
+    await world.caughtUp(3);
+    expect(world.disk(3).machine().state.restores).toBe(0);
+  });
+
+  test.each([0, 25])('takes over from a machine in memory, after %i more commands', async (count) => {
+    const world = await Members.started(() => ({ stateMachine: new RecordingMachine() }));
+    await world.write(count);
+    await world.stopAll();
+    for (const id of [1, 2, 3]) await world.start(id);
+    await world.write(1);
+    for (const id of [1, 2, 3]) await world.caughtUp(id);
+    expect(world.snapshotFiles).toEqual([]);
+  });
+
+  test('fails on a storage without folders for machines', async () => {
+    const stateMachine = new DiskMachine(machineDisks()(1));
+    await expect(new RaftNodes().start(1, { stateMachine })).rejects.toThrow('has no machineFolders');
+  });
+});
+
+describe('a checkpoint', () => {
+  test.each([
+    ['hangs', forever],
+    ['finds the disk full', full],
+  ])('that %s leaves the log uncut', async (_, fault) => {
+    const world = await Members.started();
+    world.disk(3).before = fault;
+    await world.write(25);
+    world.node(3).crash('none');
+    world.disk(3).before = () => undefined;
+    await world.start(3);
+    await world.caughtUp(3);
+    expect(world.disk(3).machine()).toMatchObject({ commands: 28, state: { restores: 0 } });
+  });
+
+  test('that fails stops its replica, and no other follows it', async () => {
+    const world = await Members.started();
+    const saved = world.disk(3).folders.get(1);
+    world.disk(3).before = () => Promise.reject(new Error('the disk is broken'));
+    await world.write(12);
+    world.disk(3).before = () => undefined;
+    await world.node(3).stop();
+    expect(world.failures).toEqual([expect.stringContaining('the disk is broken')]);
+    expect(world.disk(3).folders.get(1)).toBe(saved);
+  });
+});
+
+describe('a snapshot of a machine on disk', () => {
+  test('is made only for a replica that needs it, while commands go on, and does not stay', async () => {
+    const world = await Members.started();
+    await world.leaveBehind();
+    expect([1, 2, 3].map((id) => world.disk(id).machine().snapshots)).toEqual([0, 0, 0]);
+    const reading = Promise.withResolvers<void>();
+    world.disk(1).before = (step) => step === 'read' && reading.promise;
+    await world.start(3);
+    await world.until(() => world.disk(1).machine().snapshots > 0);
+    await world.write(25);
+    reading.resolve();
+    await world.caughtUp(3);
+    expect(world.disk(1).machine().snapshots).toBe(1);
+    expect(world.snapshotFiles).toEqual([]);
+  });
+
+  test('reaches a new member however short the log is', async () => {
+    const world = await Members.started(() => ({ snapshotting: {} }));
+    await world.start(4, { members: membersOf(1, 4), join: true });
+    await world.settle(world.node(1).node.addMember(4, 'mem://4:1'));
+    await world.caughtUp(4);
+    expect(world.disk(4).machine()).toMatchObject({ commands: 0, state: { restores: 1 } });
+  });
+
+  test.each(['restore', 'checkpoint'])('is installed again after a power cut in its %s', async (cut) => {
+    const world = await Members.started();
+    await world.leaveBehind();
+    let isReached = false;
+    world.disk(3).before = (step) => (isReached = step === cut) && forever();
+    await world.start(3);
+    await world.until(() => isReached);
+    for (const node of world.all) node.crash('none');
+    world.disk(3).before = () => undefined;
+    await world.start(3);
+    await world.caughtUp(3);
+  });
+
+  test('stays until its checkpoint is synced, also if the process is killed just before that', async () => {
+    const world = await Members.started();
+    await world.leaveBehind();
+    const snapshotsAtSync: number[] = [];
+    world.disk(3).before = (step) =>
+      step === 'sync' && snapshotsAtSync.push(world.snapshotFiles.length) === 1 && forever();
+    await world.start(3);
+    await world.until(() => snapshotsAtSync.length > 0);
+    await world.virtual.advance(200);
+    world.node(3).crash();
+    await world.start(3);
+    await world.caughtUp(3);
+    expect([snapshotsAtSync[1], world.snapshotFiles.length]).toEqual([1, 0]);
+  });
+
+  test.each(['restore', 'checkpoint'])('waits for room if its %s finds the disk full', async (failing) => {
+    const world = await Members.started();
+    await world.leaveBehind();
+    let refusals = 0;
+    world.disk(3).before = (step) => step === failing && ++refusals <= 2 && full();
+    await world.start(3);
+    await world.until(() => refusals > 2);
+    await world.write(1);
+    await world.caughtUp(3);
+  });
+
+  /** Breaks a transfer to member 3 halfway, and lets the leader write further checkpoints. */
+  async function interrupted(): Promise<Members> {
+    const world = await Members.started();
+    await world.leaveBehind();
+    world.disk(1).machine().state.ballast = 300_000;
+    await world.start(3);
+    await world.until(() => world.snapshotFiles.length > 0);
+    await world.virtual.advance(1_000);
+    world.node(3).crash();
+    await world.virtual.advance(3_000);
+    await world.write(25);
+    expect(world.snapshotFiles).toHaveLength(1);
+    return world;
+  }
+
+  test('is resumed although checkpoints have followed it', async () => {
+    const world = await interrupted();
+    await world.start(3);
+    await world.caughtUp(3);
+    expect(world.disk(1).machine().snapshots).toBe(1);
+    expect(world.snapshotFiles).toEqual([]);
+  });
+
+  test('is removed if its replica does not return', async () => {
+    const world = await interrupted();
+    await world.virtual.advance(70_000);
+    expect(world.snapshotFiles).toEqual([]);
+  });
+});

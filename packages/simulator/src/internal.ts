@@ -18,6 +18,7 @@ export { kvRevisionOf, openingPutEntries } from './subjects/kv-access.js';
 export { kvSubject } from './subjects/kv-subject.js';
 export { backupSubject } from './subjects/backup-subject.js';
 export { bankSubject } from './subjects/bank-subject.js';
+export { diskSubject } from './subjects/disk-subject.js';
 export { shopSubject } from './subjects/shop-subject.js';
 export { warehouseSubject } from './subjects/warehouse-subject.js';
 export { ClientHistory, type ClientInput, type ClientOutput } from './workload/client-history.js';

@@ -142,6 +142,10 @@ test.each<[object, string]>([
   [{ machine: shared }, 'machine must be the result of defineMachine, or a function'],
   [{ machine: () => shared }, 'machine must return a new object'],
   [{ machine: () => ({}) }, 'machine must return an object with the methods'],
+  [
+    { machine: () => Object.assign(new Lamps(), { open() {}, checkpoint() {}, close() {} }) },
+    'keeps its state on disk',
+  ],
   [{ calls: () => 'text' }, 'calls must return a Uint8Array'],
   [{ invariants: { typo: true } }, 'invariants.typo must be a function'],
   [{ seeds: 0 }, 'seeds must be an integer ≥ 1'],

@@ -1,6 +1,6 @@
 import type { Command, PinnedSnapshot, StateMachine } from '@flotilla/cluster';
-import { applyChecked, pinChecked } from '@flotilla/cluster/internal';
-import { badArgument } from '@flotilla/errors/internal';
+import { applyChecked, isOnDisk, pinChecked } from '@flotilla/cluster/internal';
+import { badArgument, invalidArgument } from '@flotilla/errors/internal';
 import { InvariantViolation } from '../invariants/invariant.js';
 import { watchingOutsideReads } from './outside-reads.js';
 import { brokenInvariant, type Invariants } from './user-invariants.js';
@@ -25,6 +25,10 @@ export class CheckedByteMachine<Machine extends StateMachine> implements StateMa
     const given = this.inner as Partial<StateMachine> | undefined;
     if (!(['apply', 'snapshot', 'restore'] as const).every((method) => typeof given?.[method] === 'function'))
       throw badArgument('machine', 'return an object with the methods apply, snapshot and restore', given);
+    if (isOnDisk(this.inner)) {
+      const reason = 'machine keeps its state on disk, and real files cannot be simulated';
+      throw invalidArgument('machine', `${reason}. Test it with replicate in temporary folders`);
+    }
     this.#checkInvariants('in a new machine');
   }
 

@@ -65,7 +65,10 @@ export class RunDriver {
       ...cluster,
       world: this.world,
       seed,
-      application: { open: (life) => subject.application.open({ ...life, relays: workload.oneAddress === true }) },
+      application: {
+        ...subject.application,
+        open: (life) => subject.application.open({ ...life, relays: workload.oneAddress === true }),
+      },
       observer: this.checker,
       story: this.story,
       onCrash: (error, place) =>

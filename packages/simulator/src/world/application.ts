@@ -4,9 +4,12 @@ import type { KvGroups } from '@flotilla/kv';
 import { KvEndpoint, startKvNode } from '@flotilla/kv/endpoint';
 import { groupsWithSessions } from '@flotilla/kv/internal/endpoint';
 import type { Runtime } from '@flotilla/runtime';
+import type { Files } from '@flotilla/storage';
 
 /** What runs on the nodes of a simulated cluster. */
 export interface Application {
+  /** Its state machines keep their state on the simulated disk, through the `files` of their process. */
+  readonly isOnDisk?: boolean;
   /** Creates the instance for one process, before its node starts. */
   open(life: ApplicationLife): ApplicationInstance;
 }
@@ -16,6 +19,8 @@ export interface ApplicationLife {
   /** Name of the computer. */
   readonly node: string;
   readonly runtime: Runtime;
+  /** The disk of the computer. The folder that a machine gets in `open` is a path in it. */
+  readonly files?: Files;
   /** The node forwards for clients that cannot reach a leader (default false). */
   readonly relays?: boolean;
 }

@@ -30,6 +30,7 @@ function indexOf(computer: string): number {
 /** The same application, on a node that reports the memory of its computer. */
 export function withMemoryReports(application: Application, layout: ComputerLayout, computer: string): Application {
   return {
+    ...application,
     open: (life) => {
       const instance = application.open(life);
       const started = (node: ClusterNode): void => {

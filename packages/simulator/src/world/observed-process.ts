@@ -12,6 +12,7 @@ import type { MemoryNetwork } from '@flotilla/transport/memory';
 import { noMoveDuringAnElection } from '../invariants/control-plane-rules.js';
 import type { NodeEnd, Observer, ReplicaId } from '../observation/observation.js';
 import type { Application, ApplicationInstance } from './application.js';
+import { simulatedMachineFolders } from './machine-folders.js';
 import { ObservedLog } from './observed-log.js';
 import { observeStateMachine } from './observed-state-machine.js';
 import type { SimulatedDisk } from './simulated-disk.js';
@@ -79,14 +80,17 @@ export class ObservedProcess {
   async #open(): Promise<ClusterNode> {
     const { name, host, runtime, network, disk, config, application } = this.#options;
     const storage = await disk.open(runtime);
-    const instance = application.open({ node: name, runtime });
+    const { files } = disk;
+    const instance = application.open({ node: name, runtime, files });
     this.#instance = instance;
+    const log = async (worker: number): Promise<ObservedLog> =>
+      new ObservedLog(await storage.log(worker), this.#observer, name, this.number);
     const options: ClusterNodeOptions = {
       config,
       transports: [network.transport(host, { runtime })],
-      log: async (worker) => new ObservedLog(await storage.log(worker), this.#observer, name, this.number),
-      snapshots: storage.snapshots,
-      catalog: storage.catalog,
+      ...(application.isOnDisk === true
+        ? { storage: { ...storage, log, machineFolders: simulatedMachineFolders(files) } }
+        : { log, snapshots: storage.snapshots, catalog: storage.catalog }),
       runtime,
       stateMachine: (group) =>
         observeStateMachine(
@@ -122,6 +126,8 @@ export class ObservedProcess {
         observe({ kind: 'group-stopped', replica: this.#replica(group), error });
         // The other groups of the node continue, but its disk cannot be trusted: the operator replaces it.
         if (isFlotillaError(error, 'StorageCorrupt')) this.#failed(error);
+        // A failed write of a machine stops its replica until the operator restarts the process.
+        if (this.#options.application.isOnDisk === true && isFlotillaError(error, 'StorageFailed')) this.#failed(error);
       },
       groupAdded: (group) => observe({ kind: 'group-opened', replica: this.#replica(group) }),
       messageLeaves: (group, message) => observe({ kind: 'message-leaves', replica: this.#replica(group), message }),

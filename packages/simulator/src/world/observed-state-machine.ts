@@ -1,4 +1,5 @@
 import type { Command, StateMachine } from '@flotilla/cluster';
+import { isOnDisk } from '@flotilla/cluster/internal';
 import type { Observer, ReplicaId } from '../observation/observation.js';
 
 /** States are digested at every multiple of this index, which is the same on all replicas. */
@@ -16,8 +17,8 @@ export function observeStateMachine(
 ): StateMachine {
   const apply = machine.apply.bind(machine);
   const restore = machine.restore.bind(machine);
-  /** Index of the last command; undefined right after a restore. */
-  let last: number | undefined = 0;
+  /** Index of the last command; undefined right after a restore, or a start from a checkpoint. */
+  let last: number | undefined = isOnDisk(machine) ? undefined : 0;
   const digest = (index: number): void => {
     const at = replica();
     stateDigest(machine).then(

@@ -1,5 +1,12 @@
 import type { SeedRange, Subject } from '@flotilla/simulator';
-import { backupSubject, bankSubject, kvSubject, shopSubject, warehouseSubject } from '@flotilla/simulator/internal';
+import {
+  backupSubject,
+  bankSubject,
+  diskSubject,
+  kvSubject,
+  shopSubject,
+  warehouseSubject,
+} from '@flotilla/simulator/internal';
 import { InvalidArgumentError } from 'commander';
 
 /** `7`: an integer of 0 or more. */
@@ -40,16 +47,25 @@ export function mode(text: string): 'safety' | 'liveness' {
   throw new InvalidArgumentError('Expected safety or liveness.');
 }
 
-/** What runs on the nodes: the key-value store, or a typed machine. */
-export type SubjectName = 'kv' | 'machine' | 'bank' | 'shop' | 'backups';
+/** What runs on the nodes: the key-value store, a typed machine, or a machine on disk. */
+export type SubjectName = 'kv' | 'machine' | 'bank' | 'shop' | 'backups' | 'disk';
 
 export function subjectName(text: string): SubjectName {
-  if (text === 'kv' || text === 'machine' || text === 'bank' || text === 'shop' || text === 'backups') return text;
-  throw new InvalidArgumentError('Expected kv, machine, bank, shop or backups.');
+  if (
+    text === 'kv' ||
+    text === 'machine' ||
+    text === 'bank' ||
+    text === 'shop' ||
+    text === 'backups' ||
+    text === 'disk'
+  )
+    return text;
+  throw new InvalidArgumentError('Expected kv, machine, bank, shop, backups or disk.');
 }
 
 export function subjectOf(name: SubjectName | undefined): Subject {
   if (name === 'backups') return backupSubject();
+  if (name === 'disk') return diskSubject();
   if (name === 'shop') return shopSubject();
   if (name === 'bank') return bankSubject();
   return name === 'machine' ? warehouseSubject() : kvSubject;

@@ -1,0 +1,20 @@
+import { expect, test } from 'vitest';
+import { simulate } from '../simulate.js';
+import { diskSubject } from './disk-subject.js';
+
+test('a machine on disk applies each call once through power cuts, full disks and moves', async () => {
+  const faults = ['power-cut', 'crash-at-disk-call', 'full-disk', 'replace'];
+  const result = await simulate({
+    subject: diskSubject(),
+    seeds: { from: 1, to: 2 },
+    mode: 'safety',
+    nodes: 4,
+    faults,
+    faultsMs: 40_000,
+    config: { numGroups: 2, replicationFactor: 3, compaction: { entries: 10 } },
+    workload: { clients: 3, pauseMs: 200 },
+    minimiseRuns: 0,
+  });
+  expect(result.violations.map(({ violation }) => violation)).toEqual([]);
+  expect(faults.filter((kind) => (result.counts.get(kind) ?? 0) === 0)).toEqual([]);
+});

@@ -1,0 +1,115 @@
+import { utf8Encode } from '@flotilla/bytes';
+import { utf8Decode } from '@flotilla/bytes/internal';
+import { SessionStateMachine } from '@flotilla/cluster';
+import { invariant, isFlotillaError } from '@flotilla/errors';
+import { timedOut } from '@flotilla/errors/internal';
+import { delay, withDeadline } from '@flotilla/runtime';
+import type { Prng, VirtualRuntime } from '@flotilla/runtime/virtual';
+import { violated } from '../invariants/invariant.js';
+import { ExactlyOnce } from '../invariants/session-rules.js';
+import { DiskLedger } from './disk-ledger.js';
+import type { Subject, Workload, WorkloadContext } from './subject.js';
+
+/** A call to a node that dies never ends, so its client gives up after this time (virtual ms). */
+const ANSWER_MS = 12_000;
+const RETRY_MS = 100;
+/** Enough to reach every group. */
+const KEYS = 32;
+
+/** A machine over bytes that keeps its state on the simulated disk, with clients that call it exactly once. */
+export function diskSubject(): Subject {
+  return {
+    application: {
+      isOnDisk: true,
+      open: ({ files }) => {
+        invariant(files !== undefined, 'a machine on disk gets the files of its node');
+        return { stateMachine: () => new SessionStateMachine(new DiskLedger(files)) };
+      },
+    },
+    raisesLevelAtOnce: true,
+    invariants: () => [new ExactlyOnce()],
+    workload: (context) => new LedgerWorkload(context),
+  };
+}
+
+/** Each call appends a line of its own. At rest, no line may be there twice, and each must be where its answer said. */
+class LedgerWorkload implements Workload {
+  readonly undecided = 0;
+  operations = 0;
+  readonly #context: WorkloadContext;
+  readonly #runtime: VirtualRuntime;
+  readonly #clients: Promise<void>[] = [];
+  /** The number of each line; undefined if its call has definitely failed. */
+  readonly #answers = new Map<string, number | undefined>();
+  #isStopped = false;
+
+  constructor(context: WorkloadContext) {
+    this.#context = context;
+    this.#runtime = context.cluster.world.createRuntime();
+  }
+
+  async start(): Promise<void> {
+    const { plan, prng, cluster } = this.#context;
+    for (let number = 1; number <= plan.clients; number++) this.#clients.push(this.#client(prng.fork(number)));
+    for (const client of this.#clients) cluster.background('client', client);
+  }
+
+  async #client(prng: Prng): Promise<void> {
+    while (!this.#isStopped) {
+      await delay(this.#runtime, prng.integer(1, 2 * this.#context.plan.pauseMs));
+      await this.#append(prng.integer(0, KEYS), prng);
+    }
+  }
+
+  /** Calls any node that runs. Resolves to whether it has answered. */
+  async #append(key: number, prng: Prng): Promise<boolean> {
+    const nodes = [...this.#context.cluster.nodes.values()].flatMap(({ running }) => running ?? []);
+    if (nodes.length === 0) return false;
+    const line = `${++this.operations}`;
+    const deadline = { ms: ANSWER_MS, expired: (): Error => timedOut('call', ANSWER_MS) };
+    try {
+      const call = (): Promise<Uint8Array> => prng.pick(nodes).call(`key ${key}`, utf8Encode(line));
+      this.#answers.set(line, Number(utf8Decode(await withDeadline(this.#runtime, deadline, call))));
+      return true;
+    } catch (error) {
+      if (!isFlotillaError(error) || error.code === 'Internal') throw error;
+      if (error.outcome === 'definite') this.#answers.set(line, undefined);
+      return false;
+    }
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await Promise.all(this.#clients);
+  }
+
+  async probe(): Promise<void> {
+    const prng = this.#context.prng.fork('probe');
+    const untilAnswered = async (key: number): Promise<void> => {
+      while (!(await this.#append(key, prng))) await delay(this.#runtime, RETRY_MS);
+    };
+    await Promise.all(Array.from({ length: KEYS }, (_, key) => untilAnswered(key)));
+  }
+
+  check(): void {
+    const { cluster } = this.#context;
+    const numbers = new Map<string, number>();
+    for (const group of cluster.groups.slice(1)) {
+      const machine = cluster.leader(group)?.running?.stateMachine(group);
+      invariant(machine instanceof SessionStateMachine, `group ${group} has a leader at rest`);
+      for (const [at, line] of (machine.inner as DiskLedger).lines.entries()) {
+        if (numbers.has(line)) violated('exactly-once', `call ${line} was applied twice`);
+        numbers.set(line, at + 1);
+      }
+    }
+    for (const [line, answer] of this.#answers) {
+      if (numbers.get(line) === answer) continue;
+      const told = answer === undefined ? 'was refused' : `was answered with line ${answer}`;
+      violated('exactly-once', `call ${line} ${told}, and its line in the ledger is ${numbers.get(line) ?? 'missing'}`);
+    }
+  }
+
+  close(): Promise<void> {
+    return Promise.resolve();
+  }
+}

@@ -42,9 +42,13 @@ async function copyWithHash(from: string, to: string): Promise<string> {
 function addOwnTables(path: string, origin: string): void {
   const database = new DatabaseSync(path);
   try {
-    const schema = database.prepare("SELECT sql FROM sqlite_schema WHERE sql NOT NULL AND name != 'flotilla_state'");
+    const schema = database.prepare(
+      "SELECT sql FROM sqlite_schema WHERE sql NOT NULL AND name != 'flotilla_state' AND name NOT GLOB 'sqlite_*'",
+    );
     for (const { sql } of schema.all() as { readonly sql: string }[]) kindOf(sql);
     database.exec(`PRAGMA journal_mode = DELETE; BEGIN; ${OWN_TABLES}`);
+    // Only Deno's SQLite reads these statistics, so it would visit rows in another order than Node's.
+    database.exec('DROP TABLE IF EXISTS sqlite_stat4');
     database.prepare('INSERT INTO flotilla_state VALUES (?, 0, NULL)').run(origin);
     database.exec('COMMIT');
   } finally {

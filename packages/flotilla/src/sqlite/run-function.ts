@@ -9,6 +9,8 @@ export function runFunction<T>(connection: SqlConnection, run: (db: Database) =>
   let hasEnded = false;
   const checkCall = (sql: string): void => {
     check('sql', sql, TEXT);
+    // SQLite would ignore the rest, and Deno can crash on it.
+    if (sql.includes('\0')) throw invalidArgument('sql', 'SQL must not have a NUL character');
     if (hasEnded) throw invalidArgument('db', 'can be used only until its command or query returns');
   };
   const prepare = <Row>(sql: string, { readBigInts = false } = {}): Statement<Row> => {

@@ -35,6 +35,8 @@ const WRONG_PARAMETER = 25;
  * (sqlite.org/rescode.html). Any other depends on this computer.
  */
 const STATEMENT_ERRORS: ReadonlySet<number> = new Set([1, 18, 19, 20, WRONG_PARAMETER]);
+/** SQLITE_CORRUPT_VTAB. A program causes it when it lets a full-text index differ from its external content. */
+const INDEX_OUT_OF_STEP = 267;
 /** Raft's log makes commands durable, so a commit needs no sync of its own. The cache has 16 MiB. */
 const SETUP = `PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA wal_autocheckpoint = 0;
   PRAGMA journal_size_limit = 67108864; PRAGMA cache_size = -16384; PRAGMA foreign_keys = ON;
@@ -51,6 +53,8 @@ const THIS_COMPUTER: Surroundings = {
 export class SqlConnection {
   /** Such an error may have rolled back all commands since the last checkpoint. */
   failure: FlotillaError | undefined;
+  /** Whether this runtime reads a text only up to its first NUL character, as Deno does. */
+  readonly cutsTextAtNul: boolean;
   readonly #path: string;
   readonly #database: DatabaseSync;
   readonly #unchanged = new DatabaseSync(':memory:');
@@ -59,6 +63,8 @@ export class SqlConnection {
     CACHED_CHARACTERS_MAX,
     (sql) => STATEMENT_CHARACTERS + sql.length,
   );
+  readonly #ofSchema = new Map<unknown, string>();
+  #schemaChanges = 0;
   #surroundings = THIS_COMPUTER;
 
   constructor(path: string) {
@@ -71,6 +77,7 @@ export class SqlConnection {
         (name, args) => this.#builtIn(name, args),
       );
       this.#database.exec(SETUP);
+      this.cutsTextAtNul = this.#builtIn('char', [0n]) === '';
     } catch (error) {
       this.close();
       throw this.#failed(error);
@@ -87,15 +94,34 @@ export class SqlConnection {
     }
   }
 
+  /** Computes a text once for each schema. */
+  ofSchema(compute: (connection: SqlConnection) => string): string {
+    let text = this.#ofSchema.get(compute);
+    if (text === undefined) this.#ofSchema.set(compute, (text = compute(this)));
+    return text;
+  }
+
+  /** Runs commands, and undoes them all. */
+  asTrial(run: () => void): void {
+    const schemaChanges = this.#schemaChanges;
+    this.own('SAVEPOINT trial');
+    run();
+    this.own('ROLLBACK TO trial');
+    this.own('RELEASE trial');
+    if (this.#schemaChanges !== schemaChanges) this.#forgetSchema();
+  }
+
   /** Runs the statements of one command, and undoes them if it throws. */
   asCommand<T>(run: () => T): T {
     // `changes()` and `last_insert_rowid()` must not tell what this connection did before.
     this.own('REPLACE INTO flotilla_reset VALUES (0)');
+    const schemaChanges = this.#schemaChanges;
     this.own('SAVEPOINT command');
     try {
       return run();
     } catch (error) {
       this.own('ROLLBACK TO command');
+      if (this.#schemaChanges !== schemaChanges) this.#forgetSchema();
       throw error;
     } finally {
       this.own('RELEASE command');
@@ -112,8 +138,7 @@ export class SqlConnection {
     if (fromStatement(sql.slice(statement.sourceSQL.length)) !== '')
       throw invalidArgument('sql', `${shown(sql)} has several statements; use exec for those`);
     const compiled = { statement, kind, returnsRows: /\bRETURNING\b/i.test(sql) };
-    // Whether a change of the schema compiles depends on the schema, so a cached one would behave differently.
-    if (kind !== 'schema') this.#compiled.set(sql, compiled);
+    this.#compiled.set(sql, compiled);
     return compiled;
   }
 
@@ -130,6 +155,7 @@ export class SqlConnection {
     this.#surroundings = surroundings;
     try {
       const { statement, kind, returnsRows } = this.compile(sql);
+      if (kind === 'schema') this.#forgetSchema();
       statement.setReadBigInts(readBigInts || !returnsRows);
       const rows = returnsRows ? this.watched(() => statement.all(...parameters)) : [];
       const counts = returnsRows
@@ -139,7 +165,11 @@ export class SqlConnection {
       return { rows, changes, lastInsertRowid, outcome: kind === 'rows' ? `${changes} ${lastInsertRowid}` : '' };
     } catch (error) {
       // Node and Deno report wrong parameters in different ways, so such a write must not reach the replicas.
-      if ((resultCodeOf(error) ?? WRONG_PARAMETER) === WRONG_PARAMETER) throw error;
+      if ((resultCodeOf(error) ?? WRONG_PARAMETER) === WRONG_PARAMETER || resultCodeOf(error) === INDEX_OUT_OF_STEP) {
+        // Node checks the names of parameters only in a statement's first run.
+        this.#compiled.delete(sql);
+        throw error;
+      }
       return { rows: [], changes: 0n, lastInsertRowid: 0n, outcome: 'failed', error: error as Error };
     } finally {
       this.#surroundings = THIS_COMPUTER;
@@ -153,7 +183,9 @@ export class SqlConnection {
       return call();
     } catch (error) {
       const code = resultCodeOf(error);
-      throw code === undefined || STATEMENT_ERRORS.has(code) ? error : this.#failed(error);
+      throw code === undefined || code === INDEX_OUT_OF_STEP || STATEMENT_ERRORS.has(code & 0xff)
+        ? error
+        : this.#failed(error);
     }
   }
 
@@ -161,6 +193,12 @@ export class SqlConnection {
   close(): void {
     this.#unchanged.close();
     this.#database.close();
+  }
+
+  /** On Deno, a compiled `SELECT *` would keep its old columns, and return values under the wrong names. */
+  #forgetSchema(): void {
+    this.#schemaChanges++;
+    for (const cache of [this.#compiled, this.#own, this.#ofSchema]) cache.clear();
   }
 
   #builtIn(name: string, args: readonly SqlValue[]): SqlValue {
@@ -187,6 +225,7 @@ export class SqlConnection {
   }
 }
 
+/** The extended code, whose lowest byte is the primary one. */
 function resultCodeOf(error: unknown): number | undefined {
-  return isError(error) && 'errcode' in error && typeof error.errcode === 'number' ? error.errcode & 0xff : undefined;
+  return isError(error) && 'errcode' in error && typeof error.errcode === 'number' ? error.errcode : undefined;
 }

@@ -1,5 +1,6 @@
 import type { DatabaseSync } from 'node:sqlite';
 import { isBytes } from '@flotilla/errors/internal';
+import { EXACT_MATH } from './exact-math.js';
 import type { SqlValue } from './sqlite-api.js';
 
 /** Where the running statement gets what would differ between replicas. Each method may throw to refuse it. */
@@ -28,7 +29,7 @@ interface WithFunctions {
 }
 
 /**
- * Replaces SQLite's functions of chance and time, also in defaults, triggers and views.
+ * Replaces SQLite's functions of chance and time, also in defaults, triggers and views, and adds those of `EXACT_MATH`.
  *
  * @param builtIn Calls the function of that name on a connection where it is not replaced
  */
@@ -45,6 +46,14 @@ export function replaceFunctions(
     );
   const now = (byText?: string): string => new Date(surroundings().now(byText)).toISOString();
 
+  if (builtIn('sqlite_compileoption_used', ['ENABLE_MATH_FUNCTIONS']) === 0n) {
+    for (const [name, compute] of Object.entries(EXACT_MATH))
+      (database as DatabaseSync & WithFunctions).function(
+        name,
+        { deterministic: true, useBigIntArguments: true },
+        compute,
+      );
+  }
   define('random', false, () => Buffer.from(surroundings().randomBytes(8)).readBigInt64BE());
   define('randomblob', false, (length) => surroundings().randomBytes(Math.max(1, Math.trunc(Number(length)) || 1)));
   for (const [name, format] of Object.entries(CURRENT)) define(name, false, () => builtIn(format, [now()]));

@@ -13,7 +13,7 @@ const REFUSED: readonly (readonly [RegExp, string])[] = [
   [/\bINITIALLY\s+DEFERRED\b/i, 'a deferred constraint would be checked only after the command was acknowledged'],
   [/^CREATE\s+(TEMP(ORARY)?\b|(\w+\s+){1,5}_?temp_?\s*\.)/i, 'a temporary object would be lost at a restart'],
   [
-    /\b_?(flotilla_(state|reset)|dbstat|sqlite_(dbpage|stmt)|pragma_\w+)_?\b|\b(total_changes|sqlite_(version|source_id|offset|compileoption_\w+))\s*\(/i,
+    /\b_?(flotilla_(state|reset)|dbstat|sqlite_(dbpage|stmt|stat\d)|pragma_\w+)_?\b|\b(total_changes|sqlite_(version|source_id|offset|compileoption_\w+))\s*\(/i,
     'it uses a table or a function that differs between replicas',
   ],
 ];
@@ -36,9 +36,14 @@ export function fromStatement(sql: string): string {
   return sql.replace(BEFORE_STATEMENT, '');
 }
 
+/** SQLite also takes a string as a name, where no string may stand. */
+function isName(quoted: string, next: string | undefined): boolean {
+  return /^(["`[]|'flotilla_(state|reset)')/i.test(quoted) || (quoted.startsWith("'") && next === '.');
+}
+
 /** Drops comments and strings, and marks quoted names so that they do not look like keywords. */
 function wordsOf(sql: string): string {
-  return sql.replaceAll(QUOTED, (text) =>
-    /^["`[]/.test(text) ? ` _${text.slice(1, -1).replaceAll(/\W/g, '_')}_ ` : ' ',
+  return sql.replaceAll(QUOTED, (text, at: number) =>
+    isName(text, sql[at + text.length]) ? ` _${text.slice(1, -1).replaceAll(/\W/g, '_')}_ ` : ' ',
   );
 }

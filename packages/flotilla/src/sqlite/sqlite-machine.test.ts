@@ -96,6 +96,9 @@ test('what cannot be replicated is refused, and changes nothing', async () => {
     "INSERT INTO t VALUES (datetime(0, 'localtime'))",
     "INSERT INTO t VALUES ('now')",
     'INSERT INTO t (rowid) VALUES (9223372036854775807)',
+    'INSERT INTO t VALUES (1); UPDATE t SET rowid = 9223372036854775807',
+    "CREATE TABLE 'temp'.u (a)",
+    'INSERT INTO t VALUES (1)\0',
   ];
   for (const sql of refused) expect(() => command((db) => db.exec(sql)), sql).toThrow('InvalidArgument');
   expect(() => command(async (db) => insert('a')(db))).toThrow('must be synchronous');
@@ -104,6 +107,35 @@ test('what cannot be replicated is refused, and changes nothing', async () => {
   expect(() => query(insert('a'))).toThrow('only a command');
   expect(rows()).toEqual([]);
   command((db) => db.exec("INSERT INTO t VALUES ('or rollback; total_changes()')"));
+});
+
+test('ambiguous names of parameters are refused each time, since a replica would refuse them', async () => {
+  const { command } = await opened('CREATE TABLE t (a, b)');
+  const run: Run = (db) => db.prepare('INSERT INTO t VALUES (:a, $a)').run({ a: 1 });
+  for (let time = 0; time < 2; time++) expect(() => command(run)).toThrow('conflicting names');
+});
+
+test('a full-text index that lacks a row of its content fails the command, and not the replica', async () => {
+  const { command, rows } = await opened('CREATE TABLE t (a); CREATE VIRTUAL TABLE words USING fts5(a, content = t)');
+  expect(() => command((db) => db.exec("INSERT INTO t VALUES ('a'); DELETE FROM words"))).toThrow('malformed');
+  command(insert('b'));
+  expect(rows()).toEqual([{ a: 'b' }]);
+});
+
+test('a table is rebuilt together with those that refer to it, and never at the cost of their rows', async () => {
+  const { command, rows } = await opened(`CREATE TABLE p (id PRIMARY KEY); INSERT INTO p VALUES ('a');
+    CREATE TABLE t (a REFERENCES P ON DELETE CASCADE); INSERT INTO t VALUES ('a')`);
+  const rebuild = (child: string) => (db: Database) =>
+    db.exec(`CREATE TABLE new_p (id TEXT PRIMARY KEY); INSERT INTO new_p SELECT * FROM p; ${child};
+      DROP TABLE p; ALTER TABLE new_p RENAME TO p`);
+  expect(() => command(rebuild(''))).toThrow('rows of "t"');
+  command(
+    rebuild(`CREATE TABLE new_t (a REFERENCES new_p ON DELETE CASCADE); INSERT INTO new_t SELECT * FROM t;
+      DROP TABLE t; ALTER TABLE new_t RENAME TO t`),
+  );
+  expect(rows()).toEqual([{ a: 'a' }]);
+  command((db) => db.exec('DELETE FROM p'));
+  expect(rows()).toEqual([]);
 });
 
 test('writes apply only to the state that they were computed from, and a replica that differs stops', async () => {

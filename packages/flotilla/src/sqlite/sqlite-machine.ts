@@ -120,8 +120,9 @@ export class SqliteMachine implements StateMachine {
       true,
     );
     if (written.outcome === outcome && taken === randoms.length) return;
+    const why = written.error === undefined ? '' : ` (${written.error.message})`;
     throw new Error(
-      `${shown(write.sql)} had another result here than on member ${member}. This member has another version of SQLite, ` +
+      `${shown(write.sql)} had another result here${why} than on member ${member}. This member has another version of SQLite, ` +
         'or its file was damaged or edited',
       { cause: written.error },
     );

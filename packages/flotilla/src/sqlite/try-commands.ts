@@ -28,39 +28,20 @@ export function tryCommands<Call extends { readonly run: (db: Database) => unkno
   const results = new Map<Call, PromiseSettledResult<unknown>>();
   const commands: RecordedWrite[][] = [];
   const endsAt = systemRuntime.now() + BATCH_MS;
-  const indexedSql = indexedSqlOf(connection);
   let bytes = 0;
-  connection.own('SAVEPOINT trial');
-  for (const call of calls) {
-    const recorder = new WriteRecorder(connection, indexedSql);
-    try {
-      const value = connection.asCommand(() => runFunction(connection, call.run, recorder));
-      results.set(call, { status: 'fulfilled', value });
-      if (recorder.writes.length > 0) commands.push(recorder.writes);
-      bytes += recorder.bytes;
-    } catch (reason) {
-      results.set(call, { status: 'rejected', reason });
+  connection.asTrial(() => {
+    for (const call of calls) {
+      const recorder = new WriteRecorder(connection);
+      try {
+        const value = connection.asCommand(() => runFunction(connection, call.run, recorder));
+        results.set(call, { status: 'fulfilled', value });
+        if (recorder.writes.length > 0) commands.push(recorder.writes);
+        bytes += recorder.bytes;
+      } catch (reason) {
+        results.set(call, { status: 'rejected', reason });
+      }
+      if (bytes >= BATCH_BYTES || systemRuntime.now() >= endsAt) break;
     }
-    if (bytes >= BATCH_BYTES || systemRuntime.now() >= endsAt) break;
-  }
-  connection.own('ROLLBACK TO trial');
-  connection.own('RELEASE trial');
+  });
   return { results, commands };
-}
-
-/** The SQL of all indexes, and of each table from its first generated column on. It is read once for each schema. */
-function indexedSqlOf(connection: SqlConnection): () => string {
-  let known = { version: -1n, sql: '' };
-  return () => {
-    const version = connection.own<{ schema_version: bigint }>('PRAGMA schema_version')[0]?.schema_version ?? 0n;
-    if (version === known.version) return known.sql;
-    const schema = connection.own<{ type: string; sql: string }>(
-      "SELECT type, sql FROM sqlite_schema WHERE type IN ('index', 'table') AND sql NOT NULL",
-    );
-    known = {
-      version,
-      sql: schema.map(({ type, sql }) => (type === 'index' ? sql : /\bAS\s*\([^]*/i.exec(sql)?.[0])).join('\n'),
-    };
-    return known.sql;
-  };
 }

@@ -1,8 +1,10 @@
 import { decode, encode } from '@flotilla/bytes/internal';
 import { invalidArgument, limitExceeded, shown } from '@flotilla/errors/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
+import { cascadingReferences, hasTable, isIndexed, tableWithoutFreeRowids } from './schema-checks.js';
 import type { SqlConnection, Written } from './sql-connection.js';
 import type { Surroundings } from './sql-functions.js';
+import { fromStatement } from './sql-rules.js';
 import type { SqlParameters, SqlValue } from './sqlite-api.js';
 import { type RecordedWrite, WRITE, type Write } from './sqlite-entry.js';
 
@@ -10,8 +12,6 @@ import { type RecordedWrite, WRITE, type Write } from './sqlite-entry.js';
 const COMMAND_BYTES_MAX = 2 * 1_048_576;
 /** What a write, or a random value, takes in an entry besides its own bytes, at most. */
 const FRAMING_BYTES = { write: 48, random: 3 } as const;
-/** Beyond this rowid, SQLite picks new ones at random (sqlite.org/autoinc.html). */
-const ROWID_MAX = 2n ** 63n - 1n;
 
 /** Runs the writes of one command, and records them for the replicas. */
 export class WriteRecorder {
@@ -20,13 +20,10 @@ export class WriteRecorder {
   /** An error that left a write unrecorded. The command fails with it, even if it has caught it. */
   refusal: Error | undefined;
   readonly #connection: SqlConnection;
-  readonly #indexedSql: () => string;
   readonly #nowMs = Math.floor(systemRuntime.wallClock());
 
-  /** @param indexedSql The expressions of the schema whose results SQLite stores, and computes again later */
-  constructor(connection: SqlConnection, indexedSql: () => string) {
+  constructor(connection: SqlConnection) {
     this.#connection = connection;
-    this.#indexedSql = indexedSql;
   }
 
   write(sql: string, parameters: SqlParameters, readBigInts: boolean): Written {
@@ -38,6 +35,9 @@ export class WriteRecorder {
   #record(given: Write, readBigInts: boolean): Written {
     const write = encode(WRITE, given);
     this.#count(write.length + FRAMING_BYTES.write);
+    if (this.#connection.cutsTextAtNul && [...given.values, ...(given.named?.values() ?? [])].some(hasNul))
+      throw refused(given, 'this runtime would read a text only up to its NUL character; store it as a Uint8Array');
+    const references = /^DROP\b/i.test(fromStatement(given.sql)) ? cascadingReferences(this.#connection) : [];
     const randoms: Uint8Array[] = [];
     const askedForNow = new Set<string>();
     const surroundings: Surroundings = {
@@ -58,9 +58,17 @@ export class WriteRecorder {
     // What the replicas will decode is what runs here.
     const written = this.#connection.write(decode(WRITE, write), surroundings, readBigInts);
     if (this.refusal !== undefined) throw this.refusal;
-    if (written.lastInsertRowid === ROWID_MAX) throw refused(given, 'after this rowid, SQLite would pick random ones');
+    const full = tableWithoutFreeRowids(this.#connection);
+    if (full !== undefined)
+      throw refused(given, `${shown(full)} would have the largest rowid, after which SQLite picks random ones`);
+    const broken = references.find(({ parent }) => !hasTable(this.#connection, parent));
+    if (broken !== undefined)
+      throw refused(
+        given,
+        `it would delete or change the rows of ${shown(broken.child)} that refer to it; rebuild or drop that table first`,
+      );
     for (const name of askedForNow) {
-      if (!new RegExp(`\\b${name}\\s*\\(`, 'i').test(this.#indexedSql())) continue;
+      if (!isIndexed(this.#connection, name)) continue;
       throw refused(
         given,
         `an index or a generated column uses ${name}(), which the present time could corrupt; pass it CURRENT_TIMESTAMP`,
@@ -96,6 +104,10 @@ function writeOf(sql: string, parameters: SqlParameters): Write {
     named: new Map(Object.entries(first as Record<string, SqlValue>)),
     values: parameters.slice(1) as SqlValue[],
   };
+}
+
+function hasNul(value: SqlValue): boolean {
+  return typeof value === 'string' && value.includes('\0');
 }
 
 function refused({ sql }: Write, reason: string): Error {

@@ -18,6 +18,7 @@ import { MACHINE_TIMERS } from './machines/timers-command.js';
 import { BACKUP } from './puts/backup-command.js';
 import { DATA } from './puts/data-command.js';
 import { ONE_GROUP, PUTS, TOGETHER } from './puts/puts-command.js';
+import { SQLITE } from './sqlite/sqlite-command.js';
 import { HTTP, TOKENS } from './web/web-command.js';
 
 /** The benchmarks behind docs/reference/performance.md. */
@@ -44,6 +45,7 @@ export const MEASUREMENTS: readonly Measurement[] = [
   SNAPSHOT,
   RESTART,
   BACKUP,
+  SQLITE,
   IDLE,
   CORE,
 ];

@@ -10,6 +10,7 @@ import { VERSION } from '@flotilla/node/internal';
  * @throws {FlotillaError} InvalidArgument. The stream fails with Timeout if a group has no quorum
  * @example
  * import { writeFile } from 'node:fs/promises';
+ * import { backup } from 'flotilla';
  *
  * await writeFile('monday.backup', backup(db), { mode: 0o600, flush: true });
  */

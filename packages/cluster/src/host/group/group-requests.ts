@@ -64,6 +64,7 @@ export class GroupRequests {
   readonly #queuedConfChanges: { readonly change: ConfChange | ConfChangeV2; readonly sink: ConfChangeSink }[] = [];
   #readContext = 0;
   #isHeld = false;
+  #isPaused = false;
   #readsNeedQuorum = false;
 
   constructor(group: RequestingGroup, lease: ReadLease, { now, random }: Record<'now' | 'random', () => number>) {
@@ -174,6 +175,12 @@ export class GroupRequests {
     this.#group.wake();
   }
 
+  /** Keeps proposals in the queue for a moment, to slow them down. It does not affect `holdProposals`. */
+  pauseProposals(isPaused: boolean): void {
+    this.#isPaused = isPaused;
+    if (!isPaused && this.#queue.size > 0) this.#group.wake();
+  }
+
   /** Has a quorum confirm the reads of the next turn, also where a lease would trust the clock. */
   bypassLease(): void {
     this.#readsNeedQuorum = true;
@@ -250,7 +257,7 @@ export class GroupRequests {
 
   /** Passes the queued requests to the core. */
   flush(): void {
-    if (this.#queue.size > 0 && !this.#isHeld && !this.#isTransferring) this.#propose();
+    if (this.#queue.size > 0 && !this.#isHeld && !this.#isPaused && !this.#isTransferring) this.#propose();
     if (this.#queuedConfChanges.length > 0) this.#proposeConfChanges();
     if (this.reads.hasNew) this.#requestReadIndex();
   }

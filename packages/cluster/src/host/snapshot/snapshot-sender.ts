@@ -124,6 +124,11 @@ export class SnapshotSender {
     return oldest;
   }
 
+  /** Whether a snapshot of the group is being written for a peer, or sent. */
+  isSending(group: number): boolean {
+    return [...this.#running.values()].some((running) => running.group === group && running.index !== undefined);
+  }
+
   async #run(request: SnapshotRequest, key: string, running: Running): Promise<TransferEnd> {
     const { signal } = running.abort;
     const failures = this.#failures.get(key) ?? 0;

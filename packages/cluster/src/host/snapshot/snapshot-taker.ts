@@ -3,6 +3,7 @@ import { Semaphore } from '../async/task-queues.js';
 import type { Group } from '../group/group.js';
 import { isOnDisk, pinChecked } from '../group/machine-checks.js';
 import { appliedMark } from './applied-mark.js';
+import { CatchUpPace } from './catch-up-pace.js';
 import type { DiskStates } from './disk-states.js';
 import { FollowerNeeds } from './follower-needs.js';
 import { IdleLogs } from './idle-logs.js';
@@ -31,6 +32,7 @@ export class SnapshotTaker {
   readonly #running = new Map<number, Promise<SnapshotMark>>();
   readonly #followers: FollowerNeeds;
   readonly #idle: IdleLogs;
+  readonly #pace: CatchUpPace;
   /** The log that may follow each snapshot. It is computed once, because that reads all groups. */
   readonly #allowances = new WeakMap<StoredSnapshot, LogSize>();
 
@@ -41,6 +43,7 @@ export class SnapshotTaker {
     this.#sender = sender;
     this.#slots = new Semaphore(context.options.takesMax);
     this.#followers = new FollowerNeeds(context.runtime);
+    this.#pace = new CatchUpPace(context.runtime);
     this.shrunk = new ShrunkStates(context.runtime, context.options.policy.bytesMax, (group) => this.#release(group));
     this.#idle = new IdleLogs(context.runtime, (group) => this.request(group));
   }
@@ -49,6 +52,7 @@ export class SnapshotTaker {
   stop(): void {
     this.shrunk.stop();
     this.#idle.stop();
+    this.#pace.stop();
   }
 
   /** Takes a snapshot if the policy says so. Call it after the group applied entries. */
@@ -58,6 +62,7 @@ export class SnapshotTaker {
     const bytes = group.delivery.bytesSinceSnapshot;
     const isDue = entries >= policy.entriesMax || bytes >= policy.bytesMax;
     if (isOnDisk(group.machine)) {
+      this.#pace.applied(group, this.#sender.isSending(group.id));
       if (isDue || bytes >= CHECKPOINT_BYTES || group.log.firstIndex() === 1) this.request(group);
       return;
     }
@@ -185,10 +190,11 @@ export class SnapshotTaker {
     return this.#compactLog(group, mark, Math.max(least, this.#compactionIndex(group, unneeded, policy)));
   }
 
-  /** A slow follower may keep up to `bytesMax` from being compacted, unless the policy has fixed limits. */
+  /** A slow follower may keep `bytesMax` from being compacted, and what came during its snapshot, unless the policy has fixed limits. */
   #keptForFollowersAfter(group: Group, { logPercent = 0, bytesMax }: SnapshotPolicy): number {
     if (logPercent === 0) return Infinity;
-    return Math.max(this.#followers.neededAfter(group), group.log.compactionIndexKeeping(Infinity, bytesMax));
+    const bytes = bytesMax + Math.min(this.#pace.heldBytes(group), 4 * bytesMax);
+    return Math.max(this.#followers.neededAfter(group), group.log.compactionIndexKeeping(Infinity, bytes));
   }
 
   #compactLog(group: Group, mark: SnapshotMark, cut: number): Promise<void> {

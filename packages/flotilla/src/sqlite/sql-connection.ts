@@ -161,6 +161,7 @@ export class SqlConnection {
       const counts = returnsRows
         ? this.own('SELECT changes() AS changes, last_insert_rowid() AS lastInsertRowid')[0]
         : this.watched(() => statement.run(...parameters));
+      if (kind === 'schema') this.#announceSavepoints();
       const { changes, lastInsertRowid } = counts as Written;
       return { rows, changes, lastInsertRowid, outcome: kind === 'rows' ? `${changes} ${lastInsertRowid}` : '' };
     } catch (error) {
@@ -193,6 +194,15 @@ export class SqlConnection {
   close(): void {
     this.#unchanged.close();
     this.#database.close();
+  }
+
+  /**
+   * SQLite tells a new virtual table of a rollback only if a savepoint has begun since it was created. A full-text index
+   * would otherwise keep its pending rows, and later write them to tables that are gone.
+   */
+  #announceSavepoints(): void {
+    this.own('SAVEPOINT created');
+    this.own('RELEASE created');
   }
 
   /** On Deno, a compiled `SELECT *` would keep its old columns, and return values under the wrong names. */

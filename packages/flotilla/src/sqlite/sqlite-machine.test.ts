@@ -115,6 +115,12 @@ test('ambiguous names of parameters are refused each time, since a replica would
   for (let time = 0; time < 2; time++) expect(() => command(run)).toThrow('conflicting names');
 });
 
+test('one command creates and fills a full-text index', async () => {
+  const { command, query } = await opened('CREATE TABLE t (a)');
+  command((db) => db.exec("CREATE VIRTUAL TABLE words USING fts5(a); INSERT INTO words VALUES ('a')"));
+  expect(query((db) => db.prepare("SELECT * FROM words('a')").all())).toEqual([{ a: 'a' }]);
+});
+
 test('a full-text index that lacks a row of its content fails the command, and not the replica', async () => {
   const { command, rows } = await opened('CREATE TABLE t (a); CREATE VIRTUAL TABLE words USING fts5(a, content = t)');
   expect(() => command((db) => db.exec("INSERT INTO t VALUES ('a'); DELETE FROM words"))).toThrow('malformed');

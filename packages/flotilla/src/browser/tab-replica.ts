@@ -92,12 +92,16 @@ export async function runReplica(options: ReplicaOptions, lost: AbortSignal): Pr
 
 /** Replaces the snapshot of a state that has halved. A node does that by itself only for megabytes, and after the tabs rest. */
 async function snapshotWhenShrunk({ node, groups }: KvNode, runtime: Runtime, lost: AbortSignal): Promise<void> {
+  // If it fails, the old snapshot stays until the log has grown.
+  const snapshot = (): Promise<unknown> => node.snapshotNow(DATA_GROUP).catch(() => undefined);
   for (let peak = 0; !lost.aborted; await delay(runtime, SIZE_CHECK_MS)) {
     const bytes = groups.machine(DATA_GROUP)?.bytes ?? 0;
     const hasShrunk = 2 * bytes + LOG_BYTES < peak;
     peak = hasShrunk ? bytes : Math.max(peak, bytes);
-    // If it fails, the old snapshot stays until the log has grown.
-    if (hasShrunk) await node.snapshotNow(DATA_GROUP).catch(() => undefined);
+    if (!hasShrunk) continue;
+    // The first call may only join a snapshot of the large state. Otherwise the second one has nothing to write.
+    await snapshot();
+    await snapshot();
   }
 }
 

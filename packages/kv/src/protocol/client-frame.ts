@@ -200,6 +200,16 @@ class FrameWriter {
     return this.writer.cut();
   }
 
+  /** Takes the last message, which begins at `offset`, as a frame of its own. The frame may be kept for long. */
+  takeLast(offset: number): Uint8Array | undefined {
+    // A short frame is copied, or it would keep the array in memory that it shares with those of other connections.
+    if (offset === 0) return this.length < SHARED_BYTES ? this.take()?.slice() : this.take();
+    const frame = this.writer.view().slice(offset - FRAME_HEADER.length);
+    frame.set(FRAME_HEADER);
+    this.writer.truncate(offset);
+    return frame;
+  }
+
   /** Begins a frame, unless one is begun. A frame that stays without messages is a heartbeat. */
   beginFrame(): void {
     if (this.writer.length > 0) return;
@@ -272,16 +282,6 @@ export class ClientFrameWriter extends FrameWriter {
 const ANSWER_BODY = /* @__PURE__ */ new ByteWriter(0);
 
 export class ServerFrameWriter extends FrameWriter {
-  /** Takes the last message, which begins at `offset`, as a frame of its own. The frame may be kept for long. */
-  takeLast(offset: number): Uint8Array | undefined {
-    // A short frame is copied, or it would keep the array in memory that it shares with those of other connections.
-    if (offset === 0) return this.length < SHARED_BYTES ? this.take()?.slice() : this.take();
-    const frame = this.writer.view().slice(offset - FRAME_HEADER.length);
-    frame.set(FRAME_HEADER);
-    this.writer.truncate(offset);
-    return frame;
-  }
-
   /** An answer that is already encoded: the result of a session's state machine. */
   answer(id: number, body: Uint8Array): void {
     this.begin(SERVER_ANSWER, id);

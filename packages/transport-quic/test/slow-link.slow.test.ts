@@ -45,8 +45,8 @@ overEach('%s: at 2 Mbit/s, a long frame arrives, and an urgent one passes it', a
 
 overEach('%s: an address that was too far for the first dial gets more time at the second', async (scheme) => {
   const proxies = await ProxyProcess.start();
-  // QUIC connects in three round trips, and WebTransport in five. Either takes longer than the first dial.
-  const oneWayMs = scheme === 'quic' ? 800 : 500;
+  // QUIC connects in three round trips, and WebTransport in four (Deno) or five. Each outlasts the first dial.
+  const oneWayMs = scheme === 'quic' ? 800 : 650;
   const conditions = { delayMs: { min: oneWayMs, max: oneWayMs } };
   const limits = { handshakeTimeoutMs: 5_000 };
   const tested = await underTest(limits, (transport) => new LossyListening(transport, proxies, conditions), scheme);

@@ -1,6 +1,5 @@
 import type { GroupSummary, NodeReport } from '@flotilla/client';
 import { domainRisks } from '@flotilla/routing/internal';
-import { distance } from 'fastest-levenshtein';
 import { groupList, type Problem, problem } from './problem.js';
 
 /** The nodes that have each value, by the name of the label. */
@@ -107,5 +106,7 @@ function isTypoOf(word: string, other: string): boolean {
   if (numbers(word) !== numbers(other)) return false;
   if (a === b) return true;
   if (Math.max(a.length, b.length) < TYPO_LENGTH_MIN) return false;
-  return a.length === b.length ? a.split('').sort().join() === b.split('').sort().join() : distance(a, b) === 1;
+  if (a.length === b.length) return a.split('').sort().join() === b.split('').sort().join();
+  const [short, long] = a.length < b.length ? [a, b] : [b, a];
+  return long.split('').some((_, at) => long.slice(0, at) + long.slice(at + 1) === short);
 }

@@ -1,8 +1,10 @@
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
-/** End-to-end tests that take far longer than the size of their files suggests. */
-const LONG =
-  /\/e2e\/(certificates|tabs|memory|engines|lock-command|playground|simulation|nemesis|growth|growing-documented|kubernetes|upgrade)\.test\.ts$/;
+/** Tests that take far longer than the size of their files suggests. */
+const LONG = [
+  /\/e2e\/(certificates|tabs|memory|engines|lock-command|playground|simulation|nemesis|growth|growing-documented|kubernetes|upgrade|mixed-transports|typed-cluster)\.test\.ts$/,
+  /\/(hunt|engines|machine-subject|conformance|lossy-conformance|slow-link-run)\.slow\./,
+];
 
 /**
  * Without the durations of an earlier run, Vitest starts the largest files first. A short file with a long test would
@@ -11,7 +13,7 @@ const LONG =
 export class LongFilesFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const byProject = Map.groupBy(await super.sort(files), ({ project }) => project);
-    const isLong = ({ moduleId }: TestSpecification): number => Number(LONG.test(moduleId));
+    const isLong = ({ moduleId }: TestSpecification): number => Number(LONG.some((pattern) => pattern.test(moduleId)));
     return [...byProject.values()].flatMap((own) => own.toSorted((one, other) => isLong(other) - isLong(one)));
   }
 }

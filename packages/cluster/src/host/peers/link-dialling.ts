@@ -109,6 +109,12 @@ export class LinkDialling {
     if (allUnreachable && link.connection === undefined) unreachable?.(link.node);
   }
 
+  /** Dials a connected node at another address. Only the lower id does, since only its connection replaces any other. */
+  async dialToReplace(link: PeerLink, address: string): Promise<void> {
+    if (!this.isLowerThan(link.node) || (await this.#dialMember(address, link)) !== undefined) return;
+    link.firstAddressIndex = Math.max(0, link.dialAddresses.indexOf(address));
+  }
+
   /**
    * A path that drops UDP refuses nothing, and locks may end before the dial times out. So the fallback is dialled too
    * after a moment, as in RFC 8305. If QUIC answers after all, its connection is the one that stays.

@@ -1,5 +1,5 @@
 import type { Runtime } from '@flotilla/runtime';
-import type { Connection } from '@flotilla/transport';
+import type { Connection, ConnectionFlow } from '@flotilla/transport';
 import { isFallbackFor } from '@flotilla/transport/internal';
 import type { Hello } from '@flotilla/wire';
 import { Redial } from './redial.js';
@@ -33,12 +33,18 @@ export interface PeerLinkOptions {
   readonly supports: (address: string) => boolean;
   /** Dials the node once; must not reject. */
   readonly dial: (link: PeerLink) => Promise<void>;
+  /** Dials one address of a connected node, to replace its connection; must not reject. */
+  readonly dialAt: (link: PeerLink, address: string) => Promise<void>;
 }
 
 /** Maximum number of remembered addresses that are not in the topology. */
 const LEARNED_MAX = 4;
 /** Two breaks within this time are blamed on the transport (ms). */
 const REPEATED_BREAK_MS = 600_000;
+/** The pauses between the dials of QUIC while its fallback is in use. */
+const RETURN_PAUSES = { firstMs: 3_000, maxMs: 300_000 };
+/** A transfer is under way if a part of one has arrived this recently, or if this much waits to be sent. */
+const TRANSFER = { silentMs: 1_000, backlogBytes: 16_384 };
 
 /** The link to one node: its addresses, and its connection or the last error. */
 export class PeerLink {
@@ -54,10 +60,13 @@ export class PeerLink {
   readonly #runtime: Runtime;
   readonly #supports: (address: string) => boolean;
   readonly #redial: Redial;
+  readonly #returnToQuic: Redial;
   #addresses: readonly string[];
   /** Further addresses at which the node was found. It has moved, and the topology is stale. */
   readonly #learned = new Set<string>();
   #lastBreak: { readonly atMs: number; readonly hostEpoch: number } | undefined;
+  /** The host epoch of the node's process with which QUIC kept breaking. */
+  #epochWithoutQuic: number | undefined;
 
   constructor({ id, addresses, voter = true }: LinkedNode, options: PeerLinkOptions) {
     this.node = id;
@@ -66,6 +75,7 @@ export class PeerLink {
     this.#runtime = options.runtime;
     this.#supports = options.supports;
     this.#redial = new Redial(options.runtime, () => options.dial(this));
+    this.#returnToQuic = new Redial(options.runtime, () => this.#dialPreferred(options.dialAt), RETURN_PAUSES);
   }
 
   /** The node's host epoch at its last connection; 0 if it never connected. */
@@ -131,6 +141,20 @@ export class PeerLink {
 
   stopDialling(): void {
     this.#redial.stop();
+    this.#returnToQuic.stop();
+  }
+
+  /** The QUIC address that the node lists before the fallback in use, unless that has kept breaking. */
+  get #preferredAddress(): string | undefined {
+    if (this.connection === undefined || this.#epochWithoutQuic === this.hostEpoch) return undefined;
+    const [first] = this.dialAddresses;
+    return first !== undefined && isFallbackFor(first, this.connection.remote.address) ? first : undefined;
+  }
+
+  async #dialPreferred(dialAt: PeerLinkOptions['dialAt']): Promise<void> {
+    const address = this.#preferredAddress;
+    // A new connection would end a snapshot that is on its way.
+    if (address !== undefined && !isTransferring(this.connection?.flow)) await dialAt(this, address);
   }
 
   /** Dials at once after the addresses changed, unless the node is connected. */
@@ -147,7 +171,9 @@ export class PeerLink {
     this.connection = connection;
     this.hello = hello;
     this.error = undefined;
-    this.#redial.stop();
+    this.stopDialling();
+    // The fallback also wins by chance, if the node starts between two dials, or answers late.
+    if (this.#preferredAddress !== undefined) this.#returnToQuic.start(RETURN_PAUSES.firstMs);
   }
 
   /**
@@ -161,12 +187,20 @@ export class PeerLink {
     this.#lastBreak = { atMs, hostEpoch };
     if (before?.hostEpoch !== hostEpoch || atMs - before.atMs > REPEATED_BREAK_MS) return;
     const fallback = this.connection && this.fallbackFor(this.connection.remote.address);
-    if (fallback !== undefined) this.firstAddressIndex = this.dialAddresses.indexOf(fallback);
+    if (fallback === undefined) return;
+    this.firstAddressIndex = this.dialAddresses.indexOf(fallback);
+    this.#epochWithoutQuic = hostEpoch;
   }
 
   /** The connection is gone. */
   lost(reason: string): void {
     this.connection = undefined;
     this.error = reason;
+    this.#returnToQuic.stop();
   }
+}
+
+/** Whether much data travels, in either direction. */
+function isTransferring(flow: ConnectionFlow | undefined): boolean {
+  return flow !== undefined && (flow.transferSilentMs < TRANSFER.silentMs || flow.backlogBytes > TRANSFER.backlogBytes);
 }

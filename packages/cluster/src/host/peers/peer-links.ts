@@ -249,6 +249,7 @@ export class PeerLinks {
       runtime: this.#options.runtime,
       supports: (address) => this.#transports.supports(address),
       dial: (dialled) => this.#dialling.dialPeer(dialled),
+      dialAt: (dialled, address) => this.#dialling.dialToReplace(dialled, address),
     });
     this.#links.set(node.id, link);
     this.#dialling.begin(link);

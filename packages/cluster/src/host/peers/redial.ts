@@ -1,7 +1,13 @@
 import type { Runtime, Timer } from '@flotilla/runtime';
 import { backoffMs } from '@flotilla/runtime/internal';
 
-const BACKOFF = { firstMs: 50, maxMs: 1_000 };
+/** The first and the longest pause between two dials. */
+interface Pauses {
+  readonly firstMs: number;
+  readonly maxMs: number;
+}
+
+const PAUSES: Pauses = { firstMs: 50, maxMs: 1_000 };
 
 /**
  * Redials until it is stopped, with exponential backoff. The waits have jitter, so that nodes that lost each other at
@@ -10,15 +16,17 @@ const BACKOFF = { firstMs: 50, maxMs: 1_000 };
 export class Redial {
   readonly #runtime: Runtime;
   readonly #dial: () => Promise<void>;
+  readonly #pauses: Pauses;
   #timer: Timer | undefined;
   #dialling = false;
   #stopped = true;
   #failures = 0;
 
   /** `dial` settles when the dial was answered or refused; it must not reject. */
-  constructor(runtime: Runtime, dial: () => Promise<void>) {
+  constructor(runtime: Runtime, dial: () => Promise<void>, pauses: Pauses = PAUSES) {
     this.#runtime = runtime;
     this.#dial = dial;
+    this.#pauses = pauses;
   }
 
   /** Begins after `delayMs`. Does nothing while running. */
@@ -60,6 +68,6 @@ export class Redial {
 
   #nextDelayMs(): number {
     this.#failures += 1;
-    return backoffMs(BACKOFF, this.#failures) * (0.5 + this.#runtime.random() / 2);
+    return backoffMs(this.#pauses, this.#failures) * (0.5 + this.#runtime.random() / 2);
   }
 }

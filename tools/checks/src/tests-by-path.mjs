@@ -20,6 +20,7 @@ export const TESTS_BY_PATH = [
   ['packages/{client/src/machine,machine-format}/**', [...server('machine-upgrade'), 'examples/booking/**']],
   ['packages/client/**', server('clients', 'locks')],
   ['packages/{http,tokens,gateway}/**', [...server('http-api'), 'examples/chat/**']],
+  ['packages/flotilla/src/sqlite/**', library('sqlite')],
   [
     'packages/{machine,flotilla}/**',
     [...library('typed-cluster', 'tabs'), ...server('machine-upgrade'), 'examples/booking/**'],
@@ -27,7 +28,7 @@ export const TESTS_BY_PATH = [
   ['packages/{storage-browser,transport-message-port}/**', library('tabs')],
   ['packages/{runtime,transport,transport-ws}/**', server('network', 'tls', 'runtimes')],
   ['packages/*quic*/**', server('quic')],
-  ['packages/node/**', server('startup', 'process', 'http')],
+  ['packages/node/**', [...server('startup', 'process', 'http'), ...library('lifecycle')]],
   ['packages/console/**', [...playground('console'), ...library('console-data')]],
   ['apps/server/src/**', server('command-line', 'keys-documented')],
   ['apps/playground/src/**', playground('playground', 'simulation')],

@@ -66,3 +66,17 @@ test('with rejoinAfterRemoval, a server that was removed sets its folder aside a
   expect(again.node.nodeId).toBe(3);
   expect(await readdir(folder.path)).toContainEqual(expect.stringMatching(/^b\.removed-/));
 });
+
+test('with rejoinAfterRemoval, the start of a sixth server ends, although it has no replica of group 0', async () => {
+  await using folder = await temporaryFolder();
+  await using servers = new AsyncDisposableStack();
+  const addresses = (await freePorts(6)).map((port) => `ws://127.0.0.1:${port}`);
+  const shared = { seeds: addresses.slice(0, 1), numGroups: 1, rejoinAfterRemoval: true };
+  const start = (at: number) => serve({ ...shared, folder: join(folder.path, `${at}`), listen: addresses[at]! });
+  for (let at = 0; at < 5; at++) servers.use(await start(at));
+  for (const occasion of ['join', 'restart']) {
+    await using sixth = await start(5);
+    const held = sixth.node.groupStatuses().map(({ group }) => group);
+    expect(held, occasion).not.toContain(0);
+  }
+});

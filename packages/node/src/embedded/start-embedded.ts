@@ -58,7 +58,7 @@ export async function startEmbedded(options: ServeOptions, partsOf: PartsOf = ()
     let started = await start(config);
     if (config.rejoinAfterRemoval) {
       // The program must not get a node that is about to be replaced.
-      await whenClusterAnswers(started.open.node);
+      await whenClusterAnswers(started.open);
       if (wasRemovedBeforeStart(started.open)) {
         await started.stop();
         started = await start(await archiveDataFolder(config, program.logger));

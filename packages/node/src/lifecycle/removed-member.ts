@@ -15,19 +15,28 @@ export function isRemoved({ lifecycle }: ClusterNode): boolean {
   return lifecycle.phase === 'failed' && lifecycle.wasRemoved === true;
 }
 
-/** Resolves when the node has heard from the leader of group 0, which a removed one never does, or has failed. */
-export async function whenClusterAnswers(node: ClusterNode): Promise<void> {
+/**
+ * Resolves when the node has failed, or knows that it is still a member: it has heard from the leader of group 0, or a
+ * quorum of that group has accepted it. A node without a replica of group 0 can learn it only in the second way.
+ */
+export async function whenClusterAnswers(open: OpenNode): Promise<void> {
+  const { node } = open;
   const hasLeader = (): boolean =>
     node.groupStatuses().some(({ group, leader }) => group === METADATA_GROUP && leader !== undefined);
-  while (node.lifecycle.phase !== 'failed' && !hasLeader()) await delay(systemRuntime, POLL_MS);
+  while (node.lifecycle.phase !== 'failed' && !hasLeader() && !isAcceptedByQuorum(open))
+    await delay(systemRuntime, POLL_MS);
 }
 
 /** Only such a node may join as a new member. One that was removed while it ran would undo its removal. */
-export function wasRemovedBeforeStart({ node, acceptedBy }: OpenNode): boolean {
-  // Removed nodes that start together accept each other, but are never a quorum of group 0.
+export function wasRemovedBeforeStart(open: OpenNode): boolean {
+  return isRemoved(open.node) && !isAcceptedByQuorum(open);
+}
+
+/** Removed nodes that start together accept each other, but are never a quorum of group 0. */
+function isAcceptedByQuorum({ node, acceptedBy }: OpenNode): boolean {
   const voters = node.routing().groups.get(METADATA_GROUP)?.voters ?? [];
   const accepting = voters.filter((id) => id === node.nodeId || acceptedBy.has(id));
-  return isRemoved(node) && accepting.length <= voters.length / 2;
+  return accepting.length > voters.length / 2;
 }
 
 /**

@@ -1,4 +1,5 @@
 import { lookup } from 'node:dns/promises';
+import { isLocalScheme } from '@flotilla/bytes/internal';
 import { parseAddress } from '@flotilla/routing/internal';
 import type { Transport } from '@flotilla/transport';
 import { inOwnContext } from '../lifecycle/own-context.js';
@@ -25,8 +26,10 @@ export function borrowedTransports(transports: readonly Transport[]): Transport[
 
 /** For a transport that has no `resolve`. It gets its address unchanged, unless DNS knows several hosts of that name. */
 async function severalIpsOf(address: string): Promise<readonly string[]> {
-  // Its names need not be those of DNS.
-  const found = await lookup(parseAddress(address).host, { all: true }).catch(() => []);
+  const { scheme, host } = parseAddress(address);
+  if (isLocalScheme(scheme)) return [];
+  // The names of other schemes need not be those of DNS either, so a failed lookup is not an error.
+  const found = await lookup(host, { all: true }).catch(() => []);
   return found.length > 1 ? found.map((each) => each.address) : [];
 }
 

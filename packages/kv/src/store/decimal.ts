@@ -26,10 +26,10 @@ const DIGIT_0 = 0x30;
 const ZERO = Uint8Array.of(DIGIT_0);
 
 /**
- * The value that an operation leaves in its key. A key without a value takes the operand.
+ * The value that an operation leaves in its key. If the key has no value, the result is the operand.
  *
- * @throws {FlotillaError} InvalidArgument if either is not a number, or the caller could not represent the result;
- * LimitExceeded
+ * @throws {FlotillaError} InvalidArgument if the stored value or the operand is not a number, or if the result does not
+ * fit the caller's type (number or bigint); LimitExceeded if a number has too many digits
  */
 export function calculate(
   { action, key, operand, isBigInt }: NumberOperation,
@@ -39,25 +39,26 @@ export function calculate(
   const sum = action === 'add' ? smallInteger(present) + smallInteger(operand) : NaN;
   if (!Number.isNaN(sum)) return fromOneByteString(String(sum));
   const [b, a] = [parse(operand), parse(present, key)];
-  const result = action === 'add' ? plus(a, b) : difference(a, b) < 0 === (action === 'min') ? a : b;
+  const result = combine(action, a, b);
   const text = format(result);
   if (isBigInt && text.includes('.')) throw invalidCommand('operand', `the result ${text} is no bigint; use a number`);
-  if (!isBigInt && difference({ ...result, units: magnitude(result) }, SAFE_MAX) > 0) {
+  if (!isBigInt && compare({ ...result, units: magnitude(result) }, SAFE_MAX) > 0) {
     throw invalidCommand('operand', `the result ${text} is too large for a number; use a bigint`);
   }
   return fromOneByteString(text);
 }
 
 /**
- * Negative, 0 or positive, as the stored number is below, at or above the operand. A key without a value counts as 0.
+ * Compares the stored number with the operand. The result is negative if the stored number is smaller, 0 if both are
+ * equal, and positive if it is larger. A key without a value counts as 0.
  *
- * @throws {FlotillaError} InvalidArgument if either is not a number; LimitExceeded
+ * @throws {FlotillaError} InvalidArgument if one of them is not a number; LimitExceeded if one has too many digits
  */
 export function compareNumbers(stored: Version | undefined, operand: Uint8Array): number {
-  return difference(stored === undefined ? parse(ZERO) : parse(stored.value, keyValueOf(stored).key), parse(operand));
+  return compare(stored === undefined ? parse(ZERO) : parse(stored.value, keyValueOf(stored).key), parse(operand));
 }
 
-/** The value of a short integer, which most counters are; otherwise NaN. */
+/** Parses a short integer without the cost of a bigint, which is enough for most counters. Any other text gives NaN. */
 function smallInteger(bytes: Uint8Array): number {
   const first = bytes[0] === MINUS ? 1 : 0;
   if (bytes.length === first || bytes.length - first > SMALL_DIGITS_MAX) return NaN;
@@ -70,7 +71,7 @@ function smallInteger(bytes: Uint8Array): number {
   return first === 1 ? -value : value;
 }
 
-/** @param key - The key whose value it is; undefined for an operand */
+/** @param key The key that holds these bytes, for the error message. It is undefined if they are an operand. */
 function parse(bytes: Uint8Array, key?: Uint8Array): Decimal {
   const match = bytes.length > TEXT_BYTES_MAX ? null : NUMBER.exec(toOneByteString(bytes));
   if (match === null) {
@@ -84,7 +85,7 @@ function parse(bytes: Uint8Array, key?: Uint8Array): Decimal {
   return scale < 0 ? { units: units * 10n ** BigInt(-scale), scale: 0 } : { units, scale };
 }
 
-/** The shortest text without an exponent. */
+/** Writes a number as the shortest text without an exponent. */
 function format(number: Decimal): string {
   const digits = String(magnitude(number)).padStart(number.scale + 1, '0');
   const point = digits.length - number.scale;
@@ -101,12 +102,18 @@ function magnitude({ units }: Decimal): bigint {
   return units < 0n ? -units : units;
 }
 
+function combine(action: NumberOperation['action'], a: Decimal, b: Decimal): Decimal {
+  if (action === 'add') return plus(a, b);
+  const [smaller, larger] = compare(a, b) < 0 ? [a, b] : [b, a];
+  return action === 'min' ? smaller : larger;
+}
+
 function plus(a: Decimal, b: Decimal): Decimal {
   const scale = Math.max(a.scale, b.scale);
   return { units: a.units * 10n ** BigInt(scale - a.scale) + b.units * 10n ** BigInt(scale - b.scale), scale };
 }
 
-/** Only its sign is meaningful. */
-function difference(a: Decimal, b: Decimal): number {
+/** Negative if `a` is smaller than `b`, 0 if both are equal, and positive otherwise. */
+function compare(a: Decimal, b: Decimal): number {
   return Number(plus(a, { units: -b.units, scale: b.scale }).units);
 }

@@ -16,20 +16,17 @@ export {
   writeAnswer,
   writeKeyValue,
 } from './protocol/answer-codec.js';
-export {
-  answerOf,
-  type CancelMessage,
-  CLIENT_FRAME_BYTES_TARGET,
-  CLIENT_FRAME_VERSION,
-  type ClientMessage,
-  type ProgressMessage,
-  type ProposeMessage,
-  readClientFrame,
-  type ReadMessage,
-  refusalOf,
-  ServerFrameWriter,
-  type UnwatchMessage,
-} from './protocol/client-frame.js';
+export { readClientFrame } from './protocol/client-frame.js';
+export { CLIENT_FRAME_BYTES_TARGET, CLIENT_FRAME_VERSION } from './protocol/message-frame.js';
+export type {
+  CancelMessage,
+  ClientMessage,
+  ProgressMessage,
+  ProposeMessage,
+  ReadMessage,
+  UnwatchMessage,
+} from './protocol/messages.js';
+export { answerOf, refusalOf, ServerFrameWriter, isErrorBody } from './protocol/server-frame.js';
 export { encodeClusterMap } from './protocol/cluster-map.js';
 export { checkCommand, checkRange, invalidCommand, commandOverLimit } from './protocol/command-check.js';
 export { commandVersion, decodeCommand, writeCommand } from './protocol/command-codec.js';
@@ -140,7 +137,6 @@ export {
   MACHINE_NAME_PATTERN,
   STATE_END,
 } from './protocol/machine-keys.js';
-export { isErrorBody } from './protocol/client-frame.js';
 export { withoutMachines } from './protocol/watch-event.js';
 export { spansMachines } from './protocol/reserved-keys.js';
 export { type GroupAtMoment, type Moment, MOMENT_KEPT_MS } from './protocol/moment.js';

@@ -1,5 +1,5 @@
 // For the other packages of Flotilla only. These names may change in any release.
-export type { WatchSpec } from './protocol/client-frame.js';
+export type { WatchSpec } from './protocol/messages.js';
 export { executeCommand } from './store/command-execution.js';
 export { revisionAfterLoss, revisionFloor, SKIPPED_REVISIONS } from './store/revisions.js';
 export { encodeSnapshot, SNAPSHOT_VERSION, SnapshotDecoder } from './store/snapshot-codec.js';

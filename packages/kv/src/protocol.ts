@@ -11,18 +11,18 @@ export type {
 } from './protocol/admin-reports.js';
 export { encodeMapRequest } from './protocol/request-lane.js';
 export { decodeAnswer } from './protocol/answer-codec.js';
-export {
-  type AnswerMessage,
-  ClientFrameWriter,
-  type Consistency,
-  readServerFrame,
-  type ServerMessage,
-  type WatchEndedMessage,
-  type WatchEventsMessage,
-  type WatchMessage,
-  type WatchProgressMessage,
-  type WatchStartedMessage,
-} from './protocol/client-frame.js';
+export { ClientFrameWriter } from './protocol/client-frame.js';
+export type {
+  AnswerMessage,
+  Consistency,
+  ServerMessage,
+  WatchEndedMessage,
+  WatchEventsMessage,
+  WatchMessage,
+  WatchProgressMessage,
+  WatchStartedMessage,
+} from './protocol/messages.js';
+export { readServerFrame } from './protocol/server-frame.js';
 export type { ExportRequest } from './protocol/group-export.js';
 export { type ClusterMap, decodeClusterMap, type GroupLeader } from './protocol/cluster-map.js';
 export { encodeCommand } from './protocol/command-codec.js';

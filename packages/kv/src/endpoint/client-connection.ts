@@ -13,13 +13,8 @@ import { hasCapability } from '@flotilla/wire/internal';
 import { ConnectionGate, type GatedRead } from '../access/connection-gate.js';
 import type { EndpointAccess } from '../access/endpoint-access.js';
 import { inspectRead } from '../protocol/call-batch.js';
-import {
-  type ClientMessage,
-  type ProposeMessage,
-  readClientFrame,
-  type ReadMessage,
-  type WatchMessage,
-} from '../protocol/client-frame.js';
+import { readClientFrame } from '../protocol/client-frame.js';
+import type { ClientMessage, ProposeMessage, ReadMessage, WatchMessage } from '../protocol/messages.js';
 import { decodeCommand } from '../protocol/command-codec.js';
 import { toOneByteString } from '../protocol/keyspace.js';
 import type { Command, CommandAnswer } from '../protocol/operation.js';

@@ -1,5 +1,5 @@
 import type { FlotillaError } from '@flotilla/errors';
-import type { WatchMessage } from '../protocol/client-frame.js';
+import type { WatchMessage } from '../protocol/messages.js';
 import type { WatchChunk, Watcher } from '../watch/watch-hub.js';
 import type { ServedWatch } from './relay.js';
 import type { SendBuffer } from './send-buffer.js';

@@ -1,5 +1,5 @@
 import { equals } from '@flotilla/bytes';
-import type { WatchMessage } from '../protocol/client-frame.js';
+import type { WatchMessage } from '../protocol/messages.js';
 import type { KeyRange } from '../protocol/key-range.js';
 
 /** A client watches the same range in each group, and so does the next visitor of a crowd. They share one copy. */

@@ -5,7 +5,7 @@ import { decodeSessionEnvelope, encodeSessionEnvelope, type SessionEnvelope } fr
 import { FeatureLevel } from '@flotilla/wire/internal';
 import { needsTime } from '../expiry/key-expiry.js';
 import { isLeadersOwn, withExactTtl } from '../lease/lease.js';
-import { isErrorBody } from '../protocol/client-frame.js';
+import { isErrorBody } from '../protocol/server-frame.js';
 import { checkCommand, invalidCommand } from '../protocol/command-check.js';
 import { commandVersion, decodeCommand, encodeCommand } from '../protocol/command-codec.js';
 import { LEVEL_3_COMMAND_VERSION, LEVEL_4_COMMAND_VERSION } from '../protocol/command-version.js';

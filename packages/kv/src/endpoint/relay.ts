@@ -1,5 +1,5 @@
 import type { FlotillaError } from '@flotilla/errors';
-import type { ProposeMessage, ReadMessage, WatchMessage } from '../protocol/client-frame.js';
+import type { ProposeMessage, ReadMessage, WatchMessage } from '../protocol/messages.js';
 import type { EndpointContext } from './endpoint-context.js';
 import type { Requester } from './pending-requests.js';
 import type { SendBuffer } from './send-buffer.js';

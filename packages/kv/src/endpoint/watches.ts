@@ -2,7 +2,7 @@ import type { LeaderChange } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
 import type { Timer } from '@flotilla/runtime';
 import { checkRange } from '../protocol/command-check.js';
-import type { WatchMessage } from '../protocol/client-frame.js';
+import type { WatchMessage } from '../protocol/messages.js';
 import { checkKeyspace, SHARDED_KEYSPACE } from '../protocol/keyspace.js';
 import { vshardOfRange } from '../protocol/vshard-of-command.js';
 import type { Watcher } from '../watch/watch-hub.js';

@@ -1,5 +1,5 @@
 import { decode, encode, flag, rest, struct } from '@flotilla/bytes/internal';
-import type { ServerMessage } from './client-frame.js';
+import type { ServerMessage } from './messages.js';
 import { unreadable } from './command-codec.js';
 
 /**

@@ -1,7 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
 import type { SplitHistory } from '@flotilla/routing';
-import type { WatchSpec } from '../protocol/client-frame.js';
+import type { WatchSpec } from '../protocol/messages.js';
 import { SHARDED_KEYSPACE } from '../protocol/keyspace.js';
 import { vshardOfLease } from '../protocol/lease-operation.js';
 import type { Command } from '../protocol/operation.js';

@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest';
 import { anyCommand, anyWatchedRange, anyWideWrite } from '../../test/arbitraries.js';
 import { inRange, keyValue, type NaiveEvent, NaiveStore, text } from '../../test/naive-store.js';
 import { type Command, encodeCommand, type KeyRange, putOperation } from '../protocol.js';
-import type { WatchSpec } from '../protocol/client-frame.js';
+import type { WatchSpec } from '../protocol/messages.js';
 import { readWatchEvent, type WatchEvent } from '../protocol/watch-event.js';
 import { KvStateMachine } from '../state-machine/kv-state-machine.js';
 import { type WatchChunk, WatchHub, type WatchSink, type Watcher } from './watch-hub.js';

@@ -1,7 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
 import type { SplitHistory } from '@flotilla/routing';
-import type { WatchSpec } from '../protocol/client-frame.js';
+import type { WatchSpec } from '../protocol/messages.js';
 import { compositeRange, type CompositeRange } from '../store/key-index.js';
 import { isStoredMachineKey } from '../protocol/reserved-keys.js';
 import type { KvStore } from '../store/kv-store.js';

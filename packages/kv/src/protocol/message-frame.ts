@@ -1,0 +1,73 @@
+import { ByteReader, ByteWriter } from '@flotilla/bytes';
+import { SHARED_BYTES } from '@flotilla/bytes/internal';
+import { FrameKind } from '@flotilla/wire';
+import { malformedAsFrame } from './command-codec.js';
+
+/**
+ * Data travels on the ordered lane of a connection, in both directions. One frame holds all messages of a turn: the
+ * byte `FrameKind.Opaque`, a version byte, then the messages. A message has a kind byte, a varint id, and the fields of
+ * its kind. The client chooses the ids, and may reuse one after its answer or the end of its watch has arrived.
+ */
+export const CLIENT_FRAME_VERSION = 1;
+
+/** Bytes after which a sender closes a frame and begins another; one message may be longer. */
+export const CLIENT_FRAME_BYTES_TARGET = 262_144;
+
+const FRAME_HEADER = /* @__PURE__ */ Uint8Array.of(FrameKind.Opaque, CLIENT_FRAME_VERSION);
+
+/** Collects the messages of one direction in frames. `take` returns the frame and starts the next. */
+export class FrameWriter {
+  /** The id of the last message. */
+  lastId = 0;
+  protected readonly writer: ByteWriter = new ByteWriter(0);
+  #lastLength = 0;
+
+  /** Bytes in the frame so far; 0: no message. */
+  get length(): number {
+    return this.writer.length;
+  }
+
+  /** The frame; undefined if it has no message. */
+  take(): Uint8Array | undefined {
+    if (this.writer.length === 0) return undefined;
+    this.#lastLength = this.writer.length;
+    return this.writer.cut();
+  }
+
+  /** Takes the last message, which begins at `offset`, as a frame of its own. The frame may be kept for long. */
+  takeLast(offset: number): Uint8Array | undefined {
+    // A short frame is copied, or it would keep the array in memory that it shares with those of other connections.
+    if (offset === 0) return this.length < SHARED_BYTES ? this.take()?.slice() : this.take();
+    const frame = this.writer.view().slice(offset - FRAME_HEADER.length);
+    frame.set(FRAME_HEADER);
+    this.writer.truncate(offset);
+    return frame;
+  }
+
+  /** Begins a frame, unless one is begun. A frame that stays without messages is a heartbeat. */
+  beginFrame(): void {
+    if (this.writer.length > 0) return;
+    this.writer.reserveShared(Math.min(CLIENT_FRAME_BYTES_TARGET, Math.max(256, this.#lastLength)));
+    this.writer.raw(FRAME_HEADER);
+  }
+
+  protected begin(kind: number, id: number): void {
+    this.lastId = id;
+    this.beginFrame();
+    this.writer.u8(kind);
+    this.writer.varint(id);
+  }
+}
+
+/** Checks the header of a frame, and calls `next` to read each message. @throws {FlotillaError} MalformedFrame */
+export function readFrame(frame: Uint8Array, next: (reader: ByteReader) => void): void {
+  const reader = new ByteReader(frame);
+  try {
+    if (reader.u8() !== FrameKind.Opaque) reader.fail('not a frame of the key-value protocol');
+    const version = reader.u8();
+    if (version !== CLIENT_FRAME_VERSION) reader.fail(`frame of version ${version}`);
+    while (reader.remaining > 0) next(reader);
+  } catch (error) {
+    throw malformedAsFrame(error, 'key-value frame');
+  }
+}

@@ -1,68 +1,53 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { removedFromCluster, toFlotillaError } from '@flotilla/errors/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
-import { vshardCounts } from '@flotilla/routing/internal';
-import type { LogEngine } from '@flotilla/storage';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import type { HeldGroup } from '../../host/catalog/host-catalog.js';
 import { nodeStops } from '../../host/errors.js';
-import { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import type { GroupObserver } from '../../host/group/group-observer.js';
 import type { ReachableVoters } from '../../host/group/group-status.js';
 import { belowLevel } from '../../host/peers/hello-validation.js';
 import { HostLiveness, livenessTiming } from '../../host/peers/host-liveness.js';
-import type { PeerLinks } from '../../host/peers/peer-links.js';
 import type { PeerRequests } from '../../host/peers/peer-requests.js';
-import { RaftLoop } from '../../host/raft-loop/raft-loop.js';
+import type { RaftLoop } from '../../host/raft-loop/raft-loop.js';
 import { GenerationKeeper } from '../../host/session/generation-keeper.js';
 import { SessionExpiry } from '../../host/session/session-expiry.js';
-import type { SnapshotOptions } from '../../host/snapshot/snapshot-options.js';
 import { serveAccessChanges } from '../admin/access-commands.js';
 import { ManualMoves } from '../admin/manual-moves.js';
 import { MemberCommands } from '../admin/member-commands.js';
 import { RepairCommands } from '../admin/repair-commands.js';
 import { foundingEntry } from '../bootstrap/founding.js';
 import type { NodeCatalog } from '../bootstrap/node-catalog.js';
-import type { ClusterEpoch } from '../control/cluster-epoch.js';
 import { MetadataPulls } from '../control/metadata-pulls.js';
 import { MetadataSaves } from '../control/metadata-saves.js';
 import { Peers } from '../control/peers.js';
 import type { Pass } from '../control/reconcile-loop.js';
-import type { ClusterEvent } from '../events/cluster-event.js';
 import { KnownGenerations } from '../leaders/known-generations.js';
 import { CLUSTER_LEVEL, levelSupport } from '../metadata/cluster-level.js';
-import { MetadataStateMachine } from '../metadata/metadata-state-machine.js';
 import { LeaderlessGroups } from '../progress/leaderless-groups.js';
-import { PromotionPolicy } from '../placement/promotion-policy.js';
-import { mayVote, ReplicaKeeper } from '../placement/replica-keeper.js';
-import { RestartFence } from '../repair/restart-fence.js';
+import { ReplicaKeeper } from '../placement/replica-keeper.js';
 import { ControlPlane, type ControlPlaneOptions } from './control-plane.js';
+import { type DataPlaneOptions, newDataPlane } from './data-plane.js';
 import { answerRequests } from './member-handlers.js';
-import type { ResolvedNodeOptions } from './node-options.js';
 import { VshardRequests } from './vshard-requests.js';
 
 /** Options for a `ClusterMember`: those of its node, and what the node has once it belongs to a cluster. */
 export interface ClusterMemberOptions
   extends
-    Pick<ResolvedNodeOptions, 'snapshots' | 'machineFolders' | 'stateMachine' | 'metadataStateMachine' | 'trace'>,
+    DataPlaneOptions,
     Omit<ControlPlaneOptions, 'groups' | 'peers' | 'replicas' | 'firstSnapshots' | 'stopping' | 'isReady'> {
   readonly nodeId: number;
   readonly hostEpoch: number;
-  readonly epoch: ClusterEpoch;
-  readonly links: PeerLinks;
   readonly requests: PeerRequests;
   readonly catalog: NodeCatalog;
   /** The replicas that the catalog lists. */
   readonly held: readonly HeldGroup[];
-  readonly log: LogEngine;
   readonly observers: GroupObserver;
   /**
    * Called when this node begins to serve, and after each later change of the metadata. It serves once group 0 has
    * applied something here, or at once without a replica of group 0.
    */
   readonly ready: () => void;
-  /** This node must stop: the cluster removed it, or its disk failed. */
-  readonly failed: (error: FlotillaError) => void;
 }
 
 /**
@@ -116,7 +101,7 @@ export class ClusterMember {
       levelMax: config.maxClusterLevel,
       stopping,
     });
-    const data = newRaftLoop(options, peers);
+    const data = newDataPlane(options, peers);
     const { groups, firstSnapshots } = data;
     this.#expiry = new SessionExpiry({ groups, runtime });
     this.generations = new KnownGenerations({ groups, peers, view });
@@ -340,72 +325,4 @@ export class ClusterMember {
     if (level >= CLUSTER_LEVEL) return [];
     return levelSupport(topology, CLUSTER_LEVEL, (node) => this.peers.understoodLevelOf(node)).heldBackBy;
   }
-}
-
-function newRaftLoop(options: ClusterMemberOptions, peers: Peers): RaftLoop {
-  const { runtime, config, links, epoch, view, log, snapshots, onEvent } = options;
-  return new RaftLoop({
-    groups: newHostedGroups(options, peers),
-    log,
-    snapshots,
-    machineFolders: options.machineFolders,
-    folderId: options.incarnation,
-    peers: links.network(),
-    runtime,
-    tickMs: config.tickMs,
-    epoch,
-    promotion: new PromotionPolicy({ view, peers, onEvent }),
-    onRoom: (error) => onEvent(roomEvent(error)),
-    onFailed: (error) => options.failed(error),
-    snapshotting: snapshotting(options),
-  });
-}
-
-function newHostedGroups(options: ClusterMemberOptions, peers: Peers): HostedGroups {
-  const { runtime, config, view, trace } = options;
-  const fence = new RestartFence(runtime, view, peers, config.electionTimeoutMs);
-  return new HostedGroups({
-    nodeId: peers.nodeId,
-    runtime,
-    stateMachine: (group) =>
-      group === METADATA_GROUP
-        ? new MetadataStateMachine({ user: options.metadataStateMachine?.(), listener: (state) => view.offer(state) })
-        : options.stateMachine(group),
-    timing: {
-      electionTicks: config.electionTimeoutMs / config.tickMs,
-      heartbeatTicks: config.heartbeatMs / config.tickMs,
-    },
-    rules: { preVote: config.preVote, checkQuorum: config.checkQuorum, leaseReads: config.leaseReads },
-    limits: config.limits,
-    tickMs: config.tickMs,
-    vshardCount: (group) => vshardCounts(view.state.routing).get(group) ?? 0,
-    keepsVotes: true,
-    mayVote: (group, lastIndex) =>
-      fence.mayVote(group) && mayVote(view.state.routing.groups.get(group), peers.nodeId, lastIndex),
-    addressOf: (node) => peers.addressOf(node),
-    hosts: peers,
-    trace,
-  });
-}
-
-function snapshotting({ config }: ClusterMemberOptions): Partial<SnapshotOptions> {
-  const { compaction, limits, snapshotChunkBytes, orphanPartialMaxAgeMs } = config;
-  return {
-    policy: {
-      entriesMax: compaction.entries,
-      bytesMax: compaction.bytes,
-      keepEntries: Math.ceil(compaction.entries / 4),
-      keepBytes: Math.ceil(compaction.bytes / 4),
-      logPercent: compaction.logPercent ?? 0,
-    },
-    ...(limits.nodeLogBytesMax === undefined ? {} : { nodeBytesMax: limits.nodeLogBytesMax }),
-    chunkBytes: snapshotChunkBytes,
-    orphanPartialMaxAgeMs,
-  };
-}
-
-/** `worker` is 0: a node has one log. */
-function roomEvent(error: FlotillaError | undefined): ClusterEvent {
-  if (error === undefined) return { name: 'storage.room', worker: 0 };
-  return { name: 'storage.full', worker: 0, error: `${error.code}: ${error.message}` };
 }

@@ -22,10 +22,8 @@ import type { NodeLink } from '../connection/node-link.js';
 import { ClientSessions, type Session } from '../session/client-sessions.js';
 import { acceptLateSuccess, extensionMs } from './late-attempts.js';
 import { PendingRequest, type RequestOwner, type RequestSpec } from './pending-request.js';
+import { learnFromFailure, PROMPT_REDIRECTS, routeRequest } from './request-routing.js';
 import { exceedsWatches, failsBelowLevel3, failureKind, isBelowLevel3, limitWaitMs, mayRepeat } from './retry-rules.js';
-
-/** Consecutive redirects that are followed at once. Later ones back off, since nodes may redirect in a circle. */
-const PROMPT_REDIRECTS = 3;
 
 /** Dial timeout before the next node is tried, in ms. */
 const DIAL_ATTEMPT_MS = 1_000;
@@ -174,7 +172,7 @@ export class RequestEngine implements RequestOwner {
     if (spec.group !== 0 && spec.splits === undefined && !this.#view.hasGroup(group))
       return void this.#lookForGroup(request);
     if (spec.kind === 'write' && this.#settings.sessions === 'on' && !this.#sessions.enter(request)) return;
-    const link = this.#route(request);
+    const link = routeRequest(this.#view, request);
     if (link === undefined) return this.failed(request, noReplica(group), false);
     request.attempts++;
     request.link = link;
@@ -195,26 +193,6 @@ export class RequestEngine implements RequestOwner {
     if (missing !== undefined) this.#reject(request, withOutcome(missing, this.#outcome(request)));
     else if (this.#view.hasGroup(group)) this.#attempt(request);
     else this.failed(request, noReplica(group), false);
-  }
-
-  /** Prefers an open link to a node that can serve the request, then a relay, then a link that is being dialled. */
-  #route(request: PendingRequest): NodeLink | undefined {
-    const { near } = request.spec;
-    const { group, needsLeader: toLeader } = request;
-    const view = this.#view;
-    const nearLink = !toLeader && near !== 0 && request.attempts === 0 ? view.linkOf(near) : undefined;
-    const leader = toLeader ? view.leaderLink(group) : undefined;
-    const link = nearLink ?? leader ?? view.replicaLink(group, !toLeader);
-    // A replica that is asked for the leader may be cut off, or name one that this client cannot reach.
-    const isGuess =
-      leader === undefined && (request.failures % 2 === 1 || (toLeader && view.leaderOf(group) !== undefined));
-    const relay = link?.isOpen !== true || isGuess ? view.relayLink() : undefined;
-    request.meantLeader = toLeader ? (view.leaderOf(group)?.node ?? 0) : 0;
-    request.mayRelay = relay !== undefined || nearLink !== undefined;
-    const chosen = relay ?? link;
-    request.targetNode =
-      (chosen === leader && leader !== undefined ? view.leaderOf(group)?.node : undefined) ?? chosen?.nodeId ?? 0;
-    return chosen;
   }
 
   // Outcomes
@@ -263,7 +241,7 @@ export class RequestEngine implements RequestOwner {
     const kind = failureKind(error);
     const repeatable = !unknown || mayRepeat(request.spec.kind, request.session !== undefined);
     if (kind === 'refused' || !repeatable) return this.#reject(request, withOutcome(error, this.#outcome(request)));
-    const redirected = this.#learnFrom(request, error);
+    const redirected = learnFromFailure(this.#view, request, error);
     if (exceedsWatches(error) || (request.isLongPoll && kind !== 'busy')) return this.#reject(request, error);
     if (redirected && request.failures < PROMPT_REDIRECTS) {
       request.failures++;
@@ -283,25 +261,6 @@ export class RequestEngine implements RequestOwner {
     if (group !== 0 || hint <= request.group) return this.#retryLater(request, error);
     request.hint = hint;
     this.#attempt(request);
-  }
-
-  /** Updates the view from a failure. Returns true if the failure names the node to try next. */
-  #learnFrom(request: PendingRequest, error: FlotillaError): boolean {
-    const { group, targetNode } = request;
-    const kind = failureKind(error);
-    if (kind === 'busy') return false;
-    const isRelayStuck = request.mayRelay && (kind === 'broken' || request.failures >= PROMPT_REDIRECTS);
-    if (request.consistency !== 'linearizable' || isRelayStuck) this.#view.avoid(targetNode);
-    if (isFlotillaError(error, 'NotLeader') && error.details.group === group) {
-      const { leader, address } = error.details;
-      if (leader !== undefined && leader !== targetNode) {
-        this.#view.setLeader(group, { node: leader, address });
-        return true;
-      }
-    }
-    this.#view.forgetLeader(group, targetNode);
-    this.#view.refresh();
-    return false;
   }
 
   #retryLater(request: PendingRequest, error: FlotillaError): void {

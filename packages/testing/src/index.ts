@@ -1,4 +1,5 @@
-export { LocalCluster, type LocalClusterOptions } from './local-cluster.js';
+export { LocalCluster } from './local-cluster.js';
+export type { LocalClusterOptions } from './local-cluster-options.js';
 export type { LocalDisk } from './local-disk.js';
 
 export { /** @deprecated Internal to Flotilla. */ MemoryDisk } from './internal.js';

@@ -7,13 +7,10 @@ import {
   type Live,
   type QueryResult,
 } from '@flotilla/client';
-import { OPEN_TELEMETRY } from '@flotilla/client/internal/machine';
-import { CLUSTER_LEVEL, type ClusterEvent, type ClusterNode, type ClusterNodeConfig } from '@flotilla/cluster';
+import { CLUSTER_LEVEL, type ClusterNode, type ClusterNodeConfig } from '@flotilla/cluster';
 import {
   badArgument,
   checkOptionNames,
-  checkOptions,
-  FUNCTION,
   invalidArgument,
   isBytes,
   keepFromProxies,
@@ -21,54 +18,16 @@ import {
   timedOut,
 } from '@flotilla/errors/internal';
 import { headKeyOf } from '@flotilla/kv/internal/protocol';
-import type {
-  AnyMachine,
-  Instance,
-  InstanceOptions,
-  Instances,
-  Machines,
-  OpenTelemetry,
-  StandIns,
-  StateOf,
-  TimerFailure,
-} from '@flotilla/machine';
-import { checkStandIns, type Effects, instancesOf, machinesByName } from '@flotilla/machine/internal';
+import type { AnyMachine, Instance, InstanceOptions, Instances, Machines, StateOf } from '@flotilla/machine';
+import { checkStandIns, instancesOf, machinesByName } from '@flotilla/machine/internal';
 import { groupOfVshard, METADATA_GROUP, vshardOfKey } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
-import { isClockStopped } from '@flotilla/runtime/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { MemoryNetwork } from '@flotilla/transport/memory';
 import { addressOf } from './in-process-cluster.js';
-import { type LocalDisk, MemoryDisk } from './local-disk.js';
+import { checkLocalClusterOptions, DEFAULT_NODES, type LocalClusterOptions } from './local-cluster-options.js';
+import { MemoryDisk } from './local-disk.js';
 import { type ByteMachineFactory, LocalNode } from './local-node.js';
-
-/** Options for `LocalCluster`. All are optional. */
-export interface LocalClusterOptions<M extends AnyMachine = AnyMachine> {
-  /**
-   * A typed machine, which the nodes run beside the key-value store. Or a function that creates a machine over bytes
-   * for a group: then there is no client, and `node(name).call` and `query` reach the machines.
-   */
-  readonly machine?: M | ByteMachineFactory;
-  /** Typed machines by name, as for `replicate`. `client.machine(name)` reaches their instances. */
-  readonly machines?: Machines;
-  /** Called for each timer whose command threw. Default: the failure goes to the console. */
-  readonly onTimerFailed?: (failure: TimerFailure) => void;
-  /** Functions that run in place of the machines' effects with these names. The other effects run as they are. */
-  readonly effects?: NoInfer<StandIns<M>> & Effects;
-  /** The module `@opentelemetry/api`, for the nodes and their clients, as for `replicate`. */
-  readonly openTelemetry?: OpenTelemetry;
-  /** Number of nodes to start (default 3). Their names are n1, n2, … */
-  readonly nodes?: number;
-  /** Configuration of all nodes, except addresses and seeds. */
-  readonly config?: Partial<Omit<ClusterNodeConfig, 'nodeId' | 'listen' | 'advertise' | 'seeds'>>;
-  /** Clock, timers and random numbers of all nodes (default: those of the system). */
-  readonly runtime?: Runtime;
-  /** The network between the nodes (default: in memory, without faults; faults can be added). */
-  readonly network?: MemoryNetwork;
-  /** Creates the disk of a node (default: in memory). */
-  readonly disk?: (name: string) => LocalDisk;
-  readonly onEvent?: (node: string, event: ClusterEvent) => void;
-}
 
 /** Interval between checks of a condition, in ms. */
 const POLL_MS = 10;
@@ -98,39 +57,15 @@ export class LocalCluster<M extends AnyMachine = AnyMachine> implements AsyncDis
   }
 
   private constructor(options: LocalClusterOptions<M>) {
-    checkOptionNames(options, [
-      'machine',
-      'machines',
-      'onTimerFailed',
-      'openTelemetry',
-      'effects',
-      'nodes',
-      'config',
-      'runtime',
-      'network',
-      'disk',
-      'onEvent',
-    ]);
-    checkOptions(options, {
-      disk: FUNCTION,
-      onEvent: FUNCTION,
-      onTimerFailed: FUNCTION,
-      openTelemetry: OPEN_TELEMETRY,
-    });
+    checkLocalClusterOptions(options);
     const { machine, machines } = options;
     const isTyped = machines !== undefined || (machine !== undefined && typeof machine !== 'function');
     this.#newestMachine = isTyped ? machinesByName(options) : (machine as ByteMachineFactory | undefined);
     if (options.effects !== undefined) checkStandIns(options.effects, isTyped ? machinesByName(options).values() : []);
     this.#options = options;
-    if (options.runtime === undefined && isClockStopped()) {
-      throw invalidArgument('runtime', 'these fake timers stop the clock: use real ones, or give a virtual runtime');
-    }
     this.#runtime = options.runtime ?? systemRuntime;
     this.network = options.network ?? new MemoryNetwork({ runtime: this.#runtime });
-    const size = options.nodes ?? 3;
-    if (!Number.isSafeInteger(size) || size < 1)
-      throw invalidArgument('nodes', `nodes must be a positive integer, got ${size}`);
-    const names = Array.from({ length: size }, (_, at) => `n${at + 1}`);
+    const names = Array.from({ length: options.nodes ?? DEFAULT_NODES }, (_, at) => `n${at + 1}`);
     this.#seeds = names.map(addressOf);
     for (const name of names) this.#make(name);
   }

@@ -4,7 +4,8 @@ import { vshardOfKey } from '@flotilla/routing';
 import { delay } from '@flotilla/runtime';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { describe, expect, it } from 'vitest';
-import { LocalCluster, type LocalClusterOptions } from './local-cluster.js';
+import { LocalCluster } from './local-cluster.js';
+import type { LocalClusterOptions } from './local-cluster-options.js';
 
 const KEYS = Array.from({ length: 60 }, (_, at) => `key ${String(at).padStart(2, '0')}`);
 const ALL = { prefix: 'key ' };

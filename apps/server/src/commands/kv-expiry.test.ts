@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { durationText, parseTtl } from './kv-expiry.js';
+import { ttlText, parseTtl } from './kv-expiry.js';
 
 test.each([
   [1, '0.001s'],
   [5_400_000, '1h30m'],
   [90_061_500, '1d1h1m1.5s'],
 ])('%i ms are printed as %s, which can be typed back', (ms, text) => {
-  expect(durationText(ms)).toBe(text);
+  expect(ttlText(ms)).toBe(text);
   expect(parseTtl(text)).toBe(ms);
 });
 

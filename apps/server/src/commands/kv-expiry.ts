@@ -55,7 +55,7 @@ export function kvExpireCommand(): Command {
       }
       const isNever = ttlMs === Number.POSITIVE_INFINITY;
       printResult(options, { ttlMs: isNever ? null : ttlMs }, [
-        isNever ? 'OK (never expires)' : `OK (expires in ${durationText(ttlMs)})`,
+        isNever ? 'OK (never expires)' : `OK (expires in ${ttlText(ttlMs)})`,
       ]);
     });
 }
@@ -73,12 +73,12 @@ export function kvTtlCommand(): Command {
       if (pair === undefined) throw keyNotFound(name);
       const { ttlMs = null, lease } = pair;
       const withoutTtl = lease === 0 ? NEVER : `until lease ${lease} ends`;
-      printResult(options, { ttlMs, lease }, [ttlMs === null ? withoutTtl : durationText(ttlMs)]);
+      printResult(options, { ttlMs, lease }, [ttlMs === null ? withoutTtl : ttlText(ttlMs)]);
     });
 }
 
 /** Such as `1h30m` or `29.5s`. */
-export function durationText(ms: number): string {
+export function ttlText(ms: number): string {
   const parts = {
     d: Math.floor(ms / 86_400_000),
     h: Math.floor(ms / 3_600_000) % 24,

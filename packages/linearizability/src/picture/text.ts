@@ -33,19 +33,19 @@ function drawPartition<State, Input, Output>(
 ): string {
   const layout = layOut(model, partition, operationsMax);
   const { bars, columns, before, after, state } = layout;
-  const lines = [partition.key === undefined ? 'not linearizable' : `not linearizable: ${printable(partition.key)}`];
+  const lines = [partition.key === undefined ? 'not linearizable' : `not linearizable: ${oneLine(partition.key)}`];
   if (before > 0) lines.push(`  … ${before} operations before`);
   const processes = Math.max(...bars.map(({ process }) => process.length));
   const texts = Math.max(...bars.map(({ text }) => text.length));
   const places = Math.max(...bars.map(({ place }) => String(place ?? '').length));
   for (const bar of bars) {
     const place = bar.place === undefined ? '' : String(bar.place);
-    const cells = [bar.process.padStart(processes), printable(bar.text).padEnd(texts), place.padStart(places)];
+    const cells = [bar.process.padStart(processes), oneLine(bar.text).padEnd(texts), place.padStart(places)];
     lines.push(`${bar.isCulprit ? '!' : ' '} ${cells.join('  ')}  ${interval(bar, columns)}`.trimEnd());
   }
   if (after > 0) lines.push(`  … ${after} operations after`);
   lines.push(
-    `  after the numbered operations the state is ${printable(state)}; ! does not fit anywhere before its return`,
+    `  after the numbered operations the state is ${oneLine(state)}; ! does not fit anywhere before its return`,
   );
   return lines.join('\n');
 }
@@ -57,6 +57,6 @@ function interval({ from, to, place }: Bar, columns: number): string {
 }
 
 /** Removes line breaks and other characters that move a terminal's cursor. */
-function printable(text: string): string {
+function oneLine(text: string): string {
   return text.replaceAll(/[\u0000-\u001f\u007f-\u009f]/g, '·');
 }

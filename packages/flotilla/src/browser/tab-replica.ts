@@ -86,13 +86,14 @@ export async function runReplica(options: ReplicaOptions, lost: AbortSignal): Pr
   const error = await Promise.race([lock.lost, failure.promise]);
   nodes?.delete(node);
   // Another tab may be waiting for the lock, and the storage is fenced, so nothing waits for the stop.
+  // Its last writes may fail for that reason, and the caller already gets the error that has ended the replica.
   replica.stop().catch(() => undefined);
   if (!lost.aborted) throw error;
 }
 
 /** Replaces the snapshot of a state that has halved. A node does that by itself only for megabytes, and after the tabs rest. */
 async function snapshotWhenShrunk({ node, groups }: KvNode, runtime: Runtime, lost: AbortSignal): Promise<void> {
-  // If it fails, the old snapshot stays until the log has grown.
+  // A failed snapshot loses no data. It only leaves the larger one in place until the log has grown.
   const snapshot = (): Promise<unknown> => node.snapshotNow(DATA_GROUP).catch(() => undefined);
   for (let peak = 0; !lost.aborted; await delay(runtime, SIZE_CHECK_MS)) {
     const bytes = groups.machine(DATA_GROUP)?.bytes ?? 0;

@@ -54,9 +54,11 @@ export async function startInProgram<Server extends Stoppable>(
   };
   const close = (): Promise<void> => closeParts(options).finally(() => occupants().delete(occupant));
   const starting = inOwnContext(async () => {
+    // A stop closes everything even if it fails. Should the folder or a port still be held, this start reports that.
     if (options.takeOver === true) await Promise.allSettled(earlier.map(async ({ server }) => (await server)?.stop()));
     return await start({ logger, failed, close });
   });
+  // The caller gets the error of a failed start below. A successor only needs to know that nothing is left to stop.
   const occupant: Occupant = { place, server: starting.catch(() => undefined) };
   occupants().add(occupant);
   try {

@@ -125,6 +125,7 @@ export function forwardPackets(requests: MessagePort, { front, back }: ForwardOp
       // This socket has shown that the port is free on all addresses.
       await close(fronts, front.hostname);
       await scan();
+      // A new address that cannot be bound must not end the service at the others. The next scan tries it again.
       timers.push(setInterval(() => void scan().catch(() => undefined), SCAN_MS));
     }
     return { hostname: front.hostname, port };

@@ -35,8 +35,10 @@ export class KvBriefClients {
     const { director, network } = this.#cluster;
     while (!this.#signal.aborted) {
       await this.#visit().catch((error: unknown) => {
+        // Faults may fail any visit. The invariants judge what was applied, so only a bug ends the run here.
         if (!isFlotillaError(error) || error.code === 'Internal') throw error;
       });
+      // The pause rejects only when the signal aborts, which ends this loop.
       await delay(director, PAUSE_MS, this.#signal).catch(() => undefined);
     }
     for (const name of this.#cluster.names) network.breakConnections(HOST, name);

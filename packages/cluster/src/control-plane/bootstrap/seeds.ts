@@ -64,6 +64,7 @@ export class Seeds {
   /** The hello of each server, by a name for messages; undefined if it gives none. */
   async hellos(): Promise<ReadonlyMap<string, Hello | undefined>> {
     const places = (await Promise.all(this.others.map((seed) => this.#placesOf(seed)))).flat();
+    // A server that is down, or that refuses this node, shows nothing about its cluster. The caller asks again.
     const asked = places.map(async ({ label, hello }) => [label, await hello().catch(() => undefined)] as const);
     return new Map(await Promise.all(asked));
   }

@@ -38,17 +38,19 @@ describe.skipIf(findChromium() === undefined)('the console of a server', () => {
   test('shows each group as the server reports it', async () => {
     await using page = await open(servers);
     await page.getByTestId('standing').getByText('All groups have a leader.').waitFor();
-    const status = await servers.list[0]?.status();
-    expect(status?.groups).toHaveLength(GROUPS + 1);
-    for (const { group, leader, term } of status?.groups ?? []) {
-      const name = [...(status?.peers ?? []), status].find((each) => each?.id === leader)?.name ?? '';
-      const row = page.getByTestId(`group-${group}`);
-      await row.getByRole('cell', { name, exact: true }).waitFor();
-      await row
-        .getByRole('cell', { name: String(term), exact: true })
-        .first()
-        .waitFor();
-    }
+    // A browser that starts can stall the servers for long enough to cause an election. The page never shows a status
+    // from before or during that, so each comparison takes a new one.
+    const showsStatus = async (): Promise<boolean> => {
+      const status = await servers.at(1).status();
+      expect(status.groups).toHaveLength(GROUPS + 1);
+      for (const { group, leader, term } of status.groups) {
+        const name = [...status.peers, status].find(({ id }) => id === leader)?.name;
+        const cells = await page.getByTestId(`group-${group}`).getByRole('cell').allInnerTexts();
+        expect(cells, `group ${group}`).toEqual(expect.arrayContaining([name, String(term)]));
+      }
+      return true;
+    };
+    await until('the page shows the leader and the term of each group', showsStatus, { retryErrors: true });
   });
 
   test('shows requests with their latency', async () => {

@@ -5,6 +5,7 @@ import { defineConfig } from 'vitepress';
 import { ENTRY_POINTS, SCOPED_ENTRY_POINTS } from '../entry-points.mjs';
 import { base, output, repository, site, staged } from '../folders.mjs';
 import { sitePath } from '../stage-pages.mjs';
+import { tableCards } from '../table-cards.mjs';
 
 /** The sections and links of the manual's table of contents. */
 function manualSidebar() {
@@ -52,7 +53,7 @@ export default defineConfig({
   // Examples link to servers that the reader starts.
   ignoreDeadLinks: 'localhostLinks',
   // Headings and braces mean the same as in the repository.
-  markdown: { anchor: { slugify: slug }, attrs: { disable: true } },
+  markdown: { anchor: { slugify: slug }, attrs: { disable: true }, config: tableCards },
   // The search index is one chunk, which is loaded at the first search.
   vite: { build: { chunkSizeWarningLimit: 4_000 } },
   themeConfig: {

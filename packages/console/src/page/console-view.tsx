@@ -137,7 +137,8 @@ function Availability(props: {
   if (state === 'unavailable') return <Says kind="lost" says="Some requests fail." more={more} />;
   if (state === 'degraded') return <Says kind="lost" says="The cluster serves, but is degraded." more={more} />;
   const release = `Version ${status.version}, replication factor ${status.replicationFactor}.`;
-  return <Says kind="all" says="All groups have a leader." more={[release, ...more]} />;
+  const warnings = more.map((message) => `Warning: ${message}`);
+  return <Says kind="all" says="All groups have a leader." more={[release, ...warnings]} />;
 }
 
 function Says({

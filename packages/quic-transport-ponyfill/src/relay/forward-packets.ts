@@ -108,13 +108,15 @@ export function forwardPackets(requests: MessagePort, { front, back }: ForwardOp
     );
     const current = new Set(addresses);
     for (const local of fronts.keys()) if (!current.has(local)) void close(fronts, local);
-    for (const local of current) {
-      if (fronts.has(local)) continue;
-      await once(openFront(local), 'listening').catch((error: NodeJS.ErrnoException) => {
-        // A new IPv6 address can be bound only after a moment.
-        if (error.code !== 'EADDRNOTAVAIL') throw error;
-      });
-    }
+    const added = [...current].filter((local) => !fronts.has(local));
+    await Promise.all(
+      added.map((local) =>
+        once(openFront(local), 'listening').catch((error: NodeJS.ErrnoException) => {
+          // A new IPv6 address can be bound only after a moment.
+          if (error.code !== 'EADDRNOTAVAIL') throw error;
+        }),
+      ),
+    );
   }
 
   async function bind(): Promise<PeerAddress> {

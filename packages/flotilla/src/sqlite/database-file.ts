@@ -1,4 +1,4 @@
-import { existsSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, renameSync, rmSync, statSync } from 'node:fs';
 import { type FileHandle, open, readdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { invariant } from '@flotilla/errors';
@@ -44,6 +44,12 @@ export class DatabaseFile {
       this.#moveIn();
     }
     this.#connection = new SqlConnection(this.#path);
+  }
+
+  /** Changes when SQLite writes to the WAL. `node:sqlite` has no counter for that. */
+  walStamp(): string {
+    const wal = statSync(`${this.#path}-wal`, { throwIfNoEntry: false });
+    return `${wal?.mtimeMs} ${wal?.size}`;
   }
 
   /** Makes the last commit durable, and empties the WAL if no reader needs it. */

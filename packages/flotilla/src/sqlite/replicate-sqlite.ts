@@ -16,7 +16,7 @@ import {
   TEXT,
 } from '@flotilla/errors/internal';
 import { parsePath } from '@flotilla/node/internal';
-import { closingOnFailure, inOwnContext } from '@flotilla/node/internal/server';
+import { closingOnFailure, type GroupNode, inOwnContext } from '@flotilla/node/internal/server';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { replicateBytes } from '../replicate-bytes.js';
 import { CommandQueue } from './command-queue.js';
@@ -50,9 +50,11 @@ export async function replicateSqlite<Commands extends SqlFunctions, Queries ext
   const { node, machine } = await closingOnFailure(options, async () => {
     checkDefinition(options);
     const first = startFrom === undefined || options.join === true ? undefined : parsePath(startFrom, 'startFrom');
-    const made = new SqliteMachine(turns, first);
+    let started: GroupNode | undefined = undefined;
+    const made = new SqliteMachine(turns, first, () => started?.requestCheckpoint());
     const limits = { applyEntriesMax: APPLY_ENTRIES_MAX, ...options.limits };
-    return { machine: made, node: await replicateBytes({ ...ofNode, limits, machine: made, exactlyOnce: true }) };
+    started = await replicateBytes({ ...ofNode, limits, machine: made, exactlyOnce: true });
+    return { machine: made, node: started };
   });
   const { refusal } = node;
   if (refusal !== undefined) {

@@ -12,9 +12,9 @@ import { tryCommands } from './try-commands.js';
 
 type Run = (db: Database) => unknown;
 
-async function opened(schema?: string) {
+async function opened(schema?: string, onCacheFull = () => {}) {
   const folder = await temporaryFolder();
-  const machine = new SqliteMachine(new MemberTurns(systemRuntime), undefined);
+  const machine = new SqliteMachine(new MemberTurns(systemRuntime), undefined, onCacheFull);
   const open = () => machine.open({ folder: folder.path });
   await open();
   onTestFinished(async () => {
@@ -169,4 +169,18 @@ test('a snapshot, and a database that is opened again, are exactly at the last c
   await one.machine.close();
   expect(await one.open()).toEqual(Uint8Array.of(7));
   for (const { rows, machine } of [one, other]) expect([rows(), machine.version]).toEqual([[{ a: 'kept' }], 1]);
+});
+
+test('short commands that fill the cache with changed pages ask for a checkpoint', async () => {
+  let requests = 0;
+  const { machine, command } = await opened('CREATE TABLE t (a)', () => requests++);
+  const addMegabytes = (count: number) =>
+    command((db) => db.prepare('INSERT INTO t VALUES (zeroblob(?))').run(count * 1e6));
+  addMegabytes(10);
+  expect(requests).toBe(0);
+  addMegabytes(10);
+  expect(requests).toBe(1);
+  await machine.checkpoint(Uint8Array.of(1));
+  addMegabytes(1);
+  expect(requests).toBe(1);
 });

@@ -25,10 +25,14 @@ export class SqliteMachine implements StateMachine {
   version = 0;
   readonly #turns: MemberTurns;
   readonly #startFrom: string | undefined;
+  readonly #onCacheFull: () => void;
   #file: DatabaseFile | undefined;
-  #isInTransaction = false;
+  /** The open transaction, with the stamp of the WAL at its begin. */
+  #transaction: { readonly walStamp: string } | undefined;
 
-  constructor(turns: MemberTurns, startFrom: string | undefined) {
+  /** @param onCacheFull Must see to a checkpoint. It is called after each `apply` until there is one */
+  constructor(turns: MemberTurns, startFrom: string | undefined, onCacheFull: () => void) {
+    this.#onCacheFull = onCacheFull;
     this.#turns = turns;
     this.#startFrom = startFrom;
   }
@@ -49,13 +53,23 @@ export class SqliteMachine implements StateMachine {
   }
 
   apply(commands: readonly Command[]): readonly Uint8Array[] {
-    return commands.map(({ data }) => {
+    const results = commands.map(({ data }) => {
       const entry = decode(ENTRY, data);
       const isApplied = entry.base === this.version;
       if (isApplied) this.#applyEntry(entry);
       this.#turns.saw(entry.member, isApplied);
       return encode(RESULT, { isApplied, version: this.version });
     });
+    if (this.#isCacheFull) this.#onCacheFull();
+    return results;
+  }
+
+  /**
+   * A short command can change many pages. Within a transaction, SQLite writes them to the WAL only when they fill its
+   * cache, and each trial that is rolled back brings them back into memory. Only a commit frees that.
+   */
+  get #isCacheFull(): boolean {
+    return this.#transaction !== undefined && this.#transaction.walStamp !== this.file.walStamp();
   }
 
   async checkpoint(record: Uint8Array): Promise<void> {
@@ -63,12 +77,12 @@ export class SqliteMachine implements StateMachine {
     this.#begin();
     connection.own('UPDATE flotilla_state SET version = ?, record = ?', this.version, record);
     connection.own('COMMIT');
-    this.#isInTransaction = false;
+    this.#transaction = undefined;
     await this.file.sync();
   }
 
   snapshot(): PinnedSnapshot {
-    invariant(!this.#isInTransaction, 'a snapshot follows a checkpoint');
+    invariant(this.#transaction === undefined, 'a snapshot follows a checkpoint');
     return { read: () => this.file.read(), release: () => undefined };
   }
 
@@ -86,13 +100,14 @@ export class SqliteMachine implements StateMachine {
       throw new Error('the table flotilla_state is empty: another program has changed the database');
     this.origin = row.origin;
     this.version = Number(row.version);
-    this.#isInTransaction = false;
+    this.#transaction = undefined;
     return row.record ?? undefined;
   }
 
   #begin(): void {
-    if (!this.#isInTransaction) this.file.connection.own('BEGIN');
-    this.#isInTransaction = true;
+    if (this.#transaction !== undefined) return;
+    this.file.connection.own('BEGIN');
+    this.#transaction = { walStamp: this.file.walStamp() };
   }
 
   #applyEntry({ origin, member, commands }: Entry): void {

@@ -92,6 +92,15 @@ export class GroupNode extends RaftNode implements GroupServer {
     for (let index = -1; index < appliedIndex;) ({ index } = await this.runningParts().loop.snapshotNow(ONLY_GROUP));
   }
 
+  /** Starts a checkpoint, unless one is under way. It may be called during `apply`. */
+  requestCheckpoint(): void {
+    const take = (): Promise<unknown> => this.runningParts().loop.snapshotNow(ONLY_GROUP);
+    // It fails if the node stops, or with an error of the disk, which the replica reports itself.
+    Promise.resolve()
+      .then(take)
+      .catch(() => undefined);
+  }
+
   /** Why the replica has stopped; undefined while it runs. */
   get refusal(): FlotillaError | undefined {
     return this.runningParts().groups.set.get(ONLY_GROUP)?.refusal();

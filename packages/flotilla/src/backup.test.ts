@@ -1,7 +1,8 @@
 import { utf8Decode } from '@flotilla/bytes/internal';
+import type { BackupOptions } from '@flotilla/client/internal/backup';
 import { readWithQuorum } from '@flotilla/cluster/internal';
 import { backupParts, inspectBackup } from '@flotilla/kv/internal/backup';
-import { MOMENT_KEPT_MS } from '@flotilla/kv/internal/protocol';
+import { type BackupSummary, MOMENT_KEPT_MS } from '@flotilla/kv/internal/protocol';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { LocalCluster, type LocalClusterOptions } from '@flotilla/testing';
 import { expect, test } from 'vitest';
@@ -23,12 +24,13 @@ class Fixture implements AsyncDisposable {
     this.cluster = cluster;
   }
 
-  static async start(config: LocalClusterOptions['config'] = {}): Promise<Fixture> {
+  static async start(config: LocalClusterOptions['config'] = {}, nodes = 3): Promise<Fixture> {
     const world = new VirtualWorld({ seed: 1 });
-    const started = LocalCluster.start({ runtime: world.createRuntime(), config: { numGroups: 3, ...config } });
+    const started = LocalCluster.start({ runtime: world.createRuntime(), nodes, config: { numGroups: 3, ...config } });
     const fixture = new Fixture(world, await world.settle(started));
     fixture.cluster.network.setLatency(LATENCY_MS);
-    for (const group of [1, 2, 3]) await world.settle(fixture.cluster.client.admin.transfer(group, group));
+    for (const group of fixture.cluster.client.layout.groups)
+      await world.settle(fixture.cluster.client.admin.transfer(group, group));
     await world.settle(fixture.writeAll());
     fixture.longestWriteMs = 0;
     return fixture;
@@ -73,6 +75,11 @@ class Fixture implements AsyncDisposable {
       if (part.kind === 'pairs') numbers.push(...part.pairs.map(({ value }) => Number(utf8Decode(value))));
     }
     return numbers.sort((a, b) => a - b);
+  }
+
+  /** What a reader finds in a new backup. */
+  async inspect(options?: BackupOptions): Promise<BackupSummary> {
+    return (await inspectBackup(backupParts(backup(this.cluster.client, options), 'test'), 0)).summary;
   }
 
   lastBackupSeconds(name: string): number | undefined {
@@ -180,8 +187,42 @@ test('without a quorum a backup times out, and a stale one says that it is not e
   const { world, cluster } = fixture;
   for (const name of ['n1', 'n2']) await world.settle(cluster.crash(name));
   await expect(world.settle(fixture.read())).rejects.toMatchObject({ code: 'Timeout', outcome: 'definite' });
-  const stale = inspectBackup(backupParts(backup(cluster.client, { consistency: 'stale' }), 'test'), 0);
-  expect((await world.settle(stale)).summary).toMatchObject({ exactness: 'stale', keys: KEYS.length });
+  expect(await world.settle(fixture.inspect({ consistency: 'stale' }))).toMatchObject({
+    exactness: 'stale',
+    keys: KEYS.length,
+  });
+});
+
+test('a backup waits for a quorum that returns, and is exact', async () => {
+  await using fixture = await Fixture.start();
+  const { world, cluster } = fixture;
+  cluster.network.partition([['n1'], ['n2'], ['n3']]);
+  const summary = fixture.inspect({ timeoutMs: 12_000 });
+  await world.advance(6_000);
+  cluster.network.restore();
+  expect(await world.settle(summary)).toMatchObject({ exactness: 'exact', keys: KEYS.length });
+});
+
+test('if no server reaches all leaders, a backup copies group after group, and says so', async () => {
+  await using fixture = await Fixture.start({ numGroups: 4, replicationFactor: 4 }, 4);
+  const { world, cluster } = fixture;
+  cluster.network.disconnect('n1', 'n2');
+  cluster.network.disconnect('n3', 'n4');
+  expect(await world.settle(fixture.inspect())).toMatchObject({ exactness: 'no-moment', keys: KEYS.length });
+  expect(fixture.lastBackupSeconds('n1')).toBe(0);
+});
+
+test('a backup that loses three moments does without one, and says so', async () => {
+  await using fixture = await Fixture.start({ tickMs: 500, heartbeatMs: 1_000, electionTimeoutMs: 10_000 });
+  const { world, cluster } = fixture;
+  const stream = backup(cluster.client);
+  const parts = backupParts(stream, 'test');
+  for (let next = await world.settle(parts.next()); next.done !== true; next = await world.settle(parts.next())) {
+    if (next.value.kind !== 'head') continue;
+    await world.advance(MOMENT_KEPT_MS + 1_000);
+    await world.settle(fixture.overwriteAndCompact());
+  }
+  expect(await stream.summary).toMatchObject({ exactness: 'no-moment', keys: KEYS.length });
 });
 
 test.each([

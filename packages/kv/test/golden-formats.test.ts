@@ -172,6 +172,7 @@ const GOLDEN = [
   declared(GROUP_END)('end of an exact group', 'exact', '01'),
   declared(GROUP_END)('end of a stale group', 'stale', '02'),
   declared(GROUP_END)('end of a group from older servers', 'older-servers', '03'),
+  declared(GROUP_END)('end of a group without a moment', 'no-moment', '04'),
   declared(CHECK_GROUPS.question)('check for a backup', [{ group: 2, splits: 3 }], '010203'),
   declared(HOLD_WRITES.question)('hold', { id: 7, limitMs: 300, groups: [{ group: 2, splits: 3 }] }, '07ac02010203'),
   declared(CONFIRM_MOMENT.question)('moment', { id: 7, groups: [{ group: 2, revision: 9, splits: 3 }] }, '0701020903'),

@@ -4,6 +4,7 @@ const REASONS = {
   stale: 'it was made with --consistency stale',
   'older-servers': 'some servers ran a release before 0.6, or had a maximum cluster level below 6',
   'older-program': 'a release before 0.6 made it',
+  'no-moment': 'the servers could not find or keep a common moment, as when links between them are down',
 } as const;
 
 /** Says whether a backup is one moment of the cluster, and what follows if it is not. */

@@ -65,7 +65,7 @@ export function backupStream(
   }
 
   const summary = Promise.withResolvers<BackupSummary>();
-  // The reader gets the error too, so a program need not look at the summary.
+  // The reader gets the error too. A program that ignores the summary must not die of an unhandled rejection.
   summary.promise.catch(() => undefined);
   const stream = new ReadableStream<Uint8Array>(
     {
@@ -91,5 +91,6 @@ function sendBackup(
     const write = (bytes: Uint8Array): Promise<void> => untilAborted(send(bytes), signal);
     return writeBackup({ client, runtime, timeoutMs, signal, consistency, software, output: { write } });
   };
+  // Only the steps have timeouts, so there is no cause to give for a timeout of the whole call.
   return long.wait('the backup', { signal: options.signal }, work, () => undefined);
 }

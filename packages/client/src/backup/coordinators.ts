@@ -1,13 +1,12 @@
-import type { FlotillaError } from '@flotilla/errors';
+import { isFlotillaError } from '@flotilla/errors';
 import { toFlotillaError } from '@flotilla/errors/internal';
 import type { GroupAtMoment, Moment } from '@flotilla/kv/internal/protocol';
-import { delay, withDeadline } from '@flotilla/runtime';
+import { delay } from '@flotilla/runtime';
 import type { NodeAnswer } from '../admin/admin-api.js';
 import type { AdminCaller } from '../admin/admin-caller.js';
 import { callerOf } from '../admin/flotilla-admin.js';
-import { callTimedOut } from '../client-errors.js';
 import { attemptLimitMs, type Backoff, backoffMs } from '../connection/backoff.js';
-import type { GroupExportParts } from '../data/group-export.js';
+import { type GroupExportParts, untilReadable } from '../data/group-export.js';
 import { failureKind } from '../request/retry-rules.js';
 import { type BackupContext, exportPartsOf } from './backup-source.js';
 
@@ -39,29 +38,47 @@ export class Coordinators {
     this.#attemptMs = this.#parts.settings.attemptTimeoutMs + Math.ceil(ROUND_TRIPS * roundTripMs);
   }
 
-  /** Waits for elections and splits to end. Undefined if the servers are too old. @throws {FlotillaError} Timeout */
-  findMoment(): Promise<Moment | undefined> {
-    const { runtime, timeoutMs: ms, signal: outer } = this.#context;
-    let last: FlotillaError | undefined;
-    const expired = (): FlotillaError => callTimedOut('finding the moment of a backup', ms, 'definite', last);
-    return withDeadline(runtime, { ms, signal: outer, expired }, async (signal) => {
-      for (let attempt = 1; ; attempt++) {
-        try {
-          return await this.#ask((at, timeoutMs) => this.#caller.callAt(at, 'backupBegin', {}, { timeoutMs, signal }));
-        } catch (error) {
-          last = toFlotillaError(error);
-          if (last.code === 'IncompatibleVersion') return undefined;
-          if (signal.aborted || failureKind(last) === 'refused') throw last;
-          this.#parts.waitsFor(last);
-        }
-        await delay(runtime, backoffMs(runtime, BACKOFF, attempt), signal);
+  /**
+   * Waits for elections and splits to end. Resolves to the moment, or to the reason why there is none.
+   *
+   * @throws {FlotillaError} Timeout if a group has no quorum
+   */
+  async findMoment(): Promise<Moment | 'older-servers' | 'no-moment'> {
+    const { client, runtime, timeoutMs, signal } = this.#context;
+    try {
+      let found = await this.#begin();
+      if (found !== undefined) return found;
+      // The time counts only once all groups have a quorum. Otherwise one that returns late would cost the exactness.
+      await Promise.all(client.layout.groups.map((group) => untilReadable(this.#parts, group, { timeoutMs, signal })));
+      const deadline = runtime.now() + timeoutMs;
+      for (let failures = 1; found === undefined && runtime.now() < deadline; failures++) {
+        await delay(runtime, backoffMs(runtime, BACKOFF, failures), signal);
+        found = await this.#begin();
       }
-    }).finally(() => this.#parts.waitsFor(undefined));
+      return found ?? 'no-moment';
+    } finally {
+      this.#parts.waitsFor(undefined);
+    }
   }
 
-  /** Has the servers keep these groups of a moment. If it fails, the next call makes up for it, or the pins expire. */
+  /** Makes one attempt. Resolves to undefined if it has failed, and another may succeed. */
+  async #begin(): Promise<Moment | 'older-servers' | undefined> {
+    const { signal } = this.#context;
+    try {
+      return await this.#ask((at, timeoutMs) => this.#caller.callAt(at, 'backupBegin', {}, { timeoutMs, signal }));
+    } catch (error) {
+      const failure = toFlotillaError(error);
+      if (failure.code === 'IncompatibleVersion') return 'older-servers';
+      if (signal.aborted || failureKind(failure) === 'refused') throw failure;
+      this.#parts.waitsFor(failure);
+      return undefined;
+    }
+  }
+
+  /** Has the servers keep these groups of a moment. Never rejects. */
   keep(id: number, groups: readonly GroupAtMoment[]): Promise<void> {
     const kept = this.#ask((at, timeoutMs) => this.#caller.callAt(at, 'backupKeep', { id, groups }, { timeoutMs }));
+    // The next renewal makes up for one that has failed, and pins that nobody releases expire.
     return kept.catch(() => undefined);
   }
 
@@ -77,11 +94,12 @@ export class Coordinators {
 
   async #ask<T>(call: (endpoint: string, timeoutMs: number) => Promise<T>): Promise<T> {
     const endpoint = this.#endpoints[this.#failures % this.#endpoints.length] as string;
+    const limitMs = Math.min(attemptLimitMs(this.#attemptMs, this.#timeouts + 1), this.#context.timeoutMs);
     try {
-      return await call(endpoint, attemptLimitMs(this.#attemptMs, this.#timeouts + 1));
+      return await call(endpoint, limitMs);
     } catch (error) {
       this.#failures++;
-      if (toFlotillaError(error).code === 'Timeout') this.#timeouts++;
+      if (isFlotillaError(error, 'Timeout')) this.#timeouts++;
       throw error;
     }
   }

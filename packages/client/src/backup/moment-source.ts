@@ -89,9 +89,7 @@ async function pageIfKept(replica: Replicas, revision: number, from: Uint8Array)
 
 function momentLost(group: number, revision: number): FlotillaError<'Compacted'> {
   return new FlotillaError('Compacted', {
-    message:
-      `no replica of group ${group} has the moment of the backup any more. The servers have restarted, or the backup ` +
-      `was not read for ${MOMENT_KEPT_MS / 1_000} s. Write it to a faster destination`,
+    message: `no replica of group ${group} has the moment of the backup any more`,
     details: { revision, compactRevision: revision + 1 },
   });
 }

@@ -18,7 +18,7 @@ import { MomentSource } from './moment-source.js';
 import { newestAccess } from './newest-access.js';
 import { newestReplicas, pagesOf } from './newest-replicas.js';
 
-/** A backup fails when the servers have lost this many of its moments. It would hardly succeed with the next one. */
+/** A backup does without a moment once the servers have lost this many. They would hardly keep the next one. */
 const LOST_MOMENTS_MAX = 3;
 
 /** Options for `writeBackup`. */
@@ -52,7 +52,7 @@ export async function writeBackup(options: WriteBackupOptions): Promise<WrittenB
   const { client, consistency, output, runtime } = options;
   const isStale = consistency === 'stale';
   const time = Math.floor(runtime.wallClock());
-  let source = await sourceOf(options);
+  let source = await sourceOf(options, 0);
   // Servers that can find a moment may reach a higher level at any time.
   const writer = new BackupWriter(source.exactness === 'exact' || source.answers.some(mayHaveExpiringKeys));
   const start = writer.mark;
@@ -66,8 +66,8 @@ export async function writeBackup(options: WriteBackupOptions): Promise<WrittenB
       } finally {
         await source.release?.();
       }
-      // On older servers, a split moves keys to a group that the head does not list, so the backup starts again.
-      if (exactness !== 'older-servers' || client.layout.groups.length === layout.groups.length) {
+      // Without a moment, a split moves keys to a group that the head does not list, so the backup starts again.
+      if (exactness === 'exact' || isStale || client.layout.groups.length === layout.groups.length) {
         const access = await newestAccess(options, answers);
         await output.write(writer.end(access));
         await output.publish?.();
@@ -78,20 +78,20 @@ export async function writeBackup(options: WriteBackupOptions): Promise<WrittenB
           unreachable: isStale ? silentEndpoints(answers).sort() : [],
         };
       }
-      source = await sourceOf(options);
+      source = await sourceOf(options, lostMoments);
     } catch (error) {
-      const isOutdated =
-        isFlotillaError(error, 'WrongOwner') ||
-        (isFlotillaError(error, 'Compacted') && ++lostMoments < LOST_MOMENTS_MAX);
+      const isMomentLost = exactness === 'exact' && isFlotillaError(error, 'Compacted');
+      if (isMomentLost) lostMoments++;
+      const isOutdated = isMomentLost || isFlotillaError(error, 'WrongOwner');
       if (!isOutdated && !(isStale && isFlotillaError(error, 'Timeout'))) throw error;
-      source = await sourceOf(options);
+      source = await sourceOf(options, lostMoments);
       // A stale backup also starts again without a server that has stopped meanwhile.
       if (!isOutdated && silentEndpoints(source.answers).length <= silentEndpoints(answers).length) throw error;
     }
   }
 }
 
-async function sourceOf(options: WriteBackupOptions): Promise<BackupSource> {
+async function sourceOf(options: WriteBackupOptions, lostMoments: number): Promise<BackupSource> {
   const { client, consistency, signal, timeoutMs } = options;
   if (consistency === 'stale') {
     const newest = await newestReplicas(options);
@@ -99,10 +99,10 @@ async function sourceOf(options: WriteBackupOptions): Promise<BackupSource> {
   }
   const answers = await statusesOf(options);
   const coordinators = new Coordinators(options, answers);
-  const moment = await coordinators.findMoment();
-  if (moment !== undefined) return new MomentSource(options, answers, coordinators, moment);
+  const found = lostMoments < LOST_MOMENTS_MAX ? await coordinators.findMoment() : 'no-moment';
+  if (typeof found === 'object') return new MomentSource(options, answers, coordinators, found);
   return {
-    exactness: 'older-servers',
+    exactness: found,
     answers,
     layout: client.layout,
     pages: (group) => client.exportGroup(group, { signal, timeoutMs }),

@@ -129,7 +129,6 @@ async function progressOf(
   group: number,
   options: CallOptions,
 ): Promise<Pick<GroupReplica, 'revision' | 'children'>> {
-  const afterAllKeys = new Uint8Array(STORED_KEY_BYTES_MAX).fill(0xff);
   for (const children: number[] = []; ;) {
     try {
       const replica = new Replicas(
@@ -138,13 +137,28 @@ async function progressOf(
         { ...options, consistency: 'stale' },
         { node, splits: children.length },
       );
-      const page = await replica.page(0, afterAllKeys);
+      const page = await replica.page(0, afterAllKeys());
       if (page !== 'compacted') return { revision: page.revision, children };
     } catch (error) {
       if (!isFlotillaError(error, 'WrongOwner') || error.details.hint === undefined) throw error;
       children.push(error.details.hint);
     }
   }
+}
+
+/** Waits until a quorum confirms a read of the group. @throws {FlotillaError} Timeout */
+export async function untilReadable(parts: GroupExportParts, group: number, options: CallOptions): Promise<void> {
+  try {
+    await new Replicas(parts, group, options, { splits: parts.view.childrenOf(group).length }).page(0, afterAllKeys());
+  } catch (error) {
+    // The group has just been split, which took a quorum too.
+    if (!isFlotillaError(error, 'WrongOwner')) throw error;
+  }
+}
+
+/** A page that begins here is empty. */
+function afterAllKeys(): Uint8Array {
+  return new Uint8Array(STORED_KEY_BYTES_MAX).fill(0xff);
 }
 
 /** The state to read: that after so many splits, on this node or on any. */

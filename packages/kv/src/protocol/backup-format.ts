@@ -76,9 +76,15 @@ export const GROUP_START: Codec<{ group: number; revision: number }> = struct({ 
 
 /**
  * Whether a backup shows all groups at one moment. If not, the reason: it was made with `consistency: 'stale'`, from
- * servers before release 0.6, or by a program before that release.
+ * servers before release 0.6, or by a program before that release; or the servers could not find or keep a moment.
  */
-export type Exactness = 'exact' | 'stale' | 'older-servers' | 'older-program';
+export type Exactness = 'exact' | 'stale' | 'older-servers' | 'older-program' | 'no-moment';
 
 /** The content of a block of kind `GroupEnd`. Releases before 0.6 leave it empty, and do not read it. */
-export const GROUP_END: Codec<Exactness> = oneOf('exactness', ['older-program', 'exact', 'stale', 'older-servers']);
+export const GROUP_END: Codec<Exactness> = oneOf('exactness', [
+  'older-program',
+  'exact',
+  'stale',
+  'older-servers',
+  'no-moment',
+]);

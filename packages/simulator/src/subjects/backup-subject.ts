@@ -78,7 +78,9 @@ class BackupWorkload implements Workload {
   async start(): Promise<void> {
     const { plan, prng } = this.#context;
     await this.#connect('backup');
-    this.#repeat(prng.fork('backups'), BACKUP_PAUSE_MS_MAX, (own) => this.#backUp(own.pick(BLOCK_MS), TIMEOUT_MS));
+    this.#repeat(prng.fork('backups'), BACKUP_PAUSE_MS_MAX, (own) =>
+      this.#backUp(own.pick(BLOCK_MS), { isUnderFaults: true }),
+    );
     for (let number = 1; number <= plan.clients; number++) {
       const accounts = (await this.#connect(`client${number}`)).machine<typeof account>();
       this.#repeat(prng.fork(`client ${number}`), 2 * plan.pauseMs, (own) => this.#transfer(accounts, own));
@@ -125,7 +127,7 @@ class BackupWorkload implements Workload {
     this.#history.acknowledged(number);
   }
 
-  async #backUp(blockMs: number, timeoutMs: number): Promise<void> {
+  async #backUp(blockMs: number, { isUnderFaults }: { readonly isUnderFaults: boolean }): Promise<void> {
     const chunks: Uint8Array[] = [];
     const begunAt = this.#history.begin();
     const write = (chunk: Uint8Array): Promise<void> => {
@@ -135,12 +137,14 @@ class BackupWorkload implements Workload {
     const { summary } = await writeBackup({
       client: this.#clients[0] as FlotillaClient,
       runtime: this.#runtime,
-      timeoutMs,
+      timeoutMs: isUnderFaults ? TIMEOUT_MS : PATIENT_TIMEOUT_MS,
       signal: new AbortController().signal,
       consistency: 'linearizable',
       software: 'simulator',
       output: { write },
     });
+    // Faults may keep the servers from finding a moment. The backup then says so, and promises no sum.
+    if (summary.exactness === 'no-moment' && isUnderFaults) return;
     if (summary.exactness !== 'exact') violated('backup', `a backup is not exact: ${summary.exactness}`);
     this.#backups.push({ chunks, begunAt });
   }
@@ -150,9 +154,9 @@ class BackupWorkload implements Workload {
     await Promise.all(this.#loops);
   }
 
-  /** Once the faults are over, a backup must succeed. */
+  /** Once the faults are over, a backup must succeed and be exact. */
   async probe(): Promise<void> {
-    if (this.#hasLevel) await this.#backUp(0, PATIENT_TIMEOUT_MS);
+    if (this.#hasLevel) await this.#backUp(0, { isUnderFaults: false });
   }
 
   async check(): Promise<void> {

@@ -1,11 +1,13 @@
 import { freePorts, temporaryFolder } from '@flotilla/fleet';
+import { headKeyOf } from '@flotilla/kv/internal/protocol';
+import { vshardOfKey } from '@flotilla/routing';
 import * as openTelemetry from '@opentelemetry/api';
 import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
-import { W3CTraceContextPropagator } from '@opentelemetry/core';
+import { W3CBaggagePropagator } from '@opentelemetry/core';
 import { InMemorySpanExporter, SimpleSpanProcessor, TracerProvider } from '@opentelemetry/sdk-trace';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { httpApi } from '../src/http.js';
-import { connect, defineMachine, replicate } from '../src/index.js';
+import { connect, defineMachine, type EffectContext, replicate } from '../src/index.js';
 import { LocalCluster } from '../src/testing.js';
 
 const { context, propagation, trace } = openTelemetry;
@@ -14,7 +16,8 @@ const exporter = new InMemorySpanExporter();
 beforeAll(() => {
   trace.setGlobalTracerProvider(new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter })] }));
   context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());
-  propagation.setGlobalPropagator(new W3CTraceContextPropagator());
+  // Like those for B3 and X-Ray, this propagator knows no `traceparent`.
+  propagation.setGlobalPropagator(new W3CBaggagePropagator());
 });
 afterAll(() => {
   for (const api of [trace, context, propagation]) api.disable();
@@ -26,6 +29,9 @@ const order = defineMachine({
   commands: {
     pay() {
       this.effect('charge', [], { done: 'paid' });
+    },
+    cancel(_, id: string) {
+      this.cancel(id);
     },
     paid() {
       this.send('account', 'shop', 'credit');
@@ -85,6 +91,48 @@ test('each call of a member, of a client and over HTTP has one trace through its
   for (const id of [...traces, overHttp]) await expect.poll(() => linksOf(id), PATIENT).toEqual(WHOLE_ORDER);
   expect(spansOf(overHttp).at(-1)?.spanContext().traceState?.get('vendor')).toBe('1');
   await expect.poll(async () => (await client.range({ prefix: '_machine/order/' })).kvs, PATIENT).toHaveLength(2);
+});
+
+test('a trace crosses three members, and outlives the one that began it', async () => {
+  const attempts: PromiseWithResolvers<void>[] = [];
+  const charge = (): Promise<void> => {
+    attempts.push(Promise.withResolvers());
+    return attempts.at(-1)!.promise;
+  };
+  const config = { numGroups: 3 };
+  await using cluster = await LocalCluster.start({ machines, effects: { charge }, config, openTelemetry });
+  const { client } = cluster;
+  const groupOf = (machine: string, key: string) =>
+    client.layout.vshards[vshardOfKey(Buffer.from(headKeyOf(key, machine)))]!;
+  const key = ['a', 'b', 'c', 'd'].find((each) => groupOf('order', each) !== groupOf('account', 'shop'))!;
+  await client.admin.transfer(groupOf('order', key), cluster.node('n1').nodeId);
+  await client.admin.transfer(groupOf('account', 'shop'), cluster.node('n3').nodeId);
+  const id = await inNewTrace(() => client.machine<typeof order>('order').of(key).pay());
+  await cluster.until('the first attempt', () => attempts.length === 1);
+  await client.admin.transfer(groupOf('order', key), cluster.node('n2').nodeId);
+  attempts[0]!.reject({ message: 'busy', retryAfterMs: 1 });
+  await cluster.until('the second attempt', () => attempts.length === 2);
+  await cluster.crash('n1');
+  attempts[1]!.resolve();
+  await expect.poll(() => linksOf(id), PATIENT).toEqual(WHOLE_ORDER.filter((link) => !link.endsWith('fetch')));
+});
+
+test('the span of a cancelled effect is marked, and is not an error', async () => {
+  const started = Promise.withResolvers<string>();
+  function charge(this: EffectContext): Promise<void> {
+    started.resolve(this.id);
+    return new Promise(() => undefined);
+  }
+  await using cluster = await LocalCluster.start({ nodes: 1, machines, effects: { charge }, openTelemetry });
+  const instance = cluster.client.machine<typeof order>('order').of();
+  const id = await inNewTrace(() => instance.pay());
+  await instance.cancel(await started.promise);
+  await expect
+    .poll(() => spansOf(id).at(-1), PATIENT)
+    .toMatchObject({
+      attributes: { 'flotilla.aborted': true },
+      status: { code: openTelemetry.SpanStatusCode.UNSET },
+    });
 });
 
 test.each([true, false])('a trace context is stored only if the members have the API: %s', async (hasApi) => {

@@ -6,7 +6,8 @@ interface TraceHeaders {
   readonly tracestate?: string | undefined;
 }
 
-const PARENT = /^[\da-f]{2}-[\da-f]{32}-[\da-f]{16}-[\da-f]{2}$/;
+/** An id of zeros is invalid. Spans have such ids while no SDK is set up. */
+const PARENT = /^[\da-f]{2}-(?!0{32})[\da-f]{32}-(?!0{16})[\da-f]{16}-[\da-f]{2}$/;
 const PARENT_LENGTH = 55;
 /** The standard asks to pass on at least 512 characters. */
 const STATE = /^[ -~]{1,512}$/;

@@ -74,8 +74,11 @@ export class EffectCode {
         inOwnContext(() => span.run(() => effect.call({ ...context, signal: own }, ...copyOf(args)))),
       );
     } catch (thrown) {
+      if (signal.aborted) {
+        span.abort();
+        return { kind: 'stopped' };
+      }
       span.fail(thrown);
-      if (signal.aborted) return { kind: 'stopped' };
       meter.ran(address.machine, 'effect', begun, false);
       return this.#threw(address, item, thrown);
     } finally {

@@ -11,10 +11,31 @@ interface Span {
   /** Makes it the active span, so that those of the user's own instrumentation become its children. */
   run<T>(code: () => T): T;
   fail(thrown: unknown): void;
+  /** Marks a run that a cancellation or a stop has cut off. That is not an error, so it must raise no alert. */
+  abort(): void;
   end(): void;
 }
 
-const NO_SPAN: Span = { trace: undefined, run: (code) => code(), fail: () => undefined, end: () => undefined };
+const NO_SPAN: Span = {
+  trace: undefined,
+  run: (code) => code(),
+  fail: () => undefined,
+  abort: () => undefined,
+  end: () => undefined,
+};
+
+/** The inverse of `traceIn`. */
+function contextOf(api: OpenTelemetry, trace: string): unknown {
+  const { traceparent = '', tracestate } = traceHeadersOf(trace);
+  const [, traceId, spanId, flags = ''] = traceparent.split('-');
+  return api.trace.setSpanContext(api.ROOT_CONTEXT, {
+    traceId,
+    spanId,
+    traceFlags: Number.parseInt(flags, 16),
+    traceState: api.createTraceState(tracestate),
+    isRemote: true,
+  });
+}
 
 /** Makes a span for each run of a command or an effect, if the program has passed in OpenTelemetry's API. */
 export class Tracing {
@@ -33,7 +54,7 @@ export class Tracing {
     const api = this.#api;
     if (api === undefined) return NO_SPAN;
     // The active context is that of whatever woke the member, so the parent comes only from the call.
-    const parent = api.propagation.extract(api.ROOT_CONTEXT, trace === undefined ? {} : traceHeadersOf(trace));
+    const parent = trace === undefined ? api.ROOT_CONTEXT : contextOf(api, trace);
     const options = {
       kind: kind === 'command' ? api.SpanKind.SERVER : api.SpanKind.CONSUMER,
       attributes: { 'flotilla.machine': machine, 'flotilla.key': userKey, ...attributes },
@@ -48,6 +69,7 @@ export class Tracing {
         span.recordException({ name: type, message, stack: stackOf(thrown) });
         span.setStatus({ code: api.SpanStatusCode.ERROR, message });
       },
+      abort: () => void span.setAttribute('flotilla.aborted', true),
       end: () => span.end(),
     };
   }

@@ -217,6 +217,40 @@ test('at a full quota, effects and messages drain, and results and messages that
   await expect.poll(async () => (await relays.show('a'))?.state.text.length, { timeout: 60_000 }).toBe(3_000);
 });
 
+test('a full quota evicts a backlog of failed work, but leaves the last items to be retried', async () => {
+  using _ = vi.spyOn(console, 'error').mockReturnValue();
+  const shop = defineMachine({
+    initial: () => ({}),
+    commands: {
+      refund(_state, bytes: number) {
+        this.effect('refund', ['x'.repeat(bytes)], { attempts: 1 });
+      },
+    },
+    effects: { refund: (_note: string) => Promise.reject(new Error('the bank is closed')) },
+  });
+  await using member = await replicate({
+    ...QUICK,
+    ...(await newPlace()),
+    machines: { jar, shop },
+    quotaBytes: 1_000_000,
+  });
+  const shops = member.machine('shop');
+  const failed = async (): Promise<unknown[]> => {
+    const keys = [];
+    for await (const { key } of shops.listWork({ state: 'failed' })) keys.push(key);
+    return keys;
+  };
+  for (const [key, bytes] of [
+    ['large', 20_000],
+    ['small', 10],
+  ] as const) {
+    await shops.of(key).refund(bytes);
+    await expect.poll(failed, { timeout: 60_000 }).toContain(key);
+  }
+  await Promise.allSettled([member.machine('jar').of('ballast').fill(1_200_000)]);
+  await expect.poll(failed, { timeout: 60_000 }).toEqual(['small']);
+});
+
 test('the quota of visitors stops their commands that add data, and no others', async () => {
   const place = await newPlace();
   await using member = await replicate({ ...QUICK, ...place, machines: { jar }, visitorQuotaBytes: 10_000 });

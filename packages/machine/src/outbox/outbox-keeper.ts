@@ -15,6 +15,8 @@ import { type Lane, OutboxIndex, type Pool } from './outbox-index.js';
 
 /** The failed items of one machine that a group keeps for operators. */
 const FAILED_MAX = 1_000;
+/** At a full quota it keeps this many bytes of them: a backlog that has failed must not keep the quota full. */
+const FAILED_BYTES_AT_FULL_QUOTA = 16 * 1_024;
 /** The pauses of a lane that cannot go on. */
 const BLOCKED: Backoff = { firstMs: 100, maxMs: 5_000 };
 /** Receipts are collected for this long, and then dropped together (ms). */
@@ -163,11 +165,11 @@ export class OutboxKeeper {
     }
   }
 
-  #isWanted({ group }: OutboxIndex, { kind, size, ready }: Pool): boolean {
+  #isWanted({ group, store }: OutboxIndex, { kind, size, ready }: Pool): boolean {
     const { groups, mayStartEffects } = this.#parts;
     if (kind === 'effect') return mayStartEffects();
-    // A backlog that fails must not keep the quota full.
-    return kind !== 'failed' || size - ready.running > FAILED_MAX || groups.quota.exceeded(group) !== undefined;
+    if (kind !== 'failed' || size - ready.running > FAILED_MAX) return true;
+    return groups.quota.exceeded(group) !== undefined && takeMoreThan(FAILED_BYTES_AT_FULL_QUOTA, ready, store);
   }
 
   /** A new leader may still be replaying its log, and would run effects that have long been recorded. */
@@ -230,4 +232,13 @@ export class OutboxKeeper {
     this.#release(lane, taken);
     taken.end.abort(notReady('this member no longer runs the effects and messages of the instance'));
   }
+}
+
+function takeMoreThan(bytesMax: number, lanes: Iterable<Lane>, store: KvStore): boolean {
+  let bytes = 0;
+  for (const { keys } of lanes) {
+    for (const key of keys) bytes += key.length + (store.latest(key)?.value.length ?? 0);
+    if (bytes > bytesMax) return true;
+  }
+  return false;
 }

@@ -321,6 +321,17 @@ test('a hanging backlog holds up no other instance, and is reported after a minu
   );
 });
 
+test('effects that queue for their concurrency are reported, whichever group uses it up', () =>
+  withCluster(
+    order,
+    async ({ cluster, wait, report }) => {
+      for (const key of 'abcdef') await cluster.of(key).pay(1, { concurrency: 1, timeoutMs: 100_000 });
+      await wait(61_000);
+      expect(await report()).toMatchObject({ outbox: [{ items: 5, reason: 'work has queued for over a minute' }] });
+    },
+    { nodes: 1, config: { numGroups: 3 }, effects: heldCharges().effects },
+  ));
+
 test('an effect runs in the version that ordered it, and timers, messages and done learn that version', () => {
   let isUp = false;
   const first = defineMachine({

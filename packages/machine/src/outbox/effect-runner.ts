@@ -122,11 +122,9 @@ export class EffectRunner {
 
   async #attempt(turn: Turn, stored: Uint8Array, item: StoredOutboxItem, effect: Effect): Promise<void> {
     const { attempts, recorder, code } = this.#parts;
-    const { address, lane, signal } = turn;
+    const { address, lane } = turn;
     const { runner } = attempts;
-    const { name, concurrency } = item;
-    const freeSlot =
-      concurrency === undefined ? undefined : await this.#slots.take(`${address.machine} ${name}`, concurrency, signal);
+    const freeSlot = await this.#takeSlot(turn, item);
     try {
       if (item.runner !== runner && this.#mayStart(turn))
         await recorder.replace(turn, stored, { ...item, runner, retryAtMs: undefined });
@@ -137,6 +135,17 @@ export class EffectRunner {
       await attempts.make(turn, own, (cutOff) => code.attempt(effect, address, own, cutOff));
     } finally {
       freeSlot?.();
+    }
+  }
+
+  /** Waits until the effect's `concurrency` lets it start. Resolves to the function that frees its slot. */
+  async #takeSlot(turn: Turn, { name, concurrency }: StoredOutboxItem): Promise<(() => void) | undefined> {
+    if (concurrency === undefined) return undefined;
+    turn.lane.pool.awaitingSlot.add(turn.lane);
+    try {
+      return await this.#slots.take(`${turn.address.machine} ${name}`, concurrency, turn.signal);
+    } finally {
+      turn.lane.pool.awaitingSlot.delete(turn.lane);
     }
   }
 

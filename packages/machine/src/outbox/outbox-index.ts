@@ -43,6 +43,8 @@ export interface Pool extends Pick<Lane, 'kind' | 'machine'> {
   /** Each lane is ready, parked, or has been taken by the keeper. */
   readonly ready: FairQueue<Lane>;
   readonly parked: Set<Lane>;
+  /** The taken lanes that still queue, because other effects use up their `concurrency`. */
+  readonly awaitingSlot: Set<Lane>;
   /** The keys of all its lanes. */
   size: number;
 }
@@ -149,7 +151,7 @@ export class OutboxIndex implements StoreIndex {
     if (pool === undefined) {
       // Failed items take no turns: the oldest is evicted first.
       const ready = new FairQueue<Lane>(limit ?? RUNNING_MAX, ({ owner }) => (kind === 'failed' ? '' : owner));
-      this.#pools.set(name, (pool = { kind, machine, ready, parked: new Set(), size: 0 }));
+      this.#pools.set(name, (pool = { kind, machine, ready, parked: new Set(), awaitingSlot: new Set(), size: 0 }));
     }
     return pool;
   }

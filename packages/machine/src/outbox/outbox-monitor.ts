@@ -91,8 +91,8 @@ export class OutboxMonitor {
     for (const [lane, { since, reason }] of this.#keeper.troubles) {
       if (isWork(lane) && since <= now - STUCK_MS) stuck.set(lane, reason);
     }
-    for (const { ready } of pools) {
-      for (const lane of ready) {
+    for (const { ready, awaitingSlot } of pools) {
+      for (const lane of [...awaitingSlot, ...ready]) {
         if (lane.readyAt <= now - QUEUED_MS && !stuck.has(lane)) stuck.set(lane, 'work has queued for over a minute');
       }
     }

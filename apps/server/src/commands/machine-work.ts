@@ -12,6 +12,10 @@ import { itemText, MACHINE_HELP } from './machine-text.js';
 
 type WorkOptions = ConnectionOptions & Pick<ListWorkOptions, 'state' | 'prefix'>;
 
+type Selected = Pick<WorkItem, 'key' | 'id'>;
+
+const ORDERS_IN_FLIGHT = 64;
+
 const PREFIX_HELP = 'only of the instances whose keys begin like this';
 
 /** `flotilla machine work`, `retry` and `drop`. */
@@ -52,11 +56,9 @@ function orderCommand(order: 'retry' | 'drop', done: string, description: string
       if ((id === undefined) === (options.state === undefined))
         throw invalidArgument('id', 'give either an id or --state');
       const count = await withClient(options, async (client) => {
-        let found = 0;
-        for (const each of await selected(workIn(client, machine, options), id)) {
-          if (await client.machine(machine)[`${order}Work`](each.key, each.id)) found++;
-        }
-        return found;
+        const instances = client.machine(machine);
+        const items = await selected(workIn(client, machine, options), id);
+        return orderAll(items, (item) => instances[`${order}Work`](item.key, item.id));
       });
       if (id !== undefined && count === 0) {
         throw new NotFound(
@@ -68,11 +70,23 @@ function orderCommand(order: 'retry' | 'drop', done: string, description: string
     });
 }
 
+/** Resolves to the number of items that were found. An instance takes one order at a time. */
+export async function orderAll(
+  items: readonly Selected[],
+  order: (item: Selected) => Promise<boolean>,
+): Promise<number> {
+  const queues = Map.groupBy(items, ({ key }) => key).values();
+  let found = 0;
+  // The workers share one iterator, so each queue goes to one of them.
+  const work = async (): Promise<void> => {
+    for (const queue of queues) for (const item of queue) if (await order(item)) found++;
+  };
+  await Promise.all(Array.from({ length: ORDERS_IN_FLIGHT }, work));
+  return found;
+}
+
 /** The list is read first. Otherwise a retried item that fails again would come up a second time. */
-async function selected(
-  work: AsyncIterable<WorkItem>,
-  only: string | undefined,
-): Promise<Pick<WorkItem, 'key' | 'id'>[]> {
+async function selected(work: AsyncIterable<WorkItem>, only: string | undefined): Promise<Selected[]> {
   const all = [];
   for await (const { key, id } of work) {
     if (id === only) return [{ key, id }];

@@ -129,6 +129,14 @@ describe('at startup, the certificate of a server', () => {
     expect(verdict(texts({ ca: root.cert, cert: leaf.cert + made.cert }))).toMatch(/not in tlsCa \("root"\)/);
   });
 
+  test('may be self-signed if it is trusted itself, but cannot sign for others', async () => {
+    const own = await makeCertificate({ commonName: 'db-1', ipv4: [127, 0, 0, 1] });
+    const other = await makeCertificate({ commonName: 'db-2', ipv4: [127, 0, 0, 1], issuer: own });
+    expect(verdict({ ...own, ca: own.cert })).toBe('good');
+    expect(verdict({ ...own, ca: made.cert })).toMatch(/not in tlsCa/);
+    expect(verdict({ ...other, ca: own.cert })).toMatch(/tlsCa: "db-1" is not the certificate of an authority/);
+  });
+
   test('is refused if a file does not contain the expected PEM', () => {
     expect(verdict(texts({ ca: '' }))).toMatch(/tlsCa: the file holds no certificate/);
     expect(verdict(texts({ ca: leaf.cert }))).toMatch(/tlsCa: "the node" is not the certificate of an authority/);

@@ -70,10 +70,6 @@ function validated(
   const tls = spiffe === undefined ? texts : { ...texts, ca: spiffe.trusted(texts.ca) };
   const trusted = certificatesOf('tlsCa', tls.ca);
   const authorities = trusted.map(certificateFacts);
-  for (const facts of authorities) {
-    if (facts.role === 'authority') continue;
-    throw invalidConfig('tlsCa', `"${facts.commonName}" is not the certificate of an authority (CA:TRUE)`);
-  }
   const [leaf, ...chain] = certificatesOf('tlsCert', tls.cert);
   const facts = certificateFacts(leaf);
   if (!leaf.checkPrivateKey(privateKeyOf(tls.key))) {
@@ -83,6 +79,9 @@ function validated(
   validateDates('tlsCert', facts, nowMs);
   const issuer = issuerOf(leaf, chain, trusted, nowMs);
   if (issuer === undefined) {
+    const misplaced = authorities.find(({ role }) => role !== 'authority');
+    if (misplaced !== undefined)
+      throw invalidConfig('tlsCa', `"${misplaced.commonName}" is not the certificate of an authority (CA:TRUE)`);
     const names = authorities.map(({ commonName }) => `"${commonName}"`).join(', ');
     throw invalidConfig(
       'tlsCert',
@@ -182,14 +181,16 @@ function issuerOf(
   trusted: readonly X509Certificate[],
   nowMs: number,
 ): X509Certificate | undefined {
+  // TLS also accepts a self-signed certificate that is trusted itself.
+  if (trusted.some(({ raw }) => raw.equals(leaf.raw)) && leaf.verify(leaf.publicKey)) return leaf;
   let certificate = leaf;
   for (let step = 0; step <= chain.length; step++) {
     const issued = certificate;
-    const signed = (by: X509Certificate): boolean => issued.checkIssued(by) && issued.verify(by.publicKey);
+    const signed = (by: X509Certificate): boolean => by.ca && issued.checkIssued(by) && issued.verify(by.publicKey);
     const authorities = trusted.filter(signed);
     const authority = authorities.find((each) => isValidAt(each, nowMs)) ?? authorities[0];
     if (authority !== undefined) return authority;
-    const next = chain.find((each) => each.ca && signed(each));
+    const next = chain.find(signed);
     if (next === undefined) return undefined;
     certificate = next;
   }

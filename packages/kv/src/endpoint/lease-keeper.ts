@@ -18,6 +18,11 @@ import type { EndpointContext } from './endpoint-context.js';
 import { notLeader } from './refusals.js';
 import { RunningTime } from './running-time.js';
 
+/** A keep-alive should not have to wait behind writes that take this long to commit, in ms. */
+const SLOW_LOG_MS = 1_000;
+/** Nor behind this many bytes, however fast the links were: one that has just fallen to 1 Mbit/s needs 4 s for them. */
+const LONG_LOG_BYTES = 512 * 1_024;
+
 /** Delay before a refused request is retried, in ms. */
 const RETRY_MS = 200;
 /** How long a node that stops waits for its last checkpoints, in ms. */
@@ -175,20 +180,31 @@ export class LeaseKeeper {
   }
 
   /**
-   * Prepares for a write that will block the log for `backlogMs`. A keep-alive of a lease with a deadline must be logged,
-   * so it would wait behind that write, and the holder would lose its lock. Such leases give up their deadline first.
+   * Prepares for a write that may block the log. A keep-alive of a lease with a deadline must be logged, so it would wait
+   * behind that write, and the holder would lose its lock. Such leases give up their deadline first. Writes stay in order.
+   *
+   * @param backlogMs How long the links should need for `backlogBytes`, which include this write
    */
-  beforeSlowWrite(group: number, backlogMs: number, write: () => void): void {
+  beforeWrite(group: number, backlogMs: number, backlogBytes: number, write: () => void): void {
     const led = this.#led.get(group);
     if (led === undefined) return write();
+    const isSlow = backlogMs >= SLOW_LOG_MS;
+    // On links that seem fast, such writes are many, so the leases are searched only now and then.
+    const mayBeSlow = backlogBytes > LONG_LOG_BYTES && led.slowUntil < this.#time.now() + SLOW_LOG_MS;
+    const mustWait = (isSlow || mayBeSlow) && this.#dropDeadlines(led, Math.max(backlogMs, SLOW_LOG_MS));
+    if (!mustWait && led.slowWrites.length === 0) return write();
+    if (led.slowWrites.push(write) > 1) return;
+    led.waiting.push(() => led.slowWrites.splice(0).forEach((waiting) => waiting()));
+    this.#time.scheduleTick(this.#time.now());
+  }
+
+  /** Returns true if a write must wait for the checkpoint that drops them. */
+  #dropDeadlines(led: LedGroup, backlogMs: number): boolean {
     const now = this.#time.now();
     // Other writes may come to share the links.
     led.slowUntil = Math.max(led.slowUntil, now + 2 * backlogMs);
     if (led.clock !== undefined) led.clock.slowUntil = led.slowUntil;
-    if (led.slowWrites.length === 0 && led.clock?.dropDeadlines(now) !== true) return write();
-    if (led.slowWrites.push(write) > 1) return;
-    led.waiting.push(() => led.slowWrites.splice(0).forEach((waiting) => waiting()));
-    this.#time.scheduleTick(now);
+    return led.slowWrites.length > 0 || led.clock?.dropDeadlines(now) === true;
   }
 
   /**

@@ -41,9 +41,6 @@ interface Checked {
   readonly command: Command;
 }
 
-/** A keep-alive should not have to wait behind writes that take this long to commit, in ms. */
-const SLOW_LOG_MS = 1_000;
-
 /** Bytes that an envelope may have around its command. */
 const ENVELOPE_BYTES_MAX = REQUEST_BYTES_MAX + 64;
 
@@ -136,9 +133,7 @@ export class Proposals implements ProposalSink {
   #admitted(waiting: Waiting, write: () => void): void {
     const { group } = waiting;
     waiting.isAdmitted = true;
-    const backlogMs = this.#admission.backlogMs(group);
-    if (backlogMs < SLOW_LOG_MS) write();
-    else this.#leases.beforeSlowWrite(group, backlogMs, write);
+    this.#leases.beforeWrite(group, this.#admission.backlogMs(group), this.#admission.admittedBytes, write);
   }
 
   #write(group: number, checked: Checked, slot: number): void {

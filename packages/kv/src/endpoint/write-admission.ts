@@ -80,6 +80,11 @@ export class WriteAdmission {
     this.#admittedBytesMax = memoryBytes * ADMITTED_MEMORY_SHARE;
   }
 
+  /** The bytes of this node's admitted writes that have no outcome yet. */
+  get admittedBytes(): number {
+    return this.#admittedBytes;
+  }
+
   /** How long the links of a group that has just admitted a write may need for all admitted writes of this node, in ms. */
   backlogMs(group: number): number {
     if (this.#admittedBytes <= WINDOW_BYTES_MIN) return 0;

@@ -14,6 +14,7 @@ test.for<readonly [string, Partial<SlowLinkPlan>]>([
     'links that were fast a moment ago',
     { betweenServers: { mbit: 2, roundTripMs: 80 }, toClient: { mbit: 5, roundTripMs: 2_000 }, slowsDown: true },
   ],
+  ['a burst that the leader admits just as its links slow down', { ...drawSlowLinkPlan(20), seed: 21, nodes: 3 }],
 ])('calls finish in proportionate time, and leaders and locks stay, with %s', async ([, corner]) => {
   const usual = { nodes: 3, groups: 3, betweenServers: FAST, toClient: FAST, valueBytes: MIB, values: 1 };
   const { violation } = await new SlowLinkRun({ ...drawSlowLinkPlan(1), ...usual, slowsDown: false, ...corner }).run();

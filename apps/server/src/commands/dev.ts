@@ -91,7 +91,10 @@ async function dev(options: DevOptions): Promise<ExitCode> {
     const endpoints = nodes.map(({ listen }) => listen);
     if (await replaceLost(endpoints, line)) states = await ready();
     printReady(states, servers);
-    for (const text of failures(clusterHealth(states.map(answerOf)))) line(text);
+    const health = clusterHealth(states.map(answerOf));
+    // Each server has just said that it has caught up, and its leaders learn that a moment later.
+    const problems = health.problems.filter(({ kind }) => kind !== 'replica_behind');
+    for (const text of failures({ ...health, problems })) line(text);
     line(
       `Pages may connect from these origins: ${['localhost, 127.0.0.1 and [::1] on any port', ...otherOrigins].join('; ')}`,
     );

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createConnection, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { FlotillaClient } from '@flotilla/client';
-import { freePorts, temporaryFolder } from '@flotilla/fleet';
+import { freePorts, temporaryFolder, until } from '@flotilla/fleet';
 import { systemRuntime as runtime } from '@flotilla/runtime/system';
 import type { Transport } from '@flotilla/transport';
 import { webSocketTransport } from '@flotilla/transport-ws';
@@ -46,6 +46,9 @@ const members = await Promise.all(
 );
 const dealer = members[0]!;
 await dealer.of('warm', { timeoutMs: 25_000 }).deal('ada', 'ace');
+await until('every member has a replica of group 1', () =>
+  members.every(({ node }) => node.groupStatuses().some(({ group }) => group === 1)),
+);
 const operator = await connect(seeds);
 const { privateKey, publicKey } = await createTokenKey();
 await operator.admin.tokens.addKey(publicKey);

@@ -8,28 +8,34 @@ import { allEvents, Caller } from './caller.js';
 let cluster: LocalCluster;
 let keys: TokenKeyPair;
 let anonymous: readonly [Caller, Caller];
-const logged: string[] = [];
 
 beforeAll(async () => {
   [cluster, keys] = await Promise.all([LocalCluster.start({ nodes: 1, config: { numGroups: 2 } }), createTokenKey()]);
   await cluster.client.admin.tokens.addKey(keys.publicKey);
-  const mount = async () => new Caller(httpApi(await cluster.connect(), { log: (line) => logged.push(line) }));
+  const mount = async () => new Caller(httpApi(await cluster.connect()));
   anonymous = [await mount(), await mount()];
 });
 afterAll(() => cluster.stop());
 
 /** A caller of each handler, with all rights on the keys and locks that begin with the subject. */
-async function visit(subject: string, options: Partial<TokenOptions> = {}): Promise<[Caller, Caller]> {
+async function visit(
+  subject: string,
+  options: Partial<TokenOptions> = {},
+  first = anonymous[0],
+): Promise<[Caller, Caller]> {
   const grant = { prefix: subject, allow: ['read', 'write', 'lock'] } as const;
   const grants = [grant, { ...grant, keyspace: 'shop' }];
   const headers = { authorization: `Bearer ${await signToken(keys.privateKey, { subject, grants, ...options })}` };
-  return [anonymous[0].with(headers), anonymous[1].with(headers)];
+  return [first.with(headers), anonymous[1].with(headers)];
 }
 
 test('no route goes beyond the grants of a token', async () => {
-  const [ada] = await visit('ada');
+  // A handler of its own, since one logs each kind of refusal only now and then.
+  const logged: string[] = [];
+  const nobody = new Caller(httpApi(await cluster.connect(), { log: (line) => logged.push(line) }));
+  const [ada] = await visit('ada', {}, nobody);
   await cluster.client.keyspace('shop').put('x', '1');
-  expect(await anonymous[0].verdict('GET /kv/ada')).toBe('401 Unauthorized');
+  expect(await nobody.verdict('GET /kv/ada')).toBe('401 Unauthorized');
   expect(await ada.with({ authorization: 'Bearer a.secret.c' }).verdict('GET /kv/ada')).toBe('401 Unauthorized');
   const txn = '{"else":[{"op":"get","key":"x"}]}';
   for (const [line, body] of [

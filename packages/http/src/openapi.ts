@@ -2,6 +2,7 @@ import { toJsonSchema } from '@valibot/to-json-schema';
 import * as v from 'valibot';
 import { IDEMPOTENCY_KEY } from './idempotency/idempotent-request.js';
 import { BYTES, type Route } from './route.js';
+import { JSON_ARGUMENTS } from './routes/fields.js';
 
 const ERROR = v.object({
   error: v.object({
@@ -99,7 +100,8 @@ function operationOf({ id, method, summary, input, headers, body, answer, writes
 
 function parameterOf(name: string, place: string, given: v.GenericSchema, required: boolean): object {
   const { description, ...schema } = schemaOf(given);
-  return { name, in: place, required, description, schema };
+  const form = given === JSON_ARGUMENTS ? { content: contentOf(v.array(v.unknown())) } : { schema };
+  return { name, in: place, required, description, ...form };
 }
 
 function contentOf(schema: Route['answer']): object {

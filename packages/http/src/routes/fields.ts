@@ -105,3 +105,6 @@ export function operandOf(value: number | string): number | bigint {
 export function numberJson(value: number | bigint): number | string {
   return typeof value === 'bigint' ? String(value) : value;
 }
+
+/** The arguments of a call in a URL. The OpenAPI document describes this text by its content. */
+export const JSON_ARGUMENTS: Optional<string> = optional(v.string(), 'The arguments, as a JSON array.');

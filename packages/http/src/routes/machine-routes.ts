@@ -6,7 +6,7 @@ import { callOf, isError, isReturned, isThrown, jsonFormOf, settle } from '@flot
 import * as v from 'valibot';
 import { jsonLine, jsonReply, type Reply } from '../exchange.js';
 import { jsonIn, type Route, route } from '../route.js';
-import { type Field, type Optional, optional } from './fields.js';
+import { type Field, JSON_ARGUMENTS, type Optional, optional } from './fields.js';
 import { DURATION, type Events, streamReply } from './server-events.js';
 
 export const MACHINE: Field<string> = v.pipe(
@@ -71,7 +71,7 @@ export const MACHINE_ROUTES: readonly Route[] = [
       'Streams the results of a query as server-sent events: result whenever it differs, and error before an end.',
     input: v.strictObject({
       ...CALL,
-      args: optional(v.string(), 'The arguments, as a JSON array.'),
+      args: JSON_ARGUMENTS,
       durationMs: DURATION,
     }),
     answer: 'events',

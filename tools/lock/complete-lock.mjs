@@ -11,9 +11,13 @@ const EXACT = /^\d+\.\d+\.\d+(-[0-9A-Za-z.-]+)?$/;
 const OS = ['darwin', 'linux', 'win32', 'freebsd', 'android', 'openbsd', 'sunos', 'aix'];
 const CPU = ['arm64', 'x64', 'ia32', 'arm', 'ppc64', 's390x', 'riscv64', 'loong64'];
 
+/** Some packages, such as those of workerd, use other words than Node. */
+const NODE_NAMES = { windows: 'win32', 64: 'x64' };
+
 /** The platform in the name of a package. */
 function platformOf(name) {
-  const parts = name.split('/').at(-1).split(/[-_.]/);
+  const words = name.split('/').at(-1).split(/[-_.]/);
+  const parts = words.map((word) => NODE_NAMES[word] ?? word);
   const os = OS.filter((each) => parts.includes(each));
   const cpu = CPU.filter((each) => parts.includes(each));
   const libc = parts.includes('musl') ? ['musl'] : parts.includes('gnu') ? ['glibc'] : [];

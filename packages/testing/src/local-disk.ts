@@ -2,6 +2,9 @@ import type { Runtime } from '@flotilla/runtime';
 import { type NodeStorage, openStorage } from '@flotilla/storage';
 import { MemoryFiles, type Survival } from '@flotilla/storage/memory';
 
+/** A segment is filled with zeros before its use, and read whole at each start. Most tests write far less than this. */
+const SEGMENT_BYTES = 1024 * 1024;
+
 /** The disk of one node. It survives restarts and crashes of the node. */
 export interface LocalDisk {
   /** Opens the storage, once per start of the node. */
@@ -46,7 +49,7 @@ export class FilesDisk {
   storage: NodeStorage | undefined;
 
   async open(runtime: Runtime): Promise<NodeStorage> {
-    this.storage = await openStorage({ files: this.files, runtime });
+    this.storage = await openStorage({ files: this.files, runtime, segmentBytes: SEGMENT_BYTES });
     return this.storage;
   }
 

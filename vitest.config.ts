@@ -32,6 +32,12 @@ const DIFFERS_BY_RUNTIME = [
   'packages/*/src/golden.test.ts',
 ];
 
+/**
+ * A worker holds about 200 MB of sources and results. With V8's defaults, the buffers of the tests make it mark them all
+ * every few seconds.
+ */
+const FEWER_COLLECTIONS = ['--initial-old-space-size=768', '--external-memory-accounted-in-global-limit'];
+
 /** Unit tests on one runtime. `foo.test.ts` can run on any, `foo.<runtime>.test.ts` only on that one. */
 function unitTests(runtime: 'node' | 'deno' | 'browser', { exclude = [], ...options }: ProjectOptions): Project {
   const others = ['node', 'deno', 'browser'].filter((name) => name !== runtime).map((name) => `**/*.${name}.test.ts`);
@@ -42,6 +48,7 @@ function unitTests(runtime: 'node' | 'deno' | 'browser', { exclude = [], ...opti
       exclude: [...NOT_OURS, CHECKS, ...others, ...exclude],
       setupFiles: ['tools/vitest/seed-properties.ts', 'tools/vitest/restore-globals.ts'],
       provide: { seed },
+      execArgv: runtime === 'node' ? FEWER_COLLECTIONS : [],
       // A worker loads each source once for all its files. Tests therefore undo what they change outside themselves.
       isolate: runtime === 'browser',
       restoreMocks: true,

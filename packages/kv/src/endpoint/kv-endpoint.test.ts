@@ -505,6 +505,7 @@ describe('a quota', () => {
   let id = 0;
 
   async function propose(operation: Operation): Promise<CommandAnswer | string | undefined> {
+    client.received.length = 0;
     client.send((writer) => writer.propose(++id, 1, bare(operation, 1)));
     await world.advance(0);
     return answer(client, id);

@@ -4,7 +4,7 @@ import type { FlotillaError } from '@flotilla/errors';
 import { type Command, encodeCommand, type KeyRange, putOperation, type WatchEvent } from '@flotilla/protocol';
 import { readWatchEvent, type WatchSpec } from '@flotilla/protocol/internal';
 import fc from 'fast-check';
-import { describe, expect, test } from 'vitest';
+import { assert, describe, expect, test } from 'vitest';
 import { anyCommand, anyWatchedRange, anyWideWrite } from '../../../protocol/test/arbitraries.js';
 import { inRange, keyValue, type NaiveEvent, NaiveStore, text } from '../../test/naive-store.js';
 import { KvStateMachine } from '../state-machine/kv-state-machine.js';
@@ -28,21 +28,22 @@ class Recorder implements WatchSink {
   }
 
   offer(chunk: WatchChunk): boolean {
-    expect(this.error).toBeUndefined();
+    assert(this.error === undefined, 'a chunk after the end');
     if (this.#script.length > 0 && this.#script[this.#at++ % this.#script.length] === false) {
       this.refused = true;
       return false;
     }
     const events = chunk.events.map((bytes) => readWatchEvent(new ByteReader(bytes)));
     for (const { kv, prevKv } of events) {
-      expect(kv.modRevision).toBeGreaterThan(this.through);
-      expect(kv.modRevision).toBeGreaterThanOrEqual(this.#compactRevision());
+      assert(kv.modRevision > this.through, 'an event of a revision that was complete');
+      assert(kv.modRevision >= this.#compactRevision(), 'an event from before the compaction');
       if (kv.modRevision <= this.#compactRevision()) expect(prevKv).toBeUndefined();
     }
-    expect(chunk.through).toBeGreaterThanOrEqual(this.through);
+    assert(chunk.through >= this.through, 'the progress went back');
     this.through = chunk.through;
     this.#open.push(...events);
-    for (const { kv } of events) if (!chunk.partial) expect(kv.modRevision).toBeLessThanOrEqual(chunk.through);
+    for (const { kv } of events)
+      if (!chunk.partial) assert(kv.modRevision <= chunk.through, 'an event beyond its chunk');
     if (!chunk.partial) this.events.push(...this.#open.splice(0));
     return true;
   }

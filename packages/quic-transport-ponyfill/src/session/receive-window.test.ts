@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, test } from 'vitest';
+import { assert, describe, expect, test } from 'vitest';
 import { isQuicError } from '../errors.js';
 import { type ReceiveWindow, ReceiveWindows, type WindowBounds } from './receive-window.js';
 
@@ -45,7 +45,7 @@ function read(stream: Stream, bytes: number): void {
   stream.read += length;
   const limit = stream.window.read(length);
   if (limit === undefined) return;
-  expect(limit).toBeGreaterThan(stream.limit);
+  assert(limit > stream.limit, 'a new limit that is no higher');
   stream.limit = limit;
 }
 
@@ -75,7 +75,7 @@ describe('receive windows (RFC 9000 section 4.1)', () => {
           }
           // A stream makes room for another once nothing of it waits.
           if (what === 'open' && stream.state !== 'open' && held(stream) === 0) streams[at] = opened(windows, bound);
-          for (const each of streams) expect(held(each)).toBeLessThanOrEqual(bound.streamBytes);
+          expect(Math.max(...streams.map(held))).toBeLessThanOrEqual(bound.streamBytes);
           const total = streams.reduce((sum, each) => sum + held(each), 0);
           expect(total).toBeLessThanOrEqual(STREAMS * bound.firstBytes + bound.sharedBytes);
           expect(windows.freeBytes).toBeGreaterThanOrEqual(0);
@@ -107,8 +107,8 @@ describe('receive windows (RFC 9000 section 4.1)', () => {
           const before = reading.sent;
           send(reading, Number.POSITIVE_INFINITY);
           read(reading, Number.POSITIVE_INFINITY);
-          expect(reading.limit).toBeGreaterThan(before);
-          expect(turns).toBeLessThanOrEqual(20 * bound.streamBytes);
+          assert(reading.limit > before, 'the stream is stuck');
+          assert(turns <= 20 * bound.streamBytes, 'the stream takes too many turns');
         }
       }),
       { numRuns: 300 },

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { assert, test } from 'vitest';
 import {
   type MessageType,
   createMessage,
@@ -131,9 +131,9 @@ test('no message from a member or a stranger crashes a node or undoes a commit',
       else if (what === 3) node.campaign();
       else node.step(lie(roll, node));
       if (roll(3) === 0) work(node, storage, roll);
-      expect(node.commit).toBeGreaterThanOrEqual(commit);
-      expect(node.term).toBeGreaterThanOrEqual(term);
-      expect(node.lastIndex).toBeGreaterThanOrEqual(node.commit);
+      assert(node.commit >= commit, `seed ${seed}: the commit index fell`);
+      assert(node.term >= term, `seed ${seed}: the term fell`);
+      assert(node.lastIndex >= node.commit, `seed ${seed}: a committed entry is missing`);
       ({ commit, term } = node);
     }
   }

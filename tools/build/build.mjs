@@ -1,7 +1,8 @@
 // Builds the package in the current folder: JavaScript with tsup, declarations with tsc. The entry points are the
 // exports in package.json with a source condition, so that there is only one list. The libraries named in
 // `flotilla.inline` are copied into the result; `flotilla.define` replaces expressions in them.
-import { execFileSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { build } from 'tsup';
@@ -24,44 +25,7 @@ const entry = Object.fromEntries(
 );
 
 rmSync('dist', { recursive: true, force: true });
-await build({
-  entry,
-  format: ['esm'],
-  target: 'node22.12',
-  platform: 'neutral',
-  external: [/^node:/],
-  noExternal: manifest.flotilla?.inline,
-  define: manifest.flotilla?.define,
-  esbuildPlugins: [builtinsWithoutRequire, disposeSymbols, licences],
-  sourcemap: true,
-  splitting: true,
-  // Some modules, such as node:sqlite, only exist with the prefix.
-  removeNodeProtocol: false,
-  dts: false,
-  clean: false,
-  silent: true,
-  config: false,
-  tsconfig: 'tsconfig.json',
-});
-const tsc = fileURLToPath(new URL('../../node_modules/typescript/bin/tsc', import.meta.url));
-execFileSync(
-  process.execPath,
-  [
-    tsc,
-    '-p',
-    '.',
-    '--noEmit',
-    'false',
-    '--emitDeclarationOnly',
-    '--rootDir',
-    'src',
-    '--outDir',
-    'dist',
-    '--customConditions',
-    'import',
-  ],
-  { stdio: ['ignore', 'inherit', 'inherit'] },
-);
+await Promise.all([emitDeclarations(), emitJavaScript()]);
 
 // TypeScript projects whose `lib` is ES2022 or older do not know AsyncDisposable. The declarations that use it
 // therefore refer to the library that defines it. And a class with `#private` would match only itself, but not its copy
@@ -76,4 +40,33 @@ for (const entry of readdirSync('dist', { recursive: true, encoding: 'utf8' })) 
     const map = JSON.parse(readFileSync(`${path}.map`, 'utf8'));
     writeFileSync(`${path}.map`, JSON.stringify({ ...map, mappings: `;${map.mappings}` }));
   }
+}
+
+async function emitDeclarations() {
+  const tsc = fileURLToPath(new URL('../../node_modules/typescript/bin/tsc', import.meta.url));
+  const options = '-p . --noEmit false --emitDeclarationOnly --rootDir src --outDir dist --customConditions import';
+  const [code] = await once(spawn(process.execPath, [tsc, ...options.split(' ')], { stdio: 'inherit' }), 'exit');
+  if (code !== 0) throw new Error(`tsc ended with code ${code}`);
+}
+
+async function emitJavaScript() {
+  await build({
+    entry,
+    format: ['esm'],
+    target: 'node22.12',
+    platform: 'neutral',
+    external: [/^node:/],
+    noExternal: manifest.flotilla?.inline,
+    define: manifest.flotilla?.define,
+    esbuildPlugins: [builtinsWithoutRequire, disposeSymbols, licences],
+    sourcemap: true,
+    splitting: true,
+    // Some modules, such as node:sqlite, only exist with the prefix.
+    removeNodeProtocol: false,
+    dts: false,
+    clean: false,
+    silent: true,
+    config: false,
+    tsconfig: 'tsconfig.json',
+  });
 }

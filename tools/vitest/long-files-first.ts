@@ -8,12 +8,13 @@ const LONG = [
 
 /**
  * Without the durations of an earlier run, Vitest starts the largest files first. A short file with a long test would
- * start last, and run alone at the end.
+ * start last, and run alone at the end. So would a project of one file.
  */
 export class LongFilesFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const byProject = Map.groupBy(await super.sort(files), ({ project }) => project);
     const isLong = ({ moduleId }: TestSpecification): number => Number(LONG.some((pattern) => pattern.test(moduleId)));
-    return [...byProject.values()].flatMap((own) => own.toSorted((one, other) => isLong(other) - isLong(one)));
+    const projects = [...byProject.values()].toSorted((one, other) => one.length - other.length);
+    return projects.flatMap((own) => own.toSorted((one, other) => isLong(other) - isLong(one)));
   }
 }

@@ -52,7 +52,7 @@ const config: KnipConfig = {
         'vitest.config.ts',
         'examples/*/{main,serve,server,conformance}.ts',
         'examples/**/*.test.ts',
-        'tools/vitest/{seed-properties,restore-globals,*.test}.ts',
+        'tools/vitest/{seed-properties,restore-globals,load-sources,*.test}.ts',
       ],
       project: ['*.ts', '{tools,examples}/**/*.{ts,mjs}'],
       // Only the bundle imports these; its build compares them with those of the bundled packages.

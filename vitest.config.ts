@@ -9,6 +9,8 @@ import { SummaryReporter } from './tools/vitest/summary-reporter.ts';
 type Project = TestProjectInlineConfiguration;
 type ProjectOptions = NonNullable<Project['test']>;
 
+const commandLine = parseCLI(['vitest', ...process.argv.slice(2)], { allowUnknownOptions: true });
+
 /** Set by `npm run test:full`: every test runs on every runtime that can run it. */
 const isFull = process.env['FLOTILLA_FULL'] === '1';
 
@@ -33,10 +35,20 @@ const DIFFERS_BY_RUNTIME = [
 ];
 
 /**
- * A worker holds about 200 MB of sources and results. With V8's defaults, the buffers of the tests make it mark them all
- * every few seconds.
+ * A worker holds all sources and results. With V8's defaults, the buffers of the tests make it mark them every few
+ * seconds.
  */
 const FEWER_COLLECTIONS = ['--initial-old-space-size=768', '--external-memory-accounted-in-global-limit'];
+
+/** A tenth faster. The watch mode needs Vite, which knows the tests that import a file. */
+const WITHOUT_VITE: ProjectOptions = {
+  experimental: { viteModuleRunner: false, nodeLoader: false },
+  execArgv: [
+    ...FEWER_COLLECTIONS,
+    `--conditions=${SOURCES.join()}`,
+    `--import=${new URL('tools/vitest/load-sources.ts', import.meta.url).href}`,
+  ],
+};
 
 /** Unit tests on one runtime. `foo.test.ts` can run on any, `foo.<runtime>.test.ts` only on that one. */
 function unitTests(runtime: 'node' | 'deno' | 'browser', { exclude = [], ...options }: ProjectOptions): Project {
@@ -48,7 +60,7 @@ function unitTests(runtime: 'node' | 'deno' | 'browser', { exclude = [], ...opti
       exclude: [...NOT_OURS, CHECKS, ...others, ...exclude],
       setupFiles: ['tools/vitest/seed-properties.ts', 'tools/vitest/restore-globals.ts'],
       provide: { seed },
-      execArgv: runtime === 'node' ? FEWER_COLLECTIONS : [],
+      ...(runtime === 'node' && commandLine.options.run === true ? WITHOUT_VITE : {}),
       // A worker loads each source once for all its files. Tests therefore undo what they change outside themselves.
       isolate: runtime === 'browser',
       restoreMocks: true,
@@ -97,9 +109,8 @@ const chromium = (executablePath: string): Project =>
     include: isFull ? ['packages/*/{src,test}/**/*.test.ts'] : ['**/*.browser.test.ts', ...DIFFERS_BY_RUNTIME],
     exclude: [
       'packages/{storage-node,transport-ws,transport-quic,node,sqlite,flotilla}/**',
-      // A page can neither set the header Origin, nor load a module twice.
+      // A page cannot set the header Origin.
       'packages/http/test/origins.test.ts',
-      'packages/cluster/src/host/split/second-copy.test.ts',
     ],
     globalSetup: ['packages/quic-transport-ponyfill/test/browser-servers.ts'],
     browser: {
@@ -170,7 +181,7 @@ const checksFull = processTests({
 function projects(): Project[] {
   if ('Deno' in globalThis) return [deno];
   // `npx vitest` alone needs no build, no browser and no patience.
-  const { filter, options } = parseCLI(['vitest', ...process.argv.slice(2)], { allowUnknownOptions: true });
+  const { filter, options } = commandLine;
   if (options.project === undefined) return filter.length === 0 ? [fast] : [fast, slow, smoke, e2e, rules, checks];
   const browser = findChromium();
   const all = [fast, slow, smoke, e2e, e2eOn('node'), e2eOn('deno'), rules, checks, checksFull];

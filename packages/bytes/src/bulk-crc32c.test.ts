@@ -26,8 +26,7 @@ test.each([8_192, 24_576, 45_808])('matches crc32c for lengths around %d bytes, 
 });
 
 test('works without WebAssembly', async () => {
-  vi.resetModules();
-  const fresh = await import('./bulk-crc32c.js');
+  const fresh = await import('./bulk-crc32c.js?copy');
   vi.stubGlobal('WebAssembly', undefined);
   onTestFinished(() => void vi.unstubAllGlobals());
   expect(fresh.bulkCrc32c(BYTES)).toBe(crc32c(BYTES));

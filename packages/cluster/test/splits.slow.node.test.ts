@@ -1,7 +1,7 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { openStorage } from '@flotilla/storage';
 import { encodeSessionEnvelope } from '@flotilla/wire';
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { SessionStateMachine, type StateMachine } from '../src/index.js';
 import { ClusterRecovery } from '../src/internal.js';
 import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
@@ -53,8 +53,7 @@ test('a state machine with fork is split, and every node reports it', async () =
 });
 
 test('a SessionStateMachine from a second copy of the package is split too', async () => {
-  vi.resetModules();
-  const copy = await import('../src/host/session/session-state-machine.js');
+  const copy = await import('../src/host/session/session-state-machine.js?copy');
   expect(copy.SessionStateMachine).not.toBe(SessionStateMachine);
   const { world, nodes } = await started((machine) => new copy.SessionStateMachine(machine));
   await world.settle(nodes[2]!.node.split(1));

@@ -1,6 +1,6 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { encodeSessionEnvelope } from '@flotilla/wire';
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { RecordingMachine } from '../../../test/world/recording-machine.js';
 import { SessionStateMachine } from '../session/session-state-machine.js';
 import { canFork } from './group-splits.js';
@@ -8,8 +8,7 @@ import { encodeSplitCommand } from './split-command.js';
 
 /** The class as a second copy of this package has it. */
 async function secondCopy(): Promise<typeof SessionStateMachine> {
-  vi.resetModules();
-  const copy = await import('../session/session-state-machine.js');
+  const copy = await import('../session/session-state-machine.js?copy');
   expect(copy.SessionStateMachine).not.toBe(SessionStateMachine);
   return copy.SessionStateMachine;
 }

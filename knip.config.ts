@@ -52,7 +52,8 @@ const config: KnipConfig = {
         'vitest.config.ts',
         'examples/*/{main,serve,server,conformance}.ts',
         'examples/**/*.test.ts',
-        'tools/vitest/{seed-properties,restore-globals,load-sources,*.test}.ts',
+        'tools/vitest/{seed-properties,restore-globals,*.test}.ts',
+        'tools/vitest/load-sources.mjs',
       ],
       project: ['*.ts', '{tools,examples}/**/*.{ts,mjs}'],
       // Only the bundle imports these; its build compares them with those of the bundled packages.

@@ -46,7 +46,7 @@ const WITHOUT_VITE: ProjectOptions = {
   execArgv: [
     ...FEWER_COLLECTIONS,
     `--conditions=${SOURCES.join()}`,
-    `--import=${new URL('tools/vitest/load-sources.ts', import.meta.url).href}`,
+    `--import=${new URL('tools/vitest/load-sources.mjs', import.meta.url).href}`,
   ],
 };
 

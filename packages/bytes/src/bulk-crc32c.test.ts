@@ -26,6 +26,7 @@ test.each([8_192, 24_576, 45_808])('matches crc32c for lengths around %d bytes, 
 });
 
 test('works without WebAssembly', async () => {
+  // @ts-expect-error TypeScript does not resolve a path with a query.
   const fresh = await import('./bulk-crc32c.js?copy');
   vi.stubGlobal('WebAssembly', undefined);
   onTestFinished(() => void vi.unstubAllGlobals());

@@ -4,6 +4,7 @@ import { encodeSessionEnvelope } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { SessionStateMachine, type StateMachine } from '../src/index.js';
 import { ClusterRecovery } from '../src/internal.js';
+import { copyOfSessionStateMachine } from './second-copy.js';
 import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
 import { RecordingMachine } from './world/recording-machine.js';
 
@@ -53,9 +54,8 @@ test('a state machine with fork is split, and every node reports it', async () =
 });
 
 test('a SessionStateMachine from a second copy of the package is split too', async () => {
-  const copy = await import('../src/host/session/session-state-machine.js?copy');
-  expect(copy.SessionStateMachine).not.toBe(SessionStateMachine);
-  const { world, nodes } = await started((machine) => new copy.SessionStateMachine(machine));
+  const Copy = await copyOfSessionStateMachine();
+  const { world, nodes } = await started((machine) => new Copy(machine));
   await world.settle(nodes[2]!.node.split(1));
   await world.virtual.advance(1_000);
   nodes.forEach(expectSplit);

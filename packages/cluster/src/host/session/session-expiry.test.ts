@@ -3,6 +3,7 @@ import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { MemoryLogEngine } from '@flotilla/storage/memory';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import { expect, test } from 'vitest';
+import { copyOfSessionStateMachine } from '../../../test/second-copy.js';
 import { MemorySnapshots } from '../../../test/world/disk.js';
 import { RecordingMachine } from '../../../test/world/recording-machine.js';
 import { HostedGroups } from '../group-set/hosted-groups.js';
@@ -10,8 +11,7 @@ import { RaftLoop } from '../raft-loop/raft-loop.js';
 import { SessionExpiry } from './session-expiry.js';
 
 test('the leader expires sessions that were idle for their TTL, and keeps those in use', async () => {
-  // The machine comes from a second copy of the package, as it may in an application.
-  const { SessionStateMachine } = await import('./session-state-machine.js?copy');
+  const SessionStateMachine = await copyOfSessionStateMachine();
   const world = new VirtualWorld();
   const runtime = world.createRuntime();
   const machine = new SessionStateMachine(new RecordingMachine());

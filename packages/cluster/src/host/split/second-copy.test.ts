@@ -1,20 +1,14 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import { expect, test } from 'vitest';
+import { copyOfSessionStateMachine } from '../../../test/second-copy.js';
 import { RecordingMachine } from '../../../test/world/recording-machine.js';
 import { SessionStateMachine } from '../session/session-state-machine.js';
 import { canFork } from './group-splits.js';
 import { encodeSplitCommand } from './split-command.js';
 
-/** The class as a second copy of this package has it. */
-async function secondCopy(): Promise<typeof SessionStateMachine> {
-  const copy = await import('../session/session-state-machine.js?copy');
-  expect(copy.SessionStateMachine).not.toBe(SessionStateMachine);
-  return copy.SessionStateMachine;
-}
-
 test('a parent from a second copy of the package forks, and a child of this copy restores its state', async () => {
-  const parent = new (await secondCopy())(new RecordingMachine());
+  const parent = new (await copyOfSessionStateMachine())(new RecordingMachine());
   expect(canFork(parent)).toBe(true);
   const session = { clientId: new Uint8Array(16), vshard: 1 };
   const log = [

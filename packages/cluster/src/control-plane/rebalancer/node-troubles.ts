@@ -26,6 +26,8 @@ export interface Troubles {
   readonly dying: ReadonlySet<number>;
   /** Nodes that no move should wait for. */
   readonly absent: ReadonlySet<number>;
+  /** Nodes that count as away because their disk takes no writes. */
+  readonly unwritable: ReadonlySet<number>;
   /** Nodes that have a stopped replica, or on which one has failed lately. */
   readonly unreliable: ReadonlySet<number>;
   readonly stopped: ReadonlyMap<number, ReadonlyMap<number, ReplicaTrouble>>;
@@ -75,7 +77,8 @@ export class NodeTroubles {
       ...[...this.#probations].flatMap(([node, { untilMs }]) => (untilMs > nowMs ? node : [])),
     ];
     const absent = notAfter(this.#missedAtMs, nowMs - absentAfterMs);
-    return { dead, dying: new Set(dying), absent, unreliable: new Set(unreliable), stopped };
+    const unwritable = new Set(this.#unwritable);
+    return { dead, dying: new Set(dying), absent, unwritable, unreliable: new Set(unreliable), stopped };
   }
 
   /** Forgets what was heard before another node led group 0. */

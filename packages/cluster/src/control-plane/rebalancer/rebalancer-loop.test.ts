@@ -276,10 +276,11 @@ describe('a sweep', () => {
     expect(await repairs()).toEqual([]);
   });
 
-  test('gives no replica to a node whose disk is full', async () => {
+  test('gives no replica to a node whose disk is full, and names the disk as the cause', async () => {
     const read = async () =>
       [1, 2, 3, 4].map((node) => ({ node, labels: [], hears: [], cpu: 0, groups: [], cannotWrite: node === 4 }));
-    expect((await new Sweeps({ loads: { read } }).sweep()).moves).toEqual([]);
+    const { moves, remark } = await new Sweeps({ loads: { read } }).sweep();
+    expect([moves, remark]).toEqual([[], expect.stringMatching(/^node 4 .*disk/)]);
   });
 
   test('replaces a node whose disk stays full, although the others hear it', async () => {

@@ -41,8 +41,15 @@ export function planSweep(findings: SweepFindings, settings: RebalanceSettings, 
   const input = replicaPlanInput(findings, pressure?.movingMax ?? settings.rebalanceMovesMax);
   const plan = new ReplicaPlan(input);
   const moves = plan.moves(scope, loadThresholdsOf(settings));
-  if (moves.length === 0) return withoutMoves(findings, input, [...plan.moving]);
-  return { moves, remark: pressure?.remark ?? '', placement: 'moving' };
+  if (moves.length > 0) return { moves, remark: pressure?.remark ?? '', placement: 'moving' };
+  const idle = withoutMoves(findings, input, [...plan.moving]);
+  return { ...idle, remark: [...diskRemarks(findings), idle.remark].join('; ') };
+}
+
+/** Without it, an operator would be told to start a server that runs. */
+function diskRemarks({ state, unwritable }: SweepFindings): string[] {
+  const nodes = [...unwritable].filter((node) => state.topology.nodes.has(node));
+  return nodes.length === 0 ? [] : [`${eachOf(nodes)} has a disk that is full or hangs, and so counts as unreachable`];
 }
 
 /** Explains why nothing moves. */

@@ -69,7 +69,7 @@ test.concurrent.each(['ws', 'quic'] as const)(
       expect(Buffer.compare((await client.get('file/0'))?.value ?? Buffer.of(), value)).toBe(0);
     });
 
-    expect(lock.signal.aborted).toBe(false);
+    expect(() => lock.signal.throwIfAborted()).not.toThrow();
     expect(await terms()).toEqual(termsBefore);
   },
 );

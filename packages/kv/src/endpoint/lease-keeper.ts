@@ -41,6 +41,8 @@ interface LedGroup {
   idleFrom: number;
   /** Keep-alives and slow writes that wait for the next checkpoint. */
   readonly waiting: Confirmation[];
+  /** Those that wait for the checkpoint in flight. */
+  inFlight: Confirmation[];
   /** Until then the log may have a backlog. */
   slowUntil: number;
   /** Slow writes that wait, in order. */
@@ -103,6 +105,7 @@ export class LeaseKeeper {
       clock: undefined,
       idleFrom: -Infinity,
       waiting: [],
+      inFlight: [],
       slowUntil: -Infinity,
       slowWrites: [],
     });
@@ -165,15 +168,17 @@ export class LeaseKeeper {
   ): void {
     const { led, clock, leases } = this.#confirmed(group, term);
     const now = this.#time.now();
-    let mustBeLogged = false;
+    let confirmations: Confirmation[] | undefined;
     const ttlMs = ids.map((id) => {
       const lease = leases.get(keyspace, id, owner);
       if (lease === undefined || clock.isOver(lease)) return 0;
-      mustBeLogged = clock.keepAlive(lease, now) || mustBeLogged;
+      const awaited = clock.keepAlive(lease, now);
+      if (awaited === 'next') confirmations = led.waiting;
+      else if (awaited === 'in flight') confirmations ??= led.inFlight;
       return lease.ttlMs;
     });
-    if (!mustBeLogged) return done(ttlMs);
-    led.waiting.push((error) => done(ttlMs, error));
+    if (confirmations === undefined) return done(ttlMs);
+    confirmations.push((error) => done(ttlMs, error));
     this.#time.scheduleTick(now);
   }
 
@@ -265,13 +270,13 @@ export class LeaseKeeper {
   }
 
   #propose(led: LedGroup, clock: LeaseClock, operations: readonly LeaseUpkeep[]): void {
-    const waiting = led.waiting.splice(0);
+    led.inFlight = led.waiting.splice(0);
     let left = operations.length;
     let failure: FlotillaError | undefined;
     const finish = (): void => {
       clock.settled(failure === undefined);
       this.#settled(led, failure);
-      for (const confirm of waiting) confirm(failure);
+      for (const confirm of led.inFlight.splice(0)) confirm(failure);
     };
     const ended = (error?: FlotillaError): void => {
       failure ??= error;

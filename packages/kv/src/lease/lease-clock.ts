@@ -23,6 +23,9 @@ const CHECKPOINT_MS_MAX = 60_000;
 /** The lease commands that the leader proposes on its own. */
 export type LeaseUpkeep = LeaseCheckpointOperation | LeaseExpireOperation;
 
+/** The checkpoint that must be applied before a keep-alive takes effect. */
+export type AwaitedCheckpoint = 'none' | 'in flight' | 'next';
+
 /**
  * Decides when the leases and keys of a group expire, during one term of this node's leadership. Times are the node's running
  * time.
@@ -32,7 +35,7 @@ export type LeaseUpkeep = LeaseCheckpointOperation | LeaseExpireOperation;
  * lose their deadline when they are kept alive often, and get one when that stops or the leader changes.
  */
 export class LeaseClock {
-  /** Until then the log may have a backlog, and only quiet leases get a deadline. */
+  /** Until then the log may have a backlog, and a logged keep-alive would wait behind it. */
   slowUntil: number = -Infinity;
   readonly #term: number;
   readonly #leases: LeaseTable;
@@ -83,18 +86,22 @@ export class LeaseClock {
     this.checkpointBy(now + GRANT_DELAY_MS);
   }
 
-  /** Restarts the time to live. Returns true if the renewal takes effect only once the next checkpoint is applied. */
-  keepAlive(lease: Lease, now: number): boolean {
+  /** Restarts the time to live. */
+  keepAlive(lease: Lease, now: number): AwaitedCheckpoint {
     const isFrequent = lease.wasKeptAlive && now < lease.renewedAt + idleLimitMs(lease);
+    const isThreatened = now < this.slowUntil && this.#isNearBacklog(now + lease.ttlMs);
+    const needsDeadline = !isFrequent && !isThreatened;
     lease.renewedAt = now;
     lease.wasKeptAlive = true;
     if (lease.deadline === NO_DEADLINE) {
       this.#leases.order(lease.ttlMs).renew(lease);
-      if (!this.#isChanging(lease)) return false;
+      if (!this.#isChanging(lease)) return 'none';
     }
-    this.#unlogged.set(lease, !isFrequent);
+    // That checkpoint drops the deadline. A slow write may wait for it too, and would be ahead of the next one.
+    if (this.#inFlight.get(lease) === false && !this.#unlogged.has(lease)) return 'in flight';
+    this.#unlogged.set(lease, needsDeadline);
     this.checkpointBy(now);
-    return true;
+    return 'next';
   }
 
   /**
@@ -102,22 +109,26 @@ export class LeaseClock {
    * Returns true if that takes effect only once the next checkpoint is applied.
    */
   dropDeadlines(now: number): boolean {
-    const until = this.slowUntil + DEADLINE_MARGIN_MS;
     let mustBeLogged = false;
     const drop = (lease: Lease): void => {
       const end = this.endOf(lease);
-      if (now >= end - lease.ttlMs + idleLimitMs(lease) || end > until) return;
+      if (now >= end - lease.ttlMs + idleLimitMs(lease) || !this.#isNearBacklog(end)) return;
       if (lease.deadline === NO_DEADLINE && !this.#inFlight.has(lease)) return void this.#unlogged.delete(lease);
       this.#unlogged.set(lease, false);
       mustBeLogged = true;
     };
     for (const lease of [...this.#unlogged.keys(), ...this.#inFlight.keys()]) drop(lease);
     for (const lease of this.#leases.byDeadline()) {
-      if (lease.deadline - this.#offset > until) break;
+      if (!this.#isNearBacklog(lease.deadline - this.#offset)) break;
       drop(lease);
     }
     if (mustBeLogged) this.checkpointBy(now);
     return mustBeLogged;
+  }
+
+  /** Whether a lease that ends then has too little time to wait for the log. */
+  #isNearBacklog(end: number): boolean {
+    return end <= this.slowUntil + DEADLINE_MARGIN_MS;
   }
 
   checkpointBy(time: number): void {
@@ -144,8 +155,10 @@ export class LeaseClock {
     const end = this.endOf(lease);
     if (lease.deadline !== NO_DEADLINE) return Math.max(end, Math.min(end, this.#since) + GRACE_MS);
     if (!this.#logsTime) return end;
-    if (lease.renewedAt < this.#since && this.slowUntil <= this.#since) return this.#since;
-    return Math.max(lease.renewedAt, this.#since) + idleLimitMs(lease);
+    if (lease.renewedAt < this.#since) return this.#since + (this.slowUntil > this.#since ? idleLimitMs(lease) : 0);
+    const quietAt = lease.renewedAt + idleLimitMs(lease);
+    // On a full link a keep-alive can be late. With a deadline, it would then have to wait for the log too.
+    return this.#isNearBacklog(end) ? Math.max(quietAt, Math.min(this.slowUntil, end)) : quietAt;
   }
 
   /** When `takeDue` next has something to propose; Infinity: never. */
@@ -179,7 +192,10 @@ export class LeaseClock {
     const over = this.#dueLeases(this.#leases.byDeadline(), now);
     const quiet = this.#dueLeases(this.#withoutDeadline(now), now);
     if (!this.#logsTime) return this.#expiries(quiet);
-    for (const lease of quiet) this.#unlogged.set(lease, true);
+    for (const lease of quiet) {
+      if (this.endOf(lease) <= now) over.push(lease);
+      else this.#unlogged.set(lease, true);
+    }
     const isDue = quiet.length > 0 || this.#nextCheckpoint() <= now;
     return [...(isDue ? this.#checkpoints(now) : []), ...this.#expiries(over)];
   }

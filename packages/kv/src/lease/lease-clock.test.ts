@@ -46,12 +46,27 @@ describe('while the log has a backlog', () => {
   });
 });
 
-test('a first keep-alive does not undo the drop of a deadline before a slow write', () => {
-  const { clock, lease, pass } = grantInBacklog(10_000, -Infinity);
-  pass(500);
-  clock.slowUntil = 20_000;
-  expect(clock.dropDeadlines(3_000)).toBe(true);
-  expect(clock.keepAlive(lease, 3_000)).toBe('next');
-  pass(3_000);
-  expect(lease.deadline).toBe(NO_DEADLINE);
+describe('before a slow write', () => {
+  function withDeadline() {
+    const granted = grantInBacklog(10_000, -Infinity);
+    granted.pass(500);
+    granted.clock.slowUntil = 20_000;
+    return granted;
+  }
+
+  test('a first keep-alive does not undo the drop of a deadline', () => {
+    const { clock, lease, pass } = withDeadline();
+    expect(clock.dropDeadlines(3_000)).toBe(true);
+    expect(clock.keepAlive(lease, 3_000)).toBe('next');
+    pass(3_000);
+    expect(lease.deadline).toBe(NO_DEADLINE);
+  });
+
+  test('a lease whose keep-alive is late loses its deadline, and gains no time', () => {
+    const { clock, lease, pass } = withDeadline();
+    expect(clock.dropDeadlines(7_000)).toBe(true);
+    pass(7_000);
+    expect(lease.deadline).toBe(NO_DEADLINE);
+    expect(clock.nextDue()).toBe(10_000);
+  });
 });

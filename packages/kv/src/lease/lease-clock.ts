@@ -105,14 +105,16 @@ export class LeaseClock {
   }
 
   /**
-   * Treats the leases that were renewed lately, and end around `slowUntil` or earlier, like those that are kept alive often.
+   * Treats the leases that were renewed lately or in this term, and end around `slowUntil` or earlier, like those that are kept alive often.
    * Returns true if that takes effect only once the next checkpoint is applied.
    */
   dropDeadlines(now: number): boolean {
     let mustBeLogged = false;
     const drop = (lease: Lease): void => {
       const end = this.endOf(lease);
-      if (now >= end - lease.ttlMs + idleLimitMs(lease) || !this.#isNearBacklog(end)) return;
+      // Without its deadline, a lease of an earlier term gets more time. An abandoned one must not.
+      const lateAt = lease.renewedAt >= this.#since ? end : end - lease.ttlMs + idleLimitMs(lease);
+      if (now >= lateAt || !this.#isNearBacklog(end)) return;
       if (lease.deadline === NO_DEADLINE && !this.#inFlight.has(lease)) return void this.#unlogged.delete(lease);
       this.#unlogged.set(lease, false);
       mustBeLogged = true;

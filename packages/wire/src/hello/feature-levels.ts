@@ -84,6 +84,8 @@ export const FeatureLevel = {
   sqliteDigests: 7,
   /** The change of an instance also changes its index entries, and vShards record which indexes they keep. */
   indexes: 7,
+
+  // Level 8 is release 0.8.0.
 } as const;
 
 /** For the client, so that a page need not download the whole table. */

@@ -29,7 +29,12 @@ import {
   encodeNextGeneration,
   type NextGeneration,
 } from '../src/host/session/session-generations.js';
-import { NODE_LOAD, NODE_LOAD_WITH_HEALTH, NODE_LOAD_WITH_MEMORY } from '../src/control-plane/rebalancer/node-load.js';
+import {
+  NODE_LOAD,
+  NODE_LOAD_WITH_COPIES,
+  NODE_LOAD_WITH_HEALTH,
+  NODE_LOAD_WITH_MEMORY,
+} from '../src/control-plane/rebalancer/node-load.js';
 import { SNAPSHOT_FOR_REBUILD } from '../src/host/healing/peer-snapshots.js';
 import { REBALANCE } from '../src/control-plane/rebalancer/sweep-report.js';
 import { VSHARD_SIZES } from '../src/control-plane/rebalancer/vshard-sizes.js';
@@ -284,6 +289,20 @@ const GOLDEN = [
       cannotWrite: true,
     },
     '0701067a6f6e653d610101f401010203040501000106010001090101080101070201060501',
+  ),
+  message(
+    'load with copies',
+    NODE_LOAD_WITH_COPIES.answer,
+    {
+      ...load,
+      stopped: [],
+      freezes: 0,
+      cannotWrite: false,
+      otherDiskBytes: 9,
+      receivedBytes: new Map([[1, 8]]),
+      copyErrors: [{ group: 1, node: 2, agoMs: 7, message: 'e' }],
+    },
+    '0701067a6f6e653d610101f4010102030405010001060100000000000009010108010102070165',
   ),
   message(
     'snapshot for a rebuild',

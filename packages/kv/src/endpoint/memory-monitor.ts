@@ -53,21 +53,28 @@ export class MemoryMonitor {
     this.#context.node.reportQuota(quota.state === 'exceeded' ? quota.uses[0] : undefined);
   }
 
-  /** Measures each replica for every kind of quota, since another node may have one that this node lacks. */
+  /**
+   * Measures each replica for every kind of quota, since another node may have one that this node lacks. A machine over
+   * bytes counts here, so that it moves only to where it fits. The quota refuses none of its commands.
+   */
   #measure(): NodeMemory {
     const { quota } = this.#context.groups;
     quota.keptBeside(this.#logsAndSessions());
     const replicas = new Map<number, Footprint>();
-    for (const { group, logHeapBytes, logBytes } of this.#context.node.groupLoads()) {
-      const { heapBytes, valueBytes } = quota.stores.get(group) ?? { heapBytes: 0, valueBytes: 0 };
+    let machineBytes = 0;
+    for (const { group, logHeapBytes, logBytes, stateBytes = 0 } of this.#context.node.groupLoads()) {
+      if (group === METADATA_GROUP) continue;
+      const store = quota.stores.get(group);
+      if (store === undefined) machineBytes += stateBytes;
+      const { heapBytes, valueBytes } = store ?? { heapBytes: stateBytes, valueBytes: 0 };
       const footprint: Record<QuotaName, number> = {
         data: heapBytes + valueBytes,
         heap: heapBytes + logHeapBytes,
         memory: heapBytes + valueBytes + logHeapBytes + logBytes,
       };
-      if (group !== METADATA_GROUP) replicas.set(group, new Map(Object.entries(footprint)));
+      replicas.set(group, new Map(Object.entries(footprint)));
     }
-    return { quotas: quota.uses, replicas };
+    return { quotas: quota.uses.map((use) => ({ ...use, used: use.used + machineBytes })), replicas };
   }
 
   #logsAndSessions(): KvStoreMemory {

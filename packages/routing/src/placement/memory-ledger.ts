@@ -8,7 +8,7 @@ export interface QuotaUse {
   readonly limit: number;
 }
 
-/** The quota that stands for a node's disk: what its machines on disk use, of that and the free space together. */
+/** The quota that stands for a node's disk: what the node uses, of that and the free space together. */
 export const DISK_QUOTA = 'disk';
 
 /** The bytes that one replica counts against a quota, by the name of the quota. */
@@ -52,6 +52,8 @@ export class MemoryLedger {
   /** By node and quota: bytes that will arrive, and bytes that will leave. */
   readonly #arriving = new Map<number, Map<string, number>>();
   readonly #leaving = new Map<number, Map<string, number>>();
+  /** By node: the disk space of the largest replica that it holds or gets. */
+  readonly #largest = new Map<number, number>();
 
   constructor(nodes: ReadonlyMap<number, NodeMemory>, targets: ReadonlyMap<number, GroupPlacement>) {
     this.#nodes = nodes;
@@ -71,6 +73,7 @@ export class MemoryLedger {
   /** Records that the node will hold the group. */
   enter(node: number, group: number): void {
     this.#account(node, group, 1);
+    this.#largest.set(node, this.#largestWith(node, group));
   }
 
   leave(node: number, group: number): void {
@@ -100,9 +103,22 @@ export class MemoryLedger {
     return this.#fullest(node, (quota) => -(this.#leaving.get(node)?.get(quota) ?? 0));
   }
 
-  /** The fullest quota of a node that takes one more group. Leaving replicas still count, since they may leave last. */
+  /**
+   * The fullest quota of a node that takes one more group. Leaving replicas still count, since they may leave last.
+   *
+   * A snapshot is written beside the state that it replaces. If the disk would have no room for a second copy of the
+   * largest replica, the result includes that copy, and so is above the limit.
+   */
   withGroup(node: number, group: number): QuotaUse {
-    return this.#fullest(node, (quota) => this.sizeOf(group, quota) - this.#held(node, group, quota));
+    const added = (quota: string): number => this.sizeOf(group, quota) - this.#held(node, group, quota);
+    const use = this.#fullest(node, added);
+    const spare = this.#largestWith(node, group);
+    const peak = this.#fullest(node, (quota) => added(quota) + (quota === DISK_QUOTA ? spare : 0));
+    return shareOf(peak) > 1 ? peak : use;
+  }
+
+  #largestWith(node: number, group: number): number {
+    return Math.max(this.#largest.get(node) ?? 0, this.sizeOf(group, DISK_QUOTA));
   }
 
   #fullest(node: number, extra: (quota: string) => number): QuotaUse {

@@ -36,7 +36,10 @@ import { VshardRequests } from './vshard-requests.js';
 export interface ClusterMemberOptions
   extends
     DataPlaneOptions,
-    Omit<ControlPlaneOptions, 'groups' | 'peers' | 'replicas' | 'firstSnapshots' | 'stopping' | 'isReady' | 'health'> {
+    Omit<
+      ControlPlaneOptions,
+      'data' | 'groups' | 'peers' | 'replicas' | 'firstSnapshots' | 'stopping' | 'isReady' | 'health'
+    > {
   readonly nodeId: number;
   readonly hostEpoch: number;
   readonly catalog: NodeCatalog;
@@ -129,6 +132,7 @@ export class ClusterMember {
     const isReady = (): boolean => this.#ready;
     const context = {
       ...options,
+      data,
       groups,
       firstSnapshots,
       replicas,

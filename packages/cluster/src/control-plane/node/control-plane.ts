@@ -31,6 +31,7 @@ import { PlacementDriver } from '../placement/placement-driver.js';
 import { ReplicaCommands } from '../placement/replica-commands.js';
 import type { ReplicaKeeper } from '../placement/replica-keeper.js';
 import { demoteVoters } from '../placement/voter-demotion.js';
+import { CopyErrors } from '../rebalancer/copy-errors.js';
 import { factsOf } from '../rebalancer/node-facts.js';
 import { NODE_LOAD, type NodeLoad } from '../rebalancer/node-load.js';
 import { loadThresholdsOf } from '../rebalancer/rebalance-settings.js';
@@ -40,7 +41,9 @@ import { SplitDriver } from '../split/split-driver.js';
 
 /** Options for a `ControlPlane`. */
 export interface ControlPlaneOptions
-  extends Omit<RebalancerOptions, 'metadata' | 'leaders' | 'strays' | 'balancer' | 'measured'>, Registration {
+  extends
+    Omit<RebalancerOptions, 'metadata' | 'leaders' | 'strays' | 'balancer' | 'measured' | 'copyErrors'>,
+    Registration {
   /** Whether `restore` or `recover` wrote this node's storage. */
   readonly isRestored: boolean;
   readonly replicas: ReplicaKeeper;
@@ -66,6 +69,7 @@ export class ControlPlane implements GroupObserver {
   readonly #options: ControlPlaneOptions;
   readonly #preference: LeaderPreference | undefined;
   readonly #leadership: MetadataLeadership;
+  readonly #copyErrors: CopyErrors;
   readonly #steps: readonly Step[];
   #handingOver = false;
 
@@ -83,7 +87,8 @@ export class ControlPlane implements GroupObserver {
     });
     const metadata = new MetadataGroup({ ...options, leadership, leaders });
     const commands = new ReplicaCommands(options);
-    const context = { ...options, metadata, leaders, commands };
+    const copyErrors = new CopyErrors(runtime);
+    const context = { ...options, metadata, leaders, commands, copyErrors };
 
     const placement = new PlacementDriver(context);
     const preference = leaderPreferenceOf(options);
@@ -142,6 +147,7 @@ export class ControlPlane implements GroupObserver {
     this.#options = options;
     this.#preference = preference;
     this.#leadership = leadership;
+    this.#copyErrors = copyErrors;
     this.loop = loop;
     this.leaders = leaders;
     this.metadata = metadata;
@@ -196,6 +202,10 @@ export class ControlPlane implements GroupObserver {
 
   appliedTo(group: number): void {
     this.loop.applied(group);
+  }
+
+  snapshotSent(group: number, peer: number, error: Error | undefined): void {
+    this.#copyErrors.note(group, peer, error);
   }
 
   groupStopped(group: number): void {

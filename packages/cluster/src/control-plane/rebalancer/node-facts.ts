@@ -1,28 +1,35 @@
 import type { NodeMemory, PlacementInput } from '@flotilla/routing';
 import { DISK_QUOTA } from '@flotilla/routing/internal';
-import type { DiskUsage } from '@flotilla/storage';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { type NodeFacts, placementInput } from '../placement/placement-plan.js';
 import type { NodeLoad } from './node-load.js';
 
 /** The labels and the memory of the nodes that answered. */
 export function factsOf(loads: readonly NodeLoad[]): NodeFacts {
+  const sizes = new Map<number, number>();
+  for (const { disk } of loads) {
+    for (const [group, bytes] of disk?.groupBytes ?? []) sizes.set(group, Math.max(bytes, sizes.get(group) ?? 0));
+  }
   return {
     labels: new Map(loads.map(({ node, labels }) => [node, labels])),
-    memory: new Map(loads.map((load) => [load.node, withDisk(load.memory ?? estimatedMemory(load), load.disk)])),
+    memory: new Map(loads.map((load) => [load.node, withDisk(load.memory ?? estimatedMemory(load), load, sizes)])),
   };
 }
 
 /**
- * The disk counts as one more quota. Its limit is what the machines use and what is free, so other files on a large disk
+ * The disk counts as one more quota. Its limit is what the node uses and what is free, so other files on a large disk
  * do not make it seem full.
+ *
+ * @param sizes The largest replica of each group. It stands in for the snapshots that release 0.7 does not report
  */
-function withDisk(memory: NodeMemory, disk: DiskUsage | undefined): NodeMemory {
+function withDisk(memory: NodeMemory, load: NodeLoad, sizes: ReadonlyMap<number, number>): NodeMemory {
+  const { disk, otherDiskBytes, groups } = load;
   if (disk === undefined) return memory;
-  const used = [...disk.groupBytes.values()].reduce((sum, bytes) => sum + bytes, 0);
+  const unreported = otherDiskBytes === undefined ? groups.filter(({ group }) => sizes.has(group)) : [];
+  const held = new Map([...unreported.map(({ group }) => [group, sizes.get(group) ?? 0] as const), ...disk.groupBytes]);
+  const used = [...held.values()].reduce((sum, bytes) => sum + bytes, otherDiskBytes ?? 0);
   const replicas = new Map(memory.replicas);
-  for (const [group, bytes] of disk.groupBytes)
-    replicas.set(group, new Map(replicas.get(group)).set(DISK_QUOTA, bytes));
+  for (const [group, bytes] of held) replicas.set(group, new Map(replicas.get(group)).set(DISK_QUOTA, bytes));
   return { quotas: [...memory.quotas, { quota: DISK_QUOTA, used, limit: used + disk.freeBytes }], replicas };
 }
 

@@ -34,6 +34,14 @@ export interface GroupTotals {
   readonly isShortOfMemory?: boolean | undefined;
 }
 
+/** The last error with which a node failed to give another node its replica of a group. */
+export interface CopyError {
+  readonly group: number;
+  readonly node: number;
+  readonly agoMs: number;
+  readonly message: string;
+}
+
 /** The load that a node reports. */
 export interface NodeLoad {
   readonly node: number;
@@ -51,8 +59,14 @@ export interface NodeLoad {
   readonly hasOldClients?: boolean | undefined;
   /** Its quotas, and what each replica counts against them (default: unknown). */
   readonly memory?: NodeMemory | undefined;
-  /** The disk that its machines on disk use (default: unknown). */
+  /** Its free disk space, and what each replica takes: snapshot or folder, and log (default: unknown). */
   readonly disk?: DiskUsage | undefined;
+  /** What it takes on the disk beside that, mostly for the log. Without it, `disk` counts only the folders of machines. */
+  readonly otherDiskBytes?: number | undefined;
+  /** The bytes that have arrived of the snapshots that it receives, by group. Without it, no copy to it counts as stuck. */
+  readonly receivedBytes?: ReadonlyMap<number, number> | undefined;
+  /** Its recent failures to give other nodes a replica (default: none). */
+  readonly copyErrors?: readonly CopyError[] | undefined;
   /** Its replicas that do not run (default: none). */
   readonly stopped?: readonly StoppedReplica[] | undefined;
   /** The median time of its latest writes to the log, in ms (default: unknown). */
@@ -69,6 +83,8 @@ export function totalsOn(loads: readonly NodeLoad[], node: number, group: number
 }
 
 const LABEL_BYTES_MAX = 256;
+/** The message of a `CopyError` is cut to this many UTF-16 units, each of which takes up to three bytes. */
+export const COPY_ERROR_LENGTH_MAX = 300;
 const QUOTA_NAME = utf8(64);
 /** CPU use is sent in thousandths. */
 const CPU_UNIT = 1000;
@@ -84,7 +100,9 @@ const GROUP_TOTALS = struct<GroupTotals>({
 
 type Health = Pick<NodeLoad, 'disk' | 'stopped' | 'writeMs' | 'freezes' | 'cannotWrite'>;
 
-const LOAD = struct<Omit<NodeLoad, 'memory' | keyof Health>>({
+type Copies = Pick<NodeLoad, 'otherDiskBytes' | 'receivedBytes' | 'copyErrors'>;
+
+const LOAD = struct<Omit<NodeLoad, 'memory' | keyof Health | keyof Copies>>({
   node: varint,
   labels: list(utf8(LABEL_BYTES_MAX)),
   hears: list(varint),
@@ -140,8 +158,25 @@ export const NODE_LOAD_WITH_HEALTH: RequestKind<undefined, NodeLoad> = {
   answer: merge(NODE_LOAD_WITH_MEMORY.answer, HEALTH),
 };
 
+const COPIES = struct<Copies>({
+  otherDiskBytes: withDefault(varint, 0),
+  receivedBytes: withDefault(mapOf(varint, varint), new Map()),
+  copyErrors: withDefault(
+    list(struct<CopyError>({ group: varint, node: varint, agoMs: varint, message: utf8(3 * COPY_ERROR_LENGTH_MAX) })),
+    [],
+  ),
+});
+
+/** Like `NODE_LOAD_WITH_HEALTH`, but the answer also says how copies of replicas advance. */
+export const NODE_LOAD_WITH_COPIES: RequestKind<undefined, NodeLoad> = {
+  ...NODE_LOAD,
+  id: RequestId.NodeLoadWithCopies,
+  answer: merge(NODE_LOAD_WITH_HEALTH.answer, COPIES),
+};
+
 /** The fullest request for its load that a node of this level understands. */
 export function loadRequestFor(level: number): RequestKind<undefined, NodeLoad> {
+  if (level >= FeatureLevel.copyReports) return NODE_LOAD_WITH_COPIES;
   if (level >= FeatureLevel.healing) return NODE_LOAD_WITH_HEALTH;
   return level >= FeatureLevel.memoryReports ? NODE_LOAD_WITH_MEMORY : NODE_LOAD;
 }

@@ -1,10 +1,12 @@
-import { type NodeMemory, VSHARD_COUNT } from '@flotilla/routing';
+import { METADATA_GROUP, type NodeMemory, VSHARD_COUNT } from '@flotilla/routing';
 import { delay } from '@flotilla/runtime';
 import type { DiskUsage, MachineFolders } from '@flotilla/storage';
 import type { Hello } from '@flotilla/wire';
 import { FeatureLevel, understoodLevel } from '@flotilla/wire/internal';
+import type { RaftLoop } from '../../host/raft-loop/raft-loop.js';
 import { canFork } from '../../host/split/group-splits.js';
 import type { ControlContext } from '../control/control-context.js';
+import type { CopyErrors } from './copy-errors.js';
 import { KeyspaceTraffic } from './keyspace-traffic.js';
 import type { GroupTotals, NodeLoad } from './node-load.js';
 
@@ -36,6 +38,8 @@ export interface OwnLoadOptions extends ControlContext {
   /** Undefined: the program did not say how to measure it. */
   readonly memory: () => NodeMemory | undefined;
   readonly machineFolders?: MachineFolders | undefined;
+  readonly data: Pick<RaftLoop, 'logStats' | 'snapshotSizesOf'>;
+  readonly copyErrors: CopyErrors;
   readonly health: () => Pick<NodeLoad, 'stopped' | 'writeMs' | 'freezes' | 'cannotWrite'>;
 }
 
@@ -72,7 +76,7 @@ export class OwnLoad {
   }
 
   read(): NodeLoad {
-    const { config, peers, groups, traffic, memory, health } = this.#options;
+    const { config, peers, groups, traffic, memory, copyErrors, health } = this.#options;
     return {
       node: peers.nodeId,
       labels: config.label,
@@ -82,8 +86,31 @@ export class OwnLoad {
       requests: [...traffic.requests],
       hasOldClients: traffic.hasOldClients,
       memory: memory(),
-      disk: this.#disk,
+      ...this.#space(),
+      copyErrors: copyErrors.recent(),
       ...health(),
+    };
+  }
+
+  /** Adds snapshots and logs to the last measurement of the disk. */
+  #space(): Pick<NodeLoad, 'disk' | 'otherDiskBytes' | 'receivedBytes'> {
+    const { groups, data } = this.#options;
+    const groupBytes = new Map<number, number>();
+    const receivedBytes = new Map<number, number>();
+    let logBytes = 0;
+    for (const { id, delivery } of groups.set.all()) {
+      const { stored, received } = data.snapshotSizesOf(id);
+      if (received > 0) receivedBytes.set(id, received);
+      if (id === METADATA_GROUP) continue;
+      // A replica has a second copy of its state only for a while, and the placement rule leaves room for that.
+      const stateBytes = Math.max(stored, received, this.#disk?.groupBytes.get(id) ?? 0);
+      groupBytes.set(id, stateBytes + delivery.bytesSinceSnapshot);
+      logBytes += delivery.bytesSinceSnapshot;
+    }
+    return {
+      disk: this.#disk && { freeBytes: this.#disk.freeBytes, groupBytes },
+      otherDiskBytes: Math.max(0, data.logStats.diskBytes - logBytes),
+      receivedBytes,
     };
   }
 

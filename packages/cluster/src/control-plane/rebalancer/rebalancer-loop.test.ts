@@ -245,6 +245,33 @@ describe('a sweep', () => {
     expect([await moved(1_000), await moved(2_000), await moved(1e6)]).toEqual([0, 1, 4]);
   });
 
+  test.each([
+    ['its log and the replica', 0, 2_000, 1],
+    ['no second copy of the replica', 0, 1_900, 0],
+    ['too little beside its log', 1_500, 2_000, 0],
+  ])('counts the disk of a node that has room for %s', async (_, otherDiskBytes, freeBytes, moves) => {
+    const groupBytes = new Map([1, 2, 3, 4, 5, 6, 7, 8].map((group) => [group, 1_000]));
+    const read = async () =>
+      [1, 2, 3, 4].map((node) => {
+        const disk = node === 4 ? { freeBytes, groupBytes: new Map() } : { freeBytes: 1e6, groupBytes };
+        return { node, labels: [], hears: [], cpu: 0, groups: [], disk, otherDiskBytes };
+      });
+    expect((await new Sweeps({ loads: { read } }).sweep()).moves).toHaveLength(moves);
+  });
+
+  test('does not take a node of release 0.7 for full, whose report lacks its snapshots', async () => {
+    const sizes = new Map([1, 2, 3, 4, 5, 6, 7, 8].map((group) => [group, 1_000]));
+    const groups = [...sizes.keys()].map((group) => ({ group, writes: 0, reads: 0, bytes: 0 }));
+    const common = { labels: [], hears: [], cpu: 0, groups };
+    const read = async () => [
+      { ...common, node: 1, disk: { freeBytes: 8_000, groupBytes: new Map() } },
+      ...[2, 3].map((node) => ({ ...common, node, disk: { freeBytes: 8_000, groupBytes: sizes }, otherDiskBytes: 0 })),
+      { ...common, node: 4, groups: [] },
+    ];
+    const { moves } = await new Sweeps({ loads: { read } }).sweep();
+    expect(new Set(moves.map(({ reason }) => reason))).toEqual(new Set(['even']));
+  });
+
   test('is skipped below cluster level 2', async () => {
     const sweeps = new Sweeps();
     sweeps.state = { ...sweeps.state, level: 1 };

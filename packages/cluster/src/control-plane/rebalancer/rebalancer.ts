@@ -9,7 +9,13 @@ import type { LeaderBalancer } from '../leaders/leader-balancer.js';
 import type { StrayRemoval } from '../members/stray-removal.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { KeyspaceSurvey } from './keyspace-survey.js';
-import { NODE_LOAD, NODE_LOAD_WITH_HEALTH, NODE_LOAD_WITH_MEMORY, type NodeLoad } from './node-load.js';
+import {
+  NODE_LOAD,
+  NODE_LOAD_WITH_COPIES,
+  NODE_LOAD_WITH_HEALTH,
+  NODE_LOAD_WITH_MEMORY,
+  type NodeLoad,
+} from './node-load.js';
 import { OwnLoad, type OwnLoadOptions } from './own-load.js';
 import { SweepSchedule } from './rebalancer-loop.js';
 import { defaultParts, type LoadProvider, type ReplaceRebalancerParts, withReplacedParts } from './rebalancer-parts.js';
@@ -74,7 +80,7 @@ export class Rebalancer {
     this.#schedule = new SweepSchedule(sweeping, this.#sweeper);
     onAbort(options.stopping, () => (this.#sweeper.metrics.up = 0));
     for (const kind of [NODE_LOAD, NODE_LOAD_WITH_MEMORY]) peers.handle(kind, () => Promise.resolve(own.read()));
-    peers.handle(NODE_LOAD_WITH_HEALTH, () => own.measure());
+    for (const kind of [NODE_LOAD_WITH_HEALTH, NODE_LOAD_WITH_COPIES]) peers.handle(kind, () => own.measure());
     this.#askLeader = serveOnLeader(options, REBALANCE, (question) => this.#answerHere(question));
   }
 

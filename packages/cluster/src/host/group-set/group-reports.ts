@@ -53,7 +53,7 @@ export function groupStatusOf(group: Group, expected: ConfState | undefined, vsh
   };
 }
 
-export function groupLoadOf({ id, requests, log }: Group): GroupLoad {
+export function groupLoadOf({ id, requests, log, machine, state }: Group): GroupLoad {
   return {
     group: id,
     proposals: requests.proposalsPending,
@@ -63,6 +63,7 @@ export function groupLoadOf({ id, requests, log }: Group): GroupLoad {
     logEntries: log.length,
     logHeapBytes: log.length * LOG_ENTRY_BYTES,
     logBytes: log.bytes,
+    stateBytes: state === 'running' ? machine.bytes : undefined,
   };
 }
 

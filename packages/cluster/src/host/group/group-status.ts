@@ -76,4 +76,6 @@ export interface GroupLoad {
   readonly logBytes: number;
   /** Memory that those entries take beside their commands, estimated. */
   readonly logHeapBytes: number;
+  /** The `bytes` of its state machine, if that runs and reports them. */
+  readonly stateBytes?: number | undefined;
 }

@@ -59,6 +59,7 @@ export const RequestId = {
   SessionGenerations: 54,
   SnapshotForRebuild: 60,
   NodeLoadWithHealth: 61,
+  NodeLoadWithCopies: 65,
   BackupCheck: 70,
   BackupHold: 71,
   BackupConfirm: 72,

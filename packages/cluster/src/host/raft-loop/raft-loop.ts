@@ -13,7 +13,7 @@ import type { ExpectedLog } from '../log/recovery.js';
 import { type EpochMark, NO_EPOCH, type PeerNetwork } from '../peers/peer-network.js';
 import { FirstSnapshots } from '../snapshot/first-snapshots.js';
 import { snapshotOptionsOf } from '../snapshot/snapshot-options.js';
-import { Snapshots } from '../snapshot/snapshots.js';
+import { Snapshots, type SnapshotSizes } from '../snapshot/snapshots.js';
 import { ApplyRound } from './apply-round.js';
 import { CollectRound } from './collect-round.js';
 import { DelayedSend } from './delayed-send.js';
@@ -137,6 +137,10 @@ export class RaftLoop implements AsyncDisposable {
   /** Statistics of the log. */
   get logStats(): LogEngineStats {
     return this.#log.stats();
+  }
+
+  snapshotSizesOf(group: number): SnapshotSizes {
+    return this.#snapshots.sizesOf(group);
   }
 
   /** The median time of the latest writes to the log that ended after this time, in ms; undefined if there were too few. */

@@ -21,11 +21,18 @@ type PartialIdentity = Pick<SnapshotStreamHeader, 'size' | 'checksum'> & Pick<Sn
 export class SnapshotReceiver {
   readonly #context: SnapshotContext;
   readonly #partials = new Map<number, PartialIdentity>();
+  /** The writer of each partial file. One that has ended still knows how far it came. */
+  readonly #writers = new Map<number, SnapshotWriter>();
   /** Transfers in progress, by group. */
   readonly #running = new Map<number, AbortController>();
 
   constructor(context: SnapshotContext) {
     this.#context = context;
+  }
+
+  /** The bytes that have arrived of a snapshot that is not complete yet. */
+  receivedBytes(group: number): number {
+    return this.#writers.get(group)?.offset ?? 0;
   }
 
   /** Stores a stream, one per group at a time. Rejects with MalformedFrame, Timeout, Aborted or a storage error. */
@@ -42,6 +49,7 @@ export class SnapshotReceiver {
 
   async #write(header: SnapshotStreamHeader, mark: SnapshotMark, pieces: AsyncIterable<Uint8Array>): Promise<Received> {
     const writer = await this.#openWriter(mark, header);
+    this.#writers.set(header.group, writer);
     try {
       const isComplete = await this.#fill(writer, header, pieces);
       if (!isComplete) {
@@ -54,6 +62,7 @@ export class SnapshotReceiver {
       throw error;
     }
     this.#partials.delete(header.group);
+    this.#writers.delete(header.group);
     const stored = await writer.commit({ size: header.size, checksum: header.checksum });
     return { kind: 'complete', stored };
   }
@@ -111,6 +120,7 @@ export class SnapshotReceiver {
   /** Aborts the transfer of a group, and forgets its partial file. */
   drop(group: number): void {
     this.#partials.delete(group);
+    this.#writers.delete(group);
     this.#running.get(group)?.abort(transferAborted());
   }
 

@@ -5,6 +5,12 @@ import { SnapshotReceiver } from './snapshot-receiver.js';
 import { SnapshotSender } from './snapshot-sender.js';
 import { SnapshotTaker } from './snapshot-taker.js';
 
+/** The sizes of a replica's newest snapshot, and of the part of another that has arrived, in bytes. */
+export interface SnapshotSizes {
+  readonly stored: number;
+  readonly received: number;
+}
+
 /**
  * The snapshots of a node: stored in `files`, taken by `taker`, and moved between nodes by `sender` and `installer`.
  */
@@ -25,6 +31,10 @@ export class Snapshots {
     this.taker = new SnapshotTaker(context, this.files, this.sender, this.disk);
     this.#receiver = new SnapshotReceiver(context);
     this.installer = new SnapshotInstaller(context, this.files, this.#receiver, this.disk);
+  }
+
+  sizesOf(group: number): SnapshotSizes {
+    return { stored: this.files.newest.get(group)?.size ?? 0, received: this.#receiver.receivedBytes(group) };
   }
 
   /** Aborts the transfers of a group, in both directions. */

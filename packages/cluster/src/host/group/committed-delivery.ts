@@ -184,7 +184,7 @@ export class CommittedDelivery {
     const before = this.#confState;
     this.#confState = raw.applyConfChange(change, last);
     requests.lease.end();
-    log.confChanged(last);
+    log.confChanged(last, this.#confState);
     this.#advanceApplied(last);
     this.#appliedNonCommand(last, lastTerm, this.#confState);
     host.observer.confChangeApplied({

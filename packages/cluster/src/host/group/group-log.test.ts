@@ -23,7 +23,6 @@ describe('GroupLog', () => {
     expect([log.firstIndex(), log.lastIndex(), log.term(0), log.term(1)]).toEqual([1, 0, 0, 'unavailable']);
     expect(log.entries(1, 1, Infinity)).toEqual([]);
     expect(log.entries(1, 2, Infinity)).toBe('unavailable');
-    expect(log.snapshot()).toBe('unavailable');
   });
 
   test('an append at a lower index replaces the suffix, and updates the byte count', () => {
@@ -70,17 +69,18 @@ describe('GroupLog', () => {
     expect(log.snapshot()).toMatchObject({ index: 100, term: 7 });
   });
 
-  test('a snapshot from before the last membership change is not offered, and a newer one is asked for', () => {
+  test('the snapshot for a peer includes the last membership change, and reaches the entries', () => {
     const log = new GroupLog();
     log.append(entries(1, 9, 1));
     log.snapshotTaken(mark(4, 1));
     expect(log.snapshot()).toMatchObject({ index: 4 });
-    expect(log.takeSnapshotWanted()).toBe(false);
-    log.confChanged(6);
-    expect(log.snapshot()).toBe('unavailable');
-    expect([log.takeSnapshotWanted(), log.takeSnapshotWanted()]).toEqual([true, false]);
-    log.snapshotTaken(mark(7, 1));
-    expect(log.snapshot()).toMatchObject({ index: 7 });
+    const confState = { ...CONF, learners: [2] };
+    log.confChanged(6, confState);
+    expect(log.snapshot()).toMatchObject({ index: 6, term: 1, confState });
+    log.evict(7);
+    expect(log.snapshot()).toMatchObject({ index: 7, term: 1, confState });
+    log.snapshotTaken({ ...mark(8, 1), confState });
+    expect(log.snapshot()).toMatchObject({ index: 8 });
   });
 
   test('recovers with entries after the snapshot, overlapping it, or with none', () => {

@@ -53,14 +53,16 @@ export class GroupLog implements Storage {
   #counted: LogBytes | undefined;
   #hardState: HardState;
   #snapshot: SnapshotMark | undefined;
-  #firstConfState: ConfState | undefined;
-  #lastConfIndex = 0;
+  /** The configuration as of the applied index, and an index from which it holds. */
+  #confState: ConfState;
+  #confIndex: number;
   #snapshotWanted = false;
 
   constructor(start: GroupLogStart = EMPTY_LOG) {
     this.#hardState = start.hardState;
     this.#snapshot = start.snapshot;
-    if (start.snapshot !== undefined) this.#lastConfIndex = start.snapshot.index;
+    this.#confState = start.snapshot?.confState ?? EMPTY_CONFIGURATION;
+    this.#confIndex = start.snapshot?.index ?? 0;
     this.#entries = packed(start.entries);
     this.#findBase(start.snapshot);
     this.#recount();
@@ -102,14 +104,7 @@ export class GroupLog implements Storage {
   }
 
   initialState(): { readonly hardState: HardState; readonly confState: ConfState } {
-    const confState = this.#firstConfState ?? this.#snapshot?.confState ?? EMPTY_CONFIGURATION;
-    return { hardState: this.#hardState, confState };
-  }
-
-  /** The replica begins with the entries up to `index` applied, and so with this configuration. */
-  beginAt(index: number, confState: ConfState): void {
-    this.#firstConfState = confState;
-    this.confChanged(index);
+    return { hardState: this.#hardState, confState: this.#confState };
   }
 
   /** The log in the form in which a start finds it. After `evict`, it names a snapshot that may not exist. */
@@ -144,16 +139,14 @@ export class GroupLog implements Storage {
   }
 
   /**
-   * The newest durable snapshot, for a peer that lags behind the log. A newer one is requested if it ends before the
-   * entries begin, or predates the last membership change: a new member would refuse a snapshot that does not list it.
+   * The oldest snapshot that helps a peer that lags behind the log. The sender takes a new one if it has none that recent.
+   * It must reach the entries, and include the last membership change: a new member refuses one that does not list it.
    */
-  snapshot(): Snapshot | 'unavailable' {
-    const mark = this.#snapshot;
-    if (mark === undefined || mark.index < this.#lastConfIndex || mark.index < this.#baseIndex) {
-      this.#snapshotWanted = true;
-      return 'unavailable';
-    }
-    return { index: mark.index, term: mark.term, confState: mark.confState, data: NO_BYTES };
+  snapshot(): Snapshot {
+    const index = Math.max(this.#snapshot?.index ?? 0, this.#confIndex, this.#baseIndex);
+    const term = this.term(index);
+    invariant(typeof term === 'number', () => `the applied entry ${index} is not in the log`);
+    return { index, term, confState: this.#confState, data: NO_BYTES };
   }
 
   /** Term, vote and commit as they were last handed to the disk. */
@@ -184,7 +177,7 @@ export class GroupLog implements Storage {
     return this.#entries.length;
   }
 
-  /** Whether a peer needs a snapshot that does not exist, or the log must become shorter. Reading it clears it. */
+  /** Whether the log must become shorter. Reading it clears it. */
   takeSnapshotWanted(): boolean {
     const wanted = this.#snapshotWanted;
     this.#snapshotWanted = false;
@@ -204,9 +197,10 @@ export class GroupLog implements Storage {
     this.#hardState = hardState;
   }
 
-  /** A membership change took effect at `index`. */
-  confChanged(index: number): void {
-    this.#lastConfIndex = Math.max(this.#lastConfIndex, index);
+  /** The entries up to `index` are applied, and have led to this configuration. */
+  confChanged(index: number, confState: ConfState): void {
+    this.#confIndex = index;
+    this.#confState = confState;
   }
 
   /** Appends; a first index at or below the last one replaces the suffix from there (Raft paper, section 5.3). */
@@ -229,7 +223,7 @@ export class GroupLog implements Storage {
     this.#baseIndex = mark.index;
     this.#baseTerm = mark.term;
     this.#snapshot = mark;
-    this.#lastConfIndex = mark.index;
+    this.confChanged(mark.index, mark.confState);
     this.#snapshotWanted = false;
   }
 

@@ -2,7 +2,6 @@ import { nothing, struct, varint } from '@flotilla/bytes/internal';
 import { notReady } from '@flotilla/errors/internal';
 import { groupNotFound } from '../errors.js';
 import type { Group } from '../group/group.js';
-import { isOnDisk } from '../group/machine-checks.js';
 import { type PeerRequests, RequestId, type RequestKind } from '../peers/peer-requests.js';
 import type { Snapshots } from '../snapshot/snapshots.js';
 
@@ -62,15 +61,12 @@ export class PeerSnapshots {
   }
 
   async #send({ group: id, incarnation, index }: WantedSnapshot, to: number): Promise<undefined> {
-    const { context, files, taker, sender } = this.#snapshots;
+    const { context, sender } = this.#snapshots;
     const group = context.groups.set.get(id);
     if (group?.incarnation !== incarnation) throw groupNotFound(id);
     const refusal = context.loop.refusal() ?? group.refusal();
     if (refusal !== undefined) throw refusal;
     if (group.appliedIndex < index) throw notReady(`group ${id} has not applied entry ${index} on this node`);
-    const isStored = (): boolean => isOnDisk(group.machine) || (files.newest.get(id)?.index ?? 0) >= index;
-    // The first call may only join a snapshot that began earlier.
-    for (let takes = 0; takes < 2 && !isStored(); takes++) await taker.take(group);
     await sender.sendToStopped(group, to, index);
     return undefined;
   }

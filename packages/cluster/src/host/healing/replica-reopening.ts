@@ -61,7 +61,7 @@ export async function reopenReplica(snapshots: Snapshots, stopped: Group, source
     }
     if (reached > restored) {
       await files.inBackground(replaySteps(stopped, machine, log, reached));
-      log.beginAt(reached, stopped.confState);
+      log.confChanged(reached, stopped.confState);
     }
     checkWanted();
     if (plan.repair?.snapshotMark !== undefined) {

@@ -48,6 +48,10 @@ export class SnapshotFiles {
   readonly #context: SnapshotContext;
   readonly #oldestSending: (group: number) => number;
   readonly #paces: Readonly<Record<Priority, BackgroundPace>>;
+  /** They stay on the disk until a new snapshot has replaced them. */
+  readonly #unreadable = new WeakSet<StoredSnapshot>();
+  /** The bytes so far of the snapshots that are being written, by group. */
+  readonly #writtenBytes = new Map<number, number>();
   #sweeping: Timer | undefined;
 
   /** @param oldestSending The lowest index of a group's snapshots that are being sent */
@@ -110,16 +114,40 @@ export class SnapshotFiles {
         if (signal.aborted || !isWanted()) throw snapshotAborted();
         // The write runs during the rest: on a busy node, each wait takes a whole turn of the event loop.
         await Promise.all([writer.write(piece), endStep()]);
+        this.#writtenBytes.set(group, writer.offset);
         endStep = pace.begin();
       }
       if (signal.aborted) throw snapshotAborted();
     } catch (error) {
       await writer.abort();
       throw error;
+    } finally {
+      this.#writtenBytes.delete(group);
     }
     const stored = await writer.commit();
     if (isWanted()) this.newest.set(group, stored);
     return stored;
+  }
+
+  /** How far the snapshot of a group is that is being written. */
+  writtenBytes(group: number): number {
+    return this.#writtenBytes.get(group) ?? 0;
+  }
+
+  /** The newest snapshot of a group, unless it is older than `index`, or `read` has failed on it. */
+  usable(group: number, index: number): StoredSnapshot | undefined {
+    const stored = this.newest.get(group);
+    return stored !== undefined && stored.index >= index && !this.#unreadable.has(stored) ? stored : undefined;
+  }
+
+  /** Streams a snapshot from `offset`; each piece is valid until the next. After an error it is not usable any more. */
+  async *read(snapshot: StoredSnapshot, offset: number): AsyncGenerator<Uint8Array, void, undefined> {
+    try {
+      yield* this.#context.store.read(snapshot, { offset, reuse: true });
+    } catch (error) {
+      this.#unreadable.add(snapshot);
+      throw error;
+    }
   }
 
   /**

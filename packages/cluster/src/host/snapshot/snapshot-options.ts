@@ -24,7 +24,7 @@ export interface SnapshotOptions {
   readonly takesMax: number;
   /** A transfer without progress for this long is aborted (ms); what arrived is kept for a resume. */
   readonly stallTimeoutMs: number;
-  /** Pause after a failed transfer to a peer, doubled each time up to 64 times. */
+  /** Pause after a failed transfer to a peer, doubled up to 512 times while it does not advance (ms). */
   readonly retryPauseMs: number;
   /** Partial files that were not touched for this long are removed (ms). */
   readonly orphanPartialMaxAgeMs: number;

@@ -1,8 +1,7 @@
-import { decodeError, type FlotillaError } from '@flotilla/errors';
-import { internalError, unexpectedResponse } from '@flotilla/errors/internal';
+import { decodeError, type FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { notReady, unexpectedResponse } from '@flotilla/errors/internal';
 import { createMessage, type Message, MessageType } from '@flotilla/raft-core';
 import { delay } from '@flotilla/runtime';
-import { backoffMs } from '@flotilla/runtime/internal';
 import type { StoredSnapshot } from '@flotilla/storage';
 import type { ConnectionFlow } from '@flotilla/transport';
 import { encodeSnapshotStreamHeader, type SnapshotStreamAnswer, type SnapshotStreamHeader } from '@flotilla/wire';
@@ -15,6 +14,7 @@ import { chunkHeader } from './chunk-framing.js';
 import { InterruptedTransfers } from './interrupted-transfers.js';
 import type { SnapshotContext, SnapshotFiles } from './snapshot-files.js';
 import { Throttle, transferAborted, withStepTimeout } from './throttle.js';
+import { type TransferFault, TransferRetries } from './transfer-retries.js';
 
 /** A MsgSnap, which asks for a snapshot to be sent. */
 interface SnapshotRequest {
@@ -30,43 +30,42 @@ interface TransferEnd {
   readonly peerTerm: number;
 }
 
-/** Stores a snapshot of a machine on disk, at `index` or later, unless there is one. */
-type TakeForPeer = (group: Group, index: number) => Promise<void>;
+/** Stores a snapshot at `index` or later, unless a usable one is there. */
+type Provide = (group: Group, index: number) => Promise<void>;
 
 interface Running {
   readonly group: number;
   /** The sending leader's term. */
   readonly term: number;
   readonly abort: AbortController;
-  /** Index of the snapshot that is being read; undefined until then. */
+  readonly retries: TransferRetries;
+  /** Index of the snapshot that is being taken or read; undefined until then. */
   index: number | undefined;
+  /** Undefined until the snapshot is stored. */
+  stored: StoredSnapshot | undefined;
 }
 
-/** The longest pause before a retry, as a multiple of the first. */
-const PAUSE_GROWTH_MAX = 64;
 /** A transfer makes progress if it sends one step within the stall timeout. A step is what the link carries in `ms`. */
 const STEP = { ms: 20, bytesMin: 64 * 1024, bytesMax: 512 * 1024 };
 
 /**
  * Streams snapshots to peers that lag behind the log. Transfers are limited, throttled, checksummed and resumable. The
- * core gets a report of success or failure for every MsgSnap.
+ * core gets a report of success or failure for every MsgSnap. A failure never stops the sending replica.
  */
 export class SnapshotSender {
   readonly #context: SnapshotContext;
   readonly #files: SnapshotFiles;
-  readonly #takeForPeer: TakeForPeer;
+  readonly #provide: Provide;
   readonly #interrupted: InterruptedTransfers;
   readonly #slots: Semaphore;
   readonly #throttle: Throttle;
-  /**
-   * Consecutive failures by group and peer. After one, the next attempt waits, and first asks for the peer's offset.
-   */
-  readonly #failures = new Map<string, number>();
+  /** By group and peer. After a failure, the next attempt waits, and first asks for the peer's offset. */
+  readonly #retries = new WeakMap<Group, Map<number, TransferRetries>>();
   readonly #running = new Map<string, Running>();
   readonly #ended = new Set<Promise<TransferEnd>>();
 
-  constructor(context: SnapshotContext, files: SnapshotFiles, takeForPeer: TakeForPeer) {
-    this.#takeForPeer = takeForPeer;
+  constructor(context: SnapshotContext, files: SnapshotFiles, provide: Provide) {
+    this.#provide = provide;
     this.#context = context;
     this.#files = files;
     this.#interrupted = new InterruptedTransfers(context.runtime, (group) => this.#pruneUnsent(group));
@@ -95,9 +94,16 @@ export class SnapshotSender {
     const { group, message } = request;
     const key = keyOf(group, message);
     this.#running.get(key)?.abort.abort(transferAborted());
-    const running: Running = { group: group.id, term: message.term, abort: new AbortController(), index: undefined };
+    const running: Running = {
+      group: group.id,
+      term: message.term,
+      abort: new AbortController(),
+      retries: this.#retriesOf(group, message.to),
+      index: undefined,
+      stored: undefined,
+    };
     this.#running.set(key, running);
-    const ended = this.#run(request, key, running);
+    const ended = this.#run(request, running);
     this.#ended.add(ended);
     const end = await ended;
     this.#ended.delete(ended);
@@ -110,7 +116,16 @@ export class SnapshotSender {
       this.#pruneUnsent(group);
     }
     this.#report(group, message.to, end);
+    if (end.error === undefined) this.#retries.get(group)?.delete(message.to);
+    else if (request.isRebuild !== true) stepAside(group, running.retries.nextSource(group, message.to));
     return end;
+  }
+
+  #retriesOf(group: Group, peer: number): TransferRetries {
+    const byPeer = this.#retries.get(group) ?? new Map<number, TransferRetries>();
+    const retries = byPeer.get(peer) ?? new TransferRetries();
+    this.#retries.set(group, byPeer.set(peer, retries));
+    return retries;
   }
 
   /** A machine on disk keeps snapshots only for its peers, or beyond its applied index, while it installs one. */
@@ -144,67 +159,84 @@ export class SnapshotSender {
     return [...this.#running.values()].some((running) => running.group === group && running.index !== undefined);
   }
 
-  async #run(request: SnapshotRequest, key: string, running: Running): Promise<TransferEnd> {
-    const { signal } = running.abort;
-    const failures = this.#failures.get(key) ?? 0;
+  async #run(request: SnapshotRequest, running: Running): Promise<TransferEnd> {
+    const { runtime, options } = this.#context;
+    const { retries, abort } = running;
     try {
       // A stopped replica makes its own pauses.
-      if (failures > 0 && request.isRebuild !== true)
-        await delay(this.#context.runtime, this.#pauseMs(failures), signal);
-      const answer = await this.#slots.run(() => this.#transfer(request, failures > 0, running));
-      if (answer.status === 'installed') {
-        this.#failures.delete(key);
-        return { error: undefined, peerTerm: answer.term };
-      }
-      this.#failures.set(key, failures + 1);
+      if (retries.hasFailed && request.isRebuild !== true)
+        await delay(runtime, retries.pauseMs(options.retryPauseMs), abort.signal);
+      const answer = await this.#slots.run(() => this.#transfer(request, running));
+      if (answer.status === 'installed') return { error: undefined, peerTerm: answer.term };
+      retries.failed('refused');
       return { error: refusalIn(answer, request.message.to), peerTerm: answer.term };
     } catch (error) {
-      this.#failures.set(key, failures + 1);
+      retries.failed(this.#faultOf(request, running, error));
       return { error: asError(error), peerTerm: 0 };
     }
   }
 
-  #pauseMs(failures: number): number {
-    const { retryPauseMs } = this.#context.options;
-    return backoffMs({ firstMs: retryPauseMs, maxMs: PAUSE_GROWTH_MAX * retryPauseMs }, failures);
+  #faultOf(request: SnapshotRequest, { stored, abort }: Running, error: unknown): TransferFault {
+    if (abort.signal.aborted || !maySend(request)) return 'other';
+    const isTimeout = isFlotillaError(error, 'Timeout');
+    if (stored === undefined) return isTimeout ? 'late' : 'source';
+    return isTimeout || this.#files.usable(stored.group, stored.index) === undefined ? 'source' : 'other';
   }
 
-  async #transfer(request: SnapshotRequest, askFirst: boolean, running: Running): Promise<SnapshotStreamAnswer> {
-    const { group, message } = request;
+  async #transfer(request: SnapshotRequest, running: Running): Promise<SnapshotStreamAnswer> {
     const { signal } = running.abort;
+    const stored = await this.#snapshotFor(request, running);
+    running.index = stored.index;
+    running.stored = stored;
+    let offset = 0;
+    if (running.retries.hasFailed) {
+      const held = await this.#stream(request, stored, undefined, signal);
+      if (held.status !== 'resume') return held;
+      offset = held.offset;
+      running.retries.peerHas(offset);
+    }
+    const answer = await this.#stream(request, stored, offset, signal);
+    if (answer.status !== 'resume' || answer.offset > stored.size) return answer;
+    return this.#stream(request, stored, answer.offset, signal);
+  }
+
+  /** The stored snapshot that the peer needs. It is taken now if there is none, or if it could not be read. */
+  async #snapshotFor(request: SnapshotRequest, running: Running): Promise<StoredSnapshot> {
+    const { group, message } = request;
     const named = message.snapshot?.index ?? 0;
     const least = Math.max(
       this.#interrupted.resumable(group, message.to) ?? named,
       request.isRebuild === true ? named : 0,
     );
-    if (isOnDisk(group.machine)) {
-      signal.throwIfAborted();
-      if (!maySend(request)) throw lostLeadership(group.id);
-      running.index = least;
+    running.abort.signal.throwIfAborted();
+    if (!maySend(request)) throw lostLeadership(group.id);
+    running.index = least;
+    try {
+      await this.#whileWriting(group, this.#provide(group, least), running);
+    } catch (error) {
+      // There is nothing to resume, so the log need not be kept. A snapshot that is only late may still come.
+      if (!isFlotillaError(error, 'Timeout')) running.index = undefined;
+      throw error;
+    }
+    const stored = this.#files.usable(group.id, least);
+    if (stored === undefined) throw notReady(`group ${group.id} has no snapshot at entry ${least} on this node`);
+    return stored;
+  }
+
+  /** Waits for a snapshot for as long as it grows. After a Timeout it goes on, and the next attempt waits for it. */
+  async #whileWriting(group: Group, writing: Promise<void>, { retries, abort: { signal } }: Running): Promise<void> {
+    const { runtime, options } = this.#context;
+    const patienceMs = retries.patienceMs(options.stallTimeoutMs);
+    let hasEnded = false;
+    const ended = writing.finally(() => (hasEnded = true));
+    for (;;) {
+      const before = this.#files.writtenBytes(group.id);
       try {
-        await this.#takeForPeer(group, least);
+        return await withStepTimeout(runtime, 'taking a snapshot', patienceMs, signal, ended);
       } catch (error) {
-        // There is nothing to resume, so the log need not be kept.
-        running.index = undefined;
-        throw error;
+        if (hasEnded || signal.aborted || this.#files.writtenBytes(group.id) === before) throw error;
       }
     }
-    const stored = this.#files.newest.get(group.id);
-    if (stored === undefined || stored.index < least) {
-      throw internalError('snapshot not stored', {
-        message: `the snapshot of group ${group.id} that node ${message.to} needs is not stored`,
-      });
-    }
-    running.index = stored.index;
-    let offset = 0;
-    if (askFirst) {
-      const held = await this.#stream(request, stored, undefined, signal);
-      if (held.status !== 'resume') return held;
-      offset = held.offset;
-    }
-    const answer = await this.#stream(request, stored, offset, signal);
-    if (answer.status !== 'resume' || answer.offset > stored.size) return answer;
-    return this.#stream(request, stored, answer.offset, signal);
   }
 
   /**
@@ -217,7 +249,7 @@ export class SnapshotSender {
     offset: number | undefined,
     signal: AbortSignal,
   ): Promise<SnapshotStreamAnswer> {
-    const { peers, store, runtime, options, epoch, isSilent } = this.#context;
+    const { peers, runtime, options, epoch, isSilent } = this.#context;
     const { group, message } = request;
     const header = encodeSnapshotStreamHeader(headerOf(request, stored, offset ?? 0, epoch.current()));
     const step = <T>(promise: Promise<T>): Promise<T> =>
@@ -225,7 +257,7 @@ export class SnapshotSender {
     const stream = await step(peers.openSnapshotStream(message.to, header, signal));
     try {
       if (offset !== undefined) {
-        for await (const piece of store.read(stored, { offset, reuse: true })) {
+        for await (const piece of this.#files.read(stored, offset)) {
           for (let at = 0; at < piece.length; at += options.chunkBytes) {
             if (!maySend(request)) throw lostLeadership(group.id);
             const chunk = piece.subarray(at, at + options.chunkBytes);
@@ -268,6 +300,12 @@ function keyOf(group: Group, { to }: Message): string {
 
 function maySend({ group, isRebuild }: SnapshotRequest): boolean {
   return isRebuild === true ? group.state === 'running' : group.isLeader;
+}
+
+/** If the successor does not take over, this node stays the leader and tries again. */
+function stepAside(group: Group, successor: number | undefined): void {
+  if (successor !== undefined)
+    group.requests.addTransfer(successor, { done: () => undefined, failed: () => undefined });
 }
 
 function stepBytes(flow: ConnectionFlow | undefined): number {

@@ -101,7 +101,7 @@ export class SnapshotTaker {
     if (unneeded >= log.firstIndex()) log.evict(Math.min(unneeded, log.compactionIndexKeeping(keepEntries, keepBytes)));
   }
 
-  /** Takes a snapshot in the background, if possible: a peer needs one, or the log is long. */
+  /** Takes a snapshot in the background, if possible, because the log is long. */
   request(group: Group): void {
     if (this.#running.has(group.id) || group.delivery.isInstalling || group.appliedIndex === 0) return;
     this.take(group).catch(() => this.#context.failed());
@@ -112,17 +112,48 @@ export class SnapshotTaker {
     const running = this.#running.get(group.id);
     if (running !== undefined) return running;
     if (this.#context.signal.aborted) return Promise.reject(snapshotAborted());
-    const taking = this.#takeInTurn(group).finally(() => this.#running.delete(group.id));
+    const taking = this.#inTurn(group, () => this.#take(group)).finally(() => this.#running.delete(group.id));
     this.#running.set(group.id, taking);
     return taking;
   }
 
-  /** Stores a full snapshot of a machine on disk, at `index` or later, unless there is one. */
-  takeForPeer(group: Group, index: number): Promise<void> {
-    return this.#files.exclusive.run(group.id, async () => {
-      if ((this.#files.newest.get(group.id)?.index ?? -1) >= index) return;
-      await this.#recordInLog(group, await this.#disk.checkpoint(group, (mark) => this.#write(group, mark)));
+  /**
+   * Stores a full snapshot at `index` or later, unless a usable one is there. The replica itself does not need it, so an
+   * error of its `snapshot` only rejects.
+   */
+  async provide(group: Group, index: number): Promise<void> {
+    const isStored = (): boolean => this.#files.usable(group.id, index) !== undefined;
+    if (isOnDisk(group.machine)) {
+      await this.#files.exclusive.run(group.id, async () => isStored() || this.#provideFromDisk(group));
+    } else if (!isStored()) {
+      await this.#inTurn(group, async () => isStored() || this.#provideFromMemory(group));
+    }
+  }
+
+  async #provideFromDisk(group: Group): Promise<void> {
+    let written: Promise<void> | undefined;
+    const mark = await this.#disk.checkpoint(group, async (at) => {
+      written = this.#write(group, at, () => undefined);
+      await Promise.allSettled([written]);
     });
+    // The checkpoint counts even if the snapshot has failed.
+    await this.#recordInLog(group, mark);
+    await written;
+  }
+
+  async #provideFromMemory(group: Group): Promise<void> {
+    const mark = this.#markOf(group);
+    const { bytesSinceSnapshot } = group.delivery;
+    try {
+      await this.#write(group, mark, () => undefined);
+    } catch (error) {
+      // Otherwise the retries would put off the routine snapshot for ever.
+      group.delivery.bytesSinceSnapshot += bytesSinceSnapshot;
+      throw error;
+    }
+    this.#idle.forget(group);
+    await this.#recordInLog(group, mark);
+    await this.#files.prune(group, mark.index);
   }
 
   /** Replaces the snapshot of a state that has shrunk, and drops the log entries that the policy would keep. */
@@ -144,31 +175,34 @@ export class SnapshotTaker {
     });
   }
 
-  #takeInTurn(group: Group): Promise<SnapshotMark> {
+  #inTurn<T>(group: Group, take: () => Promise<T>): Promise<T> {
     const { exclusive } = this.#files;
-    const take = (): Promise<SnapshotMark> => this.#take(group);
     // A checkpoint may wait long for a snapshot of its group. If it held a slot meanwhile, other groups would wait too.
     if (isOnDisk(group.machine)) return exclusive.run(group.id, () => this.#slots.run(take));
     return this.#slots.run(() => exclusive.run(group.id, take));
   }
 
   async #take(group: Group): Promise<SnapshotMark> {
-    const refusal = this.#context.signal.aborted ? snapshotAborted() : group.refusal();
-    if (refusal !== undefined) throw refusal;
-    let mark = appliedMark(group);
+    let mark = this.#markOf(group);
     if (group.log.snapshotMark?.index === mark.index) return group.log.snapshotMark;
     this.#idle.forget(group);
     if (isOnDisk(group.machine)) mark = await this.#disk.checkpoint(group);
-    else await this.#write(group, mark);
+    else await this.#write(group, mark, (error) => group.fail(error, 'taking a snapshot'));
     await this.#recordInLog(group, mark);
     await this.#files.prune(group, mark.index);
     return mark;
   }
 
-  /** Pins the state at once, and writes it. An error of the state machine stops the group. */
-  async #write(group: Group, mark: SnapshotMark): Promise<void> {
+  #markOf(group: Group): SnapshotMark {
+    const refusal = this.#context.signal.aborted ? snapshotAborted() : group.refusal();
+    if (refusal !== undefined) throw refusal;
+    return appliedMark(group);
+  }
+
+  /** Pins the state at once, and writes it. @param machineFailed Hears of an error of the state machine */
+  async #write(group: Group, mark: SnapshotMark, machineFailed: (error: unknown) => void): Promise<void> {
     group.delivery.bytesSinceSnapshot = 0;
-    const pinned = pinChecked(group.machine, (error) => group.fail(error, 'taking a snapshot'));
+    const pinned = pinChecked(group.machine, machineFailed);
     try {
       await this.#files.write(group.id, mark, pinned, 'background', () => group.state === 'running');
     } finally {

@@ -27,7 +27,7 @@ export class Snapshots {
     this.context = context;
     this.files = new SnapshotFiles(context, (group) => this.sender.oldestSending(group));
     this.disk = new DiskStates(context);
-    this.sender = new SnapshotSender(context, this.files, (group, index) => this.taker.takeForPeer(group, index));
+    this.sender = new SnapshotSender(context, this.files, (group, index) => this.taker.provide(group, index));
     this.taker = new SnapshotTaker(context, this.files, this.sender, this.disk);
     this.#receiver = new SnapshotReceiver(context);
     this.installer = new SnapshotInstaller(context, this.files, this.#receiver, this.disk);

@@ -1,7 +1,7 @@
 import * as sqlite from 'node:sqlite';
 import { check, checkOptions, FUNCTION, invalidConfig, PATH, record, WHOLE } from '@flotilla/errors/internal';
 import { readMigrations } from './migrations/migration-files.js';
-import { Migrator } from './migrations/migrator.js';
+import { baselineTooHigh, Migrator } from './migrations/migrator.js';
 import type { Database, SqlCalls, SqlFunctions, SqliteCalls, SqliteDefinition } from './sqlite-api.js';
 
 /** Checks the code of a database, and reads its migrations. @throws {FlotillaError} InvalidArgument, InvalidConfig */
@@ -13,8 +13,9 @@ export async function migratorOf(definition: SqliteDefinition): Promise<Migrator
     for (const [name, run] of Object.entries(record(option, functions))) check(`${option}.${name}`, run, FUNCTION);
   }
   const migrations = await readMigrations(definition.migrations);
-  if (baseline > migrations.length)
-    throw invalidConfig('baseline', `is ${baseline}, and there are only ${migrations.length} migrations`);
+  // With release 0.7, it also counted the files that undo a migration.
+  const count = migrations.filter(({ role }) => role !== 'ignored').length;
+  if (baseline > count) throw baselineTooHigh(baseline, count);
   return new Migrator(migrations, baseline);
 }
 

@@ -24,6 +24,13 @@ async function folderWith(files: Readonly<Record<string, string | Uint8Array>>):
   return folder.path;
 }
 
+async function scriptsIn(folder: string): Promise<string[]> {
+  return (await readMigrations(folder)).filter(({ role }) => role === 'migration').map(({ sql }) => sql);
+}
+
+const migratorOf = async (files: Readonly<Record<string, string>>): Promise<Migrator> =>
+  new Migrator(await readMigrations(await folderWith(files)), 0);
+
 async function databaseWith(sql: string): Promise<string> {
   const path = join(await folderWith({}), 'first.sqlite');
   const database = new DatabaseSync(path);
@@ -98,7 +105,7 @@ test('a folder is read in the order of its numbers, however its files were saved
     '._1.sql': 'of macOS',
     'migration_lock.toml': 'provider = "sqlite"',
   });
-  expect((await readMigrations(folder)).map(({ sql }) => sql)).toEqual(['a', 'b', 'c']);
+  expect(await scriptsIn(folder)).toEqual(['a', 'b', 'c']);
   for (const wrong of [join(folder, 'missing'), await folderWith({}), await folderWith({ 'meta/_journal.json': '{}' })])
     await expect(readMigrations(wrong)).rejects.toThrow('InvalidConfig');
 });
@@ -123,4 +130,87 @@ test.for([
   const { migrate, rows } = await openReplica(undefined, { startFrom });
   migrate(new Migrator(migrations, baseline));
   expect(rows('SELECT initial FROM players')).toEqual([{ initial: 'A' }]);
+});
+
+const UP = "CREATE TABLE t (a); INSERT INTO t VALUES ('kept')";
+const DOWN = 'DROP TABLE t;';
+
+test.for([
+  ['dbmate', `-- migrate:up transaction:false\n${UP};\n\n-- migrate:down\n${DOWN}`],
+  ['dbmate with two sections', `-- migrate:up\n${UP.replace(';', `\n-- migrate:down\n${DOWN}\n-- migrate:up\n`)}`],
+  ['goose', `-- +goose Up\n-- +goose StatementBegin\n${UP};\n-- +goose StatementEnd\n-- +goose Down\n${DOWN}`],
+  ['sql-migrate, saved on Windows', `-- +migrate Up\r\n${UP};\r\n-- +migrate Down notransaction\r\n${DOWN}`],
+  ['the package sqlite', `-----\n-- Up\n-----\n${UP}\n-----\n-- Down\n-----\n${DOWN}`],
+  ['node-pg-migrate, with the down part first', `-- Down Migration\n${DOWN}\n-- Up Migration\n${UP}`],
+  ['tern', `${UP};\n---- create above / drop below ----\n${DOWN}`],
+  ['MyBatis', `-- // create t\n${UP};\n--//@UNDO\n${DOWN}`],
+  ['Play', `-- !Ups\n${UP};\n-- !Downs\n${DOWN}`],
+  ['Liquibase', `--liquibase formatted sql\n${UP.replace(';', ';\n--rollback DROP TABLE t\n')}`],
+  ['a heading', `${UP};\n  -- ==== DOWN ====\n${DOWN}`],
+  [
+    'no tool',
+    `-- Rollback: drop t\nCREATE TABLE t (\n-- down\na); -- down\nSELECT '\n-- Down\n'; /*\n-- Down\n*/ INSERT INTO t VALUES ('kept')`,
+  ],
+] as const)('only the up part of a script runs: %s', async ([, script]) => {
+  const { migrate, rows } = await openReplica();
+  migrate([script]);
+  expect(rows()).toEqual([{ a: 'kept' }]);
+});
+
+test.for([
+  ['002.do.b.sql', '002.undo.b.sql'],
+  ['V2__b.sql', 'U2__b.sql'],
+  ['2.b.sql', '2.b.rollback.sql'],
+  ['2-b-up.sql', '2-b-down.sql'],
+  ['2_b.sql', '2_b_rollback.sql'],
+  ['2_up_b.sql', '2_down_b.sql'],
+  ['up.sql', 'down.sql'],
+] as const)('%s runs, and %s does not', async ([up, down]) => {
+  const folder = await folderWith({ [up]: 'up', [down]: 'down', '3_revert_prices.sql': 'forward' });
+  expect((await scriptsIn(folder)).toSorted()).toEqual(['forward', 'up']);
+});
+
+const DOUBTFUL = [
+  { '2_b.sql': `DELETE FROM t;\n-- Rollback\n${DOWN}` },
+  { '2_b.sql': `DELETE FROM t;\n-- +other Down\n${DOWN}` },
+  { '2_b.sql': `-- Up\nDELETE FROM t;\n-- Down: drop it\n${DOWN}` },
+  { '2_b.sql': 'DELETE FROM t', '2_undo_it.sql': DOWN },
+  { '2_b.sql': 'DELETE FROM t', 'rollback_all.sql': DOWN },
+];
+
+test.for([...DOUBTFUL, { '2_add_drop_down.sql': 'DELETE FROM t' }])(
+  'a folder that may have an unmarked down part is refused before anything runs: %j',
+  async (files) => {
+    const { migrate, rows } = await openReplica();
+    const migrator = await migratorOf({ '1_a.sql': UP, ...files });
+    expect(() => migrate(migrator)).toThrow('InvalidConfig');
+    expect(rows('SELECT * FROM flotilla_migrations')).toEqual([]);
+  },
+);
+
+test.for([
+  ...DOUBTFUL,
+  { '2_b.sql': `-- migrate:up\nDELETE FROM t;\n-- migrate:down\n${DOWN}` },
+  { '2.do.sql': 'DELETE FROM t', '2.undo.sql': DOWN, '3.do.sql': DOWN, '3.undo.sql': UP },
+])('a group that has run down parts with release 0.7 runs only what is added later: %j', async (more) => {
+  const files = { '1_a.sql': UP, ...more };
+  const { migrate, edit, rows } = await openReplica();
+  for (const [at, text] of Object.values(files).entries())
+    edit(`INSERT INTO flotilla_migrations VALUES (${at}, '${text.replaceAll("'", "''")}')`);
+  expect(migrate(await migratorOf(files))).toEqual([]);
+  const later = {
+    ...files,
+    'z8.do.sql': `SELECT 8; ${UP}`,
+    'z8.undo.sql': DOWN,
+    'z9.do.sql': 'INSERT INTO t VALUES (2)',
+  };
+  expect([migrate(await migratorOf(later)).length, migrate(await migratorOf(later)).length]).toEqual([2, 0]);
+  expect(rows()).toEqual([{ a: 'kept' }, { a: 2 }]);
+});
+
+test('comments and the down part may be edited after a migration has run, and its statements may not', async () => {
+  const { migrate } = await openReplica();
+  migrate([`${UP};\n-- Down\n${DOWN}`]);
+  expect(migrate([`-- migrate:up\n${UP};\n-- migrate:down\nDELETE FROM t`])).toEqual([]);
+  expect(() => migrate([`${UP}, ('more');\n-- Down\n${DOWN}`])).toThrow('InvalidConfig');
 });

@@ -6,6 +6,7 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import { onTestFinished } from 'vitest';
 import { runFunction } from '../src/commands/run-function.js';
 import { type Trial, tryCommands } from '../src/commands/try-commands.js';
+import { migrationOf } from '../src/migrations/migration-files.js';
 import { Migrator } from '../src/migrations/migrator.js';
 import { Differences } from '../src/replica/differences.js';
 import { encodeEntry, RESULT } from '../src/replica/entry.js';
@@ -59,7 +60,7 @@ export async function openReplica(schema?: string, options: ReplicaOptions = {})
       migrations instanceof Migrator
         ? migrations
         : new Migrator(
-            migrations.map((sql, at) => ({ label: `migrations[${at}]`, sql })),
+            migrations.map((sql, at) => migrationOf(`migrations[${at}]`, sql)),
             0,
           );
     const entries: Uint8Array[] = [];

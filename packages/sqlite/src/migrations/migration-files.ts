@@ -5,11 +5,15 @@ import { fileURLToPath } from 'node:url';
 import { badArgument, check, invalidConfig, PATH, TEXT } from '@flotilla/errors/internal';
 import { parsePath, readTextFile } from '@flotilla/node/internal';
 import type { SqliteDefinition } from '../sqlite-api.js';
+import { type FileRole, roleOf } from './undo-files.js';
+import { upPartOf } from './up-part.js';
 
 /** One script that changes the schema. */
-export interface Migration {
+export interface Migration extends FileRole {
   /** For messages: its place in the option, or its file. */
   readonly label: string;
+  /** All of the script, and the part of it that runs. */
+  readonly text: string;
   readonly sql: string;
   /** The name of its file or folder, if it has one. */
   readonly name?: string;
@@ -22,7 +26,7 @@ export async function readMigrations(given: SqliteDefinition['migrations']): Pro
   if (Array.isArray(given)) {
     return given.map((sql: string, at) => {
       check(`migrations[${at}]`, sql, TEXT);
-      return { label: `migrations[${at}]`, sql };
+      return migrationOf(`migrations[${at}]`, sql);
     });
   }
   if (typeof given !== 'string' && !(given instanceof URL))
@@ -38,10 +42,14 @@ export async function readMigrations(given: SqliteDefinition['migrations']): Pro
   }
 }
 
+export function migrationOf(label: string, text: string): Migration {
+  return { label, text, role: 'migration', ...upPartOf(text) };
+}
+
 async function readFolder(folder: string): Promise<Migration[]> {
   const read = async (name: string, file: string): Promise<Migration> => {
     const label = join(folder, file);
-    return { label, name, sql: await readTextFile(label) };
+    return { ...migrationOf(label, await readTextFile(label)), name };
   };
   const migrations: Migration[] = [];
   const journal = join(folder, 'meta', '_journal.json');
@@ -52,11 +60,17 @@ async function readFolder(folder: string): Promise<Migration[]> {
     return migrations;
   }
   const names = (await readdir(folder)).filter((name) => !name.startsWith('.'));
+  const scripts = names.filter((name) => /\.sql$/i.test(name));
   for (const name of names.sort(byNumbers)) {
-    if (existsSync(join(folder, name, 'migration.sql'))) migrations.push(await read(name, join(name, 'migration.sql')));
-    else if (/(?<![._-]down)\.sql$/i.test(name)) migrations.push(await read(name, name));
+    if (existsSync(join(folder, name, 'migration.sql'))) {
+      migrations.push(await read(name, join(name, 'migration.sql')));
+    } else if (scripts.includes(name)) {
+      const { role, doubt } = roleOf(name, scripts);
+      const migration = role === 'ignored' ? migrationOf(join(folder, name), '') : await read(name, name);
+      migrations.push({ ...migration, role, doubt: doubt ?? (role === 'migration' ? migration.doubt : undefined) });
+    }
   }
-  if (migrations.length === 0) throw new Error('it has no file *.sql or */migration.sql');
+  if (migrations.every(({ role }) => role === 'ignored')) throw new Error('it has no file *.sql or */migration.sql');
   return migrations;
 }
 

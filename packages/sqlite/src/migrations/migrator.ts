@@ -9,34 +9,40 @@ import { statementsOf, tokensOf } from '../sql/tokens.js';
 import type { Database } from '../sqlite-api.js';
 import { checkDrop } from './foreign-keys.js';
 import type { Migration } from './migration-files.js';
-import { countRunElsewhere, nextMigration } from './migration-history.js';
+import { countRunElsewhere, MigrationHistory } from './migration-history.js';
 import { tryMigration } from './run-migration.js';
 
 /** Finds the migrations that a database lacks, and tries them one by one. */
 export class Migrator {
   readonly #migrations: readonly Migration[];
   readonly #baseline: number;
-  #checked = 0;
+  readonly #history: MigrationHistory;
 
   /** @param baseline How many of them the file had with which the database began, if no tool has noted that */
   constructor(migrations: readonly Migration[], baseline: number) {
-    this.#migrations = migrations;
+    this.#migrations = migrations.filter(isToRun);
+    this.#history = new MigrationHistory(migrations);
     this.#baseline = baseline;
   }
 
   /** @throws {FlotillaError} InvalidConfig if one was edited after it ran */
-  isDone(replica: Replica): boolean {
-    return this.#next(replica) >= this.#migrations.length;
+  isDone({ database }: Replica): boolean {
+    return !this.#history.pendingIn(database.connection).migrations.some(isToRun);
   }
 
   /** Tries the next one, unless another member has been quicker. The result is its error, if it has failed. */
   tryNext(replica: Replica): Trial<Error | undefined> {
     const { database } = replica;
-    const number = this.#next(replica);
-    const migration = this.#migrations[number];
+    const { number, migrations: pending } = this.#history.pendingIn(database.connection);
+    const migration = pending.find(isToRun);
     const nothing = (result: Error | undefined): Trial<Error | undefined> => ({ ...tryCommands(database, []), result });
     if (migration === undefined) return nothing(undefined);
     const hasRun = number < this.#countRunBefore(replica);
+    // A folder is refused before the first of its new migrations runs.
+    const doubtful = hasRun ? undefined : pending.find(({ doubt }) => doubt !== undefined);
+    if (doubtful?.doubt !== undefined) return nothing(invalidConfig(doubtful.label, doubtful.doubt));
+    if (number === 0 && this.#baseline > this.#migrations.length)
+      return nothing(baselineTooHigh(this.#baseline, this.#migrations.length));
     try {
       if (hasRun || !replica.isUpgraded) return this.#tryAsCommand(replica, number, migration, hasRun);
       replica.commit();
@@ -52,10 +58,6 @@ export class Migrator {
         invalidConfig(migration.label, `failed, and was rolled back: ${(cause as Error).message}`, { cause }),
       );
     }
-  }
-
-  #next({ database }: Replica): number {
-    return (this.#checked = nextMigration(database.connection, this.#migrations, this.#checked));
   }
 
   #countRunBefore({ origin, database }: Replica): number {
@@ -77,4 +79,12 @@ export class Migrator {
     for (const each of result.values()) if (each.status === 'rejected') throw each.reason;
     return { change, result: undefined };
   }
+}
+
+function isToRun({ role }: Migration): boolean {
+  return role === 'migration';
+}
+
+export function baselineTooHigh(baseline: number, count: number): Error {
+  return invalidConfig('baseline', `is ${baseline}, and there are only ${count} migrations`);
 }

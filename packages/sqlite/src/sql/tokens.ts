@@ -41,6 +41,41 @@ export function* statementsOf(script: string): Generator<string, void, undefined
   if (tokens.length > 0) yield script.slice(start);
 }
 
+/** A comment that begins with `--`, and has its line to itself. */
+export interface LineComment {
+  readonly text: string;
+  readonly start: number;
+  /** Whether it is indented, or in parentheses, before the semicolon of a statement. */
+  readonly isWithinStatement: boolean;
+  readonly hasStatementBefore: boolean;
+  readonly hasStatementAfter: boolean;
+}
+
+export function* lineCommentsOf(script: string): Generator<LineComment, void, undefined> {
+  let lastEnd = 0;
+  for (const [token, end] of scan(script)) if (token !== ';') lastEnd = end;
+  let before: string | undefined;
+  let gap = '\n';
+  let depth = 0;
+  for (const { 0: text, 1: token, index: start } of script.matchAll(TOKEN)) {
+    if (text.startsWith('--') && gap.includes('\n')) {
+      const isWithinStatement = before !== undefined && before !== ';' && (depth > 0 || !gap.endsWith('\n'));
+      yield {
+        text,
+        start,
+        isWithinStatement,
+        hasStatementBefore: before !== undefined,
+        hasStatementAfter: start < lastEnd,
+      };
+    }
+    const isSpace = token === undefined && text.trim() === '';
+    gap = isSpace ? gap + text : '';
+    before = token ?? before;
+    if (token === '(') depth++;
+    else if (token === ')') depth--;
+  }
+}
+
 function isInsideTrigger(tokens: readonly string[]): boolean {
   const isTrigger = /^(explain (query plan )?)?create (temp(orary)? )?trigger\b/.test(tokens.slice(0, 6).join(' '));
   return isTrigger && !(tokens.at(-2) === ';' && tokens.at(-1) === 'end');

@@ -67,6 +67,15 @@ test('what cannot be replicated is refused, and changes nothing', async () => {
     "CREATE INDEX by_age ON t (julianday('now') - a); INSERT INTO t VALUES (1)",
     'CREATE TABLE u (id INTEGER PRIMARY KEY AUTOINCREMENT); INSERT INTO sqlite_sequence VALUES (1, 9223372036854775807)',
     'CREATE TABLE "temp".u (a)',
+    'DROP TRIGGER "flotilla_digest insert t"',
+    'INSERT INTO flotilla_spooling VALUES (1)',
+    'DROP TABLE main.FLOTILLA_MIGRATIONS',
+    'DELETE FROM flotilla_migrations',
+    'INSERT INTO flotilla_migrations VALUES (?, ?)',
+    'ALTER TABLE flotilla_migrations ADD more',
+    'CREATE UNIQUE INDEX once ON flotilla_migrations (sql)',
+    'CREATE TEMP VIEW flotilla_migrations AS SELECT 1; DROP VIEW flotilla_migrations',
+    'CREATE TRIGGER wipe AFTER INSERT ON t BEGIN DELETE FROM flotilla_migrations; END',
     'WITH x AS (SELECT 1) DELETE FROM [flotilla_state]',
     "INSERT INTO t VALUES (datetime(0, 'localtime'))",
     "INSERT INTO t VALUES ('now')",
@@ -87,6 +96,7 @@ test('what cannot be replicated is refused, and changes nothing', async () => {
   expect(() => query(insert('a'))).toThrow('only a command');
   expect(rows()).toEqual([]);
   command((db) => db.exec("INSERT INTO t VALUES ('or rollback; total_changes()')"));
+  command((db) => db.exec('CREATE TABLE u AS SELECT sql FROM flotilla_migrations; INSERT INTO t SELECT sql FROM u'));
 });
 
 test('ambiguous names of parameters are refused each time, since a replica would refuse them', async () => {
@@ -250,4 +260,66 @@ test('random values and repeated statements take no room in the log', async () =
   apply(data);
   expect(data.length).toBeLessThan(1_500);
   expect(rows('SELECT count(DISTINCT a) AS n FROM t')).toEqual([{ n: 100 }]);
+});
+
+test.for([
+  ['a new statement', ''],
+  ['an EXPLAIN', 'EXPLAIN DELETE FROM t'],
+  ['a write that is refused', 'INSERT INTO t VALUES (total_changes())'],
+  ['a write with wrong parameters', 'INSERT INTO t VALUES (:a || $a)'],
+  ['a read that makes a full-text index write', 'SELECT optimize(words) FROM words LIMIT 1'],
+] as const)('%s leaves no trace in the counters that a write sees', async ([, between]) => {
+  const { exec, command, rows } = await openReplica('CREATE TABLE t (a); CREATE VIRTUAL TABLE words USING fts4(word)');
+  for (const word of ['one', 'two']) exec(`INSERT INTO words VALUES ('${word}')`);
+  command((db) => {
+    db.exec('INSERT INTO t (rowid) VALUES (5), (6), (7)');
+    try {
+      db.prepare(between).all(...(between.includes('$') ? [{ a: 1 }] : []));
+    } catch {
+      // Only the counters matter.
+    }
+    db.exec("INSERT INTO t SELECT changes() || ' ' || last_insert_rowid()");
+    db.exec('DELETE FROM t WHERE FALSE');
+    db.exec('INSERT INTO t SELECT changes()');
+  });
+  expect(rows('SELECT a FROM t WHERE a NOT NULL')).toEqual([{ a: '3 7' }, { a: 0 }]);
+});
+
+const replaceAll: Run = (db) => {
+  db.exec('DELETE FROM t');
+  for (let count = 0; count < 30; count++) insert('new'.repeat(30_000))(db);
+};
+const nestForEver: Run = (db) => db.transactionSync(() => [insert('new')(db), nestForEver(db)]);
+
+test.for<[string, Run]>([
+  ['is too large', (db) => db.transactionSync(() => replaceAll(db))],
+  [
+    'is too large, in a savepoint',
+    (db) => {
+      db.exec('SAVEPOINT s');
+      expect(() => replaceAll(db)).toThrow('LimitExceeded');
+      db.exec('ROLLBACK TO s');
+    },
+  ],
+  ['overflows the stack', nestForEver],
+  ['is asynchronous', (db) => db.transactionSync(async () => void (await insert('new')(db), insert('more')(db)))],
+  [
+    'has released its own savepoint',
+    (db) => db.transactionSync(() => db.exec('DELETE FROM t; RELEASE flotilla_nested; ?')),
+  ],
+])('nothing is stored of a nested transaction that %s, although the command catches its error', async ([, run]) => {
+  const { propose, apply, rows } = await openReplica("CREATE TABLE t (a); INSERT INTO t VALUES ('old')");
+  apply(propose((db) => expect(() => run(db)).toThrow(Error)).data);
+  expect(rows()).toEqual([{ a: 'old' }]);
+});
+
+test('an R-tree is updated while its rows are read', async () => {
+  const { command, rows } = await openReplica(
+    'CREATE VIRTUAL TABLE t USING rtree(id, x0, x1); INSERT INTO t VALUES (1, 0, 1), (2, 0, 1)',
+  );
+  command((db) => {
+    for (const { id } of db.prepare('SELECT id FROM t WHERE x0 < 5').iterate())
+      db.prepare('UPDATE t SET x1 = 2 WHERE id = ?').run(id!);
+  });
+  expect(rows('SELECT x1 FROM t')).toEqual([{ x1: 2 }, { x1: 2 }]);
 });

@@ -214,3 +214,10 @@ test('comments and the down part may be edited after a migration has run, and it
   expect(migrate([`-- migrate:up\n${UP};\n-- migrate:down\nDELETE FROM t`])).toEqual([]);
   expect(() => migrate([`${UP}, ('more');\n-- Down\n${DOWN}`])).toThrow('InvalidConfig');
 });
+
+test("a migration cannot reach Flotilla's tables through the schema", async () => {
+  const { migrate } = await openReplica();
+  const script = "PRAGMA writable_schema = ON; DELETE FROM sqlite_schema WHERE name LIKE 'flotilla_s%'";
+  expect(() => migrate([script])).toThrow('InvalidConfig');
+  expect(migrate([UP])).toHaveLength(1);
+});

@@ -13,7 +13,6 @@ const OPTION_RULES = {
 };
 const OPTION_NAMES = Object.keys(OPTION_RULES) as (keyof RunOptions)[];
 const DEFAULT_OPTIONS: RunOptions = { ...DEFAULT_NAME_RULES, readBigInts: false, returnArrays: false };
-const NESTED = 'flotilla_nested';
 
 /** Its functions need no `this`, so a program may take them from it. */
 export function databaseOf(run: FunctionRun): Database {
@@ -25,17 +24,7 @@ export function databaseOf(run: FunctionRun): Database {
       run.checkSql(script);
       for (const sql of statementsOf(script)) run.runPlain(sql);
     },
-    transactionSync(work) {
-      run.runPlain(`SAVEPOINT ${NESTED}`);
-      try {
-        return work();
-      } catch (error) {
-        run.runPlain(`ROLLBACK TO ${NESTED}`);
-        throw error;
-      } finally {
-        run.runPlain(`RELEASE ${NESTED}`);
-      }
-    },
+    transactionSync: (work) => run.nested(work),
     sql: { exec: (sql, ...parameters) => cursorOf(prepare(sql, { returnArrays: true }), parameters) },
   };
 }

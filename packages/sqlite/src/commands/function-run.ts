@@ -1,7 +1,8 @@
 import { check, invalidArgument, shown, TEXT } from '@flotilla/errors/internal';
-import { configure, type NativeStatement } from '../connection/node-sqlite.js';
+import { bytecodeOf } from '../connection/bytecode.js';
+import { configure, type NativeStatement, resultCodeOf } from '../connection/node-sqlite.js';
 import type { OpenDatabase } from '../connection/open-database.js';
-import type { Compiled } from '../connection/sql-connection.js';
+import { type Compiled, hasVirtualTables } from '../connection/sql-connection.js';
 import {
   argumentsOf,
   type Bindings,
@@ -12,6 +13,8 @@ import {
 } from '../sql/parameters.js';
 import { refused } from '../sql/refusals.js';
 import { pragmaOf } from '../sql/statement-kind.js';
+import { checkSynchronous } from './synchronous.js';
+import { checkWrite } from './write-checks.js';
 import type { WriteRecorder } from './write-recorder.js';
 
 /** What a statement has returned and changed. */
@@ -30,6 +33,7 @@ interface Cursor {
   rows: IterableIterator<unknown>;
   /** Node 22 would otherwise collect it while its rows are read. */
   readonly statement: NativeStatement;
+  readonly readsVirtualTable: boolean;
 }
 
 const NOTHING: Executed = { rows: [], changes: 0, lastInsertRowid: 0 };
@@ -37,6 +41,7 @@ const NO_BINDINGS: Bindings = { named: undefined, values: [] };
 const PLAIN: RunOptions = { ...DEFAULT_NAME_RULES, ...UNREAD_ROWS };
 /** A transaction within a command is a savepoint. */
 const BEGUN = 'flotilla_begun';
+const NESTED = 'flotilla_nested';
 
 /** Runs the statements of one call of a command or a query. Without a recorder it is a query, and may not write. */
 export class FunctionRun {
@@ -44,6 +49,10 @@ export class FunctionRun {
   readonly #recorder: WriteRecorder | undefined;
   readonly #cursors = new Set<Cursor>();
   #isInTransaction = false;
+  /** Nested transactions that have begun, and that were neither kept nor undone. */
+  #unsettled = 0;
+  /** The last error that kept a savepoint from being undone or released. */
+  #unsettledBy: unknown;
   #hasEnded = false;
 
   constructor(database: OpenDatabase, recorder: WriteRecorder | undefined) {
@@ -83,8 +92,13 @@ export class FunctionRun {
       if (kind === 'savepoint') return NOTHING;
       throw invalidArgument('sql', `${shown(sql)} writes, which only a command may do`);
     }
-    // These may have to change the schema, which SQLite does not do while rows are being read.
-    if (kind !== 'rows') for (const cursor of this.#cursors) this.#readAhead(cursor);
+    // While rows are being read, SQLite changes neither the schema nor an R-tree that they come from.
+    for (const cursor of this.#cursors)
+      if (
+        kind !== 'rows' ||
+        (cursor.readsVirtualTable && checkWrite(this.#database, compiled).bytecode.writesVirtualTable)
+      )
+        this.#readAhead(cursor);
     const { allowBareNamedParameters, allowUnknownNamedParameters } = options;
     const write = {
       sql,
@@ -93,7 +107,38 @@ export class FunctionRun {
       allowBareNamedParameters,
       allowUnknownNamedParameters,
     };
-    return this.#recorder.write(write, method === 'run' ? UNREAD_ROWS : options);
+    const endsSavepoint = kind === 'savepoint' && tokens[0] !== 'savepoint';
+    try {
+      return this.#recorder.write(write, method === 'run' ? UNREAD_ROWS : options);
+    } catch (error) {
+      // SQLite itself refuses only a savepoint that does not exist.
+      if (endsSavepoint && resultCodeOf(error) === undefined) this.#recorder.refusal ??= error as Error;
+      throw error;
+    }
+  }
+
+  /** Calls `work`, and undoes its writes if it throws. If that fails too, so does the command, whatever it catches. */
+  nested<Result>(work: () => Result): Result {
+    this.runPlain(`SAVEPOINT ${NESTED}`);
+    this.#unsettled++;
+    let result: Result;
+    try {
+      result = checkSynchronous(work(), 'a transaction');
+    } catch (error) {
+      this.#settle(`ROLLBACK TO ${NESTED}`, `RELEASE ${NESTED}`);
+      throw error;
+    }
+    this.#settle(`RELEASE ${NESTED}`);
+    return result;
+  }
+
+  #settle(...statements: string[]): void {
+    try {
+      for (const sql of statements) this.runPlain(sql);
+      this.#unsettled--;
+    } catch (error) {
+      throw (this.#unsettledBy = error);
+    }
   }
 
   iterate(sql: string, bindings: Bindings, options: RunOptions): IterableIterator<unknown> {
@@ -101,7 +146,11 @@ export class FunctionRun {
     const compiled = this.compile(sql);
     if (compiled.kind !== 'read') return this.execute(sql, 'all', bindings, options).rows.values();
     const statement = configure(reader.statementOfItsOwn(compiled), options, options);
-    const cursor = { statement, rows: connection.watched(() => statement.iterate(...argumentsOf(bindings))) };
+    this.#beforeRead(compiled);
+    const readsVirtualTable =
+      this.#recorder !== undefined && connection.ofSchema(hasVirtualTables) && this.#readsVirtualTable(compiled);
+    const rows = connection.watched(() => statement.iterate(...argumentsOf(bindings)));
+    const cursor = { statement, rows, readsVirtualTable };
     this.#cursors.add(cursor);
     return this.#rowsOf(cursor);
   }
@@ -112,6 +161,8 @@ export class FunctionRun {
     const { failure } = this.#database.connection;
     if (failure !== undefined) throw failure;
     this.#recorder?.finish();
+    if (this.#recorder !== undefined && this.#unsettled > 0)
+      throw this.#unsettledBy ?? invalidArgument('function', 'a nested transaction could not be undone');
   }
 
   /** Call it in any case. */
@@ -126,12 +177,25 @@ export class FunctionRun {
 
   #read(compiled: Compiled, method: Method, bindings: Bindings, options: RunOptions): Executed {
     const values = argumentsOf(bindings);
+    this.#beforeRead(compiled);
     return this.#database.reader.read(compiled, (statement) => {
       configure(statement, options, method === 'run' ? UNREAD_ROWS : options);
       if (method === 'run') return { rows: [], ...statement.run(...values) };
       const rows = method === 'get' ? [statement.get(...values)] : statement.all(...values);
       return { rows, changes: 0, lastInsertRowid: 0 };
     });
+  }
+
+  /** Some reads change the counters: an EXPLAIN, and those that make a full-text index write. */
+  #beforeRead({ tokens }: Compiled): void {
+    const { connection, writer } = this.#database;
+    if (this.#recorder !== undefined && (tokens[0] === 'explain' || connection.ofSchema(hasVirtualTables)))
+      writer.counters.remember();
+  }
+
+  #readsVirtualTable({ sql, tokens }: Compiled): boolean {
+    const isQuery = tokens[0] !== 'explain' && tokens[0] !== 'pragma';
+    return isQuery && bytecodeOf(this.#database.connection, sql).virtualTables.size > 0;
   }
 
   #asSavepoint(sql: string, keyword: string | undefined): Executed {
@@ -153,6 +217,7 @@ export class FunctionRun {
     try {
       for (;;) {
         this.#checkRunning();
+        if (cursor.readsVirtualTable) this.#database.writer.counters.remember();
         const next = this.#database.connection.watched(() => cursor.rows.next());
         if (next.done === true) return;
         yield next.value;

@@ -19,6 +19,8 @@ export interface Trial<Result> {
 
 interface Runnable {
   readonly run: (db: Database) => unknown;
+  /** Lets it note that a migration has run. */
+  readonly isMigration?: boolean;
 }
 
 /** Of the commands that have run, in order. */
@@ -55,7 +57,8 @@ function tryBatch<Call extends Runnable, Recorded>(
     for (const call of calls) {
       const log = newLog();
       try {
-        const value = writer.asCommand(() => runFunction(database, call.run, new WriteRecorder(database, log)));
+        const recorder = new WriteRecorder(database, log, call.isMigration === true);
+        const value = writer.asCommand(() => runFunction(database, call.run, recorder));
         result.set(call, { status: 'fulfilled', value });
         const { recorded } = log;
         if (recorded !== undefined) commands.push(recorded);

@@ -6,9 +6,9 @@ import type { OpenDatabase } from '../connection/open-database.js';
 import { ROWID_MAX } from '../connection/row-digest.js';
 import { type Compiled, type SqlConnection, statementCache } from '../connection/sql-connection.js';
 import type { Written } from '../connection/sql-writer.js';
-import { checkText, refused, ROLLBACK_REASON } from '../sql/refusals.js';
-import { SCHEMA_PRAGMAS } from '../sql/statement-kind.js';
-import { quoted } from '../sql/tokens.js';
+import { checkText, HISTORY_TABLE, ownNameRefused, refused, ROLLBACK_REASON } from '../sql/refusals.js';
+import { SCHEMA_PRAGMAS, splitAtTable, tableOf } from '../sql/statement-kind.js';
+import { nameOf, quoted } from '../sql/tokens.js';
 
 const LOCAL_FUNCTION = /^(total_changes|sqlite_(version|source_id|offset|compileoption_\w+)|fts5_source_id)$/;
 const LOCAL_TABLE = /^(dbstat|sqlite_(dbpage|stmt)|pragma_\w+)$/;
@@ -27,17 +27,33 @@ export interface CheckedWrite {
 const checkedWrites = (): BoundedCache<string, CheckedWrite> => statementCache();
 
 /** @throws {FlotillaError} InvalidArgument if a write cannot be replicated */
-export function checkWrite(connection: SqlConnection, { sql, kind, tokens }: Compiled): CheckedWrite {
+export function checkWrite({ connection, writer }: OpenDatabase, { sql, kind, tokens }: Compiled): CheckedWrite {
   const cache = connection.ofSchema(checkedWrites);
   let checked = cache.get(sql);
   if (checked !== undefined) return checked;
   checkText(sql, tokens);
+  writer.counters.remember();
   // A dump has thousands of inserts that differ only in their values.
   const shape = tokens[0] === 'insert' ? shapeOf(tokens) : sql;
   checked = cache.get(shape) ?? askSqlite(connection, sql, kind === 'rows');
   cache.set(shape, checked);
   cache.set(sql, checked);
   return checked;
+}
+
+/** @throws {FlotillaError} InvalidArgument if a write would change the table of migrations, or hide or extend it */
+export function checkHistory({ sql, kind, tokens }: Compiled, { tables }: CheckedWrite): void {
+  const isHistory = (token: string): boolean => nameOf(token) === HISTORY_TABLE;
+  const isNamed = kind === 'schema' && !onlyReads(tokens, tokens.findIndex(isHistory)) && tokens.some(isHistory);
+  if (isNamed || tables.includes(HISTORY_TABLE) || tableOf(tokens) === HISTORY_TABLE)
+    throw ownNameRefused(sql, HISTORY_TABLE);
+}
+
+/** Whether the token at that place is in the query of a new view or table, or is the name of an ANALYZE or a REINDEX. */
+function onlyReads(tokens: readonly string[], at: number): boolean {
+  if (tokens[0] === 'analyze' || tokens[0] === 'reindex') return true;
+  const hasQuery = tokens.slice(1, 3).includes('view') || splitAtTable(tokens)?.rest[0] === 'as';
+  return tokens[0] === 'create' && hasQuery && at > tokens.indexOf('as');
 }
 
 /** Call it after the write. @throws {FlotillaError} InvalidArgument */

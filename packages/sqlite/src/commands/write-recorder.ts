@@ -2,11 +2,11 @@ import type { OpenDatabase } from '../connection/open-database.js';
 import type { Surroundings } from '../connection/sql-functions.js';
 import { isBindingError, type Write, type Written } from '../connection/sql-writer.js';
 import type { RowFormat } from '../sql/parameters.js';
-import { refused } from '../sql/refusals.js';
+import { NOTE_MIGRATION, refused } from '../sql/refusals.js';
 import type { SqlValue } from '../sqlite-api.js';
 import type { CommandLog } from './command-log.js';
 import { PresentTime } from './present-time.js';
-import { checkRowids, checkWrite } from './write-checks.js';
+import { checkHistory, checkRowids, checkWrite } from './write-checks.js';
 
 /** The part of a log that the statements of a trial use. */
 type Log = Pick<CommandLog<unknown>, 'nowMs' | 'record' | 'randomBytes'>;
@@ -17,12 +17,14 @@ export class WriteRecorder {
   refusal: Error | undefined;
   readonly #database: OpenDatabase;
   readonly #log: Log;
+  readonly #isMigration: boolean;
   #mayDeferKeys = false;
   #hasChangedSchema = false;
 
-  constructor(database: OpenDatabase, log: Log) {
+  constructor(database: OpenDatabase, log: Log, isMigration: boolean) {
     this.#database = database;
     this.#log = log;
+    this.#isMigration = isMigration;
   }
 
   /** @throws the errors of SQLite; {FlotillaError} InvalidArgument, LimitExceeded */
@@ -47,7 +49,8 @@ export class WriteRecorder {
     const { connection, writer } = this.#database;
     const { sql } = given;
     const compiled = connection.compile(sql);
-    const checked = compiled.statement === undefined ? undefined : checkWrite(connection, compiled);
+    const checked = compiled.statement === undefined ? undefined : checkWrite(this.#database, compiled);
+    if (checked !== undefined && !(this.#isMigration && sql === NOTE_MIGRATION)) checkHistory(compiled, checked);
     if (connection.cutsTextAtNul && [...given.values, ...(given.named?.values() ?? [])].some(hasNul))
       throw refused(sql, 'this runtime would read a text only up to its NUL character; store it as a Uint8Array');
     const presentTime = checked && new PresentTime(connection, sql, checked, writer.hasDigests);

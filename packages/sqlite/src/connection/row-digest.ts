@@ -1,6 +1,8 @@
 import { crc32 } from 'node:zlib';
 import { lowerCase, quoted } from '../sql/tokens.js';
 import type { SqlValue } from '../sqlite-api.js';
+import type { Counters } from './counters.js';
+import { RowSpool } from './row-spool.js';
 import type { SqlConnection } from './sql-connection.js';
 
 /** Hears of a row that was inserted or updated, with the values of the columns that are not generated. */
@@ -38,34 +40,35 @@ const bits = new DataView(new ArrayBuffer(8));
  * Triggers change the plans of statements, so every replica must have the same ones at the same time.
  */
 export class RowDigest {
-  /** Whether a row since `begin` had that rowid. */
+  /** Whether a row of the last write had that rowid. */
   sawLargestRowid = false;
   readonly #connection: SqlConnection;
+  readonly #spool: RowSpool;
   /** By the tag with which a trigger calls. */
   readonly #writtenParts = new Map<number, Part>();
   #sum = 0;
   #listener: RowListener | undefined;
 
-  constructor(connection: SqlConnection) {
+  constructor(connection: SqlConnection, counters: Counters) {
     this.#connection = connection;
-    connection.native.function('flotilla_digest', { varargs: true, useBigIntArguments: true }, (...values) => {
+    this.#spool = new RowSpool(connection, counters, (values) => {
       this.#sum = (this.#sum + digestOf(values)) >>> 0;
       if (values[1] === ROWID_MAX) this.sawLargestRowid = true;
       if (this.#listener !== undefined) this.#report(values, this.#listener);
-      return null;
     });
   }
 
-  /** The digest of the rows that have changed since `begin`. */
+  /** The digest of the rows that the last write has changed. */
   get sum(): number {
     return this.#sum;
   }
 
-  /** Call it before each statement. */
-  begin(listener: RowListener | undefined): void {
+  /** Runs a write, and sums up its rows. */
+  during<T>(write: () => T, listener: RowListener | undefined): T {
     this.#sum = 0;
     this.sawLargestRowid = false;
     this.#listener = listener;
+    return this.#spool.during(write);
   }
 
   /**
@@ -79,12 +82,11 @@ export class RowDigest {
     const missing = tables.filter(({ name }) => !watched.delete(lowerCase(name)));
     for (const table of watched) this.unwatch(table);
     if (missing.length === 0) return;
+    const triggers = missing.flatMap((table) => this.#triggersOf(table));
     connection.setWritableSchema(true);
-    for (const table of missing) {
-      for (const { name, definition } of this.#triggersOf(table)) {
-        const sql = `CREATE TRIGGER ${quoted(name)} ${definition}`;
-        connection.own("INSERT INTO temp.sqlite_schema VALUES ('trigger', ?, ?, 0, ?)", name, table.name, sql);
-      }
+    for (const { name, table, definition } of triggers) {
+      const sql = `CREATE TRIGGER ${quoted(name)} ${definition}`;
+      connection.own("INSERT INTO temp.sqlite_schema VALUES ('trigger', ?, ?, 0, ?)", name, table, sql);
     }
     connection.setWritableSchema(false);
   }
@@ -107,22 +109,20 @@ export class RowDigest {
 
   /** Counts all rows of a table as inserted. `CREATE TABLE … AS SELECT` fills it before it has triggers. */
   addRowsOf(name: string): void {
-    for (const table of this.#find(name)) {
-      const calls = this.#calls(this.#partsOf(table), 'insert', 'new');
-      this.#connection.ownScript(`SELECT ${calls} FROM main.${quoted(name)} AS new`);
-    }
+    for (const part of this.#find(name).flatMap((table) => this.#partsOf(table)))
+      this.#spool.takeAll(`SELECT ${this.#valuesOf(part, 'insert').join()} FROM main.${quoted(name)} AS new`);
   }
 
   #find(name: string): Table[] {
     return this.#connection.own<Table>(`SELECT name, wr FROM pragma_table_list(?) WHERE ${WATCHED_TABLES}`, name);
   }
 
-  #triggersOf(table: Table): { readonly name: string; readonly definition: string }[] {
+  #triggersOf(table: Table): { readonly name: string; readonly table: string; readonly definition: string }[] {
     const parts = this.#partsOf(table);
     return EVENTS.map((event) => {
-      const calls = this.#calls(parts, event, event === 'delete' ? 'old' : 'new');
-      const definition = `AFTER ${event} ON main.${quoted(table.name)} BEGIN SELECT ${calls}; END`;
-      return { name: triggerName(event, lowerCase(table.name)), definition };
+      const body = parts.map((part) => this.#spool.statementsFor(this.#valuesOf(part, event)));
+      const definition = `AFTER ${event} ON main.${quoted(table.name)} BEGIN ${body.join(' ')} END`;
+      return { name: triggerName(event, lowerCase(table.name)), table: table.name, definition };
     });
   }
 
@@ -145,14 +145,13 @@ export class RowDigest {
     });
   }
 
-  #calls(parts: readonly Part[], event: string, row: 'old' | 'new'): string {
-    const calls = parts.map((part) => {
-      const tag = crc32(JSON.stringify([event, part.table, part.columns]));
-      if (row === 'new') this.#writtenParts.set(tag, part);
-      const values = part.columns.map((column) => `${row}.${quoted(column)}`);
-      return `flotilla_digest(${tag}.0, ${part.hasRowid ? `${row}._rowid_` : 'NULL'}, ${values.join()})`;
-    });
-    return calls.join();
+  /** The expressions whose values stand for a part of a row. */
+  #valuesOf(part: Part, event: (typeof EVENTS)[number]): string[] {
+    const row = event === 'delete' ? 'old' : 'new';
+    const tag = crc32(JSON.stringify([event, part.table, part.columns]));
+    if (row === 'new') this.#writtenParts.set(tag, part);
+    const values = part.columns.map((column) => `${row}.${quoted(column)}`);
+    return [`${tag}.0`, part.hasRowid ? `${row}._rowid_` : 'NULL', ...values];
   }
 
   #report([tag, _rowid, ...values]: readonly SqlValue[], listener: RowListener): void {

@@ -83,15 +83,31 @@ export class SqlConnection {
   own<Row>(sql: string, ...values: SqlValue[]): Row[] {
     if (this.failure !== undefined) throw this.failure;
     try {
-      let statement = this.#own.get(sql);
-      if (statement === undefined) {
-        this.#own.set(sql, (statement = this.native.prepare(sql)));
-        statement.setReadBigInts(true);
-      }
-      return statement.all(...values) as Row[];
+      return this.#ownStatement(sql).all(...values) as Row[];
     } catch (error) {
       throw this.#failed(error);
     }
+  }
+
+  /** The same for many rows, which it reads one by one. */
+  *ownArrays(sql: string): Generator<SqlValue[], void, undefined> {
+    if (this.failure !== undefined) throw this.failure;
+    try {
+      const statement = this.#ownStatement(sql);
+      statement.setReturnArrays(true);
+      yield* statement.iterate() as IterableIterator<SqlValue[]>;
+    } catch (error) {
+      throw this.#failed(error);
+    }
+  }
+
+  #ownStatement(sql: string): NativeStatement {
+    let statement = this.#own.get(sql);
+    if (statement === undefined) {
+      this.#own.set(sql, (statement = this.native.prepare(sql)));
+      statement.setReadBigInts(true);
+    }
+    return statement;
   }
 
   /** The same for a script that is not worth caching, or that has pragmas, which act when they are compiled. */

@@ -1,7 +1,9 @@
 import { isError } from '@flotilla/errors/internal';
 import { argumentsOf, type Bindings, type NameRules, type RowFormat, UNREAD_ROWS } from '../sql/parameters.js';
+import { isOwnName } from '../sql/refusals.js';
 import { isOn, pragmaOf, splitAtTable } from '../sql/statement-kind.js';
 import { nameOf, quoted } from '../sql/tokens.js';
+import { Counters, type Counts } from './counters.js';
 import { configure, resultCodeOf } from './node-sqlite.js';
 import { digestOf, RowDigest, type RowListener } from './row-digest.js';
 import { type Compiled, hasVirtualTables, INDEX_OUT_OF_STEP, type SqlConnection } from './sql-connection.js';
@@ -13,17 +15,13 @@ export interface Write extends Bindings, NameRules {
 }
 
 /** What a write has done. */
-export interface Written {
+export interface Written extends Counts {
   readonly rows: unknown[];
-  readonly changes: bigint;
-  readonly lastInsertRowid: bigint;
   /** Of the changed rows, their count, the last rowid, and whether it failed. The same on every replica. */
   readonly digest: number;
   /** Set if SQLite has refused it. With `OR FAIL`, it may still have changed rows. */
   readonly error?: Error;
 }
-
-type Counts = Pick<Written, 'changes' | 'lastInsertRowid'>;
 
 const NO_COUNTS: Counts = { changes: 0n, lastInsertRowid: 0n };
 /** SQLITE_RANGE */
@@ -48,6 +46,7 @@ export function isBindingError(error: unknown): boolean {
 export class SqlWriter {
   /** Set by each change of the schema, also by one that is undone. It keeps other connections out until the commit. */
   hasLockedSchema = false;
+  readonly counters: Counters;
   readonly #connection: SqlConnection;
   #digest: RowDigest | undefined;
   #schemaChanges = 0;
@@ -56,7 +55,7 @@ export class SqlWriter {
 
   constructor(connection: SqlConnection) {
     this.#connection = connection;
-    connection.ownScript('CREATE TEMP TABLE flotilla_reset (id INTEGER PRIMARY KEY)');
+    this.counters = new Counters(connection);
   }
 
   get hasDigests(): boolean {
@@ -70,7 +69,7 @@ export class SqlWriter {
 
   /** From now on, the digest of a write covers its rows. Call it outside of commands. */
   startDigests(): void {
-    this.#digest = new RowDigest(this.#connection);
+    this.#digest = new RowDigest(this.#connection, this.counters);
     this.#settleSchema();
   }
 
@@ -90,9 +89,10 @@ export class SqlWriter {
   /** Runs the statements of one command, and undoes them if it throws. */
   asCommand<T>(run: () => T): T {
     const connection = this.#connection;
-    this.#resetCounters();
     const schemaChanges = this.#schemaChanges;
+    // A savepoint makes a full-text index write the pending rows of the last command, which changes the counters.
     connection.own('SAVEPOINT flotilla_command');
+    this.counters.reset();
     try {
       return run();
     } catch (error) {
@@ -116,23 +116,20 @@ export class SqlWriter {
     const connection = this.#connection;
     const isPlain = statements.every((sql) => connection.knownKindOf(sql) === 'rows');
     if (!isPlain || connection.ofSchema(hasVirtualTables)) return this.asCommand(run);
-    this.#resetCounters();
+    this.counters.reset();
     run();
-  }
-
-  /** `changes()` and `last_insert_rowid()` must not tell what this connection did before. */
-  #resetCounters(): void {
-    this.#connection.own('REPLACE INTO flotilla_reset VALUES (0)');
   }
 
   /** @throws what keeps a statement from running, and what replicas would not all meet in the same way */
   write(write: Write, surroundings: Surroundings, format: RowFormat, listener?: RowListener): Written {
     const connection = this.#connection;
     const compiled = connection.compile(write.sql);
-    const run = (): Counts & { rows: unknown[] } => this.#run(compiled, write, surroundings, format);
-    this.#digest?.begin(listener);
+    const runOne = (): Counts & { rows: unknown[] } => this.#run(compiled, write, surroundings, format);
+    const run =
+      compiled.kind === 'schema' ? (): ReturnType<typeof runOne> => this.#changeSchema(compiled, runOne) : runOne;
+    this.counters.restore();
     try {
-      const { rows, changes, lastInsertRowid } = compiled.kind === 'schema' ? this.#changeSchema(compiled, run) : run();
+      const { rows, changes, lastInsertRowid } = this.#digest?.during(run, listener) ?? run();
       // It may have undone a change of the schema.
       if (compiled.tokens[0] === 'rollback' && this.hasLockedSchema) connection.forgetSchema();
       const sum = this.#digest?.sum ?? 0;
@@ -163,9 +160,11 @@ export class SqlWriter {
   temporaryObjects(): string[] {
     const objects = this.#connection.own<{ type: string; name: string }>(
       `SELECT type, name FROM temp.sqlite_schema WHERE type != 'index' AND name NOT GLOB 'sqlite_*'
-       AND name NOT GLOB 'flotilla_digest *' AND name NOT IN ('flotilla_reset', 'flotilla_probe_parent', 'flotilla_probe_child')`,
+       AND name NOT GLOB 'flotilla_digest *'`,
     );
-    return objects.map(({ type, name }) => `DROP ${type} IF EXISTS temp.${quoted(name)}`);
+    return objects
+      .filter(({ name }) => !isOwnName(name))
+      .map(({ type, name }) => `DROP ${type} IF EXISTS temp.${quoted(name)}`);
   }
 
   #run(compiled: Compiled, write: Write, surroundings: Surroundings, format: RowFormat): Counts & { rows: unknown[] } {
@@ -178,12 +177,12 @@ export class SqlWriter {
       return { rows: [], ...NO_COUNTS };
     }
     if (hasReturning) {
-      const rows = connection.watched(
-        () => configure(statement, write, format).all(...argumentsOf(write)),
-        surroundings,
-      );
-      const [counts] = connection.own<Counts>('SELECT changes() AS changes, last_insert_rowid() AS lastInsertRowid');
-      return { rows, ...(counts as Counts) };
+      configure(statement, write, format);
+      const read = (): unknown[] =>
+        format === UNREAD_ROWS
+          ? dropRows(statement.iterate(...argumentsOf(write)))
+          : statement.all(...argumentsOf(write));
+      return { rows: connection.watched(read, surroundings), ...this.counters.read() };
     }
     configure(statement, write, UNREAD_ROWS);
     const { changes, lastInsertRowid } = connection.watched(
@@ -260,4 +259,10 @@ export class SqlWriter {
   #reloadSchema(): void {
     this.#connection.setWritableSchema(false);
   }
+}
+
+/** A replica does not keep the rows of RETURNING in memory. */
+function dropRows(rows: Iterator<unknown>): [] {
+  while (rows.next().done !== true);
+  return [];
 }

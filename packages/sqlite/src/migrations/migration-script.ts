@@ -3,7 +3,7 @@ import type { OpenDatabase } from '../connection/open-database.js';
 import { digestOf } from '../connection/row-digest.js';
 import type { Write, Written } from '../connection/sql-writer.js';
 import { DEFAULT_NAME_RULES } from '../sql/parameters.js';
-import { refused } from '../sql/refusals.js';
+import { HISTORY_TABLE, NOTE_MIGRATION, refused } from '../sql/refusals.js';
 import { isOn, kindOf, pragmaOf, tableOf } from '../sql/statement-kind.js';
 import { statementsOf, tokensOf } from '../sql/tokens.js';
 import type { SqlValue } from '../sqlite-api.js';
@@ -23,7 +23,7 @@ const REFUSED_SETTINGS: ReadonlySet<string> = new Set([
   'reverse_unordered_selects',
 ]);
 /** A dump has these too. The first belongs to another group, and only some builds of SQLite have the second. */
-const SKIPPED_TABLES: ReadonlySet<string | undefined> = new Set(['flotilla_migrations', 'sqlite_stat4']);
+const SKIPPED_TABLES: ReadonlySet<string | undefined> = new Set([HISTORY_TABLE, 'sqlite_stat4']);
 
 /** One statement of a migration. */
 export interface Step {
@@ -59,7 +59,7 @@ export function runScript({ writer }: OpenDatabase, number: number, script: stri
     else if (action === 'read') runner.read(step.sql);
   }
   for (const sql of writer.temporaryObjects()) write({ sql, tokens: [] });
-  write({ sql: 'INSERT INTO flotilla_migrations VALUES (?, ?)', tokens: [] }, number, script);
+  write({ sql: NOTE_MIGRATION, tokens: [] }, number, script);
   return digest;
 }
 

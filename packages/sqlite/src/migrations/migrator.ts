@@ -4,6 +4,7 @@ import { type Trial, tryCommands } from '../commands/try-commands.js';
 import { needsUpgrade } from '../legacy/legacy-log.js';
 import { legacyKindOf } from '../legacy/first-rules.js';
 import type { Replica } from '../replica/replica.js';
+import { NOTE_MIGRATION } from '../sql/refusals.js';
 import { kindOf, tableOf } from '../sql/statement-kind.js';
 import { statementsOf, tokensOf } from '../sql/tokens.js';
 import type { Database } from '../sqlite-api.js';
@@ -73,9 +74,9 @@ export class Migrator {
         if (tokens[0] === 'drop') checkDrop(database.connection, statement, tableOf(tokens) ?? '');
         db.exec(statement);
       }
-      db.prepare('INSERT INTO flotilla_migrations VALUES (?, ?)').run(number, sql);
+      db.prepare(NOTE_MIGRATION).run(number, sql);
     };
-    const { change, result } = tryCommands(database, [{ run }]);
+    const { change, result } = tryCommands(database, [{ run, isMigration: true }]);
     for (const each of result.values()) if (each.status === 'rejected') throw each.reason;
     return { change, result: undefined };
   }

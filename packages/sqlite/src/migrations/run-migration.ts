@@ -6,6 +6,7 @@ import type { OpenDatabase } from '../connection/open-database.js';
 import type { Write, Written } from '../connection/sql-writer.js';
 import type { RecordedMigration } from '../replica/entry.js';
 import { UNREAD_ROWS } from '../sql/parameters.js';
+import { refused } from '../sql/refusals.js';
 import { tableOf } from '../sql/statement-kind.js';
 import { brokenReferences, checkDrop } from './foreign-keys.js';
 import { runScript, switchesKeysOff } from './migration-script.js';
@@ -23,11 +24,13 @@ export function tryMigration(database: OpenDatabase, number: number, text: strin
   const compressed = compress(text);
   const script = inflate(compressed);
   const circumstances = new NewCircumstances();
-  const recorder = new WriteRecorder(database, {
+  const log = {
     nowMs: circumstances.nowMs,
-    randomBytes: (length) => circumstances.randomBytes(length),
-    record: (write, run) => run(write),
-  });
+    randomBytes: (length: number) => circumstances.randomBytes(length),
+    record: (write: Write, run: (write: Write) => Written) => run(write),
+  };
+  const recorder = new WriteRecorder(database, log, true);
+  const ownSchema = ownSchemaOf(database);
   const hasKeysOff = switchesKeysOff(script);
   let mayBreakKeys = hasKeysOff;
   const write = (given: Write, tokens: readonly string[]): Written => {
@@ -37,10 +40,15 @@ export function tryMigration(database: OpenDatabase, number: number, text: strin
     mayBreakKeys ||= tokens[0] === 'pragma' && tokens.includes('defer_foreign_keys');
     return recorder.write(given, UNREAD_ROWS);
   };
-  const read = (sql: string): void => void connection.watched(() => connection.native.prepare(sql).run());
+  const read = (sql: string): void => {
+    writer.counters.remember();
+    connection.watched(() => connection.native.prepare(sql).run());
+  };
   const run = (): { digest: number; broken: ReadonlyMap<string, number> } => {
     const digest = runScript(database, number, script, { write, read });
     recorder.finish();
+    if (ownSchemaOf(database) !== ownSchema)
+      throw refused('PRAGMA writable_schema', 'the migration would change the tables of Flotilla');
     return { digest, broken: mayBreakKeys ? brokenReferences(connection) : new Map() };
   };
   const { digest, broken } = withKeys(database, !hasKeysOff, () => writer.asTrial(() => writer.asCommand(run)));
@@ -65,6 +73,12 @@ export function repeatMigration(
   withKeys(database, !switchesKeysOff(script), () =>
     inTransaction(() => writer.asCommand(() => runScript(database, migration.number, script, runner))),
   );
+}
+
+function ownSchemaOf({ connection }: OpenDatabase): string {
+  const sql = `SELECT name, CAST(rootpage AS TEXT), sql FROM main.sqlite_schema
+    WHERE tbl_name COLLATE NOCASE IN ('flotilla_state', 'flotilla_migrations') ORDER BY name`;
+  return JSON.stringify(connection.own(sql));
 }
 
 function withKeys<T>({ connection }: OpenDatabase, areOn: boolean, run: () => T): T {

@@ -3,8 +3,12 @@ import type { FlotillaError } from '@flotilla/errors';
 import { invalidArgument, shown } from '@flotilla/errors/internal';
 import { nameOf } from './tokens.js';
 
-/** The tables, savepoints and functions of the adapter. */
-const OWN_NAME = /^flotilla_(state|reset|probe(_parent|_child)?|trial|command|created|digest)$/;
+/** The tables, savepoints, functions and triggers of the adapter. */
+const OWN_NAME =
+  /^flotilla_(?:(?:state|reset|probe(?:_parent|_child)?|trial|command|created|digest|drain|spooling|spool_\d+)$|digest )/;
+/** A write may read this table of the adapter, but only a migration's end may change it. */
+export const HISTORY_TABLE = 'flotilla_migrations';
+export const NOTE_MIGRATION = 'INSERT INTO flotilla_migrations VALUES (?, ?)';
 
 export const ROLLBACK_REASON = 'ROLLBACK would also undo earlier commands; use ABORT';
 
@@ -17,9 +21,16 @@ export function checkText(sql: string, tokens: readonly string[]): void {
   for (const [at, token] of tokens.entries()) {
     if (token === 'rollback' && resolvesConflict(tokens.slice(Math.max(0, at - 2), at).join(' ')))
       throw refused(sql, ROLLBACK_REASON);
-    if (/^.?flotilla_/i.test(token) && OWN_NAME.test(nameOf(token)))
-      throw refused(sql, `the name ${nameOf(token)} belongs to Flotilla`);
+    if (/^.?flotilla_/i.test(token) && isOwnName(nameOf(token))) throw ownNameRefused(sql, nameOf(token));
   }
+}
+
+export function isOwnName(name: string): boolean {
+  return OWN_NAME.test(name);
+}
+
+export function ownNameRefused(sql: string, name: string): FlotillaError<'InvalidArgument'> {
+  return refused(sql, `the name ${name} belongs to Flotilla`);
 }
 
 function resolvesConflict(wordsBefore: string): boolean {

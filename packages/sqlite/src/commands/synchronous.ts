@@ -1,0 +1,17 @@
+import { invalidArgument } from '@flotilla/errors/internal';
+
+/**
+ * Returns the result of a function of the program, unless a promise that is resolved with it would call it.
+ *
+ * @throws {FlotillaError} InvalidArgument; what its getter of `then` throws
+ */
+export function checkSynchronous<Result>(result: Result, what: string): Result {
+  if (typeof (result as Partial<PromiseLike<unknown>> | null | undefined)?.then !== 'function') return result;
+  // It fails as soon as it uses the database again, and the error below says why.
+  if (result instanceof Promise) result.catch(() => undefined);
+  throw invalidArgument(
+    'function',
+    `${what} must be synchronous, and this one returned a promise, or something else with "then". ` +
+      'End a query of Drizzle with all(), get(), run() or sync()',
+  );
+}

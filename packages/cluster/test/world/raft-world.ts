@@ -21,6 +21,7 @@ export interface RaftWorldOptions {
   readonly timing?: Partial<GroupTiming>;
   readonly snapshotting?: Partial<SnapshotOptions>;
   readonly promotion?: LearnerPromotion;
+  readonly keepsVotes?: boolean;
   readonly observer?: (node: number) => GroupObserver;
   /** Tracks the liveness of hosts, so that idle groups quiesce. */
   readonly quiescence?: boolean;
@@ -73,6 +74,7 @@ export class RaftWorldNode extends InProcessNode<RaftLoop, FakeDisk> {
         this.machines.set(group, machine);
         return machine;
       },
+      keepsVotes: options.keepsVotes === true,
       timing: options.timing,
       rules: options.rules,
       limits: options.limits,

@@ -20,6 +20,7 @@ import { OLDER_CLIENT_MS } from '../rebalancer/keyspace-traffic.js';
 import { inputOfLoads, withShare } from '../rebalancer/node-facts.js';
 import { type NodeLoad, totalsOn } from '../rebalancer/node-load.js';
 import { type LoadProvider, placementEntry } from '../rebalancer/rebalancer-parts.js';
+import { runningReplica } from '../rebalancer/split-plan.js';
 import { checkRebalanceLevel } from '../rebalancer/sweeper.js';
 import { isReplicated, replicationFactorEntry } from '../rebalancer/replication-factor.js';
 import type { VshardSizes } from '../rebalancer/vshard-sizes.js';
@@ -125,7 +126,7 @@ export class ManualMoves {
   /** A split cannot be cancelled, so it begins only if a quorum is there to carry it out. */
   #checkVoters(group: number, loads: readonly NodeLoad[]): void {
     const voters = this.#options.view.state.routing.groups.get(group)?.voters ?? [];
-    const replicas = voters.flatMap((node) => totalsOn(loads, node, group) ?? []);
+    const replicas = voters.flatMap((node) => runningReplica(loads, node, group) ?? []);
     if (replicas.some((replica) => replica.canFork !== true)) throw cannotFork();
     const full = voters.find((node) => totalsOn(loads, node, group)?.isShortOfMemory === true);
     if (full !== undefined) {
@@ -133,7 +134,9 @@ export class ManualMoves {
       throw invalidArgument('group', `group ${group} cannot be split: ${why}`);
     }
     if (replicas.length * 2 > voters.length) return;
-    throw notReady(`group ${group} cannot be split now: ${replicas.length} of ${voters.length} voters reachable`);
+    throw notReady(
+      `group ${group} cannot be split now: ${replicas.length} of ${voters.length} voters are reachable and run`,
+    );
   }
 
   /** Moves a vShard to a node, then its leadership. */

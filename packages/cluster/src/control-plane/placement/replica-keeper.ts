@@ -76,12 +76,12 @@ export class ReplicaKeeper {
   }
 
   /**
-   * Opens a replica from its first snapshot, unless one is held. A restart drops a snapshot that the catalog does not
+   * Opens a replica from its first snapshot, unless it has a log. A restart drops a snapshot that the catalog does not
    * list, and opens one that it lists.
    */
   found(spec: GroupSpec, first: FirstSnapshot, disk: FirstSnapshots): Promise<void> {
     return this.#serially(async () => {
-      if (this.#held.has(spec.group)) return;
+      if (this.#held.has(spec.group)) return disk.fill(spec, first);
       const stored = await disk.write(spec.group, first);
       await this.#change(spec.group, { ...spec, established: false });
       await disk.open(spec, stored, first.state);

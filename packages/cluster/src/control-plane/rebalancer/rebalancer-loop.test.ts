@@ -414,9 +414,12 @@ test('a sweep whose plan is stale when it reaches the log is skipped, and does n
 });
 
 describe('a group that is too large', () => {
-  function withLargeGroup({ hasOldClients = false, canFork = true, isShortOfMemory = false }) {
+  function withLargeGroup({ hasOldClients = false, canFork = true, isShortOfMemory = false, stoppedOn = 0 }) {
     const groups = [{ group: 5, writes: 0, reads: 0, bytes: 2_000, canFork, isShortOfMemory }];
-    const loads = [1, 2, 3].map((node) => ({ node, labels: [], hears: [], cpu: 0, groups, hasOldClients }));
+    const loads = [1, 2, 3].map((node) => {
+      const stopped = node === stoppedOn ? [{ group: 5, forMs: 0, healing: 'reopening' as const }] : [];
+      return { node, labels: [], hears: [], cpu: 0, groups, hasOldClients, stopped };
+    });
     const dispatcher = { dispatch: async () => undefined, split: async () => undefined };
     return new Sweeps({ splitBytes: 1_000, loads: { read: async () => loads }, dispatcher });
   }
@@ -434,6 +437,10 @@ describe('a group that is too large', () => {
     const routing = withSplitRouted(withChild(sweeps.state.routing, 5, split.child), split);
     sweeps.state = { ...sweeps.state, routing, targets: targetsOf(routing) };
     expect((await sweeps.sweep()).outcome).toBe('nothing');
+  });
+
+  test('stays whole while one of its replicas has stopped', async () => {
+    expect((await withLargeGroup({ stoppedOn: 2 }).sweep()).split).toBeUndefined();
   });
 
   test('stays whole while clients cannot follow, memory is short, or its state machine cannot fork', async () => {

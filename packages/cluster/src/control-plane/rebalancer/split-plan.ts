@@ -17,7 +17,7 @@ import { evenCut, presentShares, weightOf } from './keyspace-cut.js';
 import type { KeyspaceSurvey } from './keyspace-survey.js';
 import type { GroupRates } from './load-rates.js';
 import { factsOf, inputOfLoads, withShare } from './node-facts.js';
-import { type NodeLoad, totalsOn } from './node-load.js';
+import { type GroupTotals, type NodeLoad, totalsOn } from './node-load.js';
 
 /** When groups are split automatically; 0 turns a rule off. */
 export interface SplitThresholds {
@@ -68,7 +68,7 @@ export async function planSplit(
   let keyspaces = state.level >= FeatureLevel.keyspaceSplits ? findings.keyspaces : undefined;
   let obstacle: string | undefined;
   for (const group of groups) {
-    const replicas = targetOf(state, group).voters.map((node) => totalsOn(loads, node, group));
+    const replicas = targetOf(state, group).voters.map((node) => runningReplica(loads, node, group));
     const canSplit = replicas.every((replica) => replica?.canFork === true && replica.isShortOfMemory !== true);
     if (cooling.has(group) || !isAtRest(state, group) || !canSplit) continue;
     const bytes = Math.min(...replicas.map((replica) => replica?.bytes ?? 0));
@@ -82,6 +82,12 @@ export async function planSplit(
     if (split !== undefined) return split;
   }
   return obstacle === undefined ? undefined : { obstacle };
+}
+
+/** What a node reports of its replica, unless that has stopped. A stopped one keeps its size, but cannot fork. */
+export function runningReplica(loads: readonly NodeLoad[], node: number, group: number): GroupTotals | undefined {
+  const stopped = loads.find((load) => load.node === node)?.stopped ?? [];
+  return stopped.some((replica) => replica.group === group) ? undefined : totalsOn(loads, node, group);
 }
 
 /** Size comes before load, and vShards before keyspaces. */

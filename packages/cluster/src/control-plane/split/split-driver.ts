@@ -2,7 +2,7 @@ import { toFlotillaError } from '@flotilla/errors/internal';
 import type { GroupPlacement } from '@flotilla/routing';
 import { parentOf } from '@flotilla/routing/internal';
 import { delay } from '@flotilla/runtime';
-import type { FirstSnapshots } from '../../host/snapshot/first-snapshots.js';
+import { type FirstSnapshots, isEmpty } from '../../host/snapshot/first-snapshots.js';
 import { onlyVoters } from '../../host/snapshot/staged-snapshot.js';
 import { canFork } from '../../host/split/group-splits.js';
 import { encodeSplitCommand } from '../../host/split/split-command.js';
@@ -108,19 +108,23 @@ export class SplitDriver {
 
   /**
    * The task that opens a voter's missing replica; undefined if none is missing, or the parent must fork first. A voter
-   * that missed the fork starts empty, and the child's leader sends it a snapshot.
+   * that missed the fork starts empty, and the child's leader sends it a snapshot. If all have missed it, because the
+   * parent had stopped, there is no leader. So a replica that is still empty takes the fork when that comes.
    */
   #opening(state: MetadataState, placement: GroupPlacement): SplitTask | undefined {
     const { groups, replicas } = this.#options;
     const { group: child, voters } = placement;
     const parent = parentOf(state.routing, child);
-    if (parent === undefined || !voters.includes(groups.nodeId) || groups.hasGroup(child)) return undefined;
+    if (parent === undefined || !voters.includes(groups.nodeId)) return undefined;
+    const replica = groups.set.get(child);
+    if (replica !== undefined && !isEmpty(replica)) return undefined;
     if (repairOf(state, child) !== undefined) return undefined;
     const source = groups.set.get(parent);
     const fork = source !== undefined && canFork(source.machine) ? source.machine.heldFork : undefined;
     // After the split, the voters in the routing may differ from the founders.
     const isPending = state.splits.some((split) => split.child === child);
     if (isPending && fork?.child === child) return () => this.#found(parent, placement, fork.pin());
+    if (replica !== undefined) return undefined;
     if (source?.state === 'running' && !isRouted(state, { child })) return undefined;
     return () => replicas.open({ ...placement, metadataIndex: state.index }).then(() => replicas.reconcile());
   }

@@ -1,5 +1,6 @@
 import type { SnapshotMark, StoredSnapshot } from '@flotilla/storage';
 import type { GroupSpec } from '../group-set/group-set.js';
+import type { Group } from '../group/group.js';
 import type { ForkedState } from '../state-machine.js';
 import type { DiskStates } from './disk-states.js';
 import { openReplica, restoreReplica } from './restored-replica.js';
@@ -12,6 +13,11 @@ export interface FirstSnapshot {
 }
 
 const NO_DATA = new Uint8Array(0);
+
+/** Whether a replica runs, and has neither an entry nor a snapshot. It has promised nothing but its vote. */
+export function isEmpty({ state, raw }: Group): boolean {
+  return state === 'running' && raw.lastIndex === 0;
+}
 
 /** Starts a group from a snapshot while the loop runs, by the same steps as a restart. */
 export class FirstSnapshots {
@@ -53,6 +59,28 @@ export class FirstSnapshots {
     const { files } = this.#snapshots;
     this.#snapshots.abortTransfers(group);
     return files.exclusive.run(group, () => files.write(group, mark, state, 'urgent'));
+  }
+
+  /**
+   * Gives an empty replica its first snapshot; does nothing to any other. The replica keeps its term and vote, and stays
+   * as it is if the write fails. The caller releases the state.
+   */
+  async fill(spec: GroupSpec, { mark, state }: FirstSnapshot): Promise<void> {
+    this.#checkRunning();
+    const { files, context } = this.#snapshots;
+    const { set, keptVotes } = context.groups;
+    // A leader's snapshot waits for this turn, and an empty log takes no entries before one.
+    const stored = await files.exclusive.run(spec.group, async () => {
+      const replica = set.get(spec.group);
+      if (replica === undefined || !isEmpty(replica)) return undefined;
+      await files.removeAll(spec.group);
+      const written = await files.write(spec.group, mark, state, 'urgent');
+      if (!isEmpty(replica)) return undefined;
+      keptVotes?.keep(spec.group, replica.log.hardState);
+      set.close(spec.group);
+      return written;
+    });
+    if (stored !== undefined) await this.open(spec, stored, state);
   }
 
   /** Fills the state machine, makes the mark durable in the log, and opens the replica. `stored` holds `state`. */

@@ -41,7 +41,10 @@ export interface SnapshotReadOptions {
 
 /** The snapshots of all groups of a node. At most one writer per group at a time. */
 export interface SnapshotStore extends AsyncDisposable {
-  /** The newest complete snapshot of every group, sorted by group. */
+  /**
+   * The newest complete snapshot of every group, sorted by group. That includes one which was damaged later. Only its
+   * group, index and term may then be right, and `read` throws.
+   */
   list(): Promise<readonly StoredSnapshot[]>;
   /**
    * Starts a snapshot. With `resume`, continues the kept partial with the same group, index and term, if there is one.

@@ -42,3 +42,28 @@ test('a failed sync in the background fails the commit, although the next sync s
   await expect(writer.commit()).rejects.toMatchObject({ code: 'StorageFailed' });
   expect(files.openHandles).toEqual([]);
 });
+
+test.each([
+  ['preamble', 9],
+  ['header', 26],
+  ['completion marker', 512 + 4],
+])('damage to the %s of a snapshot fails only its reads, until it is replaced', async (_, at) => {
+  const files = new MemoryFiles();
+  const mark = { index: 7, term: 2, confState };
+  const write = async (store: FileSnapshotStore, group: number) => {
+    const writer = await store.create(group, mark);
+    await writer.write(Uint8Array.of(group));
+    return writer.commit();
+  };
+  const running = await FileSnapshotStore.open({ files, folder: 'snapshots' });
+  const [first, second] = [await write(running, 1), await write(running, 2)];
+  for (const offset of at < 512 ? [at] : [at, at + 512])
+    files.tamper('snapshots/1-7-2.snapshot', offset, Uint8Array.of(99));
+  await expect(running.read(first).next()).rejects.toMatchObject({ code: 'StorageCorrupt' });
+
+  const store = await FileSnapshotStore.open({ files, folder: 'snapshots' });
+  const listed = await store.list();
+  expect(listed).toMatchObject([{ group: 1, index: 7, term: 2 }, second]);
+  await expect(store.read(listed[0]!).next()).rejects.toMatchObject({ code: 'StorageCorrupt' });
+  expect((await store.read(await write(store, 1)).next()).value).toEqual(Uint8Array.of(1));
+});

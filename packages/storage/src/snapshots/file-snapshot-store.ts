@@ -1,5 +1,5 @@
 import { bulkCrc32c, equals } from '@flotilla/bytes';
-import { isFlotillaError } from '@flotilla/errors';
+import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { FileHandle, Files } from '../files.js';
@@ -12,6 +12,7 @@ import { encodeSnapshotHeader, type SnapshotProgress, type SnapshotTitle } from 
 
 const COMPLETE = /^(\d+)-(\d+)-(\d+)\.snapshot$/;
 const PARTIAL = /^(\d+)-(\d+)-(\d+)\.partial$/;
+const NO_MEMBERS = { voters: [], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 
 /** Options for `FileSnapshotStore.open`. */
 export interface FileSnapshotStoreOptions {
@@ -29,6 +30,8 @@ export class FileSnapshotStore implements SnapshotStore {
   readonly #runtime: Pick<Runtime, 'now'>;
   /** Complete snapshots by file name. */
   readonly #complete = new Map<string, StoredSnapshot>();
+  /** The complete files whose title could not be read. They are listed with what their names say, and fail each read. */
+  readonly #damaged = new Map<string, FlotillaError>();
   /** Partials without a writer, with the time of their last use. */
   readonly #partials = new Map<string, number>();
   readonly #writers = new Map<number, SnapshotWriter | 'opening'>();
@@ -43,9 +46,9 @@ export class FileSnapshotStore implements SnapshotStore {
   }
 
   /**
-   * Opens the store and reads the titles of all snapshots.
+   * Opens the store and reads the titles of all snapshots. A damaged one is reported only by `read`.
    *
-   * @throws StorageCorrupt, IncompatibleVersion, StorageFailed
+   * @throws IncompatibleVersion, StorageFailed
    */
   static async open(options: FileSnapshotStoreOptions): Promise<FileSnapshotStore> {
     const { files, folder } = options;
@@ -55,9 +58,24 @@ export class FileSnapshotStore implements SnapshotStore {
     await files.syncFolder(folder);
     for (const name of await files.list(folder)) {
       if (PARTIAL.test(name)) store.#partials.set(name, store.#runtime.now());
-      if (COMPLETE.test(name)) store.#complete.set(name, await readTitle(files, `${folder}/${name}`, name));
+      if (COMPLETE.test(name)) await store.#load(name);
     }
     return store;
+  }
+
+  async #load(name: string): Promise<void> {
+    const handle = await this.#files.open(`${this.#folder}/${name}`);
+    try {
+      this.#complete.set(name, await titleOf(await SnapshotFile.read(handle), name));
+    } catch (error) {
+      // A bad sector fails the read.
+      if (!isFlotillaError(error, 'StorageCorrupt') && !isFlotillaError(error, 'StorageFailed')) throw error;
+      const [group = 0, index = 0, term = 0] = name.split(/[-.]/).map(Number);
+      this.#complete.set(name, { group, index, term, confState: NO_MEMBERS, size: 0, checksum: 0 });
+      this.#damaged.set(name, error);
+    } finally {
+      await handle.close();
+    }
   }
 
   async list(): Promise<readonly StoredSnapshot[]> {
@@ -102,13 +120,18 @@ export class FileSnapshotStore implements SnapshotStore {
     if (!Number.isSafeInteger(offset) || offset < 0 || offset > snapshot.size) {
       throw invalid('offset', `must be from 0 to the snapshot's size of ${snapshot.size}, got ${offset}`);
     }
-    const path = `${this.#folder}/${nameOf(snapshot, 'snapshot')}`;
+    const name = nameOf(snapshot, 'snapshot');
+    const damage = this.#damaged.get(name);
+    if (damage !== undefined) throw damage;
+    const path = `${this.#folder}/${name}`;
     const opening = this.#files.open(path);
     this.#reading.add(opening);
     let handle: FileHandle | undefined;
     try {
       handle = await opening;
       const file = await SnapshotFile.read(handle);
+      // A read finds all the damage that the next start would.
+      await titleOf(file, name);
       let checksum = 0;
       let at = 0;
       for await (const piece of file.content(snapshot.size, options.reuse === true)) {
@@ -136,6 +159,7 @@ export class FileSnapshotStore implements SnapshotStore {
     for (const [name] of names) {
       await this.#files.remove(`${this.#folder}/${name}`);
       this.#complete.delete(name);
+      this.#damaged.delete(name);
     }
     for (const name of partials) await this.#removePartial(name);
     if (names.length + partials.length > 0) await this.#files.syncFolder(this.#folder);
@@ -216,6 +240,7 @@ export class FileSnapshotStore implements SnapshotStore {
         await this.#files.rename(`${this.#folder}/${partial}`, `${this.#folder}/${name}`);
         await this.#files.syncFolder(this.#folder);
         this.#complete.set(name, snapshot);
+        this.#damaged.delete(name);
       },
       release: async (outcome) => {
         this.#writers.delete(title.group);
@@ -247,18 +272,11 @@ async function durableProgress(file: SnapshotFile): Promise<SnapshotProgress | u
 }
 
 /** The title of a complete file. Its name, header and progress must agree. */
-async function readTitle(files: Files, path: string, name: string): Promise<StoredSnapshot> {
-  const handle = await files.open(path);
-  try {
-    const file = await SnapshotFile.read(handle);
-    const { size, checksum } = await file.completed();
-    const snapshot: StoredSnapshot = { ...file.title, size, checksum };
-    if (nameOf(snapshot, 'snapshot') !== name)
-      throw corrupt(path, 0, `the header belongs to ${nameOf(snapshot, 'snapshot')}`);
-    return snapshot;
-  } finally {
-    await handle.close();
-  }
+async function titleOf(file: SnapshotFile, name: string): Promise<StoredSnapshot> {
+  const { size, checksum } = await file.completed();
+  const own = nameOf(file.title, 'snapshot');
+  if (own !== name) throw corrupt(file.handle.path, 0, `the header belongs to ${own}`);
+  return { ...file.title, size, checksum };
 }
 
 function nameOf({ group, index, term }: Pick<SnapshotTitle, 'group' | 'index' | 'term'>, kind: string): string {

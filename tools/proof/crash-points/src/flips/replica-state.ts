@@ -62,11 +62,11 @@ export async function verifyDamaged(
     const groups = isLogWhole ? expected.original.groups : await (await storage.log(0)).recover();
     const verdicts = [verifyLog(groups, expected), verifyCatalog(await storage.catalog.load(), expected)];
     if (await missesSnapshot(groups, storage, expected)) return 'refused';
+    const areSnapshotsWhole = !damaged.some((path) => path.includes('snapshots/'));
+    // A snapshot with a damaged header is listed, and refused when it is read.
+    if (!areSnapshotsWhole) await readSnapshots(storage);
     compareListed(await storage.snapshots.list(), expected.original.snapshots);
-    if (damaged.some((path) => path.includes('snapshots/'))) {
-      await readSnapshots(storage);
-      for (const partial of expected.partials) await finishPartial(storage, partial);
-    }
+    if (!areSnapshotsWhole) for (const partial of expected.partials) await finishPartial(storage, partial);
     return verdicts.includes('earlier') ? 'earlier' : 'same';
   } catch (error) {
     if (isFlotillaError(error, 'IncompatibleVersion')) return 'refused';

@@ -39,15 +39,45 @@ async function twoGroups() {
 }
 
 describe('MultiRaft with machines on disk', () => {
-  test('a removed replica frees its folder, at the next start if the removal was interrupted', async () => {
+  test('a removed replica frees its folder, and a start sets aside a folder that no replica has', async () => {
     const { fleet, node, disk } = await twoGroups();
     const saved = disk.folders.get(2);
     await fleet.settle(node.removeGroup(2));
     expect([await disk.list(), disk.machine(2).phase]).toEqual([[1], 'closed']);
+    expect(disk.kept).toEqual([]);
     fleet.node(1).crash();
     disk.folders.set(2, saved);
-    await fleet.start(1);
-    expect(await disk.list()).toEqual([1]);
+    const paths: string[] = [];
+    await fleet.start(1, { observer: { filesSetAside: (_, path) => paths.push(path) } });
+    expect([await disk.list(), disk.kept, paths]).toEqual([[1], [saved], ['kept-1']]);
+  });
+
+  test('the state of another replica is not removed with the one in whose folder it is', async () => {
+    const { fleet, disk } = await twoGroups();
+    await fleet.stopAll();
+    const foreign = disk.folders.get(1);
+    disk.folders.set(2, foreign);
+    const node = await fleet.start(1, { observer: { groupStopped: () => undefined } });
+    await fleet.settle(node.removeGroup(2));
+    expect([await disk.list(), disk.kept]).toEqual([[1], [foreign]]);
+  });
+
+  test('a new replica sets aside what it finds in its folder', async () => {
+    const { fleet, node, disk } = await twoGroups();
+    const foreign = disk.folders.get(1);
+    disk.folders.set(3, foreign);
+    await fleet.settle(node.addGroup(3, [1]));
+    await fleet.settle(node.propose(3, utf8Encode('own')));
+    expect([disk.texts(3), disk.kept]).toEqual([['own'], [foreign]]);
+  });
+
+  test('a folder that cannot be set aside does not fail the start', async () => {
+    const { fleet, disk } = await twoGroups();
+    await fleet.stopAll();
+    disk.folders.set(3, disk.folders.get(1));
+    disk.setAside = () => Promise.reject(new Error('EACCES'));
+    const node = await fleet.start(1);
+    await fleet.settle(node.propose(1, utf8Encode('second')));
   });
 
   test('its states stay its own when it is given a cluster id', async () => {

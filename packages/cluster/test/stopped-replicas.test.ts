@@ -69,10 +69,36 @@ describe('a replica on disk that has stopped', () => {
     await world.caughtUp(3);
   });
 
-  test('is rebuilt in an empty folder if its files cannot be opened', async () => {
+  test('is rebuilt in an empty folder if its files cannot be opened, and they are kept', async () => {
     const world = await Members.started();
     await world.node(3).stop();
+    const unreadable = world.disk(3).folders.get(1);
     world.disk(3).before = (step) => step === 'open' && world.disk(3).folders.get(1) !== undefined && broken();
+    await world.start(3);
+    await healed(world, 3);
+    expect(world.disk(3).kept).toEqual([unreadable]);
+  });
+
+  test('sets only one folder aside if its machine can never be opened', async () => {
+    const world = await Members.started();
+    await world.node(3).stop();
+    const { folders } = world.disk(3);
+    world.disk(3).before = () => folders.set(1, { applied: [], record: undefined }) && broken();
+    await world.start(3);
+    await world.virtual.advance(120_000);
+    expect(world.disk(3).kept).toHaveLength(1);
+  });
+
+  test("asks the next peer if it cannot restore the leader's snapshot", async () => {
+    const world = await Members.started();
+    await world.node(3).stop();
+    world.disk(3).folders.delete(1);
+    world.disk(1).machine().state.snapshot = () => ({
+      async *read() {
+        yield utf8Encode('not a state');
+      },
+      release: () => undefined,
+    });
     await world.start(3);
     await healed(world, 3);
   });
@@ -90,6 +116,19 @@ describe('a replica on disk that has stopped', () => {
     await world.node(3).stop();
     const foreign = world.disk(2).folders.get(1);
     world.disk(3).folders.set(1, foreign);
+    await world.start(3);
+    await world.virtual.advance(60_000);
+    expect([isRunning(world, 3), world.disk(3).folders.get(1)]).toEqual([false, foreign]);
+  });
+
+  test('keeps a newer foreign state that was put into its folder while a snapshot was on its way', async () => {
+    const world = await Members.started();
+    await world.node(3).stop();
+    world.disk(3).folders.delete(1);
+    const other = await Members.started();
+    await other.write(25);
+    const foreign = other.disk(2).folders.get(1);
+    world.disk(1).before = (step) => step === 'read' && world.disk(3).folders.set(1, foreign);
     await world.start(3);
     await world.virtual.advance(60_000);
     expect([isRunning(world, 3), world.disk(3).folders.get(1)]).toEqual([false, foreign]);

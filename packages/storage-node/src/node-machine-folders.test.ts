@@ -25,6 +25,18 @@ test('the folder of a group keeps its files until it is removed with all of them
   expect((await readdir(machines)).toSorted()).toEqual(['group-12', 'notes']);
 });
 
+test('a folder that is set aside keeps its files under a new name, unless it has none', async () => {
+  const { machines, folders } = await opened();
+  for (const name of ['first', 'second']) {
+    await writeFile(join(await folders.open(1), name), name);
+    expect(await readdir((await folders.setAside?.(1)) ?? '')).toEqual([name]);
+  }
+  await folders.open(1);
+  expect([await folders.setAside?.(1), await folders.setAside?.(2)]).toEqual([undefined, undefined]);
+  expect(await folders.list()).toEqual([]);
+  expect((await readdir(machines)).toSorted()).toEqual(['group-1.kept-1', 'group-1.kept-2']);
+});
+
 test('a file named machines disturbs only a machine on disk', async () => {
   const { machines, folders } = await opened();
   await writeFile(machines, 'a list');

@@ -1,5 +1,5 @@
-import { readdir, rm, stat, statfs } from 'node:fs/promises';
-import { join } from 'node:path';
+import { readdir, rename, rm, stat, statfs } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
 import type { Files, MachineFolders } from '@flotilla/storage';
 import { codeOf, storageError } from './node-error.js';
 import { mayCallStatfs } from './statfs-permission.js';
@@ -25,6 +25,14 @@ export function nodeMachineFolders(folder: string, files: Files): MachineFolders
       }
       await files.syncFolder(MACHINES);
     },
+    async setAside(group) {
+      const path = join(folder, nameOf(group));
+      const aside = await renameAside(path).catch((error: unknown) => {
+        throw storageError('rename', path, error);
+      });
+      await (aside === undefined ? folders.remove(group) : files.syncFolder(MACHINES));
+      return aside;
+    },
     async list() {
       const path = join(folder, MACHINES);
       try {
@@ -43,6 +51,21 @@ export function nodeMachineFolders(folder: string, files: Files): MachineFolders
     },
   };
   return folders;
+}
+
+/** Renames a folder to the first free name such as `group-1.kept-1`. Resolves to undefined if it is missing or empty. */
+async function renameAside(path: string): Promise<string | undefined> {
+  try {
+    if ((await stat(path)).isDirectory() && (await readdir(path)).length === 0) return undefined;
+  } catch (error) {
+    if (isAbsent(error)) return undefined;
+    throw error;
+  }
+  const taken = await readdir(dirname(path));
+  let number = 1;
+  while (taken.includes(`${basename(path)}.kept-${number}`)) number++;
+  await rename(path, `${path}.kept-${number}`);
+  return `${path}.kept-${number}`;
 }
 
 /** The bytes of all files in a folder. A machine may delete any of them meanwhile. */

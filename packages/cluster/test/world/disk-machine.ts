@@ -12,6 +12,8 @@ interface SavedState {
 /** The folders of one computer's machines. They outlive its processes. */
 export class MachineDisk implements MachineFolders {
   readonly folders = new Map<number, SavedState | undefined>();
+  /** The contents of the folders that were set aside. */
+  readonly kept: SavedState[] = [];
   /** The latest machine that was opened for each group. */
   readonly machines = new Map<number, DiskMachine>();
   /** Runs before each slow step, and may delay or fail it. */
@@ -26,6 +28,12 @@ export class MachineDisk implements MachineFolders {
 
   async remove(group: number): Promise<void> {
     this.folders.delete(group);
+  }
+
+  async setAside(group: number): Promise<string | undefined> {
+    const saved = this.folders.get(group);
+    this.folders.delete(group);
+    return saved && `kept-${this.kept.push(saved)}`;
   }
 
   async list(): Promise<number[]> {

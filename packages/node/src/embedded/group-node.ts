@@ -54,7 +54,11 @@ export class GroupNode extends RaftNode implements GroupServer {
   override async start(): Promise<void> {
     await super.start();
     this.#hasStarted = true;
-    this.runningParts().groups.observe({ groupReopened: (group, source) => this.#reopened(group, source) });
+    const { logger } = this.#parts.lifecycle;
+    this.runningParts().groups.observe({
+      groupReopened: (group, source) => this.#reopened(group, source),
+      filesSetAside: (group, path) => logger.warn('group.files_kept', { group, path }),
+    });
     void this.#catchUp();
   }
 

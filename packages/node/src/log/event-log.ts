@@ -5,6 +5,7 @@ import type { Logger } from './logger.js';
 /** Events that are logged as warnings. */
 const WARNING_EVENTS: ReadonlySet<string> = new Set<ClusterEvent['name']>([
   'group.stopped',
+  'group.files_kept',
   'repair.deferred',
   'catalog.save_failed',
   'snapshot.failed',

@@ -14,6 +14,8 @@ type GroupEvent =
   | { readonly name: 'group.reopened'; readonly group: number }
   /** A replica that had stopped runs again, with the state of a peer in the place of its own. */
   | { readonly name: 'group.rebuilt'; readonly group: number }
+  /** The folder of a replica was renamed to `path`, since its files may not be the replica's own. Delete it by hand. */
+  | { readonly name: 'group.files_kept'; readonly group: number; readonly path: string }
   /** The group has another leader. `leader` is 0 while none is known. */
   | { readonly name: 'leader.changed'; readonly group: number; readonly leader: number; readonly term: number }
   /** A membership change of the nodes in `target` was applied. `peers` are the voters after it. */

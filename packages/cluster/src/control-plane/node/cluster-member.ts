@@ -215,6 +215,7 @@ export class ClusterMember {
       },
       groupStopped: (group, error) => onEvent({ name: 'group.stopped', group, error: error.message }),
       groupReopened: (group, source) => onEvent({ name: source === 'own' ? 'group.reopened' : 'group.rebuilt', group }),
+      filesSetAside: (group, path) => onEvent({ name: 'group.files_kept', group, path }),
       groupAdded: (group) => onEvent({ name: 'group.added', group }),
       groupRemoved: (group) => {
         onEvent({ name: 'group.removed', group });

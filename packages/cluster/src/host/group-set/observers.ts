@@ -60,6 +60,10 @@ export class Observers implements Required<GroupObserver> {
     for (const observer of this.#observers) callObserver(() => observer.groupRemoved?.(group));
   }
 
+  filesSetAside(group: number, path: string): void {
+    for (const observer of this.#observers) callObserver(() => observer.filesSetAside?.(group, path));
+  }
+
   messageLeaves(group: number, message: Message): void {
     for (const observer of this.#observers) callObserver(() => observer.messageLeaves?.(group, message));
   }

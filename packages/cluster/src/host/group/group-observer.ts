@@ -45,6 +45,8 @@ export interface GroupObserver {
   groupAdded?(group: number): void;
   /** The group was dropped from this node. */
   groupRemoved?(group: number): void;
+  /** The folder of a machine on disk was renamed to `path`, not removed: its files may not be the replica's own. */
+  filesSetAside?(group: number, path: string): void;
   /**
    * Called when a message other than a snapshot is added to the outgoing batch, and the state that it depends on is
    * durable. Optional, so that it costs nothing when unused.

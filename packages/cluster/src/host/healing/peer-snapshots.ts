@@ -37,6 +37,8 @@ export interface RebuildPeers {
 export class PeerSnapshots {
   readonly #snapshots: Snapshots;
   readonly #peers: RebuildPeers;
+  /** For each stopped replica, how often it has asked each peer. */
+  readonly #asked = new WeakMap<Group, Map<number, number>>();
 
   constructor(snapshots: Snapshots, peers: RebuildPeers) {
     this.#snapshots = snapshots;
@@ -44,13 +46,19 @@ export class PeerSnapshots {
     peers.requests.handle(SNAPSHOT_FOR_REBUILD, (wanted, { node }) => this.#send(wanted, node));
   }
 
-  /** Asks one peer after the other, the last known leader first. Resolves to whether a snapshot is stored here now. */
+  /**
+   * Asks one peer after the other, and resolves to whether a snapshot is stored here now. The last known leader is the
+   * first. Later the peers take turns, since a snapshot that has arrived may still be impossible to restore.
+   */
   async fetch(stopped: Group, index: number): Promise<boolean> {
     const { installer, context } = this.#snapshots;
     const { id: group, incarnation, raw } = stopped;
-    const isLeader = (node: number): number => Number(node === raw.leader);
+    const asked = this.#asked.get(stopped) ?? new Map<number, number>();
+    this.#asked.set(stopped, asked);
+    const rank = (node: number): number => 2 * (asked.get(node) ?? 0) + Number(node !== raw.leader);
     const options = { timeoutMs: Infinity, signal: context.signal, group };
-    for (const node of this.#peers.holdersOf(group).toSorted((a, b) => isLeader(b) - isLeader(a))) {
+    for (const node of this.#peers.holdersOf(group).toSorted((a, b) => rank(a) - rank(b))) {
+      asked.set(node, (asked.get(node) ?? 0) + 1);
       const ask = (): Promise<undefined> =>
         this.#peers.requests.call(node, SNAPSHOT_FOR_REBUILD, { group, incarnation, index }, options);
       // A failed call is reported as an event. The transfer has time limits of its own.

@@ -7,7 +7,7 @@ import { GroupLog } from '../group/group-log.js';
 import type { Group } from '../group/group.js';
 import { applyChecked, type DiskMachine, isOnDisk } from '../group/machine-checks.js';
 import { planRecovery, type RecoveryPlan } from '../log/recovery.js';
-import { recoverOnDisk } from '../snapshot/disk-recovery.js';
+import { checkReplaceable, recoverOnDisk } from '../snapshot/disk-recovery.js';
 import type { Snapshots } from '../snapshot/snapshots.js';
 import type { StateMachine } from '../state-machine.js';
 
@@ -94,7 +94,7 @@ async function restoreState(
   return plan;
 }
 
-/** The old files are deleted first only if the machine cannot even open them. */
+/** The old files are set aside first only if the machine cannot even open them. */
 async function replaceOnDisk(
   { disk }: Snapshots,
   machine: DiskMachine,
@@ -102,10 +102,11 @@ async function replaceOnDisk(
   stored: StoredSnapshot,
 ): Promise<RecoveryPlan<SnapshotMark>> {
   const plan = planRecovery(found.group, found, stored);
-  await disk.open(found.group, machine).catch((error: unknown) => {
+  const opened = await disk.open(found.group, machine).catch((error: unknown) => {
     if (isFlotillaError(error, 'StorageFull')) throw error;
     return disk.openEmpty(found.group, machine);
   });
+  checkReplaceable(opened, stored);
   await disk.restore(stored, machine);
   return plan;
 }

@@ -18,7 +18,7 @@ export async function openGroups(
   log: LogEngine,
   snapshots: Snapshots,
 ): Promise<void> {
-  const { files, context } = snapshots;
+  const { files, disk, context } = snapshots;
   const { groups, signal } = context;
   const found = new Map<number, RecoveredGroup>();
   for (const group of await abortable(signal, () => log.recover())) found.set(group.group, group);
@@ -38,6 +38,11 @@ export async function openGroups(
   for (const { plan } of replicas) if (plan?.repair !== undefined) writes.push(plan.repair);
   signal.throwIfAborted();
   if (writes.length > 0) await log.append(writes);
-  for (const group of leftovers) if (!listed.has(group)) await snapshots.drop(group);
+  for (const group of leftovers) {
+    if (listed.has(group)) continue;
+    await files.removeAll(group);
+    // A folder that stays harms no other group, and a new replica of its own group clears it first.
+    await disk.remove(group).catch(context.failed);
+  }
   for (const replica of replicas) openReplica(snapshots, replica);
 }

@@ -26,6 +26,7 @@ export async function recoverOnDisk(
   const own = opened.isOwn ? opened.record?.mark : undefined;
   const needed = found?.snapshotMark?.index ?? 0;
   if (stored !== undefined && stored.index >= needed && stored.index > (own?.index ?? 0)) {
+    checkReplaceable(opened, stored);
     const plan = planRecovery(group, found, stored);
     await disk.restore(stored, machine);
     return plan;
@@ -46,6 +47,17 @@ export async function recoverOnDisk(
   replayCommands(machine, missed);
   await disk.checkpointAt(group, found.snapshotMark);
   return planRecovery(group, found, found.snapshotMark);
+}
+
+/**
+ * An interrupted restore leaves the state of the peer that took the snapshot, which has nothing that the snapshot lacks.
+ *
+ * @throws StorageCorrupt if the folder has any other foreign state
+ */
+export function checkReplaceable(opened: OpenedState, { group, index }: StoredSnapshot): void {
+  const { record, isOwn } = opened;
+  if (record === undefined || isOwn || (record.group === group && record.mark.index <= index)) return;
+  throw unusable(group, opened, index);
 }
 
 function unusable(group: number, opened: OpenedState, needed: number): FlotillaError<'StorageCorrupt'> {

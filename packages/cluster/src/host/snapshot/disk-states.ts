@@ -33,6 +33,11 @@ export class DiskStates {
   readonly #open = new Map<number, DiskMachine>();
   /** A machine whose checkpoint has failed may have lost commands, so it gets no record until it is opened anew. */
   readonly #broken = new WeakSet<DiskMachine>();
+  /**
+   * The folders that are known to hold only the replica's own state. `new`: it was empty, and has no checkpoint yet. Any
+   * other folder may hold the only copy of something, and is set aside instead of removed.
+   */
+  readonly #owned = new Map<number, 'new' | 'checkpointed'>();
 
   constructor(context: SnapshotContext) {
     this.#context = context;
@@ -50,25 +55,34 @@ export class DiskStates {
 
   /** Opens a machine on the folder of its group, after it has closed the group's earlier machine. */
   open(group: number, machine: DiskMachine): Promise<OpenedState> {
-    return this.#turns.run(group, async () => {
-      const { owner, signal } = this.#context;
-      await this.#close(group);
-      signal.throwIfAborted();
-      const folder = await this.requireFolders().open(group);
-      this.#open.set(group, machine);
-      this.#broken.delete(machine);
-      const bytes: unknown = await machine.open({ group, folder });
-      if (bytes !== undefined && !isBytes(bytes))
-        throw new TypeError(`open must resolve to the bytes of the last checkpoint, or undefined, got ${shown(bytes)}`);
-      const record = bytes && decode(CHECKPOINT_RECORD, bytes);
-      return { folder, record, isOwn: record?.owner === owner && record.group === group };
-    });
+    return this.#turns.run(group, () => this.#openMachine(group, machine));
   }
 
-  /** Opens a machine on an empty folder. */
-  async openEmpty(group: number, machine: DiskMachine): Promise<void> {
-    // Both take their turns now, ahead of any snapshot that arrives meanwhile.
-    await Promise.all([this.remove(group), this.open(group, machine)]);
+  async #openMachine(group: number, machine: DiskMachine): Promise<OpenedState> {
+    const { owner, signal } = this.#context;
+    await this.#close(group);
+    signal.throwIfAborted();
+    if (this.#owned.get(group) !== 'new') this.#owned.delete(group);
+    const folder = await this.requireFolders().open(group);
+    this.#open.set(group, machine);
+    this.#broken.delete(machine);
+    const bytes: unknown = await machine.open({ group, folder });
+    if (bytes !== undefined && !isBytes(bytes))
+      throw new TypeError(`open must resolve to the bytes of the last checkpoint, or undefined, got ${shown(bytes)}`);
+    const record = bytes && decode(CHECKPOINT_RECORD, bytes);
+    const isOwn = record?.owner === owner && record.group === group;
+    if (isOwn) this.#owned.set(group, 'checkpointed');
+    else if (record !== undefined) this.#owned.delete(group);
+    return { folder, record, isOwn };
+  }
+
+  /** Opens a machine on an empty folder. What was in it is set aside, unless it is known to be the replica's own. */
+  openEmpty(group: number, machine: DiskMachine): Promise<OpenedState> {
+    return this.#turns.run(group, async () => {
+      await this.#clear(group);
+      this.#owned.set(group, 'new');
+      return this.#openMachine(group, machine);
+    });
   }
 
   /** Opens the machine of a new replica, which applies nothing until then. */
@@ -145,11 +159,20 @@ export class DiskStates {
 
   /** Closes the machine of a replica that has left this node, and frees its folder. */
   remove(group: number): Promise<void> {
-    return this.#turns.run(group, async () => {
-      await this.#close(group);
-      this.#context.signal.throwIfAborted();
-      await this.#context.machineFolders?.remove(group);
-    });
+    return this.#turns.run(group, () => this.#clear(group));
+  }
+
+  async #clear(group: number): Promise<void> {
+    const { machineFolders: folders, groups, signal } = this.#context;
+    await this.#close(group);
+    signal.throwIfAborted();
+    if (this.#owned.has(group) || folders?.setAside === undefined) {
+      await folders?.remove(group);
+    } else {
+      const path = await folders.setAside(group);
+      if (path !== undefined) groups.set.observers.filesSetAside(group, path);
+    }
+    this.#owned.delete(group);
   }
 
   /** Call it in the turn in which the groups stop. Their next start then replays nothing. */
@@ -171,6 +194,7 @@ export class DiskStates {
     const machine = this.#machineOf(group);
     try {
       await machine.checkpoint(encode(CHECKPOINT_RECORD, { owner: this.#context.owner, group, mark }));
+      this.#owned.set(group, 'checkpointed');
     } catch (error) {
       if (!isFlotillaError(error, 'StorageFull')) this.#broken.add(machine);
       throw error;

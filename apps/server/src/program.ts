@@ -85,6 +85,7 @@ const LOADERS: ReadonlyMap<string, Loader> = new Map<string, Loader>([
   ['status', async () => (await import('./commands/status.js')).statusCommand()],
   ['top', async () => (await import('./commands/top.js')).topCommand()],
   ['health', async () => (await import('./commands/health.js')).healthCommand()],
+  ['may-stop', async () => (await import('./commands/may-stop.js')).mayStopCommand()],
   ['groups', async () => (await import('./commands/groups.js')).groupsCommand()],
   ['vshards', async () => (await import('./commands/vshards.js')).vshardsCommand()],
   ['locate', async () => (await import('./commands/locate.js')).locateCommand()],
@@ -116,7 +117,7 @@ export async function commandsFor(word: string | undefined, program: Command): P
 
 /** Commands that only read from a cluster, or that work on local files. */
 const SENDS_NO_CHANGE =
-  /^(?:serve|status|top|health|groups|vshards|locate|locks|machine|cert(?! revoke$)|token create|backup|restore|completion|kv (?:get|ttl|scan|watch|export)|(?:members|lease|keyspace) list)(?: |$)/;
+  /^(?:serve|status|top|health|may-stop|groups|vshards|locate|locks|machine|cert(?! revoke$)|token create|backup|restore|completion|kv (?:get|ttl|scan|watch|export)|(?:members|lease|keyspace) list)(?: |$)/;
 
 /** Whether a command line may send a change to a cluster, so that the outcome of an error may be unknown. */
 export function sendsChanges(args: readonly string[]): boolean {

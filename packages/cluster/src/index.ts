@@ -20,7 +20,7 @@ export type { ClusterEvent, ClusterEventListener, ClusterEventName } from './con
 export type { LifecycleListener, LifecyclePhase, LifecycleState } from './control-plane/events/lifecycle.js';
 export type { Handover } from './control-plane/leaders/leadership-handover.js';
 export type { FullMember, QuotaReport } from './control-plane/members/full-members.js';
-export type { AddedMember, Member, Members, PinChange } from './control-plane/members/members.js';
+export type { AddedMember, CordonOptions, Member, Members, PinChange } from './control-plane/members/members.js';
 export type { StoppedReplica } from './host/healing/replica-healing.js';
 export type { CordonReason } from './control-plane/metadata/metadata-state.js';
 export { CLUSTER_LEVEL } from './control-plane/metadata/cluster-level.js';
@@ -36,7 +36,7 @@ export {
 } from './control-plane/observability/metrics-registry.js';
 export type { GroupReport, NodeStatus, PeerReport } from './control-plane/observability/node-report.js';
 export type { Readiness, ReadinessCheck } from './control-plane/observability/readiness.js';
-export type { GroupTotals, NodeLoad } from './control-plane/rebalancer/node-load.js';
+export type { CopyError, GroupTotals, NodeLoad } from './control-plane/rebalancer/node-load.js';
 export type {
   ElectionGate,
   LoadProvider,

@@ -196,7 +196,14 @@ const GOLDEN = [
     '071304050900',
   ),
   entry('cordon', { kind: 'cordon', node: 4, reason: 'slow-disk', topologyVersion: 9 }, '071404010109'),
+  entry('timed cordon', { kind: 'timed-cordon', node: 4, untilMs: 300, topologyVersion: 9 }, '081704ac0209'),
+  entry('pause', { kind: 'pause', isPaused: true }, '081801'),
   entry('end of a cordon', { kind: 'cordon', node: 4, reason: undefined, topologyVersion: 9 }, '0714040009'),
+  state(
+    'state with a timed cordon and a pause',
+    { ...EMPTY_METADATA, cordons: new Map([[4, 'operator']]), cordonEnds: new Map([[4, 300]]), movesPaused: true },
+    '08000000000004010000008508010000800800[00*1024]0100000000010400000104ac020100000000',
+  ),
   state(
     'state with a cordon and a replacement',
     { ...EMPTY_METADATA, cordons: new Map([[4, 'freezes']]), replacements: new Map([[2, 5]]) },
@@ -261,6 +268,12 @@ const GOLDEN = [
     '0304000001[ab*32]',
   ),
   message('keep a node', requests.MEMBER_COMMAND.question, { kind: 'keep', node: 4 }, '040400'),
+  message(
+    'cordon for a time',
+    requests.MEMBER_COMMAND.question,
+    { kind: 'timed-cordon', node: 4, durationMs: 300 },
+    '070400ac02',
+  ),
   message('decision on a node', requests.MEMBER_COMMAND.answer, { node: 4, index: 10 }, '040a'),
   message('quota exhausted', QUOTA_REPORT.question, { quota: 'q', used: 9, limit: 8 }, '0101710908'),
   message('quota available', QUOTA_REPORT.question, undefined, '00'),

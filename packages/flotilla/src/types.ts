@@ -96,6 +96,8 @@ export type {
   CompactionConfig,
   ConfChanged,
   ConfigSettingKind,
+  CopyError,
+  CordonOptions,
   CordonReason,
   FullMember,
   GroupLimits,

@@ -1,7 +1,7 @@
 // How the arguments and the results of admin operations are checked.
 import type { Rule } from '@flotilla/errors';
 import { check, FLAG as BOOLEAN, invalidArgument, LIST, WHOLE } from '@flotilla/errors/internal';
-import { isSpiffeId } from '@flotilla/routing/internal';
+import { CORDON_DURATION, isSpiffeId } from '@flotilla/routing/internal';
 import type { GroupAtMoment } from './moment.js';
 import { type PublicTokenKey, readPublicTokenKey } from './token-keys.js';
 
@@ -27,6 +27,12 @@ export const IDS: Field<readonly number[]> = {
   rule: LIST,
   read: (value, name) =>
     Array.isArray(value) ? value.map((id) => ID.read(id, name)) : refuse(name, 'must be an array'),
+};
+
+export const CORDON_MS: Field<number> = {
+  rule: CORDON_DURATION,
+  read: (value, name) =>
+    CORDON_DURATION.holds(value) ? (value as number) : refuse(name, `must ${CORDON_DURATION.must}`),
 };
 
 export const GROUPS_AT_MOMENT: Field<readonly GroupAtMoment[]> = {

@@ -2,6 +2,7 @@ import { malformedFrame, unknownOperation } from '@flotilla/errors/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
 import type { NodeReport } from '@flotilla/wire';
 import {
+  CORDON_MS,
   type Field,
   FLAG,
   GROUPS_AT_MOMENT,
@@ -190,6 +191,15 @@ export class AdminOperations {
     decidedBy: group0,
   };
 
+  /** A cordon that ends by itself. Since 0.8.0: an earlier server would ignore a further field of `membersCordon`. */
+  readonly membersCordonFor: Operation<{ node: number; durationMs: number }, void> = {
+    action: 'cordoning a member for a time',
+    role: 'admin',
+    effect: 'idempotent',
+    args: { node: ID, durationMs: CORDON_MS },
+    decidedBy: group0,
+  };
+
   /** Pins and unpins keys or SPIFFE ids of a node. The pin of a key is its SHA-256 in lower-case hex. */
   readonly membersPin: Operation<{ node: number; add: readonly string[]; remove: readonly string[] }, void> = {
     action: 'changing keys on record',
@@ -311,6 +321,21 @@ export class AdminOperations {
     role: 'read-only',
     effect: 'read',
     result: [SWEEP],
+    decidedBy: group0,
+  };
+
+  /** Keeps the rebalancer from starting moves and splits. Since 0.8.0, like the next. */
+  readonly pauseMoves: Operation<object, void> = {
+    action: 'pausing moves',
+    role: 'admin',
+    effect: 'idempotent',
+    decidedBy: group0,
+  };
+
+  readonly resumeMoves: Operation<object, void> = {
+    action: 'resuming moves',
+    role: 'admin',
+    effect: 'idempotent',
     decidedBy: group0,
   };
 

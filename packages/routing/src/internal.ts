@@ -41,7 +41,7 @@ export {
   planLoadExchange,
 } from './placement/load-exchange.js';
 export { targetAfterStep } from './placement/membership-plan.js';
-export { DISK_QUOTA, isShortOfMemory } from './placement/memory-ledger.js';
+export { DISK_QUOTA, FILL, isShortOfMemory } from './placement/memory-ledger.js';
 export { type GroupTarget, targetsAfter } from './placement/replica-move.js';
 export { planReplicaLoad, type PlanScope, type ReplicaLoadPlanInput, ReplicaPlan } from './placement/replica-plan.js';
 export { hasSpareHome, planMetadataRefill, planMigration, planReplicaCount } from './placement/requested-plans.js';
@@ -82,3 +82,4 @@ export {
 } from './topology/topology.js';
 export { uniformVshardMap } from './vshard/vshard.js';
 export { isSpiffeId, SPIFFE_ID_BYTES_MAX } from './topology/spiffe-id.js';
+export { CORDON_DURATION } from './topology/cordon-duration.js';

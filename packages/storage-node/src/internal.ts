@@ -2,3 +2,4 @@
 export { makeFolders } from './make-folders.js';
 export { storageError } from './node-error.js';
 export { openFile } from './open-file.js';
+export { mayCallStatfs } from './statfs-permission.js';

@@ -117,10 +117,16 @@ function keepCommand(): Command {
 function cordonCommand(): Command {
   return clusterCommand('cordon', 'keep a server from leading, as before maintenance, and wait until it leads nothing')
     .argument('<node>', 'id or name')
-    .action(async (node: string, options: ConnectionOptions, command: Command) => {
+    .option(
+      '--duration-ms <ms>',
+      'end it after this time, from 1s to 7d; until then the server is not replaced if it is down',
+      wholeNumber(1),
+    )
+    .action(async (node: string, options: ConnectionOptions & { readonly durationMs?: number }, command: Command) => {
+      const { durationMs, timeoutMs } = options;
       await withClient(options, async (client) => {
         const { id } = await memberOf(client, node);
-        await client.admin.members.cordon(id, { timeoutMs: options.timeoutMs });
+        await client.admin.members.cordon(id, { durationMs, timeoutMs });
         const kept = await untilLeadersLeft(client, id, givenTimeout(command).timeoutMs);
         printResult(options, { cordoned: id, leaderOf: kept }, [
           kept.length === 0

@@ -1,4 +1,5 @@
 import type { RebalanceReport } from '@flotilla/client';
+import { invalidArgument } from '@flotilla/errors/internal';
 import { type Command, Option } from 'commander';
 import { clusterCommand, type ConnectionOptions, givenTimeout } from '../cli/command-options.js';
 import { withClient } from '../cli/connection.js';
@@ -29,7 +30,25 @@ export function rebalanceCommand(): Command {
       const isBlocked = options.wait === true && report.placement === 'blocked';
       if (report.outcome === 'failed' || isBlocked) process.exitCode = 1;
     })
-    .addCommand(logCommand());
+    .addCommand(logCommand())
+    .addCommand(pauseCommand('pause', 'start no more moves or splits, not even repairs; those under way go on'))
+    .addCommand(pauseCommand('resume', 'end the pause of moves'));
+}
+
+function pauseCommand(name: 'pause' | 'resume', description: string): Command {
+  return clusterCommand(name, description).action(async (_: unknown, command: Command) => {
+    const options = command.optsWithGlobals<ConnectionOptions & { readonly dryRun?: true; readonly wait?: true }>();
+    const { dryRun, wait, timeoutMs } = options;
+    // `rebalance` would take these flags, and the change would be made in spite of them.
+    if (dryRun ?? wait) throw invalidArgument(name, `${name} takes neither --dry-run nor --wait`);
+    const movesPaused = name === 'pause';
+    await withClient(options, ({ admin }) =>
+      movesPaused ? admin.pauseMoves({ timeoutMs }) : admin.resumeMoves({ timeoutMs }),
+    );
+    printResult(options, { movesPaused }, [
+      movesPaused ? 'moves are paused: nothing is repaired until "flotilla rebalance resume"' : 'moves go on',
+    ]);
+  });
 }
 
 function logCommand(): Command {
@@ -63,6 +82,8 @@ function textsOf({ outcome, remark, moves, split }: RebalanceReport): readonly s
   }
   const verb = outcome === 'planned' ? 'would go' : 'goes';
   const moved = moves.map(({ group, from, to, reason }) => {
+    if (reason === 'cancelled')
+      return `the move of group ${group} to node ${from} ${outcome === 'planned' ? 'would be' : 'is'} cancelled: it is stuck, or gives way to a repair`;
     const way = [...(from === undefined ? [] : [`from node ${from}`]), ...(to === 0 ? [] : [`to node ${to}`])].join(
       ' ',
     );

@@ -59,9 +59,10 @@ export interface MembersAdmin {
   keep(node: number, options?: CallOptions): Promise<void>;
   /**
    * Keeps a server from leading, as before maintenance. Resolves when that is decided; its leaders leave soon after.
-   * Rejects with InvalidArgument unless the cordoned servers stay a minority.
+   * Rejects with InvalidArgument unless the cordoned servers stay a minority. With `durationMs`, from 1 second to 7 days,
+   * the cordon ends by itself, and until then the server is not replaced, even if it is down.
    */
-  cordon(node: number, options?: CallOptions): Promise<void>;
+  cordon(node: number, options?: CallOptions & { readonly durationMs?: number | undefined }): Promise<void>;
   /** Lets a server lead again. */
   uncordon(node: number, options?: CallOptions): Promise<void>;
   /**
@@ -126,6 +127,10 @@ export interface AdminClient {
   rebalance(options?: CallOptions & { readonly dryRun?: boolean }): Promise<RebalanceReport>;
   /** The last sweeps of the rebalancer, oldest first, as the leader of group 0 remembers them. */
   rebalanceLog(options?: CallOptions): Promise<readonly RebalanceReport[]>;
+  /** Keeps the rebalancer from starting moves and splits, also repairs, until `resumeMoves`. Those under way go on. */
+  pauseMoves(options?: CallOptions): Promise<void>;
+  /** Ends the pause of moves, if there is one. */
+  resumeMoves(options?: CallOptions): Promise<void>;
   /**
    * Splits vShards off into a new group, by default half of them; resolves when the split has ended. Without `force`,
    * it is refused while clients of release 0.1 are in use.

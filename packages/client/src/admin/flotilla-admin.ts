@@ -92,7 +92,12 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
     remove: (node, options) => this.#caller.call('membersRemove', { node }, options),
     replace: (oldNode, newNode, options) => this.#caller.call('membersReplace', { oldNode, newNode }, options),
     keep: (node, options) => this.#caller.call('membersKeep', { node }, options ?? {}),
-    cordon: (node, options) => this.#caller.call('membersCordon', { node }, options ?? {}),
+    cordon: async (node, options) => {
+      const { durationMs, ...call } = record('options', options ?? {}) as NonNullable<typeof options>;
+      return durationMs === undefined
+        ? this.#caller.call('membersCordon', { node }, call)
+        : this.#caller.call('membersCordonFor', { node, durationMs }, call);
+    },
     uncordon: (node, options) => this.#caller.call('membersUncordon', { node }, options ?? {}),
     pin: async (node, change, options) => {
       checkCall(record('change', change), callRules('changing keys on record', { add: LIST, remove: LIST }, '.*'));
@@ -151,6 +156,14 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
 
   rebalanceLog(options?: CallOptions): Promise<readonly RebalanceReport[]> {
     return this.#caller.call('rebalanceLog', {}, options);
+  }
+
+  pauseMoves(options?: CallOptions): Promise<void> {
+    return this.#caller.call('pauseMoves', {}, options);
+  }
+
+  resumeMoves(options?: CallOptions): Promise<void> {
+    return this.#caller.call('resumeMoves', {}, options);
   }
 
   split(

@@ -57,6 +57,7 @@ const HANDLERS: { readonly [Name in OperationName]: Handler<Name> } = {
   membersReplace: ({ node }, { oldNode, newNode, ...wait }) => node.members.replace(oldNode, newNode, wait),
   membersKeep: ({ node }, { node: id, ...wait }) => node.members.keep(id, wait),
   membersCordon: ({ node }, { node: id, ...wait }) => node.members.cordon(id, wait),
+  membersCordonFor: ({ node }, { node: id, ...options }) => node.members.cordon(id, options),
   membersUncordon: ({ node }, { node: id, ...wait }) => node.members.uncordon(id, wait),
   membersPin: ({ node }, { node: id, signal, ...change }) => node.members.pin(id, change, { signal }),
   tokensList: tokensReport,
@@ -80,6 +81,8 @@ const HANDLERS: { readonly [Name in OperationName]: Handler<Name> } = {
   },
   rebalance: ({ node }, options) => node.rebalance(options),
   rebalanceLog: ({ node }, wait) => node.rebalanceLog(wait),
+  pauseMoves: ({ node }, wait) => node.pauseMoves(wait),
+  resumeMoves: ({ node }, wait) => node.resumeMoves(wait),
   split: ({ node }, { group, ...options }) => node.split(group, options),
   isolateKeyspace: async ({ node, adminOnly }, { keyspace, ...options }) => {
     if (adminOnly === true) throw noKeys();

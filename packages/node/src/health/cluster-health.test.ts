@@ -1,66 +1,10 @@
-import type { NodeAnswer, NodeReport } from '@flotilla/client';
+import type { NodeAnswer } from '@flotilla/client';
 import { groupsOf } from '@flotilla/client/internal';
-import { FlotillaError } from '@flotilla/errors';
 import { describe, expect, test } from 'vitest';
+import { answersOf, everywhere, inGroup1, type Scene, THREE } from '../../test/health-scene.js';
 import { healthCheck, healthMetric, ownHealth } from '../http/host-status.js';
 import { clusterHealth } from './cluster-health.js';
 import { needsSecondLook } from './trailing-replicas.js';
-
-interface Scene {
-  /** The voters of each group from 0. The first is its leader, as all nodes remember. */
-  readonly groups?: readonly (readonly number[])[];
-  readonly down?: readonly number[];
-  readonly changes?: Readonly<Record<number, (report: NodeReport) => Partial<NodeReport>>>;
-}
-
-const THREE = [1, 2, 3];
-const everywhere = (change: object): NonNullable<Scene['changes']> =>
-  Object.fromEntries(THREE.map((id) => [id, () => change]));
-
-function answersOf({ groups = [THREE, THREE], down = [], changes = {} }: Scene = {}): NodeAnswer[] {
-  const ids = [...new Set(groups.flat())].sort((a, b) => a - b);
-  const placed = groups.map((voters, group) => ({ group, voters, leader: voters[0], learners: [], vshardCount: 512 }));
-  return ids.map((id): NodeAnswer => {
-    const endpoint = `ws://n${id}`;
-    const error = new FlotillaError('Unreachable', { message: 'nobody answers', details: { address: endpoint } });
-    if (down.includes(id)) return { reachable: false, endpoint, id, error };
-    const report = {
-      id,
-      name: `n${id}`,
-      clusterId: 'c1',
-      addresses: [endpoint],
-      lifecycle: 'ready',
-      lifecycleDetail: '',
-      metadataIndex: 1,
-      replicationFactor: groups[1]?.length,
-      version: '0.3.0',
-      clusterLevel: 3,
-      labels: [],
-      groups: placed
-        .filter(({ voters }) => voters.includes(id))
-        .map((group) => ({
-          ...group,
-          role: group.leader === id ? 'leader' : 'follower',
-          term: 1,
-          commitIndex: 1,
-          appliedIndex: 1,
-          lastIndex: 1,
-          stopped: null,
-        })),
-      otherGroups: placed.filter(({ voters }) => !voters.includes(id)),
-      peers: ids
-        .filter((peer) => peer !== id)
-        .map((peer) => ({
-          id: peer,
-          name: `n${peer}`,
-          state: 'active',
-          addresses: ['a'],
-          alive: !down.includes(peer),
-        })),
-    } as unknown as NodeReport;
-    return { reachable: true, endpoint, report: { ...report, ...changes[id]?.(report) } };
-  });
-}
 
 function verdict(scene: Scene): readonly string[] {
   const { state, problems } = clusterHealth(answersOf(scene));
@@ -69,9 +13,6 @@ function verdict(scene: Scene): readonly string[] {
 
 const messages = (scene: Scene) => clusterHealth(answersOf(scene)).problems.map(({ message }) => message);
 const leaders = (answers: readonly NodeAnswer[]) => groupsOf(answers).map(({ leader }) => leader);
-const inGroup1 = (change: object) => (report: NodeReport) => ({
-  groups: report.groups.map((group) => (group.group === 1 ? { ...group, ...change } : group)),
-});
 
 test('a cluster without problems is healthy, and one where no node answers is not', () => {
   expect(verdict({})).toEqual(['healthy']);
@@ -264,5 +205,33 @@ describe('labels', () => {
     ['zone=b', '', 'the label zone is missing on n3'],
   ])('the label %j next to %j causes a warning', (second, third, message) => {
     expect(labelled('zone=a', second, third)).toContainEqual(expect.stringContaining(message));
+  });
+});
+
+describe('the health names', () => {
+  const stuck = { group: 1, node: 3, forMs: 70_000, error: 'the disk is full', retryInMs: null };
+  const disk = (freeBytes: number, diskBytes: number) => ({ disk: { freeBytes, sizeBytes: 100 }, diskBytes });
+
+  test.each<[object, string[]]>([
+    [{ stuckReplicas: [stuck, { ...stuck, group: 0 }] }, ['degraded', 'replica_stuck']],
+    [{ stuckReplicas: [{ ...stuck, retryInMs: 5_000 }] }, ['healthy', 'move_failed']],
+    [{ probations: [{ node: 3, reason: 'outages', endsInMs: 5_000 }] }, ['healthy', 'node_on_probation']],
+    [{ movesPaused: true }, ['healthy', 'moves_paused']],
+    [disk(9, 1), ['healthy', 'disk_low']],
+    [disk(15, 85), ['healthy', 'disk_low']],
+    [disk(15, 1), ['healthy']],
+  ])('%j as %j', (fields, expected) => {
+    expect(verdict({ changes: { 1: () => ({ probations: [], ...fields }) } })).toEqual(expected);
+  });
+
+  test('since when a replica is stuck, and its last error', () => {
+    const changes = { 1: () => ({ probations: [], stuckReplicas: [stuck] }) };
+    expect(messages({ changes })).toEqual([expect.stringMatching(/group 1 .*n3 .*70 s.*the disk is full/)]);
+  });
+
+  test('no repair as the cure for a group that has stopped at a command', () => {
+    const stopped = inGroup1({ stopped: 'a bug' });
+    const { problems } = clusterHealth(answersOf({ changes: { 1: stopped, 2: stopped, 3: stopped } }));
+    expect(problems[0]).toMatchObject({ kind: 'no_quorum', message: expect.not.stringContaining('repair') });
   });
 });

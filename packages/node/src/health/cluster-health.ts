@@ -4,6 +4,7 @@ import { groupProblems } from './group-problems.js';
 import { nodeNames, reportsOf, withoutRemoved } from './known-nodes.js';
 import { labelProblems } from './label-problems.js';
 import { machineProblems } from './machine-problems.js';
+import { moveProblems } from './move-problems.js';
 import { nodeProblems, releaseProblems } from './node-problems.js';
 import type { Problem } from './problem.js';
 import { trailingProblems, trailingReplicas } from './trailing-replicas.js';
@@ -39,6 +40,7 @@ export function clusterHealth(answers: readonly NodeAnswer[], earlier: readonly 
     ...groupProblems(groups, reports, nameOf),
     ...nodeProblems(answers, groups, nameOf),
     ...trailingProblems(trailingReplicas(groups, groupsOf(earlier)), nameOf),
+    ...moveProblems(reports, nameOf),
     ...releaseProblems(reports, nameOf),
     ...labelProblems(groups, reports, nameOf),
     ...machineProblems(reports, nameOf),

@@ -18,6 +18,9 @@ export function groupProblems(
     return ids.length === 0 ? [] : [problem(kind, text(groupList(ids)), { groups: ids, nodes: missingVoters(some) })];
   };
   const lost = groups.filter((group) => spareVoters(group) < 0);
+  // The data of a stopped replica is still there, and a repair would throw it away.
+  const broken = lost.filter((group) => spareVoters(group) + stoppedVoters(group) >= 0);
+  const gone = lost.filter((group) => !broken.includes(group));
   const electing = groups.filter((group) => spareVoters(group) >= 0 && group.leader === undefined);
   const incomplete = groups.filter((group) => spareVoters(group) >= 0 && group.liveVoters.length < group.voters.length);
   const { replicationFactor } = latest;
@@ -29,10 +32,17 @@ export function groupProblems(
   return [
     ...about(
       'no_quorum',
-      lost,
+      gone,
       (list) =>
-        `no majority in ${list}: ${consequence(lost)} until enough of these voters are back: ` +
-        `${missingVoters(lost).map(nameOf).join(', ')}. If they are gone for good, see ${repairCommand(lost, latest)}`,
+        `no majority in ${list}: ${consequence(gone)} until enough of these voters are back: ` +
+        `${missingVoters(gone).map(nameOf).join(', ')}. If they are gone for good, see ${repairCommand(gone, latest)}`,
+    ),
+    ...about(
+      'no_quorum',
+      broken,
+      (list) =>
+        `no majority in ${list}, since errors have stopped replicas: ${consequence(broken)} until the cause is ` +
+        'mended. If all stopped at the same command, deploy code that can apply it',
     ),
     ...about(
       'no_leader',
@@ -67,6 +77,10 @@ export function groupProblems(
 /** How many more voters may fail; negative without a majority. */
 function spareVoters({ voters, liveVoters }: GroupSummary): number {
   return liveVoters.length - (Math.floor(voters.length / 2) + 1);
+}
+
+function stoppedVoters({ voters, replicas }: GroupSummary): number {
+  return replicas.filter(({ node, stopped }) => voters.includes(node) && typeof stopped === 'string').length;
 }
 
 function missingVoters(groups: readonly GroupSummary[]): number[] {

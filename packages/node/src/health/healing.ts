@@ -2,7 +2,7 @@ import type { GroupSummary, NodeAnswer } from '@flotilla/client';
 import { groupsOf } from '@flotilla/client/internal';
 import { printable } from '../log/printable.js';
 import { idAndName, latestReport, nodeNames, reportsOf } from './known-nodes.js';
-import { groupList } from './problem.js';
+import { groupList, timeText } from './problem.js';
 
 /** What the cluster does by itself about its problems, and which replicas move. One printable line each. */
 export function healingSteps(answers: readonly NodeAnswer[]): string[] {
@@ -12,7 +12,7 @@ export function healingSteps(answers: readonly NodeAnswer[]): string[] {
   const names = nodeNames(answers);
   const named = (nodes: readonly number[]): string => nodes.map((node) => idAndName(node, names)).join(', ');
   const groups = groupsOf(answers);
-  const { moves = [], replaceDeadAfterMs } = latest;
+  const { moves = [], cordons = [], movesPaused = false, replaceDeadAfterMs } = latest;
   const stopped = reports
     .filter((report) => report.groups.some((group) => typeof group.stopped === 'string'))
     .map(({ id }) => id);
@@ -22,7 +22,10 @@ export function healingSteps(answers: readonly NodeAnswer[]): string[] {
     .flatMap(({ group, voters, liveVoters }) =>
       voters.filter((id) => !liveVoters.includes(id) && !leaving(group).includes(id)),
     );
-  const away = [...new Set(missing)].filter((node) => !stopped.includes(node)).sort((a, b) => a - b);
+  const kept = cordons.flatMap(({ node, untilMs }) => (untilMs === undefined ? [] : node));
+  const away = [...new Set(missing)]
+    .filter((node) => !stopped.includes(node) && !kept.includes(node))
+    .sort((a, b) => a - b);
   const ways = Map.groupBy(moves, ({ from, to }) =>
     [...(from.length > 0 ? [`from ${named(from)}`] : []), ...(to.length > 0 ? [`to ${named(to)}`] : [])].join(' '),
   );
@@ -30,7 +33,7 @@ export function healingSteps(answers: readonly NodeAnswer[]): string[] {
     ...stopped.map(
       (node) => `healing: ${named([node])} tries to reopen what has stopped, or to rebuild it from another replica`,
     ),
-    ...(replaceDeadAfterMs === 0 ? [] : away).map(
+    ...(replaceDeadAfterMs === 0 || movesPaused ? [] : away).map(
       (node) =>
         `healing: after ${timeText(replaceDeadAfterMs)} without ${named([node])}, other servers get its replicas if they have room`,
     ),
@@ -40,8 +43,4 @@ export function healingSteps(answers: readonly NodeAnswer[]): string[] {
 
 function hasMajority({ voters, liveVoters }: GroupSummary): boolean {
   return 2 * liveVoters.length > voters.length;
-}
-
-function timeText(ms: number): string {
-  return ms < 120_000 ? `${Math.ceil(ms / 1_000)} s` : `${Math.round(ms / 60_000)} min`;
 }

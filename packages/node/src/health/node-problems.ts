@@ -1,13 +1,17 @@
 import type { GroupSummary, NodeAnswer, NodeReport, PeerReport } from '@flotilla/client';
 import { reasonOf } from '@flotilla/errors/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
+import { FILL } from '@flotilla/routing/internal';
 import type { CertificateStatus } from '../certificates/certificate-reloader.js';
 import type { MemoryStatus } from '../server/data-memory.js';
+import type { DiskStatus } from '../server/folder-watch.js';
 import { currentNodes, latestReport, reportsOf } from './known-nodes.js';
 import { groupList, type Problem, problem, type ProblemKind } from './problem.js';
 
 const DAY_SECONDS = 86_400;
 const CERTIFICATE_WARNING_SECONDS = 30 * DAY_SECONDS;
+/** As in the alert that deploy/monitoring has. */
+const DISK_FREE_SHARE_MIN = 0.1;
 
 type NameOf = (node: number) => string;
 
@@ -54,8 +58,16 @@ const SLOWNESS: Readonly<Record<string, string>> = {
 };
 
 function cordonProblems(reports: readonly NodeReport[], nameOf: NameOf): Problem[] {
-  return (latestReport(reports)?.cordons ?? []).map(({ node, reason }) => {
+  return (latestReport(reports)?.cordons ?? []).map(({ node, reason, untilMs }) => {
     const about = { nodes: [node] };
+    if (untilMs !== undefined) {
+      const end = new Date(untilMs).toISOString();
+      return problem(
+        'node_cordoned',
+        `${nameOf(node)} is cordoned: it gets no leaders, and is not replaced, until ${end}`,
+        about,
+      );
+    }
     if (reason === 'operator')
       return problem(
         'node_cordoned',
@@ -122,6 +134,8 @@ function ownProblems(report: NodeReport, name: string): readonly Problem[] {
     add('quota_exceeded', `${use.quota} quota EXCEEDED: its groups take only deletes`);
   if (use !== undefined && state === 'low')
     add('quota_low', `${Math.round((100 * use.used) / use.limit)} % of ${use.quota} quota`);
+  const lowDisk = lowDiskText(report);
+  if (lowDisk !== undefined) add('disk_low', lowDisk);
   const certificate = (report['certificate'] ?? {}) as Partial<CertificateStatus>;
   const { expiresInSeconds: seconds = Infinity, notBefore = '', notAfter = '', spiffeId } = certificate;
   // An SVID lasts about an hour, and is renewed by itself.
@@ -130,6 +144,16 @@ function ownProblems(report: NodeReport, name: string): readonly Problem[] {
   else if (seconds <= Math.min(CERTIFICATE_WARNING_SECONDS, lastQuarterSeconds))
     add('certificate', `certificate expires in ${timeLeft(seconds)}`);
   return problems;
+}
+
+/** Undefined if the disk has room, or if the server does not measure it. */
+function lowDiskText({ diskBytes = 0, disk }: NodeReport): string | undefined {
+  const { freeBytes, sizeBytes } = (disk ?? {}) as Partial<DiskStatus>;
+  if (freeBytes === undefined || sizeBytes === undefined) return undefined;
+  const takesNoReplicas = diskBytes > FILL.required * (diskBytes + freeBytes);
+  if (!takesNoReplicas && freeBytes >= DISK_FREE_SHARE_MIN * sizeBytes) return undefined;
+  const left = `${Math.floor(freeBytes / 2 ** 20)} MiB (${Math.floor((100 * freeBytes) / sizeBytes)} %) of its disk are left`;
+  return takesNoReplicas ? `${left}, so it has no room for repairs` : left;
 }
 
 function timeLeft(seconds: number): string {

@@ -15,6 +15,7 @@ export const SEVERITIES = {
   storage: 'degraded',
   replica_stopped: 'degraded',
   replica_behind: 'degraded',
+  replica_stuck: 'degraded',
   certificate_expired: 'degraded',
   voters_missing: 'degraded',
   too_few_replicas: 'degraded',
@@ -23,7 +24,11 @@ export const SEVERITIES = {
   node_replaced: 'warning',
   node_slow: 'warning',
   node_cordoned: 'warning',
+  node_on_probation: 'warning',
+  move_failed: 'warning',
+  moves_paused: 'warning',
   quota_low: 'warning',
+  disk_low: 'warning',
   certificate: 'warning',
   release: 'warning',
   labels: 'warning',
@@ -55,6 +60,11 @@ export function problem(
   { nodes = [], groups = [] }: Partial<Pick<Problem, 'nodes' | 'groups'>> = {},
 ): Problem {
   return { kind, severity: SEVERITIES[kind], message: printable(message), nodes, groups };
+}
+
+/** A time in few words, rounded up to seconds or to the nearest minute. */
+export function timeText(ms: number): string {
+  return ms < 120_000 ? `${Math.ceil(ms / 1_000)} s` : `${Math.round(ms / 60_000)} min`;
 }
 
 /** `group 1`, or `groups 1-3 5`. */

@@ -1,6 +1,7 @@
-import { stat } from 'node:fs/promises';
+import { stat, statfs } from 'node:fs/promises';
 import type { ReadinessCheck } from '@flotilla/cluster';
 import type { Runtime, Timer } from '@flotilla/runtime';
+import { mayCallStatfs } from '@flotilla/storage-node/internal';
 import type { Logger } from '../log/logger.js';
 
 const POLL_MS = 2_000;
@@ -10,8 +11,15 @@ const ADVICE =
   'It goes on with open files that are lost when it stops. If no other server has its data, run "flotilla backup" first. ' +
   'Then restart it, and replace its node';
 
+/** Free and total space on the file system of the data folder. */
+export interface DiskStatus {
+  readonly freeBytes: number;
+  readonly sizeBytes: number;
+}
+
 /**
  * Detects that the data folder was removed or replaced while the server runs. Writes to open files would still succeed.
+ * It also measures the disk, so that a status need not wait for one that hangs.
  */
 export class FolderWatch implements Disposable {
   readonly #folder: string;
@@ -21,6 +29,7 @@ export class FolderWatch implements Disposable {
   #timer: Timer | undefined;
   #isStopped = false;
   #problem: string | undefined;
+  #disk: DiskStatus | undefined;
 
   /** Starts polling. The folder must exist. */
   constructor(folder: string, runtime: Runtime, logger: Pick<Logger, 'error'>) {
@@ -35,6 +44,11 @@ export class FolderWatch implements Disposable {
     return this.#problem;
   }
 
+  /** The latest figures; undefined if the file system gives none. */
+  get disk(): DiskStatus | undefined {
+    return this.#disk;
+  }
+
   /** The check of `/readyz`: the server still serves. */
   check(): ReadinessCheck {
     return {
@@ -46,7 +60,8 @@ export class FolderWatch implements Disposable {
   }
 
   async #check(): Promise<void> {
-    const found = await inodeOf(this.#folder);
+    const [found, disk] = await Promise.all([inodeOf(this.#folder), diskOf(this.#folder)]);
+    this.#disk = disk;
     if (this.#isStopped) return;
     this.#inode ??= found === 'none' ? undefined : found;
     if (found !== undefined && found !== this.#inode) {
@@ -61,6 +76,13 @@ export class FolderWatch implements Disposable {
     this.#isStopped = true;
     this.#timer?.cancel();
   }
+}
+
+async function diskOf(folder: string): Promise<DiskStatus | undefined> {
+  // Storage reports the errors of a disk.
+  const space = mayCallStatfs() ? await statfs(folder).catch(() => undefined) : undefined;
+  if (space === undefined || space.blocks === 0) return undefined;
+  return { freeBytes: space.bavail * space.bsize, sizeBytes: space.blocks * space.bsize };
 }
 
 /** Undefined if the file system does not report it. */

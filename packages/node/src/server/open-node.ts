@@ -25,7 +25,7 @@ import {
 } from './data-memory.js';
 import { clientConnectionsOf } from './connection-limits.js';
 import { claimForBytes, requireStores } from './folder-kind.js';
-import type { FolderWatch } from './folder-watch.js';
+import type { DiskStatus, FolderWatch } from './folder-watch.js';
 import { openResources } from './open-resources.js';
 import { checkAddress } from './preconditions.js';
 import { builtInAddresses, type ServerConfig } from './server-config.js';
@@ -41,6 +41,8 @@ export interface HostStatus {
   readonly dataFolder: string;
   /** Describes the loss of the data folder; null while it exists. */
   readonly dataFolderProblem: string | null;
+  /** Null if it cannot be measured. */
+  readonly disk: DiskStatus | null;
   readonly uptimeMs: number;
   /** Time in which its thread was not idle; null if the runtime does not measure it. */
   readonly busyMs: number | null;
@@ -122,6 +124,7 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
     http,
     dataFolder: config.dataFolder,
     dataFolderProblem: folder?.problem ?? null,
+    disk: folder?.disk ?? null,
     uptimeMs: Math.round(systemRuntime.now() - startedAt),
     busyMs: systemRuntime.busyMs?.() || null,
     certificate: reloader?.status() ?? null,

@@ -4,9 +4,10 @@ import { votersAtRest } from './join-placement.js';
 
 /**
  * Why a replica on a reachable node does not run. `healing`: it may soon run again. `failed`: it should be replaced.
- * `unusable`: its log is damaged, so it leaves its group even if no other node can take its place.
+ * `unusable`: its log is damaged, so it leaves its group even if no other node can take its place. `stuck`: it runs,
+ * but never catches up, and should be replaced.
  */
-export type ReplicaTrouble = 'healing' | 'failed' | 'unusable';
+export type ReplicaTrouble = 'healing' | 'failed' | 'unusable' | 'stuck';
 
 /** Input of the functions that compare a group with its target. */
 export interface GroupProgressInput {

@@ -1,6 +1,6 @@
 import { type GroupPlacement, METADATA_GROUP } from '../routing-table/routing-table.js';
 import { substituteFor } from './departure-plan.js';
-import { isOnItsWay, isSettled, newcomers, works } from './group-progress.js';
+import { isOnItsWay, isSettled, newcomers, type ReplicaTrouble, works } from './group-progress.js';
 import { FILL, shareOf } from './memory-ledger.js';
 import type { PlacementRule } from './placement-rule.js';
 import type { PlannedMove, ReplicaPlanInput } from './planned-move.js';
@@ -17,8 +17,9 @@ export class NeededMoves {
 
   /** The number of a group's present voters that work. */
   workingVoters(group: number): number {
-    const voters = this.#input.table.groups.get(group)?.voters ?? [];
-    return voters.filter((voter) => works(this.#input, group, voter)).length;
+    const input = this.#input;
+    const voters = input.table.groups.get(group)?.voters ?? [];
+    return voters.filter((voter) => works(input, group, voter) && !input.dead.has(voter)).length;
   }
 
   /** Whether a group has all its voters, and all of them work. */
@@ -37,6 +38,27 @@ export class NeededMoves {
     // A group grows by two voters at once, and so counts as settled while it has only the first of them.
     const coming = newcomers(input, target);
     return coming.length > 0 && coming.every((id) => works(input, group, id)) && this.#extraVoter(group) !== undefined;
+  }
+
+  /** The move that takes back one whose new replica has failed or is stuck. A later plan chooses another node. */
+  failure(target: GroupPlacement): PlannedMove | undefined {
+    const troubles = this.#input.stopped?.get(target.group);
+    const failed = newcomers(this.#input, target).find((node) => mustBeReplaced(troubles?.get(node)));
+    return failed === undefined ? undefined : this.#cancel(target, failed);
+  }
+
+  /** The move that takes back the only move of a group, if the group has all its voters without it. */
+  retreat(target: GroupPlacement): PlannedMove | undefined {
+    const [node, other] = newcomers(this.#input, target);
+    if (node === undefined || other !== undefined || !this.isWhole(target.group)) return undefined;
+    const move = this.#cancel(target, node);
+    return move.to === 0 ? undefined : move;
+  }
+
+  #cancel({ group, voters }: GroupPlacement, newcomer: number): PlannedMove {
+    const present = this.#input.table.groups.get(group)?.voters ?? [];
+    const to = this.#leavingVoter(group) ?? present.find((voter) => !voters.includes(voter)) ?? 0;
+    return { group, from: newcomer, to, reason: 'cancelled' };
   }
 
   /** Undefined if the group needs no move, or if none is possible. */
@@ -85,7 +107,7 @@ export class NeededMoves {
     const { group } = target;
     const trouble = input.stopped?.get(group)?.get(node);
     if (trouble === 'unusable') return this.#substitute(group, node) ?? 0;
-    if (trouble === 'failed' || input.dead.has(node)) return this.#substitute(group, node);
+    if (mustBeReplaced(trouble) || input.dead.has(node)) return this.#substitute(group, node);
     if (rule.votes(group, node)) return undefined;
     const isFull = group !== METADATA_GROUP && shareOf(rule.memory.atRest(node)) > FILL.critical;
     if (isFull) return this.#substitute(group, node);
@@ -116,4 +138,8 @@ export class NeededMoves {
     const wanted = isAllKnown ? rule.voterCount(group) : rule.votersMin(group);
     return voters.length < wanted ? rule.bestNode(group, undefined) : undefined;
   }
+}
+
+function mustBeReplaced(trouble: ReplicaTrouble | undefined): boolean {
+  return trouble === 'failed' || trouble === 'stuck';
 }

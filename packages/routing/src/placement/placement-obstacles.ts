@@ -42,7 +42,7 @@ function brokenText(broken: readonly { readonly group: number; readonly held: re
   if (broken.length === 0) return [];
   const nodes = [...new Set(broken.flatMap(({ held }) => held))].join(', ');
   return [
-    `node ${nodes} has a stopped replica of ${groupsText(broken.map(({ group }) => group))}: see its log for the cause`,
+    `node ${nodes} has a stopped or stuck replica of ${groupsText(broken.map(({ group }) => group))}: see its log for the cause`,
   ];
 }
 

@@ -22,6 +22,10 @@ export interface PlacementInput {
   readonly avoided?: ReadonlySet<number> | undefined;
   /** The replicas that do not run, by group and node (default: none). */
   readonly stopped?: ReadonlyMap<number, ReadonlyMap<number, ReplicaTrouble>> | undefined;
+  /** Nodes whose replicas are replaced. They get none, even if they can be reached for a moment (default: none). */
+  readonly dead?: ReadonlySet<number>;
+  /** The nodes that must not get a group now, because a copy of it has failed lately, by group (default: none). */
+  readonly barred?: ReadonlyMap<number, ReadonlySet<number>> | undefined;
   /** The labels of the nodes, such as `zone=a` (default: none). */
   readonly labels?: ReadonlyMap<number, readonly string[]>;
   /** The memory of the nodes, as far as it is known (default: unlimited). */
@@ -65,7 +69,7 @@ export class PlacementRule {
     // oxlint-disable-next-line typescript/no-deprecated -- Callers of release 0.2 give it.
     const { topology, targets, reachable, labels, memory = new Map<number, NodeMemory>(), domains } = input;
     this.#input = input;
-    this.candidates = candidateNodes(topology, reachable);
+    this.candidates = candidateNodes(topology, reachable).filter((node) => input.dead?.has(node) !== true);
     this.stableCandidates = this.candidates.filter(
       (candidate) => input.provisional?.has(candidate) !== true && input.avoided?.has(candidate) !== true,
     );
@@ -115,9 +119,13 @@ export class PlacementRule {
     return group === METADATA_GROUP || shareOf(this.memory.withGroup(node, group)) <= fill;
   }
 
-  /** Whether a node is not a target voter of the group yet. It must also have dropped a replica that had stopped. */
+  /** Whether a node may become a target voter of the group. It must have dropped a replica that had stopped. */
   mayEnter(group: number, node: number): boolean {
-    return !this.votersOf(group).includes(node) && this.#input.stopped?.get(group)?.has(node) !== true;
+    const { stopped, barred, dead } = this.#input;
+    if (this.votersOf(group).includes(node) || dead?.has(node) === true) return false;
+    return (
+      stopped?.get(group)?.has(node) !== true && (barred?.get(group)?.has(node) !== true || this.votes(group, node))
+    );
   }
 
   /** Whether a move may be made only to even out counts or load. */

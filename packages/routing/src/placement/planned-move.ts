@@ -25,8 +25,10 @@ export interface ReplicaPlanInput extends PlacementInput {
 /**
  * Why a replica moves: its group has too few working replicas; its node leaves the cluster; its node is short of memory
  * or disk space; too many share a failure domain; its node holds more replicas than others, or takes more writes.
+ * `cancelled` takes back a move that has failed or must give way to a repair: `from` was to get the replica, and `to`
+ * keeps it.
  */
-export type MoveReason = 'repair' | 'removal' | 'memory' | 'spread' | 'even' | 'load';
+export type MoveReason = 'repair' | 'removal' | 'memory' | 'spread' | 'even' | 'load' | 'cancelled';
 
 /** A move, and why. */
 export interface PlannedMove extends ReplicaMove {

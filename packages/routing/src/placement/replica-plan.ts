@@ -21,6 +21,8 @@ const RELIEF_MIN = 0.1;
  * 5. moves that spread groups over failure domains
  * 6. moves that even out the numbers of replicas
  *
+ * Before that, it cancels the moves whose new replica has failed. A repair that finds no room cancels another kind of move.
+ *
  * A group gets at most one new replica; plan again when the moves are done. A group without a quorum or a leader is left
  * out. Draining, non-voting, undialable and unreachable nodes get nothing. Planning is deterministic, and converges to an
  * empty plan.
@@ -72,7 +74,9 @@ export class ReplicaPlan {
     const needed = this.#needed;
     const working = new Map(this.#able.map(({ group }) => [group, needed.workingVoters(group)]));
     const weakestFirst = this.#able.toSorted((a, b) => (working.get(a.group) ?? 0) - (working.get(b.group) ?? 0));
-    for (const target of weakestFirst) if (!needed.isWhole(target.group)) this.#serve(target);
+    for (const move of this.#able.flatMap((target) => needed.failure(target) ?? [])) this.#add(move.reason, move);
+    const retreats = this.#retreats();
+    for (const target of weakestFirst) if (!needed.isWhole(target.group)) this.#serve(target, retreats);
     if (scope !== 'members') this.#relieveAbove(FILL.required);
     for (const target of weakestFirst) if (needed.isWhole(target.group)) this.#serve(target);
     if (scope !== 'members') this.#relieveAbove(FILL.high);
@@ -96,14 +100,28 @@ export class ReplicaPlan {
     this.#atRest.delete(move.group);
   }
 
-  /** Plans the move that a group needs, if any. One that moves already takes no further room. */
-  #serve(target: GroupPlacement): void {
+  /** The cancellations that could make room for repairs. Those of removals come last. */
+  #retreats(): PlannedMove[] {
+    const isRemoval = ({ to }: PlannedMove): number => Number(this.#input.topology.nodes.get(to)?.state === 'draining');
+    return this.#able
+      .flatMap((target) => (this.moving.has(target.group) ? (this.#needed.retreat(target) ?? []) : []))
+      .toSorted((a, b) => isRemoval(a) - isRemoval(b));
+  }
+
+  /**
+   * Plans the move that a group needs, if any. One that moves already takes no further room.
+   *
+   * @param retreats If there is no room, it takes as many of these as it needs
+   */
+  #serve(target: GroupPlacement, retreats: PlannedMove[] = []): void {
     const isMoving = this.moving.has(target.group);
-    if (!isMoving && this.#room <= 0) return;
+    const lacking = isMoving ? 0 : Math.max(0, 1 - this.#room);
+    if (lacking > retreats.length) return;
     if (this.#moves.some(({ group }) => group === target.group)) return;
     const move = this.#needed.next(target);
     if (move === undefined) return;
-    if (!isMoving) this.#room--;
+    for (const retreat of retreats.splice(0, lacking)) this.#add(retreat.reason, retreat);
+    if (!isMoving) this.#room += lacking - 1;
     this.#add(move.reason, move);
   }
 
@@ -156,10 +174,10 @@ export class ReplicaPlan {
    * whether there was one.
    */
   #balanceCounts(): boolean {
-    const homes = this.#rule.stableCandidates;
+    const { candidates, stableCandidates } = this.#rule;
     const load = (node: number): number => this.#rule.groupsOf(node).size;
-    const emptiest = homes.toSorted((a, b) => load(a) - load(b) || a - b);
-    for (const from of homes.toSorted((a, b) => load(b) - load(a) || a - b)) {
+    const emptiest = stableCandidates.toSorted((a, b) => load(a) - load(b) || a - b);
+    for (const from of candidates.toSorted((a, b) => load(b) - load(a) || a - b)) {
       for (const to of emptiest) {
         if (load(from) - load(to) < 2) break;
         const group = this.#groupToMove(from, to);

@@ -88,6 +88,8 @@ export const FeatureLevel = {
   // Level 8 is release 0.8.0.
   /** Nodes report the disk space of all their replicas, the snapshots that they receive, and the copies that fail. */
   copyReports: 8,
+  /** Group 0 says whether moves are paused, and when a cordon ends. */
+  maintenance: 8,
 } as const;
 
 /** For the client, so that a page need not download the whole table. */

@@ -107,8 +107,17 @@ export interface NodeReport {
   readonly clusterLevel?: number | undefined;
   /** Nodes that keep the cluster from the next level, as this node sees it: they are not connected, or run an earlier release. */
   readonly levelHeldBackBy?: readonly number[] | undefined;
-  /** The nodes that must not lead. `reason` is `operator`, `slow-disk` or `freezes`. Missing before 0.7.0, like the next. */
-  readonly cordons?: readonly { readonly node: number; readonly reason: string }[] | undefined;
+  /** Whether an operator has paused all moves. Missing before 0.8.0, like the next. */
+  readonly movesPaused?: boolean | undefined;
+  /** The disk space of its log, its snapshots and the folders of its machines. */
+  readonly diskBytes?: number | undefined;
+  /**
+   * The nodes that must not lead. `reason` is `operator`, `slow-disk` or `freezes`. A cordon with a duration has its end,
+   * in ms since 1970. Missing before 0.7.0, like the next.
+   */
+  readonly cordons?:
+    | readonly { readonly node: number; readonly reason: string; readonly untilMs?: number }[]
+    | undefined;
   /** How long a node may be away before its replicas are replaced, if this node leads group 0 (ms); 0: they never are. */
   readonly replaceDeadAfterMs?: number | undefined;
   readonly groups: readonly GroupReport[];
@@ -117,6 +126,22 @@ export interface NodeReport {
   readonly otherGroups?: readonly OtherGroupReport[] | undefined;
   /** Moves in the whole cluster, as of `metadataIndex`. Missing in reports of the first release. */
   readonly moves?: readonly MoveReport[] | undefined;
+  /** Replicas that do not catch up, or were given up lately. Only the leader of group 0 has them, like the next. Since 0.8.0. */
+  readonly stuckReplicas?:
+    | readonly {
+        readonly group: number;
+        readonly node: number;
+        /** The time since its last progress, in ms. */
+        readonly forMs: number;
+        readonly error: string;
+        /** If it was given up: when the node may get the group again, in ms. Otherwise null. */
+        readonly retryInMs: number | null;
+      }[]
+    | undefined;
+  /** Servers that get no replicas for balance. `reason` is `failed-replicas`, or `outages`, which also costs the leaders. */
+  readonly probations?:
+    | readonly { readonly node: number; readonly reason: string; readonly endsInMs: number }[]
+    | undefined;
   /** Splits that have begun and not ended. Missing in reports of the first release. */
   readonly splits?: readonly { readonly group: number; readonly child: number }[] | undefined;
 }

@@ -222,6 +222,14 @@ export class ManualMoves {
     throw aborted(message, { outcome: 'unknown' });
   }
 
+  /** Resolves when this node knows of the change too, so that its next operation goes by it. */
+  async pause(isPaused: boolean, wait: WaitOptions): Promise<void> {
+    const { view, metadata } = this.#options;
+    checkLevel(view.state, FeatureLevel.maintenance, 'a pause of moves');
+    const { index } = await metadata.propose({ kind: 'pause', isPaused }, wait);
+    await this.#until(wait, (now) => now.index >= index);
+  }
+
   /** Commits an entry planned from `state`, and waits for newer metadata. Returns false if the plan was stale. */
   async #propose(entry: MetadataEntry, state: MetadataState, wait: WaitOptions): Promise<boolean> {
     let isApplied = true;

@@ -1,9 +1,9 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { aborted, check, checkOptions, invalidArgument, WHOLE } from '@flotilla/errors/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
-import { isSpiffeId, nodesInState } from '@flotilla/routing/internal';
+import { CORDON_DURATION, isSpiffeId, nodesInState } from '@flotilla/routing/internal';
 import { FeatureLevel } from '@flotilla/wire/internal';
-import { checkCordonLevel } from '../members/cordons.js';
+import { checkCordonLevel, type CordonCommand } from '../members/cordons.js';
 import { checkDrainLevel } from '../members/drain-changes.js';
 import { type AccessChange } from '../metadata/access-state.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
@@ -11,7 +11,7 @@ import type { MetadataView } from '../metadata/metadata-view.js';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { KnownLeaders } from '../leaders/known-leaders.js';
 import type { MemberDecisions } from '../members/member-decisions.js';
-import type { AddedMember, Member, Members, PinChange } from '../members/members.js';
+import type { AddedMember, CordonOptions, Member, Members, PinChange } from '../members/members.js';
 import { abortedByCaller } from '../../host/errors.js';
 import { waitUntil } from '../../host/async/waits.js';
 
@@ -71,19 +71,24 @@ export class MemberCommands implements Members {
     await this.#options.decisions.decide({ kind: 'keep', node }, options);
   }
 
-  cordon(node: number, options: WaitOptions = {}): Promise<void> {
-    return this.#changeCordon('cordon', node, options);
+  async cordon(node: number, options: CordonOptions = {}): Promise<void> {
+    checkOptions(options, { durationMs: CORDON_DURATION });
+    const { durationMs, ...wait } = options;
+    await this.#changeCordon(
+      durationMs === undefined ? { kind: 'cordon', node } : { kind: 'timed-cordon', node, durationMs },
+      wait,
+    );
   }
 
   uncordon(node: number, options: WaitOptions = {}): Promise<void> {
-    return this.#changeCordon('uncordon', node, options);
+    return this.#changeCordon({ kind: 'uncordon', node }, options);
   }
 
-  async #changeCordon(kind: 'cordon' | 'uncordon', node: number, options: WaitOptions): Promise<void> {
-    check('node', node, WHOLE);
+  async #changeCordon(command: CordonCommand, options: WaitOptions): Promise<void> {
+    check('node', command.node, WHOLE);
     // A leader of an earlier release would not know the command.
-    checkCordonLevel(this.#options.view.state);
-    await this.#options.decisions.decide({ kind, node }, options);
+    checkCordonLevel(this.#options.view.state, command);
+    await this.#options.decisions.decide(command, options);
   }
 
   async pin(node: number, { add = [], remove = [] }: PinChange, options: WaitOptions = {}): Promise<void> {

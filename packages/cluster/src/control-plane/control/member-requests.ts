@@ -115,6 +115,8 @@ export type MemberCommand =
   /** Keeps a node from leading. Needs cluster level 7, like the next. */
   | { readonly kind: 'cordon'; readonly node: number }
   | { readonly kind: 'uncordon'; readonly node: number }
+  /** A cordon that ends by itself, and keeps the node from being replaced until then. Needs cluster level 8. */
+  | { readonly kind: 'timed-cordon'; readonly node: number; readonly durationMs: number }
   | {
       readonly kind: 'pin';
       readonly node: number;
@@ -149,6 +151,7 @@ export const MEMBER_COMMAND: LeaderRequest<MemberCommand, MemberDecision> = {
     keep: [4, NODE],
     cordon: [5, NODE],
     uncordon: [6, NODE],
+    'timed-cordon': [7, merge(NODE, struct({ durationMs: varint }))],
   }),
   answer: struct({ node: varint, index: varint }),
 };

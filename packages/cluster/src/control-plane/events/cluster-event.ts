@@ -111,6 +111,10 @@ type RebalancerEvent =
    * A sweep moved replicas, or had another outcome than the previous one. `remark` explains missing or delayed moves.
    */
   | { readonly name: 'rebalancer.swept'; readonly outcome: string; readonly moves: number; readonly remark: string }
+  /** An operator has paused all moves, also repairs. */
+  | { readonly name: 'rebalancer.paused' }
+  /** An operator has ended the pause of moves. */
+  | { readonly name: 'rebalancer.resumed' }
   /** A move of a replica was decided. */
   | {
       readonly name: 'rebalancer.move';

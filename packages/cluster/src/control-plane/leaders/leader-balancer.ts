@@ -16,7 +16,7 @@ export interface LeaderBalancerOptions {
   readonly electionTimeoutMs: number;
   readonly metadata: MetadataAuthority;
   readonly leaders: Pick<KnownLeaders, 'leaderOf'>;
-  /** Whether a node, this one included, is alive and not about to stop. */
+  /** Whether a node, this one included, is alive, is not about to stop, and does not come and go. */
   readonly mayLead: (node: number) => boolean;
   readonly commands: Pick<ReplicaCommands, 'transferLeadership'>;
   readonly thresholds: LoadThresholds;
@@ -53,6 +53,7 @@ export class LeaderBalancer {
   /** Until when a group keeps a leader that it got by load. */
   readonly #cooldownUntilMs = new Map<number, number>();
   #loads: ReadonlyMap<number, number> = new Map();
+  #pinned: ReadonlyMap<number, number> = new Map();
   /** Whether a plan has yet to find that these loads need no transfer. */
   #hasNewLoads = false;
   /** The transfers by load that are planned, and have not begun. */
@@ -73,6 +74,11 @@ export class LeaderBalancer {
   weigh(loads: ReadonlyMap<number, number>): void {
     this.#loads = loads;
     this.#hasNewLoads = true;
+  }
+
+  /** Takes the leaders that some groups should have, whatever that does to the balance. */
+  pin(leaders: ReadonlyMap<number, number>): void {
+    this.#pinned = leaders;
   }
 
   reconcile(pass: Pass): void {
@@ -100,7 +106,7 @@ export class LeaderBalancer {
     this.#start(pass, this.#planOwnHandover(eligible));
     if (preference?.learnLabels(pass, eligible) === false) return;
     for (const group of this.#transferring.keys()) preference?.moved(group);
-    const groups = preference?.narrow(this.#groups(), eligible, pass.nowMs) ?? this.#groups();
+    const groups = preference?.narrow(this.#groups(eligible), eligible, pass.nowMs) ?? this.#groups(eligible);
     this.#start(pass, this.#plan(groups, eligible));
   }
 
@@ -163,13 +169,13 @@ export class LeaderBalancer {
     return transfers;
   }
 
-  #groups(): LedGroup[] {
-    const { state } = this.#options.metadata;
-    return dataGroups(state).map((group) => ({
-      group,
-      leader: this.#options.leaders.leaderOf(group) ?? 0,
-      voters: stayingVoters(state, group),
-    }));
+  #groups(eligible: ReadonlySet<number>): LedGroup[] {
+    const { metadata, leaders } = this.#options;
+    return dataGroups(metadata.state).map((group) => {
+      const voters = stayingVoters(metadata.state, group);
+      const pinned = voters.filter((voter) => voter === this.#pinned.get(group) && eligible.has(voter));
+      return { group, leader: leaders.leaderOf(group) ?? 0, voters: pinned.length > 0 ? pinned : voters };
+    });
   }
 
   #eligible(): Set<number> {

@@ -1,6 +1,7 @@
 import { METADATA_GROUP } from '@flotilla/routing';
 import { delay } from '@flotilla/runtime';
 import type { ControlContext } from '../control/control-context.js';
+import type { SteadyPresence } from '../progress/steady-presence.js';
 import type { TrailingVoters } from '../progress/trailing-voters.js';
 import type { LeaderPreference } from './leader-preference.js';
 
@@ -12,6 +13,7 @@ export interface Handover {
 }
 
 interface HandoverOptions extends Pick<ControlContext, 'runtime' | 'config' | 'groups' | 'peers' | 'view'> {
+  readonly presence: Pick<SteadyPresence, 'unsteady'>;
   readonly trailing: TrailingVoters;
   /** Undefined: any voter may lead. */
   readonly preference: LeaderPreference | undefined;
@@ -108,11 +110,11 @@ export class LeadershipHandover {
   }
 
   /**
-   * The voter to ask next: one that keeps up with the log, then one that is not cordoned, then the most preferred, then the one with the fewest groups
-   * given to it. Undefined if there is none, or no quorum.
+   * The voter to ask next: one that keeps up with the log, then one that is steady and not cordoned, then the
+   * most preferred, then the one with the fewest groups given to it. Undefined if there is none, or no quorum.
    */
   #successor(group: number): number | undefined {
-    const { groups, peers, view, trailing, preference } = this.#options;
+    const { groups, peers, view, trailing, preference, presence } = this.#options;
     const voters = groups.status(group).members;
     const alive = voters.filter((node) => node !== peers.nodeId && peers.isAlive(node));
     // This node still votes. Without a quorum no election can succeed, and waiting would only delay the stop.
@@ -122,7 +124,8 @@ export class LeadershipHandover {
     const behind = new Set(trailing.of(group)?.map(({ node }) => node));
     const current = unasked.filter((node) => progress?.get(node)?.state === 'replicate' && !behind.has(node));
     const ready = current.length > 0 ? current : unasked;
-    const allowed = ready.filter((node) => !view.state.cordons.has(node));
+    const unsteady = presence.unsteady();
+    const allowed = ready.filter((node) => !view.state.cordons.has(node) && !unsteady.has(node));
     const able = allowed.length > 0 ? allowed : ready;
     const given = (node: number): number => this.#given.get(node) ?? 0;
     return (preference?.best(able) ?? able).toSorted((a, b) => given(a) - given(b))[0];

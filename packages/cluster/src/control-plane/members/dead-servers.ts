@@ -61,6 +61,7 @@ export class DeadServers {
     return nodesInState(state.topology, 'joining', 'active', 'draining')
       .filter(({ id, voter }) => voter && !peers.isAlive(id) && !peers.isReachable(id) && seenAtMs(id) <= latestMs)
       .map(({ id }) => id)
+      .filter((node) => !state.cordonEnds.has(node))
       .filter((node) => ![...state.targets.keys()].some((group) => belongsTo(state, group, node)))
       .toSorted((a, b) => seenAtMs(a) - seenAtMs(b))[0];
   }

@@ -8,6 +8,7 @@ import { quorumLost, unsafeChange } from '../metadata/cluster-errors.js';
 import { isStalePlan } from '../metadata/metadata-changes.js';
 import type { MetadataEntry } from '../metadata/metadata-entry.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
+import { checkNotPaused } from '../placement/move-pause.js';
 import { isMajority, placementInput } from '../placement/placement-plan.js';
 import { beforeDrain, type DecidingLeader, reachableNodes } from './drain-changes.js';
 import { firstTargets } from './gradual-departure.js';
@@ -41,6 +42,8 @@ export async function decideDeparture(
     if (present === 'draining' && replacement === 0) return done;
     const before = present === 'draining' ? beforeDrain(state, node, replacement) : state;
     if (before === undefined) return done;
+    if ([...state.targets.values()].some(({ voters }) => voters.includes(node)))
+      checkNotPaused(state, 'node', `node ${node} cannot leave`);
     if (facts === undefined) return departAtFirstLevel(node, replacement, leader, wait);
     try {
       const input = {

@@ -1,5 +1,6 @@
 import { invalidArgument } from '@flotilla/errors/internal';
 import { type GroupTarget, planReturn } from '@flotilla/routing/internal';
+import type { Runtime } from '@flotilla/runtime';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { MemberDecision } from '../control/member-requests.js';
@@ -12,6 +13,7 @@ import { withTargets } from './gradual-departure.js';
 
 /** The dependencies of group 0's leader for decisions about members. */
 export interface DecidingLeader {
+  readonly runtime: Runtime;
   readonly metadata: MetadataGroup;
   readonly peers: Peers;
   /** Asks the nodes for their labels and memory. */

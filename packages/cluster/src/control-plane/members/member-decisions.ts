@@ -26,7 +26,8 @@ export class MemberDecisions {
     const leader = this.#leader;
     if (command.kind === 'remove' || command.kind === 'replace') return decideDeparture(command, leader, wait);
     if (command.kind === 'keep') return cancelRemoval(command.node, leader, wait);
-    if (command.kind === 'cordon' || command.kind === 'uncordon') return decideCordon(command, leader.metadata, wait);
+    if (command.kind === 'cordon' || command.kind === 'timed-cordon' || command.kind === 'uncordon')
+      return decideCordon(command, leader, wait);
     const change: TopologyChange = command.kind === 'add' ? { kind: 'reserve', node: command.node } : command;
     return leader.metadata.proposeAsLeader({ kind: 'topology', change }, wait);
   }

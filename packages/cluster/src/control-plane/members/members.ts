@@ -15,6 +15,15 @@ export interface Member {
   readonly cordon?: CordonReason;
 }
 
+/** Options for `cordon`. */
+export interface CordonOptions extends WaitOptions {
+  /**
+   * Ends the cordon after this time, from 1 second to 7 days. Until then the server is not replaced, even if it is down
+   * (default: no end, and no such protection).
+   */
+  readonly durationMs?: number | undefined;
+}
+
 /** The settings with which a new node joins. */
 export interface AddedMember {
   /** Pass it to the node as its `nodeId`. */
@@ -59,9 +68,9 @@ export interface Members {
   /**
    * Keeps a server from leading, as before maintenance, and resolves when that is decided. Its groups then get other
    * leaders, and it keeps its replicas. Rejects with InvalidArgument unless the cordoned servers stay a minority, and with
-   * IncompatibleVersion below cluster level 7.
+   * IncompatibleVersion below cluster level 7, or 8 with a duration.
    */
-  cordon(node: number, options?: WaitOptions): Promise<void>;
+  cordon(node: number, options?: CordonOptions): Promise<void>;
   /** Lets a server lead again. One that is still slow is cordoned anew. */
   uncordon(node: number, options?: WaitOptions): Promise<void>;
   /**

@@ -121,7 +121,8 @@ export class StrayRemoval {
   /** The running node that has taken over from a stray; undefined while the stray has to stay. */
   #successorOf(node: number, { addresses }: Stray): number | undefined {
     const { metadata, peers, config } = this.#context;
-    const { topology } = metadata.state;
+    const { topology, cordonEnds } = metadata.state;
+    if (cordonEnds.has(node)) return undefined;
     const info = topology.nodes.get(node);
     const owner = info === undefined ? undefined : ownerOf(topology, info, addresses);
     if (owner === undefined || !peers.isAlive(owner) || peers.isAlive(node) || peers.isReachable(node))

@@ -56,7 +56,10 @@ function applied(state: MetadataState, entry: MetadataEntry, position: LogPositi
       return { state: applyDeparture(state, entry), result: APPLIED };
     case 'gradual-departure':
       return { state: applyGradualDeparture(state, entry), result: APPLIED };
+    case 'pause':
+      return { state: announced({ ...state, movesPaused: entry.isPaused }), result: APPLIED };
     case 'cordon':
+    case 'timed-cordon':
       return { state: announced(applyCordon(state, entry)), result: APPLIED };
     case 'placement':
       return { state: applyPlacement(state, entry), result: APPLIED };

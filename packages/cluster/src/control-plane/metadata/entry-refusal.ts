@@ -29,6 +29,7 @@ export function entryRefusal(entry: MetadataEntry): FlotillaError | undefined {
     case 'cordon':
     case 'departure':
     case 'gradual-departure':
+    case 'pause':
     case 'placement':
     case 'repair-begin':
     case 'repair-end':
@@ -36,6 +37,7 @@ export function entryRefusal(entry: MetadataEntry): FlotillaError | undefined {
     case 'split-keyspaces':
     case 'split-route':
     case 'split-end':
+    case 'timed-cordon':
     case 'found':
     case 'epoch-bump':
     case 'user':

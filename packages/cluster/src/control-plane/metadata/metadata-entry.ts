@@ -1,4 +1,15 @@
-import { blob, type Codec, decode, encode, list, optional, struct, union, varint } from '@flotilla/bytes/internal';
+import {
+  blob,
+  type Codec,
+  decode,
+  encode,
+  flag,
+  list,
+  optional,
+  struct,
+  union,
+  varint,
+} from '@flotilla/bytes/internal';
 import { malformed, unsupportedVersion } from '@flotilla/errors/internal';
 import type { AdmissionRequest, ClusterTopology, KeyspaceRange, RoutingTable } from '@flotilla/routing';
 import { type GroupTarget, KEYSPACE_RANGE } from '@flotilla/routing/internal';
@@ -95,6 +106,10 @@ export type MetadataEntry =
       readonly reason: CordonReason | undefined;
       readonly topologyVersion: number;
     }
+  /** An operator's cordon that ends at this time, in ms since 1970. Needs cluster level 8, like the next. */
+  | { readonly kind: 'timed-cordon'; readonly node: number; readonly untilMs: number; readonly topologyVersion: number }
+  /** Keeps the rebalancer from starting moves and splits, or lets it go on. */
+  | { readonly kind: 'pause'; readonly isPaused: boolean }
   /**
    * Sets new targets for groups. The leader of group 0 planned them at these versions; replicas only check that the
    * versions are still current. Needs cluster level 2.
@@ -129,7 +144,7 @@ export type MetadataEntry =
   | { readonly kind: 'user'; readonly command: Uint8Array };
 
 /** An entry's format version is the cluster level that it needs. Earlier releases see by it that they are too old. */
-const VERSION = 7;
+const VERSION = 8;
 
 /**
  * A level is stored as the report of a group that cannot exist. Releases of level 1 ignore such a report, so a replica
@@ -166,6 +181,8 @@ const STORED_ENTRY = union('kind', {
   backup: [18, { wallClockMs: varint }],
   'gradual-departure': [19, { node: varint, replacement: varint, topologyVersion: varint, targets: TARGETS }],
   cordon: [20, { node: varint, reason: optional(CORDON_REASON), topologyVersion: varint }],
+  'timed-cordon': [23, { node: varint, untilMs: varint, topologyVersion: varint }],
+  pause: [24, { isPaused: flag }],
 });
 
 const ENTRY: Codec<MetadataEntry> = {
@@ -198,6 +215,7 @@ export function decodeMetadataEntry(bytes: Uint8Array): MetadataEntry {
 }
 
 function versionOf(entry: MetadataEntry): number {
+  if (entry.kind === 'timed-cordon' || entry.kind === 'pause') return 8;
   if (entry.kind === 'gradual-departure' || entry.kind === 'cordon' || entry.kind === 'split-keyspaces') return 7;
   if (entry.kind === 'backup') return 6;
   if (entry.kind === 'access' && isSpiffeChange(entry.change)) return 5;

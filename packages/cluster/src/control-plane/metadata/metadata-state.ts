@@ -4,6 +4,7 @@ import {
   decode,
   embedded,
   encode,
+  flag,
   hex,
   list,
   mapOf,
@@ -107,6 +108,10 @@ export interface MetadataState {
   readonly lastBackupMs?: number;
   /** The nodes that lead no group if another voter can. */
   readonly cordons: ReadonlyMap<number, CordonReason>;
+  /** When an operator's cordon ends, in ms since 1970, by node. Until then the node is not replaced. */
+  readonly cordonEnds: ReadonlyMap<number, number>;
+  /** Whether the rebalancer must not start moves and splits. */
+  readonly movesPaused: boolean;
   /** The node that should take the replicas of a draining node, by draining node. */
   readonly replacements: ReadonlyMap<number, number>;
 }
@@ -127,6 +132,8 @@ export const EMPTY_METADATA: MetadataState = {
   access: EMPTY_ACCESS,
   spiffeIds: new Map(),
   cordons: new Map(),
+  cordonEnds: new Map(),
+  movesPaused: false,
   replacements: new Map(),
 };
 
@@ -146,7 +153,9 @@ const FIFTH_VERSION = 5;
 /** Version 5, with the time of the last backup before the access state. It is written only after a backup. */
 const SIXTH_VERSION = 6;
 /** Version 6, with `SEVENTH_FIELDS` before the access state. It is written only if version 6 has no room for the state. */
-const VERSION = 7;
+const SEVENTH_VERSION = 7;
+/** Version 7, with `EIGHTH_FIELDS` before the access state. It is written only while one of them is in use. */
+const VERSION = 8;
 
 export const CLUSTER_ID: Codec<string> = hex(16);
 export const TOPOLOGY: Codec<ClusterTopology> = embedded(encodeTopology, decodeTopology);
@@ -178,6 +187,11 @@ const SEVENTH_FIELDS = struct<Pick<MetadataState, 'cordons' | 'replacements'>>({
   replacements: mapOf(varint, varint),
 });
 
+const EIGHTH_FIELDS = struct<Pick<MetadataState, 'cordonEnds' | 'movesPaused'>>({
+  cordonEnds: mapOf(varint, varint),
+  movesPaused: flag,
+});
+
 const IDS_OF_NODES = mapOf(varint, SPIFFE_IDS);
 
 const STATE: Codec<MetadataState> = {
@@ -189,7 +203,8 @@ const STATE: Codec<MetadataState> = {
     if (version >= THIRD_VERSION) GROUP_REPAIRS.write(writer, state.repairs);
     if (version >= FIFTH_VERSION) IDS_OF_NODES.write(writer, state.spiffeIds);
     if (version >= SIXTH_VERSION) writer.varint(state.lastBackupMs ?? 0);
-    if (version >= VERSION) SEVENTH_FIELDS.write(writer, state);
+    if (version >= SEVENTH_VERSION) SEVENTH_FIELDS.write(writer, state);
+    if (version >= VERSION) EIGHTH_FIELDS.write(writer, state);
     if (version >= FOURTH_VERSION) ACCESS_STATE.write(writer, state.access);
   },
   read: (reader) => {
@@ -203,7 +218,8 @@ const STATE: Codec<MetadataState> = {
       repairs: version >= THIRD_VERSION ? GROUP_REPAIRS.read(reader) : [],
       ...(version >= FIFTH_VERSION && { spiffeIds: IDS_OF_NODES.read(reader) }),
       ...(version >= SIXTH_VERSION && lastBackupOf(reader.varint(), version)),
-      ...(version >= VERSION && SEVENTH_FIELDS.read(reader)),
+      ...(version >= SEVENTH_VERSION && SEVENTH_FIELDS.read(reader)),
+      ...(version >= VERSION && EIGHTH_FIELDS.read(reader)),
       access: version >= FOURTH_VERSION ? ACCESS_STATE.read(reader) : EMPTY_ACCESS,
     };
   },
@@ -224,7 +240,8 @@ function lastBackupOf(timeMs: number, version: number): Pick<MetadataState, 'las
 
 function versionOf(state: MetadataState): number {
   const { level, splits, repairs, access, spiffeIds, lastBackupMs } = state;
-  if (state.cordons.size > 0 || state.replacements.size > 0) return VERSION;
+  if (state.cordonEnds.size > 0 || state.movesPaused) return VERSION;
+  if (state.cordons.size > 0 || state.replacements.size > 0) return SEVENTH_VERSION;
   if (lastBackupMs !== undefined) return SIXTH_VERSION;
   if (spiffeIds.size > 0 || hasRevokedIds(access)) return FIFTH_VERSION;
   if (!isEmptyAccess(access)) return FOURTH_VERSION;

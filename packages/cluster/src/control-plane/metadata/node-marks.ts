@@ -3,10 +3,18 @@ import type { MetadataEntry } from './metadata-entry.js';
 import type { MetadataState } from './metadata-state.js';
 
 /** @throws {FlotillaError} InvalidArgument for an unknown node, or if the decision is stale */
-export function applyCordon(state: MetadataState, entry: MetadataEntry & { readonly kind: 'cordon' }): MetadataState {
+export function applyCordon(
+  state: MetadataState,
+  entry: MetadataEntry & { readonly kind: 'cordon' | 'timed-cordon' },
+): MetadataState {
   const { id } = memberOf(state.topology, entry.node);
   checkVersion('topologyVersion', state.topology, entry.topologyVersion);
-  return { ...state, cordons: withMark(state.cordons, id, entry.reason) };
+  const [reason, untilMs] = entry.kind === 'cordon' ? [entry.reason] : (['operator', entry.untilMs] as const);
+  return {
+    ...state,
+    cordons: withMark(state.cordons, id, reason),
+    cordonEnds: withMark(state.cordonEnds, id, untilMs),
+  };
 }
 
 /** @throws {FlotillaError} as `applyDeparture` */
@@ -21,12 +29,13 @@ export function applyGradualDeparture(
 
 /** A cordon ends with its node, and a replacement with the drain that it was named for. */
 export function withoutStaleMarks(state: MetadataState): MetadataState {
-  const { topology, cordons, replacements } = state;
+  const { topology, cordons, cordonEnds, replacements } = state;
   if (cordons.size === 0 && replacements.size === 0) return state;
   const stateOf = (node: number): string | undefined => topology.nodes.get(node)?.state;
   return {
     ...state,
     cordons: new Map([...cordons].filter(([node]) => stateOf(node) !== 'decommissioned')),
+    cordonEnds: new Map([...cordonEnds].filter(([node]) => stateOf(node) !== 'decommissioned')),
     replacements: new Map([...replacements].filter(([node]) => stateOf(node) === 'draining')),
   };
 }

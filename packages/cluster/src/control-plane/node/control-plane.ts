@@ -16,15 +16,17 @@ import { LeaderBalancer } from '../leaders/leader-balancer.js';
 import { LeaderPreference } from '../leaders/leader-preference.js';
 import { type Handover, LeadershipHandover } from '../leaders/leadership-handover.js';
 import { SlowServers } from '../rebalancer/slow-servers.js';
-import { reportCordons } from '../members/cordons.js';
+import { endCordons, reportCordons } from '../members/cordons.js';
 import { DeadServers } from '../members/dead-servers.js';
 import { FullMembers } from '../members/full-members.js';
 import { raiseClusterLevel } from '../members/level-raising.js';
 import { MemberDecisions } from '../members/member-decisions.js';
+import { reportPauses } from '../placement/move-pause.js';
 import { registerNode, type Registration } from '../members/registration.js';
 import { StrayRemoval } from '../members/stray-removal.js';
 import type { MetadataStateMachine } from '../metadata/metadata-state-machine.js';
 import { StartCatchUp } from '../progress/start-catch-up.js';
+import { SteadyPresence } from '../progress/steady-presence.js';
 import { TrailingVoters } from '../progress/trailing-voters.js';
 import { reportMemberships } from '../placement/membership-reports.js';
 import { PlacementDriver } from '../placement/placement-driver.js';
@@ -42,7 +44,7 @@ import { SplitDriver } from '../split/split-driver.js';
 /** Options for a `ControlPlane`. */
 export interface ControlPlaneOptions
   extends
-    Omit<RebalancerOptions, 'metadata' | 'leaders' | 'strays' | 'balancer' | 'measured' | 'copyErrors'>,
+    Omit<RebalancerOptions, 'metadata' | 'leaders' | 'strays' | 'balancer' | 'measured' | 'copyErrors' | 'presence'>,
     Registration {
   /** Whether `restore` or `recover` wrote this node's storage. */
   readonly isRestored: boolean;
@@ -70,6 +72,7 @@ export class ControlPlane implements GroupObserver {
   readonly #preference: LeaderPreference | undefined;
   readonly #leadership: MetadataLeadership;
   readonly #copyErrors: CopyErrors;
+  readonly #presence: SteadyPresence;
   readonly #steps: readonly Step[];
   #handingOver = false;
 
@@ -88,9 +91,10 @@ export class ControlPlane implements GroupObserver {
     const metadata = new MetadataGroup({ ...options, leadership, leaders });
     const commands = new ReplicaCommands(options);
     const copyErrors = new CopyErrors(runtime);
-    const context = { ...options, metadata, leaders, commands, copyErrors };
+    const presence = new SteadyPresence(options);
+    const context = { ...options, metadata, leaders, commands, copyErrors, presence };
 
-    const placement = new PlacementDriver(context);
+    const placement = new PlacementDriver({ ...context, openFailed: copyErrors.note.bind(copyErrors) });
     const preference = leaderPreferenceOf(options);
     const balancer = new LeaderBalancer({
       ...context,
@@ -98,7 +102,7 @@ export class ControlPlane implements GroupObserver {
       electionTimeoutMs: config.electionTimeoutMs,
       thresholds: loadThresholdsOf(config),
       preference,
-      mayLead: (node) => (node === nodeId ? !this.#handingOver : peers.isAlive(node)),
+      mayLead: (node) => (node === nodeId ? !this.#handingOver : peers.isAlive(node) && !presence.unsteady().has(node)),
     });
     const decisions = new MemberDecisions({
       ...context,
@@ -118,7 +122,12 @@ export class ControlPlane implements GroupObserver {
       // If this fails, the next sweep decides again.
       metadata.propose({ kind: 'cordon', ...change, topologyVersion: state.topology.version }).catch(() => undefined);
     };
-    const rebalancer = new Rebalancer({ ...context, balancer: { weigh }, strays: () => strays, measured });
+    const rebalancer = new Rebalancer({
+      ...context,
+      balancer: { weigh, pin: balancer.pin.bind(balancer) },
+      strays: () => strays,
+      measured,
+    });
     const splits = new SplitDriver(context);
     const repairs = new GroupRebuilder(context);
     this.catchUp = new StartCatchUp(options);
@@ -131,10 +140,12 @@ export class ControlPlane implements GroupObserver {
       reportMemberships(context),
       demoteVoters(context),
       reportCordons(options.onEvent),
+      reportPauses(options.onEvent),
       (pass) => splits.reconcile(pass),
       (pass) => repairs.reconcile(pass),
       (pass) => this.catchUp.reconcile(pass),
       (pass) => this.trailing.reconcile(pass),
+      (pass) => presence.reconcile(pass),
       (pass) => this.deadServers.reconcile(pass),
       // On the leader of group 0
       (pass) => leadership.reconcile(pass),
@@ -142,12 +153,14 @@ export class ControlPlane implements GroupObserver {
       (pass) => balancer.reconcile(pass),
       (pass) => rebalancer.reconcile(pass),
       (pass) => strays.reconcile(pass),
+      endCordons(context),
       raiseClusterLevel(context, options.isRestored),
     ];
     this.#options = options;
     this.#preference = preference;
     this.#leadership = leadership;
     this.#copyErrors = copyErrors;
+    this.#presence = presence;
     this.loop = loop;
     this.leaders = leaders;
     this.metadata = metadata;
@@ -168,6 +181,7 @@ export class ControlPlane implements GroupObserver {
     const handover = new LeadershipHandover({
       ...this.#options,
       trailing: this.trailing,
+      presence: this.#presence,
       preference: this.#preference,
     });
     this.#handingOver = true;

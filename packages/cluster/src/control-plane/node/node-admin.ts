@@ -85,6 +85,21 @@ export abstract class NodeAdmin extends NodeGroups {
   }
 
   /**
+   * Keeps the rebalancer from starting moves and splits, also repairs, until `resumeMoves`. Those under way go on.
+   * Rejects as `rebalance` does, with IncompatibleVersion below cluster level 8.
+   */
+  async pauseMoves(options: WaitOptions = {}): Promise<void> {
+    checkChange('pauseMoves', options);
+    return this.#lifecycle.requireMember().admin.moves.pause(true, options);
+  }
+
+  /** Ends the pause of moves, if there is one. Rejects as `pauseMoves` does. */
+  async resumeMoves(options: WaitOptions = {}): Promise<void> {
+    checkChange('resumeMoves', options);
+    return this.#lifecycle.requireMember().admin.moves.pause(false, options);
+  }
+
+  /**
    * Splits vShards off into a new group on the same voters; resolves when the split has ended. Rejects with
    * InvalidArgument, also while clients of release 0.1 are in use, with NotReady while the group moves or splits,
    * or as `rebalance` does.

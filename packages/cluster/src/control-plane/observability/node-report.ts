@@ -49,7 +49,12 @@ export function nodeStatusOf(node: NodeLifecycle): NodeStatus {
     replicationFactor: metadata.replicationFactor,
     clusterLevel: metadata.level,
     levelHeldBackBy: member?.levelHeldBackBy() ?? [],
-    cordons: [...metadata.cordons].map(([id, reason]) => ({ node: id, reason })),
+    cordons: [...metadata.cordons].map(([id, reason]) => {
+      const untilMs = metadata.cordonEnds.get(id);
+      return { node: id, reason, ...(untilMs !== undefined && { untilMs }) };
+    }),
+    movesPaused: metadata.movesPaused,
+    diskBytes: member?.control.rebalancer.diskBytes() ?? 0,
     replaceDeadAfterMs: config.rebalanceIntervalMs === 0 ? 0 : config.replaceDeadAfterMs,
     groups: groups.map((status) => {
       const trailing = member?.control.trailing.of(status.group);
@@ -63,6 +68,7 @@ export function nodeStatusOf(node: NodeLifecycle): NodeStatus {
     peers: peerReports(node),
     otherGroups: otherGroupReports(node, groups),
     moves: moveReports(metadata),
+    ...member?.control.rebalancer.troubles(),
     splits: metadata.splits.map(({ parent, child }) => ({ group: parent, child })),
   };
 }

@@ -44,6 +44,7 @@ test('a wake while two groups are busy repeats the actions of each only once', a
     metadata: { state, acting: true, propose: () => Promise.reject(new Error('nothing is proposed')) },
     leaders: { leaderOf: () => 1, learnLeader: () => undefined },
     peers: { isReachable: () => true },
+    openFailed: () => undefined,
     commands: {
       openReplica: () => Promise.resolve(),
       changeMembership: async (_leader, { group }) => {
@@ -77,6 +78,7 @@ test.each([
     },
     leaders: { leaderOf, learnLeader: () => undefined },
     peers: { isReachable: () => true },
+    openFailed: () => undefined,
     commands: {
       openReplica: () => Promise.resolve(),
       changeMembership: async (_leader, { group }) => {
@@ -101,6 +103,7 @@ test('a retry does not plan all groups again while the metadata is unchanged', a
     metadata: { state, acting: true, propose: () => Promise.reject(new Error('nothing is proposed')) },
     leaders: { leaderOf: () => 1, learnLeader: () => undefined },
     peers: { isReachable: () => true },
+    openFailed: () => undefined,
     commands: { openReplica: () => Promise.resolve(), changeMembership },
   });
   new ReconcileLoop(world.createRuntime()).run([(pass) => driver.reconcile(pass)], new AbortController().signal);

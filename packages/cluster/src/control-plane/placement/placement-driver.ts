@@ -15,6 +15,8 @@ export interface PlacementDriverOptions {
   readonly leaders: Pick<LeaderFinder, 'leaderOf' | 'learnLeader'>;
   readonly peers: Pick<Peers, 'isReachable'>;
   readonly commands: Pick<ReplicaCommands, 'openReplica' | 'changeMembership'>;
+  /** Called when a node could not open its new replica. */
+  readonly openFailed: (group: number, node: number, error: unknown) => void;
 }
 
 /** Delay before a failed or paced move is tried again (ms). */
@@ -112,7 +114,12 @@ export class PlacementDriver {
     if (actual === undefined || leader === undefined) throw leaderUnknown(group);
     const { incarnation, voters, learners } = actual;
     if (action.kind === 'open' || (action.kind === 'add-learner' && action.open)) {
-      await commands.openReplica(node, { group, incarnation, voters, learners, metadataIndex: state.index });
+      try {
+        await commands.openReplica(node, { group, incarnation, voters, learners, metadataIndex: state.index });
+      } catch (error) {
+        this.#options.openFailed(group, node, error);
+        throw error;
+      }
       this.#opened.add(replicaKey(group, incarnation, node));
     }
     if (action.kind === 'open') return;

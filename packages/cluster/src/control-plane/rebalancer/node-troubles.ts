@@ -1,14 +1,8 @@
-import type { ReplicaTrouble } from '@flotilla/routing';
-import { backoffMs } from '@flotilla/runtime/internal';
-import type { StoppedReplica } from '../../host/healing/replica-healing.js';
+import type { SteadyPresence } from '../progress/steady-presence.js';
 import type { NodeLoad } from './node-load.js';
 
-/** A replica that its own node has not brought back within this time is replaced (ms). */
-const HEALING_MS = 60_000;
 /** An unreachable node is not an obstacle if it loses its replicas within this time anyway (ms). */
 const SOON_MS = 60_000;
-/** How long a node on which a replica has failed gets none for balance. It doubles each time that happens again. */
-const PROBATION = { firstMs: 600_000, maxMs: 86_400_000 };
 
 /** Options for `NodeTroubles`. */
 export interface NodeTroublesOptions {
@@ -16,9 +10,11 @@ export interface NodeTroublesOptions {
   readonly replaceDeadAfterMs: number;
   /** Moves to a node are planned anew after it was missed for this long (ms). */
   readonly absentAfterMs: number;
+  /** What this node has seen between the sweeps (default: nothing). */
+  readonly presence?: Pick<SteadyPresence, 'awaySinceMs' | 'unsteady'> | undefined;
 }
 
-/** What is wrong with the nodes and their replicas, at one sweep. */
+/** What is wrong with the nodes, at one sweep. */
 export interface Troubles {
   /** Nodes whose replicas must be replaced. */
   readonly dead: ReadonlySet<number>;
@@ -28,21 +24,20 @@ export interface Troubles {
   readonly absent: ReadonlySet<number>;
   /** Nodes that count as away because their disk takes no writes. */
   readonly unwritable: ReadonlySet<number>;
-  /** Nodes that have a stopped replica, or on which one has failed lately. */
-  readonly unreliable: ReadonlySet<number>;
-  readonly stopped: ReadonlyMap<number, ReadonlyMap<number, ReplicaTrouble>>;
+  /** Nodes that come and go. */
+  readonly unsteady: ReadonlySet<number>;
 }
 
-/** Follows, from sweep to sweep, which nodes are away and whose replicas stop. */
+/** Follows, from sweep to sweep, which nodes are away. */
 export class NodeTroubles {
   readonly #options: NodeTroublesOptions;
-  /** When any member last heard from each node, or when the node was first missed. */
-  readonly #heardAtMs = new Map<number, number>();
-  /** When each node that is away was first missed. */
+  /** Since when no member has heard from each node that is away. */
+  readonly #silentSinceMs = new Map<number, number>();
+  /** When each node that does not answer was first missed. */
   readonly #missedAtMs = new Map<number, number>();
   /** Nodes whose last answer said that their disk takes no writes. */
   readonly #unwritable = new Set<number>();
-  readonly #probations = new Map<number, { readonly count: number; untilMs: number }>();
+  #sweptAtMs = Infinity;
 
   constructor(options: NodeTroublesOptions) {
     this.#options = options;
@@ -52,9 +47,16 @@ export class NodeTroubles {
    * Takes the answers of a sweep. A node that cannot write counts as away, although it answers now and then.
    *
    * @param nodes All nodes of the cluster
+   * @param mayReplace Whether a node may lose its replicas
    */
-  add(nodes: Iterable<number>, answers: readonly NodeLoad[], nowMs: number): Troubles {
-    const { replaceDeadAfterMs, absentAfterMs } = this.#options;
+  add(
+    nodes: Iterable<number>,
+    answers: readonly NodeLoad[],
+    mayReplace: (node: number) => boolean,
+    nowMs: number,
+  ): Troubles {
+    const { absentAfterMs, presence } = this.#options;
+    const replaceAfterMs = this.#options.replaceDeadAfterMs || Infinity;
     for (const { node, cannotWrite } of answers) {
       if (cannotWrite === true) this.#unwritable.add(node);
       else this.#unwritable.delete(node);
@@ -64,57 +66,42 @@ export class NodeTroubles {
     for (const node of this.#unwritable) heard.delete(node);
     const answered = new Set(loads.map(({ node }) => node));
     for (const node of nodes) {
-      if (heard.has(node) || !this.#heardAtMs.has(node)) this.#heardAtMs.set(node, nowMs);
+      if (heard.has(node)) this.#silentSinceMs.delete(node);
+      else this.#silentSinceMs.set(node, this.#silenceOf(node, nowMs));
       if (answered.has(node)) this.#missedAtMs.delete(node);
       else if (!this.#missedAtMs.has(node)) this.#missedAtMs.set(node, nowMs);
     }
-    const deadSinceMs = nowMs - (replaceDeadAfterMs || Infinity);
-    const dead = notAfter(this.#heardAtMs, deadSinceMs);
-    const dying = [...notAfter(this.#heardAtMs, deadSinceMs + SOON_MS)].filter((id) => !dead.has(id) && !heard.has(id));
-    const stopped = this.#stoppedReplicas(loads, nowMs);
-    const unreliable = [
-      ...loads.flatMap((load) => ((load.stopped ?? []).length > 0 ? load.node : [])),
-      ...[...this.#probations].flatMap(([node, { untilMs }]) => (untilMs > nowMs ? node : [])),
-    ];
-    const absent = notAfter(this.#missedAtMs, nowMs - absentAfterMs);
-    const unwritable = new Set(this.#unwritable);
-    return { dead, dying: new Set(dying), absent, unwritable, unreliable: new Set(unreliable), stopped };
+    this.#sweptAtMs = nowMs;
+    const unsteady = [...(presence?.unsteady() ?? [])];
+    const restless = unsteady.flatMap(([node, { forMs }]) => (forMs >= replaceAfterMs ? node : []));
+    const dead = new Set([...notAfter(this.#silentSinceMs, nowMs - replaceAfterMs), ...restless].filter(mayReplace));
+    const dying = notAfter(this.#silentSinceMs, nowMs - replaceAfterMs + SOON_MS).filter(mayReplace);
+    return {
+      dead,
+      dying: new Set(dying.filter((node) => !dead.has(node))),
+      absent: new Set(notAfter(this.#missedAtMs, nowMs - absentAfterMs)),
+      unwritable: new Set(this.#unwritable),
+      unsteady: new Set(unsteady.map(([node]) => node)),
+    };
   }
 
   /** Forgets what was heard before another node led group 0. */
   clear(): void {
-    this.#heardAtMs.clear();
+    this.#silentSinceMs.clear();
     this.#missedAtMs.clear();
     this.#unwritable.clear();
+    this.#sweptAtMs = Infinity;
   }
 
-  #stoppedReplicas(loads: readonly NodeLoad[], nowMs: number): Troubles['stopped'] {
-    const stopped = new Map<number, Map<number, ReplicaTrouble>>();
-    for (const { node, stopped: replicas = [] } of loads) {
-      for (const replica of replicas) {
-        const trouble = this.#troubleOf(replica);
-        stopped.set(
-          replica.group,
-          (stopped.get(replica.group) ?? new Map<number, ReplicaTrouble>()).set(node, trouble),
-        );
-        if (trouble === 'failed') this.#putOnProbation(node, nowMs);
-      }
-    }
-    return stopped;
-  }
-
-  #troubleOf({ healing, forMs }: StoppedReplica): ReplicaTrouble {
-    if (healing === 'lost') return 'unusable';
-    const patienceMs = Math.min(HEALING_MS, this.#options.replaceDeadAfterMs || Infinity);
-    // A move would copy the same snapshot as a rebuild that is under way.
-    return forMs >= patienceMs && healing !== 'rebuilding' ? 'failed' : 'healing';
-  }
-
-  /** Without it, a node that breaks every replica would get new ones for ever, since it has the fewest. */
-  #putOnProbation(node: number, nowMs: number): void {
-    const last = this.#probations.get(node);
-    const count = last === undefined ? 1 : last.count + Number(last.untilMs <= nowMs);
-    this.#probations.set(node, { count, untilMs: nowMs + backoffMs(PROBATION, count) });
+  /**
+   * A silence begins with the last heartbeat, if this node saw that end since the previous sweep. Otherwise others may
+   * have heard the node until now. One that cannot write comes and goes, and its silence lasts through that.
+   */
+  #silenceOf(node: number, nowMs: number): number {
+    const known = this.#silentSinceMs.get(node);
+    const leftMs = this.#options.presence?.awaySinceMs(node) ?? -Infinity;
+    if (known !== undefined && this.#unwritable.has(node)) return known;
+    return leftMs > this.#sweptAtMs ? leftMs : (known ?? nowMs);
   }
 }
 
@@ -123,13 +110,6 @@ export function ofWritingNodes(answers: readonly NodeLoad[]): NodeLoad[] {
   return answers.filter(({ cannotWrite }) => cannotWrite !== true);
 }
 
-function notAfter(times: ReadonlyMap<number, number>, limitMs: number): Set<number> {
-  return new Set([...times].flatMap(([node, atMs]) => (atMs <= limitMs ? node : [])));
-}
-
-/** The troubles for a plan that replaces no replica by itself. Stopped ones still do not count for a quorum. */
-export function withoutReplacing({ stopped }: Pick<Troubles, 'stopped'>): Pick<Troubles, 'dead' | 'stopped'> {
-  const healing = (nodes: ReadonlyMap<number, unknown>): Map<number, ReplicaTrouble> =>
-    new Map([...nodes.keys()].map((node) => [node, 'healing']));
-  return { dead: new Set(), stopped: new Map([...stopped].map(([group, nodes]) => [group, healing(nodes)])) };
+function notAfter(times: ReadonlyMap<number, number>, limitMs: number): number[] {
+  return [...times].flatMap(([node, atMs]) => (atMs <= limitMs ? node : []));
 }

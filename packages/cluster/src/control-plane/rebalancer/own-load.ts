@@ -77,6 +77,7 @@ export class OwnLoad {
 
   read(): NodeLoad {
     const { config, peers, groups, traffic, memory, copyErrors, health } = this.#options;
+    const { groupBytes, ...space } = this.#space();
     return {
       node: peers.nodeId,
       labels: config.label,
@@ -86,14 +87,20 @@ export class OwnLoad {
       requests: [...traffic.requests],
       hasOldClients: traffic.hasOldClients,
       memory: memory(),
-      ...this.#space(),
+      disk: this.#disk && { freeBytes: this.#disk.freeBytes, groupBytes },
+      ...space,
       copyErrors: copyErrors.recent(),
       ...health(),
     };
   }
 
-  /** Adds snapshots and logs to the last measurement of the disk. */
-  #space(): Pick<NodeLoad, 'disk' | 'otherDiskBytes' | 'receivedBytes'> {
+  diskBytes(): number {
+    const { groupBytes, otherDiskBytes } = this.#space();
+    return [...groupBytes.values()].reduce((sum, bytes) => sum + bytes, otherDiskBytes);
+  }
+
+  /** Adds snapshots and logs to the last measurement of the folders. */
+  #space(): Pick<DiskUsage, 'groupBytes'> & Pick<NodeLoad, 'receivedBytes'> & { readonly otherDiskBytes: number } {
     const { groups, data } = this.#options;
     const groupBytes = new Map<number, number>();
     const receivedBytes = new Map<number, number>();
@@ -107,11 +114,7 @@ export class OwnLoad {
       groupBytes.set(id, stateBytes + delivery.bytesSinceSnapshot);
       logBytes += delivery.bytesSinceSnapshot;
     }
-    return {
-      disk: this.#disk && { freeBytes: this.#disk.freeBytes, groupBytes },
-      otherDiskBytes: Math.max(0, data.logStats.diskBytes - logBytes),
-      receivedBytes,
-    };
+    return { groupBytes, otherDiskBytes: Math.max(0, data.logStats.diskBytes - logBytes), receivedBytes };
   }
 
   #totals({ group, readsTotal }: { readonly group: number; readonly readsTotal: number }): GroupTotals {

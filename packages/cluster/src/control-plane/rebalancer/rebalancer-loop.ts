@@ -78,7 +78,8 @@ export class SweepSchedule {
     const { outcome, placement } = await (this.#options.intervalMs === 0
       ? sweeper.sweepRequested()
       : sweeper.sweepOnce());
-    if (outcome === 'nothing' && placement !== 'moving' && joinsEndMs === this.#joinsEndMs) this.#hasJoin = false;
+    const isDone = outcome === 'nothing' && placement !== 'moving' && !this.#options.metadata.state.movesPaused;
+    if (isDone && joinsEndMs === this.#joinsEndMs) this.#hasJoin = false;
   }
 
   /** Forgets the time of the next sweep, and waits for a running one. */

@@ -61,7 +61,7 @@ export function defaultParts(context: ControlContext, own: OwnLoad): RebalancerP
 
 /**
  * The parts after a program has replaced some. Its dispatcher sees every move, but cannot hold back those that an operator
- * waits for: a removal, or a higher replication factor.
+ * waits for: a removal, or a higher replication factor. Nor can it keep a move from being cancelled.
  */
 export function withReplacedParts(own: RebalancerParts, replace: ReplaceRebalancerParts | undefined): RebalancerParts {
   if (replace === undefined) return own;
@@ -80,7 +80,8 @@ export function withReplacedParts(own: RebalancerParts, replace: ReplaceRebalanc
         isDispatched = false;
         await dispatcher.dispatch(moves, state);
         const awaited = moves.filter(
-          ({ group, from, reason }) => reason === 'removal' || (from === undefined && group !== METADATA_GROUP),
+          ({ group, from, reason }) =>
+            reason === 'removal' || reason === 'cancelled' || (from === undefined && group !== METADATA_GROUP),
         );
         if (!isDispatched && awaited.length > 0) await own.dispatcher.dispatch(awaited, state);
       },

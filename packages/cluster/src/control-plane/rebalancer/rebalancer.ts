@@ -8,6 +8,7 @@ import { type LeaderCall, redirect, serveOnLeader } from '../control/through-lea
 import type { LeaderBalancer } from '../leaders/leader-balancer.js';
 import type { StrayRemoval } from '../members/stray-removal.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
+import type { SteadyPresence } from '../progress/steady-presence.js';
 import { KeyspaceSurvey } from './keyspace-survey.js';
 import {
   NODE_LOAD,
@@ -31,7 +32,8 @@ const FILL_STEP = 0.02;
 /** Options for a `Rebalancer`. */
 export interface RebalancerOptions extends OwnLoadOptions {
   readonly strays: () => Pick<StrayRemoval, 'due' | 'provisional'>;
-  readonly balancer: Pick<LeaderBalancer, 'weigh'>;
+  readonly balancer: Pick<LeaderBalancer, 'weigh' | 'pin'>;
+  readonly presence: SteadyPresence;
   /** Receives the answers of the nodes at every sweep. */
   readonly measured: (loads: readonly NodeLoad[]) => void;
   readonly rebalancerParts?: ReplaceRebalancerParts | undefined;
@@ -88,6 +90,16 @@ export class Rebalancer {
     return this.#sweeper.metrics;
   }
 
+  /** The disk space that this node takes. The folders of machines count as of the last sweep. */
+  diskBytes(): number {
+    return this.#own.diskBytes();
+  }
+
+  /** What is stuck, and which servers are not trusted. Empty unless this node leads group 0. */
+  troubles(): ReturnType<Sweeper['troubles']> {
+    return this.#sweeper.troubles();
+  }
+
   /** Sweeps periodically and after changes. If automatic moves are off, only for what was asked for. */
   reconcile(pass: Pass): void {
     const { metadata, config } = this.#options;
@@ -120,11 +132,12 @@ export class Rebalancer {
    * labels, which this node can tell if it holds the groups in question.
    */
   plansJoins(): boolean {
-    const { level, targets, replicationFactor } = this.#options.metadata.state;
+    const { level, targets, replicationFactor, movesPaused } = this.#options.metadata.state;
     const free = [...targets.values()].filter(
       ({ group, voters }) => voters.length < votersMax(group, replicationFactor),
     );
     if (level < FeatureLevel.memoryReports || free.length === 0) return false;
+    if (movesPaused) return true;
     const { labels, groups, disk } = this.#own.read();
     const held = new Map(groups.map(({ group, bytes }) => [group, bytes + (disk?.groupBytes.get(group) ?? 0)]));
     const sizes = free.map(({ group }) => (group === METADATA_GROUP ? 0 : (held.get(group) ?? Infinity)));

@@ -7,6 +7,7 @@ import { quorumLost, unsafeChange } from '../metadata/cluster-errors.js';
 import { factorRefusal } from '../metadata/entry-refusal.js';
 import type { MetadataEntry } from '../metadata/metadata-entry.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
+import { checkNotPaused } from '../placement/move-pause.js';
 import { inputOfLoads } from './node-facts.js';
 import type { NodeLoad } from './node-load.js';
 
@@ -24,6 +25,8 @@ export function replicationFactorEntry(
 ): MetadataEntry {
   const refusal = factorRefusal(factor) ?? tooFewServers(state, factor);
   if (refusal !== undefined) throw refusal;
+  if (factor > state.replicationFactor)
+    checkNotPaused(state, 'replicationFactor', 'the replication factor cannot rise');
   const input = { ...inputOfLoads(state, loads), replicationFactor: factor };
   const targets = planReplicaCount(input, factor > state.replicationFactor);
   const planned = new Map(targets.map(({ group, voters }) => [group, voters]));

@@ -1,9 +1,9 @@
-import { EMPTY_TOPOLOGY, withNode } from '@flotilla/routing/internal';
 import { expect, test } from 'vitest';
-import { type CordonReason, EMPTY_METADATA } from '../metadata/metadata-state.js';
+import { fiveServers } from '../../../test/sample-metadata.js';
+import type { CordonReason } from '../metadata/metadata-state.js';
 import { SlowServers } from './slow-servers.js';
 
-/** Five servers, whose cordons follow the judgement. */
+/** Five servers, whose cordons follow the judgement. The last two hold no replica. */
 class Servers {
   readonly cordons = new Map<number, CordonReason>();
   readonly #slow = new SlowServers();
@@ -11,16 +11,11 @@ class Servers {
 
   /** Sweeps every 10 s. @param writeMs By server; null: it does not answer */
   run(seconds: number, writeMs: readonly (number | undefined | null)[]): number[] {
-    const node = { name: undefined, addresses: [], voter: true, versions: { min: 1, max: 1 }, spkiPins: [] };
-    const topology = [1, 2, 3, 4, 5].reduce(
-      (nodes, id) => withNode(nodes, { ...node, id, state: 'active', incarnation: String(id).repeat(16) }),
-      EMPTY_TOPOLOGY,
-    );
     const loads = writeMs.flatMap((ms, at) =>
       ms === null ? [] : { node: at + 1, labels: [], hears: [], cpu: 0, groups: [], writeMs: ms },
     );
     for (const endMs = this.#nowMs + 1_000 * seconds; this.#nowMs < endMs; this.#nowMs += 10_000) {
-      const change = this.#slow.judge({ ...EMPTY_METADATA, topology, cordons: this.cordons }, loads, this.#nowMs);
+      const change = this.#slow.judge({ ...fiveServers(1), cordons: this.cordons }, loads, this.#nowMs);
       if (change?.reason !== undefined) this.cordons.set(change.node, change.reason);
       else if (change !== undefined) this.cordons.delete(change.node);
     }
@@ -64,4 +59,10 @@ test("the operator's cordons stay, and those of slow servers give way to them", 
   servers.run(30, SLOW);
   for (const node of [4, 5]) servers.cordons.set(node, 'operator');
   expect(servers.run(300, SLOW)).toEqual([4, 5]);
+});
+
+test('servers that are down and hold nothing use up no cordon', () => {
+  const servers = new Servers();
+  servers.cordons.set(4, 'slow-disk').set(5, 'operator');
+  expect(servers.run(30, [400, 2, 2, null, null])).toContain(1);
 });

@@ -1,6 +1,5 @@
-import { nodesInState } from '@flotilla/routing/internal';
 import { backoffMs } from '@flotilla/runtime/internal';
-import { cordonsMax } from '../members/cordons.js';
+import { cordonsMax, countedServers } from '../members/cordons.js';
 import type { CordonReason, MetadataState } from '../metadata/metadata-state.js';
 import type { NodeLoad } from './node-load.js';
 
@@ -35,8 +34,9 @@ export class SlowServers {
   readonly #records = new Map<number, ServerRecord>();
 
   /** Takes the answers of a sweep, and returns the next change. Each change of group 0 causes another sweep. */
-  judge({ topology, cordons }: MetadataState, answers: readonly NodeLoad[], nowMs: number): CordonChange | undefined {
-    const servers = nodesInState(topology, 'active').flatMap(({ id, voter }) => (voter ? id : []));
+  judge(state: MetadataState, answers: readonly NodeLoad[], nowMs: number): CordonChange | undefined {
+    const { cordons } = state;
+    const servers = countedServers(state, (id) => answers.some(({ node }) => node === id));
     const loads = answers.filter(({ node }) => servers.includes(node));
     const judged = loads.map((load) => ({ node: load.node, record: this.#update(load, loads, nowMs) }));
     const running = loads.filter(({ node }) => cordons.has(node)).length;

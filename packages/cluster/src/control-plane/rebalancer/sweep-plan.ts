@@ -8,15 +8,18 @@ import { inputOfLoads } from './node-facts.js';
 import type { NodeLoad } from './node-load.js';
 import type { Troubles } from './node-troubles.js';
 import { backPressureOf, loadThresholdsOf, type RebalanceSettings } from './rebalance-settings.js';
+import type { TroubledReplicas } from './replica-troubles.js';
 import type { SweepReport } from './sweep-report.js';
 
 /** The input of `planSweep`. */
-export interface SweepFindings extends Omit<Troubles, 'dying'> {
+export interface SweepFindings extends Omit<Troubles, 'dying'>, TroubledReplicas {
   readonly state: MetadataState;
   /** The loads of the nodes that answered and can write. The others keep their replicas and get none. */
   readonly loads: readonly NodeLoad[];
   readonly rates: ReadonlyMap<number, GroupRates>;
   readonly leaders: ReadonlyMap<number, number>;
+  /** The bytes of each group. */
+  readonly sizes: ReadonlyMap<number, number>;
   /** Groups that have a quorum, and no leader. */
   readonly leaderless: ReadonlySet<number>;
   /** Nodes that will soon be replaced if they stay away. */
@@ -43,13 +46,25 @@ export function planSweep(findings: SweepFindings, settings: RebalanceSettings, 
   const moves = plan.moves(scope, loadThresholdsOf(settings));
   if (moves.length > 0) return { moves, remark: pressure?.remark ?? '', placement: 'moving' };
   const idle = withoutMoves(findings, input, [...plan.moving]);
-  return { ...idle, remark: [...diskRemarks(findings), idle.remark].join('; ') };
+  return { ...idle, remark: [...troubleRemarks(findings), idle.remark].join('; ') };
 }
 
-/** Without it, an operator would be told to start a server that runs. */
-function diskRemarks({ state, unwritable }: SweepFindings): string[] {
-  const nodes = [...unwritable].filter((node) => state.topology.nodes.has(node));
-  return nodes.length === 0 ? [] : [`${eachOf(nodes)} has a disk that is full or hangs, and so counts as unreachable`];
+/** Without these, an operator would be told to start a server that runs, or that all is well while one stays empty. */
+function troubleRemarks({ state, unwritable, unsteady, unreliable, barred }: SweepFindings): string[] {
+  const about = (nodes: ReadonlySet<number>, text: string): string[] => {
+    const members = nodesInState(state.topology, 'joining', 'active', 'draining').flatMap(({ id }) =>
+      nodes.has(id) ? id : [],
+    );
+    return members.length === 0 ? [] : [`${eachOf(members)} ${text}`];
+  };
+  return [
+    ...about(unwritable, 'has a disk that is full or hangs, and so counts as unreachable'),
+    ...about(unsteady, 'comes and goes, and so gets no replicas for balance'),
+    ...about(unreliable, 'has had a replica fail, and so gets none for balance'),
+    ...(barred.size === 0
+      ? []
+      : [`a failed copy is tried again after a pause: group ${[...barred.keys()].join(', ')}`]),
+  ];
 }
 
 /** Explains why nothing moves. */
@@ -91,19 +106,21 @@ function replicaPlanInput(findings: SweepFindings, movingMax: number): ReplicaPl
     dead,
     absent,
     stopped,
+    barred: findings.barred,
     provisional,
-    avoided: new Set([...findings.unreliable, ...state.cordons.keys()]),
+    avoided: new Set([...findings.unreliable, ...findings.unsteady, ...state.cordons.keys()]),
     replacements: state.replacements,
     leaders,
     leaderless,
-    sizes: sizesOf(loads),
+    sizes: findings.sizes,
     writes: new Map([...rates].map(([group, { writes }]) => [group, writes])),
     cooling,
     movingMax,
   };
 }
 
-function sizesOf(loads: readonly NodeLoad[]): Map<number, number> {
+/** The bytes of each group's largest replica, in memory or on disk. */
+export function sizesOf(loads: readonly NodeLoad[]): Map<number, number> {
   const sizes = new Map<number, number>();
   for (const { groups, disk } of loads) {
     for (const { group, bytes } of groups) {

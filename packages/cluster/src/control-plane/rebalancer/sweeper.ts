@@ -2,6 +2,7 @@ import type { FlotillaError } from '@flotilla/errors';
 import { toFlotillaError } from '@flotilla/errors/internal';
 import { newcomers, type PlanScope } from '@flotilla/routing/internal';
 import type { Runtime } from '@flotilla/runtime';
+import type { NodeReport } from '@flotilla/wire';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import { DEFAULT_CLUSTER_CONFIG } from '../config/cluster-config.js';
 import type { MetadataAuthority } from '../control/metadata-group.js';
@@ -11,24 +12,26 @@ import type { StrayRemoval } from '../members/stray-removal.js';
 import { levelMismatch } from '../metadata/cluster-errors.js';
 import { isStalePlan } from '../metadata/metadata-changes.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
+import { PAUSED_REMARK } from '../placement/move-pause.js';
 import type { KeyspaceSurvey } from './keyspace-survey.js';
 import { LoadRates, VshardRates } from './load-rates.js';
 import type { NodeLoad } from './node-load.js';
-import { NodeTroubles, ofWritingNodes, withoutReplacing } from './node-troubles.js';
+import { NodeTroubles, type NodeTroublesOptions, ofWritingNodes } from './node-troubles.js';
 import { backPressureOf, type RebalanceSettings } from './rebalance-settings.js';
 import type { ElectionGate, LoadProvider, MoveDispatcher } from './rebalancer-parts.js';
+import { ReplicaTroubles } from './replica-troubles.js';
 import { planSplit, type SplitThresholds } from './split-plan.js';
-import { leaderLoads, planSweep, type SweepFindings } from './sweep-plan.js';
+import { leaderLoads, planSweep, sizesOf, type SweepFindings } from './sweep-plan.js';
 import type { SweepReport } from './sweep-report.js';
 import type { VshardSizes } from './vshard-sizes.js';
 
 /** Options for a `RebalancerLoop`. Each part can be replaced. */
-export interface RebalancerLoopOptions extends Partial<SplitThresholds> {
+export interface RebalancerLoopOptions extends Partial<SplitThresholds>, Pick<NodeTroublesOptions, 'presence'> {
   readonly runtime: Runtime;
   readonly metadata: Pick<MetadataAuthority, 'state' | 'acting'>;
   readonly leaders: Pick<LeaderFinder, 'leaderOf'>;
-  /** Receives the load of each group, to balance the leaders. */
-  readonly balancer: Pick<LeaderBalancer, 'weigh'>;
+  /** Receives the load of each group, to balance the leaders, and the leaders that stuck copies need. */
+  readonly balancer: Pick<LeaderBalancer, 'weigh'> & Partial<Pick<LeaderBalancer, 'pin'>>;
   readonly loads: LoadProvider;
   readonly gate: ElectionGate;
   readonly dispatcher: MoveDispatcher;
@@ -80,6 +83,8 @@ export interface RebalancerMetrics {
 const COOLING_INTERVALS = 10;
 /** In kick delays: how long an election may delay moves for balance, and how long a move waits for its target. */
 export const PATIENCE_KICKS = 10;
+/** In kick delays: what a sweep has found stuck is reported for this long. */
+const STALE_KICKS = 5 * PATIENCE_KICKS;
 /** The vShards of a large group are measured again when its size has changed by this share. */
 const REMEASURE_CHANGE = 0.1;
 
@@ -107,6 +112,7 @@ export class Sweeper {
   readonly #rates = new LoadRates();
   readonly #requests: VshardRates;
   readonly #troubles: NodeTroubles;
+  readonly #replicas: ReplicaTroubles;
   /** Until when groups that moved by load are left alone. */
   readonly #coolingUntilMs = new Map<number, number>();
   /** The last measurement of each large group, with its size then. */
@@ -115,6 +121,7 @@ export class Sweeper {
   /** Since when every sweep has found an election. */
   #electingSinceMs: number | undefined;
   #awaitsTarget = false;
+  #measuredAtMs = -Infinity;
   /** Where the running sweep is. */
   #step: SweepStep = 'plan';
   #tail: Promise<unknown> = Promise.resolve();
@@ -122,13 +129,34 @@ export class Sweeper {
   constructor(options: RebalancerLoopOptions) {
     this.#options = options;
     this.#requests = new VshardRates(options.intervalMs);
-    const { replaceDeadAfterMs, kickDelayMs } = options;
-    this.#troubles = new NodeTroubles({ replaceDeadAfterMs, absentAfterMs: PATIENCE_KICKS * kickDelayMs });
+    const { replaceDeadAfterMs, kickDelayMs, presence } = options;
+    this.#troubles = new NodeTroubles({ replaceDeadAfterMs, absentAfterMs: PATIENCE_KICKS * kickDelayMs, presence });
+    this.#replicas = new ReplicaTroubles(replaceDeadAfterMs);
   }
 
-  /** Whether the last sweep found a move whose target is away. If it stays away, a sweep should soon plan the move anew. */
+  /** Whether the last sweep found a move whose target is away, or a replica that stays behind. The next should come soon. */
   get awaitsTarget(): boolean {
     return this.#awaitsTarget;
+  }
+
+  /** What is stuck, and which servers are not trusted. Empty unless this node leads group 0. */
+  troubles(): Pick<NodeReport, 'stuckReplicas' | 'probations'> {
+    const { runtime, metadata, presence, kickDelayMs } = this.#options;
+    if (!metadata.acting) return {};
+    const { state } = metadata;
+    const nowMs = runtime.now();
+    // Without automatic sweeps, the last one may be long ago.
+    const isFresh = state.epoch === this.#epoch && nowMs - this.#measuredAtMs <= STALE_KICKS * kickDelayMs;
+    const probation = (node: number, reason: string, ms: number) => ({ node, reason, endsInMs: Math.round(ms) });
+    return {
+      stuckReplicas: this.#replicas.stuckReports(state, nowMs).filter(({ retryInMs }) => isFresh || retryInMs !== null),
+      probations: [
+        ...[...(presence?.unsteady() ?? [])].map(([node, { trustedInMs }]) => probation(node, 'outages', trustedInMs)),
+        ...[...this.#replicas.probations(nowMs)].map(([node, endMs]) =>
+          probation(node, 'failed-replicas', endMs - nowMs),
+        ),
+      ].filter(({ node }) => state.topology.nodes.get(node)?.state !== 'decommissioned'),
+    };
   }
 
   /** Sweeps as soon as no other sweep runs. Never rejects: failures are in the report. */
@@ -182,7 +210,11 @@ export class Sweeper {
     if (!dryRun) {
       measured?.(answers);
       balancer.weigh(leaderLoads(this.#rates.rates));
+      balancer.pin?.(this.#replicas.copies.sources);
     }
+    // A dry run shows what would move after the pause.
+    if (findings.state.movesPaused && !dryRun)
+      return { ...this.#report('nothing', PAUSED_REMARK), placement: 'blocked' };
     const pressure = backPressureOf(answers, settings);
     if (pressure !== undefined) this.metrics.backPressureSweeps += 1;
     if (pressure?.movingMax === 0) return this.#report('skipped', pressure.remark);
@@ -207,20 +239,22 @@ export class Sweeper {
     this.#rates.add(answers, nowMs);
     this.#requests.add(answers, nowMs);
     const loads = ofWritingNodes(answers);
-    const { dying, ...troubles } = this.#troubles.add(state.topology.nodes.keys(), answers, nowMs);
+    const mayReplace = (node: number): boolean => mode !== 'requested' && !state.cordonEnds.has(node);
+    const { dying, ...troubles } = this.#troubles.add(state.topology.nodes.keys(), answers, mayReplace, nowMs);
+    const groups = { state, loads, leaders: leadersOf(state, leaders), sizes: sizesOf(loads) };
+    const replicas = this.#replicas.add(groups, mayReplace, nowMs);
+    this.#measuredAtMs = nowMs;
     const isAwaited = (node: number): boolean =>
       !troubles.absent.has(node) && !loads.some((load) => load.node === node);
-    this.#awaitsTarget = [...state.targets.values()].some((target) =>
-      newcomers({ table: state.routing }, target).some(isAwaited),
-    );
+    this.#awaitsTarget =
+      this.#replicas.copies.isWatching ||
+      [...state.targets.values()].some((target) => newcomers({ table: state.routing }, target).some(isAwaited));
     const strays = this.#options.strays();
     return {
       ...troubles,
-      ...(mode === 'requested' && withoutReplacing(troubles)),
-      state,
-      loads,
+      ...replicas,
+      ...groups,
       rates: this.#rates.rates,
-      leaders: leadersOf(state, leaders),
       leaderless: new Set(gate.electing()),
       leaving: new Set([...strays.due, ...dying]),
       provisional: new Set(strays.provisional),
@@ -287,6 +321,7 @@ export class Sweeper {
     this.#rates.clear();
     this.#requests.clear();
     this.#troubles.clear();
+    this.#replicas.clear();
     this.#electingSinceMs = undefined;
     this.#coolingUntilMs.clear();
     this.#sizes.clear();

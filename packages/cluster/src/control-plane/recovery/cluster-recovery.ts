@@ -206,6 +206,8 @@ function soleMemberState(state: MetadataState, node: NodeInfo, indexes: Readonly
   return {
     ...state,
     cordons: new Map(),
+    cordonEnds: new Map(),
+    movesPaused: false,
     replacements: new Map(),
     index: indexes.get(METADATA_GROUP) ?? 0,
     splits: [],

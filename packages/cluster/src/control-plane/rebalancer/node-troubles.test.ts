@@ -1,0 +1,51 @@
+import { expect, test } from 'vitest';
+import { NodeTroubles } from './node-troubles.js';
+
+const MINUTE_MS = 60_000;
+
+/** The sweeps of a node that watches node 2. All times are in minutes, and dead nodes are replaced after ten. */
+class Sweeps {
+  leftAt: number | undefined;
+  unsteadyFor: number | undefined;
+  mayReplace = true;
+  readonly #troubles = new NodeTroubles({
+    replaceDeadAfterMs: 10 * MINUTE_MS,
+    absentAfterMs: 0,
+    presence: {
+      awaySinceMs: () => (this.leftAt === undefined ? undefined : this.leftAt * MINUTE_MS),
+      unsteady: () =>
+        new Map(this.unsteadyFor === undefined ? [] : [[2, { forMs: this.unsteadyFor * MINUTE_MS, trustedInMs: 1 }]]),
+    },
+  });
+
+  isDead(minute: number, isHeard: boolean): boolean {
+    const answers = [{ node: 1, labels: [], hears: isHeard ? [2] : [], cpu: 0, groups: [] }];
+    return this.#troubles.add([1, 2], answers, () => this.mayReplace, minute * MINUTE_MS).dead.has(2);
+  }
+}
+
+test('an absence counts from the last heartbeat, however rare the sweeps are', () => {
+  const sweeps = new Sweeps();
+  sweeps.isDead(0, true);
+  sweeps.leftAt = 14;
+  expect([sweeps.isDead(15, false), sweeps.isDead(23, false), sweeps.isDead(24, false)]).toEqual([false, false, true]);
+  // It was back between two sweeps.
+  sweeps.leftAt = 38;
+  expect(sweeps.isDead(39, false)).toBe(false);
+});
+
+test('a node that only others could hear is away from the first sweep at which they do not', () => {
+  const sweeps = new Sweeps();
+  sweeps.leftAt = 0;
+  sweeps.isDead(20, true);
+  expect([sweeps.isDead(35, false), sweeps.isDead(45, false)]).toEqual([false, true]);
+});
+
+test('a node that has come and gone for as long counts as dead, unless it must be kept', () => {
+  const isDead = (fields: Partial<Sweeps>) => Object.assign(new Sweeps(), fields).isDead(30, true);
+  expect([{ unsteadyFor: 9 }, { unsteadyFor: 10 }, { unsteadyFor: 10, mayReplace: false }].map(isDead)).toEqual([
+    false,
+    true,
+    false,
+  ]);
+});

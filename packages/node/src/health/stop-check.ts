@@ -1,0 +1,45 @@
+import type { GroupSummary, NodeAnswer } from '@flotilla/client';
+import { groupsOf } from '@flotilla/client/internal';
+import { latestReport, reportsOf } from './known-nodes.js';
+import { trailingReplicas } from './trailing-replicas.js';
+
+/** A group that would stop serving. */
+export interface EndangeredGroup {
+  readonly group: number;
+  /** The voters that would be left, and work and have caught up. */
+  readonly left: readonly number[];
+  /** The voters that a majority has. */
+  readonly needed: number;
+}
+
+/**
+ * The groups that would have no majority if these nodes stopped now. A voter that is behind does not count, and without a
+ * leader none is known to have caught up. A group that moves must also have a majority with its new voters.
+ */
+export function endangeredGroups(answers: readonly NodeAnswer[], stopping: ReadonlySet<number>): EndangeredGroup[] {
+  const groups = groupsOf(answers);
+  const behind = Map.groupBy(trailingReplicas(groups), ({ group }) => group);
+  const moves = new Map(latestReport(reportsOf(answers))?.moves?.map((move) => [move.group, move]));
+  return groups.flatMap((summary): EndangeredGroup[] => {
+    const { group, voters, liveVoters, leader } = summary;
+    const { from = [], to = [] } = moves.get(group) ?? {};
+    if (![...liveVoters, ...to].some((node) => stopping.has(node))) return [];
+    const isCurrent = (node: number): boolean => behind.get(group)?.some((late) => late.node === node) !== true;
+    const serving = leader === undefined ? [] : liveVoters.filter(isCurrent);
+    // A learner votes only once it has caught up.
+    const arriving = to.filter((node) => !voters.includes(node));
+    const after = [...voters.filter((voter) => !from.includes(voter)), ...arriving];
+    const staying = [...serving, ...arriving].filter((node) => !stopping.has(node));
+    return [voters, after].flatMap((members) => lackOfMajority(summary, members, staying)).slice(0, 1);
+  });
+}
+
+function lackOfMajority(
+  { group }: GroupSummary,
+  voters: readonly number[],
+  staying: readonly number[],
+): EndangeredGroup[] {
+  const left = voters.filter((voter) => staying.includes(voter));
+  const needed = Math.floor(voters.length / 2) + 1;
+  return left.length >= needed ? [] : [{ group, left, needed }];
+}

@@ -60,6 +60,10 @@ test('docs/guide/growing.md spreads the data of three servers over six, replaces
   expect(await replicas()).toBe('4,4,4,4,4,4');
   expect(await idAtPort('7')).toBe(7);
 
+  const [maintenance, pause] = await commandsOf('guide/growing.md', 'Maintenance');
+  expect(await type(maintenance)).toMatch(/is cordoned.*yes: .*may lead again/s);
+  await type(pause);
+
   const [remove = ''] = await commandsOf('guide/growing.md', 'Take a server out');
   await type(remove.replace('remove 6', `remove ${await idAtPort('6')}`));
   await until('five servers hold equally many replicas', async () => (await replicas()) === '4,5,5,5,5');

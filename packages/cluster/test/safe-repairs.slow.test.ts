@@ -40,6 +40,23 @@ test('a server that cannot be sent anything loses its moves, is named, and gets 
   await world.until(() => held(fresh.node.nodeId) >= 4, 30 * MINUTE_MS);
 });
 
+test('a copy over a slow link is not taken for stuck, although one chunk takes minutes', async () => {
+  const { world, leader, other } = await started('abc', { numGroups: 1, compaction: { entries: 5 } });
+  other.crash();
+  const group = world.dataGroups()[0]!;
+  const source = await world.awaitLeader(group);
+  for (const { machines } of world.running) machines.get(group)!.ballast = 2_000_000;
+  for (let count = 0; count < 20; count++) await world.settle(source.node.proposeToGroup(group, Uint8Array.of(65)));
+  for (const { name } of world.running) world.network.setBandwidth(10_000, name, other.name);
+  await other.start();
+  const startMs = world.virtual.now();
+  await world.until(() => {
+    expect(leader.node.status().stuckReplicas).toEqual([]);
+    return other.machines.get(group)?.texts.length === 20;
+  }, 10 * MINUTE_MS);
+  expect(world.virtual.now() - startMs).toBeGreaterThan(3 * MINUTE_MS);
+});
+
 test('a voter that is cut off from its leader catches up from another', async () => {
   const { world, leader: first } = await started('abc', { numGroups: 3 });
   const group = world.dataGroups().find((id) => world.leader(id) !== first)!;

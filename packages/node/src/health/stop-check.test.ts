@@ -27,3 +27,7 @@ test.each<[string, Scene, stopping: number[], endangered: number[]]>([
   const found = endangeredGroups(answersOf({ groups, ...scene }), new Set(stopping));
   expect(found.map(({ group }) => group)).toEqual(endangered);
 });
+
+test('a server that does not answer is not counted on, although its peers still hear it', () => {
+  expect(endangeredGroups(answersOf().slice(0, 2), new Set([2]))).toMatchObject([{ left: [1] }, { left: [1] }]);
+});

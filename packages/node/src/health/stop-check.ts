@@ -13,19 +13,22 @@ export interface EndangeredGroup {
 }
 
 /**
- * The groups that would have no majority if these nodes stopped now. A voter that is behind does not count, and without a
- * leader none is known to have caught up. A group that moves must also have a majority with its new voters.
+ * The groups that would have no majority if these nodes stopped now. A voter that is behind or does not answer does not
+ * count, and only a leader knows which have caught up. A group that moves must also have a majority with its new voters.
  */
 export function endangeredGroups(answers: readonly NodeAnswer[], stopping: ReadonlySet<number>): EndangeredGroup[] {
   const groups = groupsOf(answers);
   const behind = Map.groupBy(trailingReplicas(groups), ({ group }) => group);
-  const moves = new Map(latestReport(reportsOf(answers))?.moves?.map((move) => [move.group, move]));
+  const reports = reportsOf(answers);
+  // Its peers may still vouch for a server that has just died.
+  const answered = new Set(reports.flatMap(({ id }) => (id === 0 ? [] : id)));
+  const moves = new Map(latestReport(reports)?.moves?.map((move) => [move.group, move]));
   return groups.flatMap((summary): EndangeredGroup[] => {
     const { group, voters, liveVoters, leader } = summary;
     const { from = [], to = [] } = moves.get(group) ?? {};
     if (![...liveVoters, ...to].some((node) => stopping.has(node))) return [];
     const isCurrent = (node: number): boolean => behind.get(group)?.some((late) => late.node === node) !== true;
-    const serving = leader === undefined ? [] : liveVoters.filter(isCurrent);
+    const serving = answered.has(leader ?? 0) ? liveVoters.filter((node) => answered.has(node) && isCurrent(node)) : [];
     // A learner votes only once it has caught up.
     const arriving = to.filter((node) => !voters.includes(node));
     const after = [...voters.filter((voter) => !from.includes(voter)), ...arriving];

@@ -73,7 +73,7 @@ export class MemoryLedger {
   /** Records that the node will hold the group. */
   enter(node: number, group: number): void {
     this.#account(node, group, 1);
-    this.#largest.set(node, this.#largestWith(node, group));
+    this.#largest.set(node, Math.max(this.#largest.get(node) ?? 0, this.sizeOf(group, DISK_QUOTA)));
   }
 
   leave(node: number, group: number): void {
@@ -108,17 +108,16 @@ export class MemoryLedger {
    *
    * A snapshot is written beside the state that it replaces. If the disk would have no room for a second copy of the
    * largest replica, the result includes that copy, and so is above the limit.
+   *
+   * @param copying Other groups that the node receives at the same time. A machine on disk is there twice meanwhile
    */
-  withGroup(node: number, group: number): QuotaUse {
+  withGroup(node: number, group: number, copying: Iterable<number> = []): QuotaUse {
     const added = (quota: string): number => this.sizeOf(group, quota) - this.#held(node, group, quota);
     const use = this.#fullest(node, added);
-    const spare = this.#largestWith(node, group);
+    const together = [group, ...copying].reduce((sum, each) => sum + this.sizeOf(each, DISK_QUOTA), 0);
+    const spare = Math.max(this.#largest.get(node) ?? 0, together);
     const peak = this.#fullest(node, (quota) => added(quota) + (quota === DISK_QUOTA ? spare : 0));
     return shareOf(peak) > 1 ? peak : use;
-  }
-
-  #largestWith(node: number, group: number): number {
-    return Math.max(this.#largest.get(node) ?? 0, this.sizeOf(group, DISK_QUOTA));
   }
 
   #fullest(node: number, extra: (quota: string) => number): QuotaUse {

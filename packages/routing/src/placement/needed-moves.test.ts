@@ -71,3 +71,15 @@ test('nodes in trouble give replicas to emptier ones', () => {
   const moves = planned({ 1: [[1, 2, 3]], 2: [[1, 2, 3]] }, {}, { avoided: new Set([1, 2, 3]) });
   expect(moves).toEqual(['even 1 1>4']);
 });
+
+test('a disk has room for a second copy of all replicas that it receives at the same time', () => {
+  const groups: Groups = { 1: [[1, 2, 3]], 2: [[1, 2, 3]], 3: [[1, 2, 3]] };
+  const replicas = new Map([1, 2, 3].map((group) => [group, new Map([['disk', 20]])]));
+  const memory = new Map([
+    [1, { quotas: [], replicas }],
+    [4, { quotas: [{ quota: 'disk', used: 0, limit: 100 }], replicas: new Map() }],
+  ]);
+  const fields = { memory, dead: new Set([3, 5]), movingMax: 4 };
+  expect(planned(groups, {}, fields)).toEqual(['repair 1 3>4', 'repair 2 3>4']);
+  expect(planned({ ...groups, 1: [[1, 2, 4]], 2: [[1, 2, 4]] }, {}, fields)).toEqual(['repair 3 3>4']);
+});

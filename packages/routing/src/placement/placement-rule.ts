@@ -64,11 +64,15 @@ export class PlacementRule {
   readonly #voters: Map<number, readonly number[]>;
   /** Data groups by their target voters. */
   readonly #groups = new Map<number, Set<number>>();
+  /** The data groups that each node has yet to receive, if they all arrive at the same time. */
+  readonly #copying: Map<number, Set<number>> | undefined;
 
-  constructor(input: PlacementInput) {
+  /** @param pace `at-once`: the moves of this plan start now, beside those in flight. `in-turn`: they can wait for room */
+  constructor(input: PlacementInput, pace: 'at-once' | 'in-turn' = 'in-turn') {
     // oxlint-disable-next-line typescript/no-deprecated -- Callers of release 0.2 give it.
     const { topology, targets, reachable, labels, memory = new Map<number, NodeMemory>(), domains } = input;
     this.#input = input;
+    this.#copying = pace === 'at-once' ? new Map() : undefined;
     this.candidates = candidateNodes(topology, reachable).filter((node) => input.dead?.has(node) !== true);
     this.stableCandidates = this.candidates.filter(
       (candidate) => input.provisional?.has(candidate) !== true && input.avoided?.has(candidate) !== true,
@@ -103,6 +107,7 @@ export class PlacementRule {
     this.#voters.set(group, votersAfter(this.votersOf(group), move));
     if (from !== undefined) {
       this.#groups.get(from)?.delete(group);
+      this.#copying?.get(from)?.delete(group);
       this.memory.leave(from, group);
     }
     if (to === 0) return;
@@ -111,12 +116,14 @@ export class PlacementRule {
   }
 
   #count(node: number, group: number): void {
-    if (group !== METADATA_GROUP) this.#groups.set(node, (this.#groups.get(node) ?? new Set<number>()).add(group));
+    if (group === METADATA_GROUP) return;
+    this.#groups.set(node, (this.#groups.get(node) ?? new Set<number>()).add(group));
+    if (!this.votes(group, node)) this.#copying?.set(node, (this.#copying.get(node) ?? new Set<number>()).add(group));
   }
 
   /** Whether a node stays within this share of its quotas if it takes the group. Group 0 holds no data. */
   fits(group: number, node: number, fill: number = FILL.required): boolean {
-    return group === METADATA_GROUP || shareOf(this.memory.withGroup(node, group)) <= fill;
+    return group === METADATA_GROUP || shareOf(this.memory.withGroup(node, group, this.#copying?.get(node))) <= fill;
   }
 
   /** Whether a node may become a target voter of the group. It must have dropped a replica that had stopped. */

@@ -52,7 +52,7 @@ export class ReplicaPlan {
   constructor(input: ReplicaPlanInput) {
     const { targets, leaderless } = input;
     this.#input = input;
-    this.#rule = new PlacementRule(input);
+    this.#rule = new PlacementRule(input, 'at-once');
     this.#needed = new NeededMoves(input, this.#rule);
     this.#able = [...targets.values()].filter(
       ({ group }) => hasQuorum(input, group) && leaderless?.has(group) !== true,

@@ -18,6 +18,8 @@ export class CopyErrors {
 
   /** Takes the outcome of an attempt. No error: it has worked. */
   note(group: number, node: number, error: unknown): void {
+    // A change of leader ends a transfer, and says nothing about why it was stuck.
+    if (isFlotillaError(error, 'NotLeader')) return;
     const key = `${group}/${node}`;
     // A node that receives many snapshots refuses further ones, which then only wait their turn.
     if (error === undefined || isFlotillaError(error, 'Overloaded')) {

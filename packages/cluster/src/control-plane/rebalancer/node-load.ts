@@ -30,7 +30,7 @@ export interface GroupTotals {
   readonly bytes: number;
   /** Whether the group's state machine can be split (default false). */
   readonly canFork?: boolean | undefined;
-  /** Whether the node lacks the memory to split the group (default false). */
+  /** Whether the node lacks the memory or the disk space to split the group (default false). */
   readonly isShortOfMemory?: boolean | undefined;
 }
 

@@ -1,4 +1,5 @@
 import { METADATA_GROUP, type NodeMemory, VSHARD_COUNT } from '@flotilla/routing';
+import { FILL } from '@flotilla/routing/internal';
 import { delay } from '@flotilla/runtime';
 import type { DiskUsage, MachineFolders } from '@flotilla/storage';
 import type { Hello } from '@flotilla/wire';
@@ -83,7 +84,7 @@ export class OwnLoad {
       labels: config.label,
       hears: peers.connected().filter((node) => peers.isAlive(node)),
       cpu: this.#cpuShare(),
-      groups: groups.loads().map((load) => this.#totals(load)),
+      groups: groups.loads().map((load) => this.#totals(load, groupBytes.get(load.group) ?? 0)),
       requests: [...traffic.requests],
       hasOldClients: traffic.hasOldClients,
       memory: memory(),
@@ -117,11 +118,17 @@ export class OwnLoad {
     return { groupBytes, otherDiskBytes: Math.max(0, data.logStats.diskBytes - logBytes), receivedBytes };
   }
 
-  #totals({ group, readsTotal }: { readonly group: number; readonly readsTotal: number }): GroupTotals {
+  #totals(
+    { group, readsTotal }: { readonly group: number; readonly readsTotal: number },
+    diskBytes: number,
+  ): GroupTotals {
     const { groups } = this.#options;
     const machine = groups.stateMachine(group);
     const writes = groups.status(group).appliedIndex;
-    const { bytes = 0, isShortOfMemory = false } = machine;
+    const { bytes = 0 } = machine;
+    // Both halves of a split write their snapshots beside the old one.
+    const isShortOfMemory =
+      machine.isShortOfMemory === true || diskBytes > FILL.required * (this.#disk?.freeBytes ?? Infinity);
     return { group, writes, reads: readsTotal, bytes, canFork: canFork(machine), isShortOfMemory };
   }
 

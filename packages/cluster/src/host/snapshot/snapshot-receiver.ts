@@ -21,8 +21,8 @@ type PartialIdentity = Pick<SnapshotStreamHeader, 'size' | 'checksum'> & Pick<Sn
 export class SnapshotReceiver {
   readonly #context: SnapshotContext;
   readonly #partials = new Map<number, PartialIdentity>();
-  /** The writer of each partial file. One that has ended still knows how far it came. */
-  readonly #writers = new Map<number, SnapshotWriter>();
+  /** How far the latest transfer of each incomplete snapshot has come, in bytes. */
+  readonly #received = new Map<number, number>();
   /** Transfers in progress, by group. */
   readonly #running = new Map<number, AbortController>();
 
@@ -32,7 +32,7 @@ export class SnapshotReceiver {
 
   /** The bytes that have arrived of a snapshot that is not complete yet. */
   receivedBytes(group: number): number {
-    return this.#writers.get(group)?.offset ?? 0;
+    return this.#received.get(group) ?? 0;
   }
 
   /** Stores a stream, one per group at a time. Rejects with MalformedFrame, Timeout, Aborted or a storage error. */
@@ -41,7 +41,7 @@ export class SnapshotReceiver {
     if (this.#context.signal.aborted) abort.abort(transferAborted());
     this.#running.set(header.group, abort);
     try {
-      return await this.#write(header, mark, this.#withStallTimeout(stream, abort.signal));
+      return await this.#write(header, mark, this.#withStallTimeout(header, stream, abort.signal));
     } finally {
       this.#running.delete(header.group);
     }
@@ -49,7 +49,7 @@ export class SnapshotReceiver {
 
   async #write(header: SnapshotStreamHeader, mark: SnapshotMark, pieces: AsyncIterable<Uint8Array>): Promise<Received> {
     const writer = await this.#openWriter(mark, header);
-    this.#writers.set(header.group, writer);
+    this.#received.set(header.group, writer.offset);
     try {
       const isComplete = await this.#fill(writer, header, pieces);
       if (!isComplete) {
@@ -62,7 +62,7 @@ export class SnapshotReceiver {
       throw error;
     }
     this.#partials.delete(header.group);
-    this.#writers.delete(header.group);
+    this.#received.delete(header.group);
     const stored = await writer.commit({ size: header.size, checksum: header.checksum });
     return { kind: 'complete', stored };
   }
@@ -101,10 +101,14 @@ export class SnapshotReceiver {
   }
 
   /** The stream's pieces. Throws Timeout if none comes for too long, and Aborted if the transfer is aborted. */
-  async *#withStallTimeout(stream: IncomingStream, signal: AbortSignal): AsyncGenerator<Uint8Array, void, undefined> {
+  async *#withStallTimeout(
+    { group, offset }: SnapshotStreamHeader,
+    stream: IncomingStream,
+    signal: AbortSignal,
+  ): AsyncGenerator<Uint8Array, void, undefined> {
     const { runtime, options } = this.#context;
     const pieces = stream[Symbol.asyncIterator]();
-    for (;;) {
+    for (let position = offset; ;) {
       const next = await withStepTimeout(
         runtime,
         'receiving a snapshot',
@@ -113,6 +117,9 @@ export class SnapshotReceiver {
         pieces.next(),
       );
       if (next.done === true) return;
+      // On a slow link, a whole chunk takes minutes.
+      position += next.value.length;
+      this.#received.set(group, Math.max(position, this.receivedBytes(group)));
       yield next.value;
     }
   }
@@ -120,7 +127,7 @@ export class SnapshotReceiver {
   /** Aborts the transfer of a group, and forgets its partial file. */
   drop(group: number): void {
     this.#partials.delete(group);
-    this.#writers.delete(group);
+    this.#received.delete(group);
     this.#running.get(group)?.abort(transferAborted());
   }
 

@@ -3,7 +3,7 @@ import type { MetadataState } from '../metadata/metadata-state.js';
 import { repairOf } from '../metadata/repair-changes.js';
 import { isSplitting } from '../metadata/split-changes.js';
 import { mayLeave } from '../placement/placement-plan.js';
-import type { NodeLoad } from './node-load.js';
+import type { CopyError, NodeLoad } from './node-load.js';
 
 /** How long a copy may go without progress before it gets another source, and as long again before it has failed (ms). */
 const PATIENCE_MS = 60_000;
@@ -165,12 +165,16 @@ export class CopyProgress {
   #changeSource({ copy, leader }: Sighting, { state }: CopyFindings, replicas: ReplicaReports, nowMs: number): void {
     const { group, node } = copy;
     const staying = state.targets.get(group)?.voters ?? [];
-    const other = state.routing.groups.get(group)?.voters.find((voter) => {
+    const able = (state.routing.groups.get(group)?.voters ?? []).filter((voter) => {
       const phase = this.#copies.get(`${group}/${voter}`)?.phase ?? 'new';
       const runs = replicas.appliedOn(voter, group) !== undefined && phase === 'new';
       const reaches = replicas.loadOf(voter)?.hears.includes(node) === true;
-      return voter !== leader.node && staying.includes(voter) && !state.cordons.has(voter) && runs && reaches;
+      return staying.includes(voter) && !state.cordons.has(voter) && runs && reaches;
     });
+    // A source that keeps failing also steps aside by itself, so the present leader may be the better one.
+    const cost = (voter: number): number =>
+      2 * Number(errorsOf(copy, replicas.loadOf(voter)).length > 0) + Number(voter === leader.node);
+    const [other] = able.toSorted((a, b) => cost(a) - cost(b));
     if (other === undefined || group === METADATA_GROUP) return;
     // The new source begins at the first byte. A second allowance would let a transfer that always fails go on for ever.
     if (!this.#sources.has(group)) copy.restarts = 0;
@@ -211,14 +215,14 @@ function noteError(copy: Copy, leader: NodeLoad, loads: readonly NodeLoad[], now
     copy.error = `node ${leader.node} leads the group, and cannot reach node ${copy.node}`;
     return true;
   }
-  const [last] = loads
-    .flatMap(({ copyErrors = [] }) =>
-      copyErrors.filter(({ group, node }) => group === copy.group && node === copy.node),
-    )
-    .toSorted((a, b) => a.agoMs - b.agoMs);
+  const [last] = loads.flatMap((load) => errorsOf(copy, load)).toSorted((a, b) => a.agoMs - b.agoMs);
   if (last === undefined || nowMs - last.agoMs < copy.waitsFromMs) return false;
   copy.error = last.message;
   return true;
+}
+
+function errorsOf(copy: Copy, load: NodeLoad | undefined): CopyError[] {
+  return load?.copyErrors?.filter(({ group, node }) => group === copy.group && node === copy.node) ?? [];
 }
 
 /** The answers of a sweep, by node and group. */

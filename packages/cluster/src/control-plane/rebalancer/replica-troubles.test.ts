@@ -125,6 +125,12 @@ test('a stuck copy first gets another source, and is reported with its age and i
   ]);
 });
 
+test('a group keeps its leader if the other source has failed', () => {
+  const sweeps = new Sweeps().moving();
+  while (sweeps.nowMs <= 60_000) sweeps.sweep({ 2: failing(4), 4: at(0) });
+  expect(sweeps.troubles.copies.sources).toEqual(new Map([[1, 1]]));
+});
+
 describe('a voter', () => {
   test('that never catches up is lost after the time for dead servers, unless its server must be kept', () => {
     expect(new Sweeps().secondsUntilLost(() => ({ 3: at(50) }))).toBe(600);

@@ -2,6 +2,7 @@
 export { SERVERS_MAX } from './control-plane/bootstrap/node-limits.js';
 export { checkClusterConfig, GROUPS_MAX, HEARTBEATS_PER_ELECTION_MIN } from './control-plane/config/cluster-config.js';
 export { WALL_CLOCK } from './control-plane/control/wall-clock-request.js';
+export { damageEvent } from './control-plane/events/damage-event.js';
 export { LIFECYCLE_PHASES, oneHot } from './control-plane/events/lifecycle.js';
 export { histogramSamples, SERIES_MAX } from './control-plane/observability/metrics-registry.js';
 export { RebalancerLoop } from './control-plane/rebalancer/rebalancer-loop.js';

@@ -204,6 +204,7 @@ export type {
   LogBatch,
   LogEngine,
   LogEngineStats,
+  LogScrubber,
   MachineFolders,
   NodeStorage,
   OpenOptions as OpenFileOptions,

@@ -108,7 +108,11 @@ export async function* readAhead<T>(
 }
 
 /** Fills `bytes` from `position`, and returns the part that was read: less than all at the end of the file. */
-export async function readInto(handle: FileHandle, position: number, bytes: Uint8Array): Promise<Uint8Array> {
+export async function readInto(
+  handle: Pick<FileHandle, 'readAt'>,
+  position: number,
+  bytes: Uint8Array,
+): Promise<Uint8Array> {
   let filled = 0;
   while (filled < bytes.length) {
     const read = await handle.readAt(position + filled, bytes.subarray(filled));

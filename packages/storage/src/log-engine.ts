@@ -71,10 +71,24 @@ export interface LogEngine extends AsyncDisposable {
    */
   recover(): Promise<readonly RecoveredGroup[]>;
   append(batch: LogBatch): Promise<void>;
+  /**
+   * Rereads all that `recover` would, while appends go on, and replaces what is damaged. Make one call at a time. It rejects
+   * if damage is left, and the engine keeps working. Optional.
+   */
+  scrub?(scrubber: LogScrubber): Promise<void>;
   /** Statistics for monitoring. */
   stats(): LogEngineStats;
   /** Waits for appends in flight, then releases the lock. */
   close(): Promise<void>;
+}
+
+/** The caller of `LogEngine.scrub`. A rejection of one of its methods ends the scrub. */
+export interface LogScrubber {
+  /** This many bytes were read. The scrub goes on when it resolves. */
+  pace(bytes: number): Promise<void>;
+  damaged(error: Error): void;
+  /** Appends the group's mark, hard state and entries anew, with `resetLog`. Resolves when that is durable. */
+  rewrite(group: number): Promise<void>;
 }
 
 /** Statistics of a log engine since it was opened. */

@@ -48,6 +48,7 @@ function recoveredLog(log: LogEngine, groups: RecoveredGroup[]): LogEngine {
     durability: log.durability,
     recover: () => Promise.resolve(groups.splice(0)),
     append: (batch) => log.append(batch),
+    scrub: async (scrubber) => log.scrub?.(scrubber),
     stats: () => log.stats(),
     close: () => log.close(),
     [Symbol.asyncDispose]: () => log.close(),

@@ -7,7 +7,7 @@ import {
   type WaitOptions,
   type Readiness,
 } from '@flotilla/cluster';
-import { ONLY_GROUP } from '@flotilla/cluster/internal';
+import { damageEvent, ONLY_GROUP } from '@flotilla/cluster/internal';
 import type { FlotillaError } from '@flotilla/errors';
 import { delay } from '@flotilla/runtime';
 import type { CertificateReloader } from '../certificates/certificate-reloader.js';
@@ -57,6 +57,10 @@ export class GroupNode extends RaftNode implements GroupServer {
     const { logger } = this.#parts.lifecycle;
     this.runningParts().groups.observe({
       groupReopened: (group, source) => this.#reopened(group, source),
+      damageFound: (damage, failure) => {
+        const { name, ...fields } = damageEvent(damage, failure);
+        logger.warn(name, fields);
+      },
       filesSetAside: (group, path) => logger.warn('group.files_kept', { group, path }),
     });
     void this.#catchUp();

@@ -14,6 +14,8 @@ const WARNING_EVENTS: ReadonlySet<string> = new Set<ClusterEvent['name']>([
   'founding.waiting',
   'epoch.persist_failed',
   'storage.full',
+  'storage.renewed',
+  'storage.damaged',
   'effect.failed',
   'effect.parked',
   'effect.result_changed',

@@ -1,4 +1,4 @@
-import type { Durability, LogBatch, LogEngine, LogEngineStats, RecoveredGroup } from '@flotilla/storage';
+import type { Durability, LogBatch, LogEngine, LogEngineStats, LogScrubber, RecoveredGroup } from '@flotilla/storage';
 import type { Observer } from '../observation/observation.js';
 
 /** The log of one process. It reports each append, and when it becomes durable, to an observer. */
@@ -33,6 +33,10 @@ export class ObservedLog implements LogEngine {
       () => undefined,
     );
     return done;
+  }
+
+  async scrub(scrubber: LogScrubber): Promise<void> {
+    await this.#engine.scrub?.(scrubber);
   }
 
   stats(): LogEngineStats {

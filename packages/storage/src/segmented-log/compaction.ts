@@ -76,6 +76,8 @@ export async function copyLive(
 ): Promise<CompactedContent | undefined> {
   const output = new CompactionOutput(target);
   for (const source of sources) {
+    // It may be damaged.
+    if (index.groupsIn(source).length === 0) continue;
     const reader = new SegmentReader(source.handle, source.end);
     await readBatches(reader, source.end, (header, payload, position) => {
       decodeBatch(payload, source.path, position, decodeGroupWrite, (write) => {

@@ -1,46 +1,29 @@
 import { ByteWriter, toHex } from '@flotilla/bytes';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
-import { type Durability, type Files, type FolderLock, SECTOR_BYTES } from '../files.js';
+import { type Durability, type FolderLock, SECTOR_BYTES } from '../files.js';
 import { LogShape } from '../log/log-shape.js';
-import type { LogBatch, LogEngine, LogEngineStats, RecoveredGroup } from '../log-engine.js';
+import type { LogBatch, LogEngine, LogEngineStats, LogScrubber, RecoveredGroup } from '../log-engine.js';
 import { asStorageError, failed, full, invalid } from '../storage-errors.js';
 import { BATCH_HEADER_BYTES, batchSectors, beginBatch, sealBatch } from './batch-frame.js';
+import { type FileLogEngineOptions, segmentBytesOf } from './file-log-options.js';
 import { groupWriteBytesMax } from './group-record.js';
+import { scrubLog } from './log-scrub.js';
 import { PendingWrite } from './pending-write.js';
 import { findLog, type FoundLog } from './recovery.js';
 import { assembleLog, needsNextSegment, type OpenLog, restoreLog } from './open-log.js';
 import { wholeSectors } from './sectors.js';
+import { segmentsOf } from './segment-check.js';
 import { SegmentFiles } from './segment-files.js';
 import { LOG_ID_BYTES } from './segment-header.js';
 import type { Segment } from './segment.js';
 
-const SEGMENT_BYTES_DEFAULT = 16 * 1024 * 1024;
-const SEGMENT_BYTES_MIN = 8 * SECTOR_BYTES;
 /** Upper limit for the size of a batch. */
 const BATCH_BYTES_MAX = 1024 * 1024 * 1024;
 /** Appends are merged into writes of up to this size. */
 const MERGE_BYTES_MAX = 4 * 1024 * 1024;
 /** Size of an empty batch. */
 const CLOSING_BYTES = SECTOR_BYTES;
-
-/** Options for `FileLogEngine.open`. */
-export interface FileLogEngineOptions {
-  readonly files: Files;
-  /** The log's own folder, created if missing, and locked. */
-  readonly folder: string;
-  /** Creates the id of a new log. */
-  readonly runtime?: Pick<Runtime, 'randomBytes'>;
-  /**
-   * Size of a segment file: a multiple of 512, at least 4096 (default 16 MiB). A larger batch gets a larger segment.
-   */
-  readonly segmentBytes?: number | undefined;
-  /** The id of the log that must exist here. A missing log or a different one is StorageCorrupt. */
-  readonly logId?: string;
-  /** Called with the log's id before `recover` resolves, unless `logId` was given. Must record the id durably. */
-  readonly onLogId?: (logId: string) => Promise<void>;
-}
 
 /**
  * The segmented log shared by all groups of a worker, over any Files. For layout and rules see docs/internals/disk-format.md.
@@ -84,13 +67,7 @@ export class FileLogEngine implements LogEngine {
    * @throws StorageLocked, StorageFailed, InvalidArgument
    */
   static async open(options: FileLogEngineOptions): Promise<FileLogEngine> {
-    const segmentBytes = options.segmentBytes ?? SEGMENT_BYTES_DEFAULT;
-    if (!Number.isSafeInteger(segmentBytes) || segmentBytes < SEGMENT_BYTES_MIN || segmentBytes % SECTOR_BYTES !== 0) {
-      throw invalid(
-        'segmentBytes',
-        `must be a multiple of ${SECTOR_BYTES} and ≥ ${SEGMENT_BYTES_MIN}, got ${segmentBytes}`,
-      );
-    }
+    const segmentBytes = segmentBytesOf(options);
     await options.files.makeFolder(options.folder);
     return new FileLogEngine(options, segmentBytes, await options.files.lock(options.folder));
   }
@@ -127,9 +104,7 @@ export class FileLogEngine implements LogEngine {
   }
 
   append(batch: LogBatch): Promise<void> {
-    if (this.#failure !== undefined) return Promise.reject(failed('append', this.#folder, this.#failure));
-    if (this.#state !== 'open')
-      return Promise.reject(failed('append', this.#folder, 'the log is not recovered yet, or closed'));
+    if (this.#failure !== undefined || this.#state !== 'open') return Promise.reject(this.#refusal('append'));
     const reason = this.#shape.refusal(batch);
     if (reason !== undefined) return Promise.reject(invalid('batch', reason));
     let bytesMax = 0;
@@ -147,8 +122,45 @@ export class FileLogEngine implements LogEngine {
     });
   }
 
+  async scrub(scrubber: LogScrubber): Promise<void> {
+    const log = this.#usableLog();
+    const engine = {
+      log,
+      folder: this.#folder,
+      isWriting: () => this.#draining !== undefined,
+      checkUsable: () => void this.#usableLog(),
+      leaveActiveSegment: () => this.#leaveActiveSegment(),
+      compact: async () => {
+        this.#startBackground();
+        await this.#compacting;
+      },
+    };
+    await scrubLog(engine, scrubber);
+  }
+
+  async #leaveActiveSegment(): Promise<void> {
+    await this.#preparing;
+    const log = this.#usableLog();
+    if (log.supply.ready.length === 0) await (this.#preparing ??= this.#prepareNext(log));
+    if (this.#usableLog().supply.ready.length === 0) throw full(this.#folder);
+    // An empty append at the end of the queue, and so between two writes.
+    const write = new PendingWrite();
+    write.leavesSegment = true;
+    this.#queue.push(write);
+    await this.append([]);
+  }
+
+  #usableLog(): OpenLog {
+    if (this.#log === undefined || this.#failure !== undefined || this.#state !== 'open') throw this.#refusal('scrub');
+    return this.#log;
+  }
+
+  #refusal(operation: string): FlotillaError {
+    return failed(operation, this.#folder, this.#failure ?? 'the log is not recovered yet, or closed');
+  }
+
   stats(): LogEngineStats {
-    const all = this.#segments();
+    const all = this.#log === undefined ? [] : segmentsOf(this.#log);
     const diskBytes = all.reduce((bytes, { capacityBytes }) => bytes + capacityBytes, 0);
     return {
       appends: this.#appends,
@@ -190,12 +202,6 @@ export class FileLogEngine implements LogEngine {
     }
   }
 
-  /** All segments, except one that is being created or is the target of a compaction. */
-  #segments(): Segment[] {
-    const log = this.#log;
-    return log === undefined ? [] : [...log.chain, ...log.supply.ready, ...log.supply.free];
-  }
-
   async #openFound(found: FoundLog): Promise<string> {
     const logId = found.logId ?? (this.#options.runtime ?? systemRuntime).randomBytes(LOG_ID_BYTES);
     const files = new SegmentFiles(this.#options.files, this.#folder, logId, found.nextName);
@@ -228,7 +234,8 @@ export class FileLogEngine implements LogEngine {
   #writeAtOnce(): Promise<void> | undefined {
     const [log, write] = [this.#log, this.#queue[0]];
     const segment = log?.chain.at(-1);
-    if (log === undefined || segment === undefined || write === undefined || write.isEmpty) return undefined;
+    if (log === undefined || segment === undefined || write === undefined) return undefined;
+    if (write.isEmpty || write.leavesSegment) return undefined;
     const payloadBytes = write.writer.length - BATCH_HEADER_BYTES;
     const needed = batchSectors(payloadBytes) * SECTOR_BYTES + CLOSING_BYTES + headroomOf(this.#segmentBytes);
     if (segment.room < needed) return undefined;
@@ -254,7 +261,7 @@ export class FileLogEngine implements LogEngine {
     await undefined;
     for (let write = this.#queue.shift(); write !== undefined; write = this.#queue.shift()) {
       if (this.#failure !== undefined) write.rejectAll(failed('append', this.#folder, this.#failure));
-      else if (write.isEmpty) write.resolveAll();
+      else if (write.isEmpty && !write.leavesSegment) write.resolveAll();
       else await this.#write(write);
       this.#recycle(write);
     }
@@ -273,6 +280,8 @@ export class FileLogEngine implements LogEngine {
     const sectors = batchSectors(payloadBytes);
     let segment: Segment;
     try {
+      if (write.leavesSegment && log.supply.ready.length > 0) await this.#nextSegment(log);
+      if (write.isEmpty) return write.resolveAll();
       segment = await this.#segmentFor(log, sectors * SECTOR_BYTES, write.hasEntries);
       await log.files.writeAtEnd(segment, sealBatch(write.writer, this.#lastSequence + 1));
     } catch (error) {
@@ -314,12 +323,7 @@ export class FileLogEngine implements LogEngine {
       const needed = bytes + CLOSING_BYTES;
       if (active.room >= needed + headroom) return active;
       if (active.room < needed && supply.ready.some((segment) => segment.room >= needed)) {
-        await this.#closeSegment(log, active);
-        const next = supply.ready.shift();
-        if (next === undefined) continue;
-        next.lastSequence = this.#lastSequence;
-        chain.push(next);
-        this.#startBackground();
+        await this.#nextSegment(log);
         continue;
       }
       // If the batch fits and only the headroom is missing, any next segment will do. A second one of the batch's size
@@ -327,6 +331,17 @@ export class FileLogEngine implements LogEngine {
       const wanted = active.room < needed ? SECTOR_BYTES + wholeSectors(needed) : 0;
       await this.#prepareOrCompact(log, Math.max(this.#segmentBytes, wanted));
     }
+  }
+
+  /** Continues the log in the first segment that is ready. */
+  async #nextSegment(log: OpenLog): Promise<void> {
+    const active = log.chain.at(-1);
+    if (active !== undefined) await this.#closeSegment(log, active);
+    const next = log.supply.ready.shift();
+    if (next === undefined) return;
+    next.lastSequence = this.#lastSequence;
+    log.chain.push(next);
+    this.#startBackground();
   }
 
   /**

@@ -33,6 +33,7 @@ export class LogCompactor {
   readonly #parts: CompactorParts;
   #generation = 0;
   #runs = 0;
+  #freesDamaged = false;
   /**
    * A plan that had no space or no gain: its live bytes and its last source. It is tried again only after it has become
    * smaller.
@@ -57,12 +58,23 @@ export class LogCompactor {
     return this.#runs;
   }
 
+  /** Makes the next compaction end with the last damaged segment, whatever it gains. */
+  freeDamagedNext(): void {
+    this.#freesDamaged = true;
+  }
+
   /** The next compaction, if one is worthwhile. */
   plan(): CompactionPlan | undefined {
-    const { chain, segmentBytes, supply } = this.#parts;
+    const { chain, segmentBytes, supply, index } = this.#parts;
     if (this.#unfinished !== undefined) return this.#unfinished.plan;
     if (chain.length < 2) return undefined;
-    const plan = planCompaction(chain.slice(0, -1), segmentBytes, supply.isFull);
+    // Live records in a damaged segment cannot be copied.
+    const unreadable = chain.findIndex((segment) => segment.isDamaged && index.groupsIn(segment).length > 0);
+    const sealed = chain.slice(0, unreadable < 0 ? -1 : unreadable);
+    const sources = this.#freesDamaged ? sealed.slice(0, sealed.findLastIndex(({ isDamaged }) => isDamaged) + 1) : [];
+    this.#freesDamaged = false;
+    if (sources.length > 0) return { sources, liveBytes: sources.reduce((sum, { liveBytes }) => sum + liveBytes, 0) };
+    const plan = planCompaction(sealed, segmentBytes, supply.isFull);
     if (plan === undefined || this.#refused === undefined) return plan;
     const isSmaller = plan.liveBytes < this.#refused.liveBytes * 0.75;
     return isSmaller || plan.sources.at(-1) !== this.#refused.last ? plan : undefined;

@@ -75,6 +75,13 @@ export class LogIndex {
     if (index.isEmpty) this.groups.delete(write.group);
   }
 
+  /** The groups that have live records in a segment. */
+  groupsIn(segment: Segment): number[] {
+    const isIn = (index: GroupIndex): boolean =>
+      index.hardStateSegment === segment || index.markSegment === segment || index.extentIn(segment) !== undefined;
+    return [...this.groups].flatMap(([group, index]) => (isIn(index) ? group : []));
+  }
+
   /** Moves everything in `sources` to `target`, which now has the data. */
   retarget(sources: ReadonlySet<Segment>, target: Segment): void {
     target.liveBytes = 0;

@@ -18,6 +18,8 @@ export class PendingWrite {
   writer: ByteWriter = new ByteWriter(4096);
   /** Whether a batch in it has entries and therefore must not use the reserved space. */
   hasEntries: boolean = false;
+  /** Whether the log continues in the next segment first, although the active one has room. */
+  leavesSegment: boolean = false;
   readonly #batches: LogBatch[] = [];
   /** Size of each record, in order. */
   readonly #recordBytes: number[] = [];
@@ -82,6 +84,7 @@ export class PendingWrite {
     if (this.writer.length > KEPT_BYTES_MAX) this.writer = new ByteWriter(4096);
     else this.writer.reset();
     this.hasEntries = false;
+    this.leavesSegment = false;
     this.#batches.length = 0;
     this.#recordBytes.length = 0;
     this.#waiters.length = 0;

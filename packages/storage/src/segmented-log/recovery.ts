@@ -188,7 +188,8 @@ async function readChain(
       replayBatch(segment, header, isLoaded ? payload : payload.slice(), position, index, replay);
     };
     if (segment.header.state === 'compacted') {
-      lastSequence = await readCompacted(segment, segment.header, reader, visit);
+      segment.end = SECTOR_BYTES + segment.header.contentBytes;
+      lastSequence = await readCompacted(segment.header, reader, visit);
       segment.lastSequence = lastSequence;
       continue;
     }
@@ -230,22 +231,21 @@ async function readerAt(
   return { at, segment, reader, isLoaded };
 }
 
-async function readCompacted(
-  segment: Segment,
+/** Reads the batches of a compacted segment, and resolves to the sequence at its end. @throws StorageCorrupt */
+export async function readCompacted(
   header: Extract<Segment['header'], { state: 'compacted' }>,
   reader: SegmentReader,
   visit: BatchVisitor,
 ): Promise<number> {
-  segment.end = SECTOR_BYTES + header.contentBytes;
-  const scan = await readBatches(reader, segment.end, (...batch) => {
+  const scan = await readBatches(reader, SECTOR_BYTES + header.contentBytes, (...batch) => {
     visit(...batch);
     return true;
   });
   if (scan.batches !== header.batches || scan.lastSequence > header.lastSequence) {
-    throw corrupt(segment.path, 0, `expected ${header.batches} batches, got ${scan.batches}`);
+    throw corrupt(reader.path, 0, `expected ${header.batches} batches, got ${scan.batches}`);
   }
   if (header.headersChecksum !== 0 && scan.headersChecksum !== header.headersChecksum) {
-    throw corrupt(segment.path, SECTOR_BYTES, 'the batches differ from those that were written');
+    throw corrupt(reader.path, SECTOR_BYTES, 'the batches differ from those that were written');
   }
   return header.lastSequence;
 }

@@ -64,6 +64,7 @@ export class SegmentFiles {
   async label(segment: Segment, header: SegmentHeader): Promise<void> {
     await segment.handle.writeAt(0, encodeSegmentHeader(this.#logId, segment.capacityBytes, header));
     segment.header = header;
+    segment.isDamaged = false;
   }
 
   /**

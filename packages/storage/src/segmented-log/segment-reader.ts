@@ -9,14 +9,14 @@ const WINDOW_BYTES = 1024 * 1024;
  */
 export class SegmentReader {
   readonly path: string;
-  readonly #handle: FileHandle;
+  readonly #handle: Pick<FileHandle, 'readAt'>;
   readonly #end: number;
   #window: Uint8Array = new Uint8Array(0);
   #start = 0;
   #length = 0;
 
   /** @param end Number of bytes to read. The file must be at least this long. */
-  constructor(handle: FileHandle, end: number) {
+  constructor(handle: Pick<FileHandle, 'path' | 'readAt'>, end: number) {
     this.path = handle.path;
     this.#handle = handle;
     this.#end = end;

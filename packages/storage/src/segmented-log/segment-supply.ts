@@ -70,8 +70,14 @@ export class SegmentSupply {
     await this.keep(segment);
   }
 
-  /** Removes the free segments that a log with so little live data will not need soon. The reserve stays. */
+  /**
+   * Removes the free segments that a log with so little live data will not need soon. The reserve stays. One with a
+   * damaged header gets a new one.
+   */
   async trim(liveBytes: number): Promise<void> {
+    const damaged = this.free.filter(({ isDamaged }) => isDamaged);
+    for (const segment of damaged) this.free.splice(this.free.indexOf(segment), 1);
+    for (const segment of damaged) await this.release(segment);
     const wanted = 1 + Math.floor((FREE_MAX * liveBytes) / this.#segmentBytes);
     for (const segment of this.free.splice(wanted)) await this.#files.remove(segment);
   }

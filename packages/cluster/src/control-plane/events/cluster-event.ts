@@ -44,6 +44,10 @@ type NodeEvent =
    * `worker` is always 0.
    */
   | { readonly name: 'storage.full'; readonly worker: number; readonly error: string }
+  /** A stored snapshot or the log was found damaged, and was written anew from memory. The disk may be failing. */
+  | { readonly name: 'storage.renewed'; readonly damage: string }
+  /** The same, but `error` has prevented the renewal. It is tried again. Avoid a restart of this node until then. */
+  | { readonly name: 'storage.damaged'; readonly damage: string; readonly error: string }
   /** The disk has room again, and the node continues. */
   | { readonly name: 'storage.room'; readonly worker: number };
 

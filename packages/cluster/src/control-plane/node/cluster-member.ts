@@ -12,6 +12,7 @@ import { HostLiveness, livenessTiming } from '../../host/peers/host-liveness.js'
 import type { RaftLoop } from '../../host/raft-loop/raft-loop.js';
 import { GenerationKeeper } from '../../host/session/generation-keeper.js';
 import { SessionExpiry } from '../../host/session/session-expiry.js';
+import { damageEvent } from '../events/damage-event.js';
 import { serveAccessChanges } from '../admin/access-commands.js';
 import { ManualMoves } from '../admin/manual-moves.js';
 import { MemberCommands } from '../admin/member-commands.js';
@@ -216,6 +217,7 @@ export class ClusterMember {
       groupStopped: (group, error) => onEvent({ name: 'group.stopped', group, error: error.message }),
       groupReopened: (group, source) => onEvent({ name: source === 'own' ? 'group.reopened' : 'group.rebuilt', group }),
       filesSetAside: (group, path) => onEvent({ name: 'group.files_kept', group, path }),
+      damageFound: (damage, failure) => onEvent(damageEvent(damage, failure)),
       groupAdded: (group) => onEvent({ name: 'group.added', group }),
       groupRemoved: (group) => {
         onEvent({ name: 'group.removed', group });

@@ -64,6 +64,10 @@ export class Observers implements Required<GroupObserver> {
     for (const observer of this.#observers) callObserver(() => observer.filesSetAside?.(group, path));
   }
 
+  damageFound(damage: Error, failure: Error | undefined): void {
+    for (const observer of this.#observers) callObserver(() => observer.damageFound?.(damage, failure));
+  }
+
   messageLeaves(group: number, message: Message): void {
     for (const observer of this.#observers) callObserver(() => observer.messageLeaves?.(group, message));
   }

@@ -107,11 +107,15 @@ export class GroupLog implements Storage {
     return { hardState: this.#hardState, confState: this.#confState };
   }
 
+  /** Whether entries after the snapshot were dropped from memory. */
+  get hasEvicted(): boolean {
+    return this.#baseIndex > (this.#snapshot?.index ?? 0);
+  }
+
   /** The log in the form in which a start finds it. After `evict`, it names a snapshot that may not exist. */
   asRecovered(group: number): RecoveredGroup {
     const confState = this.#snapshot?.confState ?? EMPTY_CONFIGURATION;
-    const isEvicted = this.#baseIndex > (this.#snapshot?.index ?? 0);
-    const snapshotMark = isEvicted ? { index: this.#baseIndex, term: this.#baseTerm, confState } : this.#snapshot;
+    const snapshotMark = this.hasEvicted ? { index: this.#baseIndex, term: this.#baseTerm, confState } : this.#snapshot;
     return { group, hardState: this.#hardState, snapshotMark, entries: this.#entries.slice() };
   }
 

@@ -48,6 +48,11 @@ export interface GroupObserver {
   /** The folder of a machine on disk was renamed to `path`, not removed: its files may not be the replica's own. */
   filesSetAside?(group: number, path: string): void;
   /**
+   * A stored snapshot or the log was found damaged when it was reread.
+   * @param failure Why it could not be written anew; undefined if it was
+   */
+  damageFound?(damage: Error, failure: Error | undefined): void;
+  /**
    * Called when a message other than a snapshot is added to the outgoing batch, and the state that it depends on is
    * durable. Optional, so that it costs nothing when unused.
    */

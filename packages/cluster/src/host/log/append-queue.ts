@@ -1,6 +1,6 @@
 import { invariant } from '@flotilla/errors';
 import type { AppendWork, Entry, HardState, Message } from '@flotilla/raft-core';
-import type { GroupWrite, LogBatch, SnapshotMark } from '@flotilla/storage';
+import type { GroupWrite, LogBatch, RecoveredGroup, SnapshotMark } from '@flotilla/storage';
 
 /**
  * A batch takes no further group once it has this many bytes of entries. Behind a full or slow disk, each group may
@@ -148,6 +148,18 @@ export class AppendQueue {
       return;
     }
     write.compactTo = Math.max(write.compactTo, compactTo);
+  }
+
+  /** Queues all of a group's log anew. It must include the queued writes, and replaces all earlier records. */
+  addRewrite({ group, hardState, snapshotMark, entries }: RecoveredGroup): void {
+    const after = entries.filter(({ index }) => index > (snapshotMark?.index ?? 0));
+    const write = this.#writeOf(this.#queue(group));
+    Object.assign(write, emptyWrite(), { snapshotMark, resetLog: true, hardState, entries: after });
+  }
+
+  /** Whether a group has a replica on this node, or had one whose removal is not durable yet. */
+  knows(group: number): boolean {
+    return this.#groups.has(group);
   }
 
   /** Queues the removal of a group except for `kept`, and discards its queued writes. */

@@ -1,0 +1,122 @@
+import { notReady } from '@flotilla/errors/internal';
+import { delay } from '@flotilla/runtime';
+import type { LogEngine, StoredSnapshot } from '@flotilla/storage';
+import { asError } from '../errors.js';
+import { isOnDisk } from '../group/machine-checks.js';
+import type { Snapshots } from '../snapshot/snapshots.js';
+
+/** The pause before each pass, in ms. A start has just read everything. */
+const PAUSE_MS = 600_000;
+/** The pace of a pass. */
+const BYTES_PER_SECOND = 1_048_576;
+/** Opening a file costs about as much as reading this, so many small snapshots are not read in one burst. */
+const FILE_BYTES = 65_536;
+
+/**
+ * Rereads the stored snapshots and the log, so that damage is found while the state in memory can still replace them.
+ * It reads only files, and so wakes no group.
+ */
+export class StorageScrubbing {
+  readonly #snapshots: Snapshots;
+  readonly #log: LogEngine;
+
+  constructor(snapshots: Snapshots, log: LogEngine) {
+    this.#snapshots = snapshots;
+    this.#log = log;
+  }
+
+  /** Makes one pass after the other, and resolves when the node stops. */
+  async run(): Promise<void> {
+    const { context, files } = this.#snapshots;
+    for (;;) {
+      await Promise.allSettled([delay(context.runtime, PAUSE_MS, context.signal)]);
+      if (context.signal.aborted) return;
+      for (const group of Array.from(files.newest.keys())) await this.#scrubSnapshot(group);
+      await this.#scrubLog();
+    }
+  }
+
+  async #scrubSnapshot(group: number): Promise<void> {
+    const { context, files } = this.#snapshots;
+    const stored = files.newest.get(group);
+    const isNewest = (): boolean => files.newest.get(group) === stored && !context.signal.aborted;
+    if (stored === undefined || !isNewest()) return;
+    try {
+      await this.#pace(FILE_BYTES);
+      for await (const { length } of files.read(stored, 0)) {
+        await this.#pace(length);
+        if (!isNewest()) return;
+      }
+    } catch (error) {
+      // One that was replaced meanwhile may be gone.
+      if (isNewest()) this.#report([asError(error)], await failureOf(this.#renewSnapshot(stored)));
+    }
+  }
+
+  /** A replica that has stopped is rebuilt by `ReplicaHealing`, and then this rejects. */
+  async #renewSnapshot({ group: id }: StoredSnapshot): Promise<void> {
+    const { context, taker } = this.#snapshots;
+    const group = context.groups.set.get(id);
+    if (group === undefined) throw notReady(`group ${id} is not open`);
+    // A machine on disk keeps snapshots only for transfers, and the next one takes a new snapshot.
+    if (!isOnDisk(group.machine)) await taker.provide(group, 0);
+  }
+
+  async #scrubLog(): Promise<void> {
+    const damages: Error[] = [];
+    const scrubbing = this.#log.scrub?.({
+      pace: (bytes) => this.#pace(bytes),
+      damaged: (damage) => void damages.push(damage),
+      rewrite: (group) => this.#rewrite(group),
+    });
+    this.#report(damages, await failureOf(scrubbing));
+  }
+
+  /** Appends all that this node holds of a group, from memory. */
+  async #rewrite(id: number): Promise<void> {
+    const { context, files, taker } = this.#snapshots;
+    const group = context.groups.set.get(id);
+    // Entries that were evicted from memory exist only in the log, so a snapshot must take their place.
+    if (group?.log.hasEvicted === true) await taker.provide(group, group.appliedIndex);
+    // A replica is not reopened during this turn.
+    await files.exclusive.run(id, async () => {
+      context.signal.throwIfAborted();
+      this.#queueRewrite(id);
+      const durable = context.appends.untilDurable();
+      context.loop.wake();
+      await durable;
+      if (!context.groups.hasGroup(id)) context.appends.forget(id);
+    });
+  }
+
+  #queueRewrite(id: number): void {
+    const { groups, appends } = this.#snapshots.context;
+    const group = groups.set.get(id);
+    // The queue forgets a group only when it has been dropped, and then only its vote is left.
+    const dropped = group === undefined && !appends.knows(id) ? groups.keptVotes?.logOf(id) : undefined;
+    if (dropped !== undefined) return appends.addRewrite(dropped);
+    // Any other replica may have lost entries, and its stored log is the evidence.
+    const isWhole = group !== undefined && (group.state === 'running' || group.hasFailedState) && !group.log.hasEvicted;
+    if (!isWhole) throw notReady(`the log of group ${id} is not all in memory`);
+    appends.addRewrite(group.log.asRecovered(id));
+  }
+
+  #pace(bytes: number): Promise<void> {
+    const { runtime, signal } = this.#snapshots.context;
+    return delay(runtime, (1_000 * bytes) / BYTES_PER_SECOND, signal);
+  }
+
+  #report(damages: readonly Error[], failure: Error | undefined): void {
+    const { groups, signal } = this.#snapshots.context;
+    if (!signal.aborted) for (const damage of damages) groups.set.observers.damageFound(damage, failure);
+  }
+}
+
+async function failureOf(work: Promise<void> | undefined): Promise<Error | undefined> {
+  try {
+    await work;
+    return undefined;
+  } catch (error) {
+    return asError(error);
+  }
+}

@@ -1,0 +1,134 @@
+import { utf8Encode } from '@flotilla/bytes';
+import type { MemoryFiles } from '@flotilla/storage/memory';
+import { expect, test } from 'vitest';
+import { MultiRaft, type MultiRaftOptions } from '../src/index.js';
+import { ClusterWorld } from './world/cluster-world.js';
+import { membersOf, StaticCluster } from './world/raft-nodes.js';
+import { RecordingMachine } from './world/recording-machine.js';
+
+/** The pause before a pass, and time for the pass. */
+const PASS_MS = 630_000;
+const policy = { entriesMax: 10, bytesMax: 1e6, keepEntries: 2, keepBytes: 1e6 };
+
+function damage(files: MemoryFiles, name: string, at: number): void {
+  for (const path of files.paths().filter((each) => each.includes(name))) {
+    files.tamper(path, at, Uint8Array.of((files.peek(path)?.[at] ?? 0) ^ 1));
+  }
+}
+
+/** One node with the groups 1 and 2, which have no other copy. Only group 1 has a snapshot. */
+async function alone(options: Partial<MultiRaftOptions> = {}) {
+  const world = new StaticCluster<MultiRaft>();
+  const machines = new Map<number, RecordingMachine>();
+  /** Applies to the machines that are created from then on. */
+  const bug: { poison?: string | undefined } = {};
+  const failures: (Error | undefined)[] = [];
+  const start = (): Promise<MultiRaft> =>
+    world.run(
+      1,
+      ({ runtime, storage, transport }) =>
+        new MultiRaft({
+          id: 1,
+          members: membersOf(1),
+          storage,
+          transports: [transport],
+          stateMachine: (group) => machines.set(group, Object.assign(new RecordingMachine(), bug)).get(group)!,
+          snapshotting: { policy },
+          observer: { damageFound: (_, failure) => failures.push(failure), groupStopped: () => undefined },
+          runtime,
+          ...options,
+        }),
+    );
+  const node = await start();
+  const write = async (group: number, count: number): Promise<void> => {
+    for (let at = 0; at < count; at++) await world.settle(node.propose(group, utf8Encode('command')));
+    await world.virtual.advance(5_000);
+  };
+  for (const group of [1, 2]) await world.settle(node.addGroup(group, [1]));
+  await write(1, 15);
+  await write(2, 3);
+  /** Cuts the power, and resolves to the number of commands that each group has afterwards. */
+  const survivors = async (): Promise<unknown[]> => {
+    world.node(1).crash('none');
+    const restarted = await start();
+    await world.virtual.advance(5_000);
+    return restarted.statuses().map(({ group, stopped }) => stopped ?? machines.get(group)?.texts.length);
+  };
+  return { world, node, files: world.node(1).files, machines, bug, failures, write, survivors };
+}
+
+test.each([
+  ['the header of a snapshot', '.snapshot', 20],
+  ['the content of a snapshot', '.snapshot', 1_600],
+  ['the header of each segment', 'segment-', 40],
+  ['the first batch of each segment', 'segment-', 540],
+])('damage to %s is renewed before a start needs it', async (_, name, at) => {
+  const { world, files, failures, write, survivors } = await alone();
+  damage(files, name, at);
+  await world.virtual.advance(PASS_MS);
+  expect(new Set(failures)).toEqual(new Set([undefined]));
+  await write(2, 1);
+  expect(await survivors()).toEqual([15, 4]);
+});
+
+test('a snapshot takes the place of damaged entries that are no longer in memory', async () => {
+  const { world, node, files, machines, write, survivors } = await alone({
+    snapshotting: { policy: { ...policy, logPercent: 1_000 } },
+  });
+  machines.get(1)!.ballast = 100_000;
+  await write(1, 40);
+  expect(node.status(1).firstIndex).toBeGreaterThan(40);
+  damage(files, 'segment-', 540);
+  await world.virtual.advance(PASS_MS);
+  expect(await survivors()).toEqual([55, 3]);
+});
+
+test('the log of a replica whose machine has stopped is renewed too', async () => {
+  const { world, node, files, survivors, machines, bug } = await alone();
+  bug.poison = machines.get(2)!.poison = 'bad';
+  await world.settle(Promise.allSettled([node.propose(2, utf8Encode('bad'))]));
+  damage(files, 'segment-', 540);
+  await world.virtual.advance(PASS_MS);
+  bug.poison = undefined;
+  expect(await survivors()).toEqual([15, 4]);
+});
+
+test('a renewal that fails stops nothing, is reported, and is tried again', async () => {
+  const { world, files, machines, failures, survivors } = await alone();
+  const machine = machines.get(1)!;
+  const snapshot = machine.snapshot.bind(machine);
+  machine.snapshot = () => {
+    throw new Error('not now');
+  };
+  damage(files, '.snapshot', 1_600);
+  await world.virtual.advance(PASS_MS);
+  machine.snapshot = snapshot;
+  await world.virtual.advance(PASS_MS);
+  expect(failures).toEqual([expect.any(Error), undefined]);
+  expect(await survivors()).toEqual([15, 3]);
+});
+
+test('a pass over whole files writes nothing, and wakes no group', async () => {
+  const { world, node, files, failures } = await alone();
+  const operations = new Set<string>();
+  files.onCall = ({ operation }) => void operations.add(operation);
+  for (let seconds = 0; seconds < PASS_MS / 1_000; seconds += 1) {
+    await world.virtual.advance(1_000);
+    expect(node.statuses().every(({ quiescent }) => quiescent)).toBe(true);
+  }
+  expect([operations.has('readAt'), operations.has('writeAt'), failures]).toEqual([true, false, []]);
+});
+
+test('the vote of a replica that has moved away is renewed too', async () => {
+  const config = { numGroups: 2, replicationFactor: 1, tickMs: 500, heartbeatMs: 500, electionTimeoutMs: 2_500 };
+  const world = new ClusterWorld({ config });
+  const [first] = await world.startCluster('a', 'b');
+  await world.until(() => first!.eventsNamed('group.removed').length > 0, 180_000);
+  await world.virtual.advance(5_000);
+  damage(first!.files, 'segment-', 40);
+  await world.virtual.advance(PASS_MS);
+  expect(first!.eventsNamed('storage.damaged')).toEqual([]);
+  expect(first!.eventsNamed('storage.renewed')).not.toEqual([]);
+  first!.crash('none');
+  await first!.start();
+});

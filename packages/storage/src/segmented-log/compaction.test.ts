@@ -172,7 +172,8 @@ describe('compaction', () => {
     const files = new MemoryFiles();
     const engine = await open(files);
     await engine.recover();
-    await engine.append(busyRound(0));
+    // A compaction reads only the segments that have live records.
+    await engine.append([...busyRound(0), { group: 2, entries: entriesOf(1, 1, 1, 10) }]);
     files.tamper('log/segment-000001', 700, Uint8Array.of(1, 2, 3));
     const outcome = (async () => {
       for (let round = 1; round < 60; round++) await engine.append(busyRound(round));

@@ -72,6 +72,7 @@ const REASONS: Readonly<Record<string, string>> = {
   spread: 'too many copies are in one failure domain',
   even: 'the nodes hold unequally many copies',
   load: 'the node has too much to write',
+  cancelled: 'it has failed, or gives way to a repair',
 };
 
 /** Describes a sweep: one line per move, and why it moved no more. */
@@ -81,9 +82,9 @@ function textsOf({ outcome, remark, moves, split }: RebalanceReport): readonly s
     return [`group ${split.group} ${outcome === 'planned' ? 'would be' : 'is'} split: ${why}`];
   }
   const verb = outcome === 'planned' ? 'would go' : 'goes';
+  const ends = outcome === 'planned' ? 'would be cancelled' : 'is cancelled';
   const moved = moves.map(({ group, from, to, reason }) => {
-    if (reason === 'cancelled')
-      return `the move of group ${group} to node ${from} ${outcome === 'planned' ? 'would be' : 'is'} cancelled: it is stuck, or gives way to a repair`;
+    if (reason === 'cancelled') return `the move of group ${group} to node ${from} ${ends}: ${REASONS[reason]}`;
     const way = [...(from === undefined ? [] : [`from node ${from}`]), ...(to === 0 ? [] : [`to node ${to}`])].join(
       ' ',
     );

@@ -59,8 +59,8 @@ export interface MembersAdmin {
   keep(node: number, options?: CallOptions): Promise<void>;
   /**
    * Keeps a server from leading, as before maintenance. Resolves when that is decided; its leaders leave soon after.
-   * Rejects with InvalidArgument unless the cordoned servers stay a minority. With `durationMs`, from 1 second to 7 days,
-   * the cordon ends by itself, and until then the server is not replaced, even if it is down.
+   * Rejects with InvalidArgument unless the cordoned servers stay a minority. With `durationMs`, from 1 second to
+   * 7 days, the cordon ends by itself, and until then the server is not replaced, even if it is down.
    */
   cordon(node: number, options?: CallOptions & { readonly durationMs?: number | undefined }): Promise<void>;
   /** Lets a server lead again. */

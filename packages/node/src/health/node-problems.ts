@@ -152,7 +152,8 @@ function lowDiskText({ diskBytes = 0, disk }: NodeReport): string | undefined {
   if (freeBytes === undefined || sizeBytes === undefined) return undefined;
   const takesNoReplicas = diskBytes > FILL.required * (diskBytes + freeBytes);
   if (!takesNoReplicas && freeBytes >= DISK_FREE_SHARE_MIN * sizeBytes) return undefined;
-  const left = `${Math.floor(freeBytes / 2 ** 20)} MiB (${Math.floor((100 * freeBytes) / sizeBytes)} %) of its disk are left`;
+  const percent = Math.floor((100 * freeBytes) / sizeBytes);
+  const left = `${Math.floor(freeBytes / 2 ** 20)} MiB (${percent} %) of its disk are left`;
   return takesNoReplicas ? `${left}, so it has no room for repairs` : left;
 }
 

@@ -14,7 +14,7 @@ export interface EndangeredGroup {
 
 /**
  * The groups that would have no majority if these nodes stopped now. A voter that is behind or does not answer does not
- * count, and only a leader knows which have caught up. A group that moves must also have a majority with its new voters.
+ * count, and only a leader knows which have caught up. A group that moves must also keep a majority of its new voters.
  */
 export function endangeredGroups(answers: readonly NodeAnswer[], stopping: ReadonlySet<number>): EndangeredGroup[] {
   const groups = groupsOf(answers);

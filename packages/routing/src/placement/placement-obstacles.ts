@@ -41,9 +41,8 @@ export function placementObstacles(input: ReplicaPlanInput): string[] {
 function brokenText(broken: readonly { readonly group: number; readonly held: readonly number[] }[]): string[] {
   if (broken.length === 0) return [];
   const nodes = [...new Set(broken.flatMap(({ held }) => held))].join(', ');
-  return [
-    `node ${nodes} has a stopped or stuck replica of ${groupsText(broken.map(({ group }) => group))}: see its log for the cause`,
-  ];
+  const groups = groupsText(broken.map(({ group }) => group));
+  return [`node ${nodes} has a stopped or stuck replica of ${groups}: see its log for the cause`];
 }
 
 function repairShortage(

@@ -67,7 +67,7 @@ export class PlacementRule {
   /** The data groups that each node has yet to receive, if they all arrive at the same time. */
   readonly #copying: Map<number, Set<number>> | undefined;
 
-  /** @param pace `at-once`: the moves of this plan start now, beside those in flight. `in-turn`: they can wait for room */
+  /** @param pace `at-once`: the planned moves start now, beside those in flight. `in-turn`: they can wait for room */
   constructor(input: PlacementInput, pace: 'at-once' | 'in-turn' = 'in-turn') {
     // oxlint-disable-next-line typescript/no-deprecated -- Callers of release 0.2 give it.
     const { topology, targets, reachable, labels, memory = new Map<number, NodeMemory>(), domains } = input;

@@ -21,7 +21,7 @@ const RELIEF_MIN = 0.1;
  * 5. moves that spread groups over failure domains
  * 6. moves that even out the numbers of replicas
  *
- * Before that, it cancels the moves whose new replica has failed. A repair that finds no room cancels another kind of move.
+ * First it cancels the moves whose new replica has failed. A repair beyond the limit cancels another kind of move.
  *
  * A group gets at most one new replica; plan again when the moves are done. A group without a quorum or a leader is left
  * out. Draining, non-voting, undialable and unreachable nodes get nothing. Planning is deterministic, and converges to an

@@ -112,8 +112,8 @@ export interface NodeReport {
   /** The disk space of its log, its snapshots and the folders of its machines. */
   readonly diskBytes?: number | undefined;
   /**
-   * The nodes that must not lead. `reason` is `operator`, `slow-disk` or `freezes`. A cordon with a duration has its end,
-   * in ms since 1970. Missing before 0.7.0, like the next.
+   * The nodes that must not lead. `reason` is `operator`, `slow-disk` or `freezes`. A cordon with a duration has its
+   * end, in ms since 1970. Missing before 0.7.0, like the next.
    */
   readonly cordons?:
     | readonly { readonly node: number; readonly reason: string; readonly untilMs?: number }[]
@@ -126,7 +126,7 @@ export interface NodeReport {
   readonly otherGroups?: readonly OtherGroupReport[] | undefined;
   /** Moves in the whole cluster, as of `metadataIndex`. Missing in reports of the first release. */
   readonly moves?: readonly MoveReport[] | undefined;
-  /** Replicas that do not catch up, or were given up lately. Only the leader of group 0 has them, like the next. Since 0.8.0. */
+  /** Replicas that do not catch up, or were given up lately. From group 0's leader, like the next. Since 0.8.0. */
   readonly stuckReplicas?:
     | readonly {
         readonly group: number;
@@ -138,7 +138,7 @@ export interface NodeReport {
         readonly retryInMs: number | null;
       }[]
     | undefined;
-  /** Servers that get no replicas for balance. `reason` is `failed-replicas`, or `outages`, which also costs the leaders. */
+  /** Servers that get no replicas for balance. `reason` is `failed-replicas` or `outages`. */
   readonly probations?:
     | readonly { readonly node: number; readonly reason: string; readonly endsInMs: number }[]
     | undefined;

@@ -130,7 +130,7 @@ export class ManualMoves {
     if (replicas.some((replica) => replica.canFork !== true)) throw cannotFork();
     const full = voters.find((node) => totalsOn(loads, node, group)?.isShortOfMemory === true);
     if (full !== undefined) {
-      const why = `node ${full} has no memory or disk space for a second copy of it. Add servers or room, or delete keys`;
+      const why = `node ${full} lacks memory or disk space for a second copy. Add servers, or delete keys`;
       throw invalidArgument('group', `group ${group} cannot be split: ${why}`);
     }
     if (replicas.length * 2 > voters.length) return;

@@ -10,8 +10,8 @@ const STEADY = { firstMs: 10_000, maxMs: 600_000 };
 /** The outages of a server are forgotten when it has been trusted for this long (ms). */
 const FORGOTTEN_AFTER_MS = 1_200_000;
 /**
- * A stay of fewer election timeouts does not end an outage. A server whose disk is full or hangs seems alive for a moment
- * each time that it is dialled again.
+ * A stay of fewer election timeouts does not end an outage. A server whose disk is full or hangs seems alive for a
+ * moment each time that it is dialled again.
  */
 const STAY_ELECTIONS_MIN = 3;
 

@@ -5,7 +5,7 @@ import { isSplitting } from '../metadata/split-changes.js';
 import { mayLeave } from '../placement/placement-plan.js';
 import type { CopyError, NodeLoad } from './node-load.js';
 
-/** How long a copy may go without progress before it gets another source, and as long again before it has failed (ms). */
+/** A copy gets another source after this long without progress, and has failed after twice as long (ms). */
 const PATIENCE_MS = 60_000;
 /** Writing and restoring a snapshot show no progress. Without an error, they get the time for this pace. */
 const UNSEEN_BYTES_PER_MS = 4_096;
@@ -161,7 +161,7 @@ export class CopyProgress {
     });
   }
 
-  /** Only a leader sends snapshots and entries. A new leader of group 0 would forget all of this, so it keeps its own. */
+  /** Only a leader sends snapshots and entries. Group 0 keeps its leader, since a new one would forget all this. */
   #changeSource({ copy, leader }: Sighting, { state }: CopyFindings, replicas: ReplicaReports, nowMs: number): void {
     const { group, node } = copy;
     const staying = state.targets.get(group)?.voters ?? [];
@@ -176,7 +176,7 @@ export class CopyProgress {
       2 * Number(errorsOf(copy, replicas.loadOf(voter)).length > 0) + Number(voter === leader.node);
     const [other] = able.toSorted((a, b) => cost(a) - cost(b));
     if (other === undefined || group === METADATA_GROUP) return;
-    // The new source begins at the first byte. A second allowance would let a transfer that always fails go on for ever.
+    // The new source begins at the first byte. Only once, or a transfer that always fails would go on for ever.
     if (!this.#sources.has(group)) copy.restarts = 0;
     this.#sources.set(group, { leader: other, untilMs: nowMs + SOURCE_KEPT_MS });
   }

@@ -61,9 +61,9 @@ export interface NodeLoad {
   readonly memory?: NodeMemory | undefined;
   /** Its free disk space, and what each replica takes: snapshot or folder, and log (default: unknown). */
   readonly disk?: DiskUsage | undefined;
-  /** What it takes on the disk beside that, mostly for the log. Without it, `disk` counts only the folders of machines. */
+  /** Its other bytes on the disk, mostly of the log. Without it, `disk` counts only the folders of machines. */
   readonly otherDiskBytes?: number | undefined;
-  /** The bytes that have arrived of the snapshots that it receives, by group. Without it, no copy to it counts as stuck. */
+  /** The bytes that it has of incomplete snapshots, by group. Without it, no copy to this node counts as stuck. */
   readonly receivedBytes?: ReadonlyMap<number, number> | undefined;
   /** Its recent failures to give other nodes a replica (default: none). */
   readonly copyErrors?: readonly CopyError[] | undefined;

@@ -39,8 +39,8 @@ interface Probation {
 
 /**
  * Remembers where replicas have failed, so that the same move is not tried again and again. A node is blamed only for a
- * group that fails nowhere else. Without that blame, a node that breaks every replica would get new ones for ever, since
- * it has the fewest.
+ * group that fails nowhere else. Without that blame, a node that breaks every replica would get new ones for ever,
+ * since it has the fewest.
  */
 export class ReplicaFaults {
   readonly #groups = new Map<number, GroupFaults>();

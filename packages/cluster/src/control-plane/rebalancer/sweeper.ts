@@ -134,7 +134,7 @@ export class Sweeper {
     this.#replicas = new ReplicaTroubles(replaceDeadAfterMs);
   }
 
-  /** Whether the last sweep found a move whose target is away, or a replica that stays behind. The next should come soon. */
+  /** Whether a sweep should come soon: the last one found a move's target away, or a replica that stays behind. */
   get awaitsTarget(): boolean {
     return this.#awaitsTarget;
   }

@@ -60,7 +60,9 @@ async function bundle(commit: string, folder: string, entry: string, outfile: st
 
 /** The third-party dependencies of the release's packages. */
 function dependencies(folder: string): string[] {
-  const packages = readdirSync(join(folder, 'packages')).map((name) => join(folder, 'packages', name));
+  const packages = readdirSync(join(folder, 'packages'), { withFileTypes: true })
+    .filter((entry) => entry.isDirectory())
+    .map(({ name }) => join(folder, 'packages', name));
   const names = [...packages, join(folder, 'apps/server')].flatMap((path) => {
     const manifest = JSON.parse(readFileSync(join(path, 'package.json'), 'utf8')) as Manifest;
     return Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies, ...manifest.optionalDependencies });

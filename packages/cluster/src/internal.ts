@@ -21,6 +21,7 @@ export { groupStopped, nodeIdCollision } from './host/errors.js';
 export { checkStateMachine, checkWait, TIMED } from './host/options/argument-checks.js';
 export { knownOptions } from './host/options/option-checks.js';
 export { ONLY_GROUP } from './standalone/members.js';
+export type { NodeSetup } from './standalone/standalone-node.js';
 export { isSetting } from './host/options/config-setting.js';
 export { DEFAULT_SESSION_LIMITS } from './host/session/session-table.js';
 export { DEFAULT_SNAPSHOT_OPTIONS } from './host/snapshot/snapshot-options.js';
@@ -41,7 +42,8 @@ export {
   spiffeIdsOf,
   stopReplica,
 } from './control-plane/member-access.js';
-export { RequestId, type RequestKind } from './host/peers/peer-requests.js';
+export type { HealingGuide, HealingPlan } from './host/healing/healing-guide.js';
+export { type PeerRequests, RequestId, type RequestKind } from './host/peers/peer-requests.js';
 export { ACCESS_STATE, type AccessState, EMPTY_ACCESS, isEmptyAccess } from './control-plane/metadata/access-state.js';
 export type { MetadataApi } from './control-plane/node/node-admin.js';
 export type { TokenKey } from './control-plane/metadata/access-state.js';

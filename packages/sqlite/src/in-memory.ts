@@ -5,8 +5,16 @@ import { IN_MEMORY, openDatabase } from './connection/open-database.js';
 import { allCalls, callsOf, migratorOf } from './definition.js';
 import { addOwnTables } from './files/first-database.js';
 import { decodeEntry, encodeEntry } from './replica/entry.js';
-import { Replica } from './replica/replica.js';
+import { describe } from './replica/repeat-change.js';
+import { type DifferenceRules, Replica } from './replica/replica.js';
 import type { Database, SqlFunctions, SqliteDefinition, SqliteInMemory } from './sqlite-api.js';
+
+const NEVER_DIFFERS: DifferenceRules = {
+  isChosen: () => false,
+  found(_replica, _entry, mismatches) {
+    throw new Error(`${mismatches.map(describe).join(', ')} when it is repeated after its trial`);
+  },
+};
 
 /**
  * Runs the migrations, commands and queries of a database in memory, for tests. It needs no folder and no port. As on a
@@ -66,9 +74,7 @@ function runCommand(replica: Replica, run: (db: Database) => unknown): unknown {
 
 function applied<Result>(replica: Replica, { change, result }: Trial<Result>): Result {
   const entry = encodeEntry({ origin: '', base: replica.version, deviation: 0, member: 1, patienceMs: 0, change });
-  replica.apply(decodeEntry(entry), (difference) => {
-    throw new Error(`${difference} than in its trial`);
-  });
+  replica.apply(decodeEntry(entry), NEVER_DIFFERS);
   replica.commit();
   return result;
 }

@@ -6,14 +6,15 @@ import { parsePath } from '@flotilla/node/internal';
 import { closingOnFailure, type GroupNode, inOwnContext, replicateBytes } from '@flotilla/node/internal/server';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { allCalls, callsOf, migratorOf } from './definition.js';
+import { SqliteHealing } from './healing/sqlite-healing.js';
 import { FounderOrigins, Founding } from './member/founding.js';
 import { withMemberList } from './member/member-list.js';
 import { MemberTurns } from './member/member-turns.js';
 import { isStoppedForGood } from './member/preparation.js';
 import { Proposer } from './member/proposer.js';
 import { isStale, SqliteCaller } from './member/sqlite-caller.js';
-import { Differences } from './replica/differences.js';
 import { SqliteMachine } from './replica/sqlite-machine.js';
+import { MemberRuntimes } from './runtimes/member-runtimes.js';
 import type {
   SqlFunctions,
   SqliteCallOptions,
@@ -73,7 +74,7 @@ export async function replicateSqlite<Commands extends SqlFunctions, Queries ext
         checkOptions(copy, CONSISTENCY);
         if (!isStale(copy.consistency)) await caller.query(() => undefined, {});
         await node.checkpoint();
-        await machine.file.copyTo(resolve(parsePath(path, 'path')));
+        await machine.copyTo(resolve(parsePath(path, 'path')));
       }),
     stop: () => node.stop(),
     [Symbol.asyncDispose]: () => node.stop(),
@@ -100,32 +101,30 @@ async function startMember(options: SqliteOptions<SqlFunctions, SqlFunctions>): 
   const turns = new MemberTurns(systemRuntime);
   const origins = new FounderOrigins();
   // The machine applies its log before there is a node.
-  let started: StartedMember | undefined = undefined;
-  const machine = new SqliteMachine({
+  let started: GroupNode | undefined = undefined;
+  const machine: SqliteMachine = new SqliteMachine({
     startFrom: startFrom === undefined || options.join === true ? undefined : parsePath(startFrom, 'startFrom'),
-    differences: new Differences(systemRuntime, {
-      reachesMajority: () => started !== undefined && reachesMajority(started.node),
-      wentOn: () => started?.caller.announce(),
-    }),
     onEntry: (entry, isApplied) => origins.saw(entry) || turns.saw(entry.member, isApplied, entry.patienceMs),
-    onCheckpointDue: () => started?.node.requestCheckpoint(),
+    onCheckpointDue: () => started?.requestCheckpoint(),
+    checkSource: () => healing.checkUndisputed(),
+    onDamage: (error) => started?.fail(error),
   });
+  const healing = new SqliteHealing(machine);
   const limits = { applyEntriesMax: APPLY_ENTRIES_MAX, ...options.limits };
-  const node = await replicateBytes({ ...ofNode, limits, machine, exactlyOnce: true });
+  const node = await replicateBytes({ ...ofNode, limits, machine, exactlyOnce: true }, healing);
   const { refusal } = node;
   // Other members can rebuild a database that is lost or damaged.
   if (refusal !== undefined && (isStoppedForGood(refusal) || node.members().length === 1)) {
     await node.stop();
     throw refusal;
   }
-  const parts = { node, migrator, proposer: new Proposer(node, machine, turns), founding: new Founding(node, origins) };
+  const runtimes = new MemberRuntimes(node);
+  const proposer = new Proposer(node, machine, turns, runtimes);
+  const parts = { node, migrator, proposer, founding: new Founding(node, origins, runtimes) };
   const caller = inOwnContext(() => new SqliteCaller(parts));
+  healing.attach({ node, announce: () => caller.announce() });
   // The node reports its own failures.
   caller.preparation.done.catch((error: unknown) => isFlotillaError(error, 'InvalidConfig') && node.report(error));
-  return (started = { node, machine, caller });
-}
-
-function reachesMajority(node: GroupNode): boolean {
-  const voters = node.members().filter(({ voter }) => voter);
-  return 2 * voters.filter(({ connected }) => connected).length > voters.length;
+  started = node;
+  return { node, machine, caller };
 }

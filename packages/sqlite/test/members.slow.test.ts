@@ -1,6 +1,6 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { DatabaseSync } from 'node:sqlite';
-import { expect, expectTypeOf, test, vi } from 'vitest';
+import { expect, expectTypeOf, test } from 'vitest';
 import { readMigrations } from '../src/migrations/migration-files.js';
 import { newGroup } from './group.js';
 
@@ -129,26 +129,6 @@ test('two of three founders are enough', async () => {
   const [first] = [await start(1), await start(2)];
   await first.with(PATIENT).commands.run('SAVEPOINT only_in_the_new_format');
   expect(await (await start(3)).with(PATIENT).commands.draw()).toBe(1);
-});
-
-test.for([
-  { through: 2, number: 2, stopped: [1] },
-  { through: 1, number: 42, stopped: [2, 3] },
-])('a planted difference is reported, and healed from member $through, which ran the command', async (expected) => {
-  const { start, startAll, edit, failures } = await ticketGroup(3);
-  const members = await startAll();
-  await members[0]!.with(PATIENT).commands.draw();
-  await members[0]!.queries.all();
-  await members[0]!.stop();
-  edit(1, 'UPDATE tickets SET number = 41');
-  members[0] = await start(1);
-  const writer = members[expected.through - 1]!;
-  await writer.with(PATIENT).commands.run('UPDATE tickets SET number = number + 1');
-  await writer.with(PATIENT).commands.draw();
-  const rows = await writer.with(PATIENT).queries.all();
-  for (const { queries } of members) await vi.waitFor(async () => expect(await queries.all()).toEqual(rows), 100_000);
-  expect(rows[0]).toMatchObject({ number: expected.number });
-  expect(new Set(failures.map(({ id }) => id))).toEqual(new Set(expected.stopped));
 });
 
 test('a member whose database is lost is rebuilt under its id', async () => {

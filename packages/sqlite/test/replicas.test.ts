@@ -1,4 +1,3 @@
-import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';
 import type { Database } from '../src/sqlite-api.js';
 import { openReplica, type Run, type TestReplica } from './replicas.js';
@@ -39,35 +38,6 @@ test.for([
   const { data } = one.propose((db) => db.exec(sql));
   one.apply(data);
   expect(() => other.apply(data)).toThrow('StorageCorrupt');
-});
-
-test('replicas that nobody rebuilds go on with their own result, and then all that differ from them stop', async () => {
-  const world = new VirtualWorld();
-  const runtime = world.createRuntime();
-  const schema = 'CREATE TABLE t (a); INSERT INTO t VALUES (1)';
-  let reachesMajority = false;
-  const open = (member: number) => openReplica(schema, { member, runtime, reachesMajority: () => reachesMajority });
-  const [odd, ...majority] = [await open(1), await open(2), await open(3)] as const;
-  odd.edit('UPDATE t SET a = 5');
-  const entries = [1, 2].map(() => {
-    const { data } = odd.propose((db) => db.exec('UPDATE t SET a = a + 1'));
-    odd.apply(data);
-    return data;
-  });
-  for (const replica of majority) {
-    await replica.machine.checkpoint(Uint8Array.of(1));
-    for (reachesMajority of [false, false, true]) {
-      await world.advance(60_000);
-      expect(() => replica.apply(entries[0]!)).toThrow('StorageCorrupt');
-      await replica.reopen();
-    }
-    await world.advance(60_000);
-    for (const data of entries) replica.apply(data);
-    expect(replica.rows()).toEqual([{ a: 3 }]);
-  }
-  const { data } = majority[0].propose(() => undefined);
-  expect(majority.map(({ apply }) => apply(data))).toEqual([true, true]);
-  expect(() => odd.apply(data)).toThrow('StorageCorrupt');
 });
 
 test.for([

@@ -1,16 +1,15 @@
 // Replicas on real files, without a network. A test hands them their entries.
 import { decode } from '@flotilla/bytes/internal';
 import { temporaryFolder } from '@flotilla/fleet';
-import type { Runtime } from '@flotilla/runtime';
-import { systemRuntime } from '@flotilla/runtime/system';
 import { onTestFinished } from 'vitest';
 import { runFunction } from '../src/commands/run-function.js';
 import { type Trial, tryCommands } from '../src/commands/try-commands.js';
 import { migrationOf } from '../src/migrations/migration-files.js';
 import { Migrator } from '../src/migrations/migrator.js';
-import { Differences } from '../src/replica/differences.js';
 import { encodeEntry, RESULT } from '../src/replica/entry.js';
 import { SqliteMachine } from '../src/replica/sqlite-machine.js';
+import type { OtherRuntimes } from '../src/runtimes/other-runtimes.js';
+import { type Runtimes, tryRegistration } from '../src/runtimes/registered-runtimes.js';
 import type { Database } from '../src/sqlite-api.js';
 
 export type Run<T = unknown> = (db: Database) => T;
@@ -20,18 +19,17 @@ interface ReplicaOptions {
   readonly startFrom?: string;
   /** Leaves it in the format of release 0.6. */
   readonly isLegacy?: boolean;
-  readonly runtime?: Runtime;
-  readonly reachesMajority?: () => boolean;
+  readonly onDamage?: () => void;
   readonly onCheckpointDue?: () => void;
 }
 
 const ignore = (): void => undefined;
 
 export async function openReplica(schema?: string, options: ReplicaOptions = {}) {
-  const { member = 1, runtime = systemRuntime, reachesMajority = () => true, onCheckpointDue = ignore } = options;
+  const { member = 1, startFrom, onCheckpointDue = ignore, onDamage = ignore } = options;
   const folder = await temporaryFolder();
-  const differences = new Differences(runtime, { reachesMajority, wentOn: ignore });
-  const machine = new SqliteMachine({ startFrom: options.startFrom, differences, onEntry: ignore, onCheckpointDue });
+  const checkSource = () => Promise.resolve();
+  const machine = new SqliteMachine({ startFrom, onEntry: ignore, onCheckpointDue, checkSource, onDamage });
   await machine.open({ folder: folder.path });
   onTestFinished(async () => {
     await machine.close();
@@ -43,8 +41,8 @@ export async function openReplica(schema?: string, options: ReplicaOptions = {})
     replica().unlockSchema();
     return encodeEntry({ origin, base, deviation, member, patienceMs: 0, change });
   };
-  const propose = (run: Run) => {
-    const trial = tryCommands(replica().database, [{ run }]);
+  const propose = (run: Run, others?: OtherRuntimes) => {
+    const trial = tryCommands(replica().database, [{ run }], others);
     return { data: entryOf(trial), result: [...trial.result.values()][0]! };
   };
   const apply = (data: Uint8Array) => decode(RESULT, machine.apply([{ index: 1, term: 1, data }])[0]!).isApplied;
@@ -84,6 +82,8 @@ export async function openReplica(schema?: string, options: ReplicaOptions = {})
     migrate,
     query,
     upgrade,
+    /** Returns the entry that notes the SQLite of these members. */
+    register: (runtimes: Runtimes) => entryOf(tryRegistration(replica().database, runtimes)),
     exec: (sql: string) => command((db) => db.exec(sql)),
     rows: (sql = 'SELECT * FROM t') => query((db) => db.prepare(sql).all()),
     /** Changes the database behind the back of the log. */

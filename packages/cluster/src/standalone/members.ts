@@ -18,7 +18,7 @@ export function standaloneIdentity(id: number, members: ReadonlyMap<number, stri
     clusterEpoch: 0,
     hostEpoch,
     addresses: [members.get(id) ?? ''],
-    levelMax: FeatureLevel.healing,
+    levelMax: FeatureLevel.sqliteReports,
     clusterLevel: 1,
   };
 }

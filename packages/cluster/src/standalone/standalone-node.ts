@@ -11,6 +11,7 @@ import { closeAll } from '../host/async/waits.js';
 import { argumentError } from '../host/errors.js';
 import type { GroupSpec } from '../host/group-set/group-set.js';
 import { HostedGroups } from '../host/group-set/hosted-groups.js';
+import type { HealingGuide } from '../host/healing/healing-guide.js';
 import { HostLiveness, livenessCallbacks, livenessTiming } from '../host/peers/host-liveness.js';
 import { PeerLinks } from '../host/peers/peer-links.js';
 import { NO_EPOCH } from '../host/peers/peer-network.js';
@@ -55,6 +56,8 @@ export interface NodeSetup {
   readonly folderId?: string | undefined;
   /** Without it, unknown nodes are refused. */
   readonly changing?: ChangingMembers;
+  /** Without it, a stopped replica may be rebuilt from any peer. */
+  readonly guide?: HealingGuide | undefined;
 }
 
 /** Follows the members of a group while they change. */
@@ -232,6 +235,7 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
       snapshotting,
       rebuildPeers: {
         requests,
+        guide: setup.guide,
         holdersOf: () =>
           [...members.keys()].filter(
             (id) => id !== this.id && (links.understoodLevelOf(id) ?? 0) >= FeatureLevel.healing,

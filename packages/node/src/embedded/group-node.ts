@@ -7,9 +7,9 @@ import {
   type WaitOptions,
   type Readiness,
 } from '@flotilla/cluster';
-import { damageEvent, ONLY_GROUP } from '@flotilla/cluster/internal';
+import { damageEvent, type HealingGuide, type NodeSetup, ONLY_GROUP, type PeerRequests } from '@flotilla/cluster/internal';
 import type { FlotillaError } from '@flotilla/errors';
-import { delay } from '@flotilla/runtime';
+import { delay, type Runtime } from '@flotilla/runtime';
 import type { CertificateReloader } from '../certificates/certificate-reloader.js';
 import { closeInOrder } from '../cleanup-stack.js';
 import { inOwnContext } from '../lifecycle/own-context.js';
@@ -31,6 +31,7 @@ interface GroupNodeParts {
   readonly reopened: () => void;
   /** Tells the program of a failure. */
   readonly report: (error: FlotillaError) => void;
+  readonly guide: HealingGuide | undefined;
   /** Closes all that is around the node. */
   readonly close: () => Promise<void>;
 }
@@ -132,6 +133,20 @@ export class GroupNode extends RaftNode implements GroupServer {
   /** The cluster level that a member understands; undefined without a connection to it. */
   understoodLevelOf(member: number): number | undefined {
     return this.runningParts().links.understoodLevelOf(member);
+  }
+
+  /** Stands for the present connection to a member; undefined without one. */
+  connectionTo(member: number): object | undefined {
+    return this.runningParts().links.helloOf(member);
+  }
+
+  /** For the requests that the adapters of two members exchange. */
+  get requests(): Pick<PeerRequests, 'handle' | 'call'> {
+    return this.runningParts().requests;
+  }
+
+  protected override async openFolder(runtime: Runtime, stopping: AbortSignal): Promise<NodeSetup> {
+    return { ...(await super.openFolder(runtime, stopping)), guide: this.#parts.guide };
   }
 
   /** Tells the program of a failure that leaves the replica running. */

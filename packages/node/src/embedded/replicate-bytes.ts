@@ -1,4 +1,5 @@
 import type { RaftNodeOptions, StateMachine } from '@flotilla/cluster';
+import type { HealingGuide } from '@flotilla/cluster/internal';
 import { invalidArgument, isMap, record } from '@flotilla/errors/internal';
 import { readCredentials } from '../certificates/read-credentials.js';
 import type { EmbeddedOptions } from './embedded-options.js';
@@ -27,7 +28,7 @@ export interface ReplicateOptions
 }
 
 /** `replicate` for a state machine over bytes. */
-export async function replicateBytes(options: ReplicateOptions): Promise<GroupNode> {
+export async function replicateBytes(options: ReplicateOptions, guide?: HealingGuide): Promise<GroupNode> {
   if (options.members === undefined && ('listen' in options || 'seeds' in options))
     throw invalidArgument(
       'machine',
@@ -41,5 +42,5 @@ export async function replicateBytes(options: ReplicateOptions): Promise<GroupNo
   const addresses: ReadonlyMap<number, string> = isMap(members)
     ? members
     : new Map(Object.entries(members).map(([id, url]) => [Number(id), url]));
-  return await startGroup({ ...rest, members: addresses, stateMachine: machine });
+  return await startGroup({ ...rest, members: addresses, stateMachine: machine }, guide);
 }

@@ -1,4 +1,5 @@
 import type { RaftNodeOptions } from '@flotilla/cluster';
+import type { HealingGuide } from '@flotilla/cluster/internal';
 import type { FlotillaError } from '@flotilla/errors';
 import { invalidConfig } from '@flotilla/errors/internal';
 import { CleanupStack, closeInOrder } from '../cleanup-stack.js';
@@ -18,6 +19,7 @@ type GroupOptions = Omit<RaftNodeOptions, keyof EmbeddedOptions>;
 /** Starts a member of a single group inside this program. */
 export async function startGroup(
   options: GroupOptions & EmbeddedOptions & Pick<SpiffeOptions, 'spiffeMembers'>,
+  guide?: HealingGuide,
 ): Promise<GroupNode> {
   const { spiffeMembers, ...rest } = options;
   const group = Object.fromEntries(Object.entries(rest).filter(([name]) => !EMBEDDED_OPTION_NAMES.includes(name)));
@@ -31,7 +33,7 @@ export async function startGroup(
   requirePermissions(config);
   return await startInProgram(options, config, (program) => {
     const lifecycle = new ServerLifecycle(config, program);
-    return lifecycle.retry(() => openGroup(group as unknown as GroupOptions, config, lifecycle, program));
+    return lifecycle.retry(() => openGroup(group as unknown as GroupOptions, config, lifecycle, program, guide));
   });
 }
 
@@ -40,6 +42,7 @@ async function openGroup(
   config: ServerConfig,
   lifecycle: ServerLifecycle,
   program: Program,
+  guide: HealingGuide | undefined,
 ): Promise<GroupNode> {
   await using stack = new CleanupStack();
   const resources = stack.use(await openResources(config, lifecycle));
@@ -57,7 +60,7 @@ async function openGroup(
   const close = (): Promise<void> => closeInOrder(() => kept[Symbol.asyncDispose](), program.close);
   const node = new GroupNode(
     { runtime: lifecycle.runtime, ...options, storage, transports, onFailed },
-    { lifecycle, folder, reloader, failure: () => failure, reopened, report: program.failed, close },
+    { lifecycle, folder, reloader, failure: () => failure, reopened, report: program.failed, guide, close },
   );
   await node.start();
   const kept = stack.move();

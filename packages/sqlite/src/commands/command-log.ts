@@ -1,10 +1,13 @@
 import { decode, encode } from '@flotilla/bytes/internal';
 import { limitExceeded } from '@flotilla/errors/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
+import type { OpenDatabase } from '../connection/open-database.js';
+import type { RowListener } from '../connection/row-digest.js';
 import { SEED_BYTES, SeededRandom } from '../connection/seeded-random.js';
 import type { Surroundings } from '../connection/sql-functions.js';
-import type { SqlWriter, Write, Written } from '../connection/sql-writer.js';
+import type { Write, Written } from '../connection/sql-writer.js';
 import { type Circumstances, PARAMETERS, type RecordedCommand } from '../replica/entry.js';
+import { type FloatText, FloatTextCollector, FloatTextCorrections } from '../runtimes/float-texts.js';
 
 /** The most that the statements and parameters of one command may take. */
 const COMMAND_BYTES_MAX = 2 * 1_048_576;
@@ -20,7 +23,7 @@ export interface CommandLog<Recorded> {
   /** Undefined if it has written nothing. */
   readonly recorded: Recorded | undefined;
   /** Runs a write as the replicas will decode it. One that throws is not recorded. */
-  record(write: Write, run: (write: Write) => Written): Written;
+  record(write: Write, run: (write: Write, listener?: RowListener) => Written): Written;
   randomBytes(length: number): Uint8Array;
 }
 
@@ -58,26 +61,37 @@ export function surroundingsOf({ nowMs, seed }: Circumstances): Surroundings {
 
 /** Records each statement once, and each write with its parameters and its digest. */
 export class DigestLog extends NewCircumstances implements CommandLog<RecordedCommand> {
-  bytes = 0;
   readonly #statements = new Map<string, number>();
   readonly #writes: RecordedCommand['writes'][number][] = [];
+  readonly #floatTexts: FloatTextCollector | undefined;
+  #writtenBytes = 0;
+
+  constructor(hasFloatTexts: boolean = false) {
+    super();
+    this.#floatTexts = hasFloatTexts ? new FloatTextCollector() : undefined;
+  }
+
+  get bytes(): number {
+    return this.#writtenBytes + (this.#floatTexts?.bytes ?? 0);
+  }
 
   get recorded(): RecordedCommand | undefined {
     if (this.#writes.length === 0) return undefined;
     return { nowMs: this.nowMs, seed: this.seed, statements: [...this.#statements.keys()], writes: this.#writes };
   }
 
-  record(write: Write, run: (write: Write) => Written): Written {
+  record(write: Write, run: (write: Write, listener?: RowListener) => Written): Written {
     const { sql } = write;
     const parameters = encode(PARAMETERS, write);
     let statement = this.#statements.get(sql);
     if (statement === undefined) {
       this.#statements.set(sql, (statement = this.#statements.size));
-      this.bytes += Buffer.byteLength(sql);
+      this.#writtenBytes += Buffer.byteLength(sql);
     }
-    checkCommandBytes((this.bytes += parameters.length + WRITE_BYTES));
-    const written = run(writeOf(sql, parameters));
-    this.#writes.push({ statement, parameters, digest: written.digest });
+    checkCommandBytes((this.#writtenBytes += parameters.length + WRITE_BYTES));
+    const texts: FloatText[] = [];
+    const written = run(writeOf(sql, parameters), this.#floatTexts?.listenerFor(texts));
+    this.#writes.push({ statement, parameters, digest: written.digest, texts: texts.length > 0 ? texts : undefined });
     return written;
   }
 }
@@ -87,16 +101,17 @@ function writeOf(sql: string, parameters: Uint8Array): Write {
   return { sql, named, values, allowBareNamedParameters, allowUnknownNamedParameters };
 }
 
-/** Runs the writes of a command again. @param differs Hears of each that has another result here */
+/** Runs the writes of a command again. @param differs Hears of each that has another result here, and of the recorded digest */
 export function repeatCommand(
-  writer: SqlWriter,
+  database: OpenDatabase,
   command: RecordedCommand,
-  differs: (sql: string, written: Written) => void,
+  differs: (sql: string, written: Written, expected: number) => void,
 ): void {
   const surroundings = surroundingsOf(command);
-  for (const { statement, parameters, digest } of command.writes) {
+  for (const { statement, parameters, digest, texts } of command.writes) {
     const sql = command.statements[statement] ?? '';
-    const written = writer.repeat(writeOf(sql, parameters), surroundings);
-    if (written.digest !== digest) differs(sql, written);
+    const corrections = texts && new FloatTextCorrections(texts);
+    const written = database.writer.repeat(writeOf(sql, parameters), surroundings, corrections?.listener);
+    if (corrections?.store(database) === false || written.digest !== digest) differs(sql, written, digest);
   }
 }

@@ -1,6 +1,6 @@
 import { type NativeDatabase, openNative } from '../connection/node-sqlite.js';
 import { addExactMath } from '../connection/exact-math.js';
-import type { RowListener } from '../connection/row-digest.js';
+import type { RowListener, WrittenRow } from '../connection/row-digest.js';
 import type { SqlConnection } from '../connection/sql-connection.js';
 import { TIME_FUNCTIONS } from '../connection/sql-functions.js';
 import { refused } from '../sql/refusals.js';
@@ -41,8 +41,9 @@ export class PresentTime {
   get listener(): RowListener | undefined {
     const copies = this.#copies;
     if (copies === undefined) return undefined;
-    return (...row) => {
-      if (this.#suspect !== undefined && copies.usesPresentTime(...row)) throw this.#refusal(this.#suspect);
+    return (row) => {
+      if (this.#suspect !== undefined && copies.usesPresentTime(row)) throw this.#refusal(this.#suspect);
+      return undefined;
     };
   }
 
@@ -76,7 +77,7 @@ class EmptyTables {
     for (const { sql } of definitions) this.#database.exec(sql);
   }
 
-  usesPresentTime(...[table, columns, values]: Parameters<RowListener>): boolean {
+  usesPresentTime({ table, columns, values }: WrittenRow): boolean {
     const sql = `INSERT INTO ${quoted(table)} (${columns.map(quoted).join()}) VALUES (${columns.map(() => '?').join()})`;
     this.#database.exec('BEGIN');
     try {

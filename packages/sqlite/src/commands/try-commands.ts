@@ -2,6 +2,7 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import type { OpenDatabase } from '../connection/open-database.js';
 import { LegacyLog } from '../legacy/legacy-log.js';
 import type { Change } from '../replica/entry.js';
+import { type OtherRuntimes, SAME_RUNTIMES } from '../runtimes/other-runtimes.js';
 import type { Database } from '../sqlite-api.js';
 import { type CommandLog, DigestLog } from './command-log.js';
 import { runFunction } from './run-function.js';
@@ -26,6 +27,12 @@ interface Runnable {
 /** Of the commands that have run, in order. */
 export type Results<Call> = ReadonlyMap<Call, PromiseSettledResult<unknown>>;
 
+/** The trial of some commands. */
+export interface Batch<Call> extends Trial<Results<Call>> {
+  /** Those that have written, in the order of the commands of the change. */
+  readonly writers: readonly Call[];
+}
+
 /**
  * Runs the first commands of a queue, each on the result of the one before, and then undoes them all.
  *
@@ -34,22 +41,25 @@ export type Results<Call> = ReadonlyMap<Call, PromiseSettledResult<unknown>>;
 export function tryCommands<Call extends Runnable>(
   database: OpenDatabase,
   calls: Iterable<Call>,
-): Trial<Results<Call>> {
+  others: OtherRuntimes = SAME_RUNTIMES,
+): Batch<Call> {
   if (database.writer.hasDigests) {
-    const { commands, result } = tryBatch(database, calls, () => new DigestLog());
-    return { change: { kind: 'commands', commands }, result };
+    const { commands, ...batch } = tryBatch(database, calls, others, () => new DigestLog(others.needFloatTexts));
+    return { change: { kind: 'commands', commands }, ...batch };
   }
-  const { commands, result } = tryBatch(database, calls, () => new LegacyLog());
-  return { change: { kind: 'legacy', commands }, result };
+  const { commands, ...batch } = tryBatch(database, calls, others, () => new LegacyLog());
+  return { change: { kind: 'legacy', commands }, ...batch };
 }
 
 function tryBatch<Call extends Runnable, Recorded>(
   database: OpenDatabase,
   calls: Iterable<Call>,
+  others: OtherRuntimes,
   newLog: () => CommandLog<Recorded>,
-): { readonly commands: Recorded[]; readonly result: Results<Call> } {
+): Omit<Batch<Call>, 'change'> & { readonly commands: Recorded[] } {
   const { writer } = database;
   const result = new Map<Call, PromiseSettledResult<unknown>>();
+  const writers: Call[] = [];
   const commands: Recorded[] = [];
   const endsAt = systemRuntime.now() + BATCH_MS;
   let bytes = 0;
@@ -57,11 +67,14 @@ function tryBatch<Call extends Runnable, Recorded>(
     for (const call of calls) {
       const log = newLog();
       try {
-        const recorder = new WriteRecorder(database, log, call.isMigration === true);
+        const recorder = new WriteRecorder(database, log, { isMigration: call.isMigration === true, others });
         const value = writer.asCommand(() => runFunction(database, call.run, recorder));
         result.set(call, { status: 'fulfilled', value });
         const { recorded } = log;
-        if (recorded !== undefined) commands.push(recorded);
+        if (recorded !== undefined) {
+          commands.push(recorded);
+          writers.push(call);
+        }
         bytes += log.bytes;
       } catch (reason) {
         result.set(call, { status: 'rejected', reason });
@@ -69,5 +82,5 @@ function tryBatch<Call extends Runnable, Recorded>(
       if (bytes >= BATCH_BYTES || systemRuntime.now() >= endsAt) break;
     }
   });
-  return { commands, result };
+  return { commands, result, writers };
 }

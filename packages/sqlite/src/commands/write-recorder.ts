@@ -1,6 +1,8 @@
 import type { OpenDatabase } from '../connection/open-database.js';
+import type { RowListener } from '../connection/row-digest.js';
 import type { Surroundings } from '../connection/sql-functions.js';
 import { isBindingError, type Write, type Written } from '../connection/sql-writer.js';
+import type { OtherRuntimes } from '../runtimes/other-runtimes.js';
 import type { RowFormat } from '../sql/parameters.js';
 import { NOTE_MIGRATION, refused } from '../sql/refusals.js';
 import type { SqlValue } from '../sqlite-api.js';
@@ -11,20 +13,26 @@ import { checkHistory, checkRowids, checkWrite } from './write-checks.js';
 /** The part of a log that the statements of a trial use. */
 type Log = Pick<CommandLog<unknown>, 'nowMs' | 'record' | 'randomBytes'>;
 
+/** What a recorder runs, and for whom. */
+interface Setting {
+  readonly isMigration: boolean;
+  readonly others: OtherRuntimes;
+}
+
 /** Runs the writes of one command or migration in its trial. It refuses what cannot be replicated, and records the rest. */
 export class WriteRecorder {
   /** An error that left a write unrecorded. The command fails with it, even if it has caught it. */
   refusal: Error | undefined;
   readonly #database: OpenDatabase;
   readonly #log: Log;
-  readonly #isMigration: boolean;
+  readonly #setting: Setting;
   #mayDeferKeys = false;
   #hasChangedSchema = false;
 
-  constructor(database: OpenDatabase, log: Log, isMigration: boolean) {
+  constructor(database: OpenDatabase, log: Log, setting: Setting) {
     this.#database = database;
     this.#log = log;
-    this.#isMigration = isMigration;
+    this.#setting = setting;
   }
 
   /** @throws the errors of SQLite; {FlotillaError} InvalidArgument, LimitExceeded */
@@ -50,7 +58,12 @@ export class WriteRecorder {
     const { sql } = given;
     const compiled = connection.compile(sql);
     const checked = compiled.statement === undefined ? undefined : checkWrite(this.#database, compiled);
-    if (checked !== undefined && !(this.#isMigration && sql === NOTE_MIGRATION)) checkHistory(compiled, checked);
+    if (checked !== undefined) {
+      const { isMigration, others } = this.#setting;
+      const { functions, pureFunctions, aggregates } = checked.bytecode;
+      if (!isMigration || sql !== NOTE_MIGRATION) checkHistory(compiled, checked);
+      for (const names of [functions, pureFunctions, aggregates]) others.checkFunctions(sql, names);
+    }
     if (connection.cutsTextAtNul && [...given.values, ...(given.named?.values() ?? [])].some(hasNul))
       throw refused(sql, 'this runtime would read a text only up to its NUL character; store it as a Uint8Array');
     const presentTime = checked && new PresentTime(connection, sql, checked, writer.hasDigests);
@@ -67,9 +80,9 @@ export class WriteRecorder {
     // Without a program it is a pragma, which may defer all keys.
     this.#mayDeferKeys ||= checked?.bytecode.defersKeys ?? true;
     this.#hasChangedSchema ||= compiled.kind === 'schema';
-    return this.#log.record(given, (write) => {
+    return this.#log.record(given, (write, ofLog) => {
       try {
-        const written = writer.write(write, surroundings, format, presentTime?.listener);
+        const written = writer.write(write, surroundings, format, both(presentTime?.listener, ofLog));
         if (checked !== undefined) checkRowids(this.#database, sql, checked, written);
         return written;
       } catch (error) {
@@ -78,6 +91,10 @@ export class WriteRecorder {
       }
     });
   }
+}
+
+function both(one: RowListener | undefined, other: RowListener | undefined): RowListener | undefined {
+  return one === undefined || other === undefined ? (one ?? other) : (row) => one(row) ?? other(row);
 }
 
 function hasNul(value: SqlValue): boolean {

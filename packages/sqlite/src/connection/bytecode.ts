@@ -7,6 +7,7 @@ export interface Bytecode {
   readonly functions: ReadonlySet<string>;
   /** Those that it calls for an index, a generated column or a CHECK, where the result must never change. */
   readonly pureFunctions: ReadonlySet<string>;
+  readonly aggregates: ReadonlySet<string>;
   /** The virtual tables that it reads, by an address that lasts until the schema is loaded again. */
   readonly virtualTables: ReadonlySet<string>;
   readonly writesVirtualTable: boolean;
@@ -39,6 +40,7 @@ export function bytecodeOf(connection: SqlConnection, sql: string): Bytecode {
   return {
     functions: names('Function'),
     pureFunctions: names('PureFunc'),
+    aggregates: names('AggStep'),
     virtualTables: names('VOpen'),
     writesVirtualTable: all('VUpdate').length > 0,
     writtenPages: new Set(writtenPages),

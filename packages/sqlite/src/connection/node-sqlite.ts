@@ -1,5 +1,6 @@
 // What `node:sqlite` has from Node 22.16 on. The types of this repository are those of an older Node.
 import { DatabaseSync, type StatementSync } from 'node:sqlite';
+import { FlotillaError } from '@flotilla/errors';
 import { isError } from '@flotilla/errors/internal';
 import type { NameRules, RowFormat } from '../sql/parameters.js';
 import type { SqlColumn, SqlValue } from '../sqlite-api.js';
@@ -35,4 +36,18 @@ export function configure(statement: NativeStatement, names: NameRules, rows: Ro
 /** The extended result code of an error of SQLite, whose lowest byte is the primary one (sqlite.org/rescode.html). */
 export function resultCodeOf(error: unknown): number | undefined {
   return isError(error) && 'errcode' in error && typeof error.errcode === 'number' ? error.errcode : undefined;
+}
+
+/** SQLITE_CORRUPT_VTAB. A program causes it when it lets a full-text index differ from its external content. */
+export const INDEX_OUT_OF_STEP = 267;
+
+/** Whether SQLite has found a file damaged: SQLITE_CORRUPT, or SQLITE_NOTADB. */
+export function isDamage(error: unknown): boolean {
+  const code = resultCodeOf(error) ?? 0;
+  return code !== INDEX_OUT_OF_STEP && [11, 26].includes(code & 0xff);
+}
+
+export function damaged(path: string, reason: string, cause?: unknown): FlotillaError<'StorageCorrupt'> {
+  const message = `the database ${path} is damaged: ${reason}`;
+  return new FlotillaError('StorageCorrupt', { message, details: { path, offset: 0, reason }, cause });
 }

@@ -5,8 +5,17 @@ import type { Counters } from './counters.js';
 import { RowSpool } from './row-spool.js';
 import type { SqlConnection } from './sql-connection.js';
 
-/** Hears of a row that was inserted or updated, with the values of the columns that are not generated. */
-export type RowListener = (table: string, columns: readonly string[], values: readonly SqlValue[]) => void;
+/** A row that was inserted or updated, with the columns that are not generated. A very wide one comes in parts. */
+export interface WrittenRow {
+  readonly table: string;
+  readonly columns: readonly string[];
+  readonly values: readonly SqlValue[];
+  /** Null if the table has none. */
+  readonly rowid: SqlValue;
+}
+
+/** If it returns values, the digest has those in place of the row's. */
+export type RowListener = (row: WrittenRow) => readonly SqlValue[] | undefined;
 
 interface Table {
   readonly name: string;
@@ -52,9 +61,9 @@ export class RowDigest {
   constructor(connection: SqlConnection, counters: Counters) {
     this.#connection = connection;
     this.#spool = new RowSpool(connection, counters, (values) => {
-      this.#sum = (this.#sum + digestOf(values)) >>> 0;
       if (values[1] === ROWID_MAX) this.sawLargestRowid = true;
-      if (this.#listener !== undefined) this.#report(values, this.#listener);
+      const counted = this.#listener === undefined ? values : this.#report(values, this.#listener);
+      this.#sum = (this.#sum + digestOf(counted)) >>> 0;
     });
   }
 
@@ -154,9 +163,13 @@ export class RowDigest {
     return [`${tag}.0`, part.hasRowid ? `${row}._rowid_` : 'NULL', ...values];
   }
 
-  #report([tag, _rowid, ...values]: readonly SqlValue[], listener: RowListener): void {
+  #report(all: readonly SqlValue[], listener: RowListener): readonly SqlValue[] {
+    const [tag, rowid = null] = all;
     const part = this.#writtenParts.get(tag as number);
-    if (part !== undefined) listener(part.table, part.givenColumns, values.slice(0, part.givenColumns.length));
+    if (part === undefined) return all;
+    const { table, givenColumns: columns } = part;
+    const values = listener({ table, columns, values: all.slice(2, 2 + columns.length), rowid });
+    return values === undefined ? all : all.toSpliced(2, columns.length, ...values);
   }
 }
 

@@ -6,7 +6,15 @@ import { kindOf, type StatementKind } from '../sql/statement-kind.js';
 import { firstToken, tokensOf } from '../sql/tokens.js';
 import type { SqlValue } from '../sqlite-api.js';
 import { addExactMath } from './exact-math.js';
-import { type NativeDatabase, type NativeStatement, openNative, resultCodeOf } from './node-sqlite.js';
+import {
+  damaged,
+  INDEX_OUT_OF_STEP,
+  isDamage,
+  type NativeDatabase,
+  type NativeStatement,
+  openNative,
+  resultCodeOf,
+} from './node-sqlite.js';
 import { replaceFunctions, type Surroundings } from './sql-functions.js';
 
 /** A statement of the program. */
@@ -28,8 +36,6 @@ const STATEMENT_CHARACTERS = 2_000;
  * (sqlite.org/rescode.html). Any other depends on this computer.
  */
 const STATEMENT_ERRORS: ReadonlySet<number> = new Set([1, 18, 19, 20, 25]);
-/** SQLITE_CORRUPT_VTAB. A program causes it when it lets a full-text index differ from its external content. */
-export const INDEX_OUT_OF_STEP = 267;
 /** Raft's log makes commands durable, so a commit needs no sync of its own. The cache has 16 MiB. */
 const SETUP = `PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA wal_autocheckpoint = 0;
   PRAGMA journal_size_limit = 67108864; PRAGMA cache_size = -16384; PRAGMA foreign_keys = ON`;
@@ -185,6 +191,11 @@ export class SqlConnection {
     for (const cache of [this.#compiled, this.#own, this.#ofSchema]) cache.clear();
   }
 
+  /** Makes the failure for something in the file that cannot have been written that way. */
+  damage(reason: string, cause?: unknown): FlotillaError {
+    return (this.failure ??= damaged(this.#path, reason, cause));
+  }
+
   /** Rolls back what is not committed. */
   close(): void {
     this.#unchanged.close();
@@ -203,6 +214,7 @@ export class SqlConnection {
   }
 
   #failed(cause: unknown): FlotillaError {
+    if (isDamage(cause)) return this.damage((cause as Error).message, cause);
     return (this.failure ??= new FlotillaError('StorageFailed', {
       message: `SQLite failed on ${this.#path}: ${isError(cause) ? cause.message : shown(cause)}. Check the disk`,
       details: { operation: 'sqlite', path: this.#path },

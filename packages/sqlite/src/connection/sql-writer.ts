@@ -4,9 +4,9 @@ import { isOwnName } from '../sql/refusals.js';
 import { isOn, pragmaOf, splitAtTable } from '../sql/statement-kind.js';
 import { nameOf, quoted } from '../sql/tokens.js';
 import { Counters, type Counts } from './counters.js';
-import { configure, resultCodeOf } from './node-sqlite.js';
+import { configure, INDEX_OUT_OF_STEP, resultCodeOf } from './node-sqlite.js';
 import { digestOf, RowDigest, type RowListener } from './row-digest.js';
-import { type Compiled, hasVirtualTables, INDEX_OUT_OF_STEP, type SqlConnection } from './sql-connection.js';
+import { type Compiled, hasVirtualTables, type SqlConnection } from './sql-connection.js';
 import type { Surroundings } from './sql-functions.js';
 
 /** A statement that changes the database, with its parameters. */
@@ -147,9 +147,9 @@ export class SqlWriter {
   }
 
   /** Runs a recorded write on a replica. It throws only a failure: any other error is a result that may differ. */
-  repeat(write: Write, surroundings: Surroundings): Written {
+  repeat(write: Write, surroundings: Surroundings, listener?: RowListener): Written {
     try {
-      return this.write(write, surroundings, UNREAD_ROWS);
+      return this.write(write, surroundings, UNREAD_ROWS, listener);
     } catch (error) {
       if (this.#connection.failure !== undefined) throw error;
       return { rows: [], ...NO_COUNTS, digest: 0, error: error as Error };

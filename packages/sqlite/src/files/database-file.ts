@@ -6,11 +6,13 @@ import { invalidArgument, shutdown } from '@flotilla/errors/internal';
 import { delay } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { openFile, storageError } from '@flotilla/storage-node/internal';
+import { damaged, isDamage } from '../connection/node-sqlite.js';
 import { openDatabase } from '../connection/open-database.js';
 import { Replica } from '../replica/replica.js';
 import { syncFile, syncFolder, writeDurably } from './durable-files.js';
-import { FileWorker } from './file-worker.js';
+import { checkFile, FileWorker } from './file-worker.js';
 import { writeFirstDatabase } from './first-database.js';
+import { keepAside, pruneKept } from './replaced-files.js';
 
 const CHUNK_BYTES = 1_048_576;
 /** How often a snapshot looks whether the readers of older commits have ended, in ms. */
@@ -38,8 +40,14 @@ export class DatabaseFile {
     return this.#replica;
   }
 
+  /** Undefined while the database is not open. */
+  get openReplica(): Replica | undefined {
+    return this.#replica;
+  }
+
   async open(startFrom: string | undefined): Promise<void> {
     await this.#removeTemporary();
+    await this.#pruneKept();
     if (!existsSync(this.path)) {
       await writeFirstDatabase(this.#incoming, startFrom);
       this.#moveIn();
@@ -59,17 +67,19 @@ export class DatabaseFile {
       await syncFile(`${this.path}-wal`);
       await this.#worker.merge(this.path);
     } catch (error) {
-      throw storageError('checkpoint', this.path, error);
+      throw this.#errorOf('checkpoint', this.path, error);
     }
+    await this.#pruneKept();
   }
 
-  /** Streams the last commit. Later commands only write to the WAL, so the file stays as it is until the next `sync`. */
+  /** Streams the last commit, once it is checked. Later commands only write to the WAL, so the file stays as it is until the next `sync`. */
   async *read(): AsyncGenerator<Uint8Array, void, undefined> {
     while (!(await this.#worker.merge(this.path))) {
       // An empty chunk lets the caller end the wait.
       yield new Uint8Array(0);
       await delay(systemRuntime, READERS_POLL_MS);
     }
+    await checkFile(this.path);
     const reader = (this.#reader ??= await openFile(this.path, 'r'));
     const { size } = await reader.stat();
     for (let at = 0; at < size;) {
@@ -80,13 +90,15 @@ export class DatabaseFile {
     }
   }
 
-  /** Replaces the database. */
+  /** Replaces the database, unless the new one is damaged. @throws {FlotillaError} StorageCorrupt */
   async replace(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     try {
       await writeDurably(this.#incoming, chunks);
+      // Its sender may run a release that checks nothing.
+      await checkFile(this.#incoming, 'that another member has sent');
+      const isUnused = this.#replica?.version === 0 && this.#replica.origin === '';
       this.#disconnect();
-      // Deleting a large file takes long, so it is only renamed now.
-      renameSync(this.path, join(this.#folder, 'temporary-old'));
+      if (!isUnused) keepAside(this.path);
       this.#moveIn();
       this.#replica = new Replica(openDatabase(this.path));
       await this.#reader?.close();
@@ -96,7 +108,7 @@ export class DatabaseFile {
     }
   }
 
-  /** Copies the last commit. The file appears under its name only when it is complete. */
+  /** Copies the last commit, and checks the copy. The file appears under its name only when it is complete. */
   async copyTo(path: string): Promise<void> {
     if (existsSync(path)) throw invalidArgument('path', `${path} exists already`);
     const partial = `${path}.${Buffer.from(systemRuntime.randomBytes(4)).toString('hex')}.partial`;
@@ -105,11 +117,12 @@ export class DatabaseFile {
     try {
       await (await openFile(partial, 'wx', 0o600)).close();
       await worker.copy(this.path, partial);
+      await checkFile(partial, this.path);
       await rename(partial, path);
       syncFolder(dirname(path));
     } catch (error) {
       await rm(partial, { force: true });
-      throw storageError('copy', path, error);
+      throw this.#errorOf('copy', path, error);
     }
   }
 
@@ -117,6 +130,18 @@ export class DatabaseFile {
     await this.#worker[Symbol.asyncDispose]();
     this.#disconnect();
     await this.#reader?.close();
+  }
+
+  #errorOf(operation: string, path: string, error: unknown): Error {
+    return isDamage(error) ? damaged(this.path, (error as Error).message, error) : storageError(operation, path, error);
+  }
+
+  async #pruneKept(): Promise<void> {
+    try {
+      await pruneKept(this.path);
+    } catch {
+      // An operator may be moving those files. The next checkpoint tries again.
+    }
   }
 
   #disconnect(): void {

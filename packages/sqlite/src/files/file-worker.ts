@@ -1,7 +1,17 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
+import { damaged, isDamage } from '../connection/node-sqlite.js';
 
-/** It is text, so that it survives bundlers. A copy reads within one transaction, and so shows one commit. */
+interface Answer {
+  readonly result?: unknown;
+  readonly message?: string;
+  readonly errcode?: number;
+}
+
+/**
+ * It is text, so that it survives bundlers. A copy reads within one transaction, and so shows one commit. A check needs
+ * no true values of generated columns, so the functions that this connection lacks return NULL.
+ */
 const SOURCE = `
 const { parentPort } = process.getBuiltinModule('node:worker_threads');
 const { backup, DatabaseSync } = process.getBuiltinModule('node:sqlite');
@@ -19,6 +29,20 @@ const jobs = {
     const { busy, log, checkpointed } = database.prepare('PRAGMA wal_checkpoint(PASSIVE)').get();
     return busy === 0 && log === checkpointed;
   }),
+  check: (path) => withDatabase(path, true, (database) => {
+    database.exec('PRAGMA ignore_check_constraints = ON');
+    const stubs = new Set();
+    for (;;) {
+      try {
+        return database.prepare('PRAGMA quick_check').all().map((row) => row.quick_check);
+      } catch (error) {
+        const [, name] = /(?:unknown|no such) function: (\\w+)/.exec(error.message) ?? [];
+        if (name === undefined || stubs.has(name)) throw error;
+        stubs.add(name);
+        database.function(name, { deterministic: true, varargs: true }, () => null);
+      }
+    }
+  }),
   async copy(path, to) {
     await withDatabase(path, true, (database) => {
       database.exec('BEGIN; SELECT count(*) FROM flotilla_state');
@@ -28,8 +52,14 @@ const jobs = {
   },
 };
 parentPort.on('message', ([job, ...paths]) =>
-  jobs[job](...paths).then((result) => parentPort.postMessage({ result }), ({ message }) => parentPort.postMessage({ message })),
+  jobs[job](...paths).then((result) => parentPort.postMessage({ result }), ({ message, errcode }) => parentPort.postMessage({ message, errcode })),
 );`;
+
+/**
+ * The findings of `quick_check` that concern pages and trees. The others, such as a full-text index that is out of step,
+ * can be a program's doing, and are then the same on all replicas.
+ */
+const DAMAGE = /^(?:\*\*\* in database main \*\*\*\s*|(?=wrong # of entries))(.*)/;
 
 /** A thread for the calls of SQLite that would block the event loop for long. It takes one job at a time. */
 export class FileWorker implements AsyncDisposable {
@@ -38,6 +68,17 @@ export class FileWorker implements AsyncDisposable {
   /** Moves the commits in the WAL into the database file. Resolves to false if a reader has held some of them back. */
   async merge(path: string): Promise<boolean> {
     return (await this.#run('merge', path)) === true;
+  }
+
+  /** Reads all pages of the last commit. Resolves to the first damage that SQLite finds, if there is any. */
+  async damageOf(path: string): Promise<string | undefined> {
+    try {
+      const findings = (await this.#run('check', path)) as readonly string[];
+      return findings.map((finding) => DAMAGE.exec(finding)?.[1]).find((damage) => damage !== undefined);
+    } catch (error) {
+      if (!isDamage(error)) throw error;
+      return (error as Error).message;
+    }
   }
 
   /** Copies the last commit to a file that stands alone, without what belongs to this replica. */
@@ -49,12 +90,19 @@ export class FileWorker implements AsyncDisposable {
     // The flags of the program, such as its loaders, are not meant for this thread.
     this.#worker ??= new Worker(SOURCE, { eval: true, execArgv: [] });
     this.#worker.postMessage(job, []);
-    const [{ result, message }] = (await once(this.#worker, 'message')) as [{ result?: unknown; message?: string }];
-    if (message !== undefined) throw new Error(message);
+    const [{ result, message, errcode }] = (await once(this.#worker, 'message')) as [Answer];
+    if (message !== undefined) throw Object.assign(new Error(message), { errcode });
     return result;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#worker?.terminate();
   }
+}
+
+/** Checks a database before it is trusted. @param name For the message @throws {FlotillaError} StorageCorrupt */
+export async function checkFile(path: string, name: string = path): Promise<void> {
+  await using worker = new FileWorker();
+  const damage = await worker.damageOf(path);
+  if (damage !== undefined) throw damaged(name, damage);
 }

@@ -5,6 +5,7 @@ import { invalidConfig } from '@flotilla/errors/internal';
 import { checkText } from '../sql/refusals.js';
 import { tokensOf } from '../sql/tokens.js';
 import { writeDurably } from './durable-files.js';
+import { checkFile } from './file-worker.js';
 
 const OWN_TABLES = `DROP TABLE IF EXISTS flotilla_state;
   CREATE TABLE flotilla_state (origin TEXT NOT NULL, version INTEGER NOT NULL, record BLOB);
@@ -18,7 +19,9 @@ const OWN_TABLES = `DROP TABLE IF EXISTS flotilla_state;
 export async function writeFirstDatabase(path: string, startFrom: string | undefined): Promise<void> {
   if (startFrom === undefined) return prepareFile(path, '');
   try {
-    prepareFile(path, await copyWithHash(startFrom, path));
+    const origin = await copyWithHash(startFrom, path);
+    await checkFile(path, startFrom);
+    prepareFile(path, origin);
   } catch (cause) {
     throw invalidConfig('startFrom', `cannot start from ${startFrom}: ${(cause as Error).message}`, { cause });
   }

@@ -1,15 +1,18 @@
 import type { CallOptions } from '@flotilla/cluster';
 import { isFlotillaError, type Outcome } from '@flotilla/errors';
 import { aborted, overloaded, timedOut } from '@flotilla/errors/internal';
-import { onAbort, turn } from '@flotilla/runtime';
+import { delay, onAbort, turn } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
-import { type Results, tryCommands } from '../commands/try-commands.js';
+import { type Batch, type Results, tryCommands } from '../commands/try-commands.js';
+import type { Refusal } from '../runtimes/rehearsals.js';
 import type { Database } from '../sqlite-api.js';
 import type { Founding } from './founding.js';
 import type { Proposer } from './proposer.js';
 
 export const DEFAULT_TIMEOUT_MS = 10_000;
 const WAITING_MAX = 65_536;
+/** The pause before a batch is tried again, if too few members could rehearse it (ms). */
+const REFUSAL_PAUSE_MS = 100;
 
 /** What a command has returned. A promise would look for a method `then` in the bare value. */
 export interface Returned {
@@ -84,33 +87,32 @@ export class CommandQueue {
   }
 
   async #runNext(): Promise<void> {
-    const upgrade = this.#proposer.withReplica((replica) => this.#founding.upgradeOf(replica));
-    if (upgrade === undefined) return await this.#runBatch();
+    if (!this.#proposer.withReplica((replica) => this.#founding.isChangeDue(replica))) return await this.#runBatch();
     await this.#proposer.attempt(
-      () => upgrade,
+      (replica) => this.#founding.tryChange(replica),
       () => DEFAULT_TIMEOUT_MS,
     );
   }
 
   async #runBatch(): Promise<void> {
-    let batch: readonly Call[] | undefined;
+    let batch: Batch<Call> | undefined;
     const timeoutOf = (results: Results<Call>): number => {
-      batch = [...results.keys()];
-      const deadline = batch.reduce((latest, call) => Math.max(latest, call.deadline), -Infinity);
-      return batch.length === 0 ? DEFAULT_TIMEOUT_MS : deadline - systemRuntime.now();
+      const deadline = [...results.keys()].reduce((latest, call) => Math.max(latest, call.deadline), -Infinity);
+      return results.size === 0 ? DEFAULT_TIMEOUT_MS : deadline - systemRuntime.now();
     };
     try {
-      const { isApplied, result } = await this.#proposer.attempt(
-        ({ database }) => tryCommands(database, this.#callsToTry()),
+      const { isApplied, result, refusal } = await this.#proposer.attempt(
+        ({ database }, others) => (batch = tryCommands(database, this.#callsToTry(), others)),
         timeoutOf,
       );
       for (const [call, settled] of result) {
         if (isApplied) call.end(settled);
         else call.outcome = 'definite';
       }
+      if (refusal !== undefined) await refuse(batch?.writers ?? [], refusal);
     } catch (error) {
       if (batch === undefined) throw error;
-      for (const call of batch) fail(call, error);
+      for (const call of batch.result.keys()) fail(call, error);
     }
   }
 
@@ -125,4 +127,9 @@ export class CommandQueue {
 
 function fail(call: Call, reason: unknown): void {
   call.end({ status: 'rejected', reason });
+}
+
+async function refuse(writers: readonly Call[], { error, commands }: Refusal): Promise<void> {
+  for (const call of commands.flatMap((at) => writers[at] ?? [])) fail(call, error);
+  if (commands.length === 0) await delay(systemRuntime, REFUSAL_PAUSE_MS);
 }

@@ -2,12 +2,11 @@ import { notReady } from '@flotilla/errors/internal';
 import type { GroupNode } from '@flotilla/node/internal/server';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { FeatureLevel } from '@flotilla/wire/internal';
-import type { Trial } from '../commands/try-commands.js';
-import { encodeEntry, type Entry } from '../replica/entry.js';
+import { type Trial, tryCommands } from '../commands/try-commands.js';
+import { encodeEntry, type Entry, NO_VERSION } from '../replica/entry.js';
 import type { Replica } from '../replica/replica.js';
+import type { MemberRuntimes } from '../runtimes/member-runtimes.js';
 
-/** An entry with this base never applies, also in release 0.6. It only shows the origin of its member. */
-const NO_VERSION = Number.MAX_SAFE_INTEGER;
 /** How often a founder shows its origin, and how long it waits for a founder whose release it has not seen, in ms. */
 const SHOW_EVERY_MS = 500;
 const ABSENT_WAIT_MS = 3_000;
@@ -28,7 +27,7 @@ export class FounderOrigins {
 }
 
 /**
- * Finds the first change of a group, and the one that ends the format of release 0.6.
+ * Finds the first change of a group, the one that ends the format of release 0.6, and the one that notes a member's SQLite.
  *
  * The first change fixes the origin, and stops each founder that has another. So a member makes it only when a majority
  * has shown the same origin as its own.
@@ -36,18 +35,31 @@ export class FounderOrigins {
 export class Founding {
   readonly #node: GroupNode;
   readonly #origins: FounderOrigins;
+  readonly #runtimes: MemberRuntimes;
   #shownAtMs = -Infinity;
   #agreedAtMs: number | undefined;
 
-  constructor(node: GroupNode, origins: FounderOrigins) {
+  constructor(node: GroupNode, origins: FounderOrigins, runtimes: MemberRuntimes) {
     this.#node = node;
+    this.#runtimes = runtimes;
     this.#origins = origins;
   }
 
-  /** The upgrade, if it is due: when all members are seen to understand the new format. */
-  upgradeOf(replica: Replica): Trial<undefined> | undefined {
-    if (replica.isUpgraded || !this.#node.members().every(({ id }) => this.#isNew(id) === true)) return undefined;
-    return { change: { kind: 'upgrade' }, result: undefined };
+  /** Whether this member has a change of its own to make before its next command or migration. */
+  isChangeDue(replica: Replica): boolean {
+    return this.#isUpgradeDue(replica) || this.#runtimes.mustRegister(replica);
+  }
+
+  /** That change, unless another member has made it meanwhile. */
+  tryChange(replica: Replica): Trial<undefined> {
+    if (this.#isUpgradeDue(replica)) return { change: { kind: 'upgrade' }, result: undefined };
+    if (this.#runtimes.mustRegister(replica)) return this.#runtimes.tryRegistration(replica);
+    return { change: tryCommands(replica.database, []).change, result: undefined };
+  }
+
+  /** It is due when all members are seen to understand the new format. */
+  #isUpgradeDue(replica: Replica): boolean {
+    return !replica.isUpgraded && this.#node.members().every(({ id }) => this.#isNew(id) === true);
   }
 
   /** Shows the origin of this member to the others, unless it has just done so. */
@@ -66,7 +78,7 @@ export class Founding {
     if (2 * voters.filter(({ id }) => this.#origins.of(id) === replica.origin).length <= voters.length)
       throw notReady('waiting for a majority of founders with the same startFrom');
     this.#agreedAtMs ??= systemRuntime.now();
-    if (this.upgradeOf(replica) === undefined && systemRuntime.now() - this.#agreedAtMs < ABSENT_WAIT_MS)
+    if (!this.#isUpgradeDue(replica) && systemRuntime.now() - this.#agreedAtMs < ABSENT_WAIT_MS)
       throw notReady('waiting a moment for the other founders');
     return { change: { kind: 'upgrade' }, result: undefined };
   }

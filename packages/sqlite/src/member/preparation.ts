@@ -5,6 +5,7 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import type { Trial } from '../commands/try-commands.js';
 import type { Migrator } from '../migrations/migrator.js';
 import type { Replica } from '../replica/replica.js';
+import type { OtherRuntimes } from '../runtimes/other-runtimes.js';
 import type { Founding } from './founding.js';
 import type { Proposer } from './proposer.js';
 
@@ -20,6 +21,9 @@ const PAUSES_MS: ReadonlyMap<string, number> = new Map([
   ['IncompatibleVersion', 1_000],
 ]);
 
+/** The trial of a migration may block members for long, so one that has to wait for an upgrade is repeated rarely. */
+const PAUSE_PER_REFUSED_TRIAL = 20;
+
 /** The parts with which a member changes the database. */
 export interface MemberParts {
   readonly node: GroupNode;
@@ -28,7 +32,7 @@ export interface MemberParts {
   readonly migrator: Migrator;
 }
 
-/** What a member does before its first call: it founds the group or upgrades it, if that is due, and runs its migrations. */
+/** What a member does before its first call: it founds the group or upgrades it, if that is due, notes its SQLite, and runs its migrations. */
 export class Preparation {
   /** Rejects if a migration has failed, or the member has ended. */
   readonly done: Promise<void>;
@@ -43,13 +47,18 @@ export class Preparation {
 
   async #run(): Promise<void> {
     for (;;) {
+      const startMs = systemRuntime.now();
       try {
         if (await this.#step()) break;
       } catch (error) {
         const pauseMs = pauseAfter(error);
         if (!isFlotillaError(error, 'Timeout')) this.waitingFor = (error as Error).message;
         if (pauseMs === undefined) throw error;
-        await delay(systemRuntime, pauseMs);
+        const isRefused = isFlotillaError(error, 'IncompatibleVersion');
+        await delay(
+          systemRuntime,
+          pauseMs + (isRefused ? PAUSE_PER_REFUSED_TRIAL * (systemRuntime.now() - startMs) : 0),
+        );
       }
     }
     this.waitingFor = undefined;
@@ -69,12 +78,13 @@ export class Preparation {
       if (first !== undefined) await proposer.attempt(() => first, noTimeout);
       return false;
     }
-    const isDone = (replica: Replica): boolean => founding.upgradeOf(replica) === undefined && migrator.isDone(replica);
+    const isDone = (replica: Replica): boolean => !founding.isChangeDue(replica) && migrator.isDone(replica);
     if (proposer.withReplica(isDone)) return true;
     await proposer.whenNext(() => node.refusal === undefined);
-    const next = (replica: Replica): Trial<Error | undefined> =>
-      founding.upgradeOf(replica) ?? migrator.tryNext(replica);
-    const { isApplied, result: error } = await proposer.attempt(next, noTimeout);
+    const next = (replica: Replica, others: OtherRuntimes): Trial<Error | undefined> =>
+      founding.isChangeDue(replica) ? founding.tryChange(replica) : migrator.tryNext(replica, others);
+    const { isApplied, result: error, refusal } = await proposer.attempt(next, noTimeout);
+    if (refusal !== undefined) throw refusal.error;
     if (isApplied && error !== undefined) throw error;
     return false;
   }

@@ -3,20 +3,26 @@ import { type GroupNode, inOwnContext } from '@flotilla/node/internal/server';
 import { delay } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { Trial } from '../commands/try-commands.js';
-import { encodeEntry, RESULT } from '../replica/entry.js';
+import { type Change, encodeEntry, RESULT } from '../replica/entry.js';
 import type { Replica } from '../replica/replica.js';
 import type { SqliteMachine } from '../replica/sqlite-machine.js';
+import type { MemberRuntimes } from '../runtimes/member-runtimes.js';
+import type { OtherRuntimes } from '../runtimes/other-runtimes.js';
+import { type Refusal, Rehearsals } from '../runtimes/rehearsals.js';
 import type { MemberTurns } from './member-turns.js';
 
 /** A trial of this many ms is slow: to lose it again would cost more than a pause before it. */
 const SLOW_MS = 100;
 /** The others wait this many times as long as a trial took. The member must first apply what they wrote meanwhile. */
 const PATIENCE_PER_TRIAL = 3;
+const NO_CHANGE: Change = { kind: 'commands', commands: [] };
 
 /** The result of a trial, and whether it counts. */
 interface Attempt<Result> {
   readonly isApplied: boolean;
   readonly result: Result;
+  /** Set if the change was left out, because of the SQLite of another member. */
+  readonly refusal?: Refusal;
 }
 
 /** Computes changes on this member's replica, and proposes them. It takes one caller at a time. */
@@ -24,15 +30,19 @@ export class Proposer {
   readonly #node: GroupNode;
   readonly #machine: SqliteMachine;
   readonly #turns: MemberTurns;
+  readonly #runtimes: MemberRuntimes;
+  readonly #rehearsals: Rehearsals;
   /** The version that the leader has reported last. */
   #leaderVersion = 0;
   /** The time of the trials that have come too late since the last one that did not, in ms. */
   #lostMs = 0;
 
-  constructor(node: GroupNode, machine: SqliteMachine, turns: MemberTurns) {
+  constructor(node: GroupNode, machine: SqliteMachine, turns: MemberTurns, runtimes: MemberRuntimes) {
     this.#node = node;
     this.#machine = machine;
     this.#turns = turns;
+    this.#runtimes = runtimes;
+    this.#rehearsals = new Rehearsals(node, runtimes, (use) => this.withReplica(use));
   }
 
   /** Whether the others wait long for this member. An entry without a change lets them go on. */
@@ -71,25 +81,31 @@ export class Proposer {
    * @param timeoutOf Gets the result of the trial, and returns how long to wait for the log, in ms
    */
   async attempt<Result>(
-    run: (replica: Replica) => Trial<Result>,
+    run: (replica: Replica, others: OtherRuntimes) => Trial<Result>,
     timeoutOf: (result: Result) => number,
   ): Promise<Attempt<Result>> {
+    await this.#runtimes.learn();
     const lostBeforeMs = this.#lostMs;
     this.#lostMs = 0;
-    const { entry, result, trialMs } = this.withReplica((replica) => {
+    const startMs = systemRuntime.now();
+    const { entry, result } = this.withReplica((replica) => {
       const { origin, version: base, deviation } = replica;
-      const startMs = systemRuntime.now();
-      const trial = inOwnContext(() => run(replica));
+      const trial = inOwnContext(() => run(replica, this.#runtimes.othersFor(replica)));
       replica.unlockSchema();
-      const ms = systemRuntime.now() - startMs;
-      const patienceMs = Math.ceil(PATIENCE_PER_TRIAL * ms + lostBeforeMs);
-      const head = { origin, base, deviation, member: this.#node.id, patienceMs };
-      return { entry: encodeEntry({ ...head, change: trial.change }), result: trial.result, trialMs: ms };
+      const head = { origin, base, deviation, member: this.#node.id, patienceMs: 0 };
+      return { entry: { ...head, change: trial.change }, result: trial.result };
     });
+    const trialMs = systemRuntime.now() - startMs;
+    const refusal = await this.#rehearsals.refusalOf(entry, trialMs);
+    const patienceMs = Math.ceil(PATIENCE_PER_TRIAL * (systemRuntime.now() - startMs) + lostBeforeMs);
+    // An entry without a change ends this member's turn.
+    const change = refusal === undefined ? entry.change : NO_CHANGE;
     // The callers of a slow trial may be gone, but this member must learn whether the others wait for it.
     const timeoutMs = Math.ceil(Math.max(1, timeoutOf(result), PATIENCE_PER_TRIAL * trialMs));
-    const { isApplied, version } = decode(RESULT, await this.#node.call(entry, { timeoutMs }));
+    const answer = await this.#node.call(encodeEntry({ ...entry, patienceMs, change }), { timeoutMs });
+    const { isApplied, version } = decode(RESULT, answer);
     this.#leaderVersion = version;
+    if (refusal !== undefined) return { isApplied: false, result, refusal };
     if (!isApplied && trialMs >= SLOW_MS) this.#lostMs = lostBeforeMs + trialMs;
     return { isApplied, result };
   }

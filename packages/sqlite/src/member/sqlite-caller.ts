@@ -46,15 +46,12 @@ export class SqliteCaller {
   }
 
   /** Proposes an entry without a change as soon as the replica runs, so that the others compare its `deviation`. */
-  announce(): void {
-    const propose = async (): Promise<void> => {
-      for (;;) {
-        await delay(systemRuntime, ANNOUNCE_PAUSE_MS);
-        const error = await this.command(() => undefined, {}).catch((cause: unknown) => cause);
-        if (pauseAfter(error) === undefined) return;
-      }
-    };
-    void propose();
+  async announce(): Promise<void> {
+    for (;;) {
+      await delay(systemRuntime, ANNOUNCE_PAUSE_MS);
+      const error = await this.command(() => undefined, {}).catch((cause: unknown) => cause);
+      if (pauseAfter(error) === undefined) return;
+    }
   }
 
   readiness(): Readiness {

@@ -4,6 +4,7 @@ import { type Trial, tryCommands } from '../commands/try-commands.js';
 import { needsUpgrade } from '../legacy/legacy-log.js';
 import { legacyKindOf } from '../legacy/first-rules.js';
 import type { Replica } from '../replica/replica.js';
+import { type OtherRuntimes, SAME_RUNTIMES } from '../runtimes/other-runtimes.js';
 import { NOTE_MIGRATION } from '../sql/refusals.js';
 import { kindOf, tableOf } from '../sql/statement-kind.js';
 import { statementsOf, tokensOf } from '../sql/tokens.js';
@@ -32,11 +33,14 @@ export class Migrator {
   }
 
   /** Tries the next one, unless another member has been quicker. The result is its error, if it has failed. */
-  tryNext(replica: Replica): Trial<Error | undefined> {
+  tryNext(replica: Replica, others: OtherRuntimes = SAME_RUNTIMES): Trial<Error | undefined> {
     const { database } = replica;
     const { number, migrations: pending } = this.#history.pendingIn(database.connection);
     const migration = pending.find(isToRun);
-    const nothing = (result: Error | undefined): Trial<Error | undefined> => ({ ...tryCommands(database, []), result });
+    const nothing = (result: Error | undefined): Trial<Error | undefined> => ({
+      change: tryCommands(database, []).change,
+      result,
+    });
     if (migration === undefined) return nothing(undefined);
     const hasRun = number < this.#countRunBefore(replica);
     // A folder is refused before the first of its new migrations runs.
@@ -47,7 +51,10 @@ export class Migrator {
     try {
       if (hasRun || !replica.isUpgraded) return this.#tryAsCommand(replica, number, migration, hasRun);
       replica.commit();
-      return { change: { kind: 'migration', ...tryMigration(database, number, migration.sql) }, result: undefined };
+      return {
+        change: { kind: 'migration', ...tryMigration(database, number, migration.sql, others) },
+        result: undefined,
+      };
     } catch (cause) {
       if (database.connection.failure !== undefined) throw cause;
       if (
@@ -55,6 +62,7 @@ export class Migrator {
         (isFlotillaError(cause, 'IncompatibleVersion') || isFlotillaError(cause, 'LimitExceeded'))
       )
         return nothing(needsUpgrade(migration.label));
+      if (isFlotillaError(cause, 'IncompatibleVersion')) return nothing(cause);
       return nothing(
         invalidConfig(migration.label, `failed, and was rolled back: ${(cause as Error).message}`, { cause }),
       );

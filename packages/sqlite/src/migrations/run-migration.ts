@@ -5,6 +5,7 @@ import { WriteRecorder } from '../commands/write-recorder.js';
 import type { OpenDatabase } from '../connection/open-database.js';
 import type { Write, Written } from '../connection/sql-writer.js';
 import type { RecordedMigration } from '../replica/entry.js';
+import type { OtherRuntimes } from '../runtimes/other-runtimes.js';
 import { UNREAD_ROWS } from '../sql/parameters.js';
 import { refused } from '../sql/refusals.js';
 import { tableOf } from '../sql/statement-kind.js';
@@ -19,7 +20,12 @@ const SCRIPT_BYTES_MAX = 3 * 1_048_576;
  *
  * @throws the errors of SQLite; {FlotillaError} InvalidArgument, LimitExceeded, StorageFailed
  */
-export function tryMigration(database: OpenDatabase, number: number, text: string): RecordedMigration {
+export function tryMigration(
+  database: OpenDatabase,
+  number: number,
+  text: string,
+  others: OtherRuntimes,
+): RecordedMigration {
   const { connection, writer } = database;
   const compressed = compress(text);
   const script = inflate(compressed);
@@ -29,7 +35,7 @@ export function tryMigration(database: OpenDatabase, number: number, text: strin
     randomBytes: (length: number) => circumstances.randomBytes(length),
     record: (write: Write, run: (write: Write) => Written) => run(write),
   };
-  const recorder = new WriteRecorder(database, log, true);
+  const recorder = new WriteRecorder(database, log, { isMigration: true, others });
   const ownSchema = ownSchemaOf(database);
   const hasKeysOff = switchesKeysOff(script);
   let mayBreakKeys = hasKeysOff;
@@ -59,20 +65,26 @@ export function tryMigration(database: OpenDatabase, number: number, text: strin
 /**
  * Runs a migration again on a replica. Call it outside of any transaction.
  *
- * @param inTransaction Must call its argument between BEGIN and COMMIT. That returns the digest
+ * @param asCommand Must call its argument as a command, within a transaction. That returns the digest, and the first error
  */
 export function repeatMigration(
   database: OpenDatabase,
   migration: RecordedMigration,
-  inTransaction: (run: () => number) => void,
+  asCommand: (run: () => Pick<Written, 'digest' | 'error'>) => void,
 ): void {
-  const { writer } = database;
   const script = inflate(migration.script);
   const surroundings = surroundingsOf(migration);
-  const runner = { write: (write: Write) => writer.repeat(write, surroundings), read: () => undefined };
-  withKeys(database, !switchesKeysOff(script), () =>
-    inTransaction(() => writer.asCommand(() => runScript(database, migration.number, script, runner))),
-  );
+  const run = (): Pick<Written, 'digest' | 'error'> => {
+    let error: Error | undefined;
+    const write = (given: Write): Written => {
+      const written = database.writer.repeat(given, surroundings);
+      error ??= written.error;
+      return written;
+    };
+    const digest = runScript(database, migration.number, script, { write, read: () => undefined });
+    return error === undefined ? { digest } : { digest, error };
+  };
+  withKeys(database, !switchesKeysOff(script), () => asCommand(run));
 }
 
 function ownSchemaOf({ connection }: OpenDatabase): string {

@@ -5,6 +5,7 @@ import {
   encode,
   flag,
   list,
+  optional,
   struct,
   u32,
   union,
@@ -13,6 +14,7 @@ import {
   versioned,
 } from '@flotilla/bytes/internal';
 import { LEGACY_ENTRY, LEGACY_FORMAT, type LegacyWrite } from '../legacy/first-format.js';
+import type { FloatText } from '../runtimes/float-texts.js';
 import type { Bindings, NameRules } from '../sql/parameters.js';
 import { BINDING_FIELDS } from './values.js';
 
@@ -31,6 +33,8 @@ interface RecordedWrite {
   readonly parameters: Uint8Array;
   /** See `Written`. */
   readonly digest: number;
+  /** Only while some member writes floats with other digits. */
+  readonly texts?: readonly FloatText[] | undefined;
 }
 
 /** A command as it ran, with all that a replica needs to get the same. */
@@ -70,6 +74,9 @@ export interface Entry {
   readonly change: Change;
 }
 
+/** An entry with this base never applies, also in release 0.6. It only shows the origin of its member. */
+export const NO_VERSION: number = Number.MAX_SAFE_INTEGER;
+
 export const PARAMETERS: Codec<Bindings & NameRules> = struct({
   allowBareNamedParameters: flag,
   allowUnknownNamedParameters: flag,
@@ -78,13 +85,16 @@ export const PARAMETERS: Codec<Bindings & NameRules> = struct({
 
 const CIRCUMSTANCES = { nowMs: varint, seed: blob() };
 
-const COMMAND: Codec<RecordedCommand> = struct({
-  ...CIRCUMSTANCES,
-  statements: list(utf8()),
-  writes: list(struct<RecordedWrite>({ statement: varint, parameters: blob(), digest: u32 })),
-});
+const WRITE = { statement: varint, parameters: blob(), digest: u32 };
+const FLOAT_TEXTS = optional(list(struct<FloatText>({ place: varint, text: utf8() })));
 
-const ENTRY: Codec<Entry & { readonly change: Exclude<Change, { kind: 'legacy' }> }> = versioned(
+function commandsOf(write: Codec<RecordedWrite>): { readonly commands: Codec<readonly RecordedCommand[]> } {
+  return {
+    commands: list(struct<RecordedCommand>({ ...CIRCUMSTANCES, statements: list(utf8()), writes: list(write) })),
+  };
+}
+
+const ENTRY = versioned(
   2,
   struct({
     origin: utf8(),
@@ -93,21 +103,28 @@ const ENTRY: Codec<Entry & { readonly change: Exclude<Change, { kind: 'legacy' }
     member: varint,
     patienceMs: varint,
     change: union('change', {
-      commands: [0, { commands: list(COMMAND) }],
+      commands: [0, commandsOf(struct(WRITE))],
       migration: [1, { ...CIRCUMSTANCES, number: varint, script: blob(), digest: u32 }],
       upgrade: [2, {}],
+      // Release 0.7 cannot read it.
+      commandsWithTexts: [3, commandsOf(struct<RecordedWrite>({ ...WRITE, texts: FLOAT_TEXTS }))],
     }),
   }),
 );
 
 export function encodeEntry({ change, ...head }: Entry): Uint8Array {
   if (change.kind === 'legacy') return encode(LEGACY_ENTRY, { ...head, commands: change.commands });
-  return encode(ENTRY, { ...head, change });
+  const hasTexts =
+    change.kind === 'commands' && change.commands.some(({ writes }) => writes.some(({ texts }) => texts !== undefined));
+  return encode(ENTRY, { ...head, change: hasTexts ? { ...change, kind: 'commandsWithTexts' } : change });
 }
 
 /** @throws MalformedBytes */
 export function decodeEntry(bytes: Uint8Array): Entry {
-  if (bytes[0] !== LEGACY_FORMAT) return decode(ENTRY, bytes);
+  if (bytes[0] !== LEGACY_FORMAT) {
+    const { change, ...head } = decode(ENTRY, bytes);
+    return { ...head, change: change.kind === 'commandsWithTexts' ? { ...change, kind: 'commands' } : change };
+  }
   const { commands, ...head } = decode(LEGACY_ENTRY, bytes);
   return { ...head, deviation: 0, patienceMs: 0, change: { kind: 'legacy', commands } };
 }

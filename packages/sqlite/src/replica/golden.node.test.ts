@@ -3,7 +3,10 @@ import { encode } from '@flotilla/bytes/internal';
 import { expect, test } from 'vitest';
 import { openReplica } from '../../test/replicas.js';
 import { SeededRandom } from '../connection/seeded-random.js';
+import { COPY_REPORT } from '../healing/copy-report.js';
 import { LEGACY_STATEMENT } from '../legacy/first-format.js';
+import { REHEARSAL } from '../runtimes/rehearsals.js';
+import { SQLITE_RUNTIME } from '../runtimes/sqlite-runtime.js';
 import { DEFAULT_NAME_RULES } from '../sql/parameters.js';
 import { type Change, decodeEntry, encodeEntry, PARAMETERS } from './entry.js';
 
@@ -36,6 +39,35 @@ test('entries keep their bytes', () => {
       "02016f03060000000207000105010801015301001601000101016e00040103312e3502013203017404010904000000",
       "02016f030600000002070105010801010904000000",
       "02016f0306000000020702",
+    ]
+  `);
+});
+
+test('an entry with texts, and the requests between members, keep their bytes', () => {
+  const writes = [{ statement: 0, parameters: Uint8Array.of(9), digest: 4, texts: [{ place: 1, text: '0.3' }] }];
+  const difference = { version: 5, deviation: 6, author: 1, kind: 'runtime' } as const;
+  const report = {
+    version: 4,
+    deviation: 0,
+    isRunning: false,
+    isDamaged: true,
+    difference,
+    choices: [5],
+    folder: 'f',
+    runtime: 'r',
+  };
+  const objection = { commands: [2], problem: 'p', isUnknownSql: true };
+  expect([
+    hexOf({ kind: 'commands', commands: [{ nowMs: 5, seed: Uint8Array.of(8), statements: ['S'], writes }] }),
+    toHex(encode(COPY_REPORT.answer, report)),
+    toHex(encode(REHEARSAL.answer, { isLate: false, objection })),
+    toHex(encode(SQLITE_RUNTIME, { name: 'n', floatText: '0.3', functions: ['f'] })),
+  ]).toMatchInlineSnapshot(`
+    [
+      "02016f030600000002070301050108010153010001090400000001010103302e33",
+      "040000000000010105060000000101010501660172",
+      "00010102017001",
+      "016e03302e33010166",
     ]
   `);
 });

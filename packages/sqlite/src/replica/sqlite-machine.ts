@@ -1,24 +1,35 @@
 import { encode } from '@flotilla/bytes/internal';
 import type { Command, PinnedSnapshot, StateMachine } from '@flotilla/cluster';
-import { invariant } from '@flotilla/errors';
+import { type FlotillaError, invariant, isFlotillaError } from '@flotilla/errors';
 import { DatabaseFile } from '../files/database-file.js';
-import type { Differences } from './differences.js';
+import { choicesIn } from '../healing/choices.js';
+import { Differences } from '../healing/differences.js';
 import { decodeEntry, type Entry, RESULT } from './entry.js';
+import type { Position } from './replica.js';
 
 /** Options for `SqliteMachine`. */
 export interface SqliteMachineOptions {
   readonly startFrom: string | undefined;
-  readonly differences: Differences;
   /** Hears of each entry of the log. */
   readonly onEntry: (entry: Entry, isApplied: boolean) => void;
   /** Must see to a checkpoint. It is called after each `apply` until there is one. */
   readonly onCheckpointDue: () => void;
+  /** Rejects unless this copy may become the source of another. */
+  readonly checkSource: () => Promise<void>;
+  /** Must stop the replica. Its file was checked for a snapshot or a copy, and is damaged. */
+  readonly onDamage: (error: FlotillaError) => void;
 }
 
 /** A SQLite database as a state machine on disk. */
 export class SqliteMachine implements StateMachine {
+  readonly differences: Differences = new Differences();
+  /** Empty before the first `open`. */
+  folder = '';
+  /** Lets the next `open` succeed with a file that it cannot use, so that `restore` keeps that file aside. */
+  expectsCopy = false;
   readonly #options: SqliteMachineOptions;
   #file: DatabaseFile | undefined;
+  #hasMetDamage = false;
   /** The stamp of the WAL before the first entry after the last checkpoint. */
   #walStamp: string | undefined;
 
@@ -31,11 +42,31 @@ export class SqliteMachine implements StateMachine {
     return this.#file;
   }
 
+  get position(): Position {
+    const { version = 0, deviation = 0 } = this.#file?.openReplica ?? {};
+    return { version, deviation };
+  }
+
+  /** Whether SQLite has found damage in the file since this machine got it. */
+  get isDamaged(): boolean {
+    return this.#hasMetDamage || isDamage(this.#file?.openReplica?.database.connection.failure);
+  }
+
   async open({ folder }: { readonly folder: string }): Promise<Uint8Array | undefined> {
+    const { expectsCopy } = this;
+    this.expectsCopy = false;
+    this.folder = folder;
     this.#file = new DatabaseFile(folder);
     this.#walStamp = undefined;
-    await this.#file.open(this.#options.startFrom);
-    return this.#file.replica.record;
+    try {
+      this.differences.opened(folder, await choicesIn(folder));
+      await this.#file.open(expectsCopy ? undefined : this.#options.startFrom);
+      return this.#file.replica.record;
+    } catch (error) {
+      this.#hasMetDamage ||= isDamage(error);
+      if (expectsCopy) return undefined;
+      throw error;
+    }
   }
 
   refusal(command: Uint8Array): undefined {
@@ -43,14 +74,13 @@ export class SqliteMachine implements StateMachine {
   }
 
   apply(commands: readonly Command[]): readonly Uint8Array[] {
-    const { differences, onEntry, onCheckpointDue } = this.#options;
+    const { onEntry, onCheckpointDue } = this.#options;
     const { file } = this;
     const { replica } = file;
     this.#walStamp ??= file.walStamp();
     const results = commands.map(({ data }) => {
       const entry = decodeEntry(data);
-      if (entry.base === replica.version) differences.saw(entry);
-      const isApplied = replica.apply(entry, (difference) => differences.found(entry, difference, file.path));
+      const isApplied = replica.apply(entry, this.differences);
       onEntry(entry, isApplied);
       return encode(RESULT, { isApplied, version: replica.version });
     });
@@ -69,16 +99,50 @@ export class SqliteMachine implements StateMachine {
 
   snapshot(): PinnedSnapshot {
     invariant(!this.file.replica.isInTransaction, 'a snapshot follows a checkpoint');
-    return { read: () => this.file.read(), release: () => undefined };
+    return { read: () => this.#read(this.file), release: () => undefined };
+  }
+
+  async *#read(file: DatabaseFile): AsyncGenerator<Uint8Array, void, undefined> {
+    await this.#options.checkSource();
+    try {
+      yield* file.read();
+    } catch (error) {
+      throw this.#noted(error);
+    }
+    // Another member may have reached an entry meanwhile, and differ.
+    await this.#options.checkSource();
+  }
+
+  /** Copies the last commit. */
+  async copyTo(path: string): Promise<void> {
+    try {
+      await this.file.copyTo(path);
+    } catch (error) {
+      throw this.#noted(error);
+    }
   }
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     await this.file.replace(chunks);
     this.#walStamp = undefined;
-    this.#options.differences.forget();
+    this.#hasMetDamage = false;
+    this.differences.forget();
   }
 
   close(): Promise<void> {
+    this.#hasMetDamage = this.isDamaged;
     return this.file.close();
   }
+
+  #noted(error: unknown): unknown {
+    // A replica that runs with damage that is known has found no better copy.
+    if (!isDamage(error) || this.#hasMetDamage) return error;
+    this.#hasMetDamage = true;
+    this.#options.onDamage(error);
+    return error;
+  }
+}
+
+function isDamage(error: unknown): error is FlotillaError {
+  return isFlotillaError(error, 'StorageCorrupt');
 }

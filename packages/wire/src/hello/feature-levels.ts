@@ -86,6 +86,8 @@ export const FeatureLevel = {
   indexes: 7,
 
   // Level 8 is release 0.8.0.
+  /** The members of a SQLite group compare their copies, and rehearse writes for each other. */
+  sqliteReports: 8,
   /** Nodes report the disk space of all their replicas, the snapshots that they receive, and the copies that fail. */
   copyReports: 8,
   /** Group 0 says whether moves are paused, and when a cordon ends. */

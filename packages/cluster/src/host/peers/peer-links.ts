@@ -139,8 +139,14 @@ export class PeerLinks {
 
   /** The cluster level that a connected node understands; undefined without a connection. */
   understoodLevelOf(node: number): number | undefined {
+    const hello = this.helloOf(node);
+    return hello && understoodLevel(hello);
+  }
+
+  /** The hello of a connected node. Each connection has another object. */
+  helloOf(node: number): Hello | undefined {
     const link = this.#links.get(node);
-    return link?.connection && link.hello && understoodLevel(link.hello);
+    return link?.connection && link.hello;
   }
 
   /** The measurements of a node's connection; undefined without one. */

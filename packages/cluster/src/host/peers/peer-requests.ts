@@ -67,6 +67,9 @@ export const RequestId = {
   KeyspaceSizes: 80,
   KeyspaceRates: 81,
   OlderClients: 82,
+  SqliteCopy: 90,
+  SqliteRehearsal: 91,
+  SqliteRuntime: 92,
 } as const;
 
 export interface RequestSender {

@@ -1,0 +1,49 @@
+import { FlotillaError } from '@flotilla/errors';
+import { choiceFile } from './choices.js';
+import type { CopyReport } from './copy-report.js';
+import type { OwnDifference } from './differences.js';
+import { type Copies, deviationAt } from './verdict.js';
+
+/** Says that no copy counts, lists the copies of these members, and says how to choose one. */
+export function undecided(
+  difference: OwnDifference,
+  own: CopyReport,
+  copies: Copies,
+  members: readonly number[],
+): FlotillaError {
+  const { version, reason } = difference;
+  const results: number[] = [];
+  const lineOf = (member: number): string => {
+    const copy = copies.get(member);
+    if (copy === undefined) return `member ${member} does not answer, or runs an earlier release`;
+    const deviation = deviationAt(version, copy);
+    if (deviation === undefined) return `member ${member} has not reached that write`;
+    if (!results.includes(deviation)) results.push(deviation);
+    const facts = [
+      `has result ${results.indexOf(deviation) + 1}`,
+      copy.difference?.version === version ? 'has stopped' : 'has passed that write',
+      ...(copy.isDamaged ? ['is damaged'] : []),
+      ...(copy.choices.includes(version) ? ['is chosen'] : []),
+      `runs ${copy.runtime}`,
+    ];
+    return `member ${member} ${facts.join(', ')}. To keep its copy, create the file ${choiceFile(copy.folder, version)} there`;
+  };
+  const message = [
+    `the replicas differ at write ${version}, and it is not known which copy is right: ${reason}.`,
+    'This member stays stopped until more members answer, or you choose exactly one copy. The others then get that one.',
+    ...members.map((member) => `- ${lineOf(member)}`),
+  ].join('\n');
+  return differ(message, own, reason);
+}
+
+/** Says that this replica goes on with another result than the one that a caller may have been told. */
+export function wentOn({ version, author, reason }: OwnDifference, own: CopyReport): FlotillaError {
+  const message =
+    `the replicas differ at write ${version}: ${reason}. The result of this member counts, ` +
+    `so a caller of member ${author} may have got a wrong answer`;
+  return differ(message, own, reason);
+}
+
+function differ(message: string, { folder }: CopyReport, reason: string): FlotillaError {
+  return new FlotillaError('StorageCorrupt', { message, details: { path: folder, offset: 0, reason } });
+}

@@ -1,0 +1,56 @@
+import { expect, test } from 'vitest';
+import type { CopyReport, Difference } from './copy-report.js';
+import { verdictAt } from './verdict.js';
+
+const AT = 5;
+const REST = { isDamaged: false, choices: [], folder: '', runtime: '' };
+
+const passed = (deviation = 0): CopyReport => ({
+  ...REST,
+  version: 9,
+  deviation,
+  isRunning: true,
+  difference: undefined,
+});
+const behind: CopyReport = { ...passed(), version: AT - 1 };
+const stopped = (deviation: number, kind: Difference['kind'] = 'plain'): CopyReport => ({
+  ...behind,
+  isRunning: false,
+  difference: { version: AT, deviation, author: 1, kind },
+});
+const chosen = (copy: CopyReport, version = AT): CopyReport => ({ ...copy, choices: [version] });
+
+test.for<[string, (CopyReport | undefined)[], [deviation: number, ...sources: number[]] | undefined]>([
+  ['two that have passed overrule one', [passed(), passed(), stopped(7)], [0, 1, 2]],
+  ['two that agree overrule the author', [passed(), stopped(7), stopped(7)], [7]],
+  ['one that has gone on still counts', [passed(), passed(7), stopped(7)], [7, 2]],
+  ['one does not overrule one', [passed(), stopped(7), undefined], undefined],
+  ['one that is behind has no vote', [passed(), stopped(7), behind], undefined],
+  ['three results have no majority', [passed(), stopped(7), stopped(8)], undefined],
+  ['two of five are not enough', [passed(), passed(), stopped(7), undefined, undefined], undefined],
+  [
+    'two whose statement has failed neither win nor lose',
+    [passed(), stopped(7, 'unsure'), stopped(7, 'unsure')],
+    undefined,
+  ],
+  ["results of another SQLite yield to the author's", [passed(), stopped(7, 'runtime'), stopped(7, 'runtime')], [0, 1]],
+  ['they never count by themselves', [stopped(7, 'runtime'), stopped(7, 'runtime'), stopped(7, 'runtime')], undefined],
+  ["they count beside one of the author's SQLite", [passed(), stopped(7), stopped(7, 'runtime')], [7]],
+  ['a chosen copy overrules a majority', [chosen(passed()), stopped(7), stopped(7)], [0, 1]],
+  ['it counts only once it has gone on', [passed(), chosen(stopped(7)), stopped(7)], undefined],
+  ['two chosen copies that differ decide nothing', [chosen(passed()), chosen(passed(7)), stopped(7)], undefined],
+  ['the choice at another difference does not count', [chosen(passed(), 2), stopped(7), stopped(7)], [7]],
+])('%s', ([, reports, expected]) => {
+  const copies = new Map(reports.flatMap((copy, at) => (copy === undefined ? [] : [[at + 1, copy] as const])));
+  const verdict = verdictAt(
+    AT,
+    copies,
+    reports.map((_, at) => at + 1),
+  );
+  expect(verdict && [verdict.deviation, ...verdict.sources]).toEqual(expected);
+});
+
+test('a member without a vote is not part of a majority', () => {
+  const copies = new Map([1, 4].map((id) => [id, passed()])).set(2, stopped(7));
+  expect(verdictAt(AT, copies, [1, 2, 3])).toBeUndefined();
+});

@@ -1,0 +1,118 @@
+import { createReadStream, globSync, mkdirSync, readFileSync, statfsSync, truncateSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { expect, test } from 'vitest';
+import { INVOICES, zeroPage } from './damage.js';
+import { openReplica, type TestReplica } from './replicas.js';
+
+const RECORD = Uint8Array.of(1);
+
+async function openDamaged(text = 'invoice 1000.', onDamage?: () => void): Promise<TestReplica> {
+  const replica = await openReplica(INVOICES, onDamage && { onDamage });
+  await replica.machine.checkpoint(RECORD);
+  await replica.machine.close();
+  zeroPage(replica.machine.file.path, text);
+  await replica.reopen().catch(() => undefined);
+  return replica;
+}
+
+async function rebuild(target: TestReplica, source: TestReplica): Promise<void> {
+  await source.machine.checkpoint(RECORD);
+  await target.machine.restore(source.machine.snapshot().read());
+}
+
+const keptBy = ({ machine }: TestReplica): string[] => globSync(join(machine.folder, 'replaced/*.sqlite')).toSorted();
+
+test('a file that a query finds damaged counts as damaged until it is replaced', async () => {
+  const replica = await openDamaged();
+  expect(() => replica.rows('SELECT * FROM invoices')).toThrow('StorageCorrupt');
+  await replica.reopen();
+  expect(replica.machine.isDamaged).toBe(true);
+  await rebuild(replica, await openReplica(INVOICES));
+  expect([replica.machine.isDamaged, replica.rows('SELECT * FROM invoices').length]).toEqual([false, 2000]);
+});
+
+test('a damaged file gives neither a snapshot nor a copy, and stops its replica', async () => {
+  let stops = 0;
+  const { machine } = await openDamaged('invoice 1000.', () => stops++);
+  await expect(machine.snapshot().read()[Symbol.asyncIterator]().next()).rejects.toThrow('StorageCorrupt');
+  const copy = join(machine.folder, 'copy');
+  await expect(machine.copyTo(copy)).rejects.toThrow('StorageCorrupt');
+  expect([stops, globSync(`${copy}*`)]).toEqual([1, []]);
+});
+
+test('a damaged file neither replaces a database nor founds one', async () => {
+  const [{ machine }, good] = [await openDamaged(), await openReplica('CREATE TABLE t AS SELECT 1 AS a')];
+  await machine.close();
+  await expect(good.machine.restore(createReadStream(machine.file.path))).rejects.toThrow('StorageCorrupt');
+  expect([good.rows(), good.machine.isDamaged]).toEqual([[{ a: 1 }], false]);
+  await expect(openReplica(undefined, { startFrom: machine.file.path })).rejects.toThrow('InvalidConfig');
+});
+
+test('what a program has done to all replicas is not damage', async () => {
+  const source = await openReplica();
+  source.migrate([
+    `CREATE TABLE t (a CHECK (a > 0), b AS (abs(a)) NOT NULL); PRAGMA ignore_check_constraints = ON;
+     INSERT INTO t VALUES (-1); CREATE VIRTUAL TABLE words USING fts5(word); INSERT INTO words VALUES ('one')`,
+  ]);
+  source.machine.file.replica.database.connection.setWritableSchema(true);
+  source.edit(
+    `UPDATE words_content SET c0 = 'other'; UPDATE sqlite_schema SET sql = replace(sql, 'abs', 'missing_here')`,
+  );
+  const target = await openReplica();
+  await rebuild(target, source);
+  expect(target.rows('SELECT a FROM t')).toEqual([{ a: -1 }]);
+});
+
+test('the last two files that were replaced are kept, also one that cannot be opened', async () => {
+  const [replica, source] = [
+    await openDamaged('SQLite format 3'),
+    await openReplica('CREATE TABLE t AS SELECT 1 AS a'),
+  ];
+  const unreadable = readFileSync(replica.machine.file.path);
+  replica.machine.expectsCopy = true;
+  await replica.reopen();
+  await rebuild(replica, source);
+  expect(readFileSync(keptBy(replica)[0]!).equals(unreadable)).toBe(true);
+  for (const value of [2, 3]) {
+    source.exec(`UPDATE t SET a = ${value}`);
+    await rebuild(replica, source);
+  }
+  await replica.machine.checkpoint(RECORD);
+  const rowsIn = (path: string): unknown => {
+    using database = new DatabaseSync(path) as DatabaseSync & Disposable;
+    return database.prepare('SELECT * FROM t').get();
+  };
+  expect(keptBy(replica).map(rowsIn)).toEqual([{ a: 1 }, { a: 2 }]);
+});
+
+test("a kept file goes when it takes the room of the next rebuild, and an operator's file stays", async () => {
+  const replica = await openReplica();
+  const folder = join(replica.machine.folder, 'replaced');
+  const [large, small, foreign] = [
+    '1-2026-01-01T00-00-00Z.sqlite',
+    '2-2026-01-01T00-00-00Z.sqlite',
+    'mine.sqlite',
+  ] as const;
+  mkdirSync(folder);
+  for (const name of [large, small, foreign]) writeFileSync(join(folder, name), '');
+  const { bavail, bsize } = statfsSync(folder);
+  // It has only holes.
+  truncateSync(join(folder, large), Math.min(bavail * bsize, 2 ** 43));
+  await replica.machine.checkpoint(RECORD);
+  expect(keptBy(replica).map((path) => basename(path))).toEqual([small, foreign]);
+});
+
+test.for(['version = 9', 'version = 1, committed = 1', "runtimes = x'09'"])(
+  'a replica whose own row has %s is damaged, and does not pass over the log',
+  async (change) => {
+    const [author, replica] = [await openReplica(INVOICES), await openReplica(INVOICES)];
+    const registration = author.register(new Map());
+    for (const { apply } of [author, replica]) apply(registration);
+    await replica.machine.checkpoint(RECORD);
+    replica.edit(`UPDATE flotilla_state SET ${change}; DELETE FROM invoices`);
+    const { data } = author.propose((db) => db.exec('DELETE FROM invoices'));
+    await expect(replica.reopen().then(() => replica.apply(data))).rejects.toThrow('StorageCorrupt');
+    expect(replica.machine.isDamaged).toBe(true);
+  },
+);

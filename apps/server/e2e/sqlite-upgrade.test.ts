@@ -5,7 +5,11 @@ import { freePorts, repository, Subprocess, temporaryFolder } from '@flotilla/fl
 import { expect, test } from 'vitest';
 import { buildLibrary, hasCommit } from './harness/releases.js';
 
-const RELEASE_0_6 = 'bbd7597d';
+/** The latest first. While a member of 0.6 is left, the others write only what it can apply. */
+const RELEASES = [
+  { version: '0.7.0', commit: 'ce054e79', refusesAnalyze: false },
+  { version: '0.6.0', commit: 'bbd7597d', refusesAnalyze: true },
+];
 const IDS = [1, 2, 3];
 const PATIENCE_MS = 60_000;
 
@@ -34,34 +38,37 @@ async function run(member: Subprocess, sql: string): Promise<unknown> {
   );
 }
 
-test('SQLite members of release 0.6 are killed and upgraded one by one, and all take commands in between', async (context) => {
-  context.skip(!hasCommit(RELEASE_0_6), 'the history of this clone lacks the release');
-  await using folder = await temporaryFolder();
-  await using stack = new AsyncDisposableStack();
-  const earlier = await buildLibrary(RELEASE_0_6, join(folder.path, 'release'), 'sqlite');
-  await writeFile(join(folder.path, 'member.mjs'), PROGRAM);
-  const members = Object.fromEntries((await freePorts(3)).map((port, at) => [at + 1, `ws://127.0.0.1:${port}`]));
-  const start = (id: number, library: string, migrations: readonly string[]): Subprocess => {
-    const options = JSON.stringify({ id, members, folder: `${id}`, migrations });
-    const args = ['member.mjs', pathToFileURL(library).href, options];
-    return stack.use(new Subprocess(process.execPath, args, { cwd: folder.path, interactive: true }));
-  };
-  const running = IDS.map((id) => start(id, earlier, MIGRATIONS.slice(0, 1)));
-  let rows: unknown[] = [];
-  const writeThroughAll = async (): Promise<void> => {
-    for (const [at, member] of running.entries()) {
-      const next = await run(member, `INSERT INTO t (member) VALUES (${at + 1})`);
-      expect(next).toEqual([...rows, expect.objectContaining({ member: at + 1 })]);
-      rows = next as unknown[];
-    }
-  };
+test.for(process.env['FLOTILLA_FULL'] === '1' ? RELEASES : RELEASES.slice(0, 1))(
+  'SQLite members of release $version are killed and upgraded one by one, and all take commands in between',
+  async ({ commit, refusesAnalyze }, context) => {
+    context.skip(!hasCommit(commit), 'the history of this clone lacks the release');
+    await using folder = await temporaryFolder();
+    await using stack = new AsyncDisposableStack();
+    const earlier = await buildLibrary(commit, join(folder.path, 'release'), 'sqlite');
+    await writeFile(join(folder.path, 'member.mjs'), PROGRAM);
+    const members = Object.fromEntries((await freePorts(3)).map((port, at) => [at + 1, `ws://127.0.0.1:${port}`]));
+    const start = (id: number, library: string, migrations: readonly string[]): Subprocess => {
+      const options = JSON.stringify({ id, members, folder: `${id}`, migrations });
+      const args = ['member.mjs', pathToFileURL(library).href, options];
+      return stack.use(new Subprocess(process.execPath, args, { cwd: folder.path, interactive: true }));
+    };
+    const running = IDS.map((id) => start(id, earlier, MIGRATIONS.slice(0, 1)));
+    let rows: unknown[] = [];
+    const writeThroughAll = async (): Promise<void> => {
+      for (const [at, member] of running.entries()) {
+        const next = await run(member, `INSERT INTO t (member) VALUES (${at + 1})`);
+        expect(next).toEqual([...rows, expect.objectContaining({ member: at + 1 })]);
+        rows = next as unknown[];
+      }
+    };
 
-  for (const [at, id] of IDS.entries()) {
+    for (const [at, id] of IDS.entries()) {
+      await writeThroughAll();
+      if (at > 0) expect(await run(running[0]!, 'ANALYZE')).toEqual(refusesAnalyze ? 'IncompatibleVersion' : rows);
+      await running[at]!.end('SIGKILL');
+      running[at] = start(id, join(repository, 'dist/sqlite.js'), MIGRATIONS);
+    }
     await writeThroughAll();
-    if (at > 0) expect(await run(running[0]!, 'ANALYZE')).toBe('IncompatibleVersion');
-    await running[at]!.end('SIGKILL');
-    running[at] = start(id, join(repository, 'dist/sqlite.js'), MIGRATIONS);
-  }
-  await writeThroughAll();
-  for (const member of running) expect(await run(member, 'ANALYZE')).toEqual(rows);
-});
+    for (const member of running) expect(await run(member, 'ANALYZE')).toEqual(rows);
+  },
+);

@@ -19,7 +19,7 @@ export const TESTS_BY_PATH = [
   ['packages/{kv,protocol,wire,bytes}/**', [SIMULATOR, ...server('data', 'upgrade')]],
   ['packages/{client/src/machine,machine-format}/**', [...server('machine-upgrade'), 'examples/booking/**']],
   ['packages/client/**', server('clients', 'locks')],
-  ['packages/sqlite/**', [...library('sqlite'), ...server('sqlite-upgrade')]],
+  ['packages/sqlite/**', [...library('sqlite'), ...server('sqlite-upgrade'), ...checks('sqlite-versions')]],
   ['packages/{http,tokens,gateway,idempotency}/**', [...server('http-api'), 'examples/chat/**']],
   [
     'packages/{machine,flotilla}/**',

@@ -7,7 +7,13 @@ import {
   type WaitOptions,
   type Readiness,
 } from '@flotilla/cluster';
-import { damageEvent, type HealingGuide, type NodeSetup, ONLY_GROUP, type PeerRequests } from '@flotilla/cluster/internal';
+import {
+  damageEvent,
+  type HealingGuide,
+  type NodeSetup,
+  ONLY_GROUP,
+  type PeerRequests,
+} from '@flotilla/cluster/internal';
 import type { FlotillaError } from '@flotilla/errors';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { CertificateReloader } from '../certificates/certificate-reloader.js';

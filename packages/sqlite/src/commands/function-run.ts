@@ -52,7 +52,7 @@ export class FunctionRun {
   /** Nested transactions that have begun, and that were neither kept nor undone. */
   #unsettled = 0;
   /** The last error that kept a savepoint from being undone or released. */
-  #unsettledBy: unknown;
+  #unsettledBy: Error | undefined;
   #hasEnded = false;
 
   constructor(database: OpenDatabase, recorder: WriteRecorder | undefined) {
@@ -137,7 +137,8 @@ export class FunctionRun {
       for (const sql of statements) this.runPlain(sql);
       this.#unsettled--;
     } catch (error) {
-      throw (this.#unsettledBy = error);
+      this.#unsettledBy = error as Error;
+      throw error;
     }
   }
 

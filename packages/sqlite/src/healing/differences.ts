@@ -57,7 +57,7 @@ export class Differences implements DifferenceRules {
     this.current = { version, deviation, author: entry.member, kind, before, reason };
     const cure =
       kind === 'runtime'
-        ? `If no member has passed it, start one with ${computedWith}, or create the file ${choiceFile(this.#folder, version)} to keep this result`
+        ? `If no member has passed it, start this one with ${computedWith}, or create the file ${choiceFile(this.#folder, version)} to keep this result`
         : 'The members now compare their copies';
     throw this.#error(`the replicas differ: ${reason}. ${cure}`, reason);
   }

@@ -8,7 +8,7 @@ import { type OtherRuntimes, otherRuntimesOf } from './other-runtimes.js';
 import { registeredRuntimes, tryRegistration } from './registered-runtimes.js';
 import { SQLITE_RUNTIME, type SqliteRuntime, thisRuntime } from './sqlite-runtime.js';
 
-export const RUNTIME_OF_MEMBER: RequestKind<undefined, SqliteRuntime> = {
+const RUNTIME_OF_MEMBER: RequestKind<undefined, SqliteRuntime> = {
   id: RequestId.SqliteRuntime,
   name: 'version of SQLite',
   question: nothing,

@@ -1,0 +1,93 @@
+// Members of one SQLite group on runtimes whose SQLite gives different results.
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { commandLine, freePorts, repository, Subprocess, temporaryFolder } from '@flotilla/fleet';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { fetchNode } from '../src/fetch-tool.mjs';
+
+const PATIENCE_MS = 60_000;
+const IDS = [1, 2, 3];
+/** Its SQLite writes a float with 15 digits, and leaves an empty text out of `concat_ws`. */
+const OLDER = '22.17.0';
+
+const PROGRAM = join(import.meta.dirname, '../testdata/sqlite-member.mjs');
+
+async function newGroup() {
+  const folder = await temporaryFolder();
+  const stack = new AsyncDisposableStack();
+  stack.use(folder);
+  onTestFinished(() => stack.disposeAsync());
+  const members = Object.fromEntries((await freePorts(3)).map((port, at) => [at + 1, `ws://127.0.0.1:${port}`]));
+  const running = new Map();
+  const start = async (id, runtime) => {
+    await running.get(id)?.end('SIGKILL');
+    const { command, args } =
+      runtime === 'older' ? { command: fetchNode(OLDER), args: [PROGRAM] } : commandLine(runtime, undefined, PROGRAM);
+    const words = [
+      ...args,
+      pathToFileURL(join(repository, 'dist/sqlite.js')).href,
+      JSON.stringify({ id, members, folder: `${id}` }),
+    ];
+    running.set(id, stack.use(new Subprocess(command, words, { cwd: folder.path, interactive: true })));
+  };
+  const run = async (id, sql) => {
+    const member = running.get(id);
+    const from = member.stdout.length;
+    member.child.stdin.write(`${sql}\n`);
+    return JSON.parse(
+      await member.until(sql, () => /^answer (.*)\n/m.exec(member.stdout.slice(from))?.[1], 2 * PATIENCE_MS),
+    );
+  };
+  const expectOnAll = async (texts) => {
+    for (const id of IDS) await vi.waitFor(async () => expect(await run(id, 'SELECT 1')).toEqual(texts), PATIENCE_MS);
+  };
+  return { running, start, run, expectOnAll };
+}
+
+test('an upgrade of Node changes no acknowledged value, and all members take commands in between', async () => {
+  const { running, start, run, expectOnAll } = await newGroup();
+  await Promise.all(IDS.map((id) => start(id, 'older')));
+  let texts = await run(1, 'INSERT INTO t VALUES (0.1 + 0.2)');
+  for (const upgraded of IDS) {
+    await start(upgraded, 'node');
+    await expectOnAll(texts);
+    const reports = IDS.map((id) => running.get(id).stdout.split('failed ').length);
+    for (const id of IDS) {
+      const next = await run(id, 'INSERT INTO t VALUES (0.1 + 0.2)');
+      expect(next).toEqual([...texts, id <= upgraded ? '0.30000000000000004' : '0.3']);
+      texts = next;
+    }
+    if (upgraded === 1)
+      expect(await run(1, "INSERT INTO t VALUES (concat_ws(',', '', 'a'))")).toBe('IncompatibleVersion');
+    if (upgraded === 2)
+      expect(await run(1, 'CREATE TABLE u (a); ALTER TABLE u ALTER a SET NOT NULL')).toBe('IncompatibleVersion');
+    await expectOnAll(texts);
+    expect(IDS.map((id) => running.get(id).stdout.split('failed ').length)).toEqual(reports);
+  }
+});
+
+test('a log that only another SQLite is left to replay waits for the version that wrote it', async () => {
+  const { running, start, run, expectOnAll } = await newGroup();
+  await Promise.all(IDS.map((id) => start(id, 'older')));
+  await expectOnAll([]);
+  // The first writes are followed by a checkpoint.
+  for (const value of ['1', '2', '0.1 + 0.2']) await run(1, `INSERT INTO t VALUES (${value})`);
+  await Promise.all(IDS.map((id) => start(id, 'node')));
+  // Once two have stopped, the third may never hear that the write is committed.
+  const stopped = await vi.waitUntil(
+    () => IDS.find((id) => running.get(id).stdout.includes('- member 3')),
+    PATIENCE_MS,
+  );
+  expect(running.get(stopped).stdout).toContain(OLDER);
+  await start(stopped, 'older');
+  await expectOnAll(['1', '2', '0.3']);
+});
+
+test('a function that Deno lacks is refused, also while the member on Deno is away', async () => {
+  const { running, start, run, expectOnAll } = await newGroup();
+  await Promise.all(IDS.map((id) => start(id, id === 3 ? 'deno' : 'node')));
+  await expectOnAll([]);
+  await running.get(3).end('SIGKILL');
+  expect(await run(1, "INSERT INTO t VALUES ('debit'); INSERT INTO t VALUES (pow(2, 2))")).toBe('IncompatibleVersion');
+  expect(await run(1, 'INSERT INTO t VALUES (sqrt(4))')).toEqual(['2.0']);
+});

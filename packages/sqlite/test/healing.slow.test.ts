@@ -1,5 +1,7 @@
 import { writeFileSync } from 'node:fs';
+import { FlotillaError } from '@flotilla/errors';
 import { expect, test, vi } from 'vitest';
+import { DatabaseFile } from '../src/files/database-file.js';
 import { INVOICES, zeroPage } from './damage.js';
 import { newGroup } from './group.js';
 
@@ -44,12 +46,15 @@ async function startBank(size = 3) {
   return { ...group, members, on, restart, expectOnAll, failedWith, choiceOf };
 }
 
-test('a member that differs from two others is rebuilt, and they never stop', async () => {
+test('a member that differs from two others is rebuilt when it has room, and they never stop', async () => {
   const { on, restart, edit, expectOnAll, failures } = await startBank();
   await restart([1], (id) => edit(id, 'UPDATE t SET a = 41'));
+  const full = new FlotillaError('StorageFull', { message: 'no room', details: {} });
+  using replace = vi.spyOn(DatabaseFile.prototype, 'replace').mockRejectedValueOnce(full);
   await on(2).run('UPDATE t SET a = a + 1');
   await expectOnAll('SELECT a FROM t', [2]);
   expect(new Set(failures.map(({ id }) => id))).toEqual(new Set([1]));
+  expect(replace).toHaveBeenCalledTimes(2);
 });
 
 test('two that agree overrule the member that ran the command, and report it', async () => {

@@ -42,7 +42,11 @@ export class Differences implements DifferenceRules {
 
   found(replica: Replica, entry: Entry, mismatches: readonly Mismatch[], deviation: number): void {
     const { version } = replica;
-    if (this.isChosen(entry, version)) return void this.#overruled.set(entry.deviation, 'operator');
+    if (this.isChosen(entry, version)) {
+      // In the format of release 0.6, all copies have the same deviation.
+      if (replica.isUpgraded) this.#overruled.set(entry.deviation, 'operator');
+      return;
+    }
     if (this.#agreedResults.has(`${version} ${deviation}`))
       return void this.#overruled.set(entry.deviation, 'majority');
     if (mismatches.length === 0 && this.#overruled.has(entry.deviation)) return;

@@ -125,10 +125,10 @@ export class ReplicaHealing {
   }
 
   async #attempt(stopped: Group, trouble: Trouble, cause: unknown, plan: HealingPlan): Promise<void> {
-    const { files } = this.#snapshots;
+    const { files, context } = this.#snapshots;
     // A start takes the newest snapshot, so the peer's must not be older than a damaged one.
     const index = Math.max(1, indexToReach(stopped), files.newest.get(stopped.id)?.index ?? 0);
-    trouble.isRebuilding = this.#needsRebuild(trouble, cause);
+    trouble.isRebuilding = plan.mayReopen ? this.#needsRebuild(trouble, cause) : !context.isSilent();
     try {
       const isFetched = trouble.isRebuilding && (await this.#peers?.fetch(stopped, index, plan.sources)) === true;
       trouble.isRebuilding = isFetched;

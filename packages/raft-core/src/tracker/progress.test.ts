@@ -25,6 +25,7 @@ describe('probe', () => {
     ['the hint lies behind', 0, 10, 9, 3, true, 4],
     ['the hint lies ahead', 0, 10, 9, 20, true, 9],
     ['never below what is matched', 6, 10, 9, 2, true, 7],
+    ['of what is matched, by a peer that has lost its log', 6, 7, 6, 2, false, 7],
   ])('a rejection: %s', (_, match, next, rejected, hint, moved, nextAfter) => {
     const peer = progress(match, next);
     expect(peer.retreat(rejected, hint)).toBe(moved);

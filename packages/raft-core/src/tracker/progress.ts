@@ -126,8 +126,9 @@ export class Progress {
    * stale. Messages are reordered and duplicated, so an acknowledged index is never taken back.
    */
   retreat(rejected: number, hint: number): boolean {
+    // A peer that has lost its log rejects the same probe again and again. Each answer must not cause the next one.
+    if (rejected <= this.match) return false;
     if (this.state === ProgressState.Replicate) {
-      if (rejected <= this.match) return false;
       this.next = this.match + 1;
     } else {
       // Probes are sent one at a time, so only the last one can be rejected.

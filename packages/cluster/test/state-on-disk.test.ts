@@ -169,6 +169,22 @@ describe('a snapshot of a machine on disk', () => {
     await world.caughtUp(3);
   });
 
+  test.each([1, 3])('is not stored on member %i while it would leave no room for the log', async (id) => {
+    const world = await Members.started(() => ({ snapshotting: { policy } }));
+    await world.leaveBehind();
+    world.disk(1).machine().state.ballast = 100_000;
+    // No other voter can take over as the source.
+    world.disk(2).before = (step) => step === 'read' && full();
+    let capacityBytes = world.node(id).files.usedBytes + 105_000;
+    const usage = async () => ({ freeBytes: capacityBytes - world.node(id).files.usedBytes, groupBytes: new Map() });
+    Object.assign(world.disk(id), { usage });
+    await world.start(3);
+    await world.virtual.advance(10_000);
+    expect(world.disk(3).texts()).toHaveLength(3);
+    capacityBytes += 1e8;
+    await world.caughtUp(3);
+  });
+
   /** Breaks a transfer to member 3 halfway, and lets the leader write further checkpoints. */
   async function interrupted(): Promise<Members> {
     const world = await Members.started();

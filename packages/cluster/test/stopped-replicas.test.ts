@@ -89,6 +89,19 @@ describe('a replica on disk that has stopped', () => {
     expect(world.disk(3).kept).toHaveLength(1);
   });
 
+  test('does not collect the snapshots that it cannot restore', async () => {
+    const world = await Members.started();
+    await world.node(3).stop();
+    world.disk(3).folders.delete(1);
+    world.disk(3).before = (step) => step === 'restore' && broken();
+    await world.start(3);
+    for (let round = 0; round < 5; round++) {
+      await world.write(1);
+      await world.virtual.advance(30_000);
+    }
+    expect(world.snapshotFiles.length).toBeLessThanOrEqual(2);
+  });
+
   test("asks the next peer if it cannot restore the leader's snapshot", async () => {
     const world = await Members.started();
     await world.node(3).stop();

@@ -469,3 +469,21 @@ test.each([
   });
   expect((split as PlannedSplit | undefined)?.reason).toBe(reason);
 });
+
+test.each([
+  [4, 5],
+  [5, undefined],
+])('while group %i has no leader, the large group 5 is split only if it has one itself', async (electing, planned) => {
+  const groups = [{ group: 5, writes: 0, reads: 0, bytes: 2_000, canFork: true }];
+  const split = await planSplit({
+    state: grownCluster(),
+    loads: [1, 2, 3].map((node) => ({ node, labels: [], hears: [], cpu: 0, groups })),
+    requests: [],
+    cooling: new Set(),
+    leaderless: new Set([electing]),
+    sizesOf: async () => undefined,
+    splitBytes: 1_000,
+    splitRequestsPerSecond: 0,
+  });
+  expect((split as PlannedSplit | undefined)?.group).toBe(planned);
+});

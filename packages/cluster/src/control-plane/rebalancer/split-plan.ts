@@ -48,6 +48,8 @@ export interface SplitFindings extends SplitThresholds {
   readonly keyspaces?: Pick<KeyspaceSurvey, 'sizes' | 'rates' | 'withOlderClients'> | undefined;
   /** Groups that moved or split lately. */
   readonly cooling: ReadonlySet<number>;
+  /** Groups that elect a leader (default: none). */
+  readonly leaderless?: ReadonlySet<number>;
   /** The bytes of a group by vShard; undefined: its replicas cannot tell. */
   readonly sizesOf: (group: number, bytes: number) => Promise<readonly number[] | undefined>;
 }
@@ -61,7 +63,7 @@ const RELIEF_MIN = 0.2;
 export async function planSplit(
   findings: SplitFindings,
 ): Promise<PlannedSplit | { readonly obstacle: string } | undefined> {
-  const { state, loads, cooling } = findings;
+  const { state, loads, cooling, leaderless } = findings;
   const groups = dataGroups(state);
   // Programs may rely on a single data group: it has one revision for all keys.
   if (groups.length < 2 || state.splits.length > 0 || !hasRoomForGroup(state)) return undefined;
@@ -70,7 +72,7 @@ export async function planSplit(
   for (const group of groups) {
     const replicas = targetOf(state, group).voters.map((node) => runningReplica(loads, node, group));
     const canSplit = replicas.every((replica) => replica?.canFork === true && replica.isShortOfMemory !== true);
-    if (cooling.has(group) || !isAtRest(state, group) || !canSplit) continue;
+    if (cooling.has(group) || leaderless?.has(group) === true || !isAtRest(state, group) || !canSplit) continue;
     const bytes = Math.min(...replicas.map((replica) => replica?.bytes ?? 0));
     let split = await splitOf({ ...findings, keyspaces }, group, bytes);
     const older = split?.keyspaces === undefined ? [] : ((await keyspaces?.withOlderClients(loads)) ?? []);

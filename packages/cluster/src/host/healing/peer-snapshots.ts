@@ -54,8 +54,10 @@ export class PeerSnapshots {
    * first. Later the peers take turns, since a snapshot that has arrived may still be impossible to restore.
    */
   async fetch(stopped: Group, index: number, sources: readonly number[] | undefined): Promise<boolean> {
-    const { installer, context } = this.#snapshots;
+    const { installer, context, files } = this.#snapshots;
     const { id: group, incarnation, raw } = stopped;
+    // Only the newest snapshot is ever restored. Those of earlier attempts would fill the disk.
+    await files.exclusive.run(group, () => files.removeOlder(group));
     const asked = this.#asked.get(stopped) ?? new Map<number, number>();
     this.#asked.set(stopped, asked);
     const rank = (node: number): number => 2 * (asked.get(node) ?? 0) + Number(node !== raw.leader);

@@ -114,6 +114,7 @@ export class RaftLoop implements AsyncDisposable {
       peers,
       epoch: this.#epoch,
       appends: this.#appends,
+      logStats: () => this.logStats,
       loop: driver,
       isSilent: () => this.isSilent,
       signal: this.#abort.signal,

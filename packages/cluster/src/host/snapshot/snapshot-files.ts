@@ -1,7 +1,7 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { shutdown } from '@flotilla/errors/internal';
 import type { Runtime, Timer } from '@flotilla/runtime';
-import type { MachineFolders, SnapshotMark, SnapshotStore, StoredSnapshot } from '@flotilla/storage';
+import type { LogEngineStats, MachineFolders, SnapshotMark, SnapshotStore, StoredSnapshot } from '@flotilla/storage';
 import { KeyedMutex } from '../async/task-queues.js';
 import { abortable } from '../async/waits.js';
 import type { GroupDriver } from '../group-set/group-set.js';
@@ -27,6 +27,7 @@ export interface SnapshotContext {
   readonly peers: PeerNetwork;
   readonly epoch: EpochMark;
   readonly appends: AppendQueue;
+  readonly logStats: () => LogEngineStats;
   readonly loop: Pick<GroupDriver, 'refusal' | 'wake'>;
   /** Whether the disk hangs or is full. The node then sends nothing, so that its groups get other leaders. */
   readonly isSilent: () => boolean;
@@ -177,6 +178,13 @@ export class SnapshotFiles {
   /** Does the same in the background. */
   pruneSoon(group: Group, index: number): void {
     this.exclusive.run(group.id, () => this.prune(group, index)).catch(this.#context.failed);
+  }
+
+  /** Removes the snapshots of a group that are older than its newest. */
+  async removeOlder(group: number): Promise<void> {
+    const { store, signal } = this.#context;
+    const newest = this.newest.get(group);
+    if (newest !== undefined && !signal.aborted) await store.prune(group, { below: newest.index });
   }
 
   /** Removes all snapshots of a group. */

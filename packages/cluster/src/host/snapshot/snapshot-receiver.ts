@@ -5,6 +5,7 @@ import type { SnapshotStreamHeader } from '@flotilla/wire';
 import { readChunks } from './chunk-framing.js';
 import type { SnapshotContext } from './snapshot-files.js';
 import { transferAborted, withStepTimeout } from './throttle.js';
+import type { TransferRoom } from './transfer-room.js';
 
 /** Larger chunks are refused, whatever the sender's setting. */
 const CHUNK_BYTES_MAX = 64 * 1024 * 1024;
@@ -20,13 +21,15 @@ type PartialIdentity = Pick<SnapshotStreamHeader, 'size' | 'checksum'> & Pick<Sn
 /** Stores incoming snapshots. A broken transfer leaves a partial file, and the next one resumes at its end. */
 export class SnapshotReceiver {
   readonly #context: SnapshotContext;
+  readonly #room: TransferRoom;
   readonly #partials = new Map<number, PartialIdentity>();
   /** How far the latest transfer of each incomplete snapshot has come, in bytes. */
   readonly #received = new Map<number, number>();
   /** Transfers in progress, by group. */
   readonly #running = new Map<number, AbortController>();
 
-  constructor(context: SnapshotContext) {
+  constructor(context: SnapshotContext, room: TransferRoom) {
+    this.#room = room;
     this.#context = context;
   }
 
@@ -51,6 +54,7 @@ export class SnapshotReceiver {
     const writer = await this.#openWriter(mark, header);
     this.#received.set(header.group, writer.offset);
     try {
+      await this.#room.check(header.group, header.size - writer.offset);
       const isComplete = await this.#fill(writer, header, pieces);
       if (!isComplete) {
         const { offset } = writer;
@@ -95,6 +99,7 @@ export class SnapshotReceiver {
         const message = `a snapshot is longer than its announced ${header.size} bytes`;
         throw malformedFrame('longer than announced', { message });
       }
+      await this.#room.take(header.group, chunk.length - held);
       if (held < chunk.length) await writer.write(held === 0 ? chunk : chunk.subarray(held));
     }
     return writer.offset === header.size;

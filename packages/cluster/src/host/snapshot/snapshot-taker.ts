@@ -11,6 +11,7 @@ import { ShrunkStates } from './shrunk-states.js';
 import { logAllowance, type LogSize, sharedPolicy, type SnapshotPolicy } from './snapshot-policy.js';
 import { snapshotAborted, type SnapshotContext, type SnapshotFiles } from './snapshot-files.js';
 import type { SnapshotSender } from './snapshot-sender.js';
+import type { TransferRoom } from './transfer-room.js';
 
 /** Bytes of commands that stay in the log when it is released. */
 const RELEASED_LOG_BYTES = 65_536;
@@ -28,6 +29,7 @@ export class SnapshotTaker {
   readonly #files: SnapshotFiles;
   readonly #sender: SnapshotSender;
   readonly #disk: DiskStates;
+  readonly #room: TransferRoom;
   readonly #slots: Semaphore;
   readonly #running = new Map<number, Promise<SnapshotMark>>();
   readonly #followers: FollowerNeeds;
@@ -36,7 +38,14 @@ export class SnapshotTaker {
   /** The log that may follow each snapshot. It is computed once, because that reads all groups. */
   readonly #allowances = new WeakMap<StoredSnapshot, LogSize>();
 
-  constructor(context: SnapshotContext, files: SnapshotFiles, sender: SnapshotSender, disk: DiskStates) {
+  constructor(
+    context: SnapshotContext,
+    files: SnapshotFiles,
+    sender: SnapshotSender,
+    disk: DiskStates,
+    room: TransferRoom,
+  ) {
+    this.#room = room;
     this.#disk = disk;
     this.#context = context;
     this.#files = files;
@@ -202,7 +211,9 @@ export class SnapshotTaker {
   /** Pins the state at once, and writes it. @param machineFailed Hears of an error of the state machine */
   async #write(group: Group, mark: SnapshotMark, machineFailed: (error: unknown) => void): Promise<void> {
     group.delivery.bytesSinceSnapshot = 0;
-    const pinned = pinChecked(group.machine, machineFailed);
+    const checked = pinChecked(group.machine, machineFailed);
+    // The snapshot of a machine on disk is a further copy. Any other replaces an older one, and frees the log.
+    const pinned = isOnDisk(group.machine) ? this.#room.limited(group.id, checked) : checked;
     try {
       await this.#files.write(group.id, mark, pinned, 'background', () => group.state === 'running');
     } finally {

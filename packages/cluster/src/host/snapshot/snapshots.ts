@@ -4,6 +4,7 @@ import { SnapshotInstaller } from './snapshot-installer.js';
 import { SnapshotReceiver } from './snapshot-receiver.js';
 import { SnapshotSender } from './snapshot-sender.js';
 import { SnapshotTaker } from './snapshot-taker.js';
+import { TransferRoom } from './transfer-room.js';
 
 /** The sizes of a replica's newest snapshot, and of the part of another that has arrived, in bytes. */
 export interface SnapshotSizes {
@@ -28,8 +29,9 @@ export class Snapshots {
     this.files = new SnapshotFiles(context, (group) => this.sender.oldestSending(group));
     this.disk = new DiskStates(context);
     this.sender = new SnapshotSender(context, this.files, (group, index) => this.taker.provide(group, index));
-    this.taker = new SnapshotTaker(context, this.files, this.sender, this.disk);
-    this.#receiver = new SnapshotReceiver(context);
+    const room = new TransferRoom(context);
+    this.taker = new SnapshotTaker(context, this.files, this.sender, this.disk, room);
+    this.#receiver = new SnapshotReceiver(context, room);
     this.installer = new SnapshotInstaller(context, this.files, this.#receiver, this.disk);
   }
 

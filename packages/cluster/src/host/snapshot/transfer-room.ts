@@ -1,0 +1,62 @@
+import { FlotillaError } from '@flotilla/errors';
+import type { PinnedSnapshot } from '../state-machine.js';
+import type { SnapshotContext } from './snapshot-files.js';
+
+/** The log needs room for its next segment, and for the target of a compaction. */
+const SEGMENTS_LEFT = 2;
+/** Another engine may keep its whole log in one file. */
+const SEGMENT_BYTES_MAX = 16 * 1_048_576;
+/** A measurement visits the files of all groups, so it is used for this long, in ms. */
+const MEASURED_MS = 10_000;
+
+/**
+ * The disk space that the snapshots of transfers may take, at their source and at their target. If they filled the disk,
+ * the log would stop, and with it all groups of this node. A disk that cannot be measured has no limit.
+ */
+export class TransferRoom {
+  readonly #context: SnapshotContext;
+  #leftBytes = Infinity;
+  #measuredAtMs = -Infinity;
+
+  constructor(context: SnapshotContext) {
+    this.#context = context;
+  }
+
+  /** @throws StorageFull unless there is room for so many bytes */
+  async check(group: number, bytes: number): Promise<void> {
+    const isStale = this.#context.runtime.now() - this.#measuredAtMs >= MEASURED_MS;
+    if (isStale || bytes > this.#leftBytes) await this.#measure();
+    if (bytes <= this.#leftBytes) return;
+    const message = `no room for a snapshot of group ${group}: ${bytes} more bytes would leave too little for the log`;
+    throw new FlotillaError('StorageFull', { message, details: {} });
+  }
+
+  /** Call it before bytes are written. @throws StorageFull */
+  async take(group: number, bytes: number): Promise<void> {
+    await this.check(group, bytes);
+    this.#leftBytes -= bytes;
+  }
+
+  /** The same snapshot, which takes room for each piece that is read. */
+  limited(group: number, pinned: PinnedSnapshot): PinnedSnapshot {
+    const take = (bytes: number): Promise<void> => this.take(group, bytes);
+    return {
+      async *read() {
+        for await (const piece of pinned.read()) {
+          await take(piece.length);
+          yield piece;
+        }
+      },
+      release: () => pinned.release(),
+    };
+  }
+
+  async #measure(): Promise<void> {
+    const { runtime, machineFolders, logStats } = this.#context;
+    const usage = await machineFolders?.usage?.().catch(() => undefined);
+    const { diskBytes, segments } = logStats();
+    const segmentBytes = Math.min(SEGMENT_BYTES_MAX, diskBytes / Math.max(1, segments));
+    this.#leftBytes = Math.max(0, (usage?.freeBytes ?? Infinity) - SEGMENTS_LEFT * segmentBytes);
+    this.#measuredAtMs = runtime.now();
+  }
+}

@@ -7,23 +7,36 @@ import { Prng } from '@flotilla/runtime/virtual';
  * - `slow-server`: each call to its disk takes 400 ms.
  * - `removed-server`: the operator removes it, and then does nothing more.
  * - `broken-server`: every state machine on it throws.
+ * - `flapping-server`: it loses its network for five seconds, again and again.
+ * - `cramped-server`: it can store no snapshot of a data group, so it fails as a target, and as the source of a new one.
+ * - `cramped-newcomer`: such a server joins.
+ * - `tight-disks`: the fullest disk is at 85 % from now on, and the others are as large.
+ * - `damaged-snapshots`: a bit flips in each of its stored snapshots of data groups.
  * - `broken-replica`: one of its state machines throws.
  * - `damaged-replica`: one of its states throws, until the state is replaced by a peer's.
  * - `flaky-replica`: one of its state machines throws once.
  * - `stopped-group`: one command throws on all replicas of a group that it holds.
+ * - `stopped-large-group`: the same, for a group that has just become large enough to be split.
+ * - `stopped-in-split`: the same, just after the operator has asked for a split.
  */
-export type LastingFaultKind = (typeof KINDS)[number];
+export type LastingFaultKind = (typeof KINDS | typeof KINDS_IN_MEMORY)[number];
 
 const KINDS = [
   'dead-server',
   'slow-server',
   'removed-server',
   'broken-server',
+  'flapping-server',
+  'cramped-server',
+  'cramped-newcomer',
+  'tight-disks',
   'broken-replica',
   'damaged-replica',
   'flaky-replica',
   'stopped-group',
 ] as const;
+/** A machine on disk is not split, and stores a snapshot only while it sends it. */
+const KINDS_IN_MEMORY = ['damaged-snapshots', 'stopped-large-group', 'stopped-in-split'] as const;
 
 export interface LastingFault {
   readonly kind: LastingFaultKind;
@@ -39,6 +52,8 @@ export interface LastingFaultPlan {
   readonly nodes: number;
   readonly groups: number;
   readonly movesMax: number;
+  /** Where the machines keep their state (default `disk`). */
+  readonly state?: 'disk' | 'memory';
   readonly faults: readonly LastingFault[];
 }
 
@@ -49,21 +64,35 @@ const LOST_SERVERS_MAX = 2;
 export function drawLastingFaultPlan(seed: number): LastingFaultPlan {
   const prng = new Prng(`${seed}/lasting-faults`);
   const nodes = prng.integer(13, 17);
+  const state = seed % 2 === 0 ? 'memory' : 'disk';
   const faults: LastingFault[] = [];
   for (let left = prng.integer(4, 9); left > 0; left--) {
-    const kind = prng.pick(KINDS);
+    const kind = prng.pick(state === 'memory' ? [...KINDS, ...KINDS_IN_MEMORY] : KINDS);
     const computer = `n${prng.integer(1, nodes + 1)}`;
     const afterMs = prng.pick([0, 500, 5_000, 40_000]);
-    const isTooMany =
-      faults.filter((fault) => fault.kind === kind).length >=
-      (kind === 'dead-server' ? LOST_SERVERS_MAX : kind.endsWith('-server') ? 1 : Infinity);
-    if (!isTooMany && !faults.some((fault) => fault.computer === computer)) faults.push({ kind, computer, afterMs });
+    if (!isTooMany(faults, kind) && !faults.some((fault) => fault.computer === computer))
+      faults.push({ kind, computer, afterMs });
   }
-  return { seed, nodes, groups: 64, movesMax: prng.pick([2, 4, 8]), faults };
+  return { seed, nodes, groups: 64, movesMax: prng.pick([2, 4, 8]), state, faults };
+}
+
+/** Whether a further fault of this kind would be one too many. */
+function isTooMany(faults: readonly LastingFault[], kind: LastingFaultKind): boolean {
+  const count = (...kinds: LastingFaultKind[]): number => faults.filter((fault) => kinds.includes(fault.kind)).length;
+  if (kind === 'dead-server' || kind === 'flapping-server')
+    return count('dead-server', 'flapping-server') >= LOST_SERVERS_MAX;
+  return !kind.endsWith('-replica') && !kind.startsWith('stopped-') && count(kind) >= 1;
 }
 
 /** One line. */
-export function lastingFaultPlanText({ seed, nodes, groups, movesMax, faults }: LastingFaultPlan): string {
+export function lastingFaultPlanText({
+  seed,
+  nodes,
+  groups,
+  movesMax,
+  state = 'disk',
+  faults,
+}: LastingFaultPlan): string {
   const listed = faults.map(({ kind, computer }) => `${kind} ${computer}`).join(', ');
-  return `seed ${seed}: ${nodes} servers, ${groups} groups, ${movesMax} moves at a time; ${listed}`;
+  return `seed ${seed}: ${nodes} servers, ${groups} groups ${state === 'disk' ? 'on disk' : 'in memory'}, ${movesMax} moves at a time; ${listed}`;
 }

@@ -36,13 +36,7 @@ export class DiskLedger implements StateMachine {
   }
 
   snapshot(): PinnedSnapshot {
-    const bytes = bytesOf(this.lines);
-    return {
-      async *read() {
-        yield bytes;
-      },
-      release: () => undefined,
-    };
+    return pinLines(this.lines);
   }
 
   /** Replaces the file at once, as a database would. It then has no record until the next checkpoint. */
@@ -72,10 +66,20 @@ export class DiskLedger implements StateMachine {
   }
 }
 
+export function pinLines(lines: readonly string[]): PinnedSnapshot {
+  const bytes = bytesOf(lines);
+  return {
+    async *read() {
+      yield bytes;
+    },
+    release: () => undefined,
+  };
+}
+
 function bytesOf(lines: readonly string[]): Uint8Array {
   return utf8Encode(JSON.stringify(lines));
 }
 
-function linesOf(bytes: Uint8Array | undefined): string[] {
+export function linesOf(bytes: Uint8Array | undefined): string[] {
   return bytes === undefined ? [] : (JSON.parse(utf8Decode(bytes)) as string[]);
 }

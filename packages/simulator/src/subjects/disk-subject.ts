@@ -1,6 +1,6 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { utf8Decode } from '@flotilla/bytes/internal';
-import { SessionStateMachine } from '@flotilla/cluster';
+import { SessionStateMachine, type StateMachine } from '@flotilla/cluster';
 import { invariant, isFlotillaError } from '@flotilla/errors';
 import { timedOut } from '@flotilla/errors/internal';
 import { delay, withDeadline } from '@flotilla/runtime';
@@ -8,6 +8,7 @@ import type { Prng, VirtualRuntime } from '@flotilla/runtime/virtual';
 import { violated } from '../invariants/invariant.js';
 import { ExactlyOnce } from '../invariants/session-rules.js';
 import { DiskLedger } from './disk-ledger.js';
+import { MemoryLedger } from './memory-ledger.js';
 import type { Subject, Workload, WorkloadContext } from './subject.js';
 
 /** A call to a node that dies never ends, so its client gives up after this time (virtual ms). */
@@ -30,6 +31,12 @@ export function diskSubject(): Subject {
     invariants: () => [new ExactlyOnce()],
     workload: (context) => new LedgerWorkload(context),
   };
+}
+
+/** The same clients, for a ledger in memory that can be split. */
+export function memoryLedgerSubject(): Subject {
+  const stateMachine = (): StateMachine => new SessionStateMachine(new MemoryLedger());
+  return { ...diskSubject(), application: { open: () => ({ stateMachine }) } };
 }
 
 /** Each call appends a line of its own. At rest, no line may be there twice, and each must be where its answer said. */
@@ -65,7 +72,7 @@ class LedgerWorkload implements Workload {
   async #append(key: number, prng: Prng): Promise<boolean> {
     const nodes = [...this.#context.cluster.nodes.values()].flatMap(({ running }) => running ?? []);
     if (nodes.length === 0) return false;
-    const line = `${++this.operations}`;
+    const line = `${++this.operations} key ${key}`;
     const deadline = { ms: ANSWER_MS, expired: (): Error => timedOut('call', ANSWER_MS) };
     try {
       const call = (): Promise<Uint8Array> => prng.pick(nodes).call(`key ${key}`, utf8Encode(line));
@@ -97,7 +104,8 @@ class LedgerWorkload implements Workload {
     for (const group of cluster.groups.slice(1)) {
       const machine = cluster.leader(group)?.running?.stateMachine(group);
       invariant(machine instanceof SessionStateMachine, `group ${group} has a leader at rest`);
-      for (const [at, line] of (machine.inner as DiskLedger).lines.entries()) {
+      for (const [at, line] of (machine.inner as DiskLedger | MemoryLedger).lines.entries()) {
+        if (line === '') continue;
         if (numbers.has(line)) violated('exactly-once', `call ${line} was applied twice`);
         numbers.set(line, at + 1);
       }

@@ -1,6 +1,9 @@
-import type { Files, MachineFolders } from '@flotilla/storage';
+import type { DiskUsage, Files, MachineFolders } from '@flotilla/storage';
+import type { MemoryFiles } from '@flotilla/storage/memory';
 
 const MACHINES = 'machines';
+/** The free space of a disk without a limit. */
+const AMPLE_BYTES = 2 ** 40;
 
 /** The folders of machines on a simulated disk. It cannot remove a folder, so an empty one counts as removed. */
 export function simulatedMachineFolders(files: Files): MachineFolders {
@@ -17,4 +20,15 @@ export function simulatedMachineFolders(files: Files): MachineFolders {
     },
     list: async () => (await files.list(MACHINES)).map(Number),
   };
+}
+
+/** The free space of a simulated disk, and the sizes of those folders. */
+export function simulatedUsage(files: MemoryFiles): DiskUsage {
+  const groupBytes = new Map<number, number>();
+  for (const path of files.paths()) {
+    const [folder, group] = path.split('/');
+    if (folder !== MACHINES) continue;
+    groupBytes.set(Number(group), (groupBytes.get(Number(group)) ?? 0) + (files.peek(path)?.length ?? 0));
+  }
+  return { freeBytes: Math.min(AMPLE_BYTES, Math.max(0, files.capacityBytes - files.usedBytes)), groupBytes };
 }

@@ -12,7 +12,7 @@ import type { MemoryNetwork } from '@flotilla/transport/memory';
 import { noMoveDuringAnElection } from '../invariants/control-plane-rules.js';
 import type { NodeEnd, Observer, ReplicaId } from '../observation/observation.js';
 import type { Application, ApplicationInstance } from './application.js';
-import { simulatedMachineFolders } from './machine-folders.js';
+import { simulatedMachineFolders, simulatedUsage } from './machine-folders.js';
 import { ObservedLog } from './observed-log.js';
 import { observeStateMachine } from './observed-state-machine.js';
 import type { SimulatedDisk } from './simulated-disk.js';
@@ -85,11 +85,12 @@ export class ObservedProcess {
     this.#instance = instance;
     const log = async (worker: number): Promise<ObservedLog> =>
       new ObservedLog(await storage.log(worker), this.#observer, name, this.number);
+    const measured = application.measuresDisks === true && { usage: async () => simulatedUsage(files) };
     const options: ClusterNodeOptions = {
       config,
       transports: [network.transport(host, { runtime })],
-      ...(application.isOnDisk === true
-        ? { storage: { ...storage, log, machineFolders: simulatedMachineFolders(files) } }
+      ...(application.isOnDisk === true || measured !== false
+        ? { storage: { ...storage, log, machineFolders: { ...simulatedMachineFolders(files), ...measured } } }
         : { log, snapshots: storage.snapshots, catalog: storage.catalog }),
       runtime,
       stateMachine: (group) =>

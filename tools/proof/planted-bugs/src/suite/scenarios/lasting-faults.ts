@@ -13,4 +13,30 @@ export const LASTING_FAULT_SCENARIOS: Readonly<Record<string, LastingFaultPlan>>
   },
   // A single broken replica might leave by a move for balance.
   'broken-server': { ...CLUSTER, faults: [{ kind: 'broken-server', computer: 'n3', afterMs: 0 }] },
+  // The leader of group 0 does not hold the group. Otherwise the split would already count as a move during an election.
+  'stopped-large-group': {
+    ...CLUSTER,
+    groups: 2,
+    state: 'memory',
+    faults: [{ kind: 'stopped-large-group', computer: 'n6', afterMs: 0 }],
+  },
+  'dead-server-and-tight-disks': {
+    ...CLUSTER,
+    nodes: 4,
+    state: 'memory',
+    faults: [
+      { kind: 'tight-disks', computer: 'n1', afterMs: 5_000 },
+      { kind: 'dead-server', computer: 'n4', afterMs: 0 },
+    ],
+  },
+  // The moves for balance to the new server take all places before the repairs need one.
+  'cramped-newcomer-and-dead-server': {
+    ...CLUSTER,
+    nodes: 4,
+    state: 'memory',
+    faults: [
+      { kind: 'cramped-newcomer', computer: 'n1', afterMs: 0 },
+      { kind: 'dead-server', computer: 'n2', afterMs: 40_000 },
+    ],
+  },
 };

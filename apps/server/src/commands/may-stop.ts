@@ -27,7 +27,7 @@ export function mayStopCommand(): Command {
         const list = (nodes: readonly number[]): string => nodes.map((node) => idAndName(node, names)).join(', ');
         const reasons = Map.groupBy(
           endangered,
-          ({ left, needed }) => `${needed} voters must answer and have caught up; left: ${list(left) || 'none'}`,
+          ({ left, needed }) => `${needed} of the voters must answer and be up to date; left: ${list(left) || 'none'}`,
         );
         printResult(options, { mayStop, nodes: stopping, endangered }, [
           mayStop

@@ -1,3 +1,4 @@
+import { utf8Encode } from '@flotilla/bytes';
 import { FlotillaError } from '@flotilla/errors';
 import { describe, expect, test } from 'vitest';
 import { DiskMachine, machineDisks } from './world/disk-machine.js';
@@ -180,7 +181,7 @@ describe('a snapshot of a machine on disk', () => {
     Object.assign(world.disk(id), { usage });
     await world.start(3);
     await world.virtual.advance(10_000);
-    expect(world.disk(3).texts()).toHaveLength(3);
+    expect([world.disk(3).texts().length, world.snapshotFiles]).toEqual([3, []]);
     capacityBytes += 1e8;
     await world.caughtUp(3);
   });
@@ -205,6 +206,14 @@ describe('a snapshot of a machine on disk', () => {
     await world.start(3);
     await world.caughtUp(3);
     expect(world.disk(1).machine().snapshots).toBe(1);
+    expect(world.snapshotFiles).toEqual([]);
+  });
+
+  test('is removed as soon as the log needs its room', async () => {
+    const world = await interrupted();
+    const { files, node } = world.node(1);
+    Object.assign(files, { capacityBytes: files.usedBytes, copiesOnWrite: true });
+    await world.settle(node.call(utf8Encode('needs room')));
     expect(world.snapshotFiles).toEqual([]);
   });
 

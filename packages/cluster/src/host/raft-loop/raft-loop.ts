@@ -91,6 +91,7 @@ export class RaftLoop implements AsyncDisposable {
       room: (error) => {
         // Quiescent groups must lose their leadership too, or they would refuse all proposals.
         if (error !== undefined) for (const group of this.groups.set.all()) group.unquiesce();
+        if (error !== undefined) this.#snapshots.sender.freeRoom();
         options.onRoom?.(error);
       },
     });

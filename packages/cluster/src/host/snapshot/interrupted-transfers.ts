@@ -5,6 +5,7 @@ import type { Group } from '../group/group.js';
 const KEPT_MS = 60_000;
 
 interface Interrupted {
+  readonly group: Group;
   readonly index: number;
   readonly expiry: Timer;
 }
@@ -31,7 +32,7 @@ export class InterruptedTransfers {
       this.#expired(group);
     });
     const peers = this.#transfers.get(group.id) ?? new Map<number, Interrupted>();
-    this.#transfers.set(group.id, peers.set(peer, { index, expiry }));
+    this.#transfers.set(group.id, peers.set(peer, { group, index, expiry }));
   }
 
   /** The index of the snapshot that a peer has a part of, if the log still has all entries after it. */
@@ -54,6 +55,12 @@ export class InterruptedTransfers {
   drop(group: number): void {
     for (const { expiry } of this.#transfers.get(group)?.values() ?? []) expiry.cancel();
     this.#transfers.delete(group);
+  }
+
+  expireAll(): void {
+    const all = [...this.#transfers.values()].flatMap((peers) => [...peers.values()]);
+    this.stop();
+    for (const { group } of all) this.#expired(group);
   }
 
   stop(): void {

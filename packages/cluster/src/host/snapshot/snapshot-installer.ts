@@ -1,4 +1,4 @@
-import { encodeError, type FlotillaError } from '@flotilla/errors';
+import { encodeError, type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { malformedFrame, overloaded, toFlotillaError } from '@flotilla/errors/internal';
 import type { Message, Snapshot } from '@flotilla/raft-core';
 import type { StoredSnapshot } from '@flotilla/storage';
@@ -11,7 +11,7 @@ import type { Group } from '../group/group.js';
 import { isOnDisk } from '../group/machine-checks.js';
 import type { DiskStates } from './disk-states.js';
 import type { SnapshotContext, SnapshotFiles } from './snapshot-files.js';
-import type { SnapshotReceiver } from './snapshot-receiver.js';
+import type { Received, SnapshotReceiver } from './snapshot-receiver.js';
 
 const NO_ERROR = new Uint8Array(0);
 /** Smaller states are replaced without waiting for other groups. */
@@ -110,7 +110,14 @@ export class SnapshotInstaller {
     stream: IncomingStream,
     complete: (stored: StoredSnapshot) => SnapshotStreamAnswer,
   ): Promise<SnapshotStreamAnswer> {
-    const received = await this.#receiver.receive(header, { index, term, confState }, stream);
+    let received: Received;
+    try {
+      received = await this.#receiver.receive(header, { index, term, confState }, stream);
+    } catch (error) {
+      // A broken stream would not tell the sender that there is nothing to resume.
+      if (isFlotillaError(error, 'StorageFull')) return refused(group.raw.term, error);
+      throw error;
+    }
     if (received.kind === 'partial')
       return { status: 'resume', term: group.raw.term, offset: received.offset, error: NO_ERROR };
     this.#files.newest.set(group.id, received.stored);

@@ -110,7 +110,9 @@ export class SnapshotSender {
     if (this.#running.get(key) !== running) return end;
     this.#running.delete(key);
     if (isOnDisk(group.machine) && group.state === 'running') {
-      const mayResume = end.error !== undefined && maySend(request);
+      // The copy takes room, and so does the log after it. That is not worth it while either disk is full.
+      const isFull = isFlotillaError(end.error, 'StorageFull') || this.#context.isSilent();
+      const mayResume = end.error !== undefined && maySend(request) && !isFull;
       if (mayResume && running.index !== undefined) this.#interrupted.add(group, message.to, running.index);
       else this.#interrupted.forget(group.id, message.to);
       this.#pruneUnsent(group);
@@ -166,10 +168,13 @@ export class SnapshotSender {
       // A stopped replica makes its own pauses.
       if (retries.hasFailed && request.isRebuild !== true)
         await delay(runtime, retries.pauseMs(options.retryPauseMs), abort.signal);
+      const startMs = runtime.now();
       const answer = await this.#slots.run(() => this.#transfer(request, running));
       if (answer.status === 'installed') return { error: undefined, peerTerm: answer.term };
-      retries.failed('refused');
-      return { error: refusalIn(answer, request.message.to), peerTerm: answer.term };
+      const error = refusalIn(answer, request.message.to);
+      if (isFlotillaError(error, 'StorageFull')) retries.foundNoRoom(runtime.now() - startMs);
+      else retries.failed('refused');
+      return { error, peerTerm: answer.term };
     } catch (error) {
       retries.failed(this.#faultOf(request, running, error));
       return { error: asError(error), peerTerm: 0 };
@@ -278,6 +283,11 @@ export class SnapshotSender {
       stream.abort(asError(error));
       throw error;
     }
+  }
+
+  /** The disk is full: removes the snapshots that wait for a transfer to resume. */
+  freeRoom(): void {
+    this.#interrupted.expireAll();
   }
 
   /** Aborts the transfers of a group. */

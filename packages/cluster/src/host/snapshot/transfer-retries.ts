@@ -4,6 +4,8 @@ import type { Group } from '../group/group.js';
 
 /** The longest pause, as a multiple of the first. A refusal costs nothing, so it is retried sooner. */
 const PAUSE_GROWTH_MAX = { refused: 64, failed: 512 };
+/** If the peer has no room, the pause is this many times as long as the attempt, which may have copied a large state. */
+const NO_ROOM = { pausePerAttempt: 10, pauseMsMax: 300_000 };
 /** After this many failures that another source might not have, a leader steps aside. */
 const FAILURES_PER_SOURCE = 5;
 /** A machine may check or copy its files before it gives a byte. At first that may take this many stall timeouts. */
@@ -25,6 +27,7 @@ export class TransferRetries {
   #sourceFailures = 0;
   #lateSnapshots = 0;
   #successors = 0;
+  #pauseMsMin = 0;
   #lastFault: TransferFault | undefined;
   /** The most bytes that the peer has ever had. */
   #furthest = 0;
@@ -37,7 +40,7 @@ export class TransferRetries {
   /** The pause before the next attempt. */
   pauseMs(firstMs: number): number {
     const growth = this.#lastFault === 'refused' ? PAUSE_GROWTH_MAX.refused : PAUSE_GROWTH_MAX.failed;
-    return backoffMs({ firstMs, maxMs: growth * firstMs }, this.#failures);
+    return Math.max(this.#pauseMsMin, backoffMs({ firstMs, maxMs: growth * firstMs }, this.#failures));
   }
 
   /** How long a snapshot that is being taken may stand still. It doubles, so that a slow one gets through in the end. */
@@ -55,9 +58,16 @@ export class TransferRetries {
 
   failed(fault: TransferFault): void {
     this.#lastFault = fault;
+    this.#pauseMsMin = 0;
     this.#failures++;
     if (fault === 'source') this.#sourceFailures++;
     if (fault === 'late') this.#lateSnapshots++;
+  }
+
+  /** The peer has refused for lack of room, after an attempt of this length. */
+  foundNoRoom(tookMs: number): void {
+    this.failed('other');
+    this.#pauseMsMin = Math.min(NO_ROOM.pausePerAttempt * tookMs, NO_ROOM.pauseMsMax);
   }
 
   /** After a failure: the voter that should lead now, and send the snapshot instead. The candidates take turns. */

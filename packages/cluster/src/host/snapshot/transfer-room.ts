@@ -8,6 +8,8 @@ const SEGMENTS_LEFT = 2;
 const SEGMENT_BYTES_MAX = 16 * 1_048_576;
 /** A measurement visits the files of all groups, so it is used for this long, in ms. */
 const MEASURED_MS = 10_000;
+/** One that shows too little room is repeated sooner, but not at once: it would miss the writes that are in flight. */
+const SHORTAGE_MS = 1_000;
 
 /**
  * The disk space that the snapshots of transfers may take, at their source and at their target. If they filled the disk,
@@ -17,6 +19,7 @@ export class TransferRoom {
   readonly #context: SnapshotContext;
   #leftBytes = Infinity;
   #measuredAtMs = -Infinity;
+  #measuring: Promise<void> | undefined;
 
   constructor(context: SnapshotContext) {
     this.#context = context;
@@ -24,8 +27,17 @@ export class TransferRoom {
 
   /** @throws StorageFull unless there is room for so many bytes */
   async check(group: number, bytes: number): Promise<void> {
-    const isStale = this.#context.runtime.now() - this.#measuredAtMs >= MEASURED_MS;
-    if (isStale || bytes > this.#leftBytes) await this.#measure();
+    await this.#refresh(bytes);
+    this.#require(group, bytes);
+  }
+
+  async #refresh(bytes: number): Promise<void> {
+    const ageMs = this.#context.runtime.now() - this.#measuredAtMs;
+    if (ageMs < (bytes > this.#leftBytes ? SHORTAGE_MS : MEASURED_MS)) return;
+    await (this.#measuring ??= this.#measure().finally(() => (this.#measuring = undefined)));
+  }
+
+  #require(group: number, bytes: number): void {
     if (bytes <= this.#leftBytes) return;
     const message = `no room for a snapshot of group ${group}: ${bytes} more bytes would leave too little for the log`;
     throw new FlotillaError('StorageFull', { message, details: {} });
@@ -33,7 +45,8 @@ export class TransferRoom {
 
   /** Call it before bytes are written. @throws StorageFull */
   async take(group: number, bytes: number): Promise<void> {
-    await this.check(group, bytes);
+    await this.#refresh(bytes);
+    this.#require(group, bytes);
     this.#leftBytes -= bytes;
   }
 

@@ -10,7 +10,7 @@ import type { Files } from '@flotilla/storage';
 export interface Application {
   /** Its state machines keep their state on the simulated disk, through the `files` of their process. */
   readonly isOnDisk?: boolean;
-  /** Its nodes measure the free space of their disks, and place replicas by it. */
+  /** Its nodes measure the free space of their disks, and place replicas by it. @internal */
   readonly measuresDisks?: boolean;
   /** Creates the instance for one process, before its node starts. */
   open(life: ApplicationLife): ApplicationInstance;

@@ -107,7 +107,7 @@ async function startMember(options: SqliteOptions<SqlFunctions, SqlFunctions>): 
     onEntry: (entry, isApplied) => origins.saw(entry) || turns.saw(entry.member, isApplied, entry.patienceMs),
     onCheckpointDue: () => started?.requestCheckpoint(),
     checkSource: () => healing.checkUndisputed(),
-    onDamage: (error) => started?.fail(error),
+    onDamage: (error) => healing.damaged(error),
   });
   const healing = new SqliteHealing(machine);
   const limits = { applyEntriesMax: APPLY_ENTRIES_MAX, ...options.limits };
@@ -120,9 +120,9 @@ async function startMember(options: SqliteOptions<SqlFunctions, SqlFunctions>): 
   }
   const runtimes = new MemberRuntimes(node);
   const proposer = new Proposer(node, machine, turns, runtimes);
-  const parts = { node, migrator, proposer, founding: new Founding(node, origins, runtimes) };
-  const caller = inOwnContext(() => new SqliteCaller(parts));
-  healing.attach({ node, announce: () => caller.announce() });
+  healing.attach(node, () => caller.announce());
+  const parts = { node, migrator, proposer, healing, founding: new Founding(node, origins, runtimes) };
+  const caller: SqliteCaller = inOwnContext(() => new SqliteCaller(parts));
   // The node reports its own failures.
   caller.preparation.done.catch((error: unknown) => isFlotillaError(error, 'InvalidConfig') && node.report(error));
   started = node;

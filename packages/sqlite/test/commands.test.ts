@@ -285,6 +285,18 @@ test.for([
   expect(rows('SELECT a FROM t WHERE a NOT NULL')).toEqual([{ a: '3 7' }, { a: 0 }]);
 });
 
+test('a write sees the same count, whether or not a read has made a full-text index write its pending rows', async () => {
+  const { command, rows } = await openReplica(
+    'CREATE TABLE t (a); CREATE VIRTUAL TABLE words USING fts5(word); CREATE VIRTUAL TABLE terms USING fts5vocab(words, row)',
+  );
+  command((db) =>
+    db.exec(
+      "INSERT INTO words VALUES ('a'), ('b'), ('c'); SELECT * FROM terms; INSERT INTO t SELECT changes() RETURNING a",
+    ),
+  );
+  expect(rows()).toEqual([{ a: 3 }]);
+});
+
 const replaceAll: Run = (db) => {
   db.exec('DELETE FROM t');
   for (let count = 0; count < 30; count++) insert('new'.repeat(30_000))(db);

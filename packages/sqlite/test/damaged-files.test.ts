@@ -2,6 +2,8 @@ import { createReadStream, globSync, mkdirSync, readFileSync, statfsSync, trunca
 import { basename, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { expect, test } from 'vitest';
+import type { NativeDatabase } from '../src/connection/node-sqlite.js';
+import { checkFile } from '../src/files/file-worker.js';
 import { INVOICES, zeroPage } from './damage.js';
 import { openReplica, type TestReplica } from './replicas.js';
 
@@ -21,7 +23,12 @@ async function rebuild(target: TestReplica, source: TestReplica): Promise<void> 
   await target.machine.restore(source.machine.snapshot().read());
 }
 
-const keptBy = ({ machine }: TestReplica): string[] => globSync(join(machine.folder, 'replaced/*.sqlite')).toSorted();
+function renamed(name: string, other: string): string {
+  return `PRAGMA writable_schema = ON; UPDATE sqlite_schema SET sql = replace(sql, '${name}', '${other}')`;
+}
+
+const keptBy = ({ machine }: TestReplica): string[] =>
+  globSync(join(machine.notes.folder, 'replaced/*.sqlite')).toSorted();
 
 test('a file that a query finds damaged counts as damaged until it is replaced', async () => {
   const replica = await openDamaged();
@@ -32,11 +39,11 @@ test('a file that a query finds damaged counts as damaged until it is replaced',
   expect([replica.machine.isDamaged, replica.rows('SELECT * FROM invoices').length]).toEqual([false, 2000]);
 });
 
-test('a damaged file gives neither a snapshot nor a copy, and stops its replica', async () => {
+test('a damaged file gives neither a snapshot nor a copy, and that is reported once', async () => {
   let stops = 0;
   const { machine } = await openDamaged('invoice 1000.', () => stops++);
   await expect(machine.snapshot().read()[Symbol.asyncIterator]().next()).rejects.toThrow('StorageCorrupt');
-  const copy = join(machine.folder, 'copy');
+  const copy = join(machine.notes.folder, 'copy');
   await expect(machine.copyTo(copy)).rejects.toThrow('StorageCorrupt');
   expect([stops, globSync(`${copy}*`)]).toEqual([1, []]);
 });
@@ -49,19 +56,50 @@ test('a damaged file neither replaces a database nor founds one', async () => {
   await expect(openReplica(undefined, { startFrom: machine.file.path })).rejects.toThrow('InvalidConfig');
 });
 
-test('what a program has done to all replicas is not damage', async () => {
-  const source = await openReplica();
-  source.migrate([
-    `CREATE TABLE t (a CHECK (a > 0), b AS (abs(a)) NOT NULL); PRAGMA ignore_check_constraints = ON;
-     INSERT INTO t VALUES (-1); CREATE VIRTUAL TABLE words USING fts5(word); INSERT INTO words VALUES ('one')`,
-  ]);
-  source.machine.file.replica.database.connection.setWritableSchema(true);
-  source.edit(
-    `UPDATE words_content SET c0 = 'other'; UPDATE sqlite_schema SET sql = replace(sql, 'abs', 'missing_here')`,
+test.for([
+  [
+    'a row that breaks a CHECK',
+    'CREATE TABLE u (a CHECK (a > 0)); PRAGMA ignore_check_constraints = ON; INSERT INTO u VALUES (-1)',
+  ],
+  [
+    'a column that cannot be computed',
+    "CREATE TABLE u AS SELECT '' AS a; ALTER TABLE u ADD b AS (json_extract(a, '$.b'))",
+  ],
+  [
+    'a function that is missing',
+    `CREATE TABLE u (a, b AS (abs(a)) NOT NULL); INSERT INTO u VALUES (1); ${renamed('abs', 'missing')}`,
+  ],
+  ['a collation that is missing', `CREATE TABLE u (a COLLATE NOCASE UNIQUE); ${renamed('NOCASE', 'LOCALIZED')}`],
+  [
+    'pages that no table uses',
+    "CREATE TABLE u (a); PRAGMA writable_schema = ON; DELETE FROM sqlite_schema WHERE name = 'u'",
+  ],
+  [
+    'an index that is out of step',
+    `CREATE TABLE u (a); CREATE VIRTUAL TABLE words USING fts5(a, content = u); INSERT INTO words VALUES ('one'), ('two');
+     INSERT INTO words (words, rowid, a) VALUES ('delete', 1, 'other')`,
+  ],
+] as const)('%s is not damage, and hides none', async ([, sql]) => {
+  const path = join((await openReplica()).machine.notes.folder, 'first.sqlite');
+  const database = new DatabaseSync(path) as NativeDatabase;
+  database.enableDefensive?.(false);
+  database.exec(`${INVOICES}; ${sql}`);
+  database.close();
+  await checkFile(path);
+  zeroPage(path, 'invoice 1000.');
+  await expect(checkFile(path)).rejects.toThrow('StorageCorrupt');
+});
+
+test('a full-text index with its own content is damaged if it cannot be read', async () => {
+  const replica = await openReplica(
+    "CREATE VIRTUAL TABLE words USING fts5(a); INSERT INTO words VALUES ('one'), ('two')",
   );
-  const target = await openReplica();
-  await rebuild(target, source);
-  expect(target.rows('SELECT a FROM t')).toEqual([{ a: -1 }]);
+  replica.machine.file.replica.database.connection.setWritableSchema(true);
+  replica.edit("UPDATE words_data SET block = x'ffffffffffffffffffff' WHERE id > 10");
+  await replica.machine.checkpoint(RECORD);
+  await replica.reopen();
+  await expect(checkFile(replica.machine.file.path)).rejects.toThrow('StorageCorrupt');
+  expect(() => replica.rows("SELECT * FROM words('one')")).toThrow('StorageCorrupt');
 });
 
 test('the last two files that were replaced are kept, also one that cannot be opened', async () => {
@@ -88,7 +126,7 @@ test('the last two files that were replaced are kept, also one that cannot be op
 
 test("a kept file goes when it takes the room of the next rebuild, and an operator's file stays", async () => {
   const replica = await openReplica();
-  const folder = join(replica.machine.folder, 'replaced');
+  const folder = join(replica.machine.notes.folder, 'replaced');
   const [large, small, foreign] = [
     '1-2026-01-01T00-00-00Z.sqlite',
     '2-2026-01-01T00-00-00Z.sqlite',

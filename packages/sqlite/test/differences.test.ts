@@ -1,6 +1,5 @@
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { choiceFile } from '../src/healing/choices.js';
 import { decodeEntry, encodeEntry } from '../src/replica/entry.js';
 import { otherRuntimesOf } from '../src/runtimes/other-runtimes.js';
 import { type SqliteRuntime, thisRuntime } from '../src/runtimes/sqlite-runtime.js';
@@ -75,7 +74,7 @@ test('a chosen copy passes all entries of the other one, and keeps no half of a 
     ...author.migrate(['DROP TABLE u; UPDATE t SET a = 7 WHERE a = 5; INSERT INTO t VALUES (5)']),
   ];
   const { version } = stopAt(other, entries[0]!);
-  writeFileSync(choiceFile(other.machine.folder, version), '');
+  writeFileSync(other.machine.notes.pathOf('keep-copy', version), '');
   await other.reopen();
   for (const data of entries.slice(0, 2)) other.apply(data);
   expect(other.rows('SELECT * FROM u')).toEqual([{ a: 1 }]);
@@ -155,3 +154,33 @@ test('entries have no texts while a member may run release 0.7', () => {
     { needFloatTexts: false },
   ]);
 });
+
+test('a replica that was outvoted does not open again until it has a new copy', async () => {
+  const { author, other } = await openPair(SCHEMA);
+  author.machine.differences.outvoted(author.machine.position, 3);
+  author.machine.differences.current = undefined;
+  await expect(author.reopen()).rejects.toThrow('StorageCorrupt');
+  expect([author.machine.differences.current, author.machine.isDamaged]).toMatchObject([{ version: 3 }, false]);
+  await author.machine.restore(other.machine.snapshot().read());
+  await author.reopen();
+});
+
+test.for([
+  ['runtime', 3_050_000],
+  ['plain', undefined],
+] as const)(
+  'an entry of release 0.7 gives the kind %s, by the SQLite that last wrote the file',
+  async ([kind, number]) => {
+    const { author, other, write } = await openPair(SCHEMA, null);
+    await other.machine.close();
+    other.machine.notes.remove('former-sqlite');
+    const file = readFileSync(other.machine.file.path);
+    if (number !== undefined) file.writeUInt32BE(number, 96);
+    writeFileSync(other.machine.file.path, file);
+    await other.reopen();
+    await other.machine.checkpoint(Uint8Array.of(2));
+    await other.reopen();
+    author.edit('UPDATE t SET a = 5');
+    expect(stopAt(other, write('UPDATE t SET a = a + 1')).kind).toBe(kind);
+  },
+);

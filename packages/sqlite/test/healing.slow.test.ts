@@ -1,7 +1,8 @@
-import { writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { FlotillaError } from '@flotilla/errors';
 import { expect, test, vi } from 'vitest';
 import { DatabaseFile } from '../src/files/database-file.js';
+import { Standing } from '../src/healing/standing.js';
 import { INVOICES, zeroPage } from './damage.js';
 import { newGroup } from './group.js';
 
@@ -115,4 +116,44 @@ test('if all files are damaged, the members go on with their other pages', async
   await restart([1, 2], (id) => zeroPage(fileOf(id), 'invoice 1000.'));
   await expect(on(1).all('SELECT * FROM invoices')).rejects.toThrow('StorageCorrupt');
   await expectOnAll('SELECT a FROM t', [1]);
+});
+
+test('a member whose copy is disputed sends no snapshot, also when the other member is away', async () => {
+  const { on, restart, edit, expectOnAll, choiceOf, members, start, path } = await startBank();
+  await restart([1], (id) => edit(id, 'UPDATE t SET a = 41'));
+  await members[2]!.stop();
+  rmSync(path('3/machines'), { recursive: true });
+  const calling = members[0]!
+    .of({ timeoutMs: 5_000 })
+    .run('UPDATE t SET a = a + 1')
+    .catch(() => undefined);
+  const choice = await choiceOf(2);
+  await calling;
+  await Promise.all(members.slice(0, 2).map(({ stop }) => stop()));
+  using check = vi.spyOn(Standing.prototype, 'checkUndisputed');
+  members[0] = await start(1);
+  members[2] = await start(3);
+  await vi.waitFor(() => expect(check.mock.settledResults[0]?.type).toBe('rejected'), WAIT);
+  writeFileSync(choice, '');
+  members[1] = await start(2);
+  await vi.waitFor(async () => expect(await on(3).all('SELECT a FROM t')).toEqual([2]), WAIT);
+  await expectOnAll('SELECT a FROM t', [2]);
+});
+
+test('a member that has missed how the others went on learns it before its first call', async () => {
+  const { on, restart, edit } = await startBank();
+  await restart([1, 2, 3], (id) =>
+    edit(id, id === 1 ? 'UPDATE t SET a = 41' : 'UPDATE flotilla_state SET deviation = 7'),
+  );
+  expect(await on(1).all('SELECT a FROM t')).toEqual([1]);
+});
+
+test('a flaw that all files have stops no majority when a copy finds it', async () => {
+  const { restart, fileOf, expectOnAll, members, path, failedWith, failures } = await startBank();
+  await restart([1, 2, 3], (id) => zeroPage(fileOf(id), 'invoice 1000.'));
+  await expectOnAll('SELECT a FROM t', [1]);
+  await expect(members[0]!.copyTo(path('copy'))).rejects.toThrow('StorageCorrupt');
+  await vi.waitUntil(() => failures.length > 0, WAIT);
+  await expectOnAll('SELECT a FROM t', [1]);
+  expect(failedWith('GroupStopped')).toEqual([1]);
 });

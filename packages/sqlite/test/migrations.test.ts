@@ -146,6 +146,9 @@ test.for([
   ['MyBatis', `-- // create t\n${UP};\n--//@UNDO\n${DOWN}`],
   ['Play', `-- !Ups\n${UP};\n-- !Downs\n${DOWN}`],
   ['Liquibase', `--liquibase formatted sql\n${UP.replace(';', ';\n--rollback DROP TABLE t\n')}`],
+  ['rambler', `-- rambler up\n${UP};\n-- rambler down\n${DOWN}`],
+  ['block comments', `/* Up */\n${UP};\n/* Down */\n${DOWN}`],
+  ['a title', `-- Revert the prices\nDROP TABLE IF EXISTS t;\n${UP}`],
   ['a heading', `${UP};\n  -- ==== DOWN ====\n${DOWN}`],
   [
     'no tool',
@@ -165,6 +168,9 @@ test.for([
   ['2_b.sql', '2_b_rollback.sql'],
   ['2_up_b.sql', '2_down_b.sql'],
   ['up.sql', 'down.sql'],
+  ['2.do.rollback.sql', '2.undo.rollback.sql'],
+  ['2_undo_log.sql', '2_undo_log_rollback.sql'],
+  ['2_addU.sql', '2_addUReverse.sql'],
 ] as const)('%s runs, and %s does not', async ([up, down]) => {
   const folder = await folderWith({ [up]: 'up', [down]: 'down', '3_revert_prices.sql': 'forward' });
   expect((await scriptsIn(folder)).toSorted()).toEqual(['forward', 'up']);
@@ -174,6 +180,10 @@ const DOUBTFUL = [
   { '2_b.sql': `DELETE FROM t;\n-- Rollback\n${DOWN}` },
   { '2_b.sql': `DELETE FROM t;\n-- +other Down\n${DOWN}` },
   { '2_b.sql': `-- Up\nDELETE FROM t;\n-- Down: drop it\n${DOWN}` },
+  { '2_b.sql': `-- +goose Up\nDELETE FROM t;\n-- Down\n${DOWN}` },
+  { '2_b.sql': `SELECT 1;\n/* To roll back: */\n${DOWN}` },
+  { '2_b.sql': `-- Rollback\n${DOWN}\n-- Apply\nSELECT 1` },
+  { '2_b.sql': "-- Up\nINSERT INTO t VALUES ('up');\n-- Down\nINSERT INTO t VALUES ('down')" },
   { '2_b.sql': 'DELETE FROM t', '2_undo_it.sql': DOWN },
   { '2_b.sql': 'DELETE FROM t', 'rollback_all.sql': DOWN },
 ];

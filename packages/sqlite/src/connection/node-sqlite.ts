@@ -51,3 +51,8 @@ export function damaged(path: string, reason: string, cause?: unknown): Flotilla
   const message = `the database ${path} is damaged: ${reason}`;
   return new FlotillaError('StorageCorrupt', { message, details: { path, offset: 0, reason }, cause });
 }
+
+/** Whether a table is a full-text index that does not keep its content itself, so that a program can let it differ. */
+export function hasExternalContent(createTable: string): boolean {
+  return /^CREATE VIRTUAL TABLE[^]*\bcontent\s*=/i.test(createTable);
+}

@@ -74,10 +74,9 @@ export class RowDigest {
 
   /** Runs a write, and sums up its rows. */
   during<T>(write: () => T, listener: RowListener | undefined): T {
-    this.#sum = 0;
     this.sawLargestRowid = false;
     this.#listener = listener;
-    return this.#spool.during(write);
+    return this.#spool.during(write, () => (this.#sum = 0));
   }
 
   /**

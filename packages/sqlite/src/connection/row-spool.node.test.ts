@@ -28,6 +28,23 @@ test('the digests of large statements are those that release 0.7 computes', asyn
   expect(apply(data)).toBe(true);
 });
 
+test('the digests of large statements that fail and are undone are those of release 0.7 too', async () => {
+  const { exec, propose } = await openReplica(SCHEMA);
+  exec(LARGE.split(';', 1)[0]!);
+  const { data } = propose((db) => {
+    for (const id of [6_300, 6_500, 19_000])
+      expect(() => db.exec(`UPDATE t SET price = iif(id < ${id}, -price, -1) WHERE id > 0 AND +id`)).toThrow('UNIQUE');
+  });
+  const { change } = decodeEntry(data);
+  expect(change.kind === 'commands' && change.commands[0]?.writes.map(({ digest }) => digest)).toMatchInlineSnapshot(`
+    [
+      3366690079,
+      262694869,
+      2410597265,
+    ]
+  `);
+});
+
 test('a large statement that is undone leaves no rows for the digest of the next', async () => {
   const [one, other] = [await openReplica(SCHEMA), await openReplica(SCHEMA)];
   expect(() => one.exec(LARGE.replace('OR FAIL', ''))).toThrow('UNIQUE');

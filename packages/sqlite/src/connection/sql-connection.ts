@@ -8,6 +8,7 @@ import type { SqlValue } from '../sqlite-api.js';
 import { addExactMath } from './exact-math.js';
 import {
   damaged,
+  hasExternalContent,
   INDEX_OUT_OF_STEP,
   isDamage,
   type NativeDatabase,
@@ -141,6 +142,8 @@ export class SqlConnection {
       return call();
     } catch (error) {
       const code = resultCodeOf(error);
+      if (code === INDEX_OUT_OF_STEP && !this.ofSchema(mayBeOutOfStep))
+        throw this.damage((error as Error).message, error);
       throw code === undefined || code === INDEX_OUT_OF_STEP || STATEMENT_ERRORS.has(code & 0xff)
         ? error
         : this.#failed(error);
@@ -227,4 +230,10 @@ export class SqlConnection {
 /** For `ofSchema`. */
 export function hasVirtualTables(connection: SqlConnection): boolean {
   return connection.own("SELECT 1 FROM sqlite_schema WHERE type = 'table' AND rootpage = 0 LIMIT 1").length > 0;
+}
+
+function mayBeOutOfStep(connection: SqlConnection): boolean {
+  const sql =
+    "SELECT sql FROM sqlite_schema WHERE rootpage = 0 UNION ALL SELECT sql FROM temp.sqlite_schema WHERE type = 'table'";
+  return connection.own<{ sql: string }>(sql).some((table) => hasExternalContent(table.sql));
 }

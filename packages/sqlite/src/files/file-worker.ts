@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { damaged, isDamage } from '../connection/node-sqlite.js';
+import { damageAmong, type QuickCheck } from './check-findings.js';
 
 interface Answer {
   readonly result?: unknown;
@@ -10,7 +11,9 @@ interface Answer {
 
 /**
  * It is text, so that it survives bundlers. A copy reads within one transaction, and so shows one commit. A check needs
- * no true values of generated columns, so the functions that this connection lacks return NULL.
+ * no true values of generated columns, so the functions that this connection lacks return NULL. If one of them cannot be
+ * computed, or a collation is missing, it checks the tables one by one. Node 22 would collect a statement while its rows
+ * are read, unless it is used afterwards.
  */
 const SOURCE = `
 const { parentPort } = process.getBuiltinModule('node:worker_threads');
@@ -30,18 +33,26 @@ const jobs = {
     return busy === 0 && log === checkpointed;
   }),
   check: (path) => withDatabase(path, true, (database) => {
-    database.exec('PRAGMA ignore_check_constraints = ON');
+    const findings = [];
     const stubs = new Set();
-    for (;;) {
+    const check = (what) => {
       try {
-        return database.prepare('PRAGMA quick_check').all().map((row) => row.quick_check);
+        const statement = database.prepare('PRAGMA quick_check(' + what + ')');
+        for (const row of statement.iterate()) findings.push(row.quick_check);
+        return statement !== undefined;
       } catch (error) {
+        if (![1, 18].includes(error.errcode & 0xff) && error.errcode !== 267) throw error;
         const [, name] = /(?:unknown|no such) function: (\\w+)/.exec(error.message) ?? [];
-        if (name === undefined || stubs.has(name)) throw error;
+        if (name === undefined || stubs.has(name)) return false;
         stubs.add(name);
         database.function(name, { deterministic: true, varargs: true }, () => null);
+        return check(what);
       }
-    }
+    };
+    database.exec('PRAGMA ignore_check_constraints = ON');
+    const tables = database.prepare("SELECT name, quote(name) AS text, sql FROM sqlite_schema WHERE type = 'table'").all();
+    if (!check(10000)) for (const { text } of tables) check(text);
+    return { findings, tables };
   }),
   async copy(path, to) {
     await withDatabase(path, true, (database) => {
@@ -55,12 +66,6 @@ parentPort.on('message', ([job, ...paths]) =>
   jobs[job](...paths).then((result) => parentPort.postMessage({ result }), ({ message, errcode }) => parentPort.postMessage({ message, errcode })),
 );`;
 
-/**
- * The findings of `quick_check` that concern pages and trees. The others, such as a full-text index that is out of step,
- * can be a program's doing, and are then the same on all replicas.
- */
-const DAMAGE = /^(?:\*\*\* in database main \*\*\*\s*|(?=wrong # of entries))(.*)/;
-
 /** A thread for the calls of SQLite that would block the event loop for long. It takes one job at a time. */
 export class FileWorker implements AsyncDisposable {
   #worker: Worker | undefined;
@@ -73,8 +78,7 @@ export class FileWorker implements AsyncDisposable {
   /** Reads all pages of the last commit. Resolves to the first damage that SQLite finds, if there is any. */
   async damageOf(path: string): Promise<string | undefined> {
     try {
-      const findings = (await this.#run('check', path)) as readonly string[];
-      return findings.map((finding) => DAMAGE.exec(finding)?.[1]).find((damage) => damage !== undefined);
+      return damageAmong((await this.#run('check', path)) as QuickCheck);
     } catch (error) {
       if (!isDamage(error)) throw error;
       return (error as Error).message;

@@ -4,8 +4,6 @@ import type { Position } from '../replica/replica.js';
 
 /** An entry that has another result on a replica than on its author. The position is the replica's after that entry. */
 export interface Difference extends Position {
-  /** The member that computed the entry. */
-  readonly author: number;
   /**
    * - `plain`: the replica's result counts if a majority has it.
    * - `runtime`: the author had another SQLite, so the replica's result says nothing against the author's.
@@ -19,7 +17,7 @@ export interface CopyReport extends Position {
   readonly isRunning: boolean;
   readonly isDamaged: boolean;
   readonly difference: Difference | undefined;
-  /** See `choicesIn`. */
+  /** The versions at which an operator has chosen it. */
   readonly choices: readonly number[];
   /** Both are for messages. */
   readonly folder: string;
@@ -29,15 +27,14 @@ export interface CopyReport extends Position {
 const POSITION = { version: varint, deviation: u32 };
 const DIFFERENCE = struct<Difference>({
   ...POSITION,
-  author: varint,
   kind: oneOf('kind of difference', ['plain', 'runtime', 'unsure']),
 });
 
-/** Asks for a report. It goes past the log, which stands still if a majority has stopped. The question tells of a difference. */
-export const COPY_REPORT: RequestKind<Difference | undefined, CopyReport> = {
+/** Asks for a report. It goes past the log, which stands still if a majority has stopped. The question has the version at which the asking member differs. */
+export const COPY_REPORT: RequestKind<number | undefined, CopyReport> = {
   id: RequestId.SqliteCopy,
   name: 'report of a SQLite copy',
-  question: optional(DIFFERENCE),
+  question: optional(varint),
   answer: struct<CopyReport>({
     ...POSITION,
     isRunning: flag,

@@ -4,13 +4,15 @@ import { describe, type Mismatch } from '../replica/repeat-change.js';
 import type { DifferenceRules, Position, Replica } from '../replica/replica.js';
 import { registeredRuntimes } from '../runtimes/registered-runtimes.js';
 import { thisRuntime } from '../runtimes/sqlite-runtime.js';
-import { choiceFile } from './choices.js';
 import type { Difference } from './copy-report.js';
+import type { Notes } from './notes.js';
 
 /** The difference at which this replica has stopped. */
 export interface OwnDifference extends Difference {
   /** The state without that entry. */
   readonly before: Position;
+  /** The member that computed the entry; undefined if this replica has passed it, and was outvoted. */
+  readonly author: number | undefined;
   /** For messages. */
   readonly reason: string;
 }
@@ -23,17 +25,26 @@ export class Differences implements DifferenceRules {
   current: OwnDifference | undefined;
   /** The furthest of its own results that a majority shares. The replica may be on its way there again. */
   agreed: Position | undefined;
-  #folder = '';
+  readonly #notes: Notes;
+  /** See `formerSqliteOf`. */
+  #formerSqlite: string | undefined;
   #choices: readonly number[] = [];
   /** The results that a majority shares, as `version deviation`. */
   readonly #agreedResults = new Set<string>();
   /** The deviations of the copies that have lost. Entries that were computed on them may still be in the log. */
   readonly #overruled = new Map<number, 'majority' | 'operator'>();
 
-  /** Call it when the database is opened. @param choices See `choicesIn` */
-  opened(folder: string, choices: readonly number[]): void {
-    this.#folder = folder;
-    this.#choices = choices;
+  constructor(notes: Notes) {
+    this.#notes = notes;
+  }
+
+  /** Call it when the database is opened. @throws {FlotillaError} StorageCorrupt if it was outvoted before a restart */
+  opened(position: Position, formerSqlite: string | undefined): void {
+    this.#formerSqlite = formerSqlite;
+    this.#choices = this.#notes.numbersOf('keep-copy');
+    this.#notes.remove('outvoted', this.#choices);
+    const [version] = this.#notes.numbersOf('outvoted');
+    if (version !== undefined) throw this.outvoted(position, version);
   }
 
   isChosen({ deviation }: Entry, version: number): boolean {
@@ -50,7 +61,7 @@ export class Differences implements DifferenceRules {
     if (this.#agreedResults.has(`${version} ${deviation}`))
       return void this.#overruled.set(entry.deviation, 'majority');
     if (mismatches.length === 0 && this.#overruled.has(entry.deviation)) return;
-    const computedWith = registeredRuntimes(replica.database.connection).get(entry.member)?.name;
+    const computedWith = registeredRuntimes(replica.database.connection).get(entry.member)?.name ?? this.#formerSqlite;
     const mismatch = mismatches.find(({ isFailure }) => isFailure) ?? mismatches[0];
     const reason =
       mismatch === undefined
@@ -61,15 +72,27 @@ export class Differences implements DifferenceRules {
     this.current = { version, deviation, author: entry.member, kind, before, reason };
     const cure =
       kind === 'runtime'
-        ? `If no member has passed it, start this one with ${computedWith}, or create the file ${choiceFile(this.#folder, version)} to keep this result`
+        ? `If no member has passed it, start this one with ${computedWith}, or create the file ${this.#notes.pathOf('keep-copy', version)} to keep this result`
         : 'The members now compare their copies';
     throw this.#error(`the replicas differ: ${reason}. ${cure}`, reason);
   }
 
   /** This replica has passed an entry, but another result of it counts. Returns the error with which it must stop. */
-  outvoted({ deviation, version }: Position, at: number, author: number): FlotillaError {
+  outvoted({ deviation, version }: Position, at: number): FlotillaError {
+    try {
+      this.#notes.add('outvoted', at);
+    } catch {
+      // It must stop also on a full disk. After a restart, the other members tell it again.
+    }
     const reason = `the copy that counts has another result of write ${at}`;
-    this.current = { version: at, deviation, author, kind: 'unsure', before: { version, deviation }, reason };
+    this.current = {
+      version: at,
+      deviation,
+      author: undefined,
+      kind: 'unsure',
+      before: { version, deviation },
+      reason,
+    };
     const message = `the replicas differ: ${reason}. The callers of this member may have got wrong answers. It gets a new copy`;
     return this.#error(message, reason);
   }
@@ -86,10 +109,12 @@ export class Differences implements DifferenceRules {
     this.current = this.agreed = undefined;
     this.#agreedResults.clear();
     this.#overruled.clear();
+    this.#notes.remove('outvoted');
+    this.#notes.remove('disputed');
   }
 
   #error(message: string, reason: string): FlotillaError {
-    return new FlotillaError('StorageCorrupt', { message, details: { path: this.#folder, offset: 0, reason } });
+    return new FlotillaError('StorageCorrupt', { message, details: { path: this.#notes.folder, offset: 0, reason } });
   }
 }
 

@@ -1,7 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
-import { choiceFile } from './choices.js';
 import type { CopyReport } from './copy-report.js';
 import type { OwnDifference } from './differences.js';
+import { Notes } from './notes.js';
 import { type Copies, deviationAt } from './verdict.js';
 
 /** Says that no copy counts, lists the copies of these members, and says how to choose one. */
@@ -26,7 +26,7 @@ export function undecided(
       ...(copy.choices.includes(version) ? ['is chosen'] : []),
       `runs ${copy.runtime}`,
     ];
-    return `member ${member} ${facts.join(', ')}. To keep its copy, create the file ${choiceFile(copy.folder, version)} there`;
+    return `member ${member} ${facts.join(', ')}. To keep its copy, create the file ${new Notes(copy.folder).pathOf('keep-copy', version)} there`;
   };
   const message = [
     `the replicas differ at write ${version}, and it is not known which copy is right: ${reason}.`,
@@ -40,7 +40,7 @@ export function undecided(
 export function wentOn({ version, author, reason }: OwnDifference, own: CopyReport): FlotillaError {
   const message =
     `the replicas differ at write ${version}: ${reason}. The result of this member counts, ` +
-    `so a caller of member ${author} may have got a wrong answer`;
+    `so a caller of ${author === undefined ? 'another member' : `member ${author}`} may have got a wrong answer`;
   return differ(message, own, reason);
 }
 

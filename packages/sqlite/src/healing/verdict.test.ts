@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { CopyReport, Difference } from './copy-report.js';
-import { verdictAt } from './verdict.js';
+import { sourcesOfEarlierRelease, verdictAt } from './verdict.js';
 
 const AT = 5;
 const REST = { isDamaged: false, choices: [], folder: '', runtime: '' };
@@ -16,7 +16,7 @@ const behind: CopyReport = { ...passed(), version: AT - 1 };
 const stopped = (deviation: number, kind: Difference['kind'] = 'plain'): CopyReport => ({
   ...behind,
   isRunning: false,
-  difference: { version: AT, deviation, author: 1, kind },
+  difference: { version: AT, deviation, kind },
 });
 const chosen = (copy: CopyReport, version = AT): CopyReport => ({ ...copy, choices: [version] });
 
@@ -34,6 +34,9 @@ test.for<[string, (CopyReport | undefined)[], [deviation: number, ...sources: nu
     undefined,
   ],
   ["results of another SQLite yield to the author's", [passed(), stopped(7, 'runtime'), stopped(7, 'runtime')], [0, 1]],
+  ['but not while a voter is silent', [passed(), undefined, stopped(7, 'runtime')], undefined],
+  ["or one with the author's SQLite is behind", [passed(), behind, stopped(7, 'runtime')], undefined],
+  ['one with another SQLite may be behind', [passed(), { ...behind, runtime: 'other' }, stopped(7, 'runtime')], [0, 1]],
   ['they never count by themselves', [stopped(7, 'runtime'), stopped(7, 'runtime'), stopped(7, 'runtime')], undefined],
   ["they count beside one of the author's SQLite", [passed(), stopped(7), stopped(7, 'runtime')], [7]],
   ['a chosen copy overrules a majority', [chosen(passed()), stopped(7), stopped(7)], [0, 1]],
@@ -53,4 +56,21 @@ test.for<[string, (CopyReport | undefined)[], [deviation: number, ...sources: nu
 test('a member without a vote is not part of a majority', () => {
   const copies = new Map([1, 4].map((id) => [id, passed()])).set(2, stopped(7));
   expect(verdictAt(AT, copies, [1, 2, 3])).toBeUndefined();
+});
+
+test('a single voter does not overrule two members without a vote', () => {
+  const copies = new Map([2, 3].map((id) => [id, stopped(7)])).set(1, passed());
+  expect(verdictAt(AT, copies, [1])).toBeUndefined();
+});
+
+test.for<[string, CopyReport[], number[]]>([
+  ['any but the author, if one replica differs', [stopped(7)], [2]],
+  ['none, if two agree', [stopped(7), stopped(7)], []],
+  ['the author, if all others have another SQLite', [stopped(7, 'runtime'), stopped(7, 'runtime')], [1]],
+])('the sources of release 0.7 are %s', ([, reports, sources]) => {
+  const copies = new Map(reports.map((copy, at) => [3 - at, copy]));
+  const earlier = [1, 2].filter((id) => !copies.has(id));
+  expect(sourcesOfEarlierRelease({ ...reports[0]!.difference!, author: 1 }, copies, [1, 2, 3], earlier)).toEqual(
+    sources,
+  );
 });

@@ -1,5 +1,5 @@
 // Which copy counts when replicas differ. Copies are told apart by their deviations.
-import type { CopyReport } from './copy-report.js';
+import type { CopyReport, Difference } from './copy-report.js';
 
 /** The reports of the members that have answered, by id. */
 export type Copies = ReadonlyMap<number, CopyReport>;
@@ -15,7 +15,7 @@ interface Vote {
   readonly member: number;
   readonly deviation: number;
   /** Undefined if the member has passed the entry. */
-  readonly kind: NonNullable<CopyReport['difference']>['kind'] | undefined;
+  readonly kind: Difference['kind'] | undefined;
 }
 
 /** Undefined if a copy has not reached that version. */
@@ -28,8 +28,8 @@ export function deviationAt(version: number, copy: CopyReport): number | undefin
  * Decides a difference at a version. Undefined: nothing may be replaced, and no replica may go on. In this order, it is
  *
  * 1. the copy that an operator has chosen;
- * 2. the one that a majority has, unless all of them are unsure of it;
- * 3. the author's, if only replicas with another SQLite differ from it.
+ * 2. the one that a majority has, unless all of them are unsure of it, or more members have another;
+ * 3. the author's, if only replicas with another SQLite differ from it, and no voter with its SQLite has yet to tell.
  */
 export function verdictAt(version: number, copies: Copies, voters: readonly number[]): Verdict | undefined {
   const votes = [...copies].flatMap(([member, copy]): Vote[] => {
@@ -51,9 +51,38 @@ export function verdictAt(version: number, copies: Copies, voters: readonly numb
     const winners = passed.filter(({ member }) => chosen.includes(member));
     return winners.length === chosen.length ? verdictOf(winners) : undefined;
   }
-  for (const alike of Map.groupBy(votes, ({ deviation }) => deviation).values()) {
+  const groups = [...Map.groupBy(votes, ({ deviation }) => deviation).values()];
+  for (const alike of groups) {
     const isMajority = 2 * alike.filter(({ member }) => voters.includes(member)).length > voters.length;
-    if (isMajority && alike.some(({ kind }) => kind === undefined || kind === 'plain')) return verdictOf(alike);
+    const isSure = alike.some(({ kind }) => kind === undefined || kind === 'plain');
+    if (isMajority && isSure && groups.every(({ length }) => length <= alike.length)) return verdictOf(alike);
   }
-  return votes.every(({ kind }) => kind === undefined || kind === 'runtime') ? verdictOf(passed) : undefined;
+  const runtimes = passed.map(({ member }) => copies.get(member)?.runtime);
+  const cannotObject = (voter: number): boolean =>
+    votes.some(({ member }) => member === voter) ||
+    (copies.has(voter) && !runtimes.includes(copies.get(voter)?.runtime));
+  const isExplained = votes.every(({ kind }) => kind === undefined || kind === 'runtime');
+  return isExplained && voters.every(cannotObject) ? verdictOf(passed) : undefined;
+}
+
+/**
+ * The members of release 0.7 from which a replica may be rebuilt without a verdict. They give no report, but one that sends a
+ * snapshot has passed the entry. If it is not the author, two copies agree, which overrule one. The author alone counts
+ * as in the third rule above.
+ *
+ * @param earlier Those that are connected
+ */
+export function sourcesOfEarlierRelease(
+  { version, deviation, author }: Difference & { readonly author: number | undefined },
+  copies: Copies,
+  voters: readonly number[],
+  earlier: readonly number[],
+): readonly number[] {
+  const alike = [...copies.values()].filter((copy) => deviationAt(version, copy) === deviation);
+  const hasOtherSqlite = (voter: number): boolean => {
+    const difference = copies.get(voter)?.difference;
+    return difference?.version === version && difference.kind === 'runtime';
+  };
+  if (voters.every((voter) => voter === author || hasOtherSqlite(voter))) return earlier;
+  return alike.length > 1 ? [] : earlier.filter((id) => id !== author);
 }

@@ -3,6 +3,7 @@ import type { GroupNode } from '@flotilla/node/internal/server';
 import { delay } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { Trial } from '../commands/try-commands.js';
+import type { SqliteHealing } from '../healing/sqlite-healing.js';
 import type { Migrator } from '../migrations/migrator.js';
 import type { Replica } from '../replica/replica.js';
 import type { OtherRuntimes } from '../runtimes/other-runtimes.js';
@@ -30,6 +31,7 @@ export interface MemberParts {
   readonly proposer: Proposer;
   readonly founding: Founding;
   readonly migrator: Migrator;
+  readonly healing: Pick<SqliteHealing, 'checkHistory'>;
 }
 
 /** What a member does before its first call: it founds the group or upgrades it, if that is due, notes its SQLite, and runs its migrations. */
@@ -39,6 +41,7 @@ export class Preparation {
   /** Why calls cannot run yet; undefined once they can. */
   waitingFor: string | undefined = 'waiting for a leader, or running the migrations';
   readonly #parts: MemberParts;
+  #hasCheckedHistory = false;
 
   constructor(parts: MemberParts) {
     this.#parts = parts;
@@ -66,8 +69,10 @@ export class Preparation {
 
   /** Resolves to true if nothing is left to do. */
   async #step(): Promise<boolean> {
-    const { node, proposer, founding, migrator } = this.#parts;
+    const { node, proposer, founding, migrator, healing } = this.#parts;
     await node.read();
+    if (!this.#hasCheckedHistory) await healing.checkHistory();
+    this.#hasCheckedHistory = true;
     const { version, origin } = proposer.withReplica((replica) => replica);
     if (version === 0) {
       await founding.showOrigin(origin);

@@ -1,11 +1,15 @@
 // Many tools keep the statements that undo a migration in a file beside it.
 
-const UNDO_WORDS: ReadonlySet<string> = new Set(['down', 'downgrade', 'undo', 'rollback', 'revert']);
+const UNDO_WORDS: ReadonlySet<string> = new Set(['down', 'downgrade', 'undo', 'rollback', 'revert', 'reverse']);
 const UP_WORDS: ReadonlySet<string> = new Set(['up', 'upgrade', 'do']);
-/** Such as `2_b.down.sql` of golang-migrate, `002.undo.b.sql` of Postgrator, `2.b.rollback.sql` of Yoyo and `U2__b.sql` of Flyway. */
-const TOOL_NAME = /(?:^|\.)(?:down|undo|rollback)\.|^u\d[\d._]*__/i;
+/** Such as `2_b.up.sql` of golang-migrate, `002.do.b.sql` of Postgrator and `V2__b.sql` of Flyway. */
+const UP_NAME = /\.up\.sql$|^\d+\.do\.|^v\d[\d._]*__/i;
+/** Their counterparts, and `2.b.rollback.sql` of Yoyo. */
+const UNDO_NAME = /(?:^|\.)(?:down|undo|rollback)\.|^u\d[\d._]*__/i;
 /** These were never migrations. Release 0.7 ran all other files that undo one. */
 const DOWN_SUFFIX = /[._-]down\.sql$/i;
+const DOUBT =
+  'its name does not tell whether it undoes another migration. If it does, end the name with ".down.sql". Otherwise end it with ".up.sql"';
 
 /** What a file in a folder of migrations is. `undo` and `ignored` never run, but a history may have the former. */
 export interface FileRole {
@@ -17,32 +21,33 @@ export interface FileRole {
 /** @param names All files `*.sql` of the folder */
 export function roleOf(name: string, names: readonly string[]): FileRole {
   const undo = DOWN_SUFFIX.test(name) ? 'ignored' : 'undo';
-  if (TOOL_NAME.test(name)) return { role: undo, doubt: undefined };
-  if (!hasUndoWord(name)) return { role: 'migration', doubt: undefined };
-  const others = names.filter((other) => !hasUndoWord(other));
-  if (others.some((other) => stemOf(other) === stemOf(name))) return { role: undo, doubt: undefined };
+  const isUp =
+    UP_NAME.test(name) && undo !== 'ignored' && !/\.(?:undo|rollback)\.sql$/i.test(name.replace(/^\d+\.do\./, ''));
+  if (!isUp && UNDO_NAME.test(name)) return { role: undo, doubt: undefined };
+  if (!wordsOf(name).some((word) => UNDO_WORDS.has(word))) return { role: 'migration', doubt: undefined };
+  const others = names.filter((other) => other !== name);
+  if (others.some((other) => undoes(name, other))) return { role: undo, doubt: undefined };
+  if (isUp) return { role: 'migration', doubt: undefined };
   const number = numberOf(name);
-  const hasOwnNumber = number !== undefined && others.every((other) => numberOf(other) !== number);
-  const doubt =
-    'its name does not tell whether it undoes another migration. If it does, end the name with ".down.sql". Otherwise rename it';
-  if (undo === 'ignored') return { role: undo, doubt: hasOwnNumber ? doubt : undefined };
+  const hasOwnNumber =
+    number !== undefined && others.every((other) => numberOf(other) !== number || undoes(other, name));
+  if (undo === 'ignored') return { role: undo, doubt: hasOwnNumber ? DOUBT : undefined };
   // `7_revert_prices.sql` is a step forward, unless there is another migration 7.
-  return { role: 'migration', doubt: hasOwnNumber ? undefined : doubt };
+  return { role: 'migration', doubt: hasOwnNumber ? undefined : DOUBT };
+}
+
+/** Whether a name is the other with one word more, or with that word in the place of "up". */
+function undoes(name: string, other: string): boolean {
+  const [words, otherWords] = [wordsOf(name), wordsOf(other)];
+  return words.some(
+    (word, at) =>
+      UNDO_WORDS.has(word) &&
+      words.toSpliced(at, 1).join() === otherWords.toSpliced(at, Number(UP_WORDS.has(otherWords[at] ?? ''))).join(),
+  );
 }
 
 function wordsOf(name: string): string[] {
-  return name.toLowerCase().split(/[._ -]+/);
-}
-
-function hasUndoWord(name: string): boolean {
-  return wordsOf(name).some((word) => UNDO_WORDS.has(word));
-}
-
-/** The name without its direction. */
-function stemOf(name: string): string {
-  return wordsOf(name)
-    .filter((word) => !UNDO_WORDS.has(word) && !UP_WORDS.has(word))
-    .join();
+  return name.split(/[._ -]+|(?=[A-Z][a-z])/).map((word) => word.toLowerCase());
 }
 
 /** The number with which a name begins, such as `002`, `1_2` of `V1_2__b.sql`, or a date with its time. */

@@ -1,54 +1,89 @@
 // Many tools keep a migration and the statements that undo it in one file, and mark the two parts with comments.
 import { shown } from '@flotilla/errors/internal';
-import { lineCommentsOf } from '../sql/tokens.js';
+import { type Comment, commentsOf, firstToken, statementsOf } from '../sql/tokens.js';
 
-/** Those of dbmate, goose, sql-migrate, Play, MyBatis and tern. */
+/** Those of dbmate, goose, sql-migrate, rambler, Play, MyBatis and tern. */
 const TOOL_MARKER =
-  /^(?:(?:migrate:|\+goose |\+migrate |!)(?<part>up|down)s?\b|\/\/ ?@undo\b|-* ?create above \/ drop below)/;
+  /^(?:(?:migrate: ?|\+goose |\+migrate |rambler |!)(?<part>up|down)s?\b|\/\/ ?@undo\b|-* ?create above \/ drop below)/;
 /** Those of the npm packages `sqlite` and `node-pg-migrate`, also between ornaments. */
 const PLAIN_MARKER = /^\W*(?:migrat(?:e|ion)\W+)?(?<part>up|down)(?: migration)?\W*$/;
-/** A comment that may be the marker of another tool. One that ends with a semicolon holds its statement itself. */
-const POSSIBLE_MARKER = /^\W*(?:\w+[:.] ?|(?<=[+@])\w+ )?(?:down|downgrade|undo|rollback|revert)\b(?!.*;$)/;
-/** Spares a large dump the search for comments. */
-const ANY_MARKER_WORD = /--.*(?:down|undo|rollback|revert|drop below)/i;
+const UNDO_WORD = /\b(?:down(?:grade|s)?|undo|roll ?back|revert|reverse|drop below)\b/i;
+/** A comment with more words is not a marker. One before the first statement may well be the title of a step forward. */
+const MARKER_WORDS_MAX = { first: 1, later: 6 };
+const REMOVING: ReadonlySet<string | undefined> = new Set(['drop', 'delete', 'alter', 'update', 'replace', 'with']);
 
 /** The part of a script that is to run. */
 export interface UpPart {
   readonly sql: string;
-  /** Why the script may have a "down" part that is not marked in a known way. */
+  /** Why it is not sure which statements of the script undo it. */
   readonly doubt: string | undefined;
 }
 
-export function upPartOf(script: string): UpPart {
-  if (!ANY_MARKER_WORD.test(script)) return { sql: script, doubt: undefined };
-  const parts: string[] = [];
-  // Liquibase keeps whole statements in its comments.
-  let isSure = /^\W*liquibase formatted sql/i.test(script);
-  let doubt: string | undefined;
-  let upFrom: number | undefined = 0;
-  for (const { text, start, isWithinStatement, hasStatementBefore, hasStatementAfter } of lineCommentsOf(script)) {
-    const words = text.slice('--'.length).trim().toLowerCase().replaceAll(/\s+/g, ' ');
-    const ofTool = TOOL_MARKER.exec(words);
-    isSure ||= ofTool !== null;
-    const mayBePlain = !isSure && !isWithinStatement;
-    const marker = ofTool ?? (mayBePlain ? PLAIN_MARKER.exec(words) : null);
-    if (marker?.groups?.['part'] === 'up') {
-      upFrom ??= start;
-    } else if (marker !== null) {
-      if (upFrom !== undefined) parts.push(script.slice(upFrom, start));
-      upFrom = undefined;
-    } else if (mayBePlain && upFrom !== undefined && hasStatementBefore && hasStatementAfter) {
-      if (POSSIBLE_MARKER.test(words)) doubt ??= doubtAbout(text);
-    }
-  }
-  if (upFrom !== undefined) parts.push(script.slice(upFrom));
-  // The last statement of a part may lack its semicolon.
-  return { sql: parts.join(';\n'), doubt };
+/** A comment that begins a part. */
+interface Marker {
+  readonly comment: Comment;
+  readonly isUp: boolean;
 }
 
-function doubtAbout(comment: string): string {
+export function upPartOf(script: string): UpPart {
+  // That spares a large dump the search for comments. Liquibase keeps whole statements in its comments.
+  if (!UNDO_WORD.test(script) || /^\W*liquibase formatted sql/i.test(script)) return { sql: script, doubt: undefined };
+  const comments = [...commentsOf(script)];
+  const ofTool = markersAmong(comments, TOOL_MARKER);
+  if (ofTool.some(({ isUp }) => !isUp)) return { sql: partsOf(script, ofTool).up, doubt: undefined };
+
+  const free = comments.filter(({ isWithinStatement }) => !isWithinStatement);
+  const plain = ofTool.length > 0 ? [] : markersAmong(free, PLAIN_MARKER);
+  const { up, down } = partsOf(script, plain);
+  const firstDown = plain.find(({ isUp }) => !isUp)?.comment;
+  // "Up" and "Down" may also be the headings of rows. A part that only adds cannot undo another that only adds.
+  if (firstDown !== undefined && firstToken(down) !== undefined && !removes(up) && !removes(down))
+    return { sql: script, doubt: doubtAbout(firstDown) };
+  const unknown = (plain.length > 0 ? [...commentsOf(up)] : free).find(mayBeMarker);
+  return { sql: up, doubt: unknown && removes(up) ? doubtAbout(unknown) : undefined };
+}
+
+function markersAmong(comments: readonly Comment[], pattern: RegExp): Marker[] {
+  return comments.flatMap((comment) => {
+    const match = pattern.exec(wordsOf(comment));
+    return match === null ? [] : { comment, isUp: match.groups?.['part'] === 'up' };
+  });
+}
+
+function partsOf(script: string, markers: readonly Marker[]): { readonly up: string; readonly down: string } {
+  const parts = { up: [] as string[], down: [] as string[] };
+  let [from, part]: [number, 'up' | 'down'] = [0, 'up'];
+  for (const { comment, isUp } of markers) {
+    if (isUp === (part === 'up')) continue;
+    parts[part].push(script.slice(from, comment.start));
+    [from, part] = [comment.start, isUp ? 'up' : 'down'];
+  }
+  parts[part].push(script.slice(from));
+  // The last statement of a part may lack its semicolon.
+  return { up: parts.up.join(';\n'), down: parts.down.join(';\n') };
+}
+
+/** A comment that ends with a semicolon holds its statement itself. */
+function mayBeMarker(comment: Comment): boolean {
+  const { isWithinStatement, hasStatementBefore, hasStatementAfter } = comment;
+  const text = wordsOf(comment);
+  const count = (text.replaceAll(/migration|roll /g, '').match(/\w+/g) ?? []).length;
+  const isShort = count <= (hasStatementBefore ? MARKER_WORDS_MAX.later : MARKER_WORDS_MAX.first);
+  return !isWithinStatement && hasStatementAfter && isShort && UNDO_WORD.test(text) && !text.endsWith(';');
+}
+
+function removes(script: string): boolean {
+  for (const statement of statementsOf(script)) if (REMOVING.has(firstToken(statement))) return true;
+  return false;
+}
+
+function wordsOf({ text }: Comment): string {
+  return text.slice(2).replace(/\*\/$/, '').trim().toLowerCase().replaceAll(/\s+/g, ' ');
+}
+
+function doubtAbout({ text }: Comment): string {
   return (
-    `the comment ${shown(comment.trim())} may begin a part that undoes the migration. ` +
-    'If it does, write "-- migrate:down" above it. Otherwise begin the file with "-- migrate:up"'
+    `the comment ${shown(text.trim())} may begin a part that undoes the migration. If it does, write "-- migrate:down" ` +
+    'above it, and "-- migrate:up" after that part. Otherwise end the file with "-- migrate:down"'
   );
 }

@@ -45,7 +45,7 @@ test('entries keep their bytes', () => {
 
 test('an entry with texts, and the requests between members, keep their bytes', () => {
   const writes = [{ statement: 0, parameters: Uint8Array.of(9), digest: 4, texts: [{ place: 1, text: '0.3' }] }];
-  const difference = { version: 5, deviation: 6, author: 1, kind: 'runtime' } as const;
+  const difference = { version: 5, deviation: 6, kind: 'runtime' } as const;
   const report = {
     version: 4,
     deviation: 0,
@@ -65,7 +65,7 @@ test('an entry with texts, and the requests between members, keep their bytes', 
   ]).toMatchInlineSnapshot(`
     [
       "02016f030600000002070301050108010153010001090400000001010103302e33",
-      "040000000000010105060000000101010501660172",
+      "0400000000000101050600000001010501660172",
       "00010102017001",
       "016e03302e33010166",
     ]

@@ -2,8 +2,9 @@ import { encode } from '@flotilla/bytes/internal';
 import type { Command, PinnedSnapshot, StateMachine } from '@flotilla/cluster';
 import { type FlotillaError, invariant, isFlotillaError } from '@flotilla/errors';
 import { DatabaseFile } from '../files/database-file.js';
-import { choicesIn } from '../healing/choices.js';
 import { Differences } from '../healing/differences.js';
+import { Notes } from '../healing/notes.js';
+import { formerSqliteOf } from '../runtimes/former-sqlite.js';
 import { decodeEntry, type Entry, RESULT } from './entry.js';
 import type { Position } from './replica.js';
 
@@ -16,15 +17,14 @@ export interface SqliteMachineOptions {
   readonly onCheckpointDue: () => void;
   /** Rejects unless this copy may become the source of another. */
   readonly checkSource: () => Promise<void>;
-  /** Must stop the replica. Its file was checked for a snapshot or a copy, and is damaged. */
+  /** Hears that the file was checked for a snapshot or a copy, and is damaged. */
   readonly onDamage: (error: FlotillaError) => void;
 }
 
 /** A SQLite database as a state machine on disk. */
 export class SqliteMachine implements StateMachine {
-  readonly differences: Differences = new Differences();
-  /** Empty before the first `open`. */
-  folder = '';
+  readonly notes: Notes = new Notes('');
+  readonly differences: Differences = new Differences(this.notes);
   /** Lets the next `open` succeed with a file that it cannot use, so that `restore` keeps that file aside. */
   expectsCopy = false;
   readonly #options: SqliteMachineOptions;
@@ -55,15 +55,16 @@ export class SqliteMachine implements StateMachine {
   async open({ folder }: { readonly folder: string }): Promise<Uint8Array | undefined> {
     const { expectsCopy } = this;
     this.expectsCopy = false;
-    this.folder = folder;
+    this.notes.folder = folder;
     this.#file = new DatabaseFile(folder);
     this.#walStamp = undefined;
     try {
-      this.differences.opened(folder, await choicesIn(folder));
+      const formerSqlite = await formerSqliteOf(this.#file.path, this.notes);
       await this.#file.open(expectsCopy ? undefined : this.#options.startFrom);
+      this.differences.opened(this.position, formerSqlite);
       return this.#file.replica.record;
     } catch (error) {
-      this.#hasMetDamage ||= isDamage(error);
+      this.#hasMetDamage ||= isDamage(error) && this.#file.openReplica === undefined;
       if (expectsCopy) return undefined;
       throw error;
     }

@@ -41,8 +41,8 @@ export function* statementsOf(script: string): Generator<string, void, undefined
   if (tokens.length > 0) yield script.slice(start);
 }
 
-/** A comment that begins with `--`, and has its line to itself. */
-export interface LineComment {
+/** A comment with which a line begins. */
+export interface Comment {
   readonly text: string;
   readonly start: number;
   /** Whether it is indented, or in parentheses, before the semicolon of a statement. */
@@ -51,14 +51,15 @@ export interface LineComment {
   readonly hasStatementAfter: boolean;
 }
 
-export function* lineCommentsOf(script: string): Generator<LineComment, void, undefined> {
+export function* commentsOf(script: string): Generator<Comment, void, undefined> {
   let lastEnd = 0;
   for (const [token, end] of scan(script)) if (token !== ';') lastEnd = end;
   let before: string | undefined;
   let gap = '\n';
   let depth = 0;
   for (const { 0: text, 1: token, index: start } of script.matchAll(TOKEN)) {
-    if (text.startsWith('--') && gap.includes('\n')) {
+    const isSpace = token === undefined && text.trim() === '';
+    if (token === undefined && !isSpace && gap.includes('\n')) {
       const isWithinStatement = before !== undefined && before !== ';' && (depth > 0 || !gap.endsWith('\n'));
       yield {
         text,
@@ -68,7 +69,6 @@ export function* lineCommentsOf(script: string): Generator<LineComment, void, un
         hasStatementAfter: start < lastEnd,
       };
     }
-    const isSpace = token === undefined && text.trim() === '';
     gap = isSpace ? gap + text : '';
     before = token ?? before;
     if (token === '(') depth++;

@@ -313,9 +313,11 @@ const GOLDEN = [
       cannotWrite: false,
       otherDiskBytes: 9,
       receivedBytes: new Map([[1, 8]]),
-      copyErrors: [{ group: 1, node: 2, agoMs: 7, message: 'e' }],
+      preparedBytes: new Map([[1, 6]]),
+      restoring: [3],
+      copyErrors: [{ group: 1, node: 2, agoMs: 7, message: 'e', isOwnFault: true }],
     },
-    '0701067a6f6e653d610101f4010102030405010001060100000000000009010108010102070165',
+    '0701067a6f6e653d610101f4010102030405010001060100000000000009010108010106010301010207016501',
   ),
   message(
     'snapshot for a rebuild',

@@ -79,6 +79,19 @@ describe('a replica on disk that has stopped', () => {
     expect(world.disk(3).kept).toEqual([unreadable]);
   });
 
+  test('does not keep such files if they take the room for its rebuild', async () => {
+    const world = await Members.started();
+    await world.node(3).stop();
+    const disk = world.disk(3);
+    // The snapshot fits, and then the disk is full.
+    const freeBytes = [1e9];
+    Object.assign(disk, { usage: async () => ({ freeBytes: freeBytes.pop() ?? 0, groupBytes: new Map() }) });
+    disk.before = (step) => step === 'open' && disk.folders.get(1) !== undefined && broken();
+    await world.start(3);
+    await healed(world, 3);
+    expect(disk.kept).toEqual([]);
+  });
+
   test('sets only one folder aside if its machine can never be opened', async () => {
     const world = await Members.started();
     await world.node(3).stop();

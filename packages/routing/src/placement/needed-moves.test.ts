@@ -49,6 +49,13 @@ test('a node that counts as dead loses its replicas and gets none, although it a
   expect(planned({ 1: [[1, 2, 3]] }, {}, fields)).toEqual(['repair 1 3>5']);
 });
 
+test('such a node is the last resort for a voter that is gone, and not for one that comes and goes too', () => {
+  const fields = { dead: new Set([3, 4, 5]), reachable: new Set([1, 2, 4]) };
+  expect(planned({ 1: [[1, 2, 3]] }, {}, fields)).toEqual(['repair 1 3>4']);
+  expect(planned({ 1: [[1, 2, 3]] }, {}, { ...fields, avoided: new Set([3]) })).toEqual([]);
+  expect(planned({ 1: [[1, 2, 3]] }, { 1: [[1, 2, 4]] }, fields)).toEqual([]);
+});
+
 describe('a repair that finds no room', () => {
   const groups: Groups = { 1: [[1, 2, 6]], 2: [[1, 2, 4]], 3: [[1, 2, 3]], 4: [[1, 2, 3]] };
   const dead = new Set([3]);

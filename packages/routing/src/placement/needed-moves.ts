@@ -1,6 +1,6 @@
 import { type GroupPlacement, METADATA_GROUP } from '../routing-table/routing-table.js';
 import { substituteFor } from './departure-plan.js';
-import { isOnItsWay, isSettled, newcomers, type ReplicaTrouble, works } from './group-progress.js';
+import { candidateNodes, isOnItsWay, isSettled, newcomers, type ReplicaTrouble, works } from './group-progress.js';
 import { FILL, shareOf } from './memory-ledger.js';
 import type { PlacementRule } from './placement-rule.js';
 import type { PlannedMove, ReplicaPlanInput } from './planned-move.js';
@@ -127,8 +127,17 @@ export class NeededMoves {
     const rule = this.#rule;
     const left = rule.votersOf(group).length - 1;
     const voting = this.#input.table.groups.get(group)?.voters.length ?? 0;
-    if (left < Math.min(voting, rule.votersMin(group))) return rule.bestNode(group, lost);
+    if (left < Math.min(voting, rule.votersMin(group)))
+      return rule.bestNode(group, lost) ?? this.#lastResort(group, lost);
     return left < rule.voterCount(group, lost) ? (rule.bestNode(group, lost) ?? 0) : 0;
+  }
+
+  /** A node that comes and goes counts as dead, but it is better than one that is gone, or whose replica has failed. */
+  #lastResort(group: number, lost: number): number | undefined {
+    const { topology, reachable, dead, avoided } = this.#input;
+    if (dead.has(lost) && (reachable.has(lost) || avoided?.has(lost) === true)) return undefined;
+    const restless = candidateNodes(topology, reachable).filter((node) => dead.has(node));
+    return this.#rule.bestNode(group, lost, FILL.required, restless);
   }
 
   #extraVoter(group: number): number | undefined {

@@ -22,7 +22,7 @@ export interface PlacementInput {
   readonly avoided?: ReadonlySet<number> | undefined;
   /** The replicas that do not run, by group and node (default: none). */
   readonly stopped?: ReadonlyMap<number, ReadonlyMap<number, ReplicaTrouble>> | undefined;
-  /** Nodes whose replicas are replaced. They get none, even if they can be reached for a moment (default: none). */
+  /** Nodes whose replicas are replaced. If they can be reached, they get one only as a last resort (default: none). */
   readonly dead?: ReadonlySet<number>;
   /** The nodes that must not get a group now, because a copy of it has failed lately, by group (default: none). */
   readonly barred?: ReadonlyMap<number, ReadonlySet<number>> | undefined;
@@ -128,8 +128,8 @@ export class PlacementRule {
 
   /** Whether a node may become a target voter of the group. It must have dropped a replica that had stopped. */
   mayEnter(group: number, node: number): boolean {
-    const { stopped, barred, dead } = this.#input;
-    if (this.votersOf(group).includes(node) || dead?.has(node) === true) return false;
+    const { stopped, barred } = this.#input;
+    if (this.votersOf(group).includes(node)) return false;
     return (
       stopped?.get(group)?.has(node) !== true && (barred?.get(group)?.has(node) !== true || this.votes(group, node))
     );

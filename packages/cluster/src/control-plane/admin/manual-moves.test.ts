@@ -1,6 +1,6 @@
 import { initialRoutingTable } from '@flotilla/routing';
 import { EMPTY_TOPOLOGY, withNode } from '@flotilla/routing/internal';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { applyMetadata, targetsOf } from '../metadata/apply-metadata.js';
 import { MetadataView } from '../metadata/metadata-view.js';
 import type { MetadataEntry } from '../metadata/metadata-entry.js';
@@ -30,9 +30,10 @@ function twoNodes({ hasOldClients = false, vshardBytes = 1 }) {
     proposed.push(entry);
     throw new Error('proposed');
   };
+  const metadata = { state: view.state, acting: true, propose };
   const moves = new ManualMoves({
     view,
-    metadata: { state: view.state, acting: true, propose },
+    metadata,
     loads: { read: async () => loads },
     sizes: { of: async () => [vshardBytes, 0, 1_000 - vshardBytes] },
     keyspaces: { withOlderClients: async () => [] },
@@ -40,7 +41,7 @@ function twoNodes({ hasOldClients = false, vshardBytes = 1 }) {
     commands: { transferLeadership: async () => undefined },
     stopping: new AbortController().signal,
   });
-  return { moves, proposed };
+  return { moves, proposed, view, metadata, loads };
 }
 
 test('while clients of release 0.1 are in use, a split or a migration needs force', async () => {
@@ -60,4 +61,22 @@ test('a vShard that would not fit on its node is refused before it is split off'
     details: { used: 600, node: 2 },
   });
   expect(proposed).toEqual([]);
+});
+
+test('a migration whose move is cancelled ends with an error, and does not begin it again', async () => {
+  const { moves, view, metadata, loads } = twoNodes({});
+  const routing = { ...view.state.routing, vshards: view.state.routing.vshards.map((_, at) => (at === 0 ? 1 : 2)) };
+  const atRest = { ...view.state, routing, index: 1 };
+  view.offer(atRest);
+  loads[1] = { node: 2, labels: [], hears: [], cpu: 0, groups: [] };
+  const propose = vi.spyOn(metadata, 'propose').mockImplementation(async (entry) => {
+    view.offer(applyMetadata(view.state, entry, { index: 2, term: 1 }).state);
+    return undefined as never;
+  });
+  const watch = vi.spyOn(view, 'watch');
+  const migration = moves.migrate(0, 2, {});
+  await vi.waitUntil(() => view.state.index === 2 && watch.mock.calls.length > 0);
+  view.offer({ ...atRest, index: 3 });
+  await expect(migration).rejects.toMatchObject({ code: 'Aborted' });
+  expect(propose).toHaveBeenCalledOnce();
 });

@@ -181,6 +181,9 @@ export class ManualMoves {
     const input = { ...inputOfLoads(state, loads), leaders: new Map([[group, leaders.leaderOf(group) ?? 0]]) };
     if (!isAtRest(state, group)) {
       await this.#until(options, (now) => isAtRest(now, group));
+      // The rebalancer has given this move up, and would give up the next one too.
+      if (isThere && done.length > 0 && !targetOf(view.state, group).voters.includes(node))
+        throw aborted('the move was cancelled: "flotilla status" says why', { outcome: 'definite' });
     } else if (owned > 1) {
       // The split cannot be undone, so the move after it must be possible.
       if (!isThere)

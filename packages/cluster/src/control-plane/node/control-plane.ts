@@ -218,8 +218,8 @@ export class ControlPlane implements GroupObserver {
     this.loop.applied(group);
   }
 
-  snapshotSent(group: number, peer: number, error: Error | undefined): void {
-    this.#copyErrors.note(group, peer, error);
+  snapshotSent(group: number, peer: number, error: Error | undefined, isOwnFault?: boolean): void {
+    this.#copyErrors.note(group, peer, error, isOwnFault);
   }
 
   groupStopped(group: number): void {

@@ -45,7 +45,7 @@ export function newDataPlane(options: DataPlaneOptions, peers: Peers): RaftLoop 
     runtime,
     tickMs: config.tickMs,
     epoch,
-    promotion: new PromotionPolicy({ view, peers, onEvent }),
+    promotion: new PromotionPolicy({ runtime, view, peers, onEvent }),
     rebuildPeers: { requests: options.requests, holdersOf: (group) => holdersOf(view.state, group, peers) },
     onRoom: (error) => onEvent(roomEvent(error)),
     onFailed: (error) => options.failed(error),

@@ -7,6 +7,7 @@ import {
   type ConfState,
 } from '@flotilla/raft-core';
 import { isSteadyVoterCount, votersMax } from '@flotilla/routing/internal';
+import type { Runtime } from '@flotilla/runtime';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import type { LearnerPromotion } from '../../host/raft-loop/learner-promotion.js';
 import type { ControlContext } from '../control/control-context.js';
@@ -16,7 +17,7 @@ import type { MetadataState } from '../metadata/metadata-state.js';
 import { isSplitting } from '../metadata/split-changes.js';
 import { isMajority, mayLeave, simpleChange } from './placement-plan.js';
 
-type PromotionPolicyOptions = Pick<ControlContext, 'view' | 'peers' | 'onEvent'>;
+type PromotionPolicyOptions = Pick<ControlContext, 'runtime' | 'view' | 'peers' | 'onEvent'>;
 
 /**
  * Decides on learners that have caught up, if the group's target wants them as voters.
@@ -35,7 +36,7 @@ export class PromotionPolicy implements LearnerPromotion {
 
   constructor(options: PromotionPolicyOptions) {
     this.#options = options;
-    this.#learners = new ReadyLearners(options.peers);
+    this.#learners = new ReadyLearners(options.peers, options.runtime);
   }
 
   promote(
@@ -134,32 +135,37 @@ function promote(learner: number): ConfChange {
   return simpleChange(ConfChangeType.AddNode, learner);
 }
 
+/** An answer counts for this long (ms). A move may be cancelled before it is used, and begin anew with an empty replica. */
+const ANSWER_MS = 10_000;
+
 /**
  * Asks learners whether they have applied their log. Raft only knows that they have stored it, and the restore of a
  * snapshot can take much longer. Until then a replica can neither lead nor answer reads.
  */
 export class ReadyLearners {
   readonly #peers: Pick<Peers, 'call'>;
-  /** By `group/learner`. False while the question is in flight. */
-  readonly #answers = new Map<string, boolean>();
+  readonly #runtime: Pick<Runtime, 'now'>;
+  /** When each learner has said that it is ready, by `group/learner`. */
+  readonly #answers = new Map<string, number | 'asked'>();
 
-  constructor(peers: Pick<Peers, 'call'>) {
+  constructor(peers: Pick<Peers, 'call'>, runtime: Pick<Runtime, 'now'>) {
     this.#peers = peers;
+    this.#runtime = runtime;
   }
 
   /** Call it repeatedly until it returns true. An answer is used once, since the node may become a learner again. */
   isReady(group: number, learner: number): boolean {
     const answers = this.#answers;
     const key = `${group}/${learner}`;
-    if (answers.has(key)) return answers.get(key) === true && answers.delete(key);
-    answers.set(key, false);
+    const answer = answers.get(key);
+    if (answer === 'asked') return false;
+    if (answer !== undefined && this.#runtime.now() - answer <= ANSWER_MS) return answers.delete(key);
+    answers.set(key, 'asked');
     this.#peers.call(learner, CATCH_UP, group, { group }).then(
-      () => answers.set(key, true),
-      // Only a slow or stopped learner is asked again. Another failure, as of an older node, must not block the move.
+      () => answers.set(key, this.#runtime.now()),
+      // A node that does not know the question must not block the move.
       (error: unknown) =>
-        isFlotillaError(error, 'Timeout') || isFlotillaError(error, 'GroupStopped')
-          ? answers.delete(key)
-          : answers.set(key, true),
+        isFlotillaError(error, 'MalformedFrame') ? answers.set(key, this.#runtime.now()) : answers.delete(key),
     );
     return false;
   }

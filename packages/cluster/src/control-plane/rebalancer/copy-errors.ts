@@ -17,7 +17,7 @@ export class CopyErrors {
   }
 
   /** Takes the outcome of an attempt. No error: it has worked. */
-  note(group: number, node: number, error: unknown): void {
+  note(group: number, node: number, error: unknown, isOwnFault = false): void {
     // A change of leader ends a transfer, and says nothing about why it was stuck.
     if (isFlotillaError(error, 'NotLeader')) return;
     const key = `${group}/${node}`;
@@ -27,7 +27,7 @@ export class CopyErrors {
       return;
     }
     const message = toFlotillaError(error).message.slice(0, COPY_ERROR_LENGTH_MAX).toWellFormed();
-    this.#errors.set(key, { group, node, message, atMs: this.#runtime.now() });
+    this.#errors.set(key, { group, node, message, isOwnFault, atMs: this.#runtime.now() });
   }
 
   recent(): CopyError[] {

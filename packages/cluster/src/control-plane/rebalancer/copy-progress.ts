@@ -7,8 +7,12 @@ import type { CopyError, NodeLoad } from './node-load.js';
 
 /** A copy gets another source after this long without progress, and has failed after twice as long (ms). */
 const PATIENCE_MS = 60_000;
-/** Writing and restoring a snapshot show no progress. Without an error, they get the time for this pace. */
+/** A state machine may work long without giving or taking a byte. Without an error, it gets the time for this pace. */
 const UNSEEN_BYTES_PER_MS = 4_096;
+/** A restore shows no progress at all, and has this many times the patience. */
+const RESTORE_PATIENCE = 5;
+/** The patience doubles with each copy of the group that was given up, this many times at most. */
+const DOUBLINGS_MAX = 5;
 /** After this many transfers have begun anew, only one that gets further than all before it is progress. */
 const RESTARTS_MAX = 3;
 /** A group keeps the leader that it got for a copy for this long after that copy has ended (ms). */
@@ -23,6 +27,8 @@ export interface StuckCopy {
   readonly error: string;
   /** Whether it has also used up the time for another source. */
   readonly hasFailed: boolean;
+  /** Whether its last error was that of its source. */
+  readonly isFaultOfSource: boolean;
 }
 
 /** The input of `CopyProgress.add`. */
@@ -45,11 +51,14 @@ interface Copy {
   received: number;
   mostReceived: number;
   restarts: number;
+  /** The most bytes that its source has written of the snapshot for it. */
+  mostPrepared: number;
   advancedAtMs: number;
   /** When its present patience began. */
   waitsFromMs: number;
   phase: 'new' | 'behind' | 'stuck' | 'failed';
   error: string | undefined;
+  isFaultOfSource: boolean;
 }
 
 /** What one sweep sees of a copy. */
@@ -63,7 +72,7 @@ interface Sighting {
 
 /**
  * Measures, from sweep to sweep, whether new replicas and voters that are behind catch up. Progress is more bytes of a
- * snapshot, or fewer missing entries than ever before.
+ * snapshot, at the source or at the target, or fewer missing entries than ever before.
  */
 export class CopyProgress {
   /** By `group/node`. */
@@ -80,8 +89,8 @@ export class CopyProgress {
     return new Map([...this.#sources].map(([group, { leader }]) => [group, leader]));
   }
 
-  /** Takes the answers of a sweep. */
-  add(findings: CopyFindings, nowMs: number): StuckCopy[] {
+  /** Takes the answers of a sweep. @param failuresOf How many copies of a group were given up lately */
+  add(findings: CopyFindings, failuresOf: (group: number) => number, nowMs: number): StuckCopy[] {
     const replicas = new ReplicaReports(findings.loads);
     const before = this.#copies;
     this.#copies = new Map();
@@ -96,7 +105,7 @@ export class CopyProgress {
       const { copy, leader, isApplying } = sighting;
       const isFailing = noteError(copy, leader, findings.loads, nowMs);
       if (!isFailing && !isApplying && (busy.has(copy.node) || busy.has(leader.node))) copy.waitsFromMs = nowMs;
-      const unseenMs = isFailing ? 0 : (findings.sizes.get(copy.group) ?? 0) / UNSEEN_BYTES_PER_MS;
+      const unseenMs = isFailing ? 0 : unseenWorkMs(copy, findings, replicas, failuresOf(copy.group));
       if (sighting.hasAdvanced || nowMs - copy.waitsFromMs < PATIENCE_MS + unseenMs) continue;
       // The source is not at fault if entries arrive, and the replica is only too slow.
       if (copy.phase === 'behind' && (isFailing || !isApplying))
@@ -105,7 +114,7 @@ export class CopyProgress {
       copy.waitsFromMs = nowMs;
     }
     this.#expireSources(nowMs);
-    return [...this.#copies.values()].flatMap(({ group, node, advancedAtMs: sinceMs, phase, error }) =>
+    return [...this.#copies.values()].flatMap(({ group, node, advancedAtMs: sinceMs, phase, error, isFaultOfSource }) =>
       phase === 'stuck' || phase === 'failed'
         ? {
             group,
@@ -113,6 +122,7 @@ export class CopyProgress {
             sinceMs,
             error: error ?? 'it does not catch up with its leader',
             hasFailed: phase === 'failed',
+            isFaultOfSource,
           }
         : [],
     );
@@ -154,7 +164,11 @@ export class CopyProgress {
       if (!mustVote && applied >= (known?.goal ?? leads)) return [];
       const copy = known ?? newCopy(group, node, leads, nowMs);
       this.#copies.set(key, copy);
-      const sighting = { copy, leader, ...measure(copy, applied, Math.max(0, leads - applied), received) };
+      const sighting = {
+        copy,
+        leader,
+        ...measure(copy, applied, Math.max(0, leads - applied), received, leader.preparedBytes?.get(group) ?? 0),
+      };
       if (known !== undefined && (sighting.hasAdvanced || copy.phase === 'new')) copy.phase = 'behind';
       if (sighting.hasAdvanced) copy.advancedAtMs = copy.waitsFromMs = nowMs;
       return [sighting];
@@ -177,7 +191,7 @@ export class CopyProgress {
     const [other] = able.toSorted((a, b) => cost(a) - cost(b));
     if (other === undefined || group === METADATA_GROUP) return;
     // The new source begins at the first byte. Only once, or a transfer that always fails would go on for ever.
-    if (!this.#sources.has(group)) copy.restarts = 0;
+    if (!this.#sources.has(group)) copy.restarts = copy.mostPrepared = 0;
     this.#sources.set(group, { leader: other, untilMs: nowMs + SOURCE_KEPT_MS });
   }
 
@@ -191,19 +205,49 @@ export class CopyProgress {
 }
 
 function newCopy(group: number, node: number, goal: number, nowMs: number): Copy {
-  const counts = { applied: 0, fewestMissing: Infinity, received: 0, mostReceived: 0, restarts: 0 };
-  return { group, node, goal, ...counts, advancedAtMs: nowMs, waitsFromMs: nowMs, phase: 'new', error: undefined };
+  const counts = { applied: 0, fewestMissing: Infinity, received: 0, mostReceived: 0, restarts: 0, mostPrepared: 0 };
+  return {
+    group,
+    node,
+    goal,
+    ...counts,
+    advancedAtMs: nowMs,
+    waitsFromMs: nowMs,
+    phase: 'new',
+    error: undefined,
+    isFaultOfSource: false,
+  };
+}
+
+/** The time that a copy gets beside `PATIENCE_MS`. It grows, so that one which is only slow gets through in the end. */
+function unseenWorkMs(
+  { group, node }: Copy,
+  { sizes }: CopyFindings,
+  replicas: ReplicaReports,
+  failures: number,
+): number {
+  const isRestoring = replicas.loadOf(node)?.restoring?.includes(group) === true;
+  const firstMs = (isRestoring ? RESTORE_PATIENCE : 1) * PATIENCE_MS + (sizes.get(group) ?? 0) / UNSEEN_BYTES_PER_MS;
+  return firstMs * 2 ** Math.min(failures, DOUBLINGS_MAX) - PATIENCE_MS;
 }
 
 /** Records the new figures of a copy, and compares them with the earlier ones. */
-function measure(copy: Copy, applied: number, missing: number, received: number): Omit<Sighting, 'copy' | 'leader'> {
+function measure(
+  copy: Copy,
+  applied: number,
+  missing: number,
+  received: number,
+  prepared: number,
+): Omit<Sighting, 'copy' | 'leader'> {
   if (received < copy.received) copy.restarts++;
-  const isReceiving = received > (copy.restarts < RESTARTS_MAX ? copy.received : copy.mostReceived);
+  const isReceiving =
+    received > (copy.restarts < RESTARTS_MAX ? copy.received : copy.mostReceived) || prepared > copy.mostPrepared;
   const hasAdvanced = isReceiving || missing < copy.fewestMissing;
   const isApplying = applied > copy.applied;
   // The log grows while a snapshot is on its way.
   if (hasAdvanced) copy.fewestMissing = missing;
   copy.applied = applied;
+  copy.mostPrepared = Math.max(prepared, copy.mostPrepared);
   copy.received = received;
   copy.mostReceived = Math.max(received, copy.mostReceived);
   return { hasAdvanced, isReceiving, isApplying };
@@ -213,11 +257,13 @@ function measure(copy: Copy, applied: number, missing: number, received: number)
 function noteError(copy: Copy, leader: NodeLoad, loads: readonly NodeLoad[], nowMs: number): boolean {
   if (!leader.hears.includes(copy.node)) {
     copy.error = `node ${leader.node} leads the group, and cannot reach node ${copy.node}`;
+    copy.isFaultOfSource = false;
     return true;
   }
   const [last] = loads.flatMap((load) => errorsOf(copy, load)).toSorted((a, b) => a.agoMs - b.agoMs);
   if (last === undefined || nowMs - last.agoMs < copy.waitsFromMs) return false;
   copy.error = last.message;
+  copy.isFaultOfSource = last.isOwnFault;
   return true;
 }
 

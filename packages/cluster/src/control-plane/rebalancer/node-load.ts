@@ -40,6 +40,8 @@ export interface CopyError {
   readonly node: number;
   readonly agoMs: number;
   readonly message: string;
+  /** Whether the reporting node could not take or read its snapshot. */
+  readonly isOwnFault: boolean;
 }
 
 /** The load that a node reports. */
@@ -65,6 +67,10 @@ export interface NodeLoad {
   readonly otherDiskBytes?: number | undefined;
   /** The bytes that it has of incomplete snapshots, by group. Without it, no copy to this node counts as stuck. */
   readonly receivedBytes?: ReadonlyMap<number, number> | undefined;
+  /** The bytes so far of the snapshots that it is taking for other nodes, by group (default: none). */
+  readonly preparedBytes?: ReadonlyMap<number, number> | undefined;
+  /** The groups whose state it is restoring from a snapshot (default: none). */
+  readonly restoring?: readonly number[] | undefined;
   /** Its recent failures to give other nodes a replica (default: none). */
   readonly copyErrors?: readonly CopyError[] | undefined;
   /** Its replicas that do not run (default: none). */
@@ -100,7 +106,7 @@ const GROUP_TOTALS = struct<GroupTotals>({
 
 type Health = Pick<NodeLoad, 'disk' | 'stopped' | 'writeMs' | 'freezes' | 'cannotWrite'>;
 
-type Copies = Pick<NodeLoad, 'otherDiskBytes' | 'receivedBytes' | 'copyErrors'>;
+type Copies = Pick<NodeLoad, 'otherDiskBytes' | 'receivedBytes' | 'preparedBytes' | 'restoring' | 'copyErrors'>;
 
 const LOAD = struct<Omit<NodeLoad, 'memory' | keyof Health | keyof Copies>>({
   node: varint,
@@ -161,8 +167,18 @@ export const NODE_LOAD_WITH_HEALTH: RequestKind<undefined, NodeLoad> = {
 const COPIES = struct<Copies>({
   otherDiskBytes: withDefault(varint, 0),
   receivedBytes: withDefault(mapOf(varint, varint), new Map()),
+  preparedBytes: withDefault(mapOf(varint, varint), new Map()),
+  restoring: withDefault(list(varint), []),
   copyErrors: withDefault(
-    list(struct<CopyError>({ group: varint, node: varint, agoMs: varint, message: utf8(3 * COPY_ERROR_LENGTH_MAX) })),
+    list(
+      struct<CopyError>({
+        group: varint,
+        node: varint,
+        agoMs: varint,
+        message: utf8(3 * COPY_ERROR_LENGTH_MAX),
+        isOwnFault: flag,
+      }),
+    ),
     [],
   ),
 });

@@ -101,21 +101,27 @@ export class OwnLoad {
   }
 
   /** Adds snapshots and logs to the last measurement of the folders. */
-  #space(): Pick<DiskUsage, 'groupBytes'> & Pick<NodeLoad, 'receivedBytes'> & { readonly otherDiskBytes: number } {
+  #space(): Pick<DiskUsage, 'groupBytes'> &
+    Pick<NodeLoad, 'receivedBytes' | 'preparedBytes' | 'restoring'> & { readonly otherDiskBytes: number } {
     const { groups, data } = this.#options;
     const groupBytes = new Map<number, number>();
     const receivedBytes = new Map<number, number>();
+    const preparedBytes = new Map<number, number>();
+    const restoring: number[] = [];
     let logBytes = 0;
     for (const { id, delivery } of groups.set.all()) {
-      const { stored, received } = data.snapshotSizesOf(id);
+      const { stored, received, prepared } = data.snapshotSizesOf(id);
       if (received > 0) receivedBytes.set(id, received);
+      if (prepared > 0) preparedBytes.set(id, prepared);
+      if (delivery.isInstalling) restoring.push(id);
       if (id === METADATA_GROUP) continue;
       // A replica has a second copy of its state only for a while, and the placement rule leaves room for that.
       const stateBytes = Math.max(stored, received, this.#disk?.groupBytes.get(id) ?? 0);
       groupBytes.set(id, stateBytes + delivery.bytesSinceSnapshot);
       logBytes += delivery.bytesSinceSnapshot;
     }
-    return { groupBytes, otherDiskBytes: Math.max(0, data.logStats.diskBytes - logBytes), receivedBytes };
+    const otherDiskBytes = Math.max(0, data.logStats.diskBytes - logBytes);
+    return { groupBytes, otherDiskBytes, receivedBytes, preparedBytes, restoring };
   }
 
   #totals(

@@ -15,6 +15,8 @@ export interface ReplicaFault {
   readonly node: number;
   readonly sinceMs: number;
   readonly error: string;
+  /** Set if the node is not to blame (default false). */
+  readonly isFaultOfSource?: boolean;
 }
 
 /** A fault, and when its node may get the group again. */
@@ -64,10 +66,15 @@ export class ReplicaFaults {
       }
       known.nodes.set(fault.node, { ...fault, untilMs: nowMs + backoffMs(PAUSE, known.count) });
     }
-    for (const { group, node } of faults) {
+    for (const { group, node, isFaultOfSource } of faults) {
       if (this.failsAnywhere(group)) this.#acquit(group);
-      else this.#blame(node, group, nowMs);
+      else if (isFaultOfSource !== true) this.#blame(node, group, nowMs);
     }
+  }
+
+  /** How often a group has failed lately. */
+  countOf(group: number): number {
+    return this.#groups.get(group)?.count ?? 0;
   }
 
   /** Whether a group has failed on several nodes, so that the fault is probably its own. */

@@ -13,7 +13,9 @@ const at = (applied: number) => ({
   groups: [1, 2].map((group) => ({ group, writes: group === 1 ? applied : 100, reads: 0, bytes: 0 })),
 });
 const receiving = (bytes: number) => ({ ...at(0), receivedBytes: new Map([[1, bytes]]) });
-const failing = (node: number) => ({ copyErrors: [{ group: 1, node, agoMs: 0, message: 'the disk is full' }] });
+const failing = (node: number, isOwnFault = false) => ({
+  copyErrors: [{ group: 1, node, agoMs: 0, message: 'the disk is full', isOwnFault }],
+});
 const stopped = (...groups: number[]) => ({
   stopped: groups.map((group) => ({ group, forMs: 60_000, healing: 'reopening' as const })),
 });
@@ -78,6 +80,28 @@ describe('a new replica is given up', () => {
     expect(lost).toBeLessThan(400);
   });
 
+  test('later while it restores, and twice as late after each copy that was given up', () => {
+    const sweeps = new Sweeps().moving();
+    const restoring: Answers = () => ({ 4: { ...at(0), restoring: [1] } });
+    expect(sweeps.secondsUntilLost(restoring)).toBe(600);
+    sweeps.troubles.clear();
+    expect(sweeps.secondsUntilLost(restoring)).toBe(1_200);
+  });
+
+  test('if its source begins its snapshot again and again', () => {
+    const answers: Answers = (seconds) => ({ 1: { preparedBytes: new Map([[1, seconds % 50]]) }, 4: at(0) });
+    expect(new Sweeps().moving().secondsUntilLost(answers)).toBeLessThan(400);
+  });
+
+  test('without blame for its server if the errors are those of its source', () => {
+    const blamed = [true, false].map((isOwnFault) => {
+      const [sweeps, answers] = [new Sweeps().moving(), { 1: failing(4, isOwnFault), 4: at(0) }];
+      sweeps.secondsUntilLost(() => answers);
+      return [...sweeps.sweep(answers).unreliable];
+    });
+    expect(blamed).toEqual([[], [4]]);
+  });
+
   test('later if it is large, unless there are errors or its leader cannot reach it', () => {
     const lost = (leader: Partial<NodeLoad>) =>
       Object.assign(new Sweeps().moving(), { bytes: 400 * MIB }).secondsUntilLost(() => ({ 1: leader, 4: at(0) }));
@@ -88,6 +112,10 @@ describe('a new replica is given up', () => {
 describe('a new replica is not given up', () => {
   test.each<[string, Answers]>([
     ['while bytes arrive, however slowly', (seconds) => ({ 4: receiving(seconds) })],
+    [
+      'while its source writes the snapshot',
+      (seconds) => ({ 1: { preparedBytes: new Map([[1, seconds]]) }, 4: at(0) }),
+    ],
     ['while a transfer that began anew advances', (seconds) => ({ 4: receiving(seconds % 2_000) })],
     ['while it gains on its leader', (seconds) => ({ 1: at(9_000), 2: at(9_000), 3: at(9_000), 4: at(seconds) })],
     ['if its node runs a release that does not report progress', () => ({ 4: { ...at(0), receivedBytes: undefined } })],

@@ -52,12 +52,13 @@ export class ReplicaTroubles {
       ),
     );
     const own = faults.filter(({ group }) => !everywhere.has(group));
-    this.#stuck = this.copies.add(findings, nowMs);
+    this.#stuck = this.copies.add(findings, (group) => this.#faults.countOf(group), nowMs);
     const lost = this.#stuck.filter((copy) => this.#isLost(copy, state, nowMs) && !isKept(copy.group, copy.node));
     for (const { group, node } of lost) mark(stopped, group, node, 'stuck');
     this.#faults.add([...own, ...lost], nowMs);
+    const blameless = new Set([...everywhere, ...lost.flatMap((copy) => (copy.isFaultOfSource ? copy.group : []))]);
     const suspects = [...stopped].flatMap(([group, nodes]) =>
-      nodes.size > 1 || everywhere.has(group) || this.#faults.failsAnywhere(group) ? [] : [...nodes.keys()],
+      nodes.size > 1 || blameless.has(group) || this.#faults.failsAnywhere(group) ? [] : [...nodes.keys()],
     );
     return {
       stopped,

@@ -72,8 +72,8 @@ export class Observers implements Required<GroupObserver> {
     for (const observer of this.#observers) callObserver(() => observer.messageLeaves?.(group, message));
   }
 
-  snapshotSent(group: number, peer: number, error: Error | undefined): void {
-    for (const observer of this.#observers) callObserver(() => observer.snapshotSent?.(group, peer, error));
+  snapshotSent(group: number, peer: number, error: Error | undefined, isOwnFault?: boolean): void {
+    for (const observer of this.#observers) callObserver(() => observer.snapshotSent?.(group, peer, error, isOwnFault));
   }
 }
 

@@ -57,6 +57,9 @@ export interface GroupObserver {
    * durable. Optional, so that it costs nothing when unused.
    */
   messageLeaves?(group: number, message: Message): void;
-  /** A snapshot that this node sent to `peer` was accepted, or the transfer failed. */
-  snapshotSent?(group: number, peer: number, error: Error | undefined): void;
+  /**
+   * A snapshot that this node sent to `peer` was accepted, or the transfer failed.
+   * @param isOwnFault Whether this node could not take or read its snapshot
+   */
+  snapshotSent?(group: number, peer: number, error: Error | undefined, isOwnFault?: boolean): void;
 }

@@ -104,7 +104,7 @@ async function replaceOnDisk(
   const plan = planRecovery(found.group, found, stored);
   const opened = await disk.open(found.group, machine).catch((error: unknown) => {
     if (isFlotillaError(error, 'StorageFull')) throw error;
-    return disk.openEmpty(found.group, machine);
+    return disk.openForRebuild(found.group, machine, stored.size);
   });
   checkReplaceable(opened, stored);
   await disk.restore(stored, machine);

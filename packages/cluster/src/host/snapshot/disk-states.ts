@@ -85,6 +85,16 @@ export class DiskStates {
     });
   }
 
+  /**
+   * Does the same for a replica whose machine cannot open its folder, and that is to restore a snapshot of this size. The
+   * folder is removed if it would take the room for that, and for the snapshot of the next rebuild.
+   */
+  async openForRebuild(group: number, machine: DiskMachine, bytes: number): Promise<OpenedState> {
+    const usage = await this.#context.machineFolders?.usage?.().catch(() => undefined);
+    if (usage !== undefined && usage.freeBytes < 2 * bytes) this.#owned.set(group, 'checkpointed');
+    return await this.openEmpty(group, machine);
+  }
+
   /** Opens the machine of a new replica, which applies nothing until then. */
   added(group: Group): void {
     const { id, machine } = group;

@@ -28,6 +28,8 @@ interface SnapshotRequest {
 interface TransferEnd {
   readonly error: Error | undefined;
   readonly peerTerm: number;
+  /** Whether this node could not take or read its snapshot. */
+  readonly isOwnFault?: boolean;
 }
 
 /** Stores a snapshot at `index` or later, unless a usable one is there. */
@@ -135,13 +137,13 @@ export class SnapshotSender {
     if (group.state === 'running') this.#files.pruneSoon(group, group.appliedIndex);
   }
 
-  #report(group: Group, peer: number, { error, peerTerm }: TransferEnd): void {
+  #report(group: Group, peer: number, { error, peerTerm, isOwnFault }: TransferEnd): void {
     if (peerTerm > group.raw.term) {
       group.step(createMessage({ type: MessageType.HeartbeatResp, to: group.nodeId, from: peer, term: peerTerm }));
     }
     group.reportSnapshot(peer, error === undefined ? 'success' : 'failure');
     if (error !== undefined) this.#context.failed();
-    this.#context.groups.set.observers.snapshotSent(group.id, peer, error);
+    this.#context.groups.set.observers.snapshotSent(group.id, peer, error, isOwnFault);
   }
 
   /**
@@ -176,8 +178,11 @@ export class SnapshotSender {
       else retries.failed('refused');
       return { error, peerTerm: answer.term };
     } catch (error) {
-      retries.failed(this.#faultOf(request, running, error));
-      return { error: asError(error), peerTerm: 0 };
+      const fault = this.#faultOf(request, running, error);
+      retries.failed(fault);
+      // A stream that stalls may be the fault of either side.
+      const isOwnFault = fault === 'late' || (fault === 'source' && !isFlotillaError(error, 'Timeout'));
+      return { error: asError(error), peerTerm: 0, isOwnFault };
     }
   }
 

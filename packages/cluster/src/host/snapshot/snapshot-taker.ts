@@ -142,7 +142,7 @@ export class SnapshotTaker {
   async #provideFromDisk(group: Group): Promise<void> {
     let written: Promise<void> | undefined;
     const mark = await this.#disk.checkpoint(group, async (at) => {
-      written = this.#write(group, at, () => undefined);
+      written = this.#write(group, at, 'peer');
       await Promise.allSettled([written]);
     });
     // The checkpoint counts even if the snapshot has failed.
@@ -154,7 +154,7 @@ export class SnapshotTaker {
     const mark = this.#markOf(group);
     const { bytesSinceSnapshot } = group.delivery;
     try {
-      await this.#write(group, mark, () => undefined);
+      await this.#write(group, mark, 'peer');
     } catch (error) {
       // Otherwise the retries would put off the routine snapshot for ever.
       group.delivery.bytesSinceSnapshot += bytesSinceSnapshot;
@@ -196,7 +196,7 @@ export class SnapshotTaker {
     if (group.log.snapshotMark?.index === mark.index) return group.log.snapshotMark;
     this.#idle.forget(group);
     if (isOnDisk(group.machine)) mark = await this.#disk.checkpoint(group);
-    else await this.#write(group, mark, (error) => group.fail(error, 'taking a snapshot'));
+    else await this.#write(group, mark, 'own');
     await this.#recordInLog(group, mark);
     await this.#files.prune(group, mark.index);
     return mark;
@@ -208,12 +208,16 @@ export class SnapshotTaker {
     return appliedMark(group);
   }
 
-  /** Pins the state at once, and writes it. @param machineFailed Hears of an error of the state machine */
-  async #write(group: Group, mark: SnapshotMark, machineFailed: (error: unknown) => void): Promise<void> {
+  /**
+   * Pins the state at once, and writes it.
+   *
+   * @param use `own`: it frees the log, and an error of the state machine stops the group. `peer`: the replica can do without
+   * it, so it must leave room for the log
+   */
+  async #write(group: Group, mark: SnapshotMark, use: 'own' | 'peer'): Promise<void> {
     group.delivery.bytesSinceSnapshot = 0;
-    const checked = pinChecked(group.machine, machineFailed);
-    // The snapshot of a machine on disk is a further copy. Any other replaces an older one, and frees the log.
-    const pinned = isOnDisk(group.machine) ? this.#room.limited(group.id, checked) : checked;
+    const checked = pinChecked(group.machine, (error) => use === 'own' && group.fail(error, 'taking a snapshot'));
+    const pinned = use === 'peer' ? this.#room.limited(group.id, checked) : checked;
     try {
       await this.#files.write(group.id, mark, pinned, 'background', () => group.state === 'running');
     } finally {

@@ -10,6 +10,8 @@ import { TransferRoom } from './transfer-room.js';
 export interface SnapshotSizes {
   readonly stored: number;
   readonly received: number;
+  /** The part that is written of one that is being taken for a peer. */
+  readonly prepared: number;
 }
 
 /**
@@ -36,7 +38,12 @@ export class Snapshots {
   }
 
   sizesOf(group: number): SnapshotSizes {
-    return { stored: this.files.newest.get(group)?.size ?? 0, received: this.#receiver.receivedBytes(group) };
+    const written = this.files.writtenBytes(group);
+    return {
+      stored: this.files.newest.get(group)?.size ?? 0,
+      received: this.#receiver.receivedBytes(group),
+      prepared: written > 0 && this.sender.isSending(group) ? written : 0,
+    };
   }
 
   /** Aborts the transfers of a group, in both directions. */

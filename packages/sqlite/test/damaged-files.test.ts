@@ -75,6 +75,10 @@ test.for([
     "CREATE TABLE u (a); PRAGMA writable_schema = ON; DELETE FROM sqlite_schema WHERE name = 'u'",
   ],
   [
+    'a float whose words another SQLite has indexed',
+    "CREATE VIRTUAL TABLE words USING fts5(a); INSERT INTO words VALUES ('0.3'); UPDATE words_content SET c0 = 0.1 + 0.2",
+  ],
+  [
     'an index that is out of step',
     `CREATE TABLE u (a); CREATE VIRTUAL TABLE words USING fts5(a, content = u); INSERT INTO words VALUES ('one'), ('two');
      INSERT INTO words (words, rowid, a) VALUES ('delete', 1, 'other')`,

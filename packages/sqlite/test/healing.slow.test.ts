@@ -111,9 +111,13 @@ test('a member with a damaged page is rebuilt, and not from another that is dama
   expect(failedWith('GroupStopped')).toEqual([1, 2]);
 });
 
-test('if all files are damaged, the members go on with their other pages', async () => {
-  const { on, restart, fileOf, expectOnAll } = await startBank(2);
+test('if all files are damaged, the members go on with their other pages, also beside a new one without a file', async () => {
+  const { on, restart, fileOf, expectOnAll, start, members, addresses } = await startBank(2);
   await restart([1, 2], (id) => zeroPage(fileOf(id), 'invoice 1000.'));
+  await expectOnAll('SELECT a FROM t', [1]);
+  await start(3, { join: true });
+  await expect(members[0]!.node.addMember(3, addresses[2]!, { timeoutMs: 3_000 })).rejects.toThrow(FlotillaError);
+  await expectOnAll('SELECT a FROM t', [1]);
   await expect(on(1).all('SELECT * FROM invoices')).rejects.toThrow('StorageCorrupt');
   await expectOnAll('SELECT a FROM t', [1]);
 });

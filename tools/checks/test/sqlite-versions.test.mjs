@@ -91,3 +91,13 @@ test('a function that Deno lacks is refused, also while the member on Deno is aw
   expect(await run(1, "INSERT INTO t VALUES ('debit'); INSERT INTO t VALUES (pow(2, 2))")).toBe('IncompatibleVersion');
   expect(await run(1, 'INSERT INTO t VALUES (sqrt(4))')).toEqual(['2.0']);
 });
+
+test('a write is not acknowledged before the members with another SQLite have returned and tried it', async () => {
+  const { running, start, run, expectOnAll } = await newGroup();
+  await Promise.all(IDS.map((id) => start(id, id === 1 ? 'node' : 'older')));
+  await expectOnAll([]);
+  await Promise.all([2, 3].map((id) => running.get(id).end('SIGKILL')));
+  const answer = run(1, "INSERT INTO t VALUES (concat_ws(',', '', 'a'))");
+  await Promise.all([2, 3].map((id) => start(id, 'older')));
+  expect(await answer).toBe('IncompatibleVersion');
+});

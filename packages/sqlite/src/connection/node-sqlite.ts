@@ -56,3 +56,9 @@ export function damaged(path: string, reason: string, cause?: unknown): Flotilla
 export function hasExternalContent(createTable: string): boolean {
   return /^CREATE VIRTUAL TABLE[^]*\bcontent\s*=/i.test(createTable);
 }
+
+/**
+ * How FTS5 reports a part of its index that it cannot read. Its other complaints also arise when another SQLite gives a
+ * stored float other digits, and so other words.
+ */
+export const UNREADABLE_INDEX: RegExp = /fts5: corrupt/;

@@ -15,6 +15,7 @@ import {
   type NativeStatement,
   openNative,
   resultCodeOf,
+  UNREADABLE_INDEX,
 } from './node-sqlite.js';
 import { replaceFunctions, type Surroundings } from './sql-functions.js';
 
@@ -142,7 +143,11 @@ export class SqlConnection {
       return call();
     } catch (error) {
       const code = resultCodeOf(error);
-      if (code === INDEX_OUT_OF_STEP && !this.ofSchema(mayBeOutOfStep))
+      if (
+        code === INDEX_OUT_OF_STEP &&
+        UNREADABLE_INDEX.test((error as Error).message) &&
+        !this.ofSchema(mayBeOutOfStep)
+      )
         throw this.damage((error as Error).message, error);
       throw code === undefined || code === INDEX_OUT_OF_STEP || STATEMENT_ERRORS.has(code & 0xff)
         ? error

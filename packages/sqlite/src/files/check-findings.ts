@@ -1,4 +1,4 @@
-import { hasExternalContent } from '../connection/node-sqlite.js';
+import { hasExternalContent, UNREADABLE_INDEX } from '../connection/node-sqlite.js';
 
 /** The rows of `PRAGMA quick_check`, and the tables of that database. */
 export interface QuickCheck {
@@ -10,7 +10,6 @@ const PAGES_HEADING = '*** in database main ***';
 /** A migration leaves such pages if it takes a table out of the schema by hand. */
 const UNUSED_PAGE = /^Page \d+:? (?:is )?never used$/;
 const OF_INDEX = /^wrong # of entries in index|^In RTree /;
-const OF_FULL_TEXT = /^fts5: |FTS\d table /;
 
 /**
  * The first finding that shows damage. What a program can cause is left out, such as a NULL in the wrong place, or a
@@ -24,7 +23,8 @@ export function damageAmong({ findings, tables }: QuickCheck): string | undefine
         .split('\n')
         .slice(1)
         .filter((line) => !UNUSED_PAGE.test(line));
-    const isOfOwnContent = OF_FULL_TEXT.test(finding) && !external.some(({ name }) => finding.includes(name));
+    const isOfOwnContent =
+      UNREADABLE_INDEX.test(finding) && !external.some(({ name }) => finding.includes(`"${name}"`));
     return OF_INDEX.test(finding) || isOfOwnContent ? [finding] : [];
   };
   return findings.flatMap(linesOf)[0];

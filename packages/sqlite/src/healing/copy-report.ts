@@ -19,6 +19,8 @@ export interface CopyReport extends Position {
   readonly difference: Difference | undefined;
   /** The versions at which an operator has chosen it. */
   readonly choices: readonly number[];
+  /** Those at which it was found to count. */
+  readonly upheld: readonly number[];
   /** Both are for messages. */
   readonly folder: string;
   readonly runtime: string;
@@ -41,6 +43,7 @@ export const COPY_REPORT: RequestKind<number | undefined, CopyReport> = {
     isDamaged: flag,
     difference: optional(DIFFERENCE),
     choices: list(varint),
+    upheld: list(varint),
     folder: utf8(),
     runtime: utf8(),
   }),

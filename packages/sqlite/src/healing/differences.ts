@@ -109,8 +109,7 @@ export class Differences implements DifferenceRules {
     this.current = this.agreed = undefined;
     this.#agreedResults.clear();
     this.#overruled.clear();
-    this.#notes.remove('outvoted');
-    this.#notes.remove('disputed');
+    for (const kind of ['outvoted', 'disputed', 'upheld'] as const) this.#notes.remove(kind);
   }
 
   #error(message: string, reason: string): FlotillaError {

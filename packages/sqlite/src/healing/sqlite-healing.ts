@@ -9,7 +9,7 @@ import type { SqliteMachine } from '../replica/sqlite-machine.js';
 import type { OwnDifference } from './differences.js';
 import { undecided, wentOn } from './operator-messages.js';
 import { Standing } from './standing.js';
-import { Surveys } from './surveys.js';
+import { hasBetterCopy, Surveys } from './surveys.js';
 import { sourcesOfEarlierRelease, verdictAt } from './verdict.js';
 
 /** Others may be about to reach the same entry, so the operator hears of a stalemate only after this time (ms). */
@@ -80,7 +80,7 @@ export class SqliteHealing implements HealingGuide {
     try {
       if (difference !== undefined) return await this.#planAfter(difference, member, isDue);
       if (!isDue) return undefined;
-      return { sources: undefined, mayReopen: !this.#machine.isDamaged || (await areAllDamaged(member)) };
+      return { sources: undefined, mayReopen: !this.#machine.isDamaged || !(await mayGetBetterCopy(member)) };
     } catch {
       // The node stops, or its folder cannot be read. An attempt would create that anew.
       return isDue && difference === undefined ? { sources: undefined, mayReopen: true } : undefined;
@@ -144,9 +144,9 @@ export class SqliteHealing implements HealingGuide {
 }
 
 /** If no member has a better one, a damaged file is still of use for its other pages. */
-async function areAllDamaged({ node, surveys }: Member): Promise<boolean> {
-  const { copies } = await surveys.ask();
-  return node.members().every(({ id }) => copies.get(id)?.isDamaged === true);
+async function mayGetBetterCopy({ node, surveys }: Member): Promise<boolean> {
+  const survey = await surveys.ask();
+  return hasBetterCopy(survey) || votersOf(node).some((id) => !survey.copies.has(id));
 }
 
 function inBackground(work: Promise<void>): void {

@@ -5,7 +5,7 @@ import { delay } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { votersOf } from '../member/other-members.js';
 import type { SqliteMachine } from '../replica/sqlite-machine.js';
-import type { Survey, Surveys } from './surveys.js';
+import { hasBetterCopy, type Survey, type Surveys } from './surveys.js';
 import { deviationAt, verdictAt } from './verdict.js';
 
 /** How often a damaged replica looks whether the group can spare it (ms). */
@@ -47,25 +47,22 @@ export class Standing {
     const survey = await this.#surveys.ask();
     const { own, copies } = survey;
     for (const { version, deviation, isRunning } of copies.values()) {
-      if (!isRunning || deviation === own.deviation || version > own.version) continue;
-      // A copy gets a deviation only from a majority or an operator.
-      if (!this.#counts(version, survey) && own.deviation === 0) this.#stop(survey, version);
+      if (isRunning && deviation !== own.deviation) this.#counts(version, survey);
     }
   }
 
   /**
    * Stops a replica whose file has failed a check, so that it is rebuilt. It waits until the others are a majority without
-   * it, and goes on if their files are damaged too: they may all have got the flaw from one file.
+   * it, and until one of them has a better copy: they may all have got the flaw from one file.
    */
   async stopWhenSpared(damage: FlotillaError): Promise<void> {
     const node = this.#node;
     while (this.#machine.isDamaged && node.refusal === undefined) {
-      const { copies } = await this.#surveys.ask();
+      const survey = await this.#surveys.ask();
       const voters = votersOf(node);
-      const others = [...copies].filter(([id, { isRunning }]) => id !== node.id && isRunning);
+      const others = [...survey.copies].filter(([id, { isRunning }]) => id !== node.id && isRunning);
       const isSpared = voters.length <= 2 || 2 * others.filter(([id]) => voters.includes(id)).length > voters.length;
-      if (node.members().every(({ id }) => copies.get(id)?.isDamaged === true)) return;
-      if (isSpared && this.#machine.isDamaged) return node.fail(damage);
+      if (isSpared && hasBetterCopy(survey) && this.#machine.isDamaged) return node.fail(damage);
       await delay(systemRuntime, SPARED_POLL_MS);
     }
   }
@@ -77,7 +74,7 @@ export class Standing {
     if (deviation === undefined) return true;
     const verdict = verdictAt(version, survey.copies, votersOf(this.#node));
     if (verdict === undefined) notes.add('disputed', version);
-    else if (verdict.deviation === deviation) notes.remove('disputed', [version]);
+    else if (verdict.deviation === deviation) notes.uphold(version);
     else this.#stop(survey, version);
     return verdict?.deviation === deviation;
   }

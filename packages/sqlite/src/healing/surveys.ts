@@ -13,6 +13,13 @@ export interface Survey {
   readonly copies: Copies;
 }
 
+/** Whether another member has a copy that is not known to be damaged, and that could replace this member's. */
+export function hasBetterCopy({ own, copies }: Survey): boolean {
+  return [...copies.values()].some(
+    (copy) => copy !== own && !copy.isDamaged && copy.version >= Math.max(1, own.version),
+  );
+}
+
 /** Asks the other members about their copies, and answers them. */
 export class Surveys {
   readonly #node: GroupNode;
@@ -51,6 +58,7 @@ export class Surveys {
       isDamaged,
       difference,
       choices: notes.numbersOf('keep-copy'),
+      upheld: notes.numbersOf('upheld'),
       folder: notes.folder,
       runtime: thisRuntime().name,
     };

@@ -3,7 +3,7 @@ import type { CopyReport, Difference } from './copy-report.js';
 import { sourcesOfEarlierRelease, verdictAt } from './verdict.js';
 
 const AT = 5;
-const REST = { isDamaged: false, choices: [], folder: '', runtime: '' };
+const REST = { isDamaged: false, choices: [], upheld: [], folder: '', runtime: '' };
 
 const passed = (deviation = 0): CopyReport => ({
   ...REST,
@@ -25,6 +25,8 @@ test.for<[string, (CopyReport | undefined)[], [deviation: number, ...sources: nu
   ['two that agree overrule the author', [passed(), stopped(7), stopped(7)], [7]],
   ['one that has gone on still counts', [passed(), passed(7), stopped(7)], [7, 2]],
   ['one does not overrule one', [passed(), stopped(7), undefined], undefined],
+  ['unless it was found to count before', [{ ...passed(), upheld: [AT] }, stopped(7), undefined], [0, 1]],
+  ['or has gone on after a verdict', [stopped(0, 'unsure'), passed(7), undefined], [7, 2]],
   ['one that is behind has no vote', [passed(), stopped(7), behind], undefined],
   ['three results have no majority', [passed(), stopped(7), stopped(8)], undefined],
   ['two of five are not enough', [passed(), passed(), stopped(7), undefined, undefined], undefined],

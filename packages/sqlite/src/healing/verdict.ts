@@ -29,7 +29,8 @@ export function deviationAt(version: number, copy: CopyReport): number | undefin
  *
  * 1. the copy that an operator has chosen;
  * 2. the one that a majority has, unless all of them are unsure of it, or more members have another;
- * 3. the author's, if only replicas with another SQLite differ from it, and no voter with its SQLite has yet to tell.
+ * 3. one that was found to count before, or that has a deviation while all others have none, since only a verdict gives one;
+ * 4. the author's, if only replicas with another SQLite differ from it, and no voter with its SQLite has yet to tell.
  */
 export function verdictAt(version: number, copies: Copies, voters: readonly number[]): Verdict | undefined {
   const votes = [...copies].flatMap(([member, copy]): Vote[] => {
@@ -57,6 +58,11 @@ export function verdictAt(version: number, copies: Copies, voters: readonly numb
     const isSure = alike.some(({ kind }) => kind === undefined || kind === 'plain');
     if (isMajority && isSure && groups.every(({ length }) => length <= alike.length)) return verdictOf(alike);
   }
+  const deviating = votes.filter(({ deviation }) => deviation !== 0);
+  const earlier =
+    verdictOf(passed.filter(({ member }) => copies.get(member)?.upheld.includes(version) === true)) ??
+    (deviating.every(({ kind }) => kind === undefined) ? verdictOf(deviating) : undefined);
+  if (earlier !== undefined) return earlier;
   const runtimes = passed.map(({ member }) => copies.get(member)?.runtime);
   const cannotObject = (voter: number): boolean =>
     votes.some(({ member }) => member === voter) ||
@@ -68,7 +74,7 @@ export function verdictAt(version: number, copies: Copies, voters: readonly numb
 /**
  * The members of release 0.7 from which a replica may be rebuilt without a verdict. They give no report, but one that sends a
  * snapshot has passed the entry. If it is not the author, two copies agree, which overrule one. The author alone counts
- * as in the third rule above.
+ * as in the last rule above.
  *
  * @param earlier Those that are connected
  */

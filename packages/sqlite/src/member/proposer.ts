@@ -88,15 +88,16 @@ export class Proposer {
     const lostBeforeMs = this.#lostMs;
     this.#lostMs = 0;
     const startMs = systemRuntime.now();
-    const { entry, result } = this.withReplica((replica) => {
+    const { entry, result, others } = this.withReplica((replica) => {
       const { origin, version: base, deviation } = replica;
-      const trial = inOwnContext(() => run(replica, this.#runtimes.othersFor(replica)));
+      const known = this.#runtimes.othersFor(replica);
+      const trial = inOwnContext(() => run(replica, known));
       replica.unlockSchema();
       const head = { origin, base, deviation, member: this.#node.id, patienceMs: 0 };
-      return { entry: { ...head, change: trial.change }, result: trial.result };
+      return { entry: { ...head, change: trial.change }, result: trial.result, others: known };
     });
     const trialMs = systemRuntime.now() - startMs;
-    const refusal = await this.#rehearsals.refusalOf(entry, trialMs);
+    const refusal = await this.#rehearsals.refusalOf(entry, others.isMixed, trialMs);
     const patienceMs = Math.ceil(PATIENCE_PER_TRIAL * (systemRuntime.now() - startMs) + lostBeforeMs);
     // An entry without a change ends this member's turn.
     const change = refusal === undefined ? entry.change : NO_CHANGE;

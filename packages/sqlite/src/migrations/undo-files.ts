@@ -5,7 +5,7 @@ const UP_WORDS: ReadonlySet<string> = new Set(['up', 'upgrade', 'do']);
 /** Such as `2_b.up.sql` of golang-migrate, `002.do.b.sql` of Postgrator and `V2__b.sql` of Flyway. */
 const UP_NAME = /\.up\.sql$|^\d+\.do\.|^v\d[\d._]*__/i;
 /** Their counterparts, and `2.b.rollback.sql` of Yoyo. */
-const UNDO_NAME = /(?:^|\.)(?:down|undo|rollback)\.|^u\d[\d._]*__/i;
+const UNDO_NAME = /(?:^|\.)(?:down|undo|rollback)\.sql$|^\d+\.(?:down|undo)\.|^u\d[\d._]*__/i;
 /** These were never migrations. Release 0.7 ran all other files that undo one. */
 const DOWN_SUFFIX = /[._-]down\.sql$/i;
 const DOUBT =
@@ -52,5 +52,5 @@ function wordsOf(name: string): string[] {
 
 /** The number with which a name begins, such as `002`, `1_2` of `V1_2__b.sql`, or a date with its time. */
 function numberOf(name: string): string | undefined {
-  return /^v?(\d+(?:[._-]\d+)*)/i.exec(name)?.[1];
+  return /^v?(\d+(?:[._-]\d+)*)/i.exec(name)?.[1]?.replace(/^0+/, '');
 }

@@ -7,7 +7,10 @@ const TOOL_MARKER =
   /^(?:(?:migrate: ?|\+goose |\+migrate |rambler |!)(?<part>up|down)s?\b|\/\/ ?@undo\b|-* ?create above \/ drop below)/;
 /** Those of the npm packages `sqlite` and `node-pg-migrate`, also between ornaments. */
 const PLAIN_MARKER = /^\W*(?:migrat(?:e|ion)\W+)?(?<part>up|down)(?: migration)?\W*$/;
-const UNDO_WORD = /\b(?:down(?:grade|s)?|undo|roll ?back|revert|reverse|drop below)\b/i;
+const ANY_UNDO_WORD = /down|undo|roll ?back|revert|reverse|drop below/i;
+const UNDO_WORD = /\b(?:down(?:grade|s)?|undo|roll ?back|revert|reverse)\b/;
+/** A comment that begins like this is a marker, however long its explanation is. */
+const UNDO_LABEL = /^\W*(?:down|undo|roll ?back|revert|reverse)(?: migration| script| section)?\s*[:(-]/;
 /** A comment with more words is not a marker. One before the first statement may well be the title of a step forward. */
 const MARKER_WORDS_MAX = { first: 1, later: 6 };
 const REMOVING: ReadonlySet<string | undefined> = new Set(['drop', 'delete', 'alter', 'update', 'replace', 'with']);
@@ -27,7 +30,8 @@ interface Marker {
 
 export function upPartOf(script: string): UpPart {
   // That spares a large dump the search for comments. Liquibase keeps whole statements in its comments.
-  if (!UNDO_WORD.test(script) || /^\W*liquibase formatted sql/i.test(script)) return { sql: script, doubt: undefined };
+  if (!ANY_UNDO_WORD.test(script) || /^\W*liquibase formatted sql/i.test(script))
+    return { sql: script, doubt: undefined };
   const comments = [...commentsOf(script)];
   const ofTool = markersAmong(comments, TOOL_MARKER);
   if (ofTool.some(({ isUp }) => !isUp)) return { sql: partsOf(script, ofTool).up, doubt: undefined };
@@ -66,10 +70,12 @@ function partsOf(script: string, markers: readonly Marker[]): { readonly up: str
 /** A comment that ends with a semicolon holds its statement itself. */
 function mayBeMarker(comment: Comment): boolean {
   const { isWithinStatement, hasStatementBefore, hasStatementAfter } = comment;
-  const text = wordsOf(comment);
+  const text = wordsOf({ ...comment, text: comment.text.replaceAll(/_|(?<=[a-z])(?=[A-Z])/g, ' ') });
   const count = (text.replaceAll(/migration|roll /g, '').match(/\w+/g) ?? []).length;
-  const isShort = count <= (hasStatementBefore ? MARKER_WORDS_MAX.later : MARKER_WORDS_MAX.first);
-  return !isWithinStatement && hasStatementAfter && isShort && UNDO_WORD.test(text) && !text.endsWith(';');
+  const isMarker = hasStatementBefore
+    ? count <= MARKER_WORDS_MAX.later || UNDO_LABEL.test(text)
+    : count <= MARKER_WORDS_MAX.first;
+  return !isWithinStatement && hasStatementAfter && isMarker && UNDO_WORD.test(text) && !text.endsWith(';');
 }
 
 function removes(script: string): boolean {

@@ -53,6 +53,7 @@ test('an entry with texts, and the requests between members, keep their bytes', 
     isDamaged: true,
     difference,
     choices: [5],
+    upheld: [3],
     folder: 'f',
     runtime: 'r',
   };
@@ -65,7 +66,7 @@ test('an entry with texts, and the requests between members, keep their bytes', 
   ]).toMatchInlineSnapshot(`
     [
       "02016f030600000002070301050108010153010001090400000001010103302e33",
-      "0400000000000101050600000001010501660172",
+      "04000000000001010506000000010105010301660172",
       "00010102017001",
       "016e03302e33010166",
     ]

@@ -49,6 +49,13 @@ export class MemberRuntimes {
     return typeof answer === 'object' ? answer : undefined;
   }
 
+  /** This member, and those that are connected and have its SQLite. Release 0.7 does not tell, and is taken to have it. */
+  alike(): number[] {
+    const { current } = othersOf(this.#node);
+    const isAlike = (id: number): boolean => !current.includes(id) || this.ofConnected(id)?.name === thisRuntime().name;
+    return this.#node.members().flatMap(({ id, connected }) => (connected && isAlike(id) ? id : []));
+  }
+
   /** What a trial on this replica must know of the other members. */
   othersFor({ database }: Replica): OtherRuntimes {
     const registered = registeredRuntimes(database.connection);

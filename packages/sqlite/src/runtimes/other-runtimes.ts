@@ -4,13 +4,15 @@ import { type SqliteRuntime, thisRuntime } from './sqlite-runtime.js';
 
 /** What a trial must know of the other members' SQLite. */
 export interface OtherRuntimes {
+  /** Whether one of them is known to differ from this member's. */
+  readonly isMixed: boolean;
   /** Whether one of them writes floats with other digits, and all of them can read `FloatText`. */
   readonly needFloatTexts: boolean;
   /** @throws {FlotillaError} IncompatibleVersion if one of them lacks one of these functions */
   checkFunctions(sql: string, names: Iterable<string>): void;
 }
 
-export const SAME_RUNTIMES: OtherRuntimes = { needFloatTexts: false, checkFunctions: () => undefined };
+export const SAME_RUNTIMES: OtherRuntimes = { isMixed: false, needFloatTexts: false, checkFunctions: () => undefined };
 
 /** @param runtimes By member; undefined if it is not known, as with release 0.7 */
 export function otherRuntimesOf(runtimes: ReadonlyMap<number, SqliteRuntime | undefined>): OtherRuntimes {
@@ -21,6 +23,7 @@ export function otherRuntimesOf(runtimes: ReadonlyMap<number, SqliteRuntime | un
   if (others.length === 0) return SAME_RUNTIMES;
   const areAllKnown = [...runtimes.values()].every((runtime) => runtime !== undefined);
   return {
+    isMixed: true,
     needFloatTexts: areAllKnown && others.some(({ runtime }) => runtime.floatText !== own.floatText),
     checkFunctions(sql, names) {
       for (const name of names) {

@@ -87,20 +87,22 @@ export class Rehearsals {
     });
   }
 
-  /** @param trialMs How long its trial took */
-  async refusalOf(entry: Entry, trialMs: number): Promise<Refusal | undefined> {
+  /**
+   * @param isMixed Whether any member is known to have another SQLite, also one that is away
+   * @param trialMs How long its trial took
+   */
+  async refusalOf(entry: Entry, isMixed: boolean, trialMs: number): Promise<Refusal | undefined> {
     const { change } = entry;
-    const peers = change.kind === 'commands' || change.kind === 'migration' ? this.#peers() : [];
-    if (peers.length === 0 || isEmpty(change)) return undefined;
+    if (!isMixed || isEmpty(change) || (change.kind !== 'commands' && change.kind !== 'migration')) return undefined;
+    const peers = this.#peers();
     const voters = votersOf(this.#node);
     const isMajority = (members: readonly number[]): boolean =>
       2 * members.filter((id) => voters.includes(id)).length > voters.length;
-    const isPeer = (id: number): boolean => peers.some(({ member }) => member === id);
-    const alike = this.#node.members().flatMap(({ id, connected }) => (connected && !isPeer(id) ? [id] : []));
+    const alike = this.#runtimes.alike();
     const asked = isMajority(alike)
       ? peers.filter((peer) => !this.#busy.has(peer.member) && !this.#hasRun(peer, change))
       : peers;
-    if (asked.length === 0) return undefined;
+    if (asked.length === 0 && isMajority(alike)) return undefined;
 
     const agreeing = (answers: readonly Answer[]): number[] => [
       ...alike,

@@ -316,8 +316,9 @@ const GOLDEN = [
       preparedBytes: new Map([[1, 6]]),
       restoring: [3],
       copyErrors: [{ group: 1, node: 2, agoMs: 7, message: 'e', isOwnFault: true }],
+      unsteady: [4],
     },
-    '0701067a6f6e653d610101f4010102030405010001060100000000000009010108010106010301010207016501',
+    '0701067a6f6e653d610101f40101020304050100010601000000000000090101080101060103010102070165010104',
   ),
   message(
     'snapshot for a rebuild',

@@ -23,6 +23,13 @@ async function alone(options: Partial<MultiRaftOptions> = {}) {
   /** Applies to the machines that are created from then on. */
   const bug: { poison?: string | undefined } = {};
   const failures: (Error | undefined)[] = [];
+  const disk = { freeBytes: 1e9, groupBytes: new Map<number, number>() };
+  const machineFolders = {
+    open: async () => '',
+    remove: async () => undefined,
+    list: async () => [],
+    usage: async () => disk,
+  };
   const start = (): Promise<MultiRaft> =>
     world.run(
       1,
@@ -30,7 +37,7 @@ async function alone(options: Partial<MultiRaftOptions> = {}) {
         new MultiRaft({
           id: 1,
           members: membersOf(1),
-          storage,
+          storage: { ...storage, machineFolders },
           transports: [transport],
           stateMachine: (group) => machines.set(group, Object.assign(new RecordingMachine(), bug)).get(group)!,
           snapshotting: { policy },
@@ -54,7 +61,7 @@ async function alone(options: Partial<MultiRaftOptions> = {}) {
     await world.virtual.advance(5_000);
     return restarted.statuses().map(({ group, stopped }) => stopped ?? machines.get(group)?.texts.length);
   };
-  return { world, node, files: world.node(1).files, machines, bug, failures, write, survivors };
+  return { world, node, files: world.node(1).files, machines, bug, failures, write, survivors, disk };
 }
 
 test.each([
@@ -106,6 +113,18 @@ test('a renewal that fails stops nothing, is reported, and is tried again', asyn
   await world.virtual.advance(PASS_MS);
   expect(failures).toEqual([expect.any(Error), undefined]);
   expect(await survivors()).toEqual([15, 3]);
+});
+
+test('a log is not written anew while that would fill the disk', async () => {
+  const { world, files, failures, write, survivors, disk } = await alone();
+  disk.freeBytes = 10;
+  damage(files, 'segment-', 540);
+  await world.virtual.advance(PASS_MS);
+  expect(failures.at(-1)).toMatchObject({ code: 'StorageFull' });
+  await write(2, 1);
+  disk.freeBytes = 1e9;
+  await world.virtual.advance(PASS_MS);
+  expect(await survivors()).toEqual([15, 4]);
 });
 
 test('a pass over whole files writes nothing, and wakes no group', async () => {

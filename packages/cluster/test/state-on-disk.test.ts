@@ -186,6 +186,15 @@ describe('a snapshot of a machine on disk', () => {
     await world.caughtUp(3);
   });
 
+  test.each([1, 3])('is stored on member %i with little room, if it is small', async (id) => {
+    const world = await Members.started(() => ({ snapshotting: { policy } }));
+    await world.leaveBehind();
+    world.disk(2).before = (step) => step === 'read' && full();
+    Object.assign(world.disk(id), { usage: async () => ({ freeBytes: 24_000, groupBytes: new Map() }) });
+    await world.start(3);
+    await world.caughtUp(3);
+  });
+
   /** Breaks a transfer to member 3 halfway, and lets the leader write further checkpoints. */
   async function interrupted(): Promise<Members> {
     const world = await Members.started();

@@ -1,3 +1,4 @@
+import { FlotillaError } from '@flotilla/errors';
 import { utf8Encode } from '@flotilla/bytes';
 import { utf8Decode } from '@flotilla/bytes/internal';
 import { describe, expect, test } from 'vitest';
@@ -79,17 +80,29 @@ describe('a replica on disk that has stopped', () => {
     expect(world.disk(3).kept).toEqual([unreadable]);
   });
 
-  test('does not keep such files if they take the room for its rebuild', async () => {
+  test.each([
+    [
+      'removes damaged files',
+      new FlotillaError('StorageCorrupt', {
+        message: 'damaged',
+        details: { path: 'state', offset: 0, reason: 'checksum' },
+      }),
+      0,
+    ],
+    ['keeps other files even', new Error('the files of another program'), 1],
+  ])('%s if they take the room for its rebuild', async (_, error, kept) => {
     const world = await Members.started();
     await world.node(3).stop();
     const disk = world.disk(3);
     // The snapshot fits, and then the disk is full.
     const freeBytes = [1e9];
     Object.assign(disk, { usage: async () => ({ freeBytes: freeBytes.pop() ?? 0, groupBytes: new Map() }) });
-    disk.before = (step) => step === 'open' && disk.folders.get(1) !== undefined && broken();
+    disk.before = (step) => {
+      if (step === 'open' && disk.folders.get(1) !== undefined) throw error;
+    };
     await world.start(3);
     await healed(world, 3);
-    expect(disk.kept).toEqual([]);
+    expect(disk.kept).toHaveLength(kept);
   });
 
   test('sets only one folder aside if its machine can never be opened', async () => {

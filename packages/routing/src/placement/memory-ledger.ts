@@ -106,7 +106,7 @@ export class MemoryLedger {
   /**
    * The fullest quota of a node that takes one more group. Leaving replicas still count, since they may leave last.
    *
-   * A snapshot is written beside the state that it replaces. If the disk would have no room for a second copy of the
+   * A snapshot is written beside the state that it replaces. If the disk would lose the room for a second copy of the
    * largest replica, the result includes that copy, and so is above the limit.
    *
    * @param copying Other groups that the node receives at the same time. A machine on disk is there twice meanwhile
@@ -115,7 +115,10 @@ export class MemoryLedger {
     const added = (quota: string): number => this.sizeOf(group, quota) - this.#held(node, group, quota);
     const use = this.#fullest(node, added);
     const together = [group, ...copying].reduce((sum, each) => sum + this.sizeOf(each, DISK_QUOTA), 0);
-    const spare = Math.max(this.#largest.get(node) ?? 0, together);
+    const largest = this.#largest.get(node) ?? 0;
+    // Keeping small groups away gives no room back to a node that lacks it already.
+    const hasRoom = shareOf(this.#fullest(node, (quota) => (quota === DISK_QUOTA ? largest : 0))) <= 1;
+    const spare = Math.max(hasRoom ? largest : 0, together);
     const peak = this.#fullest(node, (quota) => added(quota) + (quota === DISK_QUOTA ? spare : 0));
     return shareOf(peak) > 1 ? peak : use;
   }

@@ -90,3 +90,23 @@ test('a disk has room for a second copy of all replicas that it receives at the 
   expect(planned(groups, {}, fields)).toEqual(['repair 1 3>4', 'repair 2 3>4']);
   expect(planned({ ...groups, 1: [[1, 2, 4]], 2: [[1, 2, 4]] }, {}, fields)).toEqual(['repair 3 3>4']);
 });
+
+test('a disk that has no room for a second copy of its largest replica still takes small ones', () => {
+  const replicas = new Map([
+    [1, new Map([['disk', 52]])],
+    [2, new Map([['disk', 1]])],
+  ]);
+  const memory = new Map([
+    [1, { quotas: [], replicas }],
+    [4, { quotas: [{ quota: 'disk', used: 52, limit: 100 }], replicas: new Map([...replicas].slice(0, 1)) }],
+  ]);
+  const fields = { memory, dead: new Set([3, 5]) };
+  expect(planned({ 1: [[1, 2, 4]], 2: [[1, 2, 3]] }, {}, fields)).toEqual(['repair 2 3>4']);
+});
+
+test('a voter that comes and goes stays if it is the only one of its zone, and one that is gone does not', () => {
+  const labels = new Map(['a', 'b', 'c', 'a', 'b'].map((zone, at) => [at + 1, [`zone=${zone}`]]));
+  const fields = { labels, dead: new Set([3]) };
+  expect(planned({ 1: [[1, 2, 3]] }, {}, { ...fields, reachable: new Set([1, 2, 3, 4, 5]) })).toEqual([]);
+  expect(planned({ 1: [[1, 2, 3]] }, {}, fields)).toEqual(['repair 1 3>4']);
+});

@@ -107,6 +107,7 @@ export class NeededMoves {
     const { group } = target;
     const trouble = input.stopped?.get(group)?.get(node);
     if (trouble === 'unusable') return this.#substitute(group, node) ?? 0;
+    if (!mustBeReplaced(trouble) && this.#comesAndGoes(node)) return this.#steadierNode(group, node);
     if (mustBeReplaced(trouble) || input.dead.has(node)) return this.#substitute(group, node);
     if (rule.votes(group, node)) return undefined;
     const isFull = group !== METADATA_GROUP && shareOf(rule.memory.atRest(node)) > FILL.critical;
@@ -114,6 +115,18 @@ export class NeededMoves {
     // A voter gets much time to return with its data. A node that has none yet is not worth the wait.
     if (input.absent?.has(node) !== true || isSettled(input, target)) return undefined;
     return this.#leavingVoter(group) ?? rule.bestNode(group, node);
+  }
+
+  #comesAndGoes(node: number): boolean {
+    const { dead, reachable, avoided } = this.#input;
+    return dead.has(node) && (reachable.has(node) || avoided?.has(node) === true);
+  }
+
+  /** A voter that is here most of the time is worth more than one that shares a failure domain with the others. */
+  #steadierNode(group: number, from: number): number | undefined {
+    const to = this.#substitute(group, from);
+    if (to === undefined) return undefined;
+    return this.#rule.spreadChange({ group, from, to }) <= 0 ? to : undefined;
   }
 
   /** A voter that could stay, since it only leaves for the sake of balance. */

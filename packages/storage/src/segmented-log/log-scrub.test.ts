@@ -79,6 +79,20 @@ test('a sector that cannot be read counts as damage', async () => {
   await expectWhole();
 });
 
+test('a read that fails once is no damage, and a segment that can be read again is whole', async () => {
+  const { files, engine, scrubber, damages, oldest } = await usedLog();
+  const refusing = { ...scrubber, rewrite: () => Promise.reject(new Error('not now')) };
+  let failures = 1;
+  files.onCall = ({ operation, path }) =>
+    operation === 'readAt' && path === oldest && failures-- > 0 ? { kind: 'fail' } : undefined;
+  await engine.scrub(refusing);
+  expect(damages).toEqual([]);
+  failures = 2;
+  await expect(engine.scrub(refusing)).rejects.toThrow();
+  await engine.scrub(refusing);
+  expect(damages).toHaveLength(1);
+});
+
 test.each([1, 3, 20])('a whole log shows no damage, with %i appends between two reads', async (count) => {
   const { engine, scrubber, damages, expectWhole, work } = await usedLog();
   let working = Promise.resolve();

@@ -28,12 +28,13 @@ export async function scrubLog(engine: ScrubbedEngine, scrubber: LogScrubber): P
   const { log, folder, isWriting } = engine;
   const { chain, supply, index, compactor } = log;
   for (const segment of segmentsOf(log)) {
-    const damage = await damageOf(segment, { log, isWriting, pace: (bytes) => scrubber.pace(bytes) });
+    const checked = { log, isWriting, pace: (bytes: number) => scrubber.pace(bytes) };
+    // Damage holds compactions back until it is renewed, so one failed read is not enough.
+    const damage = (await damageOf(segment, checked)) && (await damageOf(segment, checked));
     // The files of a closed engine cannot be read, but they are not damaged.
     engine.checkUsable();
-    if (damage === undefined) continue;
-    segment.isDamaged = true;
-    scrubber.damaged(damage);
+    segment.isDamaged = damage !== undefined;
+    if (damage !== undefined) scrubber.damaged(damage);
   }
   const hasDamage = (): boolean => segmentsOf(log).some(({ isDamaged }) => isDamaged);
   if (!hasDamage()) return;

@@ -8,10 +8,11 @@ class Observer {
   readonly world = new VirtualWorld({ seed: 1 });
   readonly runtime = this.world.createRuntime();
   readonly #away = new Set<number>();
+  readonly view = { state: fiveServers(1) };
   readonly presence = new SteadyPresence({
     runtime: this.runtime,
     config: { electionTimeoutMs: 500 },
-    view: { state: fiveServers(1) },
+    view: this.view,
     peers: { isAlive: (node) => !this.#away.has(node) },
   });
 
@@ -65,4 +66,11 @@ test('at most a minority is unsteady', async () => {
     sizes.push(observer.presence.unsteady().size);
   }
   expect(sizes).toEqual([1, 2, 0]);
+});
+
+test('outages under a cordon with an end do not count', async () => {
+  const observer = new Observer();
+  observer.view.state = { ...observer.view.state, cordonEnds: new Map([[4, 1e12]]) };
+  for (let count = 0; count < 3; count++) await observer.outage(4);
+  expect(observer.secondsUntilTrusted(4)).toBe(0);
 });

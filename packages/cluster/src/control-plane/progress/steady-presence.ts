@@ -23,7 +23,7 @@ interface Outages {
   lastMs: number;
   returnedAtMs: number;
   trustedAtMs: number;
-  /** `excused`: it is away, but this node may be the one that is cut off. */
+  /** `excused`: it is away for maintenance, or this node may be the one that is cut off. */
   state: 'here' | 'away' | 'excused';
 }
 
@@ -51,7 +51,7 @@ export class SteadyPresence {
 
   reconcile({ changes, nowMs }: Pick<Pass, 'changes' | 'nowMs'>): void {
     const { view, peers } = this.#options;
-    const { topology, routing } = view.state;
+    const { topology, routing, cordonEnds } = view.state;
     for (const change of changes) {
       if (change.kind === 'peer-alive') this.#returned(change.node, nowMs);
       if (change.kind === 'peer-dead' && topology.nodes.get(change.node)?.voter === true)
@@ -61,7 +61,7 @@ export class SteadyPresence {
     const isCutOff = 2 * voters.filter((voter) => peers.isAlive(voter)).length <= voters.length;
     for (const [node, outages] of this.#servers) {
       if (topology.nodes.get(node)?.state === 'decommissioned') this.#servers.delete(node);
-      else if (isCutOff && outages.state === 'away') outages.state = 'excused';
+      else if ((isCutOff || cordonEnds.has(node)) && outages.state === 'away') outages.state = 'excused';
     }
   }
 

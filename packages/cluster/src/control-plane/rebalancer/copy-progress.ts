@@ -9,8 +9,8 @@ import type { CopyError, NodeLoad } from './node-load.js';
 const PATIENCE_MS = 60_000;
 /** A state machine may work long without giving or taking a byte. Without an error, it gets the time for this pace. */
 const UNSEEN_BYTES_PER_MS = 4_096;
-/** A restore shows no progress at all, and has this many times the patience. */
-const RESTORE_PATIENCE = 5;
+/** A restore shows no progress at all, and a burst of writes may outrun a replica. Both get this many times the patience. */
+const BUSY_PATIENCE = 5;
 /** The patience doubles with each copy of the group that was given up, this many times at most. */
 const DOUBLINGS_MAX = 5;
 /** After this many transfers have begun anew, only one that gets further than all before it is progress. */
@@ -105,7 +105,7 @@ export class CopyProgress {
       const { copy, leader, isApplying } = sighting;
       const isFailing = noteError(copy, leader, findings.loads, nowMs);
       if (!isFailing && !isApplying && (busy.has(copy.node) || busy.has(leader.node))) copy.waitsFromMs = nowMs;
-      const unseenMs = isFailing ? 0 : unseenWorkMs(copy, findings, replicas, failuresOf(copy.group));
+      const unseenMs = isFailing ? 0 : unseenWorkMs(sighting, findings, replicas, failuresOf(copy.group));
       if (sighting.hasAdvanced || nowMs - copy.waitsFromMs < PATIENCE_MS + unseenMs) continue;
       // The source is not at fault if entries arrive, and the replica is only too slow.
       if (copy.phase === 'behind' && (isFailing || !isApplying))
@@ -221,13 +221,13 @@ function newCopy(group: number, node: number, goal: number, nowMs: number): Copy
 
 /** The time that a copy gets beside `PATIENCE_MS`. It grows, so that one which is only slow gets through in the end. */
 function unseenWorkMs(
-  { group, node }: Copy,
+  { copy: { group, node }, isApplying }: Sighting,
   { sizes }: CopyFindings,
   replicas: ReplicaReports,
   failures: number,
 ): number {
-  const isRestoring = replicas.loadOf(node)?.restoring?.includes(group) === true;
-  const firstMs = (isRestoring ? RESTORE_PATIENCE : 1) * PATIENCE_MS + (sizes.get(group) ?? 0) / UNSEEN_BYTES_PER_MS;
+  const isBusy = isApplying || replicas.loadOf(node)?.restoring?.includes(group) === true;
+  const firstMs = (isBusy ? BUSY_PATIENCE : 1) * PATIENCE_MS + (sizes.get(group) ?? 0) / UNSEEN_BYTES_PER_MS;
   return firstMs * 2 ** Math.min(failures, DOUBLINGS_MAX) - PATIENCE_MS;
 }
 

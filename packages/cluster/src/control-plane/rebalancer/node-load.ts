@@ -73,6 +73,8 @@ export interface NodeLoad {
   readonly restoring?: readonly number[] | undefined;
   /** Its recent failures to give other nodes a replica (default: none). */
   readonly copyErrors?: readonly CopyError[] | undefined;
+  /** The other nodes that it sees come and go (default: unknown). */
+  readonly unsteady?: readonly number[] | undefined;
   /** Its replicas that do not run (default: none). */
   readonly stopped?: readonly StoppedReplica[] | undefined;
   /** The median time of its latest writes to the log, in ms (default: unknown). */
@@ -106,7 +108,10 @@ const GROUP_TOTALS = struct<GroupTotals>({
 
 type Health = Pick<NodeLoad, 'disk' | 'stopped' | 'writeMs' | 'freezes' | 'cannotWrite'>;
 
-type Copies = Pick<NodeLoad, 'otherDiskBytes' | 'receivedBytes' | 'preparedBytes' | 'restoring' | 'copyErrors'>;
+type Copies = Pick<
+  NodeLoad,
+  'otherDiskBytes' | 'receivedBytes' | 'preparedBytes' | 'restoring' | 'copyErrors' | 'unsteady'
+>;
 
 const LOAD = struct<Omit<NodeLoad, 'memory' | keyof Health | keyof Copies>>({
   node: varint,
@@ -181,6 +186,7 @@ const COPIES = struct<Copies>({
     ),
     [],
   ),
+  unsteady: withDefault(list(varint), []),
 });
 
 /** Like `NODE_LOAD_WITH_HEALTH`, but the answer also says how copies of replicas advance. */

@@ -8,6 +8,8 @@ class Sweeps {
   leftAt: number | undefined;
   unsteadyFor: number | undefined;
   mayReplace = true;
+  /** The nodes that each of the others sees come and go. */
+  witnesses: number[][] = [[2]];
   readonly #troubles = new NodeTroubles({
     replaceDeadAfterMs: 10 * MINUTE_MS,
     absentAfterMs: 0,
@@ -19,7 +21,8 @@ class Sweeps {
   });
 
   isDead(minute: number, isHeard: boolean): boolean {
-    const answers = [{ node: 1, labels: [], hears: isHeard ? [2] : [], cpu: 0, groups: [] }];
+    const load = { labels: [], hears: isHeard ? [2] : [], cpu: 0, groups: [] };
+    const answers = this.witnesses.map((unsteady, at) => ({ ...load, node: 1 + 2 * at, unsteady }));
     return this.#troubles.add([1, 2], answers, () => this.mayReplace, minute * MINUTE_MS).dead.has(2);
   }
 }
@@ -48,4 +51,10 @@ test('a node that has come and gone for as long counts as dead, unless it must b
     true,
     false,
   ]);
+});
+
+test('a node does not come and go if most others see it stay', () => {
+  const isDead = (...witnesses: number[][]) =>
+    Object.assign(new Sweeps(), { unsteadyFor: 10, witnesses }).isDead(30, true);
+  expect([isDead([2], [], []), isDead([2], [2], [])]).toEqual([false, true]);
 });

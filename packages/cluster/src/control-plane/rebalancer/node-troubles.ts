@@ -72,7 +72,7 @@ export class NodeTroubles {
       else if (!this.#missedAtMs.has(node)) this.#missedAtMs.set(node, nowMs);
     }
     this.#sweptAtMs = nowMs;
-    const unsteady = [...(presence?.unsteady() ?? [])];
+    const unsteady = [...(presence?.unsteady() ?? [])].filter(([node]) => !isSteadyForMost(node, loads));
     const restless = unsteady.flatMap(([node, { forMs }]) => (forMs >= replaceAfterMs ? node : []));
     const dead = new Set([...notAfter(this.#silentSinceMs, nowMs - replaceAfterMs), ...restless].filter(mayReplace));
     const dying = notAfter(this.#silentSinceMs, nowMs - replaceAfterMs + SOON_MS).filter(mayReplace);
@@ -108,6 +108,12 @@ export class NodeTroubles {
 /** The answers of the nodes whose disks take writes. */
 export function ofWritingNodes(answers: readonly NodeLoad[]): NodeLoad[] {
   return answers.filter(({ cannotWrite }) => cannotWrite !== true);
+}
+
+/** Then it is only a link to the node that comes and goes. */
+function isSteadyForMost(node: number, loads: readonly NodeLoad[]): boolean {
+  const witnesses = loads.filter((load) => load.node !== node && load.unsteady !== undefined);
+  return 2 * witnesses.filter(({ unsteady }) => unsteady?.includes(node) === false).length > witnesses.length;
 }
 
 function notAfter(times: ReadonlyMap<number, number>, limitMs: number): number[] {

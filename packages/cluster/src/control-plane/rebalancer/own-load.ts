@@ -7,6 +7,7 @@ import { FeatureLevel, understoodLevel } from '@flotilla/wire/internal';
 import type { RaftLoop } from '../../host/raft-loop/raft-loop.js';
 import { canFork } from '../../host/split/group-splits.js';
 import type { ControlContext } from '../control/control-context.js';
+import type { SteadyPresence } from '../progress/steady-presence.js';
 import type { CopyErrors } from './copy-errors.js';
 import { KeyspaceTraffic } from './keyspace-traffic.js';
 import type { GroupTotals, NodeLoad } from './node-load.js';
@@ -41,6 +42,7 @@ export interface OwnLoadOptions extends ControlContext {
   readonly machineFolders?: MachineFolders | undefined;
   readonly data: Pick<RaftLoop, 'logStats' | 'snapshotSizesOf'>;
   readonly copyErrors: CopyErrors;
+  readonly presence: SteadyPresence;
   readonly health: () => Pick<NodeLoad, 'stopped' | 'writeMs' | 'freezes' | 'cannotWrite'>;
 }
 
@@ -77,7 +79,7 @@ export class OwnLoad {
   }
 
   read(): NodeLoad {
-    const { config, peers, groups, traffic, memory, copyErrors, health } = this.#options;
+    const { config, peers, groups, traffic, memory, copyErrors, presence, health } = this.#options;
     const { groupBytes, ...space } = this.#space();
     return {
       node: peers.nodeId,
@@ -91,6 +93,7 @@ export class OwnLoad {
       disk: this.#disk && { freeBytes: this.#disk.freeBytes, groupBytes },
       ...space,
       copyErrors: copyErrors.recent(),
+      unsteady: [...presence.unsteady().keys()],
       ...health(),
     };
   }

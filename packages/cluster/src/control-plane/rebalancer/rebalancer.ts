@@ -8,7 +8,6 @@ import { type LeaderCall, redirect, serveOnLeader } from '../control/through-lea
 import type { LeaderBalancer } from '../leaders/leader-balancer.js';
 import type { StrayRemoval } from '../members/stray-removal.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
-import type { SteadyPresence } from '../progress/steady-presence.js';
 import { KeyspaceSurvey } from './keyspace-survey.js';
 import {
   NODE_LOAD,
@@ -33,7 +32,6 @@ const FILL_STEP = 0.02;
 export interface RebalancerOptions extends OwnLoadOptions {
   readonly strays: () => Pick<StrayRemoval, 'due' | 'provisional'>;
   readonly balancer: Pick<LeaderBalancer, 'weigh' | 'pin'>;
-  readonly presence: SteadyPresence;
   /** Receives the answers of the nodes at every sweep. */
   readonly measured: (loads: readonly NodeLoad[]) => void;
   readonly rebalancerParts?: ReplaceRebalancerParts | undefined;

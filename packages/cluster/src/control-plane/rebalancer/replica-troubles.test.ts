@@ -66,13 +66,15 @@ describe('a new replica is given up', () => {
     ['if nothing arrives', () => ({ 4: at(0) })],
     ['if it is never opened', () => ({ 4: { groups: [] } })],
     ['if a transfer stands still', () => ({ 4: receiving(500) })],
-    [
-      'if it falls ever further behind',
-      (seconds) => ({ 1: at(100 + 2 * seconds), 2: at(100 + 2 * seconds), 3: at(100 + 2 * seconds), 4: at(seconds) }),
-    ],
     ['if it has caught up, and is not promoted', () => ({})],
   ])('after two minutes, %s', (_, answers) => {
     expect(new Sweeps().moving().secondsUntilLost(answers)).toBe(120);
+  });
+
+  test('after ten minutes, if it falls ever further behind', () => {
+    const ahead = (seconds: number) => at(100 + 2 * seconds);
+    const answers: Answers = (seconds) => ({ 1: ahead(seconds), 2: ahead(seconds), 3: ahead(seconds), 4: at(seconds) });
+    expect(new Sweeps().moving().secondsUntilLost(answers)).toBe(600);
   });
 
   test('if its transfer fails at the same place again and again', () => {

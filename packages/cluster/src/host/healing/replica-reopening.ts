@@ -104,6 +104,8 @@ async function replaceOnDisk(
   const plan = planRecovery(found.group, found, stored);
   const opened = await disk.open(found.group, machine).catch((error: unknown) => {
     if (isFlotillaError(error, 'StorageFull')) throw error;
+    // Files that the machine refuses for another reason may be whole, and the only copy of something.
+    if (!isFlotillaError(error, 'StorageCorrupt')) return disk.openEmpty(found.group, machine);
     return disk.openForRebuild(found.group, machine, stored.size);
   });
   checkReplaceable(opened, stored);

@@ -74,10 +74,12 @@ export class StorageScrubbing {
 
   /** Appends all that this node holds of a group, from memory. */
   async #rewrite(id: number): Promise<void> {
-    const { context, files, taker } = this.#snapshots;
+    const { context, files, taker, room } = this.#snapshots;
     const group = context.groups.set.get(id);
     // Entries that were evicted from memory exist only in the log, so a snapshot must take their place.
     if (group?.log.hasEvicted === true) await taker.provide(group, group.appliedIndex);
+    // The old records are freed only after all groups have been written anew.
+    await room.take(id, group?.log.bytes ?? 0);
     // A replica is not reopened during this turn.
     await files.exclusive.run(id, async () => {
       context.signal.throwIfAborted();

@@ -86,8 +86,8 @@ export class DiskStates {
   }
 
   /**
-   * Does the same for a replica whose machine cannot open its folder, and that is to restore a snapshot of this size. The
-   * folder is removed if it would take the room for that, and for the snapshot of the next rebuild.
+   * Does the same for a replica whose machine has found its folder damaged, and that is to restore a snapshot of this size.
+   * The folder is removed if it would take the room for that, and for the snapshot of the next rebuild.
    */
   async openForRebuild(group: number, machine: DiskMachine, bytes: number): Promise<OpenedState> {
     const usage = await this.#context.machineFolders?.usage?.().catch(() => undefined);

@@ -54,7 +54,7 @@ export class SnapshotReceiver {
     const writer = await this.#openWriter(mark, header);
     this.#received.set(header.group, writer.offset);
     try {
-      await this.#room.check(header.group, header.size - writer.offset);
+      await this.#room.check(header.group, header.size - writer.offset, header.size);
       const isComplete = await this.#fill(writer, header, pieces);
       if (!isComplete) {
         const { offset } = writer;
@@ -99,7 +99,7 @@ export class SnapshotReceiver {
         const message = `a snapshot is longer than its announced ${header.size} bytes`;
         throw malformedFrame('longer than announced', { message });
       }
-      await this.#room.take(header.group, chunk.length - held);
+      await this.#room.take(header.group, chunk.length - held, header.size);
       if (held < chunk.length) await writer.write(held === 0 ? chunk : chunk.subarray(held));
     }
     return writer.offset === header.size;

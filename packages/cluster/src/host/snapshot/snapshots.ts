@@ -21,6 +21,7 @@ export class Snapshots {
   readonly context: SnapshotContext;
   readonly files: SnapshotFiles;
   readonly disk: DiskStates;
+  readonly room: TransferRoom;
   readonly taker: SnapshotTaker;
   readonly sender: SnapshotSender;
   readonly installer: SnapshotInstaller;
@@ -31,9 +32,9 @@ export class Snapshots {
     this.files = new SnapshotFiles(context, (group) => this.sender.oldestSending(group));
     this.disk = new DiskStates(context);
     this.sender = new SnapshotSender(context, this.files, (group, index) => this.taker.provide(group, index));
-    const room = new TransferRoom(context);
-    this.taker = new SnapshotTaker(context, this.files, this.sender, this.disk, room);
-    this.#receiver = new SnapshotReceiver(context, room);
+    this.room = new TransferRoom(context);
+    this.taker = new SnapshotTaker(context, this.files, this.sender, this.disk, this.room);
+    this.#receiver = new SnapshotReceiver(context, this.room);
     this.installer = new SnapshotInstaller(context, this.files, this.#receiver, this.disk);
   }
 

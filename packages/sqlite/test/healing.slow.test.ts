@@ -144,6 +144,39 @@ test('a member whose copy is disputed sends no snapshot, also when the other mem
   await expectOnAll('SELECT a FROM t', [2]);
 });
 
+test('a disputed member says how to choose its copy when the other one has lost its file', async () => {
+  const { restart, edit, expectOnAll, choiceOf, members, start, path, failures } = await startBank(2);
+  await restart([1], (id) => edit(id, 'UPDATE t SET a = 41'));
+  const calling = members[1]!
+    .of({ timeoutMs: 5_000 })
+    .run('UPDATE t SET a = a + 1')
+    .catch(() => undefined);
+  await Promise.all([choiceOf(2), calling]);
+  await members[0]!.stop();
+  rmSync(path('1/machines'), { recursive: true });
+  failures.length = 0;
+  members[0] = await start(1);
+  writeFileSync(await choiceOf(2), '');
+  await expectOnAll('SELECT a FROM t', [2]);
+});
+
+test('a member that is behind does not outvote a copy that was chosen at a later write', async () => {
+  const { on, restart, edit, expectOnAll, choiceOf, members, start } = await startBank();
+  await on(3).all('SELECT 1');
+  await members[2]!.stop();
+  await on(2).run("UPDATE invoices SET text = 'paid'");
+  await restart([1], (id) => edit(id, 'UPDATE t SET a = 41'));
+  const calling = members[0]!
+    .of({ timeoutMs: 5_000 })
+    .run('UPDATE t SET a = a + 1')
+    .catch(() => undefined);
+  const [choice] = await Promise.all([choiceOf(2), calling]);
+  await Promise.all(members.slice(0, 2).map(({ stop }) => stop()));
+  writeFileSync(choice, '');
+  members.splice(0, 3, ...(await Promise.all([1, 2, 3].map((id) => start(id)))));
+  await expectOnAll('SELECT a FROM t', [2]);
+});
+
 test('a member that has missed how the others went on learns it before its first call', async () => {
   const { on, restart, edit } = await startBank();
   await restart([1, 2, 3], (id) =>

@@ -194,15 +194,18 @@ const DOUBTFUL = [
   { '2_b.sql': 'DELETE FROM t', 'rollback_all.sql': DOWN },
 ];
 
-test.for([...DOUBTFUL, { '2_add_drop_down.sql': 'DELETE FROM t' }])(
-  'a folder that may have an unmarked down part is refused before anything runs: %j',
-  async (files) => {
-    const { migrate, rows } = await openReplica();
-    const migrator = await migratorOf({ '1_a.sql': UP, ...files });
-    expect(() => migrate(migrator)).toThrow('InvalidConfig');
-    expect(rows('SELECT * FROM flotilla_migrations')).toEqual([]);
-  },
-);
+test.for([
+  ...DOUBTFUL,
+  { '2_add_drop_down.sql': 'DELETE FROM t' },
+  { '2_b.sql': `SELECT 1; -- migrate:down\n${DOWN}` },
+  { '2_b.sql': `SELECT 1;\n-- To roll back this migration, run the following statements\n${DOWN}` },
+  { '2_b.sql': '-- up\nALTER TABLE t ADD upvotes;\n-- down\nALTER TABLE t ADD downvotes;' },
+])('a folder that may have an unmarked down part is refused before anything runs: %j', async (files) => {
+  const { migrate, rows } = await openReplica();
+  const migrator = await migratorOf({ '1_a.sql': UP, ...files });
+  expect(() => migrate(migrator)).toThrow('InvalidConfig');
+  expect(rows('SELECT * FROM flotilla_migrations')).toEqual([]);
+});
 
 test.for([
   ...DOUBTFUL,

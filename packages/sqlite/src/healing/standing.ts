@@ -5,6 +5,7 @@ import { delay } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { votersOf } from '../member/other-members.js';
 import type { SqliteMachine } from '../replica/sqlite-machine.js';
+import { objectorIsGone } from './operator-messages.js';
 import { hasBetterCopy, type Survey, type Surveys } from './surveys.js';
 import { deviationAt, verdictAt } from './verdict.js';
 
@@ -16,6 +17,8 @@ export class Standing {
   readonly #node: GroupNode;
   readonly #machine: SqliteMachine;
   readonly #surveys: Surveys;
+  /** The disputes of which the operator has heard from this member. */
+  readonly #told = new Set<number>();
 
   constructor(node: GroupNode, machine: SqliteMachine, surveys: Surveys) {
     this.#node = node;
@@ -34,9 +37,17 @@ export class Standing {
     const reported = [...survey.copies.values()].flatMap(({ difference }) => difference?.version ?? []);
     // The member that differs may be away now.
     for (const version of new Set([...reported, ...this.#machine.notes.numbersOf('disputed')])) {
-      if (!this.#counts(version, survey))
-        throw notReady(`another copy differs from this one at write ${version}, and this one is not known to be right`);
+      if (this.#counts(version, survey)) continue;
+      // Otherwise the member that differs tells the operator.
+      if (!reported.includes(version)) this.#tellOnce(version);
+      throw notReady(`another copy differs from this one at write ${version}, and this one is not known to be right`);
     }
+  }
+
+  #tellOnce(version: number): void {
+    if (this.#told.has(version) || this.#node.refusal !== undefined) return;
+    this.#told.add(version);
+    this.#node.report(objectorIsGone(version, this.#machine.notes));
   }
 
   /**
@@ -47,7 +58,9 @@ export class Standing {
     const survey = await this.#surveys.ask();
     const { own, copies } = survey;
     for (const { version, deviation, isRunning } of copies.values()) {
-      if (isRunning && deviation !== own.deviation) this.#counts(version, survey);
+      // Nobody knows at which write a deviation began. It may be younger than that version, or come from a choice.
+      const isComparable = own.deviation === 0 || (version === own.version && own.choices.length === 0);
+      if (isRunning && isComparable && deviation !== own.deviation) this.#counts(version, survey);
     }
   }
 

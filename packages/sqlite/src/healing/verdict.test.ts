@@ -27,6 +27,7 @@ test.for<[string, (CopyReport | undefined)[], [deviation: number, ...sources: nu
   ['one does not overrule one', [passed(), stopped(7), undefined], undefined],
   ['unless it was found to count before', [{ ...passed(), upheld: [AT] }, stopped(7), undefined], [0, 1]],
   ['or has gone on after a verdict', [stopped(0, 'unsure'), passed(7), undefined], [7, 2]],
+  ['a verdict on an earlier write says nothing', [passed(7), undefined, { ...behind, deviation: 7 }], undefined],
   ['one that is behind has no vote', [passed(), stopped(7), behind], undefined],
   ['three results have no majority', [passed(), stopped(7), stopped(8)], undefined],
   ['two of five are not enough', [passed(), passed(), stopped(7), undefined, undefined], undefined],

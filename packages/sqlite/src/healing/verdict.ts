@@ -59,9 +59,11 @@ export function verdictAt(version: number, copies: Copies, voters: readonly numb
     if (isMajority && isSure && groups.every(({ length }) => length <= alike.length)) return verdictOf(alike);
   }
   const deviating = votes.filter(({ deviation }) => deviation !== 0);
+  // Without a copy that has none, the deviation may come from the verdict on an earlier write.
+  const hasGoneOn = deviating.length < votes.length && deviating.every(({ kind }) => kind === undefined);
   const earlier =
     verdictOf(passed.filter(({ member }) => copies.get(member)?.upheld.includes(version) === true)) ??
-    (deviating.every(({ kind }) => kind === undefined) ? verdictOf(deviating) : undefined);
+    (hasGoneOn ? verdictOf(deviating) : undefined);
   if (earlier !== undefined) return earlier;
   const runtimes = passed.map(({ member }) => copies.get(member)?.runtime);
   const cannotObject = (voter: number): boolean =>

@@ -10,10 +10,11 @@ const PLAIN_MARKER = /^\W*(?:migrat(?:e|ion)\W+)?(?<part>up|down)(?: migration)?
 const ANY_UNDO_WORD = /down|undo|roll ?back|revert|reverse|drop below/i;
 const UNDO_WORD = /\b(?:down(?:grade|s)?|undo|roll ?back|revert|reverse)\b/;
 /** A comment that begins like this is a marker, however long its explanation is. */
-const UNDO_LABEL = /^\W*(?:down|undo|roll ?back|revert|reverse)(?: migration| script| section)?\s*[:(-]/;
+const UNDO_LABEL =
+  /^\W*(?:down|undo|roll ?back|revert|reverse)(?: migration| script| section)?\s*[:(-]|^to (?:undo|roll ?back|revert|reverse) this\b/;
 /** A comment with more words is not a marker. One before the first statement may well be the title of a step forward. */
 const MARKER_WORDS_MAX = { first: 1, later: 6 };
-const REMOVING: ReadonlySet<string | undefined> = new Set(['drop', 'delete', 'alter', 'update', 'replace', 'with']);
+const REMOVING: ReadonlySet<string | undefined> = new Set(['drop', 'delete', 'update', 'replace', 'with']);
 
 /** The part of a script that is to run. */
 export interface UpPart {
@@ -49,7 +50,7 @@ export function upPartOf(script: string): UpPart {
 
 function markersAmong(comments: readonly Comment[], pattern: RegExp): Marker[] {
   return comments.flatMap((comment) => {
-    const match = pattern.exec(wordsOf(comment));
+    const match = comment.isTrailing ? null : pattern.exec(wordsOf(comment));
     return match === null ? [] : { comment, isUp: match.groups?.['part'] === 'up' };
   });
 }
@@ -71,6 +72,9 @@ function partsOf(script: string, markers: readonly Marker[]): { readonly up: str
 function mayBeMarker(comment: Comment): boolean {
   const { isWithinStatement, hasStatementBefore, hasStatementAfter } = comment;
   const text = wordsOf({ ...comment, text: comment.text.replaceAll(/_|(?<=[a-z])(?=[A-Z])/g, ' ') });
+  // It usually describes its own statement.
+  if (comment.isTrailing)
+    return hasStatementAfter && UNDO_WORD.test(text) && (TOOL_MARKER.test(text) || PLAIN_MARKER.test(text));
   const count = (text.replaceAll(/migration|roll /g, '').match(/\w+/g) ?? []).length;
   const isMarker = hasStatementBefore
     ? count <= MARKER_WORDS_MAX.later || UNDO_LABEL.test(text)
@@ -79,7 +83,10 @@ function mayBeMarker(comment: Comment): boolean {
 }
 
 function removes(script: string): boolean {
-  for (const statement of statementsOf(script)) if (REMOVING.has(firstToken(statement))) return true;
+  for (const statement of statementsOf(script)) {
+    const verb = firstToken(statement);
+    if (verb === 'alter' ? /\b(?:drop|rename)\b/i.test(statement) : REMOVING.has(verb)) return true;
+  }
   return false;
 }
 

@@ -47,6 +47,8 @@ export interface Comment {
   readonly start: number;
   /** Whether it is indented, or in parentheses, before the semicolon of a statement. */
   readonly isWithinStatement: boolean;
+  /** Whether it follows a semicolon on the same line. */
+  readonly isTrailing: boolean;
   readonly hasStatementBefore: boolean;
   readonly hasStatementAfter: boolean;
 }
@@ -59,12 +61,14 @@ export function* commentsOf(script: string): Generator<Comment, void, undefined>
   let depth = 0;
   for (const { 0: text, 1: token, index: start } of script.matchAll(TOKEN)) {
     const isSpace = token === undefined && text.trim() === '';
-    if (token === undefined && !isSpace && gap.includes('\n')) {
+    const isTrailing = !gap.includes('\n');
+    if (token === undefined && !isSpace && (!isTrailing || before === ';')) {
       const isWithinStatement = before !== undefined && before !== ';' && (depth > 0 || !gap.endsWith('\n'));
       yield {
         text,
         start,
         isWithinStatement,
+        isTrailing,
         hasStatementBefore: before !== undefined,
         hasStatementAfter: start < lastEnd,
       };

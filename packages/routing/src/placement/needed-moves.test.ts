@@ -52,7 +52,7 @@ test('a node that counts as dead loses its replicas and gets none, although it a
 test('such a node is the last resort for a voter that is gone, and not for one that comes and goes too', () => {
   const fields = { dead: new Set([3, 4, 5]), reachable: new Set([1, 2, 4]) };
   expect(planned({ 1: [[1, 2, 3]] }, {}, fields)).toEqual(['repair 1 3>4']);
-  expect(planned({ 1: [[1, 2, 3]] }, {}, { ...fields, avoided: new Set([3]) })).toEqual([]);
+  expect(planned({ 1: [[1, 2, 3]] }, {}, { ...fields, restless: new Set([3]) })).toEqual([]);
   expect(planned({ 1: [[1, 2, 3]] }, { 1: [[1, 2, 4]] }, fields)).toEqual([]);
 });
 
@@ -107,6 +107,6 @@ test('a disk that has no room for a second copy of its largest replica still tak
 test('a voter that comes and goes stays if it is the only one of its zone, and one that is gone does not', () => {
   const labels = new Map(['a', 'b', 'c', 'a', 'b'].map((zone, at) => [at + 1, [`zone=${zone}`]]));
   const fields = { labels, dead: new Set([3]) };
-  expect(planned({ 1: [[1, 2, 3]] }, {}, { ...fields, reachable: new Set([1, 2, 3, 4, 5]) })).toEqual([]);
-  expect(planned({ 1: [[1, 2, 3]] }, {}, fields)).toEqual(['repair 1 3>4']);
+  expect(planned({ 1: [[1, 2, 3]] }, {}, { ...fields, restless: new Set([3]) })).toEqual([]);
+  expect(planned({ 1: [[1, 2, 3]] }, {}, { ...fields, avoided: new Set([3]) })).toEqual(['repair 1 3>4']);
 });

@@ -107,7 +107,7 @@ export class NeededMoves {
     const { group } = target;
     const trouble = input.stopped?.get(group)?.get(node);
     if (trouble === 'unusable') return this.#substitute(group, node) ?? 0;
-    if (!mustBeReplaced(trouble) && this.#comesAndGoes(node)) return this.#steadierNode(group, node);
+    if (!mustBeReplaced(trouble) && input.restless?.has(node) === true) return this.#steadierNode(group, node);
     if (mustBeReplaced(trouble) || input.dead.has(node)) return this.#substitute(group, node);
     if (rule.votes(group, node)) return undefined;
     const isFull = group !== METADATA_GROUP && shareOf(rule.memory.atRest(node)) > FILL.critical;
@@ -115,11 +115,6 @@ export class NeededMoves {
     // A voter gets much time to return with its data. A node that has none yet is not worth the wait.
     if (input.absent?.has(node) !== true || isSettled(input, target)) return undefined;
     return this.#leavingVoter(group) ?? rule.bestNode(group, node);
-  }
-
-  #comesAndGoes(node: number): boolean {
-    const { dead, reachable, avoided } = this.#input;
-    return dead.has(node) && (reachable.has(node) || avoided?.has(node) === true);
   }
 
   /** A voter that is here most of the time is worth more than one that shares a failure domain with the others. */
@@ -147,8 +142,8 @@ export class NeededMoves {
 
   /** A node that comes and goes counts as dead, but it is better than one that is gone, or whose replica has failed. */
   #lastResort(group: number, lost: number): number | undefined {
-    const { topology, reachable, dead, avoided } = this.#input;
-    if (dead.has(lost) && (reachable.has(lost) || avoided?.has(lost) === true)) return undefined;
+    const { topology, reachable, dead } = this.#input;
+    if (dead.has(lost) && (reachable.has(lost) || this.#input.restless?.has(lost) === true)) return undefined;
     const restless = candidateNodes(topology, reachable).filter((node) => dead.has(node));
     return this.#rule.bestNode(group, lost, FILL.required, restless);
   }

@@ -6,6 +6,8 @@ import type { ReplicaMove } from './replica-move.js';
 export interface ReplicaPlanInput extends PlacementInput {
   /** Nodes that have been unreachable for so long that their replicas are replaced. */
   readonly dead: ReadonlySet<number>;
+  /** The dead nodes that are here most of the time. They keep a replica that no other node would spread as well. */
+  readonly restless?: ReadonlySet<number> | undefined;
   /** Nodes that have been unreachable for so long that the moves to them are planned anew (default: none). */
   readonly absent?: ReadonlySet<number> | undefined;
   /** Groups that have no leader, and so cannot change their members (default: none). */

@@ -105,6 +105,8 @@ export class CopyProgress {
       const { copy, leader, isApplying } = sighting;
       const isFailing = noteError(copy, leader, findings.loads, nowMs);
       if (!isFailing && !isApplying && (busy.has(copy.node) || busy.has(leader.node))) copy.waitsFromMs = nowMs;
+      // A source before level 8 does not report the snapshot that it is taking.
+      if (!isFailing && leader.receivedBytes === undefined && copy.received === 0) copy.waitsFromMs = nowMs;
       const unseenMs = isFailing ? 0 : unseenWorkMs(sighting, findings, replicas, failuresOf(copy.group));
       if (sighting.hasAdvanced || nowMs - copy.waitsFromMs < PATIENCE_MS + unseenMs) continue;
       // The source is not at fault if entries arrive, and the replica is only too slow.

@@ -21,9 +21,13 @@ class Sweeps {
   });
 
   isDead(minute: number, isHeard: boolean): boolean {
+    return this.at(minute, isHeard).dead.has(2);
+  }
+
+  at(minute: number, isHeard: boolean) {
     const load = { labels: [], hears: isHeard ? [2] : [], cpu: 0, groups: [] };
     const answers = this.witnesses.map((unsteady, at) => ({ ...load, node: 1 + 2 * at, unsteady }));
-    return this.#troubles.add([1, 2], answers, () => this.mayReplace, minute * MINUTE_MS).dead.has(2);
+    return this.#troubles.add([1, 2], answers, () => this.mayReplace, minute * MINUTE_MS);
   }
 }
 
@@ -57,4 +61,9 @@ test('a node does not come and go if most others see it stay', () => {
   const isDead = (...witnesses: number[][]) =>
     Object.assign(new Sweeps(), { unsteadyFor: 10, witnesses }).isDead(30, true);
   expect([isDead([2], [], []), isDead([2], [2], [])]).toEqual([false, true]);
+});
+
+test('a node that came and went, and then stays away, is no longer only restless', () => {
+  const sweeps = Object.assign(new Sweeps(), { unsteadyFor: 10 });
+  expect([30, 39, 40].map((minute) => sweeps.at(minute, false).restless.has(2))).toEqual([true, true, false]);
 });

@@ -18,6 +18,8 @@ export interface NodeTroublesOptions {
 export interface Troubles {
   /** Nodes whose replicas must be replaced. */
   readonly dead: ReadonlySet<number>;
+  /** Those of them that are dead only because they come and go. */
+  readonly restless: ReadonlySet<number>;
   /** Nodes that will soon be dead if they stay away. */
   readonly dying: ReadonlySet<number>;
   /** Nodes that no move should wait for. */
@@ -74,10 +76,14 @@ export class NodeTroubles {
     this.#sweptAtMs = nowMs;
     const unsteady = [...(presence?.unsteady() ?? [])].filter(([node]) => !isSteadyForMost(node, loads));
     const restless = unsteady.flatMap(([node, { forMs }]) => (forMs >= replaceAfterMs ? node : []));
-    const dead = new Set([...notAfter(this.#silentSinceMs, nowMs - replaceAfterMs), ...restless].filter(mayReplace));
+    const silent = notAfter(this.#silentSinceMs, nowMs - replaceAfterMs);
+    const dead = new Set([...silent, ...restless].filter(mayReplace));
     const dying = notAfter(this.#silentSinceMs, nowMs - replaceAfterMs + SOON_MS).filter(mayReplace);
     return {
       dead,
+      restless: new Set(
+        restless.filter((node) => dead.has(node) && !silent.includes(node) && !this.#unwritable.has(node)),
+      ),
       dying: new Set(dying.filter((node) => !dead.has(node))),
       absent: new Set(notAfter(this.#missedAtMs, nowMs - absentAfterMs)),
       unwritable: new Set(this.#unwritable),
@@ -110,10 +116,10 @@ export function ofWritingNodes(answers: readonly NodeLoad[]): NodeLoad[] {
   return answers.filter(({ cannotWrite }) => cannotWrite !== true);
 }
 
-/** Then it is only a link to the node that comes and goes. */
+/** Then it may be only a link to the node that comes and goes. Nodes before level 8 accuse nobody. */
 function isSteadyForMost(node: number, loads: readonly NodeLoad[]): boolean {
-  const witnesses = loads.filter((load) => load.node !== node && load.unsteady !== undefined);
-  return 2 * witnesses.filter(({ unsteady }) => unsteady?.includes(node) === false).length > witnesses.length;
+  const witnesses = loads.filter((load) => load.node !== node);
+  return 2 * witnesses.filter(({ unsteady }) => unsteady?.includes(node) !== true).length > witnesses.length;
 }
 
 function notAfter(times: ReadonlyMap<number, number>, limitMs: number): number[] {

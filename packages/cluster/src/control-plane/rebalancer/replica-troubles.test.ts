@@ -71,6 +71,11 @@ describe('a new replica is given up', () => {
     expect(new Sweeps().moving().secondsUntilLost(answers)).toBe(120);
   });
 
+  test('but not while a source of an earlier release may be taking its snapshot', () => {
+    const answers: Answers = () => ({ 1: { receivedBytes: undefined }, 4: at(0) });
+    expect(new Sweeps().moving().secondsUntilLost(answers)).toBeUndefined();
+  });
+
   test('after ten minutes, if it falls ever further behind', () => {
     const ahead = (seconds: number) => at(100 + 2 * seconds);
     const answers: Answers = (seconds) => ({ 1: ahead(seconds), 2: ahead(seconds), 3: ahead(seconds), 4: at(seconds) });

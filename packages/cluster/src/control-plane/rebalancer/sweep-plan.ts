@@ -104,6 +104,7 @@ function replicaPlanInput(findings: SweepFindings, movingMax: number): ReplicaPl
   return {
     ...inputOfLoads(state, loads),
     dead,
+    restless: findings.restless,
     absent,
     stopped,
     barred: findings.barred,

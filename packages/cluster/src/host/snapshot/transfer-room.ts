@@ -6,8 +6,8 @@ import type { SnapshotContext } from './snapshot-files.js';
 const SEGMENTS_LEFT = 2;
 /** Another engine may keep its whole log in one file. */
 const SEGMENT_BYTES_MAX = 16 * 1_048_576;
-/** A snapshot of at most this share of the free space is too small to matter to the log. */
-const SMALL_SHARE = 1 / 16;
+/** A snapshot of at most this share of the free space always fits: a voter that cannot catch up is a danger too. */
+const SMALL_SHARE = 1 / 4;
 /** A measurement visits the files of all groups, so it is used for this long, in ms. */
 const MEASURED_MS = 10_000;
 /** One that shows too little room is repeated sooner, but not at once: it would miss the writes that are in flight. */

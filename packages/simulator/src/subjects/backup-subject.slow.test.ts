@@ -5,7 +5,7 @@ import { backupSubject } from './backup-subject.js';
 test('each backup that is taken under faults while money moves is one moment, and restores to the same sum', async () => {
   const result = await simulate({
     subject: backupSubject(),
-    seeds: { from: 4, to: 4 },
+    seeds: { from: 3, to: 4 },
     mode: 'liveness',
     nodes: 3,
     faults: ['split', 'crash-in-split', 'kill', 'connection-reset', 'isolation', 'wall-clock-jump'],

@@ -6,8 +6,6 @@ import type { SnapshotContext } from './snapshot-files.js';
 const SEGMENTS_LEFT = 2;
 /** Another engine may keep its whole log in one file. */
 const SEGMENT_BYTES_MAX = 16 * 1_048_576;
-/** A snapshot of at most this share of the free space always fits: a voter that cannot catch up is a danger too. */
-const SMALL_SHARE = 1 / 4;
 /** A measurement visits the files of all groups, so it is used for this long, in ms. */
 const MEASURED_MS = 10_000;
 /** One that shows too little room is repeated sooner, but not at once: it would miss the writes that are in flight. */
@@ -43,7 +41,8 @@ export class TransferRoom {
 
   #require(group: number, bytes: number, wholeBytes: number): void {
     if (bytes <= this.#leftBytes) return;
-    if (wholeBytes <= SMALL_SHARE * this.#freeBytes) return;
+    // A snapshot that leaves as much free as it takes is not what fills the disk, and a voter that stays behind is a danger too.
+    if (bytes + wholeBytes <= this.#freeBytes) return;
     const message = `no room for a copy of group ${group}: ${bytes} more bytes would leave too little for the log`;
     throw new FlotillaError('StorageFull', { message, details: {} });
   }

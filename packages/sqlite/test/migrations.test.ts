@@ -197,6 +197,7 @@ const DOUBTFUL = [
 test.for([
   ...DOUBTFUL,
   { '2_add_drop_down.sql': 'DELETE FROM t' },
+  { '2_b.sql': `-- Rollback script\n${DOWN}` },
   { '2_b.sql': `SELECT 1; -- migrate:down\n${DOWN}` },
   { '2_b.sql': `SELECT 1;\n-- To roll back this migration, run the following statements\n${DOWN}` },
   { '2_b.sql': '-- up\nALTER TABLE t ADD upvotes;\n-- down\nALTER TABLE t ADD downvotes;' },

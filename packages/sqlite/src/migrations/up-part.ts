@@ -75,7 +75,7 @@ function mayBeMarker(comment: Comment): boolean {
   // It usually describes its own statement.
   if (comment.isTrailing)
     return hasStatementAfter && UNDO_WORD.test(text) && (TOOL_MARKER.test(text) || PLAIN_MARKER.test(text));
-  const count = (text.replaceAll(/migration|roll /g, '').match(/\w+/g) ?? []).length;
+  const count = (text.replaceAll(/migration|script|section|roll /g, '').match(/\w+/g) ?? []).length;
   const isMarker = hasStatementBefore
     ? count <= MARKER_WORDS_MAX.later || UNDO_LABEL.test(text)
     : count <= MARKER_WORDS_MAX.first;

@@ -31,7 +31,7 @@ export function rebalanceCommand(): Command {
       if (report.outcome === 'failed' || isBlocked) process.exitCode = 1;
     })
     .addCommand(logCommand())
-    .addCommand(pauseCommand('pause', 'start no more moves or splits, not even repairs; those under way go on'))
+    .addCommand(pauseCommand('pause', 'start no new moves, splits or repairs, but let running ones finish'))
     .addCommand(pauseCommand('resume', 'end the pause of moves'));
 }
 

@@ -111,7 +111,7 @@ export class ReplicaPlan {
   /**
    * Plans the move that a group needs, if any. One that moves already takes no further room.
    *
-   * @param retreats If there is no room, it takes as many of these as it needs
+   * @param retreats Moves that may be cancelled to make room. Only as many as needed are used
    */
   #serve(target: GroupPlacement, retreats: PlannedMove[] = []): void {
     const isMoving = this.moving.has(target.group);

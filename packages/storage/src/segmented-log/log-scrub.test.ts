@@ -79,7 +79,7 @@ test('a sector that cannot be read counts as damage', async () => {
   await expectWhole();
 });
 
-test('a read that fails once is no damage, and a segment that can be read again is whole', async () => {
+test('a segment counts as damaged only after two failed reads, and only until a scrub can read it', async () => {
   const { files, engine, scrubber, damages, oldest } = await usedLog();
   const refusing = { ...scrubber, rewrite: () => Promise.reject(new Error('not now')) };
   let failures = 1;

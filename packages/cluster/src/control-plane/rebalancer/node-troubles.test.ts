@@ -63,7 +63,7 @@ test('a node does not come and go if most others see it stay', () => {
   expect([isDead([2], [], []), isDead([2], [2], [])]).toEqual([false, true]);
 });
 
-test('a node that came and went, and then stays away, is no longer only restless', () => {
+test('a flapping node that stays away counts as gone', () => {
   const sweeps = Object.assign(new Sweeps(), { unsteadyFor: 10 });
   expect([30, 39, 40].map((minute) => sweeps.at(minute, false).restless.has(2))).toEqual([true, true, false]);
 });

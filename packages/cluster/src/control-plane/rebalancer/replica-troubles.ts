@@ -67,7 +67,7 @@ export class ReplicaTroubles {
     };
   }
 
-  /** Forgets what was measured before another node led group 0. Faults stay true whoever leads. */
+  /** Forgets what was measured before another node led group 0. It keeps the recorded faults. */
   clear(): void {
     this.copies.clear();
     this.#stuck = [];

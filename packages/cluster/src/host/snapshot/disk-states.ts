@@ -90,6 +90,7 @@ export class DiskStates {
    * The folder is removed if it would take the room for that, and for the snapshot of the next rebuild.
    */
   async openForRebuild(group: number, machine: DiskMachine, bytes: number): Promise<OpenedState> {
+    // If the disk cannot be measured, the folder is kept.
     const usage = await this.#context.machineFolders?.usage?.().catch(() => undefined);
     if (usage !== undefined && usage.freeBytes < 2 * bytes) this.#owned.set(group, 'checkpointed');
     return await this.openEmpty(group, machine);

@@ -73,6 +73,7 @@ export class TransferRoom {
 
   async #measure(): Promise<void> {
     const { runtime, machineFolders, logStats } = this.#context;
+    // A failed measurement must not block transfers. A write still fails if the disk is full.
     const usage = await machineFolders?.usage?.().catch(() => undefined);
     const { diskBytes, segments } = logStats();
     const segmentBytes = Math.min(SEGMENT_BYTES_MAX, diskBytes / Math.max(1, segments));

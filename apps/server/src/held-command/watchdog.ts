@@ -123,9 +123,11 @@ export class Watchdog implements AsyncDisposable {
       else this.#stopNow(cause);
     };
     const times = [Math.max(0, termInMs), Math.max(0, killInMs)] as const;
+    // Before the shell starts. On a busy computer that takes so long that the deadline would seem to have moved, and
+    // each check would start another countdown, with a SIGTERM of its own.
+    this.#killAt = Date.now() + killInMs;
     const countdown: Countdown = this.#inShell(times, onTerm) ?? this.#inThisProcess(times, onTerm);
     this.#countdown = countdown;
-    this.#killAt = Date.now() + killInMs;
     previous?.cancel();
     void countdown.ended.then(() => {
       if (this.#countdown !== countdown) return;

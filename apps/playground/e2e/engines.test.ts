@@ -1,4 +1,4 @@
-import { type BrowserTab, ENGINES } from '@flotilla/fleet';
+import { type BrowserTab, ENGINES, until } from '@flotilla/fleet';
 import { expect, test } from 'vitest';
 import { servePages } from './page-server.js';
 
@@ -10,6 +10,17 @@ async function drawLess(tab: BrowserTab): Promise<void> {
     requestAnimationFrame: (draw) => setTimeout(() => draw(performance.now()), 250),
     cancelAnimationFrame: (id) => clearTimeout(id),
   })`);
+}
+
+/** On a busy computer, elections can take all the time of a call. The page says so, and a visitor then writes again. */
+async function write(tab: BrowserTab): Promise<void> {
+  let call = 0;
+  const isDone = async (): Promise<boolean> => {
+    await tab.click('.client [type=submit]');
+    await tab.shows(`[data-testid=call-${++call}]:not(.open)`);
+    return (await tab.texts(`[data-testid=call-${call}].answered`)).length > 0;
+  };
+  await until('a write is answered', isDone, { timeoutMs: 120_000 });
 }
 
 test.for(ENGINES)(
@@ -29,7 +40,7 @@ test.for(ENGINES)(
 
     await tab.click('header .tabs [aria-pressed=false]');
     await tab.shows(STANDING, 'any one of them may fail');
-    await tab.click('.client [type=submit]');
+    await write(tab);
     await tab.shows('[data-testid=stored]', 'x = 1');
     await tab.reload();
     await drawLess(tab);

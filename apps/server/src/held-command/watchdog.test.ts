@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
+import type { CommandProcesses } from './command-processes.js';
 import { Watchdog } from './watchdog.js';
 
 test('a countdown that is slow to start is not replaced, so the command gets one SIGTERM', async () => {
@@ -20,7 +21,7 @@ test('a countdown that is slow to start is not replaced, so the command gets one
     },
     signalChild: vi.fn(),
   };
-  await using watchdog = new Watchdog(lock, 10_000, processes, false);
+  await using watchdog = new Watchdog(lock, 10_000, processes as unknown as CommandProcesses, false);
   watchdog.arm();
   await vi.advanceTimersByTimeAsync(10_000);
   expect(starts).toBe(1);

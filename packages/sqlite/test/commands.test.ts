@@ -315,6 +315,7 @@ test.for<[string, Run]>([
   ],
   ['overflows the stack', nestForEver],
   ['is asynchronous', (db) => db.transactionSync(async () => void (await insert('new')(db), insert('more')(db)))],
+  ['has rejected', (db) => db.transactionSync(async () => db.exec('DELETE FROM t; ?'))],
   [
     'has released its own savepoint',
     (db) => db.transactionSync(() => db.exec('DELETE FROM t; RELEASE flotilla_nested; ?')),
@@ -323,6 +324,17 @@ test.for<[string, Run]>([
   const { propose, apply, rows } = await openReplica("CREATE TABLE t (a); INSERT INTO t VALUES ('old')");
   apply(propose((db) => expect(() => run(db)).toThrow(Error)).data);
   expect(rows()).toEqual([{ a: 'old' }]);
+});
+
+test('a nested transaction may return a promise that is fulfilled, or a query that has not run', async () => {
+  const { command, rows } = await openReplica('CREATE TABLE t (a)');
+  // oxlint-disable-next-line unicorn/no-thenable -- A query of Drizzle is one.
+  const query = { then: () => undefined };
+  command((db) => {
+    void db.transactionSync(async () => (insert('first')(db), '<pending>'));
+    db.transactionSync(() => (insert('second')(db), query));
+  });
+  expect(rows()).toEqual([{ a: 'first' }, { a: 'second' }]);
 });
 
 test('an R-tree is updated while its rows are read', async () => {

@@ -106,6 +106,54 @@ test('a full-text index with its own content is damaged if it cannot be read', a
   expect(() => replica.rows("SELECT * FROM words('one')")).toThrow('StorageCorrupt');
 });
 
+const WORDS = "INSERT INTO s VALUES ('one'), ('two')";
+const MATCH = "SELECT * FROM s WHERE s MATCH 'one'";
+const UNREADABLE = "UPDATE s_data SET block = x'ffffffffffffffffffff' WHERE id > 10";
+
+/** Resolves to whether the damage was reported, after a query has met it. */
+async function meetsDamage(replica: TestReplica, edit: string, query: string): Promise<boolean> {
+  replica.machine.file.replica.database.connection.setWritableSchema(true);
+  replica.edit(edit);
+  await replica.machine.checkpoint(RECORD);
+  await replica.reopen();
+  expect(() => replica.rows(query)).toThrow(expect.objectContaining({ errcode: 267 }));
+  // That waits for the check.
+  await replica.reopen();
+  return replica.machine.isDamaged;
+}
+
+test.for([
+  [
+    'an R-tree',
+    'rtree(id, a, b); INSERT INTO s VALUES (1, 1, 2)',
+    "UPDATE s_node SET data = unhex('0000ffff' || substr(hex(data), 9))",
+    'SELECT * FROM s WHERE a > 0',
+  ],
+  ['an index of FTS4', `fts4(a); ${WORDS}`, "UPDATE s_segdir SET root = x'00ffffffffff'", MATCH],
+  ['an index without content', `fts5(a, content = ''); ${WORDS}`, UNREADABLE, MATCH],
+] as const)(
+  'damage that a query meets in %s is reported, and the file is not trusted',
+  async ([, table, edit, query]) => {
+    let reports = 0;
+    const replica = await openReplica(`CREATE VIRTUAL TABLE s USING ${table}`, { onDamage: () => reports++ });
+    expect([await meetsDamage(replica, edit, query), reports]).toEqual([true, 1]);
+    await expect(checkFile(replica.machine.file.path)).rejects.toThrow('StorageCorrupt');
+  },
+);
+
+test('an index that lacks its own content counts as damaged, unless the new copy lacks it too', async () => {
+  const script = `CREATE VIRTUAL TABLE s USING fts5(a); ${WORDS}`;
+  const replica = await openReplica(script);
+  expect(await meetsDamage(replica, 'DELETE FROM s_content', MATCH)).toBe(true);
+  await rebuild(replica, await openReplica(script));
+  expect(await meetsDamage(replica, 'DELETE FROM s_content', MATCH)).toBe(false);
+});
+
+test('an index that the program has let differ from its content only fails its queries', async () => {
+  const script = `CREATE TABLE u (a); INSERT INTO u VALUES ('one'); CREATE VIRTUAL TABLE s USING fts5(a, content = u); ${WORDS}`;
+  expect(await meetsDamage(await openReplica(script), 'DELETE FROM u', MATCH)).toBe(false);
+});
+
 test('the last two files that were replaced are kept, also one that cannot be opened', async () => {
   const [replica, source] = [
     await openDamaged('SQLite format 3'),

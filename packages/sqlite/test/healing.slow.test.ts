@@ -144,19 +144,19 @@ test('a member whose copy is disputed sends no snapshot, also when the other mem
   await expectOnAll('SELECT a FROM t', [2]);
 });
 
-test('a disputed member says how to choose its copy when the other one has lost its file', async () => {
-  const { restart, edit, expectOnAll, choiceOf, members, start, path, failures } = await startBank(2);
+test.for([
+  ['ran the command', 2],
+  ['objected', 1],
+] as const)('deleting the bad file ends a dispute, if the good copy is the one that %s', async ([, author]) => {
+  const { restart, edit, expectOnAll, choiceOf, members, start, path } = await startBank(2);
   await restart([1], (id) => edit(id, 'UPDATE t SET a = 41'));
-  const calling = members[1]!
-    .of({ timeoutMs: 5_000 })
+  const calling = members[author - 1]!.of({ timeoutMs: 5_000 })
     .run('UPDATE t SET a = a + 1')
     .catch(() => undefined);
   await Promise.all([choiceOf(2), calling]);
   await members[0]!.stop();
   rmSync(path('1/machines'), { recursive: true });
-  failures.length = 0;
   members[0] = await start(1);
-  writeFileSync(await choiceOf(2), '');
   await expectOnAll('SELECT a FROM t', [2]);
 });
 

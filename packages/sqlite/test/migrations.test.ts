@@ -228,6 +228,13 @@ test.for([
   expect(rows()).toEqual([{ a: 'kept' }, { a: 2 }]);
 });
 
+test('a script whose down part is empty is noted whole, as release 0.7 expects it', async () => {
+  const { migrate, rows } = await openReplica();
+  const sql = `-- migrate:up\n${UP};\n-- migrate:down\n-- There is no way back.\n`;
+  migrate([sql]);
+  expect(rows('SELECT sql FROM flotilla_migrations')).toEqual([{ sql }]);
+});
+
 test('comments and the down part may be edited after a migration has run, and its statements may not', async () => {
   const { migrate } = await openReplica();
   migrate([`${UP};\n-- Down\n${DOWN}`]);

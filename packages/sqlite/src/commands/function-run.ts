@@ -13,7 +13,7 @@ import {
 } from '../sql/parameters.js';
 import { refused } from '../sql/refusals.js';
 import { pragmaOf } from '../sql/statement-kind.js';
-import { checkSynchronous } from './synchronous.js';
+import { checkFinished } from './synchronous.js';
 import { checkWrite } from './write-checks.js';
 import type { WriteRecorder } from './write-recorder.js';
 
@@ -123,7 +123,7 @@ export class FunctionRun {
     this.#unsettled++;
     let result: Result;
     try {
-      result = checkSynchronous(work(), 'a transaction');
+      result = checkFinished(work());
     } catch (error) {
       this.#settle(`ROLLBACK TO ${NESTED}`, `RELEASE ${NESTED}`);
       throw error;

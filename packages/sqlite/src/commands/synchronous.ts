@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import { invalidArgument } from '@flotilla/errors/internal';
 
 /**
@@ -14,4 +15,16 @@ export function checkSynchronous<Result>(result: Result, what: string): Result {
     `${what} must be synchronous, and this one returned a promise, or something else with "then". ` +
       'End a query of Drizzle with all(), get(), run() or sync()',
   );
+}
+
+/**
+ * The same for a nested transaction, whose result nobody awaits. It may be a query that runs later, or the promise of an
+ * `async` function that has already returned.
+ *
+ * @throws {FlotillaError} InvalidArgument
+ */
+export function checkFinished<Result>(result: Result): Result {
+  // Only this tells the state of a promise at once.
+  const isOpen = result instanceof Promise && /^\w+ \{\s*<(?:pending|rejected)>/.test(inspect(result, { depth: 0 }));
+  return isOpen ? checkSynchronous(result, 'a transaction') : result;
 }

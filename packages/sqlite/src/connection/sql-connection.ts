@@ -60,6 +60,8 @@ export class SqlConnection {
   /** Whether this runtime reads a text only up to its first NUL character, as Deno does. */
   readonly cutsTextAtNul: boolean;
   readonly native: NativeDatabase;
+  /** Hears that a virtual table has called itself corrupt, where the program may be the cause. */
+  onIndexError: (() => void) | undefined;
   readonly #path: string;
   readonly #unchanged = openNative(':memory:');
   readonly #builtIns = new Map<string, NativeStatement>();
@@ -143,15 +145,8 @@ export class SqlConnection {
       return call();
     } catch (error) {
       const code = resultCodeOf(error);
-      if (
-        code === INDEX_OUT_OF_STEP &&
-        UNREADABLE_INDEX.test((error as Error).message) &&
-        !this.ofSchema(mayBeOutOfStep)
-      )
-        throw this.damage((error as Error).message, error);
-      throw code === undefined || code === INDEX_OUT_OF_STEP || STATEMENT_ERRORS.has(code & 0xff)
-        ? error
-        : this.#failed(error);
+      if (code === INDEX_OUT_OF_STEP) throw this.#indexError(error as Error);
+      throw code === undefined || STATEMENT_ERRORS.has(code & 0xff) ? error : this.#failed(error);
     } finally {
       this.#surroundings = THIS_COMPUTER;
     }
@@ -221,8 +216,17 @@ export class SqlConnection {
     return (statement.get(...args) as { readonly value: SqlValue }).value;
   }
 
+  #indexError(error: Error): Error {
+    if (UNREADABLE_INDEX.test(error.message) && !this.ofSchema(mayBeOutOfStep))
+      return this.damage(error.message, error);
+    this.onIndexError?.();
+    return error;
+  }
+
   #failed(cause: unknown): FlotillaError {
-    if (isDamage(cause)) return this.damage((cause as Error).message, cause);
+    // A full-text index also meets its damage when a savepoint makes it write its pending rows.
+    if (isDamage(cause) || resultCodeOf(cause) === INDEX_OUT_OF_STEP)
+      return this.damage((cause as Error).message, cause);
     return (this.failure ??= new FlotillaError('StorageFailed', {
       message: `SQLite failed on ${this.#path}: ${isError(cause) ? cause.message : shown(cause)}. Check the disk`,
       details: { operation: 'sqlite', path: this.#path },

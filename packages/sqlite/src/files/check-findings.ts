@@ -4,28 +4,43 @@ import { hasExternalContent, UNREADABLE_INDEX } from '../connection/node-sqlite.
 export interface QuickCheck {
   readonly findings: readonly string[];
   readonly tables: readonly { readonly name: string; readonly sql: string }[];
+  /** The full-text indexes whose words could not be listed. */
+  readonly unreadable: readonly string[];
 }
 
 const PAGES_HEADING = '*** in database main ***';
 /** A migration leaves such pages if it takes a table out of the schema by hand. */
 const UNUSED_PAGE = /^Page \d+:? (?:is )?never used$/;
 const OF_INDEX = /^wrong # of entries in index|^In RTree /;
+const MISMATCH = /^malformed inverted index|^fts5: checksum mismatch/;
 
 /**
  * The first finding that shows damage. What a program can cause is left out, such as a NULL in the wrong place, or a
  * full-text index that is out of step with its external content. That is the same on all replicas.
  */
-export function damageAmong({ findings, tables }: QuickCheck): string | undefined {
-  const external = tables.filter(({ sql }) => hasExternalContent(sql));
+export function damageAmong(check: QuickCheck): string | undefined {
   const linesOf = (finding: string): string[] => {
     if (finding.startsWith(PAGES_HEADING))
       return finding
         .split('\n')
         .slice(1)
         .filter((line) => !UNUSED_PAGE.test(line));
-    const isOfOwnContent =
-      UNREADABLE_INDEX.test(finding) && !external.some(({ name }) => finding.includes(`"${name}"`));
-    return OF_INDEX.test(finding) || isOfOwnContent ? [finding] : [];
+    const isUnreadable = UNREADABLE_INDEX.test(finding) && isOfOwnContent(finding, check);
+    return OF_INDEX.test(finding) || isUnreadable ? [finding] : [];
   };
-  return findings.flatMap(linesOf)[0];
+  const unreadable = check.unreadable.map((name) => `the full-text index ${name} cannot be read`);
+  return [...check.findings.flatMap(linesOf), ...unreadable][0];
+}
+
+/**
+ * The first finding of a full-text index that does not match its own content. That is no proof of damage: it also arises
+ * when another SQLite gives a stored float other digits, and so other words.
+ */
+export function mismatchAmong(check: QuickCheck): string | undefined {
+  return check.findings.find((finding) => MISMATCH.test(finding) && isOfOwnContent(finding, check));
+}
+
+function isOfOwnContent(finding: string, { tables }: QuickCheck): boolean {
+  const isNamed = (name: string): boolean => finding.includes(`"${name}"`) || finding.endsWith(` main.${name}`);
+  return !tables.some(({ name, sql }) => hasExternalContent(sql) && isNamed(name));
 }

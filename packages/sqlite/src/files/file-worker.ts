@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { damaged, isDamage } from '../connection/node-sqlite.js';
-import { damageAmong, type QuickCheck } from './check-findings.js';
+import { damageAmong, mismatchAmong, type QuickCheck } from './check-findings.js';
 
 interface Answer {
   readonly result?: unknown;
@@ -9,11 +9,17 @@ interface Answer {
   readonly errcode?: number;
 }
 
+/** What a check has found. See `damageAmong` and `mismatchAmong`. */
+export interface Findings {
+  readonly damage: string | undefined;
+  readonly mismatch: string | undefined;
+}
+
 /**
  * It is text, so that it survives bundlers. A copy reads within one transaction, and so shows one commit. A check needs
  * no true values of generated columns, so the functions that this connection lacks return NULL. If one of them cannot be
  * computed, or a collation is missing, it checks the tables one by one. Node 22 would collect a statement while its rows
- * are read, unless it is used afterwards.
+ * are read, unless it is used afterwards. Listing the words of a full-text index reads all of it, and none of its content.
  */
 const SOURCE = `
 const { parentPort } = process.getBuiltinModule('node:worker_threads');
@@ -52,7 +58,20 @@ const jobs = {
     database.exec('PRAGMA ignore_check_constraints = ON');
     const tables = database.prepare("SELECT name, quote(name) AS text, sql FROM sqlite_schema WHERE type = 'table'").all();
     if (!check(10000)) for (const { text } of tables) check(text);
-    return { findings, tables };
+    const isUnreadable = ({ text, sql }) => {
+      const [, version] = /^CREATE VIRTUAL TABLE[^]*?\\bUSING\\W+fts([345])\\b/i.exec(sql) ?? [];
+      if (version === undefined) return false;
+      const words = version === '5' ? 'fts5vocab(main, ' + text + ', row)' : 'fts4aux(main, ' + text + ')';
+      try {
+        database.exec('DROP TABLE IF EXISTS temp.flotilla_words; CREATE VIRTUAL TABLE temp.flotilla_words USING ' + words);
+        database.exec('SELECT count(*) FROM temp.flotilla_words');
+        return false;
+      } catch (error) {
+        if ((error.errcode & 0xff) !== 1 && error.errcode !== 267) throw error;
+        return error.errcode === 267;
+      }
+    };
+    return { findings, tables, unreadable: tables.filter(isUnreadable).map(({ text }) => text) };
   }),
   async copy(path, to) {
     await withDatabase(path, true, (database) => {
@@ -75,13 +94,14 @@ export class FileWorker implements AsyncDisposable {
     return (await this.#run('merge', path)) === true;
   }
 
-  /** Reads all pages of the last commit. Resolves to the first damage that SQLite finds, if there is any. */
-  async damageOf(path: string): Promise<string | undefined> {
+  /** Reads all pages of the last commit. */
+  async check(path: string): Promise<Findings> {
     try {
-      return damageAmong((await this.#run('check', path)) as QuickCheck);
+      const check = (await this.#run('check', path)) as QuickCheck;
+      return { damage: damageAmong(check), mismatch: mismatchAmong(check) };
     } catch (error) {
       if (!isDamage(error)) throw error;
-      return (error as Error).message;
+      return { damage: (error as Error).message, mismatch: undefined };
     }
   }
 
@@ -107,6 +127,6 @@ export class FileWorker implements AsyncDisposable {
 /** Checks a database before it is trusted. @param name For the message @throws {FlotillaError} StorageCorrupt */
 export async function checkFile(path: string, name: string = path): Promise<void> {
   await using worker = new FileWorker();
-  const damage = await worker.damageOf(path);
+  const { damage } = await worker.check(path);
   if (damage !== undefined) throw damaged(name, damage);
 }

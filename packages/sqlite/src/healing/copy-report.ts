@@ -16,6 +16,8 @@ export interface Difference extends Position {
 export interface CopyReport extends Position {
   readonly isRunning: boolean;
   readonly isDamaged: boolean;
+  /** Its file is gone, and its log does not reach back far enough to make another. */
+  readonly isLost: boolean;
   readonly difference: Difference | undefined;
   /** The versions at which an operator has chosen it. */
   readonly choices: readonly number[];
@@ -41,6 +43,7 @@ export const COPY_REPORT: RequestKind<number | undefined, CopyReport> = {
     ...POSITION,
     isRunning: flag,
     isDamaged: flag,
+    isLost: flag,
     difference: optional(DIFFERENCE),
     choices: list(varint),
     upheld: list(varint),

@@ -17,6 +17,7 @@ export function undecided(
     const copy = copies.get(member);
     if (copy === undefined) return `member ${member} does not answer, or runs an earlier release`;
     const deviation = deviationAt(version, copy);
+    if (copy.isLost) return `member ${member} has lost its file`;
     if (deviation === undefined) return `member ${member} has not reached that write`;
     if (!results.includes(deviation)) results.push(deviation);
     const facts = [
@@ -48,9 +49,9 @@ function differ(message: string, { folder }: CopyReport, reason: string): Flotil
   return new FlotillaError('StorageCorrupt', { message, details: { path: folder, offset: 0, reason } });
 }
 
-/** A member needs this copy, but the one that differed from it is away or has lost its file. */
+/** A member needs this copy, but the one that differed from it is away. */
 export function objectorIsGone(version: number, notes: Notes): FlotillaError {
-  const reason = `another copy had another result of write ${version}, and is away or lost`;
+  const reason = `another copy had another result of write ${version}, and is away`;
   const message =
     `this copy is sent to no other member: ${reason}. Start the members that are away. ` +
     `If this copy is right, or the only one left, create the file ${notes.pathOf('keep-copy', version)}`;

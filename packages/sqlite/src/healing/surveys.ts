@@ -1,3 +1,4 @@
+import { isFlotillaError } from '@flotilla/errors';
 import type { GroupNode } from '@flotilla/node/internal/server';
 import { othersOf } from '../member/other-members.js';
 import type { SqliteMachine } from '../replica/sqlite-machine.js';
@@ -47,7 +48,7 @@ export class Surveys {
   }
 
   #ownReport(): CopyReport {
-    const { differences, position, isDamaged, notes } = this.#machine;
+    const { differences, position, isDamaged, isEmpty, notes } = this.#machine;
     const { current: difference, agreed } = differences;
     const { version, deviation } =
       difference?.before ?? (agreed !== undefined && agreed.version >= position.version ? agreed : position);
@@ -56,6 +57,7 @@ export class Surveys {
       deviation,
       isRunning: this.#node.refusal === undefined,
       isDamaged,
+      isLost: isEmpty && difference === undefined && isFlotillaError(this.#node.refusal, 'GroupStopped'),
       difference,
       choices: notes.numbersOf('keep-copy'),
       upheld: notes.numbersOf('upheld'),

@@ -3,7 +3,7 @@ import type { CopyReport, Difference } from './copy-report.js';
 import { sourcesOfEarlierRelease, verdictAt } from './verdict.js';
 
 const AT = 5;
-const REST = { isDamaged: false, choices: [], upheld: [], folder: '', runtime: '' };
+const REST = { isDamaged: false, isLost: false, choices: [], upheld: [], folder: '', runtime: '' };
 
 const passed = (deviation = 0): CopyReport => ({
   ...REST,
@@ -18,6 +18,7 @@ const stopped = (deviation: number, kind: Difference['kind'] = 'plain'): CopyRep
   isRunning: false,
   difference: { version: AT, deviation, kind },
 });
+const lost: CopyReport = { ...passed(), version: 0, isRunning: false, isLost: true };
 const chosen = (copy: CopyReport, version = AT): CopyReport => ({ ...copy, choices: [version] });
 
 test.for<[string, (CopyReport | undefined)[], [deviation: number, ...sources: number[]] | undefined]>([
@@ -29,6 +30,11 @@ test.for<[string, (CopyReport | undefined)[], [deviation: number, ...sources: nu
   ['or has gone on after a verdict', [stopped(0, 'unsure'), passed(7), undefined], [7, 2]],
   ['a verdict on an earlier write says nothing', [passed(7), undefined, { ...behind, deviation: 7 }], undefined],
   ['one that is behind has no vote', [passed(), stopped(7), behind], undefined],
+  ['the only copy that is left counts', [passed(), lost, lost], [0, 1]],
+  ['also if it has stopped', [lost, stopped(7)], [7]],
+  ['but not if its statement has failed', [lost, stopped(7, 'unsure')], undefined],
+  ['or if a voter may have another', [passed(), lost, undefined], undefined],
+  ['a lost file decides nothing between two others', [passed(), stopped(7), lost], undefined],
   ['three results have no majority', [passed(), stopped(7), stopped(8)], undefined],
   ['two of five are not enough', [passed(), passed(), stopped(7), undefined, undefined], undefined],
   [

@@ -30,7 +30,8 @@ export function deviationAt(version: number, copy: CopyReport): number | undefin
  * 1. the copy that an operator has chosen;
  * 2. the one that a majority has, unless all of them are unsure of it, or more members have another;
  * 3. one that was found to count before, or that has a deviation while all others have none, since only a verdict gives one;
- * 4. the author's, if only replicas with another SQLite differ from it, and no voter with its SQLite has yet to tell.
+ * 4. the only one that is left, if the other voters have lost their files;
+ * 5. the author's, if only replicas with another SQLite differ from it, and no voter with its SQLite has yet to tell.
  */
 export function verdictAt(version: number, copies: Copies, voters: readonly number[]): Verdict | undefined {
   const votes = [...copies].flatMap(([member, copy]): Vote[] => {
@@ -55,8 +56,7 @@ export function verdictAt(version: number, copies: Copies, voters: readonly numb
   const groups = [...Map.groupBy(votes, ({ deviation }) => deviation).values()];
   for (const alike of groups) {
     const isMajority = 2 * alike.filter(({ member }) => voters.includes(member)).length > voters.length;
-    const isSure = alike.some(({ kind }) => kind === undefined || kind === 'plain');
-    if (isMajority && isSure && groups.every(({ length }) => length <= alike.length)) return verdictOf(alike);
+    if (isMajority && isSure(alike) && groups.every(({ length }) => length <= alike.length)) return verdictOf(alike);
   }
   const deviating = votes.filter(({ deviation }) => deviation !== 0);
   // Without a copy that has none, the deviation may come from the verdict on an earlier write.
@@ -65,12 +65,18 @@ export function verdictAt(version: number, copies: Copies, voters: readonly numb
     verdictOf(passed.filter(({ member }) => copies.get(member)?.upheld.includes(version) === true)) ??
     (hasGoneOn ? verdictOf(deviating) : undefined);
   if (earlier !== undefined) return earlier;
+  const hasNoMoreToTell = (voter: number): boolean =>
+    votes.some(({ member }) => member === voter) || copies.get(voter)?.isLost === true;
+  if (groups.length === 1 && isSure(votes) && voters.every(hasNoMoreToTell)) return verdictOf(votes);
   const runtimes = passed.map(({ member }) => copies.get(member)?.runtime);
   const cannotObject = (voter: number): boolean =>
-    votes.some(({ member }) => member === voter) ||
-    (copies.has(voter) && !runtimes.includes(copies.get(voter)?.runtime));
+    hasNoMoreToTell(voter) || (copies.has(voter) && !runtimes.includes(copies.get(voter)?.runtime));
   const isExplained = votes.every(({ kind }) => kind === undefined || kind === 'runtime');
   return isExplained && voters.every(cannotObject) ? verdictOf(passed) : undefined;
+}
+
+function isSure(alike: readonly Vote[]): boolean {
+  return alike.some(({ kind }) => kind === undefined || kind === 'plain');
 }
 
 /**

@@ -65,7 +65,9 @@ function partsOf(script: string, markers: readonly Marker[]): { readonly up: str
   }
   parts[part].push(script.slice(from));
   // The last statement of a part may lack its semicolon.
-  return { up: parts.up.join(';\n'), down: parts.down.join(';\n') };
+  const [up, down] = [parts.up.join(';\n'), parts.down.join(';\n')];
+  // A script that undoes nothing works with release 0.7, which compares all of its text with the history.
+  return { up: parts.up.length === 1 && firstToken(down) === undefined ? script : up, down };
 }
 
 /** A comment that ends with a semicolon holds its statement itself. */

@@ -51,6 +51,7 @@ test('an entry with texts, and the requests between members, keep their bytes', 
     deviation: 0,
     isRunning: false,
     isDamaged: true,
+    isLost: false,
     difference,
     choices: [5],
     upheld: [3],
@@ -66,7 +67,7 @@ test('an entry with texts, and the requests between members, keep their bytes', 
   ]).toMatchInlineSnapshot(`
     [
       "02016f030600000002070301050108010153010001090400000001010103302e33",
-      "04000000000001010506000000010105010301660172",
+      "0400000000000100010506000000010105010301660172",
       "00010102017001",
       "016e03302e33010166",
     ]

@@ -2,6 +2,7 @@ import { encode } from '@flotilla/bytes/internal';
 import type { Command, PinnedSnapshot, StateMachine } from '@flotilla/cluster';
 import { type FlotillaError, invariant, isFlotillaError } from '@flotilla/errors';
 import { DatabaseFile } from '../files/database-file.js';
+import { IndexChecks } from '../files/index-checks.js';
 import { Differences } from '../healing/differences.js';
 import { Notes } from '../healing/notes.js';
 import { formerSqliteOf } from '../runtimes/former-sqlite.js';
@@ -17,7 +18,7 @@ export interface SqliteMachineOptions {
   readonly onCheckpointDue: () => void;
   /** Rejects unless this copy may become the source of another. */
   readonly checkSource: () => Promise<void>;
-  /** Hears that the file was checked for a snapshot or a copy, and is damaged. */
+  /** Hears that the file has failed a check. */
   readonly onDamage: (error: FlotillaError) => void;
 }
 
@@ -27,7 +28,10 @@ export class SqliteMachine implements StateMachine {
   readonly differences: Differences = new Differences(this.notes);
   /** Lets the next `open` succeed with a file that it cannot use, so that `restore` keeps that file aside. */
   expectsCopy = false;
+  /** Whether the last `open` found no entry in the file, and none has come since. */
+  isEmpty = false;
   readonly #options: SqliteMachineOptions;
+  readonly #indexChecks = new IndexChecks((error) => this.#noted(error));
   #file: DatabaseFile | undefined;
   #hasMetDamage = false;
   /** The stamp of the WAL before the first entry after the last checkpoint. */
@@ -57,10 +61,13 @@ export class SqliteMachine implements StateMachine {
     this.expectsCopy = false;
     this.notes.folder = folder;
     this.#file = new DatabaseFile(folder);
+    this.isEmpty = false;
     this.#walStamp = undefined;
     try {
       const formerSqlite = await formerSqliteOf(this.#file.path, this.notes);
       await this.#file.open(expectsCopy ? undefined : this.#options.startFrom);
+      this.isEmpty = this.position.version === 0;
+      this.#watchIndexes();
       this.differences.opened(this.position, formerSqlite);
       return this.#file.replica.record;
     } catch (error) {
@@ -78,6 +85,7 @@ export class SqliteMachine implements StateMachine {
     const { onEntry, onCheckpointDue } = this.#options;
     const { file } = this;
     const { replica } = file;
+    this.isEmpty = false;
     this.#walStamp ??= file.walStamp();
     const results = commands.map(({ data }) => {
       const entry = decodeEntry(data);
@@ -124,15 +132,32 @@ export class SqliteMachine implements StateMachine {
   }
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    await this.file.replace(chunks);
+    await this.#unwatchIndexes();
+    try {
+      await this.file.replace(chunks);
+    } finally {
+      this.#watchIndexes();
+    }
     this.#walStamp = undefined;
-    this.#hasMetDamage = false;
+    this.#hasMetDamage = this.isEmpty = false;
     this.differences.forget();
   }
 
-  close(): Promise<void> {
+  async close(): Promise<void> {
+    await this.#unwatchIndexes();
     this.#hasMetDamage = this.isDamaged;
-    return this.file.close();
+    await this.file.close();
+  }
+
+  #watchIndexes(): void {
+    const { openReplica, path } = this.file;
+    if (openReplica !== undefined) openReplica.database.connection.onIndexError = () => this.#indexChecks.request(path);
+  }
+
+  #unwatchIndexes(): Promise<void> {
+    const { openReplica } = this.file;
+    if (openReplica !== undefined) openReplica.database.connection.onIndexError = undefined;
+    return this.#indexChecks.reset();
   }
 
   #noted(error: unknown): unknown {

@@ -1,9 +1,7 @@
-import { malformedFrame, unknownOperation } from '@flotilla/errors/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
 import type { NodeReport } from '@flotilla/wire';
 import {
   CORDON_MS,
-  type Field,
   FLAG,
   GROUPS_AT_MOMENT,
   ID,
@@ -15,6 +13,7 @@ import {
   text,
   TRUE_OR_ABSENT,
 } from './admin-fields.js';
+import type { Operation } from './admin-row.js';
 import type {
   AddedMemberReport,
   MemberReport,
@@ -28,32 +27,6 @@ import type {
 import type { Moment } from './moment.js';
 import { type PublicTokenKey, SUBJECT, TOKEN_KEY_NAME, type TokensReport } from './token-keys.js';
 
-/** A row of the table of admin operations. */
-export interface Operation<Args, Result, Options = object> {
-  /** Names the operation in the client's errors. */
-  readonly action: string;
-  /** The lowest role of a certificate that may call it. No token may. */
-  readonly role: 'read-only' | 'admin';
-  /** Only an operation that is `read` or `idempotent` is sent again after an attempt with an unknown outcome. */
-  readonly effect: 'read' | 'idempotent' | 'once';
-  readonly args?: Fields<Args>;
-  /** The fields that a caller passes together with `timeoutMs` and `signal`. */
-  readonly options?: Fields<Options>;
-  /** Missing if there is no result. */
-  readonly result?: Shape<Result>;
-  /** The group whose leader decides. A node that cannot reach a quorum of that group refuses with QuorumLost. */
-  readonly decidedBy?: (args: Args) => number;
-  /** It may move data, so its default timeout is long. */
-  readonly isSlow?: true;
-  /** The node that it removes from the cluster. If that node was asked, the reply may be lost. */
-  readonly removes?: (args: Args) => number;
-  /** It can lose data, so the client refuses every unknown option. */
-  readonly isDestructive?: true;
-  /** With the option `dryRun` it is a read, and has this name in errors. */
-  readonly dryRunAction?: string;
-}
-
-type Fields<T> = { readonly [Name in keyof T]-?: Field<T[Name]> };
 type Ids = readonly number[];
 
 const group0 = (): number => METADATA_GROUP;
@@ -404,49 +377,4 @@ export class AdminOperations {
     isSlow: true,
     isDestructive: true,
   };
-}
-
-const OPERATIONS = new AdminOperations();
-
-export type OperationName = keyof AdminOperations;
-
-/** The types in an operation's row. */
-export type TypesOf<Name extends OperationName> =
-  AdminOperations[Name] extends Operation<infer Args, infer Result, infer Options>
-    ? { args: Args; result: Result; options: Options }
-    : never;
-
-/** The arguments and options of an operation, as they stand in its request. */
-export type FieldsOf<Name extends OperationName> = Readonly<TypesOf<Name>['args'] & TypesOf<Name>['options']>;
-
-/** An admin request. Any node accepts it, and forwards changes to the responsible leader. */
-export type AdminRequest = { [Name in OperationName]: { readonly op: Name } & FieldsOf<Name> }[OperationName];
-
-/** A row without its types, for code that treats all operations alike. */
-export type AnyOperation = Operation<Record<string, unknown>, object, Record<string, unknown>>;
-
-export function operationOf(name: OperationName): AnyOperation {
-  return OPERATIONS[name] as AnyOperation;
-}
-
-/**
- * Takes the fields of a request's operation from an object, and checks each. Other fields are dropped.
- *
- * @throws {FlotillaError} MalformedFrame or InvalidArgument
- */
-export function readAdminRequest(value: unknown): AdminRequest {
-  if (typeof value !== 'object' || value === null) throw malformedFrame('the request must be an object');
-  const given = value as Readonly<Record<string, unknown>>;
-  const { op } = given;
-  if (typeof op !== 'string' || !Object.hasOwn(OPERATIONS, op)) {
-    // Clients recognise a server that is too old by these words.
-    throw unknownOperation(op);
-  }
-  const { args, options } = operationOf(op as OperationName);
-  const request: Record<string, unknown> = { op };
-  for (const [name, field] of Object.entries({ ...args, ...options })) {
-    const read = field.read(given[name], name);
-    if (read !== undefined) request[name] = read;
-  }
-  return request as AdminRequest;
 }

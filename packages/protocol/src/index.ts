@@ -1,4 +1,4 @@
-export type { AdminRequest } from './admin-operations.js';
+export type { AdminRequest } from './admin-request.js';
 export type {
   AddedMemberReport,
   MemberReport,

@@ -8,7 +8,7 @@ export {
   operationOf,
   readAdminRequest,
   type TypesOf,
-} from './admin-operations.js';
+} from './admin-request.js';
 export {
   encodeAnswer,
   encodeErrorAnswer,

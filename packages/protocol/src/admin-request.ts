@@ -1,0 +1,48 @@
+import { malformedFrame, unknownOperation } from '@flotilla/errors/internal';
+import type { Operation } from './admin-row.js';
+import { AdminOperations } from './admin-operations.js';
+
+const OPERATIONS = new AdminOperations();
+
+export type OperationName = keyof AdminOperations;
+
+/** The types in an operation's row. */
+export type TypesOf<Name extends OperationName> =
+  AdminOperations[Name] extends Operation<infer Args, infer Result, infer Options>
+    ? { args: Args; result: Result; options: Options }
+    : never;
+
+/** The arguments and options of an operation, as they stand in its request. */
+export type FieldsOf<Name extends OperationName> = Readonly<TypesOf<Name>['args'] & TypesOf<Name>['options']>;
+
+/** An admin request. Any node accepts it, and forwards changes to the responsible leader. */
+export type AdminRequest = { [Name in OperationName]: { readonly op: Name } & FieldsOf<Name> }[OperationName];
+
+/** A row without its types, for code that treats all operations alike. */
+export type AnyOperation = Operation<Record<string, unknown>, object, Record<string, unknown>>;
+
+export function operationOf(name: OperationName): AnyOperation {
+  return OPERATIONS[name] as AnyOperation;
+}
+
+/**
+ * Takes the fields of a request's operation from an object, and checks each. Other fields are dropped.
+ *
+ * @throws {FlotillaError} MalformedFrame or InvalidArgument
+ */
+export function readAdminRequest(value: unknown): AdminRequest {
+  if (typeof value !== 'object' || value === null) throw malformedFrame('the request must be an object');
+  const given = value as Readonly<Record<string, unknown>>;
+  const { op } = given;
+  if (typeof op !== 'string' || !Object.hasOwn(OPERATIONS, op)) {
+    // Clients recognise a server that is too old by these words.
+    throw unknownOperation(op);
+  }
+  const { args, options } = operationOf(op as OperationName);
+  const request: Record<string, unknown> = { op };
+  for (const [name, field] of Object.entries({ ...args, ...options })) {
+    const read = field.read(given[name], name);
+    if (read !== undefined) request[name] = read;
+  }
+  return request as AdminRequest;
+}

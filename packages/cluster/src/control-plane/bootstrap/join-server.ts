@@ -37,7 +37,7 @@ export interface JoinServerOptions {
   /** Forwards a join to the leader of group 0. */
   readonly forward: (join: ForwardedJoin, signal: AbortSignal) => Promise<JoinAnswer>;
   /** Whether a new server must get its replicas from the rebalancer (default false: it takes all free places). */
-  readonly needsPlanning?: () => boolean;
+  readonly needsPlanning?: () => Promise<boolean>;
   /** Takes out a server that is long dead and holds nothing. Resolves to whether there was one (default: none). */
   readonly makeRoom?: (signal: AbortSignal) => Promise<boolean>;
   /** The targets have changed, so groups must add the node. */
@@ -103,6 +103,7 @@ export class JoinServer {
   async #admit({ request, spkiPins }: ForwardedJoin, signal: AbortSignal): Promise<JoinAnswer> {
     const { view, propose, place, needsPlanning, makeRoom } = this.#options;
     const joiner = { ...request.node, spkiPins };
+    const isPlanned = joiner.voter && joiner.addresses.length > 0 && (await needsPlanning?.()) === true;
     for (;;) {
       try {
         checkNodeLimits(view.state.topology, this.#proposed, joiner);
@@ -112,10 +113,9 @@ export class JoinServer {
       }
     }
     this.#proposed.add(joiner);
-    const entry: MetadataEntry =
-      joiner.voter && joiner.addresses.length > 0 && needsPlanning?.() === true
-        ? { kind: 'admit-empty', request: joiner }
-        : { kind: 'topology', change: { kind: 'admit', request: joiner, learnerOf: request.learnerOf } };
+    const entry: MetadataEntry = isPlanned
+      ? { kind: 'admit-empty', request: joiner }
+      : { kind: 'topology', change: { kind: 'admit', request: joiner, learnerOf: request.learnerOf } };
     const { node } = await propose(entry, { signal }).finally(() => this.#proposed.delete(joiner));
     place();
     await this.#untilPlaced(node, signal);

@@ -129,16 +129,21 @@ export class Rebalancer {
    * That server's memory and labels are unknown until it is a member. Neither matters to a nearly empty cluster without
    * labels, which this node can tell if it holds the groups in question.
    */
-  plansJoins(): boolean {
-    const { level, targets, replicationFactor, movesPaused } = this.#options.metadata.state;
+  async plansJoins(): Promise<boolean> {
+    const { metadata } = this.#options;
+    // No sweep may have measured the disk yet. The targets are read afterwards, so that they are current when the join is proposed.
+    const { labels, groups, disk, stopped = [], restoring = [] } = await this.#own.measure();
+    const { level, targets, replicationFactor, movesPaused } = metadata.state;
     const free = [...targets.values()].filter(
       ({ group, voters }) => voters.length < votersMax(group, replicationFactor),
     );
     if (level < FeatureLevel.memoryReports || free.length === 0) return false;
     if (movesPaused) return true;
-    const { labels, groups, disk } = this.#own.read();
+    const isWhole = (group: number): boolean =>
+      !restoring.includes(group) && stopped.every((replica) => replica.group !== group);
     const held = new Map(groups.map(({ group, bytes }) => [group, bytes + (disk?.groupBytes.get(group) ?? 0)]));
-    const sizes = free.map(({ group }) => (group === METADATA_GROUP ? 0 : (held.get(group) ?? Infinity)));
+    const sizeOf = (group: number): number => (isWhole(group) ? held.get(group) : undefined) ?? Infinity;
+    const sizes = free.map(({ group }) => (group === METADATA_GROUP ? 0 : sizeOf(group)));
     return labels.length > 0 || sizes.reduce((sum, bytes) => sum + bytes, 0) > NEGLIGIBLE_BYTES;
   }
 

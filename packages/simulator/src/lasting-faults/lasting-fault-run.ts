@@ -12,6 +12,7 @@ import type { SimulatedCluster } from '../world/simulated-cluster.js';
 import { BrokenMachines, InjectedFailure } from './broken-machines.js';
 import type { LastingFaultKind, LastingFaultPlan } from './lasting-fault-plan.js';
 import { LastingFaults, SPLIT_BYTES } from './lasting-faults.js';
+import { RebuildSwitch } from './rebuild-switch.js';
 import { keysToProbe, type ProbedKey, unservedKeys } from './served-keys.js';
 
 /** The result of a run. */
@@ -60,11 +61,12 @@ const onlyBrokenReplicasStop = defineInvariant('groups-keep-running', ({ onRepli
  * restart: then every group must run again, and have each acknowledged command once.
  *
  * A repair does no harm: a key that is not served, with the faults or after them, must not be served either by a second
- * run in which moves and splits are paused.
+ * run without moves, splits and rebuilds.
  */
 export class LastingFaultRun {
   readonly #plan: LastingFaultPlan;
   readonly #machines = new BrokenMachines();
+  readonly #rebuilds = new RebuildSwitch();
   readonly #driver: RunDriver;
   readonly #cluster: SimulatedCluster;
   readonly #faults: LastingFaults;
@@ -102,7 +104,10 @@ export class LastingFaultRun {
         slowDiskMs: (name) => (this.#faults.slow.has(name) ? SLOW_DISK_MS : 0),
         clock: () => ({}),
       },
-      subject: { ...subject, application: { ...this.#machines.wrap(subject.application), measuresDisks: true } },
+      subject: {
+        ...subject,
+        application: { ...this.#rebuilds.wrap(this.#machines.wrap(subject.application)), measuresDisks: true },
+      },
       workload: { clients: 2, pauseMs: 1_000, keys: 0, valueBytes: 0 },
       invariants: [
         ...INVARIANTS().filter(({ name }) => name !== 'groups-keep-running'),
@@ -197,6 +202,7 @@ export class LastingFaultRun {
     await driver.run(async () => {
       await this.#start();
       await driver.settle('the pause', Promise.resolve(this.#cluster.readyNode()?.pauseMoves()), SETTLE);
+      this.#rebuilds.isOn = false;
       await this.#injectFaults();
       for (let left = faultsMs; left > 0; left -= TOUCH_MS) {
         await driver.advance(Math.min(left, TOUCH_MS));

@@ -25,9 +25,7 @@ import { type LoopErrorKind, LoopMetrics } from './loop-metrics.js';
 import { LoopTicks } from './loop-ticks.js';
 import { Outbox } from './outbox.js';
 import type { RaftLoopOptions } from './raft-loop-options.js';
-
-/** Time budget of one turn (ms). Applying has a second budget of the same length. */
-const TURN_BUDGET_MS = 2;
+import { TURN_BUDGET_MS, TurnScheduler } from './turn-scheduler.js';
 
 type LoopState = 'new' | 'starting' | 'running' | 'failed' | 'stopped';
 
@@ -53,6 +51,7 @@ export class RaftLoop implements AsyncDisposable {
   readonly #runtime: Runtime;
   readonly #epoch: EpochMark;
   readonly #ticks: LoopTicks;
+  readonly #turns: TurnScheduler;
   readonly #onFailed: ((error: FlotillaError) => void) | undefined;
   readonly #intake: FrameIntake;
   readonly #outbox: Outbox;
@@ -66,9 +65,6 @@ export class RaftLoop implements AsyncDisposable {
   #opening: Promise<unknown> | undefined;
   #state: LoopState = 'new';
   #failure: FlotillaError | undefined;
-  #scheduled = false;
-  #inTurn = false;
-  readonly #scheduledTurn = (): void => this.#takeTurn();
 
   constructor(options: RaftLoopOptions) {
     const { groups, peers, runtime } = options;
@@ -77,7 +73,16 @@ export class RaftLoop implements AsyncDisposable {
     this.#peers = peers;
     this.#runtime = runtime;
     this.#epoch = options.epoch ?? NO_EPOCH;
-    this.#ticks = new LoopTicks(this.#runtime, options.tickMs ?? DEFAULT_TICK_MS, () => this.#wake());
+    this.#ticks = new LoopTicks(this.#runtime, options.tickMs ?? DEFAULT_TICK_MS, () => this.#turns.wake());
+    this.#turns = new TurnScheduler(runtime, this.metrics, {
+      isRunning: () => this.#state === 'running',
+      turn: (startedAt) => this.#turn(startedAt),
+      threw: (error) => this.#fail(turnThrew(error)),
+      hasWork: () => this.#hasWork(),
+      armTick: () => {
+        if (groups.set.tickingCount > 0) this.#ticks.arm();
+      },
+    });
     this.#onFailed = options.onFailed;
     this.#intake = new FrameIntake({ groups: groups.set, runtime, epoch: this.#epoch, metrics: this.metrics });
     this.#writer = new LogWriter({
@@ -95,11 +100,11 @@ export class RaftLoop implements AsyncDisposable {
         options.onRoom?.(error);
       },
     });
-    this.#outbox = new Outbox(groups.set, peers, this.metrics, new DelayedSend(runtime, () => this.#wake()));
+    this.#outbox = new Outbox(groups.set, peers, this.metrics, new DelayedSend(runtime, () => this.#turns.wake()));
     this.#learners = new LearnerPromoter(groups.set, options.promotion);
     const driver: GroupDriver = {
       refusal: () => this.#refusal(),
-      wake: () => this.#wake(),
+      wake: () => this.#turns.wake(),
       proposalRefusal: () => this.#writer.noRoom,
       persistCommit: (group) => this.#appends.addCommit(group),
       added: (group) => this.#snapshots.disk.added(group),
@@ -191,7 +196,7 @@ export class RaftLoop implements AsyncDisposable {
       this.metrics.up = 1;
       this.#attachPeers();
       void new StorageScrubbing(this.#snapshots, this.#log).run();
-      this.#wake();
+      this.#turns.wake();
     } catch (error) {
       if (this.#state === 'starting') this.#state = 'stopped';
       throw error;
@@ -203,10 +208,10 @@ export class RaftLoop implements AsyncDisposable {
   #attachPeers(): void {
     this.#peers.attach({
       frames: (node, frames) => this.#received(node, frames),
-      connected: () => this.#wake(),
+      connected: () => this.#turns.wake(),
       drained: (node) => {
         this.#outbox.drained(node);
-        this.#wake();
+        this.#turns.wake();
       },
       broken: (node) => this.#broken(node),
       snapshotStream: (node, stream) => {
@@ -266,47 +271,7 @@ export class RaftLoop implements AsyncDisposable {
     this.metrics.errors[kind]++;
   }
 
-  // Scheduling
-
-  #wake(): void {
-    if (this.#state !== 'running') return;
-    this.#armTick();
-    if (this.#scheduled || this.#inTurn) return;
-    this.#scheduled = true;
-    this.#runtime.nextTurn(this.#scheduledTurn);
-  }
-
-  /** Takes the turn within the event that brings its work. One that is scheduled comes first, and so keeps its budget. */
-  #turnNow(): void {
-    if (this.#scheduled || this.#inTurn) this.#wake();
-    else this.#takeTurn();
-  }
-
-  #armTick(): void {
-    if (this.groups.set.tickingCount > 0) this.#ticks.arm();
-  }
-
-  #takeTurn(): void {
-    this.#scheduled = false;
-    if (this.#state !== 'running') return;
-    const startedAt = this.#runtime.now();
-    this.#inTurn = true;
-    try {
-      this.#turn(startedAt);
-    } catch (error) {
-      this.#fail(turnThrew(error));
-    } finally {
-      this.#inTurn = false;
-    }
-    this.metrics.iterations++;
-    this.metrics.lastIterationDurationSeconds = (this.#runtime.now() - startedAt) / 1000;
-    if (this.#hasWork()) {
-      if (this.#runtime.now() - startedAt >= TURN_BUDGET_MS) this.metrics.budgetExhausted++;
-      this.#wake();
-    } else {
-      this.#armTick();
-    }
-  }
+  // The turn
 
   #hasWork(): boolean {
     return (
@@ -317,8 +282,6 @@ export class RaftLoop implements AsyncDisposable {
       this.#ticks.isDue
     );
   }
-
-  // The turn
 
   #turn(startedAt: number): void {
     this.#collecting.takeReleases();
@@ -354,7 +317,7 @@ export class RaftLoop implements AsyncDisposable {
 
   #batchDurable(batch: AppendBatch): void {
     this.#collecting.addReleases(batch.releases);
-    if (this.#collecting.hasReleases) this.#turnNow();
+    if (this.#collecting.hasReleases) this.#turns.turnNow();
   }
 
   #drop(group: Group): Promise<void> {
@@ -363,7 +326,7 @@ export class RaftLoop implements AsyncDisposable {
     this.#appends.addRemoval(group.id, this.groups.keptVotes?.keep(group.id, group.log.hardState));
     this.#learners.forget(group);
     const durable = this.#appends.untilDurable();
-    this.#wake();
+    this.#turns.wake();
     return durable.then(() => {
       this.#appends.forget(group.id);
       return this.#snapshots.drop(group.id);
@@ -375,7 +338,7 @@ export class RaftLoop implements AsyncDisposable {
   #received(node: number, frames: readonly Uint8Array[]): void {
     if (this.#state !== 'running') return;
     this.#intake.push(node, frames);
-    this.#turnNow();
+    this.#turns.turnNow();
   }
 
   #broken(node: number): void {

@@ -47,8 +47,8 @@ async function alone(options: Partial<MultiRaftOptions> = {}) {
         }),
     );
   const node = await start();
-  const write = async (group: number, count: number): Promise<void> => {
-    for (let at = 0; at < count; at++) await world.settle(node.propose(group, utf8Encode('command')));
+  const write = async (group: number, count: number, bytes = 0): Promise<void> => {
+    for (let at = 0; at < count; at++) await world.settle(node.propose(group, utf8Encode('command'.padEnd(bytes))));
     await world.virtual.advance(5_000);
   };
   for (const group of [1, 2]) await world.settle(node.addGroup(group, [1]));
@@ -125,6 +125,55 @@ test('a log is not written anew while that would fill the disk', async () => {
   disk.freeBytes = 1e9;
   await world.virtual.advance(PASS_MS);
   expect(await survivors()).toEqual([15, 4]);
+});
+
+test('damage that a compaction meets is renewed at once, and stops nothing', async () => {
+  const { files, failures, write, survivors } = await alone();
+  damage(files, 'segment-', 540);
+  let count = 0;
+  for (; failures.length === 0 && count < 100; count++) await write(1, 1, 100_000);
+  expect(failures).toEqual([undefined]);
+  expect(await survivors()).toEqual([15 + count, 3]);
+});
+
+test('a stopped replica gives up damaged entries that are not in memory, and a peer rebuilds it later', async () => {
+  const world = new StaticCluster<MultiRaft>();
+  const machines = new Map<number, RecordingMachine>();
+  const failures: (Error | undefined)[] = [];
+  const start = (id: number): Promise<MultiRaft> =>
+    world.run(
+      id,
+      ({ runtime, storage, transport }) =>
+        new MultiRaft({
+          id,
+          members: membersOf(1, 2, 3),
+          storage,
+          transports: [transport],
+          stateMachine: () => machines.set(id, Object.assign(new RecordingMachine(), bug)).get(id)!,
+          snapshotting: { policy: { ...policy, logPercent: 1_000 } },
+          observer: { damageFound: (_, failure) => failures.push(failure), groupStopped: () => undefined },
+          runtime,
+        }),
+    );
+  const bug: { poison?: string | undefined; ballast: number } = { poison: 'bad', ballast: 100_000 };
+  const ids = [1, 2, 3];
+  const startAll = async (): Promise<MultiRaft[]> => [await start(1), await start(2), await start(3)];
+  const nodes = await startAll();
+  for (const node of nodes) await world.settle(node.addGroup(1, ids));
+  await world.virtual.advance(5_000);
+  const leader = nodes.find((node) => node.status(1).role === 'leader')!;
+  for (let at = 0; at < 55; at++) await world.settle(leader.propose(1, utf8Encode('command')));
+  await world.settle(Promise.allSettled([leader.propose(1, utf8Encode('bad'))]));
+  damage(world.node(1).files, 'segment-', 540);
+  await world.virtual.advance(PASS_MS);
+  expect(new Set(failures)).toEqual(new Set([undefined]));
+
+  bug.poison = undefined;
+  for (const id of ids) world.node(id).crash('none');
+  const [restarted] = await startAll();
+  expect(restarted!.status(1).stopped).toBeDefined();
+  await world.virtual.advance(60_000);
+  expect([restarted!.status(1).stopped, machines.get(1)!.texts.length]).toEqual([undefined, 56]);
 });
 
 test('a pass over whole files writes nothing, and wakes no group', async () => {

@@ -76,6 +76,11 @@ export interface LogEngine extends AsyncDisposable {
    * if damage is left, and the engine keeps working. Optional.
    */
   scrub?(scrubber: LogScrubber): Promise<void>;
+  /**
+   * Call it after `recover`. If the engine meets damage by itself, it then does not fail, and the listener must see to a
+   * `scrub`. Optional.
+   */
+  watchDamage?(listener: () => void): void;
   /** Statistics for monitoring. */
   stats(): LogEngineStats;
   /** Waits for appends in flight, then releases the lock. */

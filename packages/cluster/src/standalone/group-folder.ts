@@ -49,6 +49,7 @@ function recoveredLog(log: LogEngine, groups: RecoveredGroup[]): LogEngine {
     recover: () => Promise.resolve(groups.splice(0)),
     append: (batch) => log.append(batch),
     scrub: async (scrubber) => log.scrub?.(scrubber),
+    watchDamage: (listener) => log.watchDamage?.(listener),
     stats: () => log.stats(),
     close: () => log.close(),
     [Symbol.asyncDispose]: () => log.close(),

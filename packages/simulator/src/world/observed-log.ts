@@ -39,6 +39,10 @@ export class ObservedLog implements LogEngine {
     await this.#engine.scrub?.(scrubber);
   }
 
+  watchDamage(listener: () => void): void {
+    this.#engine.watchDamage?.(listener);
+  }
+
   stats(): LogEngineStats {
     return this.#engine.stats();
   }

@@ -9,6 +9,7 @@ import { BATCH_HEADER_BYTES, batchSectors, beginBatch, sealBatch } from './batch
 import { type FileLogEngineOptions, segmentBytesOf } from './file-log-options.js';
 import { groupWriteBytesMax } from './group-record.js';
 import { scrubLog } from './log-scrub.js';
+import { LogUpkeep } from './log-upkeep.js';
 import { PendingWrite } from './pending-write.js';
 import { findLog, type FoundLog } from './recovery.js';
 import { assembleLog, needsNextSegment, type OpenLog, restoreLog } from './open-log.js';
@@ -41,13 +42,12 @@ export class FileLogEngine implements LogEngine {
   readonly #queue: PendingWrite[] = [];
   readonly #spareWrites: PendingWrite[] = [];
   #log: OpenLog | undefined;
+  #upkeep: LogUpkeep | undefined;
   #lastSequence = 0;
   #failure: FlotillaError | undefined;
   #state: 'new' | 'recovering' | 'open' | 'closing' = 'new';
   #recovering: Promise<unknown> | undefined;
   #draining: Promise<void> | undefined;
-  #preparing: Promise<void> | undefined;
-  #compacting: Promise<void> | undefined;
   #closed: Promise<void> | undefined;
   #appends = 0;
   #bytesWritten = 0;
@@ -94,7 +94,7 @@ export class FileLogEngine implements LogEngine {
       this.#shape.reset(found.groups);
       if (this.#state === 'closing') return found.groups;
       this.#state = 'open';
-      this.#startBackground();
+      this.#upkeep?.start();
       return found.groups;
     } catch (error) {
       const failure = asStorageError('recover', this.#folder, error);
@@ -130,19 +130,19 @@ export class FileLogEngine implements LogEngine {
       isWriting: () => this.#draining !== undefined,
       checkUsable: () => void this.#usableLog(),
       leaveActiveSegment: () => this.#leaveActiveSegment(),
-      compact: async () => {
-        this.#startBackground();
-        await this.#compacting;
-      },
+      compact: async () => this.#upkeep?.compact(),
     };
     await scrubLog(engine, scrubber);
   }
 
+  watchDamage(listener: () => void): void {
+    if (this.#log !== undefined) this.#log.compactor.onDamage = listener;
+  }
+
   async #leaveActiveSegment(): Promise<void> {
-    await this.#preparing;
-    const log = this.#usableLog();
-    if (log.supply.ready.length === 0) await (this.#preparing ??= this.#prepareNext(log));
-    if (this.#usableLog().supply.ready.length === 0) throw full(this.#folder);
+    const isReady = await this.#upkeep?.provideNext();
+    this.#usableLog();
+    if (isReady !== true) throw full(this.#folder);
     // An empty append at the end of the queue, and so between two writes.
     const write = new PendingWrite();
     write.leavesSegment = true;
@@ -173,10 +173,9 @@ export class FileLogEngine implements LogEngine {
 
   /** Resolves when no append is queued and no background work is running. For tests, and for inspecting the files. */
   async idle(): Promise<void> {
-    while (this.#draining !== undefined || this.#preparing !== undefined || this.#compacting !== undefined) {
+    while (this.#draining !== undefined || this.#upkeep?.isBusy === true) {
       await this.#draining;
-      await this.#preparing;
-      await this.#compacting;
+      await this.#upkeep?.ended();
     }
   }
 
@@ -193,8 +192,7 @@ export class FileLogEngine implements LogEngine {
     this.#state = 'closing';
     await this.#recovering;
     await this.#draining;
-    await this.#preparing;
-    await this.#compacting;
+    await this.#upkeep?.ended();
     try {
       await this.#log?.files.closeAll();
     } finally {
@@ -211,6 +209,11 @@ export class FileLogEngine implements LogEngine {
       isClosing: () => this.#state === 'closing',
     });
     this.#log = log;
+    this.#upkeep = new LogUpkeep(log, {
+      segmentBytes: this.#segmentBytes,
+      isUsable: () => this.#state === 'open' && this.#failure === undefined,
+      fail: (operation, error) => this.#fail(operation, error),
+    });
     this.#lastSequence = found.lastSequence;
     await restoreLog(this.#options.files, this.#folder, files, log.supply, found);
     if (log.chain.length === 0) {
@@ -305,7 +308,7 @@ export class FileLogEngine implements LogEngine {
     this.#syncs++;
     const hasObsoletedData = write.index(log.index, this.#lastSequence, segment, payloadBytes, sectors);
     write.resolveAll();
-    if (hasObsoletedData || needsNextSegment(log)) this.#startBackground();
+    if (hasObsoletedData || needsNextSegment(log)) this.#upkeep?.start();
   }
 
   /**
@@ -329,7 +332,7 @@ export class FileLogEngine implements LogEngine {
       // If the batch fits and only the headroom is missing, any next segment will do. A second one of the batch's size
       // would stop a log whose disk has room for the batch.
       const wanted = active.room < needed ? SECTOR_BYTES + wholeSectors(needed) : 0;
-      await this.#prepareOrCompact(log, Math.max(this.#segmentBytes, wanted));
+      await this.#upkeep?.prepareOrCompact(Math.max(this.#segmentBytes, wanted));
     }
   }
 
@@ -341,7 +344,7 @@ export class FileLogEngine implements LogEngine {
     if (next === undefined) return;
     next.lastSequence = this.#lastSequence;
     log.chain.push(next);
-    this.#startBackground();
+    this.#upkeep?.start();
   }
 
   /**
@@ -358,72 +361,18 @@ export class FileLogEngine implements LogEngine {
     segment.lastSequence = this.#lastSequence;
   }
 
-  /** Prepares a segment. If the disk is full, waits for a compaction that frees space. @throws StorageFull */
-  async #prepareOrCompact(log: OpenLog, capacityBytes: number): Promise<void> {
-    try {
-      await log.supply.prepare(capacityBytes);
-    } catch (error) {
-      if (!isFlotillaError(error, 'StorageFull')) throw error;
-      const runs = log.compactor.runs;
-      this.#startBackground();
-      await this.#compacting;
-      if (log.compactor.runs === runs) throw error;
-    }
-  }
-
   /** The disk is full: rejects this append and the queued ones, which may depend on it. */
   #rejectQueued(log: OpenLog, write: PendingWrite, cause: unknown): void {
     write.rejectAll(full(this.#folder, cause));
     for (const queued of this.#queue.splice(0)) queued.rejectAll(full(this.#folder, cause));
     this.#shape.resetTo(log.index.ranges());
-    this.#startBackground();
+    this.#upkeep?.start();
   }
 
   /** A write or sync failed: nothing after it can be considered durable. */
   #fail(operation: string, error: unknown, write?: PendingWrite): void {
     this.#failure ??= asStorageError(operation, this.#folder, error);
     write?.rejectAll(failed(operation, this.#folder, this.#failure));
-  }
-
-  /** Starts preparing the next segment, and compaction, if there is work for them. */
-  #startBackground(): void {
-    const log = this.#log;
-    if (log === undefined || this.#state !== 'open' || this.#failure !== undefined) return;
-    this.#startPreparing(log);
-    this.#compacting ??= this.#compact(log);
-  }
-
-  #startPreparing(log: OpenLog): void {
-    if (this.#state !== 'open' || this.#failure !== undefined || !needsNextSegment(log)) return;
-    this.#preparing ??= this.#prepareNext(log);
-  }
-
-  async #prepareNext({ supply }: OpenLog): Promise<void> {
-    await undefined;
-    try {
-      await supply.prepare(this.#segmentBytes);
-      await supply.fillReserve();
-    } catch (error) {
-      // The append that needs the space will report a full disk.
-      if (!isFlotillaError(error, 'StorageFull')) this.#fail('preparation', error);
-    }
-    this.#preparing = undefined;
-  }
-
-  async #compact(log: OpenLog): Promise<void> {
-    await undefined;
-    try {
-      for (let plan = log.compactor.plan(); plan !== undefined; plan = log.compactor.plan()) {
-        if (this.#state !== 'open' || this.#failure !== undefined) break;
-        if (!(await log.compactor.run(plan))) break;
-      }
-      await log.supply.trim(log.chain.reduce((bytes, { liveBytes }) => bytes + liveBytes, 0));
-    } catch (error) {
-      if (!isFlotillaError(error, 'StorageFull')) this.#fail('compaction', error);
-    }
-    this.#compacting = undefined;
-    // The compaction may have freed the space that the next segment needs.
-    this.#startPreparing(log);
   }
 }
 

@@ -30,7 +30,11 @@ interface CopiedContent {
  * replaces its sources at the moment when its header is written.
  */
 export class LogCompactor {
+  /** Hears that a source cannot be read. Without a listener, `run` rejects. */
+  onDamage: (() => void) | undefined;
   readonly #parts: CompactorParts;
+  /** The headers of those sources. If a scrub has found one whole, and it fails again, no scrub will help. */
+  readonly #unreadable = new WeakSet<SegmentHeader>();
   #generation = 0;
   #runs = 0;
   #freesDamaged = false;
@@ -114,8 +118,8 @@ export class LogCompactor {
   }
 
   /**
-   * Writes the live data to a free segment that is large enough. Undefined if it was cancelled, there was no space, or
-   * it turned out not to be worthwhile.
+   * Writes the live data to a free segment that is large enough. Undefined if it was cancelled, there was no space, a
+   * source is damaged, or it turned out not to be worthwhile.
    */
   async #copy(plan: CompactionPlan): Promise<CopiedContent | undefined> {
     const { supply, segmentBytes, index, cancelled } = this.#parts;
@@ -124,7 +128,9 @@ export class LogCompactor {
     for (;;) {
       const target = await this.#unlessFull(plan, supply.takeTarget(capacityBytes));
       if (target === undefined) return undefined;
-      const content = await this.#unlessFull(plan, copyLive(plan.sources, target, index, cancelled));
+      const content = await this.#unlessFull(plan, copyLive(plan.sources, target, index, cancelled)).catch(
+        (error: unknown) => this.#noteDamage(plan, error),
+      );
       if (content !== undefined && SECTOR_BYTES + content.contentBytes <= target.capacityBytes)
         return { target, content };
       await supply.keep(target);
@@ -136,6 +142,16 @@ export class LogCompactor {
         return undefined;
       }
     }
+  }
+
+  /** @throws the error, unless it is damage of a source that a scrub can mend */
+  #noteDamage({ sources }: CompactionPlan, error: unknown): undefined {
+    const isOfFile = isFlotillaError(error, 'StorageCorrupt') || isFlotillaError(error, 'StorageFailed');
+    const source = sources.find(({ path }) => isOfFile && path === error.details.path);
+    if (source === undefined || this.onDamage === undefined || this.#unreadable.has(source.header)) throw error;
+    this.#unreadable.add(source.header);
+    source.isDamaged = true;
+    this.onDamage();
   }
 
   /** Undefined if the disk is full. On a copy-on-write file system, that can also happen in reserved space. */

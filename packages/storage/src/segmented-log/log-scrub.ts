@@ -29,17 +29,20 @@ export async function scrubLog(engine: ScrubbedEngine, scrubber: LogScrubber): P
   const { chain, supply, index, compactor } = log;
   for (const segment of segmentsOf(log)) {
     const checked = { log, isWriting, pace: (bytes: number) => scrubber.pace(bytes) };
+    const wasDamaged = segment.isDamaged;
     // Damage holds compactions back until it is renewed, so one failed read is not enough.
     const damage = (await damageOf(segment, checked)) && (await damageOf(segment, checked));
     // The files of a closed engine cannot be read, but they are not damaged.
     engine.checkUsable();
-    segment.isDamaged = damage !== undefined;
+    // A compaction may have met damage meanwhile, in a part that this check had passed.
+    if (wasDamaged || damage !== undefined) segment.isDamaged = damage !== undefined;
     if (damage !== undefined) scrubber.damaged(damage);
   }
   const hasDamage = (): boolean => segmentsOf(log).some(({ isDamaged }) => isDamaged);
   if (!hasDamage()) return;
   while ([...chain.slice(-1), ...supply.ready].some(({ isDamaged }) => isDamaged)) await engine.leaveActiveSegment();
-  const groups = (): Set<number> => new Set(chain.flatMap((each) => (each.isDamaged ? index.groupsIn(each) : [])));
+  const damaged = chain.filter(({ isDamaged }) => isDamaged);
+  const groups = (): Set<number> => new Set(damaged.flatMap((each) => (each.isDamaged ? index.groupsIn(each) : [])));
   for (const group of groups()) await scrubber.rewrite(group);
   invariant(groups().size === 0, 'a group that was rewritten has no live records in a damaged segment');
   // One that is running may end without another plan.

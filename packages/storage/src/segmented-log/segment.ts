@@ -20,7 +20,7 @@ export class Segment {
   refusedBytes: number = 0;
   /** Whether the space of the whole file is reserved. */
   isAllocated: boolean = false;
-  /** Set by a scrub, until the segment gets a new header or a later scrub finds it whole. */
+  /** Set by a scrub or a compaction, until the segment gets a new header or a later scrub finds it whole. */
   isDamaged: boolean = false;
   /** Estimated size of the data that a compaction would have to keep. */
   liveBytes: number = 0;

@@ -2,6 +2,7 @@ import { notReady } from '@flotilla/errors/internal';
 import { delay } from '@flotilla/runtime';
 import type { LogEngine, StoredSnapshot } from '@flotilla/storage';
 import { asError } from '../errors.js';
+import type { Group } from '../group/group.js';
 import { isOnDisk } from '../group/machine-checks.js';
 import type { Snapshots } from '../snapshot/snapshots.js';
 
@@ -19,6 +20,8 @@ const FILE_BYTES = 65_536;
 export class StorageScrubbing {
   readonly #snapshots: Snapshots;
   readonly #log: LogEngine;
+  /** Aborts when the log has met damage by itself. It cannot be compacted until that is renewed, so nothing may wait. */
+  #urgency = new AbortController();
 
   constructor(snapshots: Snapshots, log: LogEngine) {
     this.#snapshots = snapshots;
@@ -28,12 +31,22 @@ export class StorageScrubbing {
   /** Makes one pass after the other, and resolves when the node stops. */
   async run(): Promise<void> {
     const { context, files } = this.#snapshots;
-    for (;;) {
-      await Promise.allSettled([delay(context.runtime, PAUSE_MS, context.signal)]);
-      if (context.signal.aborted) return;
-      for (const group of Array.from(files.newest.keys())) await this.#scrubSnapshot(group);
-      await this.#scrubLog();
+    const hurry = (): void => this.#urgency.abort();
+    this.#log.watchDamage?.(hurry);
+    context.signal.addEventListener('abort', hurry);
+    while (!context.signal.aborted) {
+      await this.#wait(PAUSE_MS);
+      for (const group of Array.from(files.newest.keys())) if (!this.#isUrgent) await this.#scrubSnapshot(group);
+      if (!context.signal.aborted) await this.#scrubLog();
     }
+  }
+
+  get #isUrgent(): boolean {
+    return this.#urgency.signal.aborted;
+  }
+
+  async #wait(ms: number): Promise<void> {
+    await Promise.allSettled([delay(this.#snapshots.context.runtime, ms, this.#urgency.signal)]);
   }
 
   async #scrubSnapshot(group: number): Promise<void> {
@@ -45,7 +58,7 @@ export class StorageScrubbing {
       await this.#pace(FILE_BYTES);
       for await (const { length } of files.read(stored, 0)) {
         await this.#pace(length);
-        if (!isNewest()) return;
+        if (!isNewest() || this.#isUrgent) return;
       }
     } catch (error) {
       // One that was replaced meanwhile may be gone.
@@ -64,8 +77,11 @@ export class StorageScrubbing {
 
   async #scrubLog(): Promise<void> {
     const damages: Error[] = [];
+    // Damage that is met from now on may lie in a segment that this scrub has passed.
+    const isUrgent = this.#isUrgent;
+    this.#urgency = new AbortController();
     const scrubbing = this.#log.scrub?.({
-      pace: (bytes) => this.#pace(bytes),
+      pace: (bytes) => this.#pace(isUrgent ? 0 : bytes),
       damaged: (damage) => void damages.push(damage),
       rewrite: (group) => this.#rewrite(group),
     });
@@ -77,7 +93,7 @@ export class StorageScrubbing {
     const { context, files, taker, room } = this.#snapshots;
     const group = context.groups.set.get(id);
     // Entries that were evicted from memory exist only in the log, so a snapshot must take their place.
-    if (group?.log.hasEvicted === true) await taker.provide(group, group.appliedIndex);
+    if (group?.log.hasEvicted === true && !mayAwaitRebuild(group)) await taker.provide(group, group.appliedIndex);
     // The old records are freed only after all groups have been written anew.
     await room.take(id, group?.log.bytes ?? 0);
     // A replica is not reopened during this turn.
@@ -98,20 +114,30 @@ export class StorageScrubbing {
     const dropped = group === undefined && !appends.knows(id) ? groups.keptVotes?.logOf(id) : undefined;
     if (dropped !== undefined) return appends.addRewrite(dropped);
     // Any other replica may have lost entries, and its stored log is the evidence.
-    const isWhole = group !== undefined && (group.state === 'running' || group.hasFailedState) && !group.log.hasEvicted;
-    if (!isWhole) throw notReady(`the log of group ${id} is not all in memory`);
+    const isKnown = group !== undefined && (group.state === 'running' || group.hasFailedState);
+    if (!isKnown || (group.log.hasEvicted && !mayAwaitRebuild(group)))
+      throw notReady(`the log of group ${id} is not all in memory`);
     appends.addRewrite(group.log.asRecovered(id));
   }
 
-  #pace(bytes: number): Promise<void> {
-    const { runtime, signal } = this.#snapshots.context;
-    return delay(runtime, (1_000 * bytes) / BYTES_PER_SECOND, signal);
+  async #pace(bytes: number): Promise<void> {
+    await this.#wait((1_000 * bytes) / BYTES_PER_SECOND);
+    this.#snapshots.context.signal.throwIfAborted();
   }
 
   #report(damages: readonly Error[], failure: Error | undefined): void {
     const { groups, signal } = this.#snapshots.context;
     if (!signal.aborted) for (const damage of damages) groups.set.observers.damageFound(damage, failure);
   }
+}
+
+/**
+ * Whether a replica can do without the entries that it has evicted. One that has stopped can take no snapshot in their
+ * place, and waiting for it would let the log of all groups fill the disk. Its new log keeps its vote and its last
+ * entries, and begins behind a snapshot that only a peer can send.
+ */
+function mayAwaitRebuild({ hasFailedState, confState }: Group): boolean {
+  return hasFailedState && confState.voters.length > 1;
 }
 
 async function failureOf(work: Promise<void> | undefined): Promise<Error | undefined> {

@@ -9,17 +9,13 @@ import { FeatureLevel } from '@flotilla/wire/internal';
 import { groupTimeAt, type Lease } from '../lease/lease.js';
 import { LeaseClock, type LeaseUpkeep } from '../lease/lease-clock.js';
 import type { LeaseTable } from '../lease/lease-table.js';
+import { LogBacklog } from '../lease/log-backlog.js';
 import { machinesOf } from '../state-machine/kv-groups.js';
 import type { KvStateMachine } from '../state-machine/kv-state-machine.js';
 import type { KvStore } from '../store/kv-store.js';
 import type { EndpointContext } from './endpoint-context.js';
 import { notLeader } from './refusals.js';
 import { RunningTime } from './running-time.js';
-
-/** A keep-alive should not have to wait behind writes that take this long to commit, in ms. */
-const SLOW_LOG_MS = 1_000;
-/** Nor behind this many bytes, however fast the links were: one that has just fallen to 1 Mbit/s needs 4 s for them. */
-const LONG_LOG_BYTES = 512 * 1_024;
 
 /** Delay before a refused request is retried, in ms. */
 const RETRY_MS = 200;
@@ -43,8 +39,7 @@ interface LedGroup {
   readonly waiting: Confirmation[];
   /** Those that wait for the checkpoint in flight. */
   inFlight: Confirmation[];
-  /** Until then the log may have a backlog. */
-  slowUntil: number;
+  readonly backlog: LogBacklog;
   /** Slow writes that wait, in order. */
   readonly slowWrites: (() => void)[];
 }
@@ -58,6 +53,7 @@ export class LeaseKeeper {
   readonly #time: RunningTime;
   readonly #led = new Map<number, LedGroup>();
   readonly #unlisten: () => void;
+  readonly #now = (): number => this.#time.now();
 
   constructor(context: EndpointContext) {
     const { node, groups, runtime } = context;
@@ -106,7 +102,7 @@ export class LeaseKeeper {
       idleFrom: -Infinity,
       waiting: [],
       inFlight: [],
-      slowUntil: -Infinity,
+      backlog: new LogBacklog(),
       slowWrites: [],
     });
     if (this.#needsClock(group)) this.#time.scheduleTick(-Infinity);
@@ -184,30 +180,25 @@ export class LeaseKeeper {
 
   /**
    * Prepares for a write that may block the log. A keep-alive of a lease with a deadline must be logged, so it would wait
-   * behind that write, and the holder would lose its lock. Such leases give up their deadline first. Writes stay in order.
+   * behind that write, and the holder would lose its lock. So the write waits until the leases are prepared. Writes stay in order.
    *
    * @param backlogMs How long the links should need for `backlogBytes`, which include this write
    */
   beforeWrite(group: number, backlogMs: number, backlogBytes: number, write: () => void): void {
     const led = this.#led.get(group);
     if (led === undefined) return write();
-    const isSlow = backlogMs >= SLOW_LOG_MS;
-    // On links that seem fast, such writes are many, so the leases are searched only now and then.
-    const mayBeSlow = backlogBytes > LONG_LOG_BYTES && led.slowUntil < this.#time.now() + SLOW_LOG_MS;
-    const mustWait = (isSlow || mayBeSlow) && this.#dropDeadlines(led, Math.max(backlogMs, SLOW_LOG_MS));
-    if (!mustWait && led.slowWrites.length === 0) return write();
+    const isSlow = led.backlog.add(backlogMs, backlogBytes, this.#now);
+    if (led.slowWrites.length === 0 && !(isSlow && this.#prepareLeases(led))) return write();
     if (led.slowWrites.push(write) > 1) return;
     led.waiting.push(() => led.slowWrites.splice(0).forEach((waiting) => waiting()));
     this.#time.scheduleTick(this.#time.now());
   }
 
-  /** Returns true if a write must wait for the checkpoint that drops them. */
-  #dropDeadlines(led: LedGroup, backlogMs: number): boolean {
-    const now = this.#time.now();
-    // Other writes may come to share the links.
-    led.slowUntil = Math.max(led.slowUntil, now + 2 * backlogMs);
-    if (led.clock !== undefined) led.clock.slowUntil = led.slowUntil;
-    return led.slowWrites.length > 0 || led.clock?.dropDeadlines(now) === true;
+  /** Returns true if a slow write must wait for the next checkpoint. A new leader first needs its clock. */
+  #prepareLeases({ group, clock }: LedGroup): boolean {
+    if (clock !== undefined) return clock.beforeSlowWrite(this.#time.now());
+    const { groups, node } = this.#context;
+    return (groups.machine(group)?.store.leases.size ?? 0) > 0 && node.mayUse(FeatureLevel.leaseDeadlines);
   }
 
   /**
@@ -242,10 +233,16 @@ export class LeaseKeeper {
     const led = this.#led.get(group);
     const store = this.#context.groups.machine(group)?.store;
     if (led?.term !== term || store === undefined) throw notLeader(group, this.#context.node.leaderHint(group));
-    led.clock ??= new LeaseClock(term, store, this.#time.now(), () =>
-      this.#context.node.mayUse(FeatureLevel.leaseDeadlines),
-    );
-    led.clock.slowUntil = led.slowUntil;
+    if (led.clock === undefined) {
+      const now = this.#time.now();
+      const logsTime = (): boolean => this.#context.node.mayUse(FeatureLevel.leaseDeadlines);
+      led.clock = new LeaseClock(term, store, led.backlog, now, logsTime);
+      if (led.slowWrites.length > 0) {
+        led.backlog.delayUntil(now);
+        led.clock.beforeSlowWrite(now);
+        led.clock.checkpointBy(now);
+      }
+    }
     return { led, clock: led.clock, leases: store.leases };
   }
 
@@ -253,7 +250,8 @@ export class LeaseKeeper {
     const now = this.#time.now();
     const { clock } = led;
     if (now < led.idleFrom) return;
-    if (clock === undefined) return this.#needsClock(led.group) ? this.#startClock(led) : undefined;
+    if (clock === undefined)
+      return led.slowWrites.length > 0 || this.#needsClock(led.group) ? this.#startClock(led) : undefined;
     const dueAt = clock.nextDue();
     if (dueAt > now) this.#time.scheduleTick(dueAt);
     else this.#propose(led, clock, clock.takeDue(now));

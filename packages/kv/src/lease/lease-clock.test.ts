@@ -2,21 +2,42 @@ import { NO_DEADLINE } from '@flotilla/protocol/internal';
 import { describe, expect, test } from 'vitest';
 import { KvStore } from '../store/kv-store.js';
 import { LeaseClock } from './lease-clock.js';
+import { LogBacklog } from './log-backlog.js';
 
-/** A lease that is granted at time 0, while the log has a backlog. `pass` applies the checkpoints that are due. */
-function grantInBacklog(ttlMs: number, slowUntil: number) {
-  const store = new KvStore();
-  const clock = new LeaseClock(1, store, 0, () => true);
-  const lease = store.leases.grant(1, 7, ttlMs);
-  clock.slowUntil = slowUntil;
-  clock.granted(lease, 0);
+/** A leader that takes over at `since`. `pass` applies the checkpoints that are due, and `write` is a slow write. */
+function lead(store: KvStore, since: number) {
+  const backlog = new LogBacklog();
+  const clock = new LeaseClock(since + 1, store, backlog, since, () => true);
   const pass = (now: number): string[] => {
     const due = clock.takeDue(now);
     for (const operation of due) if (operation.kind === 'leaseCheckpoint') store.leases.checkpoint(operation);
+    store.leases.time.appliedAt ??= now;
     clock.settled(true);
     return due.map(({ kind }) => kind);
   };
-  return { clock, lease, pass };
+  const write = (now: number, endsAt: number): boolean => {
+    backlog.add((endsAt - now) / 2, 0, () => now);
+    return clock.beforeSlowWrite(now);
+  };
+  const grant = (id: number, ttlMs: number, now: number) => {
+    const lease = store.leases.grant(1, id, ttlMs);
+    clock.granted(lease, now);
+    return lease;
+  };
+  return { store, clock, pass, write, grant };
+}
+
+function grantInBacklog(ttlMs: number, endsAt: number) {
+  const leader = lead(new KvStore(), 0);
+  leader.write(0, endsAt);
+  return { ...leader, lease: leader.grant(7, ttlMs, 0) };
+}
+
+function withDeadline(ttlMs = 10_000) {
+  const leader = lead(new KvStore(), 0);
+  const lease = leader.grant(7, ttlMs, 0);
+  leader.pass(500);
+  return { ...leader, lease };
 }
 
 describe('while the log has a backlog', () => {
@@ -39,34 +60,67 @@ describe('while the log has a backlog', () => {
     expect(lease.deadline).toBe(clock.timeAt(10_000));
   });
 
-  test('a long lease gets its deadline, so that an election does not restart it', () => {
-    const { clock, lease, pass } = grantInBacklog(3_600_000, 60_000);
-    pass(30_000);
-    expect(lease.deadline).toBe(clock.timeAt(3_600_000));
+  test.for([
+    [3_600_000, 60_000, 30_000],
+    [120_000, 600_000, 60_000],
+  ] as const)('a lease of %i ms gets its deadline before a backlog of %i ms ends', ([ttlMs, endsAt, dueAt]) => {
+    const { clock, lease, pass } = grantInBacklog(ttlMs, endsAt);
+    expect(clock.nextDue()).toBe(dueAt);
+    pass(dueAt);
+    expect(lease.deadline).toBe(clock.timeAt(ttlMs));
   });
 });
 
 describe('before a slow write', () => {
-  function withDeadline() {
-    const granted = grantInBacklog(10_000, -Infinity);
-    granted.pass(500);
-    granted.clock.slowUntil = 20_000;
-    return granted;
-  }
-
   test('a first keep-alive does not undo the drop of a deadline', () => {
-    const { clock, lease, pass } = withDeadline();
-    expect(clock.dropDeadlines(3_000)).toBe(true);
+    const { clock, lease, pass, write } = withDeadline();
+    expect(write(3_000, 20_000)).toBe(true);
     expect(clock.keepAlive(lease, 3_000)).toBe('next');
     pass(3_000);
     expect(lease.deadline).toBe(NO_DEADLINE);
   });
 
-  test('a lease whose keep-alive is late loses its deadline, and gains no time', () => {
-    const { clock, lease, pass } = withDeadline();
-    expect(clock.dropDeadlines(7_000)).toBe(true);
+  test('a lease whose keep-alive is late loses its deadline, and gains no time behind younger ones', () => {
+    const { clock, lease, pass, write, grant } = withDeadline();
+    expect(write(7_000, 20_000)).toBe(true);
+    grant(8, 10_000, 7_000);
     pass(7_000);
     expect(lease.deadline).toBe(NO_DEADLINE);
     expect(clock.nextDue()).toBe(10_000);
+    expect(pass(10_000)).toEqual(['leaseExpire']);
+  });
+
+  test('a lease that has long been silent keeps its deadline', () => {
+    expect(withDeadline(600_000).write(594_000, 596_000)).toBe(false);
+  });
+});
+
+describe('a new leader that must make a slow write', () => {
+  test('confirms keep-alives of a live holder without an entry behind that write', () => {
+    const { store, lease } = withDeadline();
+    const { clock, pass, write } = lead(store, 1_000);
+    expect(write(1_000, 31_000)).toBe(true);
+    pass(1_000);
+    expect([3_300, 6_600, 30_000].map((now) => clock.keepAlive(lease, now))).toEqual(['none', 'none', 'none']);
+    expect(clock.keepAlive(lease, 32_000)).toBe('next');
+  });
+
+  test('gives a lease without a deadline one first, however long that lease is', () => {
+    const { store, lease } = grantInBacklog(600_000, 20_000);
+    const { clock, pass, write } = lead(store, 1_000);
+    expect(write(1_000, 31_000)).toBe(true);
+    pass(1_000);
+    expect(lease.deadline).toBe(clock.timeAt(601_000));
+  });
+
+  test('does not postpone a deadline that an earlier leader has postponed', () => {
+    const { store, lease } = withDeadline();
+    const deadlines = [1_000, 2_000, 6_000, 9_000].map((since) => {
+      const { pass, write } = lead(store, since);
+      write(since, since + 2_000);
+      pass(since);
+      return lease.deadline;
+    });
+    expect(deadlines).toEqual([15_001, 15_001, 15_001, 15_001]);
   });
 });

@@ -1,10 +1,12 @@
 import type { LeaseExpireOperation } from '@flotilla/protocol';
 import { type LeaseCheckpointOperation, LEASES_AT_ONCE_MAX, NO_DEADLINE } from '@flotilla/protocol/internal';
+import { Heap } from '@flotilla/runtime/internal';
 import type { ExpiringKeys } from '../expiry/expiring-keys.js';
 import { CHECKPOINT_KEYS_MAX, ROUND_KEYS_MAX } from '../expiry/key-expiry.js';
 import type { KvStore } from '../store/kv-store.js';
-import { groupTimeAt, type Lease } from './lease.js';
+import { groupTimeAt, type Lease, POSTPONED_MS_MIN } from './lease.js';
 import type { LeaseTable } from './lease-table.js';
+import type { LogBacklog } from './log-backlog.js';
 
 /** The most leases that one expiry ends, and the most keys that it deletes, unless a single lease has more. */
 const EXPIRED_MAX = 1_000;
@@ -14,8 +16,8 @@ const GRANT_DELAY_MS = 500;
 const QUIET_MS_MAX = 30_000;
 /** A new leader waits this long for late keep-alives, but never longer after a deadline (ms). */
 const GRACE_MS = 1_000;
-/** A lease that has this long left after a slow write can wait for it, in ms. */
-const DEADLINE_MARGIN_MS = 10_000;
+/** During a backlog, the holder of a short lease may be silent for this long, and still counts as alive (ms). */
+const LATE_MS_MAX = 10_000;
 /** Bounds of the interval between checkpoints while any lease has a deadline, in ms. */
 const CHECKPOINT_MS_MIN = 500;
 const CHECKPOINT_MS_MAX = 60_000;
@@ -26,36 +28,59 @@ export type LeaseUpkeep = LeaseCheckpointOperation | LeaseExpireOperation;
 /** The checkpoint that must be applied before a keep-alive takes effect. */
 export type AwaitedCheckpoint = 'none' | 'in flight' | 'next';
 
+/** What a checkpoint does to a lease: it drops its deadline, logs its end, or logs a later time. */
+type Change = 'drop' | 'exact' | 'postpone';
+
+/** A lease whose deadline was dropped for a backlog. It needs one again at `dueAt`, unless it is kept alive. */
+interface DroppedLease {
+  readonly lease: Lease;
+  readonly renewedAt: number;
+  readonly dueAt: number;
+  slot: number;
+}
+
 /**
- * Decides when the leases and keys of a group expire, during one term of this node's leadership. Times are the node's running
- * time.
+ * Decides when the leases and keys of a group expire, during one term of this node's leadership. Times are the node's
+ * running time. docs/internals/leases.md says why no lease ends early, and how late one can end.
  *
- * A lease with a deadline expires then under any leader, so its keep-alive must be logged before it is confirmed. A
- * lease without one is kept alive in memory, so a new leader must assume a keep-alive just before it took over. Leases
- * lose their deadline when they are kept alive often, and get one when that stops or the leader changes.
+ * A lease with a deadline expires then under any leader, so a keep-alive that reaches beyond it must be logged before
+ * it is confirmed. A lease without one is kept alive in memory, so a new leader must assume a keep-alive just before it
+ * took over. Only a sign of life from its holder makes a lease lose its deadline.
  */
 export class LeaseClock {
-  /** Until then the log may have a backlog, and a logged keep-alive would wait behind it. */
-  slowUntil: number = -Infinity;
   readonly #term: number;
   readonly #leases: LeaseTable;
   readonly #expiring: ExpiringKeys;
+  readonly #backlog: LogBacklog;
   readonly #clusterLogsTime: () => boolean;
   readonly #since: number;
   /** The group's time minus the running time. */
   readonly #offset: number;
-  /** Leases for the next checkpoint, and for the one in flight: whether each gets a deadline. */
-  #unlogged = new Map<Lease, boolean>();
-  #inFlight = new Map<Lease, boolean>();
+  /** The changes for the next checkpoint, and those of the one in flight. */
+  #unlogged = new Map<Lease, Change>();
+  #inFlight = new Map<Lease, Change>();
+  /** The table lists these behind leases that were renewed later, so its order does not show when they are due. */
+  readonly #dropped = new Heap<DroppedLease>((a, b) => a.dueAt < b.dueAt);
   /** When a checkpoint is due, apart from the regular ones. */
   #checkpointAt = Infinity;
   #lastCheckpointAt = -Infinity;
+  /** The deadlines that the last checkpoint has postponed cover the keep-alives until then. */
+  #coveredUntil = -Infinity;
+  /** Whether the last checkpoint has failed. */
+  #hasFailed = false;
 
   /**
    * @param now - A time at which this node led, and had applied all entries of earlier terms
    * @param clusterLogsTime - Whether the cluster level allows checkpoints
    */
-  constructor(term: number, { leases, expiring }: KvStore, now: number, clusterLogsTime: () => boolean) {
+  constructor(
+    term: number,
+    { leases, expiring }: KvStore,
+    backlog: LogBacklog,
+    now: number,
+    clusterLogsTime: () => boolean,
+  ) {
+    this.#backlog = backlog;
     this.#term = term;
     this.#leases = leases;
     this.#expiring = expiring;
@@ -81,60 +106,114 @@ export class LeaseClock {
 
   granted(lease: Lease, now: number): void {
     lease.renewedAt = now;
-    if (!this.#logsTime || now < this.slowUntil) return;
-    this.#unlogged.set(lease, true);
+    if (!this.#logsTime || now < this.#backlog.endsAt) return;
+    this.#unlogged.set(lease, 'exact');
     this.checkpointBy(now + GRANT_DELAY_MS);
   }
 
   /** Restarts the time to live. */
   keepAlive(lease: Lease, now: number): AwaitedCheckpoint {
+    const end = now + lease.ttlMs;
     const isFrequent = lease.wasKeptAlive && now < lease.renewedAt + idleLimitMs(lease);
-    const isThreatened = now < this.slowUntil && this.#isNearBacklog(now + lease.ttlMs);
-    const needsDeadline = !isFrequent && !isThreatened;
+    const isThreatened = now < this.#backlog.endsAt && this.#backlog.threatens(end);
+    const awaited = this.#awaitedFor(lease, end);
     lease.renewedAt = now;
     lease.wasKeptAlive = true;
-    if (lease.deadline === NO_DEADLINE) {
-      this.#leases.order(lease.ttlMs).renew(lease);
-      if (!this.#isChanging(lease)) return 'none';
-    }
-    // That checkpoint drops the deadline. A slow write may wait for it too, and would be ahead of the next one.
-    if (this.#inFlight.get(lease) === false && !this.#unlogged.has(lease)) return 'in flight';
-    this.#unlogged.set(lease, needsDeadline);
+    if (lease.deadline === NO_DEADLINE) this.#leases.order(lease.ttlMs).renew(lease);
+    const inFlight = this.#inFlight.get(lease);
+    const keepsDeadline = inFlight === undefined ? lease.deadline !== NO_DEADLINE : inFlight !== 'drop';
+    if (awaited !== 'next' && !keepsDeadline) return awaited;
+    this.#unlogged.set(lease, awaited === 'next' && !isFrequent && !isThreatened ? 'exact' : 'drop');
     this.checkpointBy(now);
-    return 'next';
+    return awaited;
+  }
+
+  /** The checkpoint after which no leader ends a lease before `end`. The next one may have to wait behind a slow write. */
+  #awaitedFor(lease: Lease, end: number): AwaitedCheckpoint {
+    const [inFlight, next] = [this.#inFlight.get(lease), this.#unlogged.get(lease)];
+    // Both may bring the deadline forward. A checkpoint that has failed may still be applied.
+    if (inFlight === 'exact' || this.#isUnsure(lease) || (next !== undefined && next !== 'drop')) return 'next';
+    if (lease.deadline !== NO_DEADLINE && lease.deadline - this.#offset >= end) return 'none';
+    if (next !== undefined) return 'next';
+    if (inFlight === undefined) return lease.deadline === NO_DEADLINE ? 'none' : 'next';
+    return inFlight === 'drop' || this.#postponedEndOf(lease) >= end ? 'in flight' : 'next';
   }
 
   /**
-   * Treats the leases that were renewed lately or in this term, and end around `slowUntil` or earlier, like those that are kept alive often.
-   * Returns true if that takes effect only once the next checkpoint is applied.
+   * Sees to it that the keep-alives of live holders need no entry behind a slow write, and that all leases of earlier
+   * terms have a deadline before it. Returns true if the write must wait for the next checkpoint.
    */
-  dropDeadlines(now: number): boolean {
-    let mustBeLogged = false;
-    const drop = (lease: Lease): void => {
-      const end = this.endOf(lease);
-      // Without its deadline, a lease of an earlier term gets more time. An abandoned one must not.
-      const lateAt = lease.renewedAt >= this.#since ? end : end - lease.ttlMs + idleLimitMs(lease);
-      if (now >= lateAt || !this.#isNearBacklog(end)) return;
-      if (lease.deadline === NO_DEADLINE && !this.#inFlight.has(lease)) return void this.#unlogged.delete(lease);
-      this.#unlogged.set(lease, false);
-      mustBeLogged = true;
-    };
-    for (const lease of [...this.#unlogged.keys(), ...this.#inFlight.keys()]) drop(lease);
+  beforeSlowWrite(now: number): boolean {
+    if (!this.#logsTime) return false;
+    const leases = new Set([...this.#unlogged.keys(), ...this.#inFlight.keys(), ...this.#inheritedWithoutDeadline()]);
     for (const lease of this.#leases.byDeadline()) {
-      if (!this.#isNearBacklog(lease.deadline - this.#offset)) break;
-      drop(lease);
+      if (!this.#backlog.threatens(lease.deadline - this.#offset)) break;
+      leases.add(lease);
     }
-    if (mustBeLogged) this.checkpointBy(now);
-    return mustBeLogged;
+    let mustWait = false;
+    for (const lease of leases) {
+      const isPending = this.#isInherited(lease) ? this.#prepareInherited(lease, now) : this.#dropDeadline(lease, now);
+      mustWait ||= isPending;
+    }
+    if (mustWait) this.checkpointBy(now);
+    return mustWait;
   }
 
-  /** Whether a lease that ends then has too little time to wait for the log. */
-  #isNearBacklog(end: number): boolean {
-    return end <= this.slowUntil + DEADLINE_MARGIN_MS;
+  /** Returns whether that needs a checkpoint. */
+  #dropDeadline(lease: Lease, now: number): boolean {
+    const { renewedAt } = lease;
+    const dueAt = renewedAt + patienceMs(lease);
+    if (now >= dueAt || !this.#backlog.threatens(this.endOf(lease))) return false;
+    if (lease.deadline === NO_DEADLINE && !this.#inFlight.has(lease) && !this.#isUnsure(lease)) {
+      this.#unlogged.delete(lease);
+      return false;
+    }
+    this.#unlogged.set(lease, 'drop');
+    this.#dropped.push({ lease, renewedAt, dueAt, slot: -1 });
+    return true;
+  }
+
+  /** Returns whether that needs a checkpoint. */
+  #prepareInherited(lease: Lease, now: number): boolean {
+    const change = this.#changeOfQuiet(lease, now);
+    if (change === 'exact' && lease.deadline !== NO_DEADLINE) return false;
+    if (this.#inFlight.get(lease) !== 'postpone') this.#unlogged.set(lease, change);
+    return true;
+  }
+
+  /** Whether this leader has neither granted a lease nor kept it alive. */
+  #isInherited(lease: Lease): boolean {
+    return lease.renewedAt < this.#since;
+  }
+
+  *#inheritedWithoutDeadline(): Generator<Lease, void, undefined> {
+    for (const { first } of this.#leases.orders()) {
+      for (let lease = first; lease !== undefined && this.#isInherited(lease); lease = lease.after) yield lease;
+    }
+  }
+
+  /**
+   * The holder of an inherited lease may be alive, and has had no time to show it. If the lease lost its deadline, each
+   * further election would restart it. So the deadline only moves, and only once.
+   */
+  #changeOfQuiet(lease: Lease, now: number): Change {
+    const end = this.endOf(lease);
+    const mayBeAlive = this.#isInherited(lease) && lease.mayBePostponed && now < end - lease.ttlMs / 2;
+    return mayBeAlive && now < this.#backlog.endsAt && this.#backlog.threatens(end) ? 'postpone' : 'exact';
+  }
+
+  /** A deadline that covers the next keep-alive of a live holder, and all others until the backlog has ended. */
+  #postponedEndOf(lease: Lease): number {
+    const end = this.endOf(lease);
+    return lease.mayBePostponed ? Math.max(end + lease.ttlMs / 2, this.#coveredUntil + lease.ttlMs) : end;
   }
 
   checkpointBy(time: number): void {
     if (this.#logsTime) this.#checkpointAt = Math.min(this.#checkpointAt, time);
+  }
+
+  #isUnsure(lease: Lease): boolean {
+    return this.#hasFailed && this.#isChanging(lease);
   }
 
   #isChanging(lease: Lease): boolean {
@@ -148,7 +227,7 @@ export class LeaseClock {
 
   /** When a lease expires. */
   endOf(lease: Lease): number {
-    const isLogged = lease.deadline !== NO_DEADLINE && !this.#isChanging(lease);
+    const isLogged = lease.deadline !== NO_DEADLINE && (this.#isInherited(lease) || !this.#isChanging(lease));
     return isLogged ? lease.deadline - this.#offset : Math.max(lease.renewedAt, this.#since) + lease.ttlMs;
   }
 
@@ -157,15 +236,16 @@ export class LeaseClock {
     const end = this.endOf(lease);
     if (lease.deadline !== NO_DEADLINE) return Math.max(end, Math.min(end, this.#since) + GRACE_MS);
     if (!this.#logsTime) return end;
-    if (lease.renewedAt < this.#since) return this.#since + (this.slowUntil > this.#since ? idleLimitMs(lease) : 0);
+    if (this.#isInherited(lease)) return this.#since;
     const quietAt = lease.renewedAt + idleLimitMs(lease);
     // On a full link a keep-alive can be late. With a deadline, it would then have to wait for the log too.
-    return this.#isNearBacklog(end) ? Math.max(quietAt, Math.min(this.slowUntil, end)) : quietAt;
+    if (!this.#backlog.threatens(end)) return quietAt;
+    return Math.max(quietAt, Math.min(this.#backlog.endsAt, lease.renewedAt + patienceMs(lease)));
   }
 
   /** When `takeDue` next has something to propose; Infinity: never. */
   nextDue(): number {
-    let next = this.#nextCheckpoint();
+    let next = Math.min(this.#nextCheckpoint(), this.#dropped.peek()?.dueAt ?? Infinity);
     for (const { first } of this.#leases.orders())
       if (first !== undefined) next = Math.min(next, this.#nextActionAt(first));
     const first = this.#leases.firstToEnd;
@@ -194,12 +274,27 @@ export class LeaseClock {
     const over = this.#dueLeases(this.#leases.byDeadline(), now);
     const quiet = this.#dueLeases(this.#withoutDeadline(now), now);
     if (!this.#logsTime) return this.#expiries(quiet);
-    for (const lease of quiet) {
+    const silent = new Set([...quiet, ...this.#takeDropped(now)]);
+    for (const lease of silent) {
       if (this.endOf(lease) <= now) over.push(lease);
-      else this.#unlogged.set(lease, true);
+      else this.#unlogged.set(lease, this.#changeOfQuiet(lease, now));
     }
-    const isDue = quiet.length > 0 || this.#nextCheckpoint() <= now;
+    const isDue = silent.size > 0 || this.#nextCheckpoint() <= now;
     return [...(isDue ? this.#checkpoints(now) : []), ...this.#expiries(over)];
+  }
+
+  /** The leases that have given up their deadline for a backlog, and have been silent for too long since. */
+  *#takeDropped(now: number): Generator<Lease, void, undefined> {
+    for (let next = this.#dropped.peek(); next !== undefined && next.dueAt <= now; next = this.#dropped.peek()) {
+      this.#dropped.remove(next);
+      const { lease, renewedAt } = next;
+      const lacksDeadline = lease.deadline === NO_DEADLINE || this.#isChanging(lease);
+      if (lease.renewedAt === renewedAt && lacksDeadline && this.#exists(lease)) yield lease;
+    }
+  }
+
+  #exists(lease: Lease): boolean {
+    return this.#leases.get(lease.keyspace, lease.id) === lease;
   }
 
   /** The first leases that are due, in a bounded step. */
@@ -223,13 +318,14 @@ export class LeaseClock {
     this.#inFlight = this.#unlogged;
     this.#unlogged = new Map();
     this.#checkpointAt = Infinity;
+    this.#coveredUntil = Math.max(this.#backlog.endsAtLatest, now + POSTPONED_MS_MIN);
+    const deadlineOf = (lease: Lease, change: Change): number =>
+      change === 'drop'
+        ? NO_DEADLINE
+        : Math.ceil((change === 'exact' ? this.endOf(lease) : this.#postponedEndOf(lease)) + this.#offset);
     const changes = [...this.#inFlight]
-      .filter(([lease]) => this.#leases.get(lease.keyspace, lease.id) === lease)
-      .map(([lease, hasDeadline]) => ({
-        keyspace: lease.keyspace,
-        lease: lease.id,
-        deadline: hasDeadline ? Math.ceil(this.endOf(lease) + this.#offset) : NO_DEADLINE,
-      }));
+      .filter(([lease]) => this.#exists(lease))
+      .map(([lease, change]) => ({ keyspace: lease.keyspace, lease: lease.id, deadline: deadlineOf(lease, change) }));
     if (changes.length === 0 && !this.#hasDeadlines) return [];
     this.#lastCheckpointAt = now;
     const timeMs = this.timeAt(now);
@@ -262,6 +358,7 @@ export class LeaseClock {
    * Call it when all proposals of `takeDue` have finished. A failed checkpoint may still be applied, so it is repeated.
    */
   settled(wasApplied: boolean): void {
+    this.#hasFailed = !wasApplied;
     if (!wasApplied && this.#inFlight.size > 0) {
       this.#unlogged = new Map([...this.#inFlight, ...this.#unlogged]);
       this.checkpointBy(this.#since);
@@ -270,6 +367,12 @@ export class LeaseClock {
   }
 }
 
+/** How long a lease stays without a deadline after a keep-alive. */
 function idleLimitMs({ ttlMs }: Lease): number {
   return Math.min(ttlMs / 2, QUIET_MS_MAX);
+}
+
+/** The same if a backlog threatens it. Clients renew a lease after a third of its time to live. */
+function patienceMs({ ttlMs }: Lease): number {
+  return Math.max(ttlMs / 2, Math.min(ttlMs, LATE_MS_MAX));
 }

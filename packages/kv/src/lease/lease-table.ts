@@ -6,7 +6,7 @@ import {
 } from '@flotilla/protocol/internal';
 import type { SplitHistory } from '@flotilla/routing';
 import { childWith } from '../split/ownership.js';
-import { ATTACHMENT_BYTES, type GroupTime, Lease, LEASE_BYTES, roundedTtl } from './lease.js';
+import { ATTACHMENT_BYTES, type GroupTime, Lease, LEASE_BYTES, POSTPONED_MS_MIN, roundedTtl } from './lease.js';
 import { RenewalOrder } from './renewal-order.js';
 import { BTree } from './sorted-btree.js';
 
@@ -107,6 +107,7 @@ export class LeaseTable {
   load({ keyspace, id, ttlMs, deadline, owner }: PinnedLease): Lease {
     const lease = new Lease(keyspace, id, ttlMs, owner);
     this.#leases.set(nameOf(keyspace, id), lease);
+    lease.mayBePostponed = deadline === NO_DEADLINE;
     this.#list(lease, deadline);
     return lease;
   }
@@ -117,6 +118,8 @@ export class LeaseTable {
     for (const { keyspace, lease: id, deadline } of leases) {
       const lease = this.get(keyspace, id);
       if (lease === undefined) continue;
+      if (deadline === NO_DEADLINE) lease.mayBePostponed = true;
+      else if (deadline !== lease.deadline) lease.mayBePostponed = deadline < timeMs + lease.ttlMs + POSTPONED_MS_MIN;
       this.#unschedule(lease);
       this.#list(lease, deadline);
     }

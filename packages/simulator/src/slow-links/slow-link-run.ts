@@ -6,7 +6,7 @@ import { INVARIANTS } from '../invariants/invariants.js';
 import { unrest } from '../liveness/rest.js';
 import type { Violation } from '../run/run-checker.js';
 import { RunDriver, type Wait } from '../run/run-driver.js';
-import type { Workload } from '../subjects/subject.js';
+import { NO_WORKLOAD } from '../subjects/no-workload.js';
 import { kvApplication } from '../world/application.js';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 import { bytesPerMs, FAST_LINK, type SlowLink, type SlowLinkPlan } from './slow-link-plan.js';
@@ -32,16 +32,6 @@ const SMALL_PAUSE_MS = 200;
 const SETTLE_MS = 20_000;
 const WAIT: Wait = { withinMs: 600_000, otherwise: 'liveness' };
 const CALL = { timeoutMs: WAIT.withinMs };
-/** The run has its own clients. */
-const NO_WORKLOAD: Workload = {
-  operations: 0,
-  undecided: 0,
-  start: () => Promise.resolve(),
-  stop: () => Promise.resolve(),
-  probe: () => Promise.resolve(),
-  check: () => undefined,
-  close: () => Promise.resolve(),
-};
 
 /**
  * Runs a cluster with default timeouts on slow links. A near and then a far client move large values, while a third makes

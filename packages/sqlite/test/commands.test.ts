@@ -1,6 +1,8 @@
+import { inspect } from 'node:util';
+import { runInNewContext } from 'node:vm';
 import { DatabaseSync } from 'node:sqlite';
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import type { Database } from '../src/sqlite-api.js';
 import { openReplica, type Run } from './replicas.js';
 
@@ -315,6 +317,18 @@ test.for<[string, Run]>([
   ],
   ['overflows the stack', nestForEver],
   ['is asynchronous', (db) => db.transactionSync(async () => void (await insert('new')(db), insert('more')(db)))],
+  [
+    'has rejected with a promise of another context',
+    (db) => db.transactionSync(() => (db.exec('DELETE FROM t'), runInNewContext('Promise.reject(new Error())'))),
+  ],
+  [
+    'has rejected while output has colours',
+    (db) => {
+      inspect.defaultOptions.colors = true;
+      onTestFinished(() => void (inspect.defaultOptions.colors = false));
+      return db.transactionSync(async () => db.exec('DELETE FROM t; ?'));
+    },
+  ],
   ['has rejected', (db) => db.transactionSync(async () => db.exec('DELETE FROM t; ?'))],
   [
     'has released its own savepoint',

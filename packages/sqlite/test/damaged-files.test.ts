@@ -79,6 +79,11 @@ test.for([
     "CREATE VIRTUAL TABLE words USING fts5(a); INSERT INTO words VALUES ('0.3'); UPDATE words_content SET c0 = 0.1 + 0.2",
   ],
   [
+    'an index of FTS4 with many columns, beside another finding',
+    `CREATE VIRTUAL TABLE words USING fts4(a, b, c); INSERT INTO words VALUES ('one', 'two', 'three');
+     CREATE TABLE u (a); PRAGMA writable_schema = ON; DELETE FROM sqlite_schema WHERE name = 'u'`,
+  ],
+  [
     'an index that is out of step',
     `CREATE TABLE u (a); CREATE VIRTUAL TABLE words USING fts5(a, content = u); INSERT INTO words VALUES ('one'), ('two');
      INSERT INTO words (words, rowid, a) VALUES ('delete', 1, 'other')`,
@@ -116,7 +121,7 @@ async function meetsDamage(replica: TestReplica, edit: string, query: string): P
   replica.edit(edit);
   await replica.machine.checkpoint(RECORD);
   await replica.reopen();
-  expect(() => replica.rows(query)).toThrow(expect.objectContaining({ errcode: 267 }));
+  expect(() => replica.rows(query)).toThrow(expect.objectContaining({ code: 'ERR_SQLITE_ERROR' }));
   // That waits for the check.
   await replica.reopen();
   return replica.machine.isDamaged;
@@ -129,7 +134,8 @@ test.for([
     "UPDATE s_node SET data = unhex('0000ffff' || substr(hex(data), 9))",
     'SELECT * FROM s WHERE a > 0',
   ],
-  ['an index of FTS4', `fts4(a); ${WORDS}`, "UPDATE s_segdir SET root = x'00ffffffffff'", MATCH],
+  ['the root of an R-tree', 'rtree(id, a, b)', "UPDATE s_node SET data = x'00'", 'SELECT * FROM s'],
+  ['the settings of an index', `fts5(a); ${WORDS}`, "UPDATE s_config SET k = 'other'", MATCH],
   ['an index without content', `fts5(a, content = ''); ${WORDS}`, UNREADABLE, MATCH],
 ] as const)(
   'damage that a query meets in %s is reported, and the file is not trusted',
@@ -140,6 +146,11 @@ test.for([
     await expect(checkFile(replica.machine.file.path)).rejects.toThrow('StorageCorrupt');
   },
 );
+
+test('damage that a query meets in an index of FTS4 is reported', async () => {
+  const replica = await openReplica(`CREATE VIRTUAL TABLE s USING fts4(a); ${WORDS}`);
+  expect(await meetsDamage(replica, "UPDATE s_segdir SET root = x'00ffffffffff'", MATCH)).toBe(true);
+});
 
 test('an index that lacks its own content counts as damaged, unless the new copy lacks it too', async () => {
   const script = `CREATE VIRTUAL TABLE s USING fts5(a); ${WORDS}`;

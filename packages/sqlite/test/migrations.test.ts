@@ -197,7 +197,15 @@ const DOUBTFUL = [
 test.for([
   ...DOUBTFUL,
   { '2_add_drop_down.sql': 'DELETE FROM t' },
-  { '2_b.sql': `-- Rollback script\n${DOWN}` },
+  ...['-- Rollback script', '-- Rollback script for 002', '-- Rollback: 002_add_y'].map((title) => ({
+    '2_b.sql': `${title}\n${DOWN}`,
+  })),
+  ...[
+    '\n-- Rollback instructions: run the following statements to undo the change',
+    '\n-- Down migration for the table of users and their orders',
+    '\n-- To undo, run the following statements in this order:',
+    ' -- rollback',
+  ].map((comment) => ({ '2_b.sql': `SELECT 1;${comment}\n${DOWN}` })),
   { '2_b.sql': `SELECT 1; -- migrate:down\n${DOWN}` },
   { '2_b.sql': `SELECT 1;\n-- To roll back this migration, run the following statements\n${DOWN}` },
   { '2_b.sql': '-- up\nALTER TABLE t ADD upvotes;\n-- down\nALTER TABLE t ADD downvotes;' },

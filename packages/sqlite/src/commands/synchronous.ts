@@ -1,4 +1,4 @@
-import { inspect } from 'node:util';
+import { inspect, types } from 'node:util';
 import { invalidArgument } from '@flotilla/errors/internal';
 
 /**
@@ -9,7 +9,7 @@ import { invalidArgument } from '@flotilla/errors/internal';
 export function checkSynchronous<Result>(result: Result, what: string): Result {
   if (typeof (result as Partial<PromiseLike<unknown>> | null | undefined)?.then !== 'function') return result;
   // It fails as soon as it uses the database again, and the error below says why.
-  if (result instanceof Promise) result.catch(() => undefined);
+  if (types.isPromise(result)) result.catch(() => undefined);
   throw invalidArgument(
     'function',
     `${what} must be synchronous, and this one returned a promise, or something else with "then". ` +
@@ -24,7 +24,8 @@ export function checkSynchronous<Result>(result: Result, what: string): Result {
  * @throws {FlotillaError} InvalidArgument
  */
 export function checkFinished<Result>(result: Result): Result {
-  // Only this tells the state of a promise at once.
-  const isOpen = result instanceof Promise && /^\w+ \{\s*<(?:pending|rejected)>/.test(inspect(result, { depth: 0 }));
-  return isOpen ? checkSynchronous(result, 'a transaction') : result;
+  if (!types.isPromise(result)) return result;
+  // Only this tells the state of a promise at once. The program may have changed the default options.
+  const text = inspect(result, { depth: 0, colors: false, sorted: false, customInspect: false, getters: false });
+  return /^[^{]*\{\s*[^\s<]/.test(text) ? result : checkSynchronous(result, 'a transaction');
 }

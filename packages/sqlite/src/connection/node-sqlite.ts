@@ -41,6 +41,11 @@ export function resultCodeOf(error: unknown): number | undefined {
 /** SQLITE_CORRUPT_VTAB. A program causes it when it lets a full-text index differ from its external content. */
 export const INDEX_OUT_OF_STEP = 267;
 
+/** Whether a virtual table calls itself corrupt. FTS5 reports damaged settings as a plain error. */
+export function isIndexError(code: number | undefined, message: string): boolean {
+  return code === INDEX_OUT_OF_STEP || (code === 1 && message.startsWith('invalid fts5 file format'));
+}
+
 /** Whether SQLite has found a file damaged: SQLITE_CORRUPT, or SQLITE_NOTADB. */
 export function isDamage(error: unknown): boolean {
   const code = resultCodeOf(error) ?? 0;

@@ -11,6 +11,7 @@ import {
   hasExternalContent,
   INDEX_OUT_OF_STEP,
   isDamage,
+  isIndexError,
   type NativeDatabase,
   type NativeStatement,
   openNative,
@@ -145,7 +146,7 @@ export class SqlConnection {
       return call();
     } catch (error) {
       const code = resultCodeOf(error);
-      if (code === INDEX_OUT_OF_STEP) throw this.#indexError(error as Error);
+      if (code !== undefined && isIndexError(code, (error as Error).message)) throw this.#indexError(error as Error);
       throw code === undefined || STATEMENT_ERRORS.has(code & 0xff) ? error : this.#failed(error);
     } finally {
       this.#surroundings = THIS_COMPUTER;

@@ -1,11 +1,11 @@
-import { hasExternalContent, UNREADABLE_INDEX } from '../connection/node-sqlite.js';
+import { hasExternalContent, isIndexError, UNREADABLE_INDEX } from '../connection/node-sqlite.js';
 
 /** The rows of `PRAGMA quick_check`, and the tables of that database. */
 export interface QuickCheck {
   readonly findings: readonly string[];
   readonly tables: readonly { readonly name: string; readonly sql: string }[];
-  /** The full-text indexes whose words could not be listed. */
-  readonly unreadable: readonly string[];
+  /** Of the virtual tables that could not be opened or read. */
+  readonly errors: readonly { readonly table: string; readonly errcode: number; readonly message: string }[];
 }
 
 const PAGES_HEADING = '*** in database main ***';
@@ -28,7 +28,9 @@ export function damageAmong(check: QuickCheck): string | undefined {
     const isUnreadable = UNREADABLE_INDEX.test(finding) && isOfOwnContent(finding, check);
     return OF_INDEX.test(finding) || isUnreadable ? [finding] : [];
   };
-  const unreadable = check.unreadable.map((name) => `the full-text index ${name} cannot be read`);
+  const unreadable = check.errors
+    .filter(({ errcode, message }) => isIndexError(errcode, message))
+    .map(({ table, message }) => `the table ${table} cannot be read (${message})`);
   return [...check.findings.flatMap(linesOf), ...unreadable][0];
 }
 

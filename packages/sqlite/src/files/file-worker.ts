@@ -19,7 +19,8 @@ export interface Findings {
  * It is text, so that it survives bundlers. A copy reads within one transaction, and so shows one commit. A check needs
  * no true values of generated columns, so the functions that this connection lacks return NULL. If one of them cannot be
  * computed, or a collation is missing, it checks the tables one by one. Node 22 would collect a statement while its rows
- * are read, unless it is used afterwards. Listing the words of a full-text index reads all of it, and none of its content.
+ * are read, unless it is used afterwards. Unless all is well, it opens each virtual table, and lists the words of each
+ * index of FTS5, which reads none of its content. FTS4 has such a list too, but that fails for healthy tables in SQLite 3.53.
  */
 const SOURCE = `
 const { parentPort } = process.getBuiltinModule('node:worker_threads');
@@ -57,21 +58,26 @@ const jobs = {
     };
     database.exec('PRAGMA ignore_check_constraints = ON');
     const tables = database.prepare("SELECT name, quote(name) AS text, sql FROM sqlite_schema WHERE type = 'table'").all();
-    if (!check(10000)) for (const { text } of tables) check(text);
-    const isUnreadable = ({ text, sql }) => {
-      const [, version] = /^CREATE VIRTUAL TABLE[^]*?\\bUSING\\W+fts([345])\\b/i.exec(sql) ?? [];
-      if (version === undefined) return false;
-      const words = version === '5' ? 'fts5vocab(main, ' + text + ', row)' : 'fts4aux(main, ' + text + ')';
+    const isComplete = check(10000);
+    if (!isComplete) for (const { text } of tables) check(text);
+    const errorOf = (sql) => {
       try {
-        database.exec('DROP TABLE IF EXISTS temp.flotilla_words; CREATE VIRTUAL TABLE temp.flotilla_words USING ' + words);
-        database.exec('SELECT count(*) FROM temp.flotilla_words');
-        return false;
+        database.exec(sql);
       } catch (error) {
         if ((error.errcode & 0xff) !== 1 && error.errcode !== 267) throw error;
-        return error.errcode === 267;
+        return { errcode: error.errcode, message: error.message };
       }
     };
-    return { findings, tables, unreadable: tables.filter(isUnreadable).map(({ text }) => text) };
+    const errors = [];
+    for (const { name, text, sql } of isComplete && findings.join() === 'ok' ? [] : tables) {
+      if (!/^CREATE VIRTUAL TABLE/i.test(sql)) continue;
+      const words = 'DROP TABLE IF EXISTS temp.flotilla_words; CREATE VIRTUAL TABLE temp.flotilla_words USING fts5vocab(main, ' + text + ', row);';
+      const error =
+        errorOf('SELECT 1 FROM main."' + name.replaceAll('"', '""') + '" LIMIT 1') ??
+        (/\\bUSING\\W+fts5\\b/i.test(sql) ? errorOf(words + 'SELECT count(*) FROM temp.flotilla_words') : undefined);
+      if (error !== undefined) errors.push({ table: name, ...error });
+    }
+    return { findings, tables, errors };
   }),
   async copy(path, to) {
     await withDatabase(path, true, (database) => {

@@ -49,11 +49,11 @@ function differ(message: string, { folder }: CopyReport, reason: string): Flotil
   return new FlotillaError('StorageCorrupt', { message, details: { path: folder, offset: 0, reason } });
 }
 
-/** A member needs this copy, but the one that differed from it is away. */
+/** A member needs this copy, but the one that differed from it is away or has lost its file. */
 export function objectorIsGone(version: number, notes: Notes): FlotillaError {
-  const reason = `another copy had another result of write ${version}, and is away`;
+  const reason = `another copy had another result of write ${version}, and is away or lost`;
   const message =
-    `this copy is sent to no other member: ${reason}. Start the members that are away. ` +
+    `this copy is sent to no other member: ${reason}. Start any member that is away. ` +
     `If this copy is right, or the only one left, create the file ${notes.pathOf('keep-copy', version)}`;
   return new FlotillaError('StorageCorrupt', { message, details: { path: notes.folder, offset: 0, reason } });
 }

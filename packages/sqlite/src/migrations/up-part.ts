@@ -11,7 +11,7 @@ const ANY_UNDO_WORD = /down|undo|roll ?back|revert|reverse|drop below/i;
 const UNDO_WORD = /\b(?:down(?:grade|s)?|undo|roll ?back|revert|reverse)\b/;
 /** A comment that begins like this is a marker, however long its explanation is. */
 const UNDO_LABEL =
-  /^\W*(?:down|undo|roll ?back|revert|reverse)(?: migration| script| section)?\s*[:(-]|^to (?:undo|roll ?back|revert|reverse) this\b/;
+  /^\W*(?:(?:down|undo|roll ?back|revert|reverse)(?: (?:migration|script|section|instructions?|steps?|statements|commands|sql)\b|\s*[:(-])|to (?:undo|roll ?back|revert|reverse)(?: this\b|\s*[,:]))/;
 /** A comment with more words is not a marker. One before the first statement may well be the title of a step forward. */
 const MARKER_WORDS_MAX = { first: 1, later: 6 };
 const REMOVING: ReadonlySet<string | undefined> = new Set(['drop', 'delete', 'update', 'replace', 'with']);
@@ -74,13 +74,10 @@ function partsOf(script: string, markers: readonly Marker[]): { readonly up: str
 function mayBeMarker(comment: Comment): boolean {
   const { isWithinStatement, hasStatementBefore, hasStatementAfter } = comment;
   const text = wordsOf({ ...comment, text: comment.text.replaceAll(/_|(?<=[a-z])(?=[A-Z])/g, ' ') });
-  // It usually describes its own statement.
-  if (comment.isTrailing)
-    return hasStatementAfter && UNDO_WORD.test(text) && (TOOL_MARKER.test(text) || PLAIN_MARKER.test(text));
   const count = (text.replaceAll(/migration|script|section|roll /g, '').match(/\w+/g) ?? []).length;
-  const isMarker = hasStatementBefore
-    ? count <= MARKER_WORDS_MAX.later || UNDO_LABEL.test(text)
-    : count <= MARKER_WORDS_MAX.first;
+  // A comment behind a statement usually describes that statement.
+  const wordsMax = hasStatementBefore && !comment.isTrailing ? MARKER_WORDS_MAX.later : MARKER_WORDS_MAX.first;
+  const isMarker = count <= wordsMax || [UNDO_LABEL, TOOL_MARKER, PLAIN_MARKER].some((marker) => marker.test(text));
   return !isWithinStatement && hasStatementAfter && isMarker && UNDO_WORD.test(text) && !text.endsWith(';');
 }
 

@@ -1,3 +1,4 @@
+import { delay } from '@flotilla/runtime';
 import { describe, expect, test } from 'vitest';
 import type { ClusterNodeConfig } from '../src/index.js';
 import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
@@ -40,27 +41,31 @@ test('a server that cannot be sent anything loses its moves, is named, and gets 
   await world.until(() => held(fresh.node.nodeId) >= 4, 30 * MINUTE_MS);
 });
 
-test('a server that joins gets no group that is too large for it, also if that has grown since the last sweep', async () => {
-  const usages = { a: { freeBytes: 1e12, groupBytes: new Map() }, b: { freeBytes: 1e6, groupBytes: new Map() } };
-  const world: ClusterWorld = new ClusterWorld({
-    config: { ...TICKS, numGroups: 1, rebalanceIntervalMs: 0 },
-    nodeOptions: (name) => {
-      const usage = async () => structuredClone(usages[name as 'a' | 'b']);
-      const machineFolders = { open: async () => '', remove: async () => undefined, list: async () => [], usage };
-      const storage = { ...world.node(name).disk.storage!, machineFolders };
-      return { storage, log: undefined!, snapshots: undefined!, catalog: undefined! };
-    },
-  });
-  const [first] = await world.startCluster('a');
-  await world.until(() => first!.node.mayUse(8), MINUTE_MS);
-  await world.virtual.advance(MINUTE_MS);
-  usages.a.groupBytes.set(1, 1e9);
-  const joiner = world.node('b');
-  await joiner.start({ seeds: first!.node.addresses });
-  await world.allReady(joiner);
-  await world.virtual.advance(MINUTE_MS);
-  expect([...joiner.machines.keys()]).toEqual([]);
-});
+test.for([0, 700])(
+  'a server that joins gets no group that has just grown too large, if measuring takes %i ms',
+  async (ms) => {
+    const usages = { a: { freeBytes: 1e12, groupBytes: new Map() }, b: { freeBytes: 1e6, groupBytes: new Map() } };
+    const world: ClusterWorld = new ClusterWorld({
+      config: { ...TICKS, numGroups: 1, rebalanceIntervalMs: 0 },
+      nodeOptions: (name) => {
+        const runtime = world.virtual.createRuntime();
+        const usage = () => delay(runtime, ms).then(() => structuredClone(usages[name as 'a' | 'b']));
+        const machineFolders = { open: async () => '', remove: async () => undefined, list: async () => [], usage };
+        const storage = { ...world.node(name).disk.storage!, machineFolders };
+        return { storage, log: undefined!, snapshots: undefined!, catalog: undefined! };
+      },
+    });
+    const [first] = await world.startCluster('a');
+    await world.until(() => first!.node.mayUse(8), MINUTE_MS);
+    await world.virtual.advance(MINUTE_MS);
+    usages.a.groupBytes.set(1, 1e9);
+    const joiner = world.node('b');
+    await joiner.start({ seeds: first!.node.addresses });
+    await world.allReady(joiner);
+    await world.virtual.advance(MINUTE_MS);
+    expect([...joiner.machines.keys()]).toEqual([]);
+  },
+);
 
 test('a copy over a slow link is not taken for stuck, although one chunk takes minutes', async () => {
   const { world, leader, other } = await started('abc', { numGroups: 1, compaction: { entries: 5 } });

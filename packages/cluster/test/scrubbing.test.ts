@@ -1,4 +1,5 @@
 import { utf8Encode } from '@flotilla/bytes';
+import { delay } from '@flotilla/runtime';
 import type { MemoryFiles } from '@flotilla/storage/memory';
 import { expect, test } from 'vitest';
 import { MultiRaft, type MultiRaftOptions } from '../src/index.js';
@@ -9,6 +10,8 @@ import { RecordingMachine } from './world/recording-machine.js';
 /** The pause before a pass, and time for the pass. */
 const PASS_MS = 630_000;
 const policy = { entriesMax: 10, bytesMax: 1e6, keepEntries: 2, keepBytes: 1e6 };
+/** With these options, a group with a large state evicts its entries. */
+const LARGE_STATES = { snapshotting: { policy: { ...policy, logPercent: 1_000 } } };
 
 function damage(files: MemoryFiles, name: string, at: number): void {
   for (const path of files.paths().filter((each) => each.includes(name))) {
@@ -78,16 +81,30 @@ test.each([
   expect(await survivors()).toEqual([15, 4]);
 });
 
-test('a snapshot takes the place of damaged entries that are no longer in memory', async () => {
-  const { world, node, files, machines, write, survivors } = await alone({
-    snapshotting: { policy: { ...policy, logPercent: 1_000 } },
-  });
-  machines.get(1)!.ballast = 100_000;
-  await write(1, 40);
-  expect(node.status(1).firstIndex).toBeGreaterThan(40);
+test('a snapshot takes the place of damaged entries that are no longer in memory, while writes go on', async () => {
+  const { world, node, files, machines, failures, survivors } = await alone(LARGE_STATES);
+  const machine = machines.get(1)!;
+  machine.ballast = 100_000;
+  const snapshot = machine.snapshot.bind(machine);
+  machine.snapshot = () => {
+    const pinned = snapshot();
+    return {
+      async *read() {
+        await delay(world.virtual.createRuntime(), 3_000);
+        yield* pinned.read();
+      },
+      release: () => pinned.release(),
+    };
+  };
+  await world.virtual.advance(570_000);
   damage(files, 'segment-', 540);
-  await world.virtual.advance(PASS_MS);
-  expect(await survivors()).toEqual([55, 3]);
+  let count = 15;
+  for (; failures.length === 0; count++) {
+    await world.settle(node.propose(1, utf8Encode('command')));
+    await world.virtual.advance(200);
+  }
+  expect(failures).toEqual([undefined]);
+  expect(await survivors()).toEqual([count, 3]);
 });
 
 test('the log of a replica whose machine has stopped is renewed too', async () => {
@@ -136,44 +153,21 @@ test('damage that a compaction meets is renewed at once, and stops nothing', asy
   expect(await survivors()).toEqual([15 + count, 3]);
 });
 
-test('a stopped replica gives up damaged entries that are not in memory, and a peer rebuilds it later', async () => {
-  const world = new StaticCluster<MultiRaft>();
-  const machines = new Map<number, RecordingMachine>();
-  const failures: (Error | undefined)[] = [];
-  const start = (id: number): Promise<MultiRaft> =>
-    world.run(
-      id,
-      ({ runtime, storage, transport }) =>
-        new MultiRaft({
-          id,
-          members: membersOf(1, 2, 3),
-          storage,
-          transports: [transport],
-          stateMachine: () => machines.set(id, Object.assign(new RecordingMachine(), bug)).get(id)!,
-          snapshotting: { policy: { ...policy, logPercent: 1_000 } },
-          observer: { damageFound: (_, failure) => failures.push(failure), groupStopped: () => undefined },
-          runtime,
-        }),
-    );
-  const bug: { poison?: string | undefined; ballast: number } = { poison: 'bad', ballast: 100_000 };
-  const ids = [1, 2, 3];
-  const startAll = async (): Promise<MultiRaft[]> => [await start(1), await start(2), await start(3)];
-  const nodes = await startAll();
-  for (const node of nodes) await world.settle(node.addGroup(1, ids));
-  await world.virtual.advance(5_000);
-  const leader = nodes.find((node) => node.status(1).role === 'leader')!;
-  for (let at = 0; at < 55; at++) await world.settle(leader.propose(1, utf8Encode('command')));
-  await world.settle(Promise.allSettled([leader.propose(1, utf8Encode('bad'))]));
-  damage(world.node(1).files, 'segment-', 540);
+test('a stopped replica never gives up the entries that are only in its log, also if they cannot be read', async () => {
+  const { world, node, files, machines, failures, survivors, bug } = await alone(LARGE_STATES);
+  machines.get(1)!.ballast = 100_000;
+  for (let at = 0; at < 40; at++) {
+    await world.settle(node.propose(1, utf8Encode('command')));
+    await world.virtual.advance(200);
+  }
+  bug.poison = machines.get(1)!.poison = 'bad';
+  await world.settle(Promise.allSettled([node.propose(1, utf8Encode('bad'))]));
+  files.onCall = ({ operation, path }) =>
+    operation === 'readAt' && path.includes('segment-') ? { kind: 'fail' } : undefined;
   await world.virtual.advance(PASS_MS);
-  expect(new Set(failures)).toEqual(new Set([undefined]));
-
-  bug.poison = undefined;
-  for (const id of ids) world.node(id).crash('none');
-  const [restarted] = await startAll();
-  expect(restarted!.status(1).stopped).toBeDefined();
-  await world.virtual.advance(60_000);
-  expect([restarted!.status(1).stopped, machines.get(1)!.texts.length]).toEqual([undefined, 56]);
+  expect(failures).not.toContain(undefined);
+  files.onCall = bug.poison = undefined;
+  expect(await survivors()).toEqual([56, 3]);
 });
 
 test('a pass over whole files writes nothing, and wakes no group', async () => {

@@ -60,22 +60,32 @@ export class OwnLoad {
     this.#measured = { atMs: runtime.now(), busyMs: runtime.busyMs?.() ?? 0 };
   }
 
+  /** Whether the figures of the disk may be out of date, since its measurement is slow. */
+  get isMeasuring(): boolean {
+    return this.#measuringDisk !== undefined;
+  }
+
   /** Like `read`, but measures the disk first. If that is slow, the last figures are used. */
   async measure(): Promise<NodeLoad> {
-    const { runtime, machineFolders } = this.#options;
-    if (machineFolders?.usage === undefined) return this.read();
+    this.startMeasuring();
+    if (this.#measuringDisk === undefined) return this.read();
+    const measured = new AbortController();
+    const patience = Promise.allSettled([delay(this.#options.runtime, DISK_WAIT_MS, measured.signal)]);
+    await Promise.race([this.#measuringDisk, patience]);
+    measured.abort();
+    return this.read();
+  }
+
+  /** Starts a measurement of the disk, unless one runs. */
+  startMeasuring(): void {
     // A disk that cannot be measured is not a reason to keep replicas away, or to withhold the rest of the load.
-    this.#measuringDisk ??= machineFolders
-      .usage()
+    this.#measuringDisk ??= this.#options.machineFolders
+      ?.usage?.()
       .catch(() => undefined)
       .then((usage) => {
         this.#disk = usage;
         this.#measuringDisk = undefined;
       });
-    const measured = new AbortController();
-    await Promise.race([this.#measuringDisk, Promise.allSettled([delay(runtime, DISK_WAIT_MS, measured.signal)])]);
-    measured.abort();
-    return this.read();
   }
 
   read(): NodeLoad {

@@ -58,6 +58,8 @@ export class Rebalancer {
     const parts = defaultParts(options, own);
     this.#options = options;
     this.#own = own;
+    // A slow disk would otherwise have no figures for the first sweep, and so would seem to have room.
+    own.startMeasuring();
     this.loads = parts.loads;
     this.sizes = new VshardSizes(options);
     this.keyspaces = new KeyspaceSurvey(options, options.traffic.keyspaces);
@@ -138,7 +140,7 @@ export class Rebalancer {
       ({ group, voters }) => voters.length < votersMax(group, replicationFactor),
     );
     if (level < FeatureLevel.memoryReports || free.length === 0) return false;
-    if (movesPaused) return true;
+    if (movesPaused || this.#own.isMeasuring) return true;
     const isWhole = (group: number): boolean =>
       !restoring.includes(group) && stopped.every((replica) => replica.group !== group);
     const held = new Map(groups.map(({ group, bytes }) => [group, bytes + (disk?.groupBytes.get(group) ?? 0)]));

@@ -1,13 +1,15 @@
 import { notReady } from '@flotilla/errors/internal';
 import { delay } from '@flotilla/runtime';
+import { backoffMs } from '@flotilla/runtime/internal';
 import type { LogEngine, StoredSnapshot } from '@flotilla/storage';
 import { asError } from '../errors.js';
-import type { Group } from '../group/group.js';
 import { isOnDisk } from '../group/machine-checks.js';
 import type { Snapshots } from '../snapshot/snapshots.js';
 
 /** The pause before each pass, in ms. A start has just read everything. */
 const PAUSE_MS = 600_000;
+/** The pauses after the log could not be renewed, in ms. It grows meanwhile. */
+const RETRY_PAUSES = { firstMs: 10_000, maxMs: PAUSE_MS };
 /** The pace of a pass. */
 const BYTES_PER_SECOND = 1_048_576;
 /** Opening a file costs about as much as reading this, so many small snapshots are not read in one burst. */
@@ -22,6 +24,8 @@ export class StorageScrubbing {
   readonly #log: LogEngine;
   /** Aborts when the log has met damage by itself. It cannot be compacted until that is renewed, so nothing may wait. */
   #urgency = new AbortController();
+  /** How often in a row the log could not be renewed. */
+  #failures = 0;
 
   constructor(snapshots: Snapshots, log: LogEngine) {
     this.#snapshots = snapshots;
@@ -35,8 +39,10 @@ export class StorageScrubbing {
     this.#log.watchDamage?.(hurry);
     context.signal.addEventListener('abort', hurry);
     while (!context.signal.aborted) {
-      await this.#wait(PAUSE_MS);
-      for (const group of Array.from(files.newest.keys())) if (!this.#isUrgent) await this.#scrubSnapshot(group);
+      const pauseMs = this.#failures === 0 ? PAUSE_MS : backoffMs(RETRY_PAUSES, this.#failures);
+      await this.#wait(pauseMs);
+      const groups = pauseMs < PAUSE_MS ? [] : Array.from(files.newest.keys());
+      for (const group of groups) if (!this.#isUrgent) await this.#scrubSnapshot(group);
       if (!context.signal.aborted) await this.#scrubLog();
     }
   }
@@ -78,14 +84,16 @@ export class StorageScrubbing {
   async #scrubLog(): Promise<void> {
     const damages: Error[] = [];
     // Damage that is met from now on may lie in a segment that this scrub has passed.
-    const isUrgent = this.#isUrgent;
+    const isUrgent = this.#isUrgent || this.#failures > 0;
     this.#urgency = new AbortController();
     const scrubbing = this.#log.scrub?.({
       pace: (bytes) => this.#pace(isUrgent ? 0 : bytes),
       damaged: (damage) => void damages.push(damage),
-      rewrite: (group) => this.#rewrite(group),
+      rewrite: (group) => this.#snapshots.taker.withoutEviction(group, () => this.#rewrite(group)),
     });
-    this.#report(damages, await failureOf(scrubbing));
+    const failure = await failureOf(scrubbing);
+    this.#failures = failure === undefined ? 0 : this.#failures + 1;
+    this.#report(damages, failure);
   }
 
   /** Appends all that this node holds of a group, from memory. */
@@ -93,9 +101,10 @@ export class StorageScrubbing {
     const { context, files, taker, room } = this.#snapshots;
     const group = context.groups.set.get(id);
     // Entries that were evicted from memory exist only in the log, so a snapshot must take their place.
-    if (group?.log.hasEvicted === true && !mayAwaitRebuild(group)) await taker.provide(group, group.appliedIndex);
+    if (group?.log.hasEvicted === true) await taker.provide(group, group.appliedIndex);
     // The old records are freed only after all groups have been written anew.
-    await room.take(id, group?.log.bytes ?? 0);
+    const bytes = group?.log.bytes ?? 0;
+    await room.take(id, bytes, bytes);
     // A replica is not reopened during this turn.
     await files.exclusive.run(id, async () => {
       context.signal.throwIfAborted();
@@ -114,9 +123,8 @@ export class StorageScrubbing {
     const dropped = group === undefined && !appends.knows(id) ? groups.keptVotes?.logOf(id) : undefined;
     if (dropped !== undefined) return appends.addRewrite(dropped);
     // Any other replica may have lost entries, and its stored log is the evidence.
-    const isKnown = group !== undefined && (group.state === 'running' || group.hasFailedState);
-    if (!isKnown || (group.log.hasEvicted && !mayAwaitRebuild(group)))
-      throw notReady(`the log of group ${id} is not all in memory`);
+    const isWhole = group !== undefined && (group.state === 'running' || group.hasFailedState) && !group.log.hasEvicted;
+    if (!isWhole) throw notReady(`the log of group ${id} is not all in memory`);
     appends.addRewrite(group.log.asRecovered(id));
   }
 
@@ -129,15 +137,6 @@ export class StorageScrubbing {
     const { groups, signal } = this.#snapshots.context;
     if (!signal.aborted) for (const damage of damages) groups.set.observers.damageFound(damage, failure);
   }
-}
-
-/**
- * Whether a replica can do without the entries that it has evicted. One that has stopped can take no snapshot in their
- * place, and waiting for it would let the log of all groups fill the disk. Its new log keeps its vote and its last
- * entries, and begins behind a snapshot that only a peer can send.
- */
-function mayAwaitRebuild({ hasFailedState, confState }: Group): boolean {
-  return hasFailedState && confState.voters.length > 1;
 }
 
 async function failureOf(work: Promise<void> | undefined): Promise<Error | undefined> {

@@ -36,6 +36,8 @@ export class SnapshotTaker {
   readonly #idle: IdleLogs;
   readonly #pace: CatchUpPace;
   /** The log that may follow each snapshot. It is computed once, because that reads all groups. */
+  /** The groups in `withoutEviction`. */
+  readonly #kept = new Set<number>();
   readonly #allowances = new WeakMap<StoredSnapshot, LogSize>();
 
   constructor(
@@ -101,13 +103,19 @@ export class SnapshotTaker {
     const { log } = group;
     if (log.length <= 2 * keepEntries && log.bytes <= 2 * keepBytes) return;
     // A snapshot that is being written is of use to a peer only with the entries after it.
-    if (this.#running.has(group.id) || group.delivery.isInstalling) return;
+    if (this.#running.has(group.id) || this.#kept.has(group.id) || group.delivery.isInstalling) return;
     const unneeded = Math.min(
       droppableIndex(group),
       this.#followers.neededAfter(group),
       this.#sender.oldestSending(group.id),
     );
     if (unneeded >= log.firstIndex()) log.evict(Math.min(unneeded, log.compactionIndexKeeping(keepEntries, keepBytes)));
+  }
+
+  /** Keeps all entries that a group has in memory there while `work` runs. Make one call at a time for a group. */
+  async withoutEviction(group: number, work: () => Promise<void>): Promise<void> {
+    this.#kept.add(group);
+    await work().finally(() => this.#kept.delete(group));
   }
 
   /** Takes a snapshot in the background, if possible, because the log is long. */

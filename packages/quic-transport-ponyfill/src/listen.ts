@@ -99,6 +99,7 @@ interface ListenerOptions {
 
 class SessionListener implements QuicListener {
   readonly address: PeerAddress;
+  readonly mayMisdeliver: boolean;
   readonly #native: NativeListener;
   readonly #options: ListenerOptions;
   readonly #ready = new Mailbox<QuicSession>();
@@ -112,6 +113,7 @@ class SessionListener implements QuicListener {
     this.#native = native;
     this.#options = options;
     this.address = native.address;
+    this.mayMisdeliver = native.mayMisdeliver === true;
     this.#unlisten = whenAborted(options.listen.signal, () => void this.close());
     void this.#serve();
   }

@@ -1,6 +1,12 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { unreachable } from '@flotilla/errors/internal';
-import { connect, type ConnectTlsOptions, type QuicSession } from '@flotilla/quic-transport-ponyfill';
+import {
+  connect,
+  type ConnectOptions,
+  type ConnectTlsOptions,
+  isQuicError,
+  type QuicSession,
+} from '@flotilla/quic-transport-ponyfill';
 import { isLoopbackAddress, type RemoteIdentity, type TlsIdentity } from '@flotilla/transport';
 import type { MessageSocket } from '@flotilla/transport/multiplex';
 import { abortError } from '@flotilla/transport/internal/multiplex';
@@ -9,6 +15,9 @@ import { type CheckedOptions, sessionLimits } from './options.js';
 import { dialError } from './session-errors.js';
 import { SessionSocket } from './session-socket.js';
 import type { PortProbe } from './port-probe.js';
+
+/** How often a server must give a wrong answer before that counts. */
+const WRONG_ANSWERS_MAX = 3;
 
 /** Options for a dial. */
 export interface DialContext {
@@ -44,7 +53,7 @@ export async function connectSession(
   const probing = new AbortController();
   probePort?.(address.parsed.host, address.port, probing.signal, () => dialling.abort(portClosed(address.url)));
   try {
-    const session = connect(sessionUrl(address), {
+    const session = await openSession(sessionUrl(address), {
       ...sessionLimits(checked, timeoutMs),
       ...(address.mode === 'quic' ? { alpn: ALPN } : {}),
       ...(tls === undefined ? {} : { tls }),
@@ -54,7 +63,6 @@ export async function connectSession(
       backend: checked.backend,
       signal: dialling.signal,
     });
-    await session.ready;
     const remote: RemoteIdentity = {
       address: address.url,
       tls: identity?.(session),
@@ -75,6 +83,19 @@ export async function connectSession(
   } finally {
     signal.removeEventListener('abort', onAbort);
     probing.abort();
+  }
+}
+
+/** A busy listener without a relay, or of release 0.7, may answer with bytes that were meant for an earlier connection. */
+async function openSession(url: string, options: ConnectOptions): Promise<QuicSession> {
+  for (let attempt = 1; ; attempt++) {
+    const session = connect(url, options);
+    try {
+      await session.ready;
+      return session;
+    } catch (error) {
+      if (attempt === WRONG_ANSWERS_MAX || !isQuicError(error, 'PeerUnproven', 'ProtocolViolation')) throw error;
+    }
   }
 }
 

@@ -59,7 +59,17 @@ export class QuicListener implements Listener {
 
   /** Binds the port and starts listening. @throws {FlotillaError} AddressInUse, InvalidConfig */
   static async listen(address: QuicAddress, options: ListenerOptions): Promise<QuicListener> {
-    return new QuicListener(address, options, await bind(address, address.port, options.checked, options.tls));
+    const sessions = await bind(address, address.port, options.checked, options.tls);
+    const listener = new QuicListener(address, options, sessions);
+    // On `quic:`, TLS keeps all others out if it requires certificates.
+    const admitsVisitors = address.mode === 'webtransport' || !options.tls.clientCertificatesRequired;
+    if (admitsVisitors && sessions.mayMisdeliver === true) {
+      options.checked.warn(
+        `${listener.address} may send replies for a client that has just left to one that has just come. ` +
+          'Use wss:, or run the server on Linux, and on Deno with --allow-net for all hosts and --allow-sys=networkInterfaces',
+      );
+    }
+    return listener;
   }
 
   get address(): string {

@@ -49,6 +49,8 @@ export interface QuicTransportOptions extends CarrierOptions {
    * is `optional`. Without this option, they are not authenticated here.
    */
   readonly proofs?: ProofVerifier;
+  /** Called if a listener that anybody can reach may give one client the bytes of another (default: a console warning). */
+  readonly warn?: (text: string) => void;
   /**
    * Answers challenges of dialled `wt:` listeners. Default on Node and Deno: uses the certificate in `tls`. Default in
    * pages: none; `certificateProof` of `@flotilla/transport/proof` creates one.
@@ -69,6 +71,7 @@ export interface CheckedOptions extends MultiplexOptions {
   readonly authority: string | undefined;
   readonly proof: PeerProof | undefined;
   readonly proofs: ProofVerifier | undefined;
+  readonly warn: (text: string) => void;
   readonly certificateHashes: (address: string) => Promise<CertificateHashes | undefined>;
   readonly backend: BackendChoice;
   readonly idleTimeoutMs: number;
@@ -83,6 +86,7 @@ const OPTION_NAMES: readonly (keyof QuicTransportOptions)[] = [
   'allowedOrigins',
   'serverCertificateHashes',
   'proofs',
+  'warn',
   'proof',
   'backend',
   'observe',
@@ -101,6 +105,7 @@ export function checkedOptions(options: QuicTransportOptions): CheckedOptions {
     authority: options.authority,
     proof: options.proof,
     proofs: options.proofs,
+    warn: options.warn ?? ((text) => console.warn(text)),
     certificateHashes: async (address) => checkedHashes(typeof hashes === 'function' ? await hashes(address) : hashes),
     backend: options.backend ?? 'auto',
     idleTimeoutMs: Math.max(IDLE_TIMEOUT_MIN_MS, 2 * silenceMs),

@@ -7,7 +7,7 @@ import { type CertifiedTransport, type TransportSettings, webSocketTransportOf }
  * the first use of a `quic:` or `wt:` address.
  */
 export function transportsOf(settings: TransportSettings): CertifiedTransport[] {
-  const { tls, authority, allowedOrigins = [], proofs, observe } = settings;
+  const { tls, authority, allowedOrigins = [], proofs, observe, warn } = settings;
   const webSocket = webSocketTransportOf(settings);
   if (tls === undefined && authority === undefined) return [webSocket];
   const quic = quicTransport({
@@ -17,6 +17,7 @@ export function transportsOf(settings: TransportSettings): CertifiedTransport[] 
     ...(tls === undefined ? {} : { tls }),
     ...(authority === undefined ? {} : { authority }),
     ...(observe === undefined ? {} : { observe }),
+    ...(warn === undefined ? {} : { warn }),
     ...(proofs === undefined ? {} : { proofs }),
   });
   return [webSocket, quic];

@@ -26,7 +26,7 @@ describe('field sections (RFC 9204, section 4.5)', () => {
     expect(decoded('0000 510b 2f69 6e64 6578 2e68 746d 6c')).toStrictEqual([[':path', '/index.html']]);
   });
 
-  test('an indexed line of the static table', () => {
+  test('a header that is sent as an index is looked up in the static table', () => {
     expect(decoded('0000 cf d7 d9')).toStrictEqual([
       [':method', 'CONNECT'],
       [':scheme', 'https'],

@@ -1,13 +1,24 @@
+import { setImmediate } from 'node:timers/promises';
 import type { QuicClientSession, QuicServer, QuicServerSession } from '@currentspace/http3';
 import { messageOf, QuicError } from '../errors.js';
+import type { ConnectionNumbers, LibraryThread } from './connection-numbers.js';
 import { LIBRARY_EVENT, type LibraryEvent } from './library-session.js';
 import type { LibraryConnection } from './library-stream.js';
+
+/** The first turn has already begun, and Deno needs one more to pass a task on. */
+const TURNS = 3;
+/** Node passes on at most this many calls of another thread in one turn. */
+const BATCHES_PER_TURN = 1_000;
+/** The library waits longer than this for an answer of its thread, in ms. */
+const ANSWER_MS_MAX = 500;
 
 /** Internal parts of the library's event loop that are used here. They are the same in all versions 0.9. */
 interface EventLoop {
   streamSend(...args: readonly (number | Uint8Array | boolean)[]): number;
   streamClose(...args: readonly number[]): void;
   openStream?(): number;
+  closeSession?(number: number, code: number, reason: string): void;
+  getSessionMetrics(...args: readonly number[]): unknown;
 }
 
 /**
@@ -53,17 +64,59 @@ export function clientConnection(client: QuicClientSession): LibraryConnection {
   };
 }
 
-export function serverConnection(server: QuicServer, session: QuicServerSession): LibraryConnection {
+export function serverConnection(
+  server: QuicServer,
+  session: QuicServerSession,
+  numbers: Pick<ConnectionNumbers, 'commanded'>,
+): LibraryConnection {
   const handle = session.connHandle;
   const loop = (): EventLoop | null => (server as unknown as Dispatching)._eventLoop;
+  const command = <T>(result: T): T => (numbers.commanded(handle), result);
   return {
-    send: (id, bytes, fin) => loop()?.streamSend(handle, id, asBuffer(bytes), fin) ?? 0,
-    closeStream: (id, code) => loop()?.streamClose(handle, id, code),
+    send: (id, bytes, fin) => command(loop()?.streamSend(handle, id, asBuffer(bytes), fin) ?? 0),
+    closeStream: (id, code) => command(loop()?.streamClose(handle, id, code)),
     openBidirectional: undefined,
-    sendDatagram: (bytes) => session.sendDatagram(bytes),
-    ping: () => void session.ping(),
-    close: async (code, reason) => session.close(code, reason),
+    sendDatagram: (bytes) => command(session.sendDatagram(bytes)),
+    ping: () => void command(session.ping()),
+    close: async (code, reason) => command(session.close(code, reason)),
   };
+}
+
+/** The thread of a listener. Call it after `interceptEvents`. */
+export function threadOf(server: QuicServer): LibraryThread {
+  const dispatching = server as unknown as Dispatching;
+  const dispatch = dispatching._dispatchEvents.bind(server);
+  let batches = 0;
+  dispatching._dispatchEvents = (events) => {
+    batches++;
+    dispatch(events);
+  };
+  return {
+    close: (number) => dispatching._eventLoop?.closeSession?.(number, 0, ''),
+    async caughtUp() {
+      while (!hasAnswered(dispatching._eventLoop)) await setImmediate();
+      // The events are in this thread's queue now, which each whole turn of the event loop empties, unless it is long.
+      do {
+        batches = 0;
+        for (let turn = 0; turn < TURNS; turn++) await setImmediate();
+      } while (batches >= BATCHES_PER_TURN);
+    },
+  };
+}
+
+/**
+ * Asks the thread a question, and blocks until it answers. It takes commands in order, and only when it has queued the
+ * events of its last round.
+ */
+function hasAnswered(loop: EventLoop | null): boolean {
+  const askedAtMs = performance.now();
+  try {
+    loop?.getSessionMetrics(0);
+    return true;
+  } catch {
+    // The error is the same if there is no such connection, and if the library has given up waiting.
+    return performance.now() - askedAtMs < ANSWER_MS_MAX;
+  }
 }
 
 function asBuffer(bytes: Uint8Array): Buffer {

@@ -1,28 +1,28 @@
 import type { QuicServer, QuicServerSession } from '@currentspace/http3';
 import { PacketRelay, usesRelay } from '../relay/packet-relay.js';
 import type { PeerAddress } from '../session.js';
-import { interceptEvents, serverConnection } from './library-connection.js';
-import { LIBRARY_EVENT, LibrarySession } from './library-session.js';
+import { ConnectionNumbers } from './connection-numbers.js';
+import { interceptEvents, serverConnection, threadOf } from './library-connection.js';
+import { LIBRARY_EVENT, type LibraryEvent, LibrarySession } from './library-session.js';
 import { Mailbox } from './mailbox.js';
 import type { NativeListener, NativeSession } from './native-session.js';
 
-/** A listener of @currentspace/http3, behind a relay where it needs one. */
+/** A listener of @currentspace/http3, behind a relay where that is possible. */
 export class LibraryListener implements NativeListener {
   #address: PeerAddress = { hostname: '', port: 0 };
   readonly #server: QuicServer;
   readonly #alpn: string;
   readonly #arrived = new Mailbox<NativeSession>();
   readonly #sessions = new Map<number, LibrarySession>();
+  readonly #numbers: ConnectionNumbers;
   #relay: PacketRelay | undefined;
   #closing: Promise<void> | undefined;
 
   constructor(server: QuicServer, alpn: string) {
     this.#server = server;
     this.#alpn = alpn;
-    interceptEvents(server, (event) => {
-      this.#sessions.get(event.connHandle)?.handle(event);
-      if (event.eventType === LIBRARY_EVENT.sessionClose) this.#sessions.delete(event.connHandle);
-    });
+    interceptEvents(server, (event) => this.#handle(event));
+    this.#numbers = new ConnectionNumbers(threadOf(server));
     server.on('session', (session: QuicServerSession) => this.#add(session));
     // Errors of connections that were never opened: port scans, broken packets.
     server.on('error', () => undefined);
@@ -32,6 +32,11 @@ export class LibraryListener implements NativeListener {
     return this.#address;
   }
 
+  /** Without the relay, a tainted connection can finish its handshake before this thread closes it. */
+  get mayMisdeliver(): boolean {
+    return this.#relay === undefined;
+  }
+
   /** @param front An IP address and a port */
   async bind(front: PeerAddress): Promise<void> {
     if (!usesRelay(front.hostname)) {
@@ -39,7 +44,7 @@ export class LibraryListener implements NativeListener {
       return;
     }
     const back = await this.#bindLibrary({ hostname: '127.0.0.1', port: 0 });
-    this.#relay = await PacketRelay.start({ front, back });
+    this.#relay = await PacketRelay.start({ front, back }, () => this.#numbers.taintedAddresses());
     this.#address = await this.#relay.bind();
   }
 
@@ -57,9 +62,22 @@ export class LibraryListener implements NativeListener {
     return this.#closing;
   }
 
+  #handle(event: LibraryEvent): void {
+    const { eventType, connHandle: number, meta } = event;
+    const session = this.#sessions.get(number);
+    session?.handle(event);
+    if (eventType !== LIBRARY_EVENT.newSession && eventType !== LIBRARY_EVENT.sessionClose) return;
+    // An earlier session with that number has ended, also if the library has not said so.
+    session?.portClosed();
+    this.#sessions.delete(number);
+    if (eventType === LIBRARY_EVENT.sessionClose) this.#numbers.closed(number);
+    else this.#numbers.opened(number, meta?.remoteAddr ?? '');
+  }
+
   #add(session: QuicServerSession): void {
     session.on('error', () => undefined); // its close says the same
-    const native = new LibrarySession(serverConnection(this.#server, session), {
+    if (this.#numbers.isTainted(session.connHandle)) return;
+    const native = new LibrarySession(serverConnection(this.#server, session, this.#numbers), {
       side: 'server',
       alpn: this.#alpn,
       remoteAddress: { hostname: session.remoteAddress, port: session.remotePort },

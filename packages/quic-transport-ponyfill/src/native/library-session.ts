@@ -12,7 +12,7 @@ export interface LibraryEvent {
   readonly streamId: number;
   readonly data?: Uint8Array;
   readonly fin?: boolean;
-  readonly meta?: { readonly errorCode?: number; readonly errorReason?: string };
+  readonly meta?: { readonly errorCode?: number; readonly errorReason?: string; readonly remoteAddr?: string };
 }
 
 /** The library's event types that are used here. */

@@ -106,6 +106,8 @@ export interface NativeSession {
 /** A bound UDP port that accepts connections. */
 export interface NativeListener {
   readonly address: PeerAddress;
+  /** See `QuicListener` (default false). */
+  readonly mayMisdeliver?: boolean;
   /**
    * Resolves to the next session after its TLS handshake, or undefined after the listener was closed. Make one call at
    * a time.

@@ -17,12 +17,19 @@ export interface HostFacts {
   readonly descriptorsMax: number;
   /** Loopback addresses that names of this computer stand for, although no interface lists them. */
   readonly namedAddresses: readonly string[];
+  /** Whether the public port is on loopback, which carries packets of any size. */
+  readonly isLoopback: boolean;
 }
 
 /** A request to the relay. Each gets an answer, in order. */
 export type RelayRequest =
   | { readonly type: 'bind' | 'close' }
-  | { readonly type: 'hold' | 'release'; readonly alias: string };
+  | { readonly type: 'hold' | 'release'; readonly alias: string }
+  /** Follows each question. The packets for these aliases are dropped, and the others are sent. */
+  | { readonly type: 'answer-handshakes'; readonly except: readonly string[] };
+
+/** The relay holds packets with which the library answers handshakes, until their connections have been checked. */
+export type RelayQuestion = 'holding';
 
 export interface RelayAnswer {
   /** For `bind` the bound address, and for `hold` that of the client. */
@@ -40,9 +47,11 @@ export function forwardPackets(
   options: ForwardOptions & HostFacts,
   Table: typeof FlowTable,
 ): void {
-  const { front, back, descriptorsMax, namedAddresses } = options;
+  const { front, back, descriptorsMax, namedAddresses, isLoopback } = options;
   /** Fits the smallest MTU of IPv6, 1,280 bytes. The library's longer probes are lost here, so it settles on this size. */
-  const PACKET_BYTES_MAX = 1_232;
+  const PACKET_BYTES_MAX = isLoopback && !('Deno' in globalThis) ? Infinity : 1_232;
+  /** The most packets that are held for one flow. The library sends lost ones again. */
+  const HELD_PACKETS_MAX = 32;
   /** Room for the library's bursts; the system may grant less. Deno instead allocates this much for each packet. */
   const BUFFER_BYTES = 'Deno' in globalThis ? 2_048 : 8 * 1024 * 1024;
   const SPARE_FLOWS_MAX = Math.min(1_024, Math.ceil(descriptorsMax / 4));
@@ -63,10 +72,16 @@ export function forwardPackets(
   const secret = randomBytes(32);
   const fronts = new Map<string, Socket>();
   const backs = new Map<Flow, Socket>();
+  /** Packets of handshakes: those that the open question is about, and those that have come since. */
+  let asked: Map<Flow, Buffer[]> | undefined;
+  let held = new Map<Flow, Buffer[]>();
   const flows = new Table({
     spareFlowsMax: SPARE_FLOWS_MAX,
     hash: (text) => createHmac('sha256', secret).update(text).digest().readUInt32BE(),
-    removed: (flow) => void close(backs, flow),
+    removed: (flow) => {
+      for (const packets of [asked, held]) packets?.delete(flow);
+      void close(backs, flow);
+    },
   });
   const timers = [setInterval(() => flows.sweep(), SWEEP_MS)];
   let { port } = front;
@@ -132,9 +147,41 @@ export function forwardPackets(
       'message',
       (packet: Buffer, from: RemoteInfo) => {
         if (packet.length > PACKET_BYTES_MAX || from.port !== back.port || from.address !== back.hostname) return;
-        fronts.get(flow.path.local)?.send(packet, flow.path.port, flow.path.hostname);
+        if (isOfHandshake(packet)) hold(flow, packet);
+        else sendToClient(flow, packet);
       },
     );
+  }
+
+  function sendToClient({ path }: Flow, packet: Buffer): void {
+    fronts.get(path.local)?.send(packet, path.port, path.hostname);
+  }
+
+  /** A long header, except that of a Retry or a Version Negotiation, which belong to no connection (RFC 9000 section 17.2). */
+  function isOfHandshake(packet: Buffer): boolean {
+    const [first = 0] = packet;
+    return (first & 0x80) !== 0 && (first & 0x30) !== 0x30 && packet.subarray(1, 5).some((byte) => byte !== 0);
+  }
+
+  /** Without these packets a client has no keys, so it can read nothing that its connection was given by mistake. */
+  function hold(flow: Flow, packet: Buffer): void {
+    const packets = held.get(flow) ?? [];
+    if (packets.length < HELD_PACKETS_MAX) held.set(flow, [...packets, packet]);
+    ask();
+  }
+
+  function ask(): void {
+    if (asked !== undefined || held.size === 0) return;
+    [asked, held] = [held, new Map<Flow, Buffer[]>()];
+    requests.postMessage('holding' satisfies RelayQuestion, []);
+  }
+
+  function answerHandshakes(tainted: ReadonlySet<string>): void {
+    for (const [flow, packets] of asked ?? []) {
+      if (!tainted.has(flow.alias)) for (const packet of packets) sendToClient(flow, packet);
+    }
+    asked = undefined;
+    ask();
   }
 
   /** Gives each address of this computer its own socket, so that answers come from the address that was called. */
@@ -183,6 +230,7 @@ export function forwardPackets(
     if (request.type === 'bind') return { address: await bind() };
     if (request.type === 'hold') return { address: flows.hold(request.alias) };
     if (request.type === 'release') flows.release(request.alias);
+    else if (request.type === 'answer-handshakes') answerHandshakes(new Set(request.except));
     else await closeAll();
     return {};
   }

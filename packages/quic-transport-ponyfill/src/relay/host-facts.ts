@@ -4,7 +4,7 @@ import type { HostFacts } from './forward-packets.js';
 /** Debian and Ubuntu point the name of the computer here. */
 const OWN_NAME_ADDRESS = '127.0.1.1';
 
-export function hostFacts(): HostFacts {
+export function hostFacts(): Omit<HostFacts, 'isLoopback'> {
   // Deno's numbers of files are not those of the system.
   const limits = 'Deno' in globalThis ? '' : read('/proc/self/limits');
   return {

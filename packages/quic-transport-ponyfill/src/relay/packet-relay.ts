@@ -7,6 +7,7 @@ import {
   forwardPackets,
   type HostFacts,
   type RelayAnswer,
+  type RelayQuestion,
   type RelayRequest,
 } from './forward-packets.js';
 import { hostFacts } from './host-facts.js';
@@ -15,21 +16,26 @@ interface DenoPermissions {
   querySync(permission: { readonly name: string; readonly kind?: string }): { readonly state: string };
 }
 
-/**
- * Whether the library's listener for an IP address gets a relay. Loopback carries packets of any size. Only on Linux
- * does the library misjudge the size, and only Linux has a loopback address for each client.
- */
+/** Whether the library's listener for an IP address gets a relay. Only Linux has a loopback address for each client. */
 export function usesRelay(address: string): boolean {
-  if (process.platform !== 'linux' || address === '::1' || address.startsWith('127.')) return false;
+  if (process.platform !== 'linux') return false;
   const { Deno: deno } = globalThis as { readonly Deno?: { readonly permissions: DenoPermissions } };
   // Deno checks the destination of each packet.
-  const needed = [{ name: 'net' }, { name: 'sys', kind: 'networkInterfaces' }];
+  const needed = [{ name: 'net' }, ...(isLoopback(address) ? [] : [{ name: 'sys', kind: 'networkInterfaces' }])];
   return deno === undefined || needed.every((permission) => deno.permissions.querySync(permission).state === 'granted');
 }
 
+function isLoopback(address: string): boolean {
+  return address === '::1' || address.startsWith('127.');
+}
+
+/** Resolves to the aliases whose handshakes must not be answered. Never rejects. */
+type TaintedAliases = () => Promise<readonly string[]>;
+
 /**
  * Owns the public port of a listener, and forwards its packets to the library on loopback. On its own, the library sends
- * packets of 16 kB in IP fragments, and answers from the wrong address on a wildcard socket (docs/internals/quic.md).
+ * packets of 16 kB in IP fragments, answers from the wrong address on a wildcard socket, and can give a new client the
+ * bytes of an earlier one (docs/internals/quic.md).
  */
 export class PacketRelay {
   readonly #forwarder: Worker | MessagePort;
@@ -37,15 +43,18 @@ export class PacketRelay {
   readonly #waiting: ((answer: RelayAnswer) => void)[] = [];
   #isClosed = false;
 
-  private constructor(forwarder: Worker | MessagePort) {
+  private constructor(forwarder: Worker | MessagePort, tainted: TaintedAliases) {
     this.#forwarder = forwarder;
-    forwarder.on('message', (answer: RelayAnswer) => this.#waiting.shift()?.(answer));
+    forwarder.on('message', (message: RelayAnswer | RelayQuestion) => {
+      if (message !== 'holding') return this.#waiting.shift()?.(message);
+      void tainted().then((aliases) => this.#ask({ type: 'answer-handshakes', except: aliases }));
+    });
   }
 
-  static async start(addresses: ForwardOptions): Promise<PacketRelay> {
-    const options = { ...addresses, ...hostFacts() };
+  static async start(addresses: ForwardOptions, tainted: TaintedAliases): Promise<PacketRelay> {
+    const options = { ...addresses, ...hostFacts(), isLoopback: isLoopback(addresses.front.hostname) };
     // A permission may forbid threads, or a bundler may have put calls of its helpers into the source text.
-    return new PacketRelay(await inThread(options).catch(() => inThisThread(options)));
+    return new PacketRelay(await inThread(options).catch(() => inThisThread(options)), tainted);
   }
 
   /** Binds the public port. @throws with the message of the system */

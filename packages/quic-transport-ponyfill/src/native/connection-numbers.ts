@@ -1,0 +1,67 @@
+/** What is needed of the library's thread. */
+export interface LibraryThread {
+  /** Resolves when it has run all commands so far, and its events until then have been handled. Never rejects. */
+  caughtUp(): Promise<void>;
+  close(number: number): void;
+}
+
+/**
+ * Finds the new connections that may have got commands which were meant for an earlier one.
+ *
+ * The library's thread drops a connection by itself, and gives its number to the next client at once. Until this thread
+ * has handled that event, it goes on sending commands to that number. So a command is known to have reached the right
+ * connection only once this thread has caught up with the other. See docs/internals/quic.md.
+ */
+export class ConnectionNumbers {
+  readonly #thread: LibraryThread;
+  /** The numbers that have got a command since the present round of catching up began, and in the time before it. */
+  #commanded = new Set<number>();
+  #unconfirmed = new Set<number>();
+  /** The addresses of the connections that must not be answered, by number. */
+  readonly #tainted = new Map<number, string>();
+  #running: Promise<void> = Promise.resolve();
+  #next: Promise<void> | undefined;
+
+  constructor(thread: LibraryThread) {
+    this.#thread = thread;
+  }
+
+  commanded(number: number): void {
+    this.#commanded.add(number);
+  }
+
+  /** The library has given a number to a new connection. It is closed if it may have got another's bytes. */
+  opened(number: number, address: string): void {
+    if (!this.#commanded.has(number) && !this.#unconfirmed.has(number)) return void this.#tainted.delete(number);
+    this.#tainted.set(number, address);
+    this.commanded(number);
+    this.#thread.close(number);
+  }
+
+  closed(number: number): void {
+    this.#tainted.delete(number);
+    // From then on, the number is safe for the next client.
+    if (this.#commanded.has(number)) void this.#catchUp();
+  }
+
+  isTainted(number: number): boolean {
+    return this.#tainted.has(number);
+  }
+
+  /** Resolves to the addresses with a tainted connection, among all those that the library has opened until now. */
+  async taintedAddresses(): Promise<string[]> {
+    await this.#catchUp();
+    return [...this.#tainted.values()];
+  }
+
+  /** One round runs at a time. All who ask meanwhile share the next. */
+  #catchUp(): Promise<void> {
+    return (this.#next ??= this.#running =
+      this.#running.then(async () => {
+        this.#next = undefined;
+        [this.#unconfirmed, this.#commanded] = [this.#commanded, new Set()];
+        await this.#thread.caughtUp();
+        this.#unconfirmed.clear();
+      }));
+  }
+}

@@ -1,0 +1,3 @@
+import { reusedNumberTest } from './reused-numbers.js';
+
+reusedNumberTest();

@@ -18,7 +18,7 @@ import {
   type WebSocketTransport,
   type WebSocketTransportOptions,
 } from './options.js';
-import { type WebSocketLike, WebSocketMessageSocket } from './web-socket-message-socket.js';
+import { type WebSocketLike, BrowserMessageSocket } from './browser-message-socket.js';
 
 export type {
   PlainOffLoopback,
@@ -104,7 +104,7 @@ class BrowserTransport extends PageTransport implements WebSocketTransport {
         signal.removeEventListener('abort', onAbort);
         const unseen = address.secure ? { tlsUnseen: true as const } : {};
         const remote = { address: address.url, tls: undefined, ...unseen, loopback };
-        const messages = new WebSocketMessageSocket(socket, remote, runtime, metrics);
+        const messages = new BrowserMessageSocket(socket, remote, runtime, metrics);
         messages.greetedInMs = greetedInMs(socket.protocol, address.secure, runtime.now() - startMs);
         resolve(messages);
       };

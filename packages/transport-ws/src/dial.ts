@@ -14,7 +14,7 @@ import { greetedInMs, offeredProtocols } from './early-hello.js';
 import { type CheckedOptions, REFUSAL_HEADER, type ResolvedAddress } from './options.js';
 import { resolveHost } from './resolve.js';
 import { showedAuthority, tlsIdentity, type CheckedTls, trustAnchors } from './tls.js';
-import { WsMessageSocket, wsOptions } from './ws-message-socket.js';
+import { NodeMessageSocket, wsOptions } from './node-message-socket.js';
 
 /** The side that dials. */
 interface Dialler {
@@ -85,7 +85,7 @@ export async function connect(
         return fail(plainRefused(address.url, 'the remote address is not loopback'));
       }
       webSocket.removeAllListeners('error');
-      const socket = new WsMessageSocket(webSocket, stream, remote, checked.metrics);
+      const socket = new NodeMessageSocket(webSocket, stream, remote, checked.metrics);
       socket.greetedInMs = greetedInMs(webSocket.protocol, address.secure, checked.runtime.now() - startMs);
       socket.passWholeFrames(stream, hasZeroMask ? 'zero' : 'random');
       resolve(socket);

@@ -1,4 +1,4 @@
-import type { WebSocketLike } from './web-socket-message-socket.js';
+import type { WebSocketLike } from './browser-message-socket.js';
 
 type WebSocketClass = new (url: string, protocols: readonly string[]) => WebSocketLike & EventTarget;
 

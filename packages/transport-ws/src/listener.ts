@@ -25,7 +25,7 @@ import { type CheckedOptions, REFUSAL_HEADER, type ResolvedAddress, SUBPROTOCOL 
 import { demandUpgrade, type PageHttp, upgradingOnlyToWebSocket } from './page-http.js';
 import { PendingSockets } from './pending-sockets.js';
 import { dateFault, showedAuthority, showedCertificate, tlsIdentity, type TlsMaterial } from './tls.js';
-import { WsMessageSocket, wsOptions } from './ws-message-socket.js';
+import { NodeMessageSocket, wsOptions } from './node-message-socket.js';
 
 /** Maximum size of the HTTP headers of an upgrade request, in bytes. */
 const HEADER_BYTES_MAX = 8 * 1024;
@@ -237,7 +237,7 @@ export class WebSocketListener implements Listener {
     // The hellos get their own time, since they take further round trips.
     this.#pending.add(socket);
     this.#webSockets.handleUpgrade(request, socket, Buffer.alloc(0), (webSocket) => {
-      const messages = new WsMessageSocket(webSocket, socket, remote, this.#options.checked.metrics);
+      const messages = new NodeMessageSocket(webSocket, socket, remote, this.#options.checked.metrics);
       messages.passWholeFrames(socket, 'none');
       const hello = helloIn(webSocket.protocol);
       if (hello !== undefined) messages.receiveFirst(hello);

@@ -14,15 +14,17 @@ const { Receiver, Sender } = ws as unknown as {
 function heard(chunks: readonly Buffer[], isServer: boolean, isOurs: boolean): string[] {
   const events: string[] = [];
   const receiver = new Receiver({ isServer, skipUTF8Validation: true, maxPayload: 1_000_000 });
-  const hear = (kind: string, data: Uint8Array): void => {
-    const isOver = receiver.errored !== null || events.includes('close');
-    if (!isOver) events.push(`${kind} ${Buffer.from(data).toString('hex')}`);
-  };
+  const hear = (kind: string, data: Uint8Array): void =>
+    void events.push(`${kind} ${Buffer.from(data).toString('hex')}`);
   receiver.on('message', (data: Buffer, isBinary: boolean) => hear(isBinary ? 'binary' : 'text', data));
   receiver.on('ping', (data: Buffer) => hear('ping', data));
   receiver.on('conclude', () => events.includes('close') || events.push('close'));
   receiver.on('error', () => undefined);
-  const library = (chunk: Buffer): void => void receiver.write(chunk);
+  // At a close frame, the library stops listening to its socket.
+  const library = (chunk: Buffer): boolean => {
+    if (!events.includes('close')) receiver.write(chunk);
+    return receiver.errored === null;
+  };
   const frames = new WholeFrames(isServer, { message: (bytes) => hear('binary', bytes), library });
   // Both unmask in place.
   for (const chunk of chunks.map((each) => Buffer.from(each))) {

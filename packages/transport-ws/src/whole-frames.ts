@@ -28,8 +28,8 @@ export function frameOf(message: Uint8Array, hasZeroMask: boolean): Buffer {
 /** Where the bytes of a socket go. */
 export interface FrameTargets {
   message(bytes: Uint8Array): void;
-  /** Gets all other frames, in order, and each byte as soon as it has come. */
-  library(chunk: Buffer): void;
+  /** Gets all other frames, in order, and each byte as soon as it has come. Returns false if one is invalid. */
+  library(chunk: Buffer): boolean;
 }
 
 /** Takes the short binary frames that lie whole in one chunk out of a socket's bytes. */
@@ -42,6 +42,7 @@ export class WholeFrames {
   #owedBytes = 0;
   #isInFragments = false;
   #isClosing = false;
+  #isRefused = false;
 
   /** @param expectsMask True on the side that listens */
   constructor(expectsMask: boolean, targets: FrameTargets) {
@@ -51,8 +52,8 @@ export class WholeFrames {
 
   read(chunk: Buffer): void {
     let at = 0;
-    // Nothing counts after a close frame.
-    while (at < chunk.length && !(this.#isClosing && this.#owedBytes === 0)) {
+    // Nothing counts after an invalid frame, or after a close frame.
+    while (at < chunk.length && !this.#isRefused && !(this.#isClosing && this.#owedBytes === 0)) {
       if (this.#owedBytes === 0) {
         const end = this.#cutHeader === undefined ? this.#takeWhole(chunk, at) : at;
         if (end > at) {
@@ -63,7 +64,7 @@ export class WholeFrames {
       }
       const count = Math.min(this.#owedBytes, chunk.length - at);
       this.#owedBytes -= count;
-      this.#targets.library(chunk.subarray(at, (at += count)));
+      this.#isRefused = !this.#targets.library(chunk.subarray(at, (at += count)));
     }
   }
 

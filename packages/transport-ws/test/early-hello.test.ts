@@ -1,8 +1,9 @@
+import { once } from 'node:events';
 import { TestHandshake } from '@flotilla/transport/conformance';
 import { defaultTransportLimits } from '@flotilla/transport/internal';
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
-import { WebSocketServer } from 'ws';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { WebSocket, WebSocketServer } from 'ws';
 import { webSocketClientTransport } from '../src/browser.js';
 import { helloIn, offeredProtocols, selectedProtocol } from '../src/early-hello.js';
 import { SUBPROTOCOL } from '../src/options.js';
@@ -17,17 +18,38 @@ const ignore = (): void => undefined;
 const publicHandshake = (more: object = {}) =>
   Object.assign(new TestHandshake('dialler'), { isPublic: true as const }, more);
 
-test.each(DIALLERS)(
-  'with %s, a public hello is answered without a message of the dialler',
-  async (_name, newClient) => {
+/** A gateway that ends the WebSocket, and offers the server all subprotocols. It notes the first byte of each message. */
+async function startGateway(server: string, select: (offered: string[]) => string) {
+  const gateway = new WebSocketServer({
+    host: '127.0.0.1',
+    port: 0,
+    handleProtocols: (offered) => select([...offered]),
+  });
+  const kinds: number[] = [];
+  gateway.on('connection', (client, { headers }) => {
+    const upstream = new WebSocket(server, headers['sec-websocket-protocol']!.split(/, */));
+    const opened = once(upstream, 'open');
+    client.on('message', (data: Buffer) => void (kinds.push(data[0]!), opened.then(() => upstream.send(data))));
+    upstream.on('message', (data) => client.send(data));
+    client.on('close', () => upstream.terminate());
+    upstream.on('close', () => client.terminate());
+  });
+  onTestFinished(() => gateway.close());
+  await once(gateway, 'listening');
+  return { address: `ws://127.0.0.1:${(gateway.address() as { port: number }).port}`, kinds };
+}
+
+describe.for(DIALLERS)('with %s', ([, newClient]) => {
+  test.for([
+    ['a public hello is answered without a message of the dialler', -1, 0],
+    ['a hello that comes twice, because a gateway has selected the first subprotocol, counts once', 0, 1],
+  ] as const)('%s', async ([, selected, messages]) => {
     await using server = observed();
     await using client = newClient();
     const { address, accepted } = await listen(server.transport, 'ws://127.0.0.1:0');
-    let hellos = 0;
+    const gateway = await startGateway(address, (offered) => offered.at(selected)!);
     const handshake = publicHandshake();
-    const hello = handshake.hello.bind(handshake);
-    handshake.hello = () => (hellos++, hello());
-    const connection = await client.dial(address, { handshake });
+    const connection = await client.dial(gateway.address, { handshake });
     connection.attach({
       frames: ignore,
       request: async (body) => body,
@@ -36,9 +58,11 @@ test.each(DIALLERS)(
       closed: ignore,
     });
     expect(await connection.request(BODY)).toEqual(BODY);
-    expect([hellos, accepted[0]?.connection.remoteHello]).toEqual([1, hello()]);
-  },
-);
+    expect(accepted.map((each) => each.connection.remoteHello)).toEqual([handshake.hello()]);
+    const [helloKind] = helloIn(offeredProtocols(handshake, defaultTransportLimits)[1]!)!;
+    expect(gateway.kinds.filter((kind) => kind === helloKind)).toHaveLength(messages);
+  });
+});
 
 test.each(DIALLERS)('with %s, a listener of release 0.6 gets the hello as a message', async (_name, newClient) => {
   const earlier = new WebSocketServer({ host: '127.0.0.1', port: 0, handleProtocols: () => SUBPROTOCOL });

@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events';
 import { transportMetrics } from '@flotilla/transport/internal';
 import { expect, test } from 'vitest';
 import type { WebSocket } from 'ws';
-import { WsMessageSocket } from './ws-message-socket.js';
+import { NodeMessageSocket } from './node-message-socket.js';
 
 /** A WebSocket whose system takes messages when it is told to. */
 class HeldSocket extends EventEmitter {
@@ -38,7 +38,7 @@ class HeldSocket extends EventEmitter {
 test('the count of unsent bytes is exact, also if the queue is never empty', () => {
   const held = new HeldSocket();
   const remote = { address: 'ws://[::1]:1', tls: undefined, loopback: true };
-  const socket = new WsMessageSocket(held as unknown as WebSocket, held, remote, transportMetrics());
+  const socket = new NodeMessageSocket(held as unknown as WebSocket, held, remote, transportMetrics());
   const lengthOf = (nth: number): number => (nth * 7) % 31;
   let unsent = 0;
   for (let nth = 0; nth < 10_000; nth++) {
@@ -57,7 +57,7 @@ test('the count of unsent bytes is exact, also if the queue is never empty', () 
 test('with a full send queue, the latest ping is answered once there is room (RFC 6455, 5.5.3)', () => {
   const held = new HeldSocket();
   const remote = { address: 'ws://[::1]:1', tls: undefined, loopback: true };
-  const socket = new WsMessageSocket(held as unknown as WebSocket, held, remote, transportMetrics());
+  const socket = new NodeMessageSocket(held as unknown as WebSocket, held, remote, transportMetrics());
   held.emit('ping', Buffer.from('at once'));
   expect(held.pongs).toEqual(['at once']);
   socket.send(new Uint8Array(100_000));
@@ -73,7 +73,7 @@ test('with a full send queue, the latest ping is answered once there is room (RF
 test('a lent writer is lent again only after the system has taken its message, and then to any socket', () => {
   const held = new HeldSocket();
   const remote = { address: 'ws://[::1]:1', tls: undefined, loopback: true };
-  const socket = new WsMessageSocket(held as unknown as WebSocket, held, remote, transportMetrics());
+  const socket = new NodeMessageSocket(held as unknown as WebSocket, held, remote, transportMetrics());
   socket.send(new Uint8Array(1));
   const writer = socket.lendWriter(60_000);
   writer?.raw(new Uint8Array(60_000));
@@ -82,7 +82,7 @@ test('a lent writer is lent again only after the system has taken its message, a
   held.take();
   expect(socket.lendWriter(60_000)).not.toBe(writer);
   held.take();
-  const other = new WsMessageSocket(held as unknown as WebSocket, held, remote, transportMetrics());
+  const other = new NodeMessageSocket(held as unknown as WebSocket, held, remote, transportMetrics());
   expect(other.lendWriter(10)).toBeUndefined();
   expect(other.lendWriter(60_000)).toBe(writer);
   expect(writer?.length).toBe(0);
@@ -91,7 +91,7 @@ test('a lent writer is lent again only after the system has taken its message, a
 test('the long messages of a burst are written together, and a short message at once', async () => {
   const held = new HeldSocket();
   const remote = { address: 'ws://[::1]:1', tls: undefined, loopback: true };
-  const socket = new WsMessageSocket(held as unknown as WebSocket, held, remote, transportMetrics());
+  const socket = new NodeMessageSocket(held as unknown as WebSocket, held, remote, transportMetrics());
   socket.send(new Uint8Array(100));
   expect(held.corked).toBe(0);
   for (let message = 0; message < 3; message++) socket.send(new Uint8Array(32_000));

@@ -37,7 +37,7 @@ export const wsOptions: WsOptions = {
 const spareWriters: ByteWriter[] = [];
 
 /** Messages over an open WebSocket of the library `ws`. */
-export class WsMessageSocket implements MessageSocket {
+export class NodeMessageSocket implements MessageSocket {
   readonly remote: RemoteIdentity;
   readonly takesViews = true;
   greetedInMs: number | undefined;
@@ -46,6 +46,8 @@ export class WsMessageSocket implements MessageSocket {
   readonly #metrics: TransportMetrics;
   #events: MessageSocketEvents | undefined;
   #early: (() => void)[] = [];
+  /** See `receiveFirst`. Undefined once another message has come. */
+  #kindOfFirst: number | undefined;
   #unsentBytes = 0;
   /** The messages that the system has not accepted yet. */
   readonly #unsent = new Queue<{ readonly bytes: number; readonly writer: ByteWriter | undefined }>();
@@ -95,21 +97,25 @@ export class WsMessageSocket implements MessageSocket {
    */
   passWholeFrames(stream: Duplex, mask: 'none' | 'zero' | 'random'): void {
     const [ofLibrary, ...others] = stream.listeners('data') as ((chunk: Buffer) => void)[];
+    // The library reports an invalid frame only a tick later, and nothing behind one may be read (RFC 6455, 7.1.7).
+    const { _receiver: receiver } = this.#socket as { readonly _receiver?: Pick<Writable, 'errored'> };
     // Deno's sockets are not those of Node, and another listener could be anybody's.
-    if ('Deno' in globalThis || ofLibrary === undefined || others.length > 0) return;
-    let isRefused = false;
+    if ('Deno' in globalThis || ofLibrary === undefined || others.length > 0 || receiver?.errored !== null) return;
     const frames = new WholeFrames(mask === 'none', {
-      message: (bytes) => isRefused || this.#message(bytes, true),
-      library: (chunk) => isRefused || ofLibrary.call(stream, chunk),
+      message: (bytes) => this.#message(bytes, true),
+      library: (chunk) => (ofLibrary.call(stream, chunk), receiver.errored === null),
     });
-    this.#socket.on('error', () => (isRefused = true));
     stream.on('data', (chunk: Buffer) => frames.read(chunk)).off('data', ofLibrary);
     if (mask !== 'random') this.#direct = { stream, hasZeroMask: mask === 'zero' };
   }
 
-  /** Delivers a message that came with the upgrade. Call it before `attach`. */
+  /**
+   * Delivers a message that came with the upgrade. Call it before `attach`. If the next one is of the same kind, it is
+   * dropped: behind a gateway that ends the WebSocket, the dialler may not know that the first has arrived.
+   */
   receiveFirst(message: Uint8Array): void {
-    this.#message(message, true);
+    this.#early.push(() => this.#deliver(message));
+    this.#kindOfFirst = message[0];
   }
 
   attach(events: MessageSocketEvents): void {
@@ -186,11 +192,16 @@ export class WsMessageSocket implements MessageSocket {
     if (this.#events === undefined) {
       this.#early.push(() => this.#message(data, isBinary));
     } else if (isBinary && isBytes(data)) {
-      this.#events.message(new Uint8Array(data.buffer, data.byteOffset, data.byteLength));
+      if (this.#kindOfFirst === undefined || data[0] !== this.#kindOfFirst) this.#deliver(data);
+      this.#kindOfFirst = undefined;
     } else {
       this.#metrics.malformed++;
       this.destroy(protocolViolated(this.remote.address, 'unexpected text message'));
     }
+  }
+
+  #deliver({ buffer, byteOffset, byteLength }: Uint8Array): void {
+    if (!this.#over && this.#error === undefined) this.#events?.message(new Uint8Array(buffer, byteOffset, byteLength));
   }
 
   #closed(reason: CloseReason): void {

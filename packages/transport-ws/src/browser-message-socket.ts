@@ -24,7 +24,7 @@ export interface WebSocketLike {
 }
 
 /** Messages over an open WebSocket of the web. */
-export class WebSocketMessageSocket implements MessageSocket {
+export class BrowserMessageSocket implements MessageSocket {
   readonly remote: RemoteIdentity;
   greetedInMs: number | undefined;
   readonly #socket: WebSocketLike;

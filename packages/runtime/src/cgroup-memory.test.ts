@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { cgroupLimitBytes, cgroupLimitFiles } from './cgroup-memory.js';
+import { cgroupLimitBytes, cgroupLimitFiles, containerBytes } from './cgroup-memory.js';
 
 const NO_LIMIT_V1 = '9223372036854771712\n';
 const v2 = (root: string): string => `30 23 0:26 ${root} /cg rw shared:4 - cgroup2 cgroup2 rw,nsdelegate\n`;
@@ -39,6 +39,11 @@ test('v1: a container that mounts only its own cgroup sees the limit of its pare
     '/my cg/memory.stat': 'cache 5\nhierarchical_memory_limit 2000\nhierarchical_memsw_limit 9\n',
   };
   expect(limitOf('4:memory:/docker/abc\n', v1('/docker/abc'), limits)).toBe(2_000);
+});
+
+test("v1: the host's figure, which may be a reservation, counts only if the limit cannot be read", () => {
+  const files = ['/cg/memory.limit_in_bytes'];
+  expect([() => '2000\n', () => undefined].map((read) => containerBytes(files, read, 128))).toEqual([2_000, 128]);
 });
 
 test('a system without cgroups has no limit', () => {

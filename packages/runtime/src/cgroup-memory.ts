@@ -31,6 +31,14 @@ export function cgroupLimitBytes(files: readonly string[], read: ReadFile): numb
   return Math.min(...limits.filter((bytes) => bytes > 0));
 }
 
+/**
+ * The memory of a container, in bytes. Node also counts the soft limit of cgroup v1, which is only a reservation that
+ * the kernel never enforces. So its figure counts only if the files cannot be read.
+ */
+export function containerBytes(files: readonly string[], read: ReadFile, reportedBytes: number): number {
+  return files.some((file) => read(file) !== undefined) ? cgroupLimitBytes(files, read) : reportedBytes;
+}
+
 /** The folders from a mount point, which shows the cgroup `root`, down to the cgroup `path`; none if it is elsewhere. */
 function foldersDown(mountPoint: string, root: string, path: string): readonly string[] {
   const base = root === '/' ? '' : root;

@@ -1,4 +1,4 @@
-import { cgroupLimitBytes, cgroupLimitFiles } from './cgroup-memory.js';
+import { cgroupLimitFiles, containerBytes } from './cgroup-memory.js';
 import { oldGenerationBytes } from './heap-limit.js';
 
 /** Memory that this process uses and may use. */
@@ -67,14 +67,17 @@ export function hostMemory(): HostMemory | undefined {
     if (!space.startsWith('new_')) heapUsedBytes += used;
   }
   settings ??= { flags: flagsOfProcess(), cgroupFiles: cgroupLimitFiles(readFile), mayHideLimit: mayHideLimit() };
-  const hostBytes = reportedBytes();
+  const computerBytes = bytesOfComputer();
+  // V8 has sized its heap by this figure, also if that is only a reservation.
+  const hostBytes = computerBytes && Math.min(computerBytes, host.process?.constrainedMemory?.() || Infinity);
   const heapLimitBytes = oldGenerationBytes({
     limitBytes: heap.getHeapStatistics().heap_size_limit,
     flags: settings.flags,
     hostBytes,
     isDeno: host.Deno !== undefined,
   });
-  const totalBytes = hostBytes && Math.min(hostBytes, cgroupLimitBytes(settings.cgroupFiles, readFile));
+  const totalBytes =
+    computerBytes && Math.min(computerBytes, containerBytes(settings.cgroupFiles, readFile, hostBytes ?? Infinity));
   return { heapLimitBytes, heapUsedBytes, totalBytes, ...(settings.mayHideLimit && { mayHideLimit: true }) };
 }
 
@@ -106,11 +109,9 @@ function flagsOfProcess(): string {
   return [inherited, readFile('/proc/self/cmdline')].join(' ');
 }
 
-/** The memory of the computer, or of the process's own cgroup, as the host sees it. */
-function reportedBytes(): number | undefined {
+function bytesOfComputer(): number | undefined {
   if (!isAllowed({ name: 'sys', kind: 'systemMemoryInfo' })) return undefined;
-  const computer = host.process?.getBuiltinModule?.('node:os').totalmem();
-  return computer && Math.min(computer, host.process?.constrainedMemory?.() || Infinity);
+  return host.process?.getBuiltinModule?.('node:os').totalmem();
 }
 
 /** Deno reports 0 both if there is no limit, and if it has not found that of a container. */

@@ -9,6 +9,7 @@ import { forEventSource } from './event-source.js';
 import { type ApiRequest, jsonReply, type Reply, reply } from './exchange.js';
 import { type Failure, failureOf, OTHER_ROUTE } from './failures.js';
 import { IDEMPOTENCY_KEY, IdempotentRequest } from './idempotent-request.js';
+import { openApiDocument } from './openapi.js';
 import { badRequest, errorReply, Refusal } from './refusals.js';
 import { bodyOf, BYTES, checked, checkHeaders, inputOf, type Route } from './route.js';
 import { lockOf, placeOfLock } from './routes/lock-routes.js';
@@ -121,8 +122,7 @@ export class Api {
     return routes.find((route) => route.method === method) ?? otherMethod(request, methods());
   }
 
-  async #document(request: ApiRequest): Promise<Reply> {
-    const { openApiDocument } = await import('./openapi.js');
+  #document(request: ApiRequest): Reply {
     return jsonReply(openApiDocument(ROUTES, request.basePath, !request.isTrusted()));
   }
 

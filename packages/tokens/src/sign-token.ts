@@ -5,8 +5,10 @@ import type { Grant, MachineGrant, SubjectLimits } from '@flotilla/protocol';
 import { SUBJECT, TOKEN_BYTES_MAX } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { basicRuntime } from '@flotilla/runtime/system';
+import { CompactSign } from 'jose/jws/compact/sign';
+import { importJWK } from 'jose/key/import';
 import { fieldsOf, readGrants, readLimits, TTL_MS_MAX } from './claims.js';
-import { loadJose } from './load-jose.js';
+import { checkWebCrypto } from './web-crypto.js';
 import { type PrivateTokenKey, readPrivateTokenKey } from './token-key.js';
 
 /** Options for `signToken`. */
@@ -50,7 +52,7 @@ export async function signToken(privateKey: PrivateTokenKey | string, options: T
     grants: readGrants(options.grants),
     limits: options.limits === undefined ? undefined : readLimits(options.limits),
   };
-  const { CompactSign, importJWK } = await loadJose();
+  checkWebCrypto();
   const signingKey = await importJWK({ ...key }, key.alg).catch(() => {
     throw invalidArgument('privateKey', `this is not a valid ${key.alg} key`);
   });

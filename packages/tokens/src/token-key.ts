@@ -3,7 +3,9 @@ import { checkOptionNames, checkOptions, invalidArgument, oneOf } from '@flotill
 import type { PublicTokenKey } from '@flotilla/protocol';
 import { parseKey, readPublicTokenKey, TOKEN_KEY_NAME } from '@flotilla/protocol/internal';
 import { basicRuntime } from '@flotilla/runtime/system';
-import { loadJose } from './load-jose.js';
+import { exportJWK } from 'jose/key/export';
+import { generateKeyPair } from 'jose/key/generate/keypair';
+import { checkWebCrypto } from './web-crypto.js';
 
 /** A JSON Web Key that signs tokens. Keep it secret. */
 export interface PrivateTokenKey extends PublicTokenKey {
@@ -28,7 +30,7 @@ export async function createTokenKey(options: TokenKeyOptions = {}): Promise<Tok
   checkOptionNames(options, ['algorithm', 'audience']);
   checkOptions(options, { algorithm: oneOf('ES256', 'EdDSA', 'Ed25519'), audience: TOKEN_KEY_NAME });
   const { algorithm: alg = 'ES256', audience: aud = `flotilla-${randomName()}` } = options;
-  const { exportJWK, generateKeyPair } = await loadJose();
+  checkWebCrypto();
   const { d = '', ...point } = await exportJWK((await generateKeyPair(alg, { extractable: true })).privateKey);
   const publicKey = readPublicTokenKey({ ...point, kid: randomName(), alg, aud }, 'key');
   return { privateKey: { ...publicKey, d }, publicKey };

@@ -13,8 +13,11 @@ import {
 import type { Runtime } from '@flotilla/runtime';
 import { BoundedCache } from '@flotilla/runtime/internal';
 import type { CryptoKey } from 'jose';
+import { decodeProtectedHeader } from 'jose/decode/protected_header';
+import { compactVerify } from 'jose/jws/compact/verify';
+import { importJWK } from 'jose/key/import';
 import { readGrants, readLimits, TTL_MS_MAX } from './claims.js';
-import { loadJose } from './load-jose.js';
+import { checkWebCrypto } from './web-crypto.js';
 
 declare const crypto: { readonly subtle: { digest(algorithm: string, data: Uint8Array): Promise<ArrayBuffer> } };
 
@@ -94,8 +97,7 @@ interface Verified extends StoredKey {
 /** Checks signature and claims. The header only selects one of the cluster's keys, and that fixes the algorithm. */
 async function verifySigned(text: string, keys: TokenState['keys']): Promise<Verified> {
   if (keys.size === 0) throw unauthorized('the cluster has no key for tokens. Add one: flotilla token key create');
-  // A server that never sees a token does not load the library.
-  const { compactVerify, decodeProtectedHeader } = await loadJose();
+  checkWebCrypto();
   const header = await orRefuse('the token is not a JSON Web Token', () => decodeProtectedHeader(text));
   if (header.crit !== undefined) throw unauthorized('the header of a token must not have "crit"');
   if (typeof header.kid !== 'string') throw unauthorized('the header of the token lacks "kid", the id of its key');
@@ -120,7 +122,7 @@ const IMPORTED_KEYS = new WeakMap<StoredKey, Promise<CryptoKey | Uint8Array>>();
 
 /** An import blocks the event loop for longer than a verification does. */
 function importOnce(stored: StoredKey, key: PublicTokenKey): Promise<CryptoKey | Uint8Array> {
-  const imported = IMPORTED_KEYS.get(stored) ?? loadJose().then(({ importJWK }) => importJWK({ ...key }, key.alg));
+  const imported = IMPORTED_KEYS.get(stored) ?? importJWK({ ...key }, key.alg);
   IMPORTED_KEYS.set(stored, imported);
   return imported;
 }

@@ -1,10 +1,10 @@
 import v8 from 'node:v8';
 
 /**
- * After how many calls V8 compiles a function with each of its optimisers; its defaults are 400 and 3,000. Most of the
- * functions of a put run once or twice in it, so a server under light load would run them unoptimised for minutes.
+ * Makes V8's best optimiser compile a function after about 1,000 calls instead of 10,000. Most of the functions of a
+ * put run once or twice in it, so a server under light load would wait minutes for that.
  */
-const FLAGS = ['--invocation-count-for-maglev=100', '--invocation-count-for-turbofan=500'];
+const FLAGS = ['--invocation-count-for-turbofan=500'];
 /** The flags are not part of Node's interface, and V8 prints an error for one that it does not know. */
 const CHECKED_NODE_VERSIONS = ['24'];
 const USER_FLAG = /invocation[-_]count|jitless/;

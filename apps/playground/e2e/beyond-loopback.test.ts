@@ -185,7 +185,7 @@ describe.skipIf(executablePath === undefined)('pages that authenticate to server
         async ([times, name]) => {
           const client = await flotilla.cluster();
           // Over UDP, a killed server only falls silent. A busy computer needs some seconds to notice that and to elect.
-          for (let done = 0; done < times; done++) await client.put(`${name}/${done}`, 'yes', { timeoutMs: 60_000 });
+          for (let done = 0; done < times; done++) await client.put(`${name}/${done}`, 'yes', { timeoutMs: 15_000 });
         },
         [count, key] as const,
       );

@@ -1,5 +1,7 @@
 // What one put costs, counted in virtual time, and what the savings must not cost.
+import { ALL_KEYS } from '@flotilla/protocol';
 import { expect, test } from 'vitest';
+import { RawClient } from '../../kv/test/raw-client.js';
 import { RealCluster } from './real-cluster.js';
 
 const GROUP = 1;
@@ -52,9 +54,12 @@ test('a follower on which nobody waits hears of a commit by the next heartbeat',
 });
 
 test('a follower with a watch hears of each commit within the delay of a busy leader', async () => {
-  const { put, followers, lagOf } = await busyCluster();
+  const { cluster, put, followers, lagOf } = await busyCluster();
   const [watched] = followers;
-  watched!.groups.machine(GROUP)!.listen({ applied() {}, restored() {}, isWaiting: () => true });
+  const options = { startRevision: 0, prevKv: false, noPut: false, noDelete: false, progress: false };
+  const watch = { group: GROUP, keyspace: 0, range: ALL_KEYS, ...options };
+  // The real client would choose the leader.
+  await cluster.settle(new RawClient(cluster).watch(watched!, watch, () => undefined));
   for (let round = 0; round < 5; round++) {
     await put(WARM_UP_PUTS);
     expect(await lagOf(watched!)).toBeLessThan(6);

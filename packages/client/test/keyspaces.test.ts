@@ -107,7 +107,7 @@ describe('a named keyspace', () => {
       await expect(orders.watch(ALL, { cursor: cursor as string }).started).rejects.toThrow('Compacted');
     }));
 
-  test('is created once by racing clients, in the emptiest group; calls keep their order and their bytes', () =>
+  test('a new keyspace is created once, in the emptiest group, and the calls that wait for it are sent unchanged and in order', () =>
     withClients(async (db, other, cluster) => {
       cluster.network.setLatency(1);
       const bytes = Uint8Array.of(0);

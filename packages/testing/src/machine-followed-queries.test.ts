@@ -54,6 +54,20 @@ test('members and clients get the result of a query whenever it differs, also be
     for (const seen of loops) expect(seen).toEqual([undefined, 'a1', 'a2', undefined]);
   }));
 
+test('a replica asks to hear of each commit at once while a query is followed on it, and only then', () =>
+  withCluster(list, async ({ cluster, wait }) => {
+    const waiting = (): string[] =>
+      cluster.names.filter((name) => {
+        const { groups } = cluster.node(name).internals().requireMember().data;
+        return [...groups.set.all()].some(({ id, machine }) => id !== 0 && machine.mayLag !== true);
+      });
+    await wait(100);
+    expect(waiting()).toEqual([]);
+    seenOf(cluster.client.machine<typeof list>().follow('k', { query: 'count' }));
+    await wait(100);
+    expect(waiting()).toHaveLength(1);
+  }));
+
 test('a follower ends with what its query throws, with a wrong name, and by its signal', () =>
   withCluster(list, async ({ cluster, wait }) => {
     const lists = cluster.client.machine<typeof list>();

@@ -44,7 +44,7 @@ test('entries, questions and notes keep their bytes', () => {
   `);
 });
 
-test('replicas store the same keys for entries and builds', () => {
+test('the stored keys of index entries and of index builds keep their format', () => {
   const store = new KvStore();
   const machine = defineMachine({ initial: () => ({}), commands: {}, indexes: { i: () => ['a {', -1, true, null] } });
   const puts = [{ suffix: '/values', value: new IndexCode(machine).entriesOf({}).list }];

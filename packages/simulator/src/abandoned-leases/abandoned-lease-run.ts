@@ -20,6 +20,8 @@ export interface AbandonedLeasePlan {
   /** The mean pauses between two large writes, and between two changes of leader. */
   readonly writePauseMs: number;
   readonly termMs: number;
+  /** Whether the leader that has granted the leases stays until the longest is about to end. */
+  readonly hasLongFirstTerm: boolean;
 }
 
 const GROUP = 1;
@@ -27,6 +29,8 @@ const WAIT: Wait = { withinMs: 3_600_000, otherwise: 'liveness' };
 /** For the election itself, the grace of a new leader, and the entry that ends the lease, in ms. */
 const SLACK_MS = 3_000;
 const POLL_MS = 500;
+/** A long first term ends with a write this long before the end of the longest lease, in ms. */
+const LAST_WRITE_MS = 7_000;
 
 export function drawAbandonedLeasePlan(seed: number): AbandonedLeasePlan {
   const prng = new Prng(`${seed}/abandoned leases`);
@@ -37,6 +41,7 @@ export function drawAbandonedLeasePlan(seed: number): AbandonedLeasePlan {
     writeBytes: prng.pick([600_000, 1_000_000]),
     writePauseMs: prng.pick([1_500, 6_000]),
     termMs: prng.pick([700, 3_000, 12_000]),
+    hasLongFirstTerm: seed % 2 === 1,
   };
 }
 
@@ -95,15 +100,26 @@ export class AbandonedLeaseRun {
   }
 
   async #calls(): Promise<void> {
-    const { ttlsMs, writeBytes, writePauseMs, termMs } = this.#plan;
+    const { ttlsMs, writeBytes, writePauseMs, termMs, hasLongFirstTerm } = this.#plan;
     const [writer, reader] = [await this.#connect('writer'), await this.#connect('reader')];
     const owners = await Promise.all(ttlsMs.flatMap((ttlMs) => [this.#own(ttlMs, 'lock'), this.#own(ttlMs, 'lease')]));
-    const load = Promise.all([
-      this.#repeat(writePauseMs, () => writer.put('large', new Uint8Array(writeBytes))),
-      this.#repeat(termMs, () => this.#cluster.admin.transfer(GROUP, this.#prng.integer(1, 3))),
-    ]);
+    const write = (): Promise<unknown> => writer.put('large', new Uint8Array(writeBytes));
+    const changeLeaders = async (): Promise<void> => {
+      if (hasLongFirstTerm) {
+        await delay(this.#cluster.director, Math.max(...ttlsMs) - LAST_WRITE_MS);
+        await Promise.allSettled([write()]);
+        await Promise.allSettled([this.#changeLeader()]);
+      }
+      await this.#repeat(termMs, () => this.#changeLeader());
+    };
+    const load = Promise.all([this.#repeat(writePauseMs, write), changeLeaders()]);
     await Promise.all(owners.map((abandon) => abandon(reader))).finally(() => this.#over.abort());
     await load;
+  }
+
+  #changeLeader(): Promise<unknown> {
+    const leader = this.#cluster.leader(GROUP)?.nodeId;
+    return this.#cluster.admin.transfer(GROUP, this.#prng.pick([1, 2, 3].filter((node) => node !== leader)));
   }
 
   #connect(name: string): Promise<FlotillaClient> {

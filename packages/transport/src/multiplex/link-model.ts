@@ -1,36 +1,50 @@
 import { Queue } from './queue.js';
 
-/** How much may wait in front of the link, in ms. An urgent frame waits behind about this much. */
+// The queue is the data that has been sent, and waits for the slowest link of the path. It must be long enough to keep
+// that link busy, and short enough for a heartbeat behind it.
+
+/** The queue may hold as much data as the link carries in this time, in ms. */
 const QUEUE_MS = 60;
-/** On a far link it is this share of the round trip. Its delay varies so much that a shorter burst would measure nothing. */
+/** Or in this share of the round trip, if that is longer: the delay of a far link varies more than `QUEUE_MS`. */
 const QUEUE_SHARE = 1 / 8;
-/** The most that waits in front of any link. One that suddenly falls to 1 Mbit/s needs 4 s for it. */
+/** The limit of the queue on any link. If a fast link suddenly falls to 1 Mbit/s, this much takes 4 s. */
 const QUEUE_BYTES_MAX = 512 * 1_024;
-/** The rate of a link that was not measured lately, in bytes per ms (2 Mbit/s). Its first burst is about that of TCP. */
+
+// The rate is the bandwidth of the link, in bytes per ms.
+
+/** The guess for a link that was not measured lately: 2 Mbit/s. That allows a first burst like TCP's initial window. */
 const FIRST_RATE = 250;
-/** On a far link it is lower: until the first measurement, a link of 1 Mbit/s gets only half a second too much. */
+/**
+ * The first measurement takes a round trip. The guess is lowered so that a link of `rate` (1 Mbit/s) has at most
+ * `excessMs` of data queued by then.
+ */
 const SLOW_LINK = { rate: 125, excessMs: 500 };
+/** 32 kbit/s. A link that has stalled for a while still gets enough data to be measured again. */
 const RATE_MIN = 4;
-/** 10 Gbit/s. With a coarse clock, every transfer seems to take no time. */
+/** 10 Gbit/s. Without a limit, a coarse clock would make the rate infinite. */
 const RATE_MAX = 1_250_000;
-/** One measurement raises the rate by this factor at most. */
+/** One measurement multiplies the rate by at most this. */
 const GROWTH_MAX = 8;
-/** Without a measurement for this long, the rate returns halfway to the first one, in ms. */
+/** After each such time without a measurement, the rate moves halfway back to the guess, on a logarithmic scale (ms). */
 const RATE_AGE_MS = 1_000;
-/** A longer round trip is taken for a pause of a process, in ms. */
+/** A longer round trip is taken for a pause of a process, and not for the length of the path (ms). */
 const ROUND_TRIP_MS_MAX = 3_000;
+/** To measure the delay of the path alone, the sender lets the queue run empty. It does so at most this often. */
 const DRAIN_EVERY_ROUND_TRIPS = 20;
 
-/** A message takes about this long to arrive, in ms, so that the other side sees steady progress. */
+// Data is cut into messages, whose size follows the rate.
+
+/** A message takes about this long to pass the link, in ms, so that the receiver sees steady progress. */
 const MESSAGE_MS = 10;
+/** Below this size, headers and system calls would cost too much. */
 const MESSAGE_BYTES_MIN = 2_048;
-/** If a fast link suddenly falls to 1 Mbit/s, such a message still arrives within an election timeout. */
+/** If a fast link suddenly falls to 1 Mbit/s, a message of this size still arrives within an election timeout. */
 const MESSAGE_BYTES_MAX = 32_768;
-/** With no more than this in flight, a message has not waited behind others. */
+/** With no more than this in flight, the queue counts as empty. */
 const IDLE_BYTES = 2 * MESSAGE_BYTES_MIN;
-/** The time that a shorter message takes is mostly noise. */
+/** Shorter messages do not count for the rate, since their time is mostly noise. */
 const MEASURED_BYTES_MIN = 1_024;
-/** Further messages are counted with the last one, so a peer that acknowledges nothing costs no memory. */
+/** The most messages that are remembered singly, so that a peer which acknowledges nothing costs no memory. */
 const UNACKNOWLEDGED_MAX = 1_024;
 
 interface SentMessage {
@@ -38,8 +52,9 @@ interface SentMessage {
   /** All bytes that were sent, up to its end. */
   total: number;
   readonly atMs: number;
+  /** It met an empty queue. */
   readonly wasAlone: boolean;
-  /** More was waiting for room. */
+  /** More data was waiting for room, so the link and not the sender set the pace. */
   readonly wasLimited: boolean;
 }
 

@@ -21,10 +21,10 @@ function sent(frames: readonly Uint8Array[], messageBytesWanted: number | undefi
     {
       metrics,
       flowHost,
-      woken: () => undefined,
-      wokenSoon: () => undefined,
+      sendAtEndOfTurn: () => undefined,
+      sendWithNext: () => undefined,
       overflowed: () => undefined,
-      emptied: () => undefined,
+      remove: () => undefined,
     },
   );
   const lane = new FrameLane({ limits: defaultTransportLimits, metrics }, Piece.FRAME);

@@ -35,14 +35,14 @@ export interface Inlet {
 export interface OutletOwner {
   readonly metrics: TransportMetrics;
   readonly flowHost: FlowHost;
-  /** Something was queued in the outlet. */
-  woken(outlet: Outlet): void;
-  /** Something was queued that is sent with the connection's next message, or else in the next turn. */
-  wokenSoon(outlet: Outlet): void;
+  /** Sends what was just queued in the outlet, together with all else that this turn queues. */
+  sendAtEndOfTurn(outlet: Outlet): void;
+  /** For data that is not worth a message of its own: sends it with the next one, or else in the next turn. */
+  sendWithNext(outlet: Outlet): void;
   /** The other side sends without reading. The connection must be broken. */
   overflowed(error: Error): void;
-  /** A retired outlet has sent everything and ended its channel. */
-  emptied(outlet: Outlet): void;
+  /** Forgets an outlet that has sent everything and ended its channel. */
+  remove(outlet: Outlet): void;
 }
 
 /**
@@ -83,11 +83,11 @@ export class Outlet implements LaneOutlet {
   }
 
   wake(): void {
-    this.#owner.woken(this);
+    this.#owner.sendAtEndOfTurn(this);
   }
 
   wakeSoon(): void {
-    this.#owner.wokenSoon(this);
+    this.#owner.sendWithNext(this);
   }
 
   /** The most that could be written now, in bytes. */
@@ -108,7 +108,7 @@ export class Outlet implements LaneOutlet {
     this.#retired = false;
     this.flow.stop();
     this.#channel.end();
-    this.#owner.emptied(this);
+    this.#owner.remove(this);
   }
 
   #sendMessage(): boolean {

@@ -60,13 +60,13 @@ export class Outlets implements OutletOwner {
     return bytes;
   }
 
-  woken(outlet: Outlet): void {
+  sendAtEndOfTurn(outlet: Outlet): void {
     if (this.#stopped) return;
     if (!outlet.isScheduled) this.#schedule(outlet);
     this.#turnEnd.queued();
   }
 
-  wokenSoon(outlet: Outlet): void {
+  sendWithNext(outlet: Outlet): void {
     if (this.#stopped || outlet.isScheduled) return;
     this.#schedule(outlet);
     this.flowHost.runtime.nextTurn(() => {
@@ -83,7 +83,7 @@ export class Outlets implements OutletOwner {
   flush(): void {
     for (const outlet of this.#outlets) {
       outlet.flow.stop();
-      this.woken(outlet);
+      this.sendAtEndOfTurn(outlet);
     }
   }
 
@@ -114,7 +114,7 @@ export class Outlets implements OutletOwner {
     this.#events.overflowed(error);
   }
 
-  emptied(outlet: Outlet): void {
+  remove(outlet: Outlet): void {
     this.#outlets.delete(outlet);
   }
 

@@ -7,7 +7,7 @@ import { hasSessions, type SessionStateMachine } from './session-state-machine.j
 /** The most sessions that one proposal expires. */
 const EXPIRED_AT_ONCE_MAX = 1_000;
 /** The most samples that are kept for a group. */
-const CHECKPOINTS_MAX = 1_000;
+const SAMPLES_MAX = 1_000;
 
 /** Options for `SessionExpiry`. */
 export interface SessionExpiryOptions {
@@ -104,5 +104,5 @@ export class SessionExpiry implements Disposable {
 function pruneSamples(samples: Sample[], decidedMs: number): Sample[] {
   const needed = samples.findIndex(({ atMs }) => atMs > decidedMs);
   const kept = needed > 1 ? samples.slice(needed - 1) : samples;
-  return kept.length > CHECKPOINTS_MAX ? kept.filter((_, at) => at % 2 === 1 || at === 0) : kept;
+  return kept.length > SAMPLES_MAX ? kept.filter((_, at) => at % 2 === 1 || at === 0) : kept;
 }

@@ -141,7 +141,7 @@ const e2e = processTests({
   ...E2E,
   name: 'e2e',
   include: ['{packages,apps,tools/proof}/*/e2e/**/*.test.ts', 'examples/**/*.test.ts'],
-  exclude: [SMOKE],
+  exclude: [SMOKE, ...(isFull ? [] : ['**/*.full.test.*'])],
   env: { FLOTILLA_E2E_RUNTIMES: process.env['FLOTILLA_E2E_RUNTIMES'] ?? 'node,node,deno' },
 });
 

@@ -31,6 +31,17 @@ test('docs/guide/growing.md spreads the data of three servers over six, replaces
     (await client.admin.members.list()).find(({ addresses }) => addresses[0]?.endsWith(lastDigit))?.id;
   await until('three servers hold everything', async () => (await replicas()) === '8,8,8');
   for (let key = 0; key < 200; key++) await client.put(`key/${key}`, String(key));
+  const counters = client.watch({ prefix: 'growing/' });
+  await counters.started;
+  /** The values of each counter, as the watch has reported them. */
+  const watched = new Map<string, number[]>();
+  const watching = (async () => {
+    for await (const { kv } of counters.events()) {
+      const values = watched.get(kv.keyText()) ?? [];
+      watched.set(kv.keyText(), values);
+      values.push(Number(kv.text()));
+    }
+  })();
   await using load = new CountingLoad(client, 'growing', 4);
 
   const [add, look, dryRun] = await commandsOf('guide/growing.md', 'Add servers');
@@ -78,5 +89,9 @@ test('docs/guide/growing.md spreads the data of three servers over six, replaces
   expect(await type(split)).toContain('group 3 gave 64 vShards to the new group 9');
   expect(await type(migrate)).toMatch(/vShard 17 is in group 10, on nodes .*2/);
   await load.verify();
+  await until('the watch has all writes', () => [...watched.values()].flat().length >= load.acknowledged);
+  counters.close();
+  await watching;
+  for (const values of watched.values()) expect(values).toEqual(values.map((_, at) => at + 1));
   expect((await client.range({ prefix: 'key/' }, { countOnly: true })).count).toBe(200);
 });

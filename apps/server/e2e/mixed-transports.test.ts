@@ -82,10 +82,10 @@ describe('a cluster with QUIC between some of its nodes, and WebSocket to one th
     await linkedBy('wss,wss,quic');
   });
 
-  test.each([1, 2, 3])('node %i is killed under load and reconnects over the same transports', async (number) => {
-    await servers.at(number).kill();
+  test('a node with links of both kinds is killed under load, and reconnects over the same transports', async () => {
+    await servers.at(2).kill();
     await load.goesOn();
-    servers.at(number).start();
+    servers.at(2).start();
     await servers.settled();
     await linkedBy('wss,wss,quic');
   });

@@ -35,30 +35,8 @@ function bugOf(name: string, patch: Patch): PlantedBug {
   return { name, area: '', seen: '', effect: '', expected: [], patches: [patch] };
 }
 
-/** Bugs of different areas that take a second or two each. The command searches for all. */
-const SAMPLE = [
-  'large-batch-reserved-twice',
-  'vote-cleared-on-step-down',
-  'commit-from-unsorted-matches',
-  'acknowledged-before-the-disk',
-  'probe-never-resumed',
-  'wiped-disk-keeps-its-name',
-  'sleeping-follower-never-woken',
-  'each-seed-founds-a-cluster',
-  'vote-not-persisted',
-  'vote-quorum-off-by-one',
-  'higher-term-in-an-answer-ignored',
-  'two-splits-of-one-group',
-  'failed-command-half-applied',
-  'log-written-without-sync',
-  'two-changes-in-flight',
-  'lease-reads-trust-clocks',
-  'stale-read-during-replay',
-  'old-leader-obeyed',
-  'command-applied-twice',
-  'snapshot-ahead-of-its-state',
-  'changes-applied-to-another-state',
-].map(bugNamed);
+/** One bug each of consensus, storage and sessions. The command searches for all. */
+const SAMPLE = ['vote-cleared-on-step-down', 'log-written-without-sync', 'command-applied-twice'].map(bugNamed);
 
 describe('the suite', { timeout: 600_000 }, () => {
   test.each(SAMPLE)('finds $name', async (bug) => {

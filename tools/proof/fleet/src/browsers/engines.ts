@@ -11,7 +11,7 @@ export interface Engine {
 }
 
 /** The three engines. Their drivers are loaded on demand, because most users of the fleet start no browser. */
-export const ENGINES: readonly Engine[] = [
+const ALL_ENGINES: readonly Engine[] = [
   {
     name: 'Chromium',
     isInstalled: () => findChromium() !== undefined,
@@ -28,6 +28,9 @@ export const ENGINES: readonly Engine[] = [
     launch: async () => (await import('./webkit-browser.js')).launchWebKit(),
   },
 ];
+
+/** The engines that tests use. Only the full tests use Firefox and WebKit. */
+export const ENGINES: readonly Engine[] = process.env['FLOTILLA_FULL'] === '1' ? ALL_ENGINES : ALL_ENGINES.slice(0, 1);
 
 function findFirefox(): string | undefined {
   return findOnPath('firefox-esr') ?? findOnPath('firefox');

@@ -1,5 +1,5 @@
-// The API reference, from the doc comments of what `flotilla` and the scoped packages export. TypeDoc needs the compiler
-// API of TypeScript 6, which is why this folder has its own dependencies.
+// The API reference, from the doc comments of what `flotilla` and the scoped packages export. TypeDoc needs the
+// compiler API of TypeScript 6, which is why this folder has its own dependencies.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Application, Converter } from 'typedoc';

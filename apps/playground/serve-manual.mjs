@@ -1,4 +1,5 @@
-// The playground links to the manual, which lies around it in the whole site. Without that site, this renders the Markdown.
+// The playground links to the manual, which lies around it in the whole site. Without that site, this renders the
+// Markdown.
 import { existsSync, readFileSync } from 'node:fs';
 import { Marked } from 'marked';
 import { gfmHeadingId } from 'marked-gfm-heading-id';

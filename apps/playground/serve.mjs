@@ -1,4 +1,5 @@
-// npm run playground [-- --port N]: serves the built page. npm run playground -- --build [FOLDER]: says where it is, or copies it, for any web host.
+// npm run playground [-- --port N]: serves the built page. npm run playground -- --build [FOLDER]: says where it is, or
+// copies it, for any web host.
 import { cpSync, mkdirSync, readdirSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -29,7 +30,10 @@ function options() {
   return { port, folder: values.build ? resolve(positionals[0] ?? 'playground') : undefined };
 }
 
-/** Copies the page to an empty or new folder. Everything in it is addressed by relative paths, so that it works below any address. */
+/**
+ * Copies the page to an empty or new folder. Everything in it is addressed by relative paths, so that it works below
+ * any address.
+ */
 function copySite(folder) {
   mkdirSync(folder, { recursive: true });
   if (readdirSync(folder).length > 0) throw new Error(`${folder} is not empty: name another folder`);

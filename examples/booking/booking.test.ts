@@ -17,7 +17,10 @@ const PERMISSIONS = [
 ];
 const CONTESTED = ['B', 'C'].flatMap((row) => [...'12345678'].map((number) => row + number));
 
-/** Clicks each of these seats until it is sold to this page or taken by another. Resolves to those that this page has got. */
+/**
+ * Clicks each of these seats until it is sold to this page or taken by another. Resolves to those that this page has
+ * got.
+ */
 function buyAll(page: Page, seats: readonly string[]): Promise<string[]> {
   return page.evaluate(async (ids) => {
     const buttons = ids.map((id) => document.getElementById(id)!);

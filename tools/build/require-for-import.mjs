@@ -5,8 +5,8 @@ import { join } from 'node:path';
 const DYNAMIC_IMPORT = /\bimport\(((?:\s*\/\*.*?\*\/)*\s*(?:(['"])[^'"]+\2|\w+)\s*)\)/g;
 
 /**
- * Replaces `import()` in the CommonJS files of a folder, since Jest refuses it unless Node has a flag. Bundlers tolerate
- * a missing package only if its `require` is inside a `try`.
+ * Replaces `import()` in the CommonJS files of a folder, since Jest refuses it unless Node has a flag. Bundlers
+ * tolerate a missing package only if its `require` is inside a `try`.
  */
 export function replaceImportByRequire(folder) {
   for (const name of readdirSync(folder, { recursive: true }).filter((each) => each.endsWith('.cjs'))) {

@@ -9,8 +9,8 @@ const OTHER_TIERS = `Other tiers (CONTRIBUTING.md):
   npm run test:full    adds every test on every runtime, all planted bugs and crash points, and new seeds`;
 
 /**
- * Ends a run with the skipped tests, the result of each project and one line of totals. With FLOTILLA_CI=1 it also fails
- * the run if a test was skipped that allowed-skips.ts does not list, or if a project ran no test.
+ * Ends a run with the skipped tests, the result of each project and one line of totals. With FLOTILLA_CI=1 it also
+ * fails the run if a test was skipped that allowed-skips.ts does not list, or if a project ran no test.
  */
 export class SummaryReporter implements Reporter {
   readonly #seed: number;

@@ -125,7 +125,8 @@ describe.skipIf(executablePath === undefined)('pages that authenticate to server
     });
     context = await chromium.launchPersistentContext(profile, {
       executablePath: executablePath ?? '',
-      // As if the authority of the cluster were installed in this browser; connections by certificate hash do not need that.
+      // As if the authority of the cluster were installed in this browser; connections by certificate hash do not need
+      // that.
       args: ['--no-sandbox', '--ignore-certificate-errors'],
     });
   });
@@ -184,7 +185,8 @@ describe.skipIf(executablePath === undefined)('pages that authenticate to server
       page.evaluate(
         async ([times, name]) => {
           const client = await flotilla.cluster();
-          // Over UDP, a killed server only falls silent. A busy computer needs some seconds to notice that and to elect.
+          // Over UDP, a killed server only falls silent. A busy computer needs some seconds to notice that and to
+          // elect.
           for (let done = 0; done < times; done++) await client.put(`${name}/${done}`, 'yes', { timeoutMs: 15_000 });
         },
         [count, key] as const,

@@ -7,7 +7,10 @@ import { OpenBrowser } from './open-browser.js';
 
 declare const flotilla: { readonly player: Player };
 
-/** These show cut links, learners, five servers and several groups. scenarios.slow.node.test.ts plays all scenarios without a page. */
+/**
+ * These show cut links, learners, five servers and several groups. scenarios.slow.node.test.ts plays all scenarios
+ * without a page.
+ */
 const SAMPLE = ['cut-off', 'growth', 'figure-8', 'many-groups'];
 const SCENARIOS = CONTENTS.filter(({ id }) => process.env['FLOTILLA_FULL'] === '1' || SAMPLE.includes(id));
 

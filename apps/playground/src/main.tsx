@@ -25,6 +25,7 @@ function open(): void {
 
 open();
 addEventListener('hashchange', open);
-// For the console of the browser: `flotilla.player.record` has everything that happened, and `flotilla.live` is the live cluster.
+// For the console of the browser: `flotilla.player.record` has everything that happened, and `flotilla.live` is the
+// live cluster.
 Object.assign(globalThis, { flotilla: { player } });
 render(<App player={player} beginsLive={readAddress(location.hash).kind === 'live'} />, root);

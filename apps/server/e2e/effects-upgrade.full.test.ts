@@ -12,7 +12,9 @@ import { buildLibrary, hasCommit } from './harness/releases.js';
 const COMMAND = join(repository, 'dist/bin/flotilla.js');
 const RELEASE_0_5 = '2df2352c';
 
-/** Its effects succeed only where `works` is set, and never for the key "dead". Each result goes to the instance "all". */
+/**
+ * Its effects succeed only where `works` is set, and never for the key "dead". Each result goes to the instance "all".
+ */
 const PROGRAM = `
   const { library, works, ...options } = JSON.parse(process.argv[2]);
   const { defineMachine, replicate } = await import(library);

@@ -32,7 +32,9 @@ for (const name of ['SIGINT', 'SIGHUP', 'SIGTERM', 'SIGQUIT', 'SIGUSR2']) {
 }
 appendFileSync('parent', process.ppid + '\\n');
 setTimeout(() => {}, 120_000);`;
-/** For a lease whose expiry is tested. The command is ended a share of it earlier, which must suffice on a busy machine. */
+/**
+ * For a lease whose expiry is tested. The command is ended a share of it earlier, which must suffice on a busy machine.
+ */
 const EXPIRING_MS = 10_000;
 
 let root: TemporaryFolder;

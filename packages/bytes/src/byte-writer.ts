@@ -191,8 +191,8 @@ export class ByteWriter {
   }
 
   /**
-   * Like `take`, after `reserveShared`. A new array costs more than writing a small message, so the small results of all
-   * writers share their `buffer`: do not transfer it, and do not keep them for long. The writer keeps no memory.
+   * Like `take`, after `reserveShared`. A new array costs more than writing a small message, so the small results of
+   * all writers share their `buffer`: do not transfer it, and do not keep them for long. The writer keeps no memory.
    */
   cut(): Uint8Array {
     if (this.#bytes === lastRange) sharedOffset -= this.#bytes.length - this.#length;

@@ -32,7 +32,9 @@ export interface KeyValueClient extends AsyncDisposable {
    * call fails after a part, its outcome is `unknown`, and `details.deleted` of the error counts that part.
    */
   delete(selector: KeySelector, options?: DeleteOptions): Promise<DeleteResult>;
-  /** Reads one sorted page of a range, across all groups. They are read at different moments, unless `atomic` is set. */
+  /**
+   * Reads one sorted page of a range, across all groups. They are read at different moments, unless `atomic` is set.
+   */
   range(selector: KeySelector, options?: RangeOptions): Promise<RangeResult>;
   /**
    * Iterates over a range in key order, across all groups and with bounded memory. The groups are read at different

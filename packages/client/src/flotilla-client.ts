@@ -115,8 +115,8 @@ export class FlotillaClient extends ScopedClient {
   }
 
   /**
-   * A client for one named keyspace, whose keys share a group: a transaction can use any of them. The first write, watch
-   * or lock creates it. Until then it reads as empty.
+   * A client for one named keyspace, whose keys share a group: a transaction can use any of them. The first write,
+   * watch or lock creates it. Until then it reads as empty.
    *
    * @throws {FlotillaError} InvalidArgument
    */

@@ -71,8 +71,8 @@ export interface ErrorDetails {
    * `voters`, and no other node can take the place.
    *
    * What to do: Add a node first (`flotilla members add`), or name the replacement (`flotilla members replace`). A
-   * repair (docs/reference/disaster-recovery.md) or a change of the replication factor is refused with this code too, and
-   * its message says why. If the change waits for a node to be upgraded, `heldBackBy` names that node.
+   * repair (docs/reference/disaster-recovery.md) or a change of the replication factor is refused with this code too,
+   * and its message says why. If the change waits for a node to be upgraded, `heldBackBy` names that node.
    */
   UnsafeMembershipChange: {
     readonly node: number;
@@ -142,7 +142,8 @@ export interface ErrorDetails {
    * else is damage, and a node that continued could break promises it has made to other nodes.
    *
    * What to do: Do not delete parts by hand. If only a snapshot or a machine's own files are damaged, the replica is
-   * rebuilt from a peer. If the node ends, replace it (`flotilla members replace`). Keep the folder to examine the disk.
+   * rebuilt from a peer. If the node ends, replace it (`flotilla members replace`). Keep the folder to examine the
+   * disk.
    */
   StorageCorrupt: { readonly path: string; readonly offset: number; readonly reason: string };
   /**
@@ -163,11 +164,11 @@ export interface ErrorDetails {
   StorageFull: { readonly path?: string };
   /**
    * A write that adds data was refused before it entered the log. Or a removal, replacement, migration or replication
-   * factor was refused, because a replica would not fit (docs/reference/placement.md); `used` then includes it. The node's
-   * data takes `used` bytes of memory and its quota is `limit`. `quota` names the limit: `heap` (the engine's heap),
-   * `memory` (the container or computer), `data` (the setting `quotaBytes`) or `visitors` (the setting
-   * `visitorQuotaBytes`, which stops only holders of tokens). `node` is the member without room, if it
-   * is not the one that answered. Without the quota the server would run out of memory, and again at each restart.
+   * factor was refused, because a replica would not fit (docs/reference/placement.md); `used` then includes it. The
+   * node's data takes `used` bytes of memory and its quota is `limit`. `quota` names the limit: `heap` (the engine's
+   * heap), `memory` (the container or computer), `data` (the setting `quotaBytes`) or `visitors` (the setting
+   * `visitorQuotaBytes`, which stops only holders of tokens). `node` is the member without room, if it is not the one
+   * that answered. Without the quota the server would run out of memory, and again at each restart.
    *
    * What to do: Delete keys; deletes, compactions and reads keep working. Writes are accepted again once a tenth of the
    * quota is free. To store more data, give the servers more memory (docs/reference/limits.md).
@@ -181,8 +182,8 @@ export interface ErrorDetails {
   IncompatibleVersion: { readonly ours: string; readonly theirs: string };
   /**
    * This node belongs to the cluster `ours`, the other side to `theirs`: an address was reused, or a seed points to
-   * another cluster. Or the cluster was recovered (docs/reference/disaster-recovery.md) without this member; the message
-   * says so.
+   * another cluster. Or the cluster was recovered (docs/reference/disaster-recovery.md) without this member; the
+   * message says so.
    *
    * What to do: Correct the seeds or endpoints. A client refuses endpoints of two clusters, and fails with this error
    * once all nodes belong to another cluster. A node never changes its cluster: to move a computer, or to bring back a
@@ -306,8 +307,8 @@ export interface ErrorDetails {
    * leader. The error's `cause` says what was missing.
    *
    * What to do: If the outcome is `unknown`, the write may still be applied, so repeat it only if that is harmless
-   * (docs/reference/guarantees.md). If timeouts are frequent, compare them with the election timeout and the latency of the
-   * disk.
+   * (docs/reference/guarantees.md). If timeouts are frequent, compare them with the election timeout and the latency of
+   * the disk.
    */
   Timeout: { readonly operation: string; readonly ms: number };
   /**

@@ -1,4 +1,5 @@
-// Constructors for the errors that many packages throw. An error of one subject has its constructor beside that subject.
+// Constructors for the errors that many packages throw. An error of one subject has its constructor beside that
+// subject.
 import type { ErrorCode, ErrorDetails } from './error-codes.js';
 import { FlotillaError, type FlotillaErrorOptions } from './flotilla-error.js';
 
@@ -43,7 +44,9 @@ export function unauthorized(reason: string, overrides?: ErrorOverrides): Flotil
   return create('Unauthorized', { reason }, reason, overrides);
 }
 
-/** A refusal that ends when a token or a certificate is renewed. Watches and followers wait for that, if it can happen. */
+/**
+ * A refusal that ends when a token or a certificate is renewed. Watches and followers wait for that, if it can happen.
+ */
 export function awaitsRenewal(
   awaits: 'token' | 'certificate',
   reason: string,

@@ -9,13 +9,14 @@ import { connectBy, type ConnectedClientOptions } from './connect-by.js';
 /** Options for `connect`. */
 export interface ConnectOptions extends ConnectedClientOptions {
   /**
-   * For `wss:` and `quic:` addresses: the folder that `flotilla cert client` made, or its contents. With a token, `wss:`
-   * and `wt:` need only `{ ca }`, the cluster's authority. `wss:` needs nothing if the address has a public certificate.
+   * For `wss:` and `quic:` addresses: the folder that `flotilla cert client` made, or its contents. With a token,
+   * `wss:` and `wt:` need only `{ ca }`, the cluster's authority. `wss:` needs nothing if the address has a public
+   * certificate.
    */
   readonly tls?: string | Credentials | Pick<Credentials, 'ca'>;
   /**
-   * The SPIFFE id that servers must have, or all below a path: `spiffe://example.org/db/*`. It replaces the check of the
-   * host, and needs `wss:`. A folder in `tls` is then read again for each new connection.
+   * The SPIFFE id that servers must have, or all below a path: `spiffe://example.org/db/*`. It replaces the check of
+   * the host, and needs `wss:`. A folder in `tls` is then read again for each new connection.
    */
   readonly spiffeServers?: string | readonly string[];
   /** Allows `ws:` beyond this computer, which anybody on the way can read and forge (default false). */

@@ -13,7 +13,10 @@ export interface BytesMemberOptions extends Omit<
   readonly machine: () => StateMachine;
 }
 
-/** A member of a cluster that has a state machine over bytes in each group. It has no keys, so its client only administers. */
+/**
+ * A member of a cluster that has a state machine over bytes in each group. It has no keys, so its client only
+ * administers.
+ */
 export interface BytesMember extends EmbeddedServer, Pick<ClusterNode, 'call' | 'query'> {}
 
 /** `replicate` for a function that makes state machines over bytes. */

@@ -16,8 +16,8 @@ type OptionsFor<M, All extends Machines> = unknown extends M
         : ReplicateOptions;
 
 /**
- * Adds named machines to a program that began with one. That one stays in `machine`, and so keeps its instances. Clients
- * and tokens call it `default`.
+ * Adds named machines to a program that began with one. That one stays in `machine`, and so keeps its instances.
+ * Clients and tokens call it `default`.
  */
 export function replicate<M extends AnyMachine, All extends Machines>(
   options: MachinesOptions<All> & { readonly machine: M },

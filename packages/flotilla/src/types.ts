@@ -1,4 +1,5 @@
-// The types that the signatures of this package name. tools/checks/test/public-api.test.mjs finds those that are missing.
+// The types that the signatures of this package name. tools/checks/test/public-api.test.mjs finds those that are
+// missing.
 export type { ByteReader, ByteWriter } from '@flotilla/bytes';
 export type {
   AdminClient,

@@ -28,9 +28,9 @@ export interface Subscriber {
 export type SharedWatches = Map<string, UpstreamWatch>;
 
 /**
- * A watch on another server. It begins with one subscriber, so that the other server decides where "now" is, and whether
- * the history is still there. Once it has caught up, it hands that subscriber to the shared watch of the same keys and
- * ends, or else becomes that watch. So a subscriber that reads history delays no other.
+ * A watch on another server. It begins with one subscriber, so that the other server decides where "now" is, and
+ * whether the history is still there. Once it has caught up, it hands that subscriber to the shared watch of the same
+ * keys and ends, or else becomes that watch. So a subscriber that reads history delays no other.
  */
 export class UpstreamWatch implements LinkWatch {
   /** The first revision that has not come whole; 0 until a watch of future events has started. */

@@ -64,7 +64,10 @@ export class OneAddress extends KvWorld {
     return `a.${this.#tokens.push({ subject, owner, keyId: 'k', grants, ...times, limits: DEFAULT_SUBJECT_LIMITS }) - 1}.c`;
   }
 
-  /** Connects through an address that leads to these servers in turn. Dials of other addresses hang, unless `reaches` says so. */
+  /**
+   * Connects through an address that leads to these servers in turn. Dials of other addresses hang, unless `reaches`
+   * says so.
+   */
   async visit(
     behind: readonly KvWorldNode[],
     options: Partial<ClientOptions> = {},

@@ -18,7 +18,9 @@ export function routesAt(path: string): readonly Route[] | undefined {
   return routes?.[0]?.rest === undefined ? undefined : routes;
 }
 
-/** What a proxy has left before the route; undefined if there is no route. A later route in the path is part of a key. */
+/**
+ * What a proxy has left before the route; undefined if there is no route. A later route in the path is part of a key.
+ */
 export function basePathIn(path: string): string | undefined {
   const at = path.search(ANY_PATH);
   return at < 0 ? undefined : path.slice(0, at);

@@ -42,7 +42,9 @@ export function digestOf(text: string): string {
   return createHash('sha256').update(text).digest('hex').slice(0, 32);
 }
 
-/** A token with all rights on keyspace 0, and on the keys of `shop` that begin with `own`. It is its claims, unsigned. */
+/**
+ * A token with all rights on keyspace 0, and on the keys of `shop` that begin with `own`. It is its claims, unsigned.
+ */
 function tokenOf(subject: string, limits: Partial<SubjectLimits> = {}): string {
   return JSON.stringify({
     subject,

@@ -11,7 +11,8 @@ const DEADLINE = { ms: PATIENCE_MS, expired: () => timedOut('asking group 1', PA
 
 /**
  * Each record has a copy in the directory, in group 1. The copy shows that a key was used for a request in another
- * group, or before a split, and release 0.3 knows no other record. Requests go on without it while group 1 is down or full.
+ * group, or before a split, and release 0.3 knows no other record. Requests go on without it while group 1 is down or
+ * full.
  */
 export class DirectoryCopies {
   readonly #access: RecordAccess;

@@ -23,7 +23,9 @@ interface RequestParts {
   /** The group that holds the record. */
   readonly home: number;
   readonly digests: Pick<KeyRecord, 'request' | 'call'>;
-  /** The errors for a key that another request has used, and for one whose first request has no session and no answer. */
+  /**
+   * The errors for a key that another request has used, and for one whose first request has no session and no answer.
+   */
   readonly reused: () => Error;
   readonly stillRunning: () => Error;
 }

@@ -7,7 +7,10 @@ import { type Compare, putOperation, rangeOperation } from '@flotilla/protocol';
 /** How long a key is remembered after its first use, in ms. */
 export const REMEMBERED_MS = 600_000;
 
-/** What the cluster stores about one `Idempotency-Key` of one subject, as JSON. Earlier releases write fewer fields, so a new one must be optional. */
+/**
+ * What the cluster stores about one `Idempotency-Key` of one subject, as JSON. Earlier releases write fewer fields, so
+ * a new one must be optional.
+ */
 export interface KeyRecord {
   /** A digest of the request. */
   readonly request: string;

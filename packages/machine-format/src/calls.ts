@@ -9,8 +9,8 @@ import { encodeValue } from './values/value-codec.js';
 
 /**
  * `outcomes` has those of the first calls of a batch; the caller sends the others again. `otherVersion` says that
- * the member lacks the query, or, from release 0.4, that commands run in that version. `bare` is the outcome of a single call.
- * `change` answers that question: its `outcome` is empty if the follower has it already.
+ * the member lacks the query, or, from release 0.4, that commands run in that version. `bare` is the outcome of a
+ * single call. `change` answers that question: its `outcome` is empty if the follower has it already.
  */
 export type Reply =
   | { readonly kind: 'outcomes'; readonly outcomes: readonly Uint8Array[] }

@@ -6,7 +6,10 @@ export interface QueryContext {
   readonly key: string | undefined;
   /** The time in ms since 1970. It goes back only when a clock that was wrong by over 30 s is corrected. */
   readonly now: number;
-  /** The subject of the caller's token. Undefined for a caller without a token, in a timer, a message, `done` and `failed`. */
+  /**
+   * The subject of the caller's token. Undefined for a caller without a token, in a timer, a message, `done` and
+   * `failed`.
+   */
   readonly caller: string | undefined;
 }
 
@@ -15,9 +18,9 @@ export interface CommandContext extends QueryContext {
   /** The instance whose message runs this command; otherwise undefined. */
   readonly sender: Pick<Receiver, 'machine' | 'key'> | undefined;
   /**
-   * In a timer, a message, `done` and `failed`: the version of the machine that wrote the arguments, which `migrate` does
-   * not convert. For a message, it is a version of the sender's machine. Undefined in the command of a caller, and for
-   * work that release 0.5 stored.
+   * In a timer, a message, `done` and `failed`: the version of the machine that wrote the arguments, which `migrate`
+   * does not convert. For a message, it is a version of the sender's machine. Undefined in the command of a caller, and
+   * for work that release 0.5 stored.
    */
   readonly argumentsVersion?: number | undefined;
   /** A number from 0 to below 1. Not for secrets. */
@@ -28,15 +31,18 @@ export interface CommandContext extends QueryContext {
    */
   schedule(at: number | Date, command: string, ...args: unknown[]): string;
   /**
-   * Cancels a timer or an effect of this instance. Returns whether it had not ended yet. A cancelled effect runs neither
-   * `done` nor `failed`. Its signal aborts, but an attempt that has begun may still do its work.
+   * Cancels a timer or an effect of this instance. Returns whether it had not ended yet. A cancelled effect runs
+   * neither `done` nor `failed`. Its signal aborts, but an attempt that has begun may still do its work.
    */
   cancel(id: string | undefined): boolean;
-  /** Runs one of the machine's `effects` at least once, after this command has committed. Returns its id, also for `cancel`. */
+  /**
+   * Runs one of the machine's `effects` at least once, after this command has committed. Returns its id, also for
+   * `cancel`.
+   */
   effect(name: string, args?: readonly unknown[], options?: EffectOptions): string;
   /**
-   * Runs a command of another instance exactly once, after this command has committed, and after this instance's earlier
-   * messages to it. Returns an id.
+   * Runs a command of another instance exactly once, after this command has committed, and after this instance's
+   * earlier messages to it. Returns an id.
    */
   send(machine: string, key: string | undefined, command: string, ...args: unknown[]): string;
   send(receiver: Receiver, command: string, ...args: unknown[]): string;
@@ -61,8 +67,8 @@ export interface EffectOptions<Command = string> {
   /** How long one attempt may take, in ms (default 60,000, at most a day). */
   readonly timeoutMs?: number | undefined;
   /**
-   * How many effects of this name and machine may run at once in the whole cluster (at most 1,000). Only those that were
-   * given the option count.
+   * How many effects of this name and machine may run at once in the whole cluster (at most 1,000). Only those that
+   * were given the option count.
    */
   readonly concurrency?: number | undefined;
 }

@@ -27,7 +27,9 @@ export type StandIns<M extends AnyMachine> = {
     : never;
 };
 
-/** The indexes of a machine, by name. Each gives the value of a state, a Set of several values, or undefined for none. */
+/**
+ * The indexes of a machine, by name. Each gives the value of a state, a Set of several values, or undefined for none.
+ */
 export type Indexes<State> = Readonly<Record<string, (state: State) => IndexValue | ReadonlySet<IndexValue>>>;
 
 export type Commands<State> = Readonly<
@@ -99,7 +101,10 @@ type WithContext<C> = {
     C[Name];
 };
 
-/** For any of these functions, a schema that gives the array of its arguments. Until their names are inferred, any array does. */
+/**
+ * For any of these functions, a schema that gives the array of its arguments. Until their names are inferred, any array
+ * does.
+ */
 export type ArgumentSchemas<Functions> = {
   readonly [Name in keyof Functions]?: Functions[Name] extends (state: never, ...args: infer Args) => unknown
     ? StandardSchema<unknown, string extends Name ? readonly unknown[] : Readonly<Args>>
@@ -128,7 +133,9 @@ export type StateOf<M extends AnyMachine> = ReturnType<M['initial']>;
 
 /** The argument of `defineMachine`. */
 export interface MachineDefinition<State, C, Q, Previous extends AnyMachine, E = Effects, I = Indexes<State>> {
-  /** The state of a new instance: an object, an array, a Map or a Set. Old instances get the fields that you add here. */
+  /**
+   * The state of a new instance: an object, an array, a Map or a Set. Old instances get the fields that you add here.
+   */
   readonly initial: () => State;
   /**
    * Synchronous functions that change the state in place. One may run more than once, and exactly one run counts, so it
@@ -140,18 +147,21 @@ export interface MachineDefinition<State, C, Q, Previous extends AnyMachine, E =
   /** Asynchronous functions for `this.effect`. They get no state, and may run more than once. */
   readonly effects?: E & ThisType<EffectContext>;
   /**
-   * Functions of the state, by which `find` searches instances, such as `{ byCustomer: (order) => [order.customer] }`. They
-   * run after each command that changes the state, and must depend on nothing else.
+   * Functions of the state, by which `find` searches instances, such as `{ byCustomer: (order) => [order.customer] }`.
+   * They run after each command that changes the state, and must depend on nothing else.
    */
   readonly indexes?: I & Indexes<State>;
   /**
-   * Standard Schemas by the name of a command or query, such as `{ hold: z.tuple([z.string()]) }`. Each checks the array
-   * of arguments before the function runs, and must be synchronous. A token's holder can send any value.
+   * Standard Schemas by the name of a command or query, such as `{ hold: z.tuple([z.string()]) }`. Each checks the
+   * array of arguments before the function runs, and must be synchronous. A token's holder can send any value.
    */
   readonly schemas?: NoInfer<ArgumentSchemas<C & Q>>;
   /** The number of this version. It is needed when `previous` is removed, after `migrateAll`. */
   readonly version?: number;
-  /** The version before this one, needed when fields are renamed or change their meaning. It runs until all members have this one. */
+  /**
+   * The version before this one, needed when fields are renamed or change their meaning. It runs until all members have
+   * this one.
+   */
   readonly previous?: Previous;
   /** Converts a state of `previous`, at the instance's next call (default: the state stays as it is). */
   readonly migrate?: (state: StateOf<Previous>) => NoInfer<State>;
@@ -289,7 +299,9 @@ export function checkMachine(argument: string, value: unknown): void {
   if (!isMachine(value)) throw badArgument(argument, 'be the result of defineMachine', value);
 }
 
-/** The versions that the code of a machine has, the oldest first. That is version 1, unless earlier ones were removed. */
+/**
+ * The versions that the code of a machine has, the oldest first. That is version 1, unless earlier ones were removed.
+ */
 export function versionsOf(machine: AnyMachine): readonly AnyMachine[] {
   return machine.previous === undefined ? [machine] : [...versionsOf(machine.previous), machine];
 }

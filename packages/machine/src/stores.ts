@@ -10,11 +10,14 @@ interface MachineStores {
   /** Waits briefly until no restart can run calls of cluster level 3 again. Never rejects. */
   readonly finishUpgrade: () => Promise<void>;
   /**
-   * Starts no more effects on this member. Resolves when the running ones have ended and are recorded. The signal aborts
-   * them, and it then resolves within 100 ms. Never rejects.
+   * Starts no more effects on this member. Resolves when the running ones have ended and are recorded. The signal
+   * aborts them, and it then resolves within 100 ms. Never rejects.
    */
   readonly drain: (signal: AbortSignal) => Promise<void>;
-  /** When the first timer of any replica is due, in ms since 1970; Infinity if there is none. 0 while an outbox has work. */
+  /**
+   * When the first timer of any replica is due, in ms since 1970; Infinity if there is none. 0 while an outbox has
+   * work.
+   */
   readonly firstTimerMs: () => number;
   /** Starts the timers that a step of the wall clock has made due, without waiting for the next periodic check. */
   readonly startDueTimers: () => void;

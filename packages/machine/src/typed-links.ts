@@ -31,7 +31,10 @@ export type ShortMessage<All extends Record<keyof All, Linked>> = {
   }[keyof All[To]['commands']];
 }[keyof All];
 
-/** The same with the receiver as an object. If the types of the sender's commands are unknown, `failed` is any of `Names`. */
+/**
+ * The same with the receiver as an object. If the types of the sender's commands are unknown, `failed` is any of
+ * `Names`.
+ */
 export type LongMessage<All extends Record<keyof All, Linked>, Names, Own> = {
   [To in keyof All]: {
     [Name in keyof All[To]['commands']]: [

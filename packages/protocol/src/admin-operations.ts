@@ -235,8 +235,8 @@ export class AdminOperations {
   };
 
   /**
-   * All token keys and revocations for a backup, in group 0's encoding and hexadecimal. Of the answers of two nodes, the
-   * one with the higher version is newer. Since 0.4.0.
+   * All token keys and revocations for a backup, in group 0's encoding and hexadecimal. Of the answers of two nodes,
+   * the one with the higher version is newer. Since 0.4.0.
    */
   readonly accessExport: Operation<object, { version: number; state: string }> = {
     action: 'reading token keys and revocations',

@@ -32,20 +32,24 @@ export interface Batch {
   readonly isExact?: boolean;
   /**
    * What a caller without the code asks in place of a query. `kind`: whether the call's name is a command or a query.
-   * `state`: what `initial` or `migrate` makes of the state whose id is the call's argument. A proposal with `kind` is a
-   * trial: the leader runs it if the name is a command, and otherwise refuses it before the log.
+   * `state`: what `initial` or `migrate` makes of the state whose id is the call's argument. A proposal with `kind` is
+   * a trial: the leader runs it if the name is a command, and otherwise refuses it before the log.
    *
    * `change`, which members ask too, is a long poll: the query is answered once its result is another than `seen`.
    * Release 0.4 refuses it as malformed.
    *
-   * `work` is an operator's order for an effect or a message: `retry` or `drop`, with its id. Release 0.5 refuses it too.
+   * `work` is an operator's order for an effect or a message: `retry` or `drop`, with its id. Release 0.5 refuses it
+   * too.
    *
    * Release 0.6 refuses the others. `index`: the signature of the index with the call's name. `found`: the query of an
    * instance that a listing has found, with no outcome if it no longer would. `migrate`: an operator's order to migrate
    * all instances of the group.
    */
   readonly question?: (typeof QUESTIONS)[number];
-  /** For `change`: what the last reply said. Without it, the answer comes at once. For `found`: the key of the index entry, if any. */
+  /**
+   * For `change`: what the last reply said. Without it, the answer comes at once. For `found`: the key of the index
+   * entry, if any.
+   */
   readonly seen?: string | undefined;
   /** The subject of the sender's token. The gate that checked the token writes it. */
   readonly caller?: string | undefined;

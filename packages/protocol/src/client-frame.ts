@@ -33,7 +33,9 @@ const WATCH_FLAGS = 127;
 const GROUP_STARTS = groupList(struct<GroupStart>({ group: varint, splits: varint, startRevision: varint }));
 
 export class ClientFrameWriter extends FrameWriter {
-  /** While it is set, the server may forward the messages that are written. Only for a server that announced a relay. */
+  /**
+   * While it is set, the server may forward the messages that are written. Only for a server that announced a relay.
+   */
   mayRelay = false;
 
   protected override begin(kind: number, id: number, group?: number): void {

@@ -5,8 +5,8 @@ import { STORED_KEY_BYTES_MAX, VALUE_BYTES_MAX } from './limits.js';
 import type { KeyValue } from './operation.js';
 
 /*
- * The whole content of a group at one revision, page by page, for backups. Pages hold pairs of all keyspaces, in the order of their stored keys:
- * the keyspace's prefix, then the user's key.
+ * The whole content of a group at one revision, page by page, for backups. Pages hold pairs of all keyspaces, in the
+ * order of their stored keys: the keyspace's prefix, then the user's key.
  */
 
 /** Asks a replica for a page. */

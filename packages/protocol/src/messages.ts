@@ -94,7 +94,9 @@ export interface UnwatchMessage extends OfWatch {
   readonly kind: 'unwatch';
 }
 
-/** Asks for one `watchProgress`, which comes as soon as the watch has all events up to the replica's present revision. */
+/**
+ * Asks for one `watchProgress`, which comes as soon as the watch has all events up to the replica's present revision.
+ */
 export interface ProgressMessage extends OfWatch {
   readonly kind: 'progress';
 }

@@ -10,10 +10,10 @@ export interface GroupPosition {
 }
 
 /*
- * After the count and a byte with the order come the positions, as bits. Each has the gap to the group before, unless the
- * order's highest bit says that there are no gaps. Then it has the difference to the revision before, as a sign and a
- * size. The size 0 has no sign, and is followed by how many further positions repeat the revision, if there are no gaps.
- * All numbers are Exp-Golomb codes: sizes of the given order, the others of order 0.
+ * After the count and a byte with the order come the positions, as bits. Each has the gap to the group before, unless
+ * the order's highest bit says that there are no gaps. Then it has the difference to the revision before, as a sign and
+ * a size. The size 0 has no sign, and is followed by how many further positions repeat the revision, if there are no
+ * gaps. All numbers are Exp-Golomb codes: sizes of the given order, the others of order 0.
  */
 const NO_GAPS = 128;
 

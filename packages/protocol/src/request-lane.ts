@@ -17,8 +17,8 @@ import { MAP_SUMMARY, type MapSummary, summaryOfMap } from './map-changes.js';
  * {@link ExportRequest}. A reply is a byte 0 and the map (`decodeClusterMap`), the result as JSON, or nothing; or a
  * byte 1 and an encoded error.
  *
- * Three kinds are for tokens, and answered in JSON. `token` presents one for this connection, and gets the ms that it has
- * left. `verify` gets the claims of one. `keyspace` has a flag, whether to create it, and a name; it gets a
+ * Three kinds are for tokens, and answered in JSON. `token` presents one for this connection, and gets the ms that it
+ * has left. `verify` gets the claims of one. `keyspace` has a flag, whether to create it, and a name; it gets a
  * {@link KeyspaceEntry} or null.
  *
  * `callOnce` has an idempotency key, the key of an instance's head, and a batch of one command. It gets the outcome.

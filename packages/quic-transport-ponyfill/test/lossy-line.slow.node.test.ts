@@ -1,5 +1,5 @@
-// What the stacks are known to get wrong under loss (docs/internals/quic.md): a FIN lost for ever, writes that stall. Also
-// reordering and doubles.
+// What the stacks are known to get wrong under loss (docs/internals/quic.md): a FIN lost for ever, writes that stall.
+// Also reordering and doubles.
 import { afterAll, beforeAll, describe, test } from 'vitest';
 import { quicConformance } from '../src/conformance.js';
 import { makeCluster, type TestCluster } from './certificates.js';

@@ -39,7 +39,9 @@ export function containerBytes(files: readonly string[], read: ReadFile, reporte
   return files.some((file) => read(file) !== undefined) ? cgroupLimitBytes(files, read) : reportedBytes;
 }
 
-/** The folders from a mount point, which shows the cgroup `root`, down to the cgroup `path`; none if it is elsewhere. */
+/**
+ * The folders from a mount point, which shows the cgroup `root`, down to the cgroup `path`; none if it is elsewhere.
+ */
 function foldersDown(mountPoint: string, root: string, path: string): readonly string[] {
   const base = root === '/' ? '' : root;
   if (!`${path}/`.startsWith(`${base}/`)) return [];

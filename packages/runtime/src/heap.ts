@@ -1,4 +1,7 @@
-/** A binary heap from which any item can be removed. An item's `slot` is its place in the heap, or -1 if it is not queued. */
+/**
+ * A binary heap from which any item can be removed. An item's `slot` is its place in the heap, or -1 if it is not
+ * queued.
+ */
 export class Heap<T extends { slot: number }> {
   readonly #heap: T[] = [];
   readonly #before: (a: T, b: T) => boolean;

@@ -30,8 +30,8 @@ const CALL_OPTIONS = { ...TIMED, names: [...TIMED.names, 'consistency'] };
 const APPLY_ENTRIES_MAX = 4;
 
 /**
- * Runs this process as one member of a replicated SQLite database. Resolves once it listens; calls wait for a leader and
- * for the migrations. Rejects as `replicate` does, and with GroupStopped if its database cannot be used.
+ * Runs this process as one member of a replicated SQLite database. Resolves once it listens; calls wait for a leader
+ * and for the migrations. Rejects as `replicate` does, and with GroupStopped if its database cannot be used.
  *
  * @example
  * import { replicateSqlite } from 'flotilla/sqlite';

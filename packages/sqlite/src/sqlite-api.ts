@@ -95,7 +95,10 @@ export interface SqliteDefinition<
    * that has data, or that joins, ignores it.
    */
   readonly startFrom?: string;
-  /** How many of the first migrations `startFrom` has already, if neither Flotilla, Drizzle nor Prisma has noted that in it. */
+  /**
+   * How many of the first migrations `startFrom` has already, if neither Flotilla, Drizzle nor Prisma has noted that in
+   * it.
+   */
   readonly baseline?: number;
 }
 
@@ -110,13 +113,19 @@ export interface SqliteSeedOptions<Commands extends SqlFunctions, Queries extend
 > {
   /** The address of this member, such as `ws://127.0.0.1:7101`. */
   readonly listen: string;
-  /** The addresses of all first members, the same on each (default: this one alone). Their ids are 1, 2, 3… in sorted order. */
+  /**
+   * The addresses of all first members, the same on each (default: this one alone). Their ids are 1, 2, 3… in sorted
+   * order.
+   */
   readonly seeds?: string | readonly string[];
 }
 
 /** Options for the calls of a member. */
 export interface SqliteCallOptions extends CallOptions {
-  /** With `stale`, a query reads this member's copy as it is. It needs no majority, and may be behind. `local` means the same. */
+  /**
+   * With `stale`, a query reads this member's copy as it is. It needs no majority, and may be behind. `local` means the
+   * same.
+   */
   readonly consistency?: 'linearizable' | 'stale' | 'local';
 }
 
@@ -146,8 +155,9 @@ export interface SqliteMember<Commands extends SqlFunctions, Queries extends Sql
   /** Resolves once this member has caught up, and its migrations have run. Calls wait for that by themselves. */
   ready(options?: CallOptions): Promise<void>;
   /**
-   * Writes a consistent copy to a new file, while commands go on. It has every command that was answered before. Rejects
-   * with InvalidArgument if the file exists. With `consistency: 'stale'` it needs no majority, and may be behind.
+   * Writes a consistent copy to a new file, while commands go on. It has every command that was answered before.
+   * Rejects with InvalidArgument if the file exists. With `consistency: 'stale'` it needs no majority, and may be
+   * behind.
    */
   copyTo(path: string, options?: Pick<SqliteCallOptions, 'consistency'>): Promise<void>;
 }

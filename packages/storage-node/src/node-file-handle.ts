@@ -14,7 +14,9 @@ export class NodeFileHandle implements FileHandle {
   readonly #syncsEachWrite: boolean;
   readonly #blocking: BlockingWrites | undefined;
   #closed: Promise<void> | undefined;
-  /** The writes in flight that use the descriptor directly. The runtime's handle would close without waiting for them. */
+  /**
+   * The writes in flight that use the descriptor directly. The runtime's handle would close without waiting for them.
+   */
   #directWrites = 0;
   #onDirectWritesEnded: (() => void) | undefined;
 

@@ -53,7 +53,9 @@ export function nodeMachineFolders(folder: string, files: Files): MachineFolders
   return folders;
 }
 
-/** Renames a folder to the first free name such as `group-1.kept-1`. Resolves to undefined if it is missing or empty. */
+/**
+ * Renames a folder to the first free name such as `group-1.kept-1`. Resolves to undefined if it is missing or empty.
+ */
 async function renameAside(path: string): Promise<string | undefined> {
   try {
     if ((await stat(path)).isDirectory() && (await readdir(path)).length === 0) return undefined;

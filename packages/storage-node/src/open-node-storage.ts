@@ -31,8 +31,8 @@ export interface OpenNodeStorageOptions {
 }
 
 /**
- * Opens the storage of a node in a folder of this computer: log, snapshots and catalog. Only one process can use it at a
- * time.
+ * Opens the storage of a node in a folder of this computer: log, snapshots and catalog. Only one process can use it at
+ * a time.
  *
  * @throws StorageLocked with the folder and, if known, the pid of its owner; StorageCorrupt, IncompatibleVersion,
  * StorageFailed; InvalidConfig if Deno lacks a permission

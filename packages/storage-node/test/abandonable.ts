@@ -1,8 +1,8 @@
 import type { Files } from '@flotilla/storage';
 
 /**
- * Opens parts for a conformance suite. An abandoned part can only give back its handles and its lock, as the system does
- * for a dead process. All its other calls fail.
+ * Opens parts for a conformance suite. An abandoned part can only give back its handles and its lock, as the system
+ * does for a dead process. All its other calls fail.
  */
 export function abandonable<Part extends { close(): Promise<void> }, Args extends unknown[]>(
   files: Files,

@@ -72,13 +72,13 @@ export interface LogEngine extends AsyncDisposable {
   recover(): Promise<readonly RecoveredGroup[]>;
   append(batch: LogBatch): Promise<void>;
   /**
-   * Rereads all that `recover` would, while appends go on, and replaces what is damaged. Make one call at a time. It rejects
-   * if damage is left, and the engine keeps working. Optional.
+   * Rereads all that `recover` would, while appends go on, and replaces what is damaged. Make one call at a time. It
+   * rejects if damage is left, and the engine keeps working. Optional.
    */
   scrub?(scrubber: LogScrubber): Promise<void>;
   /**
-   * Call it after `recover`. If the engine meets damage by itself, it then does not fail, and the listener must see to a
-   * `scrub`. Optional.
+   * Call it after `recover`. If the engine meets damage by itself, it then does not fail, and the listener must see to
+   * a `scrub`. Optional.
    */
   watchDamage?(listener: () => void): void;
   /** Statistics for monitoring. */

@@ -5,9 +5,9 @@ export interface MachineFolders {
   /** Removes the folder of a group durably, with all that is in it. Does nothing if there is none. */
   remove(group: number): Promise<void>;
   /**
-   * Gives the folder of a group another name, durably, under which it is neither listed nor used again. Resolves to the new
-   * path; to undefined if there was no folder, or an empty one, which is removed. Optional: without it, a folder is removed
-   * even if its files may not be the replica's own.
+   * Gives the folder of a group another name, durably, under which it is neither listed nor used again. Resolves to the
+   * new path; to undefined if there was no folder, or an empty one, which is removed. Optional: without it, a folder is
+   * removed even if its files may not be the replica's own.
    */
   setAside?(group: number): Promise<string | undefined>;
   /** The groups that have a folder. */

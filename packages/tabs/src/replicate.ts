@@ -101,8 +101,8 @@ export async function replicate<M extends AnyMachine>(options: ReplicateOptions<
 }
 
 /**
- * Deletes all that is stored under a name, as at a logout. Its members stop in all tabs: their calls and `follow` reject
- * with Shutdown. The next `replicate` starts from the initial state. Waits for a tab that hangs.
+ * Deletes all that is stored under a name, as at a logout. Its members stop in all tabs: their calls and `follow`
+ * reject with Shutdown. The next `replicate` starts from the initial state. Waits for a tab that hangs.
  *
  * Rejects with InvalidArgument, InvalidConfig if the browser lacks a feature, or StorageFailed.
  */

@@ -8,8 +8,8 @@ interface PendingTimer {
 }
 
 /**
- * A clock that stands still while nothing happens, and with it all heartbeats, keep-alives and timeouts. Raft needs time
- * only to make progress, so this is safe as long as reads do not rely on leases. Messages are still answered.
+ * A clock that stands still while nothing happens, and with it all heartbeats, keep-alives and timeouts. Raft needs
+ * time only to make progress, so this is safe as long as reads do not rely on leases. Messages are still answered.
  */
 export class RestingClock {
   readonly runtime: Runtime;

@@ -28,7 +28,9 @@ export class StoredData {
     return `${this.#prefix}/${replica}`;
   }
 
-  /** Calls `onDeleted` if the data was deleted since the last call, or is before `signal`. Waits for a `destroy` to end. */
+  /**
+   * Calls `onDeleted` if the data was deleted since the last call, or is before `signal`. Waits for a `destroy` to end.
+   */
   async watch(onDeleted: () => void, signal: AbortSignal): Promise<void> {
     const newId = toHex(systemRuntime.randomBytes(8));
     try {

@@ -10,8 +10,8 @@ const ALARM_STEP_MS = 10_000;
 
 /**
  * Lets all tabs rest and wake together, so that none mistakes another's rest for a failure. Nothing needs a timer while
- * they rest: the state changes only by a call or by a timer of the machine, which both wake them, and the browser passes
- * on the locks of a tab that has gone.
+ * they rest: the state changes only by a call or by a timer of the machine, which both wake them, and the browser
+ * passes on the locks of a tab that has gone.
  */
 export class TabActivity {
   /** Its time passes only while some tab has work. */

@@ -21,8 +21,8 @@ type Notice =
   | { readonly kind: 'failed'; readonly replica: number; readonly error: Uint8Array };
 
 /**
- * All that a page runs for one name: its share of the replicas, and a client. The members that `replicate` returns share
- * it, and the replicas run the machine of the latest one, so a hot reload takes effect.
+ * All that a page runs for one name: its share of the replicas, and a client. The members that `replicate` returns
+ * share it, and the replicas run the machine of the latest one, so a hot reload takes effect.
  */
 export class TabHost {
   readonly activity: TabActivity = new TabActivity(systemRuntime, () => this.#tell({ kind: 'busy' }));

@@ -97,7 +97,10 @@ export async function runReplica(options: ReplicaOptions, lost: AbortSignal): Pr
   if (!lost.aborted) throw error;
 }
 
-/** Replaces the snapshot of a state that has halved. A node does that by itself only for megabytes, and after the tabs rest. */
+/**
+ * Replaces the snapshot of a state that has halved. A node does that by itself only for megabytes, and after the tabs
+ * rest.
+ */
 async function snapshotWhenShrunk({ node, groups }: KvNode, runtime: Runtime, lost: AbortSignal): Promise<void> {
   // A failed snapshot loses no data. It only leaves the larger one in place until the log has grown.
   const snapshot = (): Promise<unknown> => node.snapshotNow(DATA_GROUP).catch(() => undefined);

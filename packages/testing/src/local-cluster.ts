@@ -118,7 +118,8 @@ export class LocalCluster<
   }
 
   /**
-   * The instances of one of the `machines`, with all calls that a member has for them. Without a name, those of `machine`.
+   * The instances of one of the `machines`, with all calls that a member has for them. Without a name, those of
+   * `machine`.
    *
    * @throws {FlotillaError} InvalidArgument
    */
@@ -154,8 +155,8 @@ export class LocalCluster<
   }
 
   /**
-   * Lets time pass on the wall clocks of all nodes, at once. Each timer runs at its own time, and the work that it causes
-   * ends before the next. Effects that pause after a failure stay as they are. Rejects as `idle` does.
+   * Lets time pass on the wall clocks of all nodes, at once. Each timer runs at its own time, and the work that it
+   * causes ends before the next. Effects that pause after a failure stay as they are. Rejects as `idle` does.
    */
   advance(ms: number, options: IdleOptions = {}): Promise<void> {
     return this.#time.advance(ms, options);

@@ -212,8 +212,8 @@ export abstract class TestCluster<Computer extends TestNode> extends VirtualClus
   }
 
   /**
-   * Whether the leader of each data group reports this many voters, no learners, and no joint configuration. Group 0 must
-   * have got its voters too, or it would not survive a crash.
+   * Whether the leader of each data group reports this many voters, no learners, and no joint configuration. Group 0
+   * must have got its voters too, or it would not survive a crash.
    */
   settled(voters: number): boolean {
     const statuses = this.dataGroups().map((group) => this.leader(group)?.node.groupStatus(group));

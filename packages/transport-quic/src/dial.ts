@@ -86,7 +86,9 @@ export async function connectSession(
   }
 }
 
-/** A busy listener without a relay, or of release 0.7, may answer with bytes that were meant for an earlier connection. */
+/**
+ * A busy listener without a relay, or of release 0.7, may answer with bytes that were meant for an earlier connection.
+ */
 async function openSession(url: string, options: ConnectOptions): Promise<QuicSession> {
   for (let attempt = 1; ; attempt++) {
     const session = connect(url, options);

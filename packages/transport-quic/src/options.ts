@@ -49,7 +49,9 @@ export interface QuicTransportOptions extends CarrierOptions {
    * is `optional`. Without this option, they are not authenticated here.
    */
   readonly proofs?: ProofVerifier;
-  /** Called if a listener that anybody can reach may give one client the bytes of another (default: a console warning). */
+  /**
+   * Called if a listener that anybody can reach may give one client the bytes of another (default: a console warning).
+   */
   readonly warn?: (text: string) => void;
   /**
    * Answers challenges of dialled `wt:` listeners. Default on Node and Deno: uses the certificate in `tls`. Default in

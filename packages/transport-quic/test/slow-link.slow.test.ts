@@ -46,7 +46,8 @@ overEach('%s: at 2 Mbit/s, a long frame arrives, and an urgent one passes it', a
 overEach('%s: an address that was too far for the first dial gets more time at the second', async (scheme) => {
   const proxies = await ProxyProcess.start();
   // QUIC connects in three round trips, and WebTransport in four (Deno) or five. That takes 6 to 7.5 s, which is more
-  // than a second from the deadlines of both dials: a busy process may read a packet before it runs a timer that is due.
+  // than a second from the deadlines of both dials: a busy process may read a packet before it runs a timer that is
+  // due.
   const oneWayMs = scheme === 'quic' ? 1_000 : 750;
   const conditions = { delayMs: { min: oneWayMs, max: oneWayMs } };
   const limits = { handshakeTimeoutMs: 5_000 };

@@ -25,7 +25,9 @@ export function hasPeerDescriptor(socket: object): boolean {
   return descriptorOf(socket) >= descriptorsForConnections() - descriptorsForPeers();
 }
 
-/** The most clients that leave the descriptors of peers free, and as many again for files and HTTP. Infinity if unknown. */
+/**
+ * The most clients that leave the descriptors of peers free, and as many again for files and HTTP. Infinity if unknown.
+ */
 export function descriptorsForClients(): number {
   return descriptorsForConnections() - 2 * descriptorsForPeers();
 }

@@ -11,9 +11,9 @@ interface PendingSocket {
 }
 
 /**
- * Sockets whose handshake is not finished, from the first byte of TLS to the end of the hello. Each step has a deadline,
- * and their number is limited. If there are too many, the oldest one is dropped, so that silent sockets cannot keep
- * others out.
+ * Sockets whose handshake is not finished, from the first byte of TLS to the end of the hello. Each step has a
+ * deadline, and their number is limited. If there are too many, the oldest one is dropped, so that silent sockets
+ * cannot keep others out.
  */
 export class PendingSockets {
   readonly #options: MultiplexOptions;

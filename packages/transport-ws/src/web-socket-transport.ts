@@ -104,8 +104,8 @@ class NodeTransport extends ListeningTransport<WebSocketListener> implements Web
 
   /**
    * Answers challenges with the TLS certificate of this side. Only over TLS: without it, anyone could be listening at
-   * the address. And only if the listener's certificate was checked against the host, or by `identify`: otherwise any holder of a
-   * certificate with the other name could forward the proof to the real host.
+   * the address. And only if the listener's certificate was checked against the host, or by `identify`: otherwise any
+   * holder of a certificate with the other name could forward the proof to the real host.
    */
   #proofFor({ secure }: WebSocketAddress): PeerProof | undefined {
     const given = secure ? this.#tls?.given : undefined;

@@ -12,7 +12,9 @@ const EIGHT_BYTES = 127;
 const MASK_BYTES = 4;
 const HEADER_BYTES_MAX = 14;
 
-/** The frame of a message of less than 64 KiB. With `hasZeroMask` it is that of a dialler which needs no random mask. */
+/**
+ * The frame of a message of less than 64 KiB. With `hasZeroMask` it is that of a dialler which needs no random mask.
+ */
 export function frameOf(message: Uint8Array, hasZeroMask: boolean): Buffer {
   const { length } = message;
   const start = (length < TWO_BYTES ? 2 : 4) + (hasZeroMask ? MASK_BYTES : 0);

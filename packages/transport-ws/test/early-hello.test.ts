@@ -18,7 +18,9 @@ const ignore = (): void => undefined;
 const publicHandshake = (more: object = {}) =>
   Object.assign(new TestHandshake('dialler'), { isPublic: true as const }, more);
 
-/** A gateway that ends the WebSocket, and offers the server all subprotocols. It notes the first byte of each message. */
+/**
+ * A gateway that ends the WebSocket, and offers the server all subprotocols. It notes the first byte of each message.
+ */
 async function startGateway(server: string, select: (offered: string[]) => string) {
   const gateway = new WebSocketServer({
     host: '127.0.0.1',

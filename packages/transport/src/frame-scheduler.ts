@@ -28,7 +28,9 @@ interface Sender {
   slot: number;
 }
 
-/** Fair queueing (Demers, Keshav and Shenker): the next message is the one that would end first if all shared the link. */
+/**
+ * Fair queueing (Demers, Keshav and Shenker): the next message is the one that would end first if all shared the link.
+ */
 class FairLane {
   readonly senders = new Heap<Sender>((a, b) => a.finishTag < b.finishTag);
   /** The bytes that a sender would have sent by now, had it always been waiting. */

@@ -160,9 +160,9 @@ export interface Connection {
    */
   attach(events: ConnectionEvents): void;
   /**
-   * Queues a frame. Frames of one priority arrive in order; after the connection breaks, the rest do not arrive. Returns
-   * false and drops the frame if the queue of its priority is full (by frames or bytes) or the connection is closed. Do
-   * not change the bytes afterwards.
+   * Queues a frame. Frames of one priority arrive in order; after the connection breaks, the rest do not arrive.
+   * Returns false and drops the frame if the queue of its priority is full (by frames or bytes) or the connection is
+   * closed. Do not change the bytes afterwards.
    *
    * @throws LimitExceeded for a frame above `frameBytesMax`, for which waiting would not help
    */
@@ -188,8 +188,8 @@ export interface Connection {
    */
   openStream(header: Uint8Array, options?: { readonly signal?: AbortSignal }): Promise<OutgoingStream>;
   /**
-   * Tells the transport that an anonymous dialler has shown who it is. Until then it may send 16 KiB, and its connection
-   * is broken after `handshakeTimeoutMs`, or sooner if the listener needs the room.
+   * Tells the transport that an anonymous dialler has shown who it is. Until then it may send 16 KiB, and its
+   * connection is broken after `handshakeTimeoutMs`, or sooner if the listener needs the room.
    */
   admit?(): void;
   /** Closes gracefully: queued data is still sent, for up to a second. */

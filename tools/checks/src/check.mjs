@@ -1,4 +1,5 @@
-// `npm run check`: the quickest checks first, then the long tests that the changed paths need. Stops at the first failure.
+// `npm run check`: the quickest checks first, then the long tests that the changed paths need. Stops at the first
+// failure.
 import { execFileSync, spawnSync } from 'node:child_process';
 import { relative } from 'node:path';
 import { findChromium } from '../../proof/fleet/src/chromium.ts';

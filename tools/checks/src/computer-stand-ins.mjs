@@ -1,5 +1,5 @@
-// Replacements for the system commands in docs/reference/deno-servers.md. Instead of a computer they change its folder, which is in
-// COMPUTER.
+// Replacements for the system commands in docs/reference/deno-servers.md. Instead of a computer they change its folder,
+// which is in COMPUTER.
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 

@@ -27,7 +27,9 @@ export async function tokenFor(fleet) {
   });
 }
 
-/** Installs the tarball and packages, adds the page's files and those of a folder in testdata, and returns the project. */
+/**
+ * Installs the tarball and packages, adds the page's files and those of a folder in testdata, and returns the project.
+ */
 export function guideProject({ address, testdata, packages = [] }) {
   const cwd = projectWith(inject('flotilla').tarball, ...packages);
   for (const { name, code } of namedFiles(read('docs/guide/frameworks.md'), ['js', 'jsx', 'svelte', 'vue'])) {

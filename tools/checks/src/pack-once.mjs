@@ -6,7 +6,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { projects, read, root } from './workspace.mjs';
 
-/** Provides `scratch`, a folder, and the packages `flotilla` and `scoped`: { name, folder, manifest, tarball, files }. */
+/**
+ * Provides `scratch`, a folder, and the packages `flotilla` and `scoped`: { name, folder, manifest, tarball, files }.
+ */
 export default function packOnce(project) {
   const scratch = realpathSync(mkdtempSync(join(tmpdir(), 'flotilla-checks-')));
   const published = projects(['packages', 'apps']).filter(({ manifest }) => manifest.private !== true);

@@ -64,7 +64,9 @@ export function isDeprecated(checker, symbol) {
   return next !== undefined && isDeprecated(checker, next);
 }
 
-/** A class or an interface has one line per member, inherited ones too. Those of the language's own types are left out. */
+/**
+ * A class or an interface has one line per member, inherited ones too. Those of the language's own types are left out.
+ */
 function declarationsOf(checker, symbol) {
   if (!(symbol.flags & (SymbolFlags.Class | SymbolFlags.Interface))) return textsOf(symbol);
   const isClass = symbol.flags & SymbolFlags.Class;

@@ -20,7 +20,9 @@ export const readme = { npmStart, tryInClone, newProject };
 /** The blocks of the page on installing. `emptyProject` makes the same folder as the README. */
 export const installPage = { emptyProject, fromTarball, fromGit, dev, tryInProject, onDeno };
 
-/** The manual's small programs: { name, code, onNode, onDeno, output }. `onNode` and `onDeno` are commands that run it. */
+/**
+ * The manual's small programs: { name, code, onNode, onDeno, output }. `onNode` and `onDeno` are commands that run it.
+ */
 export const firstPrograms = namedFiles(programsPage).map(({ name, code }) => {
   const block = commands(programsPage).find((one) => one.code.startsWith(`node ${name} `));
   const [onNode, onDeno] = block.code.split('# or: ').map((command) => command.trim());

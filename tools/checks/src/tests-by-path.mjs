@@ -8,7 +8,9 @@ const playground = (...names) => names.map((name) => `apps/playground/e2e/${name
 const checks = (...names) => names.map((name) => `tools/checks/test/${name}.test.mjs`);
 const SIMULATOR = 'packages/simulator/src/simulate.slow.test.ts';
 
-/** Changed paths, and the tests that they need besides those of their own package. The first row that matches counts. */
+/**
+ * Changed paths, and the tests that they need besides those of their own package. The first row that matches counts.
+ */
 export const TESTS_BY_PATH = [
   ['docs/{guide,reference}/**', [...checks('docs', 'install'), ...server('*-documented')]],
   ['{README.md,package.json,tools/build/**}', checks('docs', 'install', 'packages')],

@@ -1,5 +1,5 @@
-// Types the commands of docs/reference/deno-servers.md on three empty computers. A computer is a folder and a loopback address. Its system
-// commands are stand-ins; Deno and the package are real.
+// Types the commands of docs/reference/deno-servers.md on three empty computers. A computer is a folder and a loopback
+// address. Its system commands are stand-ins; Deno and the package are real.
 import { spawnSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { mkdirSync, readFileSync } from 'node:fs';

@@ -60,3 +60,8 @@ test.each([
 ])('no test %s', (_, pattern) => {
   expect(placesOf(pattern, everything)).toEqual([]);
 });
+
+// The formatter wraps code, but no comments. A row of a table cannot be wrapped.
+test('no comment is wider than 120 columns', () => {
+  expect(placesOf(/^(?=.{121})\s*(\/\/|\/\*\*|\*) (?!\||oxlint)/, linesOf(sources))).toEqual([]);
+});

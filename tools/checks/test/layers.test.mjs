@@ -1,4 +1,5 @@
-// Who may import whom (docs/internals/architecture.md). knip checks that the sources import only what package.json lists.
+// Who may import whom (docs/internals/architecture.md). knip checks that the sources import only what package.json
+// lists.
 import { posix } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { filesBelow, projects, read } from '../src/workspace.mjs';

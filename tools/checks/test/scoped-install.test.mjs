@@ -101,7 +101,9 @@ if (process.env.FLOTILLA_FULL === '1') {
   });
 }
 
-/** A project after the command that packs. Its registry for our scope has nothing, and notes each request in `asked`. */
+/**
+ * A project after the command that packs. Its registry for our scope has nothing, and notes each request in `asked`.
+ */
 async function packedProject() {
   const project = { cwd: emptyFolder(), env: { ...environment(), clone: root }, asked: [] };
   const registry = createServer((request, response) => {

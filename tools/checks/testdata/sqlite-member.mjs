@@ -1,5 +1,5 @@
-// A member of a SQLite group. It runs each line of its input as a command, and prints the texts of the table or the code of
-// the error. Arguments: the URL of the built entry point, and options as JSON.
+// A member of a SQLite group. It runs each line of its input as a command, and prints the texts of the table or the
+// code of the error. Arguments: the URL of the built entry point, and options as JSON.
 import process from 'node:process';
 import { createInterface } from 'node:readline';
 const { replicateSqlite } = await import(process.argv[2]);

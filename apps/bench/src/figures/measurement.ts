@@ -1,7 +1,9 @@
 import { parseArgs } from 'node:util';
 import type { Table } from './table.js';
 
-/** The flags of a measurement. The methods throw RangeError for a value that is not positive, or not among the choices. */
+/**
+ * The flags of a measurement. The methods throw RangeError for a value that is not positive, or not among the choices.
+ */
 export interface Flags {
   text(name: string): string;
   number(name: string): number;

@@ -23,7 +23,9 @@ export interface MachineMember {
   load(write: Write, keys: number, callers: number, seconds: number): Promise<Load>;
   /** Creates the first `keys` instances, each with this many timers that are due in a day. */
   remind(keys: number, timers: number): Promise<void>;
-  /** In place of `start`: connects clients that follow a query of the first instance, and waits for their first results. */
+  /**
+   * In place of `start`: connects clients that follow a query of the first instance, and waits for their first results.
+   */
   follow(endpoints: readonly string[], query: FollowedQuery, clients: number): Promise<void>;
   /** How many results they have got after those. */
   results(): Promise<number>;

@@ -72,8 +72,8 @@ export class LiveCluster {
   }
 
   /**
-   * Computers whose disk was emptied and whose former node still has a vote. Two of three: the data is lost. Kept over a
-   * reload.
+   * Computers whose disk was emptied and whose former node still has a vote. Two of three: the data is lost. Kept over
+   * a reload.
    */
   get lost(): readonly string[] {
     return (localStorage.getItem(this.#lostKey) ?? '').split(' ').filter((name) => name !== '');
@@ -245,7 +245,8 @@ export class LiveCluster {
   }
 
   /**
-   * The operator's part: the node that a computer was before it lost its disk gives its place to the one that it is now.
+   * The operator's part: the node that a computer was before it lost its disk gives its place to the one that it is
+   * now.
    */
   async #replaceFormer(name: string, nodeId: number): Promise<void> {
     const isCurrent = (): boolean => this.#workers.has(name) && this.lost.includes(name);

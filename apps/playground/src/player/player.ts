@@ -244,7 +244,9 @@ export class Player {
     return this.speed * PACE * (isQuiet ? QUIET_FACTOR : 1);
   }
 
-  /** A step lasts at least as long as its words take to be read. A short one waits at its start, which they describe. */
+  /**
+   * A step lasts at least as long as its words take to be read. A short one waits at its start, which they describe.
+   */
   #runStep(ms: number, endMs: number): void {
     const { record, timeMs } = this;
     const step = record.steps[record.stepAt(timeMs)];

@@ -8,7 +8,9 @@ export interface Availability {
   readonly more: string;
 }
 
-/** Computers that lost their disk and were not replaced: they are still voters of a group, but hold none of its data. */
+/**
+ * Computers that lost their disk and were not replaced: they are still voters of a group, but hold none of its data.
+ */
 export function lostComputers({ nodes, members }: ClusterState): readonly string[] {
   const lost = new Set<string>();
   for (const { voters } of members.values()) {
@@ -22,7 +24,8 @@ export function lostComputers({ nodes, members }: ClusterState): readonly string
 }
 
 /**
- * Says what can be written, which is what a group has a leader for: a leader without a majority steps down within a second.
+ * Says what can be written, which is what a group has a leader for: a leader without a majority steps down within a
+ * second.
  *
  * @param lost Computers whose disk was emptied and whose place is not filled
  */

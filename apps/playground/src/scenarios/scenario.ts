@@ -5,7 +5,10 @@ import type { Action, LinkState, RunSetup } from '@flotilla/console/run/run-plan
 /** A story played by real nodes. Each sentence appears when the run reaches it, and uses the names of this run. */
 export interface Scenario {
   readonly id: string;
-  /** The first seed that is tried: a run in which chance does not go as the story needs is dropped, and the next seed is tried. */
+  /**
+   * The first seed that is tried: a run in which chance does not go as the story needs is dropped, and the next seed is
+   * tried.
+   */
   readonly setup: RunSetup;
   /** Tells the story. Rejects with `StoryMissed` if this run is another story. */
   play(stage: Stage): Promise<void>;
@@ -28,7 +31,11 @@ export interface Stage {
   elected(among: readonly string[]): Promise<string>;
   /** Lets virtual time pass. */
   wait(ms: number): Promise<void>;
-  /** Lets time pass until the cluster is so. @throws {StoryMissed} if that takes longer than `withinMs` (default 2,000) */
+  /**
+   * Lets time pass until the cluster is so.
+   *
+   * @throws {StoryMissed} if that takes longer than `withinMs` (default 2,000)
+   */
   until(condition: (state: ClusterState) => boolean, withinMs?: number): Promise<void>;
   /** Lets time pass until the latest client call has its answer. */
   answered(): Promise<void>;

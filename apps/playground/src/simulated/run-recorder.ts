@@ -54,8 +54,8 @@ const EARLY_MAX = 100;
 const LOST_AFTER_MS = 300;
 
 /**
- * Turns observations of the simulator into events of a run. Group 0 is left out: it holds the cluster's own metadata. Says nothing until `begin`,
- * and then first what there is.
+ * Turns observations of the simulator into events of a run. Group 0 is left out: it holds the cluster's own metadata.
+ * Says nothing until `begin`, and then first what there is.
  */
 export class RunRecorder implements Observer {
   readonly #emit: (event: RunEvent) => void;
@@ -294,7 +294,10 @@ export class RunRecorder implements Observer {
 
 type DistributiveOmit<T, K extends PropertyKey> = T extends unknown ? Omit<T, K> : never;
 
-/** By marked heartbeats an idle group agrees to stop its clocks. The host takes them, so that no core tells of their arrival. */
+/**
+ * By marked heartbeats an idle group agrees to stop its clocks. The host takes them, so that no core tells of their
+ * arrival.
+ */
 function isAboutRest({ type, reject }: Message): boolean {
   return reject && (type === MessageType.Heartbeat || type === MessageType.HeartbeatResp);
 }

@@ -29,8 +29,8 @@ const VARIANTS: Readonly<Record<Variant, Partial<ClusterNodeConfig>>> = {
 };
 
 /**
- * Real nodes, storage and a real client in virtual time, recorded. Time 0 is when the cluster has been founded and is at rest. Whatever happens is a
- * function of the setup and of the actions with their times.
+ * Real nodes, storage and a real client in virtual time, recorded. Time 0 is when the cluster has been founded and is
+ * at rest. Whatever happens is a function of the setup and of the actions with their times.
  */
 export class VirtualRun {
   readonly events: RunEvent[] = [];

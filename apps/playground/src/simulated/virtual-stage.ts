@@ -12,7 +12,10 @@ const EPILOGUE_MS = 500;
 /** Seeds that are tried before a scenario counts as broken. */
 const SEEDS_MAX = 60;
 
-/** Plays a scenario with real nodes; tries the next seed where chance goes another way. Resolves to the run and its seed. */
+/**
+ * Plays a scenario with real nodes; tries the next seed where chance goes another way. Resolves to the run and its
+ * seed.
+ */
 export async function playScenario(
   scenario: Scenario,
   seed: number = scenario.setup.seed,

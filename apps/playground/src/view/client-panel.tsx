@@ -119,7 +119,10 @@ function outcomeWords({ call, calledMs, returnedMs, outcome }: RecordedCall): st
   return `${outcome.value === null ? 'no such key' : `“${outcome.value}”`} in ${took}`;
 }
 
-/** Whether the answers until a time are those of one correct store. Each call is a process of its own, since calls may overlap. */
+/**
+ * Whether the answers until a time are those of one correct store. Each call is a process of its own, since calls may
+ * overlap.
+ */
 function check(calls: readonly RecordedCall[], timeMs: number): keyof typeof VERDICTS {
   const history = calls.flatMap((recorded): Called[] => {
     const { call, calledMs, returnedMs, outcome } = recorded;

@@ -9,8 +9,8 @@ export interface TestClient extends AsyncDisposable {
 }
 
 /**
- * Connects as an application does, but with patience: the computer may be busy with other tests. `tls` is for `wss:` and
- * `quic:` addresses.
+ * Connects as an application does, but with patience: the computer may be busy with other tests. `tls` is for `wss:`
+ * and `quic:` addresses.
  */
 export async function connect(
   endpoints: readonly string[],

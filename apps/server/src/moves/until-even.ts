@@ -33,7 +33,8 @@ export async function untilEven(
       return report?.moves?.length === 0 && report.splits?.length === 0;
     };
     for (let failures = 0, blocked = 0; ;) {
-      // A sweep also does nothing while earlier moves hold it back, so it only counts between two checks that found nothing moving.
+      // A sweep also does nothing while earlier moves hold it back, so it only counts between two checks that found
+      // nothing moving.
       const wasAtRest = await isAtRest();
       const report = await admin.rebalance({ signal });
       moves.push(...report.moves);

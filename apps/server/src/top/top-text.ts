@@ -6,7 +6,10 @@ import type { Load, TopFigures, TopGroup, TopNode } from './top-figures.js';
 
 const LOAD_TITLES = ['WRITES/S', 'READS/S', 'KEYS', 'SIZE'];
 
-/** The figures for people, in at most `rows` lines. Groups come last and the troubled and the busiest first, so quiet ones are cut. */
+/**
+ * The figures for people, in at most `rows` lines. Groups come last and the troubled and the busiest first, so quiet
+ * ones are cut.
+ */
 export function topLines(figures: TopFigures, rows: number = Number.POSITIVE_INFINITY): readonly string[] {
   const { nodes, groups, moves, splits } = figures;
   const moveRows = moves.map(({ group, from, to, phase }) => [

@@ -22,7 +22,9 @@ export interface NodeReport extends StatusReport {
 /** A group of the cluster, combined from the reports of all reachable nodes. */
 export interface GroupSummary {
   readonly group: number;
-  /** The leader of the highest term that any node knows; undefined if there is none, or it is down or has no majority. */
+  /**
+   * The leader of the highest term that any node knows; undefined if there is none, or it is down or has no majority.
+   */
   readonly leader: number | undefined;
   readonly term: number;
   readonly voters: readonly number[];
@@ -91,8 +93,9 @@ export interface TokensAdmin {
 /** Revokes certificates by their pins. A pin is the SHA-256 of the SubjectPublicKeyInfo in lower-case hex. */
 export interface CertificatesAdmin {
   /**
-   * Refuses every certificate with one of these keys or SPIFFE ids for good: in every role, and also on open connections.
-   * Rejects with InvalidArgument for the caller's own, and with UnsafeMembershipChange if a group would lose its majority.
+   * Refuses every certificate with one of these keys or SPIFFE ids for good: in every role, and also on open
+   * connections. Rejects with InvalidArgument for the caller's own, and with UnsafeMembershipChange if a group would
+   * lose its majority.
    */
   revoke(pins: string | readonly string[], options?: CallOptions): Promise<void>;
   list(options?: CallOptions): Promise<{ readonly revoked: readonly string[] }>;

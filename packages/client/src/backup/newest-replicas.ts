@@ -114,8 +114,8 @@ function isLoading({ lifecycle, groups }: NodeReport): boolean {
 }
 
 /**
- * No routing table says which vShards or keyspaces an unrouted group has. Its keys do, and the empty vShards do not matter.
- * Resolves to the range of its keyspaces, if it has any.
+ * No routing table says which vShards or keyspaces an unrouted group has. Its keys do, and the empty vShards do not
+ * matter. Resolves to the range of its keyspaces, if it has any.
  */
 async function claimKeys(
   { client, signal, timeoutMs }: BackupContext,

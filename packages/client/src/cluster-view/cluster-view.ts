@@ -356,7 +356,9 @@ export class ClusterView {
     return withDeadline(this.#options.runtime, { ms: ms + 2 * link.roundTripMs, signal, expired }, ask);
   }
 
-  /** Fetches one node's map, or what it has that is new. Rejects with NotReady if the node has not joined a cluster yet. */
+  /**
+   * Fetches one node's map, or what it has that is new. Rejects with NotReady if the node has not joined a cluster yet.
+   */
   async fetch(link: NodeLink, signal?: AbortSignal, ms: number = this.#options.attemptTimeoutMs): Promise<ClusterMap> {
     const known = link.merges ? this.#map : undefined;
     const request = known === undefined ? encodeMapRequest() : encodeMapChangesRequest(known);

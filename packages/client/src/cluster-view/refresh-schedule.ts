@@ -4,7 +4,10 @@ import { type Backoff, backoffMs } from '../connection/backoff.js';
 import type { NodeLink } from '../connection/node-link.js';
 import type { NodeLinks } from '../connection/node-links.js';
 
-/** Average interval between the maps of an idle client, in ms. It must learn of new members before all old ones are replaced. */
+/**
+ * Average interval between the maps of an idle client, in ms. It must learn of new members before all old ones are
+ * replaced.
+ */
 const IDLE_MS = 15_000;
 /** A visitor dials only its endpoints. It needs a map only for the generations of sessions, which last two minutes. */
 const VISITOR_IDLE_MS = 70_000;
@@ -30,8 +33,8 @@ export class RefreshSchedule {
   }
 
   /**
-   * How long a visitor without a connection rests before it dials, in ms; 0 for every other client. Watches and followers
-   * wait for that, so that a crowd does not return all at once. Calls do not wait.
+   * How long a visitor without a connection rests before it dials, in ms; 0 for every other client. Watches and
+   * followers wait for that, so that a crowd does not return all at once. Calls do not wait.
    */
   get msUntilDial(): number {
     const ms = this.#dialAt - this.#runtime.now();

@@ -16,7 +16,9 @@ import type { TokenSource } from '../client-options.js';
 import { inCallerContext } from '../request/caller-context.js';
 import { helloWithToken } from './client-handshake.js';
 
-/** A token is renewed when this part of its time has passed. A renewal that fails is repeated at this part of the rest. */
+/**
+ * A token is renewed when this part of its time has passed. A renewal that fails is repeated at this part of the rest.
+ */
 const RENEW_AT = 2 / 3;
 const RENEW_MS_MIN = 100;
 /** Longer timers overflow. */

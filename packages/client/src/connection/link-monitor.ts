@@ -23,13 +23,16 @@ export interface MonitoredLink {
   lost(): void;
 }
 
-/** A node is pinged after this much silence plus a round trip, in ms. Events may be rare, and idle watches must cost little. */
+/**
+ * A node is pinged after this much silence plus a round trip, in ms. Events may be rare, and idle watches must cost
+ * little.
+ */
 const PING_AFTER_MS: { readonly [W in Waiting]: number } = { answers: 400, events: 3_000 };
 /** A live node answers within this long plus two round trips, in ms. */
 const PING_TIMEOUT_MS = 600;
 /**
- * A visitor that waits only for events gives its server one to two times this much longer, in ms. Visitors come in crowds,
- * which would overwhelm a server that is merely busy if they all dialled it again.
+ * A visitor that waits only for events gives its server one to two times this much longer, in ms. Visitors come in
+ * crowds, which would overwhelm a server that is merely busy if they all dialled it again.
  */
 const VISITOR_PATIENCE_MS = 3_000;
 /** After a silent server has turned out to be busy, a visitor's calls get more time too, for a while (both in ms). */

@@ -107,7 +107,10 @@ export class NodeLink {
     return this.#connection?.flow?.roundTripMs ?? 0;
   }
 
-  /** The time since the link opened, or last had a backlog in either direction, in ms. A request may have waited for that. */
+  /**
+   * The time since the link opened, or last had a backlog in either direction, in ms. A request may have waited for
+   * that.
+   */
   get unhinderedMs(): number {
     const flow = this.#connection?.flow;
     if (this.#requests.isHolding || (flow?.backlogBytes ?? 0) > BACKLOG_BYTES_MIN) return 0;

@@ -170,7 +170,9 @@ export class NodeLinks {
     return former.length === 0 ? advertised.find((link) => link.usable) : undefined;
   }
 
-  /** Dials a node's addresses and the endpoints. Returns the links of those addresses at which no other node answers. */
+  /**
+   * Dials a node's addresses and the endpoints. Returns the links of those addresses at which no other node answers.
+   */
   #dialAllRoutes(addresses: readonly string[]): NodeLink[] {
     const links = addresses.filter((address) => this.reaches(address)).map((address) => this.at(address));
     const candidates = links.filter((link) => !link.isOpen || link.nodeId === 0);
@@ -260,8 +262,8 @@ export class NodeLinks {
   }
 
   /**
-   * After QUIC has failed, dials the node's `wss:` addresses too. The first link to open is used. If that is QUIC again,
-   * the other one takes over at its next failure.
+   * After QUIC has failed, dials the node's `wss:` addresses too. The first link to open is used. If that is QUIC
+   * again, the other one takes over at its next failure.
    */
   #dialFallbacks(failing: NodeLink): void {
     if (this.#closedWith !== undefined) return;

@@ -22,7 +22,11 @@ export class ClientCore implements CallRunner {
     this.caller = scope.guard === undefined ? services.caller : services.caller.under(scope.guard);
   }
 
-  /** A core with the same connections, whose scope differs in the given parts. @throws {FlotillaError} InvalidArgument */
+  /**
+   * A core with the same connections, whose scope differs in the given parts.
+   *
+   * @throws {FlotillaError} InvalidArgument
+   */
   with(scope: Scope): ClientCore {
     const { keyspace, principal } = scope;
     if (typeof keyspace === 'string') checkKeyspaceName(keyspace);

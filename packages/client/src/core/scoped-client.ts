@@ -55,8 +55,8 @@ import type { ClientCore } from './client-core.js';
 import type { Scope } from './scope.js';
 
 /**
- * A client that is bound to one named keyspace. All its keys are in one group, so a transaction can use any of them, and
- * an atomic range costs nothing. Its calls take no `keyspace` option.
+ * A client that is bound to one named keyspace. All its keys are in one group, so a transaction can use any of them,
+ * and an atomic range costs nothing. Its calls take no `keyspace` option.
  *
  * A `FlotillaClient` fits wherever a `Keyspace` is expected, and a `Keyspace` wherever a `KeyValueClient` is.
  */

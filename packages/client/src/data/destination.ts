@@ -17,8 +17,8 @@ export interface Destination {
   /** The caller can do without cluster level 3, so the command fails at once instead of waiting for that level. */
   readonly hasFallback?: boolean;
   /**
-   * For a followed query: how long the server may wait with its answer, in ms. Above 0 it is a long poll, which ends with
-   * its first lost attempt, so that the follower learns of an outage.
+   * For a followed query: how long the server may wait with its answer, in ms. Above 0 it is a long poll, which ends
+   * with its first lost attempt, so that the follower learns of an outage.
    */
   readonly waitMs?: number | undefined;
   /** For a merged read. It is only repeated while its server is busy. */

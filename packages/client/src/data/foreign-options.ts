@@ -1,6 +1,6 @@
 // An unknown option only gets a warning, because programs pass such options and work. That is not enough for one that
-// asks for another result, such as an option that a user knows from etcd, Redis, Deno KV, Consul or LevelDB. A call refuses
-// those by the patterns below, unless it has an option of that name itself.
+// asks for another result, such as an option that a user knows from etcd, Redis, Deno KV, Consul or LevelDB. A call
+// refuses those by the patterns below, unless it has an option of that name itself.
 //
 // Each pattern matches a whole name, in lower case and without `_` and `-`.
 

@@ -19,8 +19,9 @@ interface Page extends GroupsPage {
 }
 
 /**
- * One call of `scan`. It merges the pages of all servers by key, and reads each group at one revision for as long as the
- * group keeps that. Afterwards, a scan that must show one moment fails, and any other continues behind its last key.
+ * One call of `scan`. It merges the pages of all servers by key, and reads each group at one revision for as long as
+ * the group keeps that. Afterwards, a scan that must show one moment fails, and any other continues behind its last
+ * key.
  */
 export class PagedScan {
   readonly #parts: Coordination;
@@ -124,7 +125,10 @@ export class PagedScan {
     for (const page of replaced) pages.delete(page);
   }
 
-  /** Reads one key from each leader, which then keeps its revisions. If that fails, the next page shows whether it mattered. */
+  /**
+   * Reads one key from each leader, which then keeps its revisions. If that fails, the next page shows whether it
+   * mattered.
+   */
   #renew(range: KeyRange, pages: ReadonlySet<Page>, signal: AbortSignal): Promise<unknown> {
     const operation = rangeOperation(range, { limit: 1, keysOnly: true, count: 'returned' });
     const commandFor = () => ({ keyspace: this.#options.keyspace ?? 0, operation });

@@ -87,8 +87,8 @@ export class RangeDelete {
   }
 
   /**
-   * Leaves out the groups that have nothing to delete, and so need no entry in their logs. The first group stays, so that a
-   * delete which is not allowed still fails.
+   * Leaves out the groups that have nothing to delete, and so need no entry in their logs. The first group stays, so
+   * that a delete which is not allowed still fails.
    */
   async #withoutEmpty(destinations: readonly Destination[]): Promise<readonly Destination[]> {
     if (this.#caller.isBound || this.#options.lock !== undefined) return destinations;
@@ -131,7 +131,9 @@ export class RangeDelete {
     }
   }
 
-  /** A step that lies within a reserved prefix would delete the reserved keys too, although the call does not name them. */
+  /**
+   * A step that lies within a reserved prefix would delete the reserved keys too, although the call does not name them.
+   */
   async #deleteUserKeys(kvs: RangeAnswer['kvs'], to: Destination): Promise<void> {
     for (const { key } of kvs) {
       if (reservedKindOf(this.#keyspace, key) === undefined) await this.#tryDelete({ key, end: undefined }, to);

@@ -33,7 +33,9 @@ export type Change<Present = KeyValuePair, Next = BytesLike> = (
 export interface UpdateOptions extends WriteOptions {
   /** Deletes the key this long after the write, in ms. */
   readonly ttlMs?: number;
-  /** Keeps the key's expiry or lease (default: true without `ttlMs`). `ttlMs` then applies to a key that has neither. */
+  /**
+   * Keeps the key's expiry or lease (default: true without `ttlMs`). `ttlMs` then applies to a key that has neither.
+   */
   readonly keepTtl?: boolean;
   /** How often `change` may run before the call rejects with Conflict (default 100). */
   readonly attemptsMax?: number;

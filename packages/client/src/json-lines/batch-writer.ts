@@ -134,7 +134,9 @@ export class BatchWriter {
     return true;
   }
 
-  /** A line that is skipped still wins over earlier lines, but deletes nothing that others wrote. True if it deleted. */
+  /**
+   * A line that is skipped still wins over earlier lines, but deletes nothing that others wrote. True if it deleted.
+   */
   async #takeBack(id: string, { key, keyspace }: Entry): Promise<boolean> {
     for (const ifUnchanged of this.#written.revisionsOf(id)) {
       const { deleted } = await this.#storeOf(keyspace).delete(key, { ...this.#call, ifUnchanged });

@@ -13,8 +13,8 @@ export interface Keyspaces {
   /** Lists them in order of names. */
   list(options?: CallOptions): Promise<readonly KeyspaceInfo[]>;
   /**
-   * Deletes a keyspace with all its keys, and ends its watches, locks and leases. Resolves to false if it did not exist.
-   * A later write to the name starts an empty keyspace.
+   * Deletes a keyspace with all its keys, and ends its watches, locks and leases. Resolves to false if it did not
+   * exist. A later write to the name starts an empty keyspace.
    */
   drop(name: string, options?: CallOptions): Promise<boolean>;
   /**

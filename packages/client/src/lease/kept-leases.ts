@@ -18,7 +18,9 @@ import {
 } from './held-lease.js';
 import type { LeaseCalls } from './lease-calls.js';
 
-/** A share of the time to live. Keep-alives that are due within it are batched, and a failed one is retried after it. */
+/**
+ * A share of the time to live. Keep-alives that are due within it are batched, and a failed one is retried after it.
+ */
 const BATCH_SHARE = 1 / 12;
 /** A client that closes stops waiting for the end of its leases after this long without an answer, in ms. */
 const CLOSING_MS = 1_000;
@@ -26,8 +28,8 @@ const CLOSING_MS = 1_000;
 const CLOSING_ELECTION_MS = 5_000;
 const CLOSING_STEP_MS = 500;
 /**
- * An answer that took this much longer than usual may be out of date, and is checked before a lock or lease is returned,
- * in ms. Checking a usual answer would cost another round trip, and the result would be just as old.
+ * An answer that took this much longer than usual may be out of date, and is checked before a lock or lease is
+ * returned, in ms. Checking a usual answer would cost another round trip, and the result would be just as old.
  */
 const LATE_MS = 100;
 /** The usual time counts this many times, for its jitter. */

@@ -111,7 +111,9 @@ export class LeaseCalls {
     }
   }
 
-  /** Ends the permit of a lock's former holder. A token that has no grant in its keyspace waits until it ends by itself. */
+  /**
+   * Ends the permit of a lock's former holder. A token that has no grant in its keyspace waits until it ends by itself.
+   */
   async endPermit(keyspace: number, permit: number, options: CallOptions): Promise<void> {
     for (;;) {
       try {

@@ -9,8 +9,8 @@ export interface LiveSnapshot<T> {
 }
 
 /**
- * Live data for components: a store as Svelte's `$` and React's `useSyncExternalStore` expect it. It runs from its first
- * subscriber to its last. Its functions need no `this`.
+ * Live data for components: a store as Svelte's `$` and React's `useSyncExternalStore` expect it. It runs from its
+ * first subscriber to its last. Its functions need no `this`.
  */
 export interface LiveStore<T> {
   /** Calls the listener now, and after each change. Returns the function that unsubscribes. */

@@ -44,7 +44,9 @@ export class LockKeys {
     return Uint8Array.of(...this.prefix, ...utf8Encode(`${shared ? 'r' : 'w'}/${lease}`));
   }
 
-  /** The key that records a permit. It is outside the queue's prefix, where released clients would take it for a waiter. */
+  /**
+   * The key that records a permit. It is outside the queue's prefix, where released clients would take it for a waiter.
+   */
   record(permit: number | ''): Uint8Array {
     return Uint8Array.of(...this.prefix.subarray(0, -1), ...utf8Encode(`+${permit}`));
   }

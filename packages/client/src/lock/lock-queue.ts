@@ -219,8 +219,8 @@ export class LockQueue {
   }
 
   /**
-   * No client can enter ahead of an entry, so a stale answer never grants the lock too early. Also checks the own key: a
-   * waiter whose lease was revoked must not take the lock along with the next one.
+   * No client can enter ahead of an entry, so a stale answer never grants the lock too early. Also checks the own key:
+   * a waiter whose lease was revoked must not take the lock along with the next one.
    */
   async #lastBefore(
     { keys, shared }: LockRequest,
@@ -259,7 +259,10 @@ function entering({ keys, shared, value }: Omit<LockRequest, 'keyspace'>, grant:
   return [grant, keys.last(shared, 1, 0), putOperation(keys.own(shared, lease), value, { lease }), keys.records()];
 }
 
-/** A request that would be refused must not create its keyspace. The id of its lease is drawn later, and any will do here. */
+/**
+ * A request that would be refused must not create its keyspace. The id of its lease is drawn later, and any will do
+ * here.
+ */
 function preparedRequest(
   core: CallRunner,
   kind: QueueKind,

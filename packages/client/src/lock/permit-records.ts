@@ -22,7 +22,9 @@ export interface Turn {
   readonly revision: number;
 }
 
-/** A record has the permit's id in its key. Its value is `r` or `w`, as in the holder's key, and the permit's keyspace. */
+/**
+ * A record has the permit's id in its key. Its value is `r` or `w`, as in the holder's key, and the permit's keyspace.
+ */
 export function recordOf({ keys, shared }: Holder, permit: LeaseName): PutOperation {
   return putOperation(keys.record(permit.id), utf8Encode(`${shared ? 'r' : 'w'} ${permit.keyspace}`));
 }
@@ -38,7 +40,9 @@ export async function deleteRecord(
   await calls.txn({ kind: 'txn', compares: [], success, failure: [] }, lease.keyspace, lease.id, call);
 }
 
-/** Ends the permits of former holders, so that none of their writes is applied from now on. Readers spare each other. */
+/**
+ * Ends the permits of former holders, so that none of their writes is applied from now on. Readers spare each other.
+ */
 export async function revokeFormerPermits(
   calls: LeaseCalls,
   holder: Holder,

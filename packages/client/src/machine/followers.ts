@@ -43,7 +43,9 @@ export class Followers {
     this.#readerOf = readerOf;
   }
 
-  /** Yields a copy of the state, and again when it differs. The first one has every command that was answered before. */
+  /**
+   * Yields a copy of the state, and again when it differs. The first one has every command that was answered before.
+   */
   async *statesOf(headKey: string, { signal, onConnection }: FollowOptions): AsyncGenerator<object, void, undefined> {
     const running = this.#feeds.get(headKey);
     const feed = running ?? this.#open(headKey);
@@ -143,7 +145,9 @@ export class Followers {
     for (const wake of feed.followers) wake();
   }
 
-  /** Like the watch, it waits through a passing failure. Undefined if the pairs are outdated, or the client is closed. */
+  /**
+   * Like the watch, it waits through a passing failure. Undefined if the pairs are outdated, or the client is closed.
+   */
   async #stateOf(reader: StateReader, pairs: Pairs, signal: AbortSignal): Promise<object | undefined> {
     for (let failures = 1; !signal.aborted; failures++) {
       try {

@@ -1,6 +1,8 @@
 import type { IndexValue } from '@flotilla/protocol';
 
-/** A value of an index as a person types it, in a URL or a command: JSON if it is that, and otherwise the text itself. */
+/**
+ * A value of an index as a person types it, in a URL or a command: JSON if it is that, and otherwise the text itself.
+ */
 function indexValueOf(text: string): IndexValue {
   try {
     return JSON.parse(text) as IndexValue;

@@ -106,7 +106,10 @@ export class InstancePages implements Listing<unknown> {
     return { items: all, cursor: last && this.#scan.sortOrder[0] + toBase64Url(last) };
   }
 
-  /** It reads one instance ahead, to know whether there are more. One that no longer matches leaves its place to the next. */
+  /**
+   * It reads one instance ahead, to know whether there are more. One that no longer matches leaves its place to the
+   * next.
+   */
   async *#chunks(
     limit: number,
   ): AsyncGenerator<{ items: unknown[]; moreAfter: Uint8Array | undefined }, void, undefined> {
@@ -174,7 +177,9 @@ export class InstancePages implements Listing<unknown> {
   }
 }
 
-/** The keys of all instances in a range. An instance may have many, so the reader buffers more than a short page needs. */
+/**
+ * The keys of all instances in a range. An instance may have many, so the reader buffers more than a short page needs.
+ */
 async function* storedKeys(
   { client }: CallerParts,
   { range, after, sortOrder, bufferedPairsMax }: KeyScan,

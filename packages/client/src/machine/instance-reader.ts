@@ -22,7 +22,9 @@ export type Pairs = ReadonlyMap<string, KeyValuePair>;
 export interface StateReader {
   /** The keys that it needs, from the head on. */
   readonly range: { readonly key: string; readonly end: string };
-  /** Returns the same object while the state is the same. Undefined: the pairs are outdated, and newer ones are needed. */
+  /**
+   * Returns the same object while the state is the same. Undefined: the pairs are outdated, and newer ones are needed.
+   */
   stateOf(pairs: Pairs, options: InstanceOptions): Promise<object | undefined>;
 }
 

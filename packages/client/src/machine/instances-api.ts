@@ -69,8 +69,8 @@ export interface InstanceOptions {
 /** Options for `of`. */
 export interface CommandOptions extends InstanceOptions {
   /**
-   * Names one command, in 1 to 255 characters of ASCII. Its repeats within ten minutes, from any process, are not applied
-   * again, and get the first result. Another command with the same key is refused. Queries ignore it.
+   * Names one command, in 1 to 255 characters of ASCII. Its repeats within ten minutes, from any process, are not
+   * applied again, and get the first result. Another command with the same key is refused. Queries ignore it.
    */
   readonly idempotencyKey?: string | undefined;
 }
@@ -119,7 +119,9 @@ export interface InstanceReport<State> {
   readonly outboxFailures: readonly OutboxItem[];
 }
 
-/** The instances of a machine in a cluster. Each method takes the key of one; a program with one instance gives none. */
+/**
+ * The instances of a machine in a cluster. Each method takes the key of one; a program with one instance gives none.
+ */
 export interface Instances<M extends MachineTypes> {
   /**
    * An instance, which its first command creates. Each command takes effect exactly once, through any failure, and
@@ -142,18 +144,22 @@ export interface Instances<M extends MachineTypes> {
    * Each loop and each store gets a copy of its own. The subscribers of one store share its snapshot.
    */
   follow(key?: string, options?: FollowOptions): Live<Readonly<ReturnType<M['initial']>>>;
-  /** Deletes an instance with its timers; its next command starts from the initial state. Resolves to whether it existed. */
+  /**
+   * Deletes an instance with its timers; its next command starts from the initial state. Resolves to whether it
+   * existed.
+   */
   remove(key?: string, options?: Omit<InstanceOptions, 'consistency'>): Promise<boolean>;
   /**
-   * Yields the keys of the instances that exist. The instance without a key is `undefined`. With `state: true` it yields
-   * `{ key, state }`, and with a `query` it yields `{ key, result }`.
+   * Yields the keys of the instances that exist. The instance without a key is `undefined`. With `state: true` it
+   * yields `{ key, state }`, and with a `query` it yields `{ key, result }`.
    */
   list<WithState extends boolean = false, Query extends (keyof M['queries'] & string) | undefined = undefined>(
     options?: ListInstancesOptions & PageOptions & DetailOptions<M, WithState, Query>,
   ): Listing<Listed<M, WithState, Query>>;
   /**
    * Yields the instances that an index finds, in the order of its values, and otherwise as `list` does. It sees every
-   * command that was answered before. While the index is being built, it waits, and after `timeoutMs` fails with NotReady.
+   * command that was answered before. While the index is being built, it waits, and after `timeoutMs` fails with
+   * NotReady.
    */
   find<
     Name extends IndexName<M>,
@@ -164,8 +170,8 @@ export interface Instances<M extends MachineTypes> {
     options?: InstanceOptions & SearchOptions<PartsOf<M, Name>> & PageOptions & DetailOptions<M, WithState, Query>,
   ): Listing<Listed<M, WithState, Query>>;
   /**
-   * Stores all instances in the newest version, in the background. Afterwards `previous` can leave the code. All members
-   * must have that version. No token allows it.
+   * Stores all instances in the newest version, in the background. Afterwards `previous` can leave the code. All
+   * members must have that version. No token allows it.
    */
   migrateAll(options?: MigrateAllOptions): Promise<MigrationProgress>;
   /** The state, timers, effects and messages of an instance; undefined if it does not exist. */
@@ -178,8 +184,8 @@ export interface Instances<M extends MachineTypes> {
    */
   retryWork(key: string | undefined, id: string, options?: Omit<InstanceOptions, 'consistency'>): Promise<boolean>;
   /**
-   * Ends an effect or a message, whose `failed` command then gets a `DroppedError`. A message that has run already counts
-   * as delivered. Resolves to whether the item was found. No token allows it.
+   * Ends an effect or a message, whose `failed` command then gets a `DroppedError`. A message that has run already
+   * counts as delivered. Resolves to whether the item was found. No token allows it.
    */
   dropWork(key: string | undefined, id: string, options?: Omit<InstanceOptions, 'consistency'>): Promise<boolean>;
 }

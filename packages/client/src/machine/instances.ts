@@ -216,7 +216,8 @@ function methodsOf(names: readonly string[] | undefined, methodOf: (name: string
     if (typeof name === 'symbol' || name === 'then') return Reflect.get(plain, name);
     return name in plain || name === 'toJSON' ? withoutUnhandledRejection(methodOf(name)) : methodOf(name);
   };
-  // Conversion to text would otherwise call the machine's `toString`. Svelte and MobX would copy a plain object, as empty.
+  // Conversion to text would otherwise call the machine's `toString`. Svelte and MobX would copy a plain object, as
+  // empty.
   return new Proxy(Object.create({ [Symbol.toPrimitive]: () => '[object Object]' }) as object, { get });
 }
 

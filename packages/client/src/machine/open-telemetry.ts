@@ -50,7 +50,9 @@ export function traceIn(api: OpenTelemetry, context: unknown): string | undefine
   });
 }
 
-/** Whether `sendCalls` failed because a server of an earlier release could not read the batch. Nothing was done then. */
+/**
+ * Whether `sendCalls` failed because a server of an earlier release could not read the batch. Nothing was done then.
+ */
 export function wasUnreadable(error: unknown): boolean {
   return isFlotillaError(error, 'NotReady') && isFlotillaError(error.cause, 'MalformedFrame');
 }

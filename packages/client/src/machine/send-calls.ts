@@ -79,7 +79,9 @@ export function needsUpgrade(cause?: unknown): Error {
   return notReady(reason, { message: `${reason}; nothing was done`, cause });
 }
 
-/** Whether a follower asks again. The engine retries a node that is not ready, so NotReady comes from `needsUpgrade`. */
+/**
+ * Whether a follower asks again. The engine retries a node that is not ready, so NotReady comes from `needsUpgrade`.
+ */
 export function mayAskAgain(error: FlotillaError): boolean {
   return isPassing(error) && error.code !== 'NotReady';
 }

@@ -29,8 +29,8 @@ import { exceedsWatches, failsBelowLevel3, failureKind, isBelowLevel3, limitWait
 const DIAL_ATTEMPT_MS = 1_000;
 
 /**
- * The share of `attemptTimeoutMs` that a follower read gets. A follower that is cut off from its leader keeps such a read
- * until it notices, and any other replica can serve it.
+ * The share of `attemptTimeoutMs` that a follower read gets. A follower that is cut off from its leader keeps such a
+ * read until it notices, and any other replica can serve it.
  */
 const FOLLOWER_SHARE = 0.25;
 
@@ -258,7 +258,10 @@ export class RequestEngine implements RequestOwner {
     this.#retryLater(request, error);
   }
 
-  /** A request for one vShard follows the hint, and one for a keyspace the map. One for a whole group ends when the map shows the new parts. */
+  /**
+   * A request for one vShard follows the hint, and one for a keyspace the map. One for a whole group ends when the map
+   * shows the new parts.
+   */
   #wrongOwner(request: PendingRequest, error: FlotillaError<'WrongOwner'>): void {
     const { group, splits = Infinity } = request.spec;
     if (this.#view.childrenOf(group).length > splits) return this.#reject(request, error);
@@ -358,7 +361,10 @@ export class RequestEngine implements RequestOwner {
     return lastError ?? this.#sessions.peek(spec.vshard, group)?.registering?.lastError;
   }
 
-  /** An attempt timed out, or its node stopped answering. Tries another node, unless the request is a write that is unsafe to retry. */
+  /**
+   * An attempt timed out, or its node stopped answering. Tries another node, unless the request is a write that is
+   * unsafe to retry.
+   */
   unanswered(request: PendingRequest): void {
     const { link, group } = request;
     if (link === undefined) return;

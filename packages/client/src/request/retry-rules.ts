@@ -64,7 +64,9 @@ export function mayRepeat(kind: RequestKind, inSession: boolean): boolean {
   return kind !== 'write' || inSession;
 }
 
-/** Whether one node of an older release proves that a request cannot succeed. Calls of a machine wait for the upgrade. */
+/**
+ * Whether one node of an older release proves that a request cannot succeed. Calls of a machine wait for the upgrade.
+ */
 export function failsBelowLevel3({ command, expects }: RequestSpec): boolean {
   return commandVersion(command) === LEVEL_3_COMMAND_VERSION && expects !== 'call' && expects !== 'query';
 }

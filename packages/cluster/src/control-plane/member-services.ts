@@ -26,7 +26,10 @@ export interface ProposalHold {
   release(): void;
 }
 
-/** Undefined for a program's own stand-in for a node, which has only public methods. The caller decides what then happens. */
+/**
+ * Undefined for a program's own stand-in for a node, which has only public methods. The caller decides what then
+ * happens.
+ */
 export function servicesOf(node: Partial<ClusterNode>): MemberServices | undefined {
   return node.internals === undefined ? undefined : new NodeServices(node.internals());
 }

@@ -100,8 +100,8 @@ export interface StateMachine {
   readonly restoresInSlices?: boolean;
   /**
    * A machine with `open`, `checkpoint` and `close` keeps its state on disk. `open` comes first. It brings the state to
-   * exactly that of the last checkpoint, and resolves to the record of that checkpoint, or to undefined if there was none.
-   * Whatever was applied after it must be gone, since it is applied again.
+   * exactly that of the last checkpoint, and resolves to the record of that checkpoint, or to undefined if there was
+   * none. Whatever was applied after it must be gone, since it is applied again.
    */
   open?(replica: { readonly group: number; readonly folder: string }): Promise<Uint8Array | undefined>;
   /**

@@ -38,8 +38,8 @@ export const CHANGE_MEMBERS: RequestKind<StepRequest, string | undefined> = {
 
 /**
  * The leader's part in changing the members of a RaftNode. Each step follows from the applied configuration alone, so
- * any leader can continue, and a step may be repeated. A new member is a learner until it has caught up (thesis, section
- * 4.2.1). One joint change then swaps it for the old one (section 4.3).
+ * any leader can continue, and a step may be repeated. A new member is a learner until it has caught up (thesis,
+ * section 4.2.1). One joint change then swaps it for the old one (section 4.3).
  */
 export class MemberSteps {
   readonly #parts: NodeParts;

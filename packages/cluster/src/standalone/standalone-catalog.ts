@@ -31,8 +31,8 @@ export interface UnclaimedFolder {
 /**
  * Reads a folder's catalog.
  *
- * @throws InvalidConfig if the folder belongs to a ClusterNode, to another member or to another cluster; StorageCorrupt,
- * StorageFailed, IncompatibleVersion
+ * @throws InvalidConfig if the folder belongs to a ClusterNode, to another member or to another cluster;
+ * StorageCorrupt, StorageFailed, IncompatibleVersion
  */
 export async function readFolder(stored: Catalog, owner: FolderClaim, runtime: Runtime): Promise<UnclaimedFolder> {
   const { id, clusterId } = owner;

@@ -4,8 +4,8 @@ const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g;
 const DEPTH_MAX = 12;
 
 /**
- * The same JSON with other white space; undefined if the text is not JSON. Printing the parsed value instead would round
- * long numbers, reorder keys and drop repeated ones, and so show what was never stored.
+ * The same JSON with other white space; undefined if the text is not JSON. Printing the parsed value instead would
+ * round long numbers, reorder keys and drop repeated ones, and so show what was never stored.
  */
 export function indentedJson(text: string): string | undefined {
   try {

@@ -39,7 +39,10 @@ export interface MachinesViewProps {
   readonly period: number;
 }
 
-/** The typed machines, and their instances by key or by an index. One opens beside the list, with its state and its work. */
+/**
+ * The typed machines, and their instances by key or by an index. One opens beside the list, with its state and its
+ * work.
+ */
 export function MachinesView({ api, chosen, choose, period }: MachinesViewProps): VNode {
   const totals = useMachineTotals(api, period);
   const [opened, open] = useState<InstanceName>();

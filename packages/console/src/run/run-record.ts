@@ -46,7 +46,9 @@ const FORGOTTEN_AT_ONCE_MS = 10_000;
 /** The longest time that a message is in flight, slow links included (virtual ms). */
 const FLIGHT_MAX_MS = 500;
 
-/** A recorded run: what happened until `horizonMs`, and how things stood at any time before it. Grows at its end only. */
+/**
+ * A recorded run: what happened until `horizonMs`, and how things stood at any time before it. Grows at its end only.
+ */
 export class RunRecord {
   readonly flights: Flight[] = [];
   readonly calls: RecordedCall[] = [];
@@ -226,7 +228,10 @@ export class RunRecord {
     return countUntil(this.steps, ms, ({ atMs }) => atMs) - 1;
   }
 
-  /** The next time after `ms` at which a message of a group, heartbeats apart, leaves or arrives; undefined: none is known. */
+  /**
+   * The next time after `ms` at which a message of a group, heartbeats apart, leaves or arrives; undefined: none is
+   * known.
+   */
   nextMoment(ms: number, group: number): number | undefined {
     const moments = this.#moments.get(group) ?? [];
     return moments[countUntil(moments, ms + EPSILON_MS, (time) => time)];

@@ -29,7 +29,9 @@ export interface TimeLineProps {
   readonly pxPerMs: number;
 }
 
-/** The last moments: a lane for each server, a line for each message. It scrolls once the present is at the right edge. */
+/**
+ * The last moments: a lane for each server, a line for each message. It scrolls once the present is at the right edge.
+ */
 export function TimeLine({ record, timeMs, group, choose, pxPerMs }: TimeLineProps): VNode {
   const [place, width] = useWidth<HTMLDivElement>(1100);
   const names = shownNodes(record.stateAt(timeMs), group).map(({ name }) => name);

@@ -5,7 +5,9 @@ import type { Call } from '../route.js';
 import { described } from './fields.js';
 
 const TAG = String.raw`(W/)?"[!#-~\x80-\xff]*"`;
-/** A list as in RFC 9110, section 5.6.1, but not an empty one. A single revision may lack its quotes, which shells eat. */
+/**
+ * A list as in RFC 9110, section 5.6.1, but not an empty one. A single revision may lack its quotes, which shells eat.
+ */
 const TAGS = v.pipe(
   v.string(),
   v.regex(

@@ -26,8 +26,8 @@ interface NamePage<Name> {
 }
 
 /**
- * A page of the locks or instances that are stored below a prefix. All keys of one of them share a hash tag, so the rest
- * of its keys is skipped once it has been found. The cursor is the key at which to go on.
+ * A page of the locks or instances that are stored below a prefix. All keys of one of them share a hash tag, so the
+ * rest of its keys is skipped once it has been found. The cursor is the key at which to go on.
  *
  * @param nameOf What a key stands for; undefined if it names nothing
  * @param end No name lies from this key on

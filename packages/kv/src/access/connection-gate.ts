@@ -96,8 +96,8 @@ export class ConnectionGate {
   }
 
   /**
-   * From now on the connection has the rights of this token and no others. Resolves to the time that it has left, in ms.
-   * A refused token ends the connection.
+   * From now on the connection has the rights of this token and no others. Resolves to the time that it has left, in
+   * ms. A refused token ends the connection.
    */
   async present(text: string): Promise<number> {
     // A verification costs more than a request, so a connection gets one at a time.
@@ -170,7 +170,10 @@ export class ConnectionGate {
     }
   }
 
-  /** Checks a command with an idempotency key. It is charged as a request over HTTP is, through the gate that `run` gets. */
+  /**
+   * Checks a command with an idempotency key. It is charged as a request over HTTP is, through the gate that `run`
+   * gets.
+   */
   async admitKeyedCall<T>(
     { headKey, call }: KeyedCall,
     run: (gate: RequestGate | undefined) => Promise<T>,
@@ -238,8 +241,8 @@ export class ConnectionGate {
   }
 
   /**
-   * Calls `serve` or `refuse`: at once, unless the name of the message's keyspace must be looked up first. In both cases,
-   * call `requestEnded`, or for a watch `ended`, when it is over.
+   * Calls `serve` or `refuse`: at once, unless the name of the message's keyspace must be looked up first. In both
+   * cases, call `requestEnded`, or for a watch `ended`, when it is over.
    */
   admit<M extends Gated>(
     message: M,

@@ -25,7 +25,9 @@ const CODES = ['Unauthorized', 'PermissionDenied', 'Overloaded', 'LimitExceeded'
 const LOG_INTERVAL_MS = 1_000;
 /** Names that are remembered. Beyond that, they are looked up again. */
 const NAMES_MAX = 100_000;
-/** Tokens of connections whose verification begins in one turn. Verifications share their threads with the log's writes. */
+/**
+ * Tokens of connections whose verification begins in one turn. Verifications share their threads with the log's writes.
+ */
 const VERIFICATIONS_PER_TURN = 4;
 
 const NO_TOKENS: TokenVerifier = { verify: () => Promise.reject(unauthorized('this server takes no tokens')) };
@@ -39,7 +41,10 @@ export interface AccessSources {
   readonly log?: (refusal: AccessRefusal) => void;
 }
 
-/** What all gates of one server or HTTP handler share: the meters of subjects, names of keyspaces, and counts of refusals. */
+/**
+ * What all gates of one server or HTTP handler share: the meters of subjects, names of keyspaces, and counts of
+ * refusals.
+ */
 export class EndpointAccess {
   readonly runtime: Runtime;
   readonly subjects: SubjectMeters;

@@ -37,7 +37,9 @@ const GROUPS_PER_READ = 8;
 /** Idle subjects are looked for when their number has doubled, from this one on. */
 const SWEEP_FROM = 1_024;
 
-/** What each subject uses of one server. A subject is forgotten once it has nothing open and its rates have recovered. */
+/**
+ * What each subject uses of one server. A subject is forgotten once it has nothing open and its rates have recovered.
+ */
 export class SubjectMeters {
   readonly #runtime: Pick<Runtime, 'now'>;
   readonly #meters = new Map<string, SubjectMeter>();
@@ -136,12 +138,16 @@ export class SubjectMeter {
     }
   }
 
-  /** Counts the record of an `Idempotency-Key`. These bytes are apart from those of writes, since deletes need them too. */
+  /**
+   * Counts the record of an `Idempotency-Key`. These bytes are apart from those of writes, since deletes need them too.
+   */
   keepRecord(limits: SubjectLimits, bytes: number): void {
     this.#recoveredAt.idempotencyBytes = this.#after(limits, 'idempotencyBytes', bytes, this.#runtime.now());
   }
 
-  /** Counts the answer that belongs to such a record. It exists already, so this never throws: the next record waits. */
+  /**
+   * Counts the answer that belongs to such a record. It exists already, so this never throws: the next record waits.
+   */
   keepAnswer(limits: SubjectLimits, bytes: number): void {
     const debtMs = (bytes * PERIODS_MS.idempotencyBytes) / limitOf(limits, 'idempotencyBytes');
     this.#recoveredAt.idempotencyBytes = Math.max(this.#recoveredAt.idempotencyBytes, this.#runtime.now()) + debtMs;

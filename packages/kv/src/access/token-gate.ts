@@ -151,7 +151,10 @@ export class TokenGate {
     this.meter.overhead(this.token.limits, rate, bytes);
   }
 
-  /** The next attempt of a request pays again. So one that stored nothing gets its bytes back, and one that never started all. */
+  /**
+   * The next attempt of a request pays again. So one that stored nothing gets its bytes back, and one that never
+   * started all.
+   */
   refund(charge: Charge | undefined, { code, outcome }: FlotillaError): void {
     if (charge === undefined || outcome === 'unknown') return;
     const { writeBytesPerHour = 0 } = charge;

@@ -62,7 +62,11 @@ export function revocationOf(revoked: readonly string[]): Parameters<typeof chan
   return ids.length === 0 ? { kind: 'revoke-certificates', pins } : { kind: 'revoke-ids', ids, pins };
 }
 
-/** Refuses a request that would take the key or id of its own connection away. @throws {FlotillaError} InvalidArgument */
+/**
+ * Refuses a request that would take the key or id of its own connection away.
+ *
+ * @throws {FlotillaError} InvalidArgument
+ */
 export function refuseLockOut(
   node: Pick<ClusterNode, 'topology'>,
   request: AdminRequest,

@@ -281,7 +281,8 @@ export class ClientConnection implements Requester, WaitingClient {
     const refusal = poll && this.#gate.refusalOfPoll(poll);
     if (refusal !== undefined) return this.fail(id, refusal);
     if (!this.#ended(id, body)) return;
-    // A full buffer ends the connection, although a client on a slow link does read. A hop must keep room for many clients.
+    // A full buffer ends the connection, although a client on a slow link does read. A hop must keep room for many
+    // clients.
     const { fullness } = this.#buffer;
     const isDropped = body.length > SHORT_ANSWER_BYTES && fullness > 1 / 4 && (fullness > 3 / 4 || this.#isHop);
     if (isDropped) this.#buffer.writer.error(id, answerDropped(this.#services.limits.unsentBytesMax));

@@ -4,7 +4,9 @@ import type { RemoteIdentity } from '@flotilla/transport';
 import { hasCapability } from '@flotilla/wire/internal';
 import { rightsBeforeToken } from '../access/connection-gate.js';
 
-/** So many clients without a token get in even when visitors have taken all the room: operators, and the application. */
+/**
+ * So many clients without a token get in even when visitors have taken all the room: operators, and the application.
+ */
 const RESERVED_CONNECTIONS = 64;
 
 /** A `visitor` has a token. A `server` carries the requests of its own clients, and does not count. */

@@ -51,7 +51,10 @@ export class ConnectionWatch implements WatchRequester, ServedWatch {
     this.told = told;
   }
 
-  /** Leaves the rest of the watch to a sleeper, if the client has all events and waits for nothing. Returns whether it did. */
+  /**
+   * Leaves the rest of the watch to a sleeper, if the client has all events and waits for nothing. Returns whether it
+   * did.
+   */
   handOver(sleeper: Sleeper): boolean {
     return (
       this.#watcher !== undefined &&

@@ -67,7 +67,9 @@ export function withDefaults(node: EndpointNode): FullNode {
   return withFallback(node, (name) => defaults[name as keyof FullNode]);
 }
 
-/** The node as admin handlers see it. It refuses an operation that it lacks, so a new one needs no line in this file. */
+/**
+ * The node as admin handlers see it. It refuses an operation that it lacks, so a new one needs no line in this file.
+ */
 export function forAdmin(node: FullNode): ClusterNode {
   return withFallback(node, (name) => () => {
     throw invalidCommand('op', `this node does not support ${name}`);

@@ -22,8 +22,8 @@ const LOOKS_MAX = 12;
 const LOOK_MS = 20;
 
 /**
- * Keeps the time of keys in all groups of this node, and keeps requests away from keys that are due. Below cluster level
- * 4 it holds nothing back: keys then expire by the clock of leases, and `LeaseKeeper` deletes them.
+ * Keeps the time of keys in all groups of this node, and keeps requests away from keys that are due. Below cluster
+ * level 4 it holds nothing back: keys then expire by the clock of leases, and `LeaseKeeper` deletes them.
  */
 export class ExpiryKeeper {
   readonly #context: EndpointContext;
@@ -120,7 +120,9 @@ export class ExpiryKeeper {
     this.#led.get(group)?.hold('write', request);
   }
 
-  /** Lets a read that has its read index go on once it meets no due key. A follower gives up soon, and names the leader. */
+  /**
+   * Lets a read that has its read index go on once it meets no due key. A follower gives up soon, and names the leader.
+   */
   beforeRead(group: number, request: ExpiryRequest): void {
     const leader = this.#leaderOf(group);
     if (leader !== undefined) return leader.hold('read', request);
@@ -128,7 +130,9 @@ export class ExpiryKeeper {
     this.#awaitDeletion(group, command, (isGone) => proceed(isGone ? undefined : this.#context.leaders.refusal(group)));
   }
 
-  /** A stale read leaves out the keys that are due by `timeOf`. After a downtime, it briefly waits for that to catch up. */
+  /**
+   * A stale read leaves out the keys that are due by `timeOf`. After a downtime, it briefly waits for that to catch up.
+   */
   beforeStaleRead(group: number, store: KvStore, { command, proceed }: ExpiryRequest): void {
     if (this.presumedTimeOf(group, store) <= this.timeOf(group, store) + CLOCK_TOLERANCE_MS) proceed();
     else this.#awaitDeletion(group, command, () => proceed());

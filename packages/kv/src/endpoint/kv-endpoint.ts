@@ -57,9 +57,13 @@ export interface KvEndpointOptions {
    * A second limit follows from the memory of the process, if the runtime knows it. 0 disables both.
    */
   readonly quotaBytes?: number;
-  /** Once the live keys of this node take this many bytes, holders of tokens can add no more (default and 0: no limit). */
+  /**
+   * Once the live keys of this node take this many bytes, holders of tokens can add no more (default and 0: no limit).
+   */
   readonly visitorQuotaBytes?: number | undefined;
-  /** Connections of clients over all listeners. Further ones get Overloaded (default: only the transports limit them). */
+  /**
+   * Connections of clients over all listeners. Further ones get Overloaded (default: only the transports limit them).
+   */
   readonly clientConnectionsMax?: number;
   /** Serves admin operations alone, for a node whose groups are not key-value stores (default false). */
   readonly adminOnly?: boolean;
@@ -185,7 +189,11 @@ export class KvEndpoint implements AsyncDisposable {
     );
   }
 
-  /** A refusal of the hello tells the client why, and costs no verification of a token. @throws {FlotillaError} Overloaded */
+  /**
+   * A refusal of the hello tells the client why, and costs no verification of a token.
+   *
+   * @throws {FlotillaError} Overloaded
+   */
   #checkRoom(remote: Connection['remote'], hello: Uint8Array): void {
     const { clientLimit, access } = this.#services;
     const refusal = clientLimit.refusal(clientKindOf(remote, hello));

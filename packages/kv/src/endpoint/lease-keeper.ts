@@ -45,8 +45,8 @@ interface LedGroup {
 }
 
 /**
- * Proposes the checkpoints and expiries of leases in the groups that this node leads, and below cluster level 4 those of
- * keys; the log decides. In all its groups it counts the time since the last checkpoint, in case it leads them next.
+ * Proposes the checkpoints and expiries of leases in the groups that this node leads, and below cluster level 4 those
+ * of keys; the log decides. In all its groups it counts the time since the last checkpoint, in case it leads them next.
  */
 export class LeaseKeeper {
   readonly #context: EndpointContext;
@@ -179,8 +179,9 @@ export class LeaseKeeper {
   }
 
   /**
-   * Prepares for a write that may block the log. A keep-alive of a lease with a deadline must be logged, so it would wait
-   * behind that write, and the holder would lose its lock. So the write waits until the leases are prepared. Writes stay in order.
+   * Prepares for a write that may block the log. A keep-alive of a lease with a deadline must be logged, so it would
+   * wait behind that write, and the holder would lose its lock. So the write waits until the leases are prepared.
+   * Writes stay in order.
    *
    * @param backlogMs How long the links should need for `backlogBytes`, which include this write
    */

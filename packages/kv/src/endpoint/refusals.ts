@@ -58,7 +58,10 @@ export function withCause(node: FullNode, error: FlotillaError): FlotillaError {
   return quorumLost(node, error.details.group) ?? error;
 }
 
-/** Clients retry NotReady, since a new cluster reaches the level within moments. With an older member, waiting is futile. */
+/**
+ * Clients retry NotReady, since a new cluster reaches the level within moments. With an older member, waiting is
+ * futile.
+ */
 export function belowLevel(node: FullNode, needed: number): FlotillaError {
   const reason = belowLevelReason(needed);
   for (const { id, state } of node.topology().nodes.values()) {
@@ -80,7 +83,8 @@ export function diskStuck(): FlotillaError<'NotReady'> {
 /**
  * Refuses a command whose keys belong to another group.
  *
- * @throws {FlotillaError} WrongOwner with the owner as hint, VShardNotMapped, or InvalidArgument for a numbered keyspace
+ * @throws {FlotillaError} WrongOwner with the owner as hint, VShardNotMapped, or InvalidArgument for a numbered
+ * keyspace
  */
 export function checkOwner(node: FullNode, group: number, keyspace: number, vshard: number | undefined): void {
   const pinned = groupOfKeyspace(keyspace, isMovableKeyspace(keyspace) ? node.routing().keyspaces : undefined);

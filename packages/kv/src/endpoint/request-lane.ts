@@ -22,7 +22,11 @@ import { noKeys } from './refusals.js';
 import type { EndpointContext } from './endpoint-context.js';
 import { hasWorkingReplica, type Relay } from './relay.js';
 
-/** Applies a command once for its idempotency key, and resolves to its outcome. @param gate That of the sender's token */
+/**
+ * Applies a command once for its idempotency key, and resolves to its outcome.
+ *
+ * @param gate That of the sender's token
+ */
 export type CallOnce = (call: KeyedCall, gate: RequestGate | undefined) => Promise<Uint8Array>;
 
 export interface LaneServices extends AdminServices, EndpointContext {

@@ -12,8 +12,8 @@ const RESUME_SHARE = 1 / 4;
 const WAITING_BYTES_MAX = 16_384;
 
 /**
- * The outgoing messages of a connection. Messages of one turn are sent in one frame. Those for which the link has no room
- * are held, so that a short answer passes long ones. A client that does not read is disconnected.
+ * The outgoing messages of a connection. Messages of one turn are sent in one frame. Those for which the link has no
+ * room are held, so that a short answer passes long ones. A client that does not read is disconnected.
  */
 export class SendBuffer {
   /** The writer for messages. Call `written` or `eventsWritten` after each. */

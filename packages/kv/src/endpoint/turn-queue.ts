@@ -2,8 +2,8 @@ import type { Runtime } from '@flotilla/runtime';
 import { Queue } from '@flotilla/transport/internal';
 
 /**
- * Runs jobs in order, and only so many in one turn of the event loop. Heartbeats and writes run between the turns, however
- * many visitors want something at once.
+ * Runs jobs in order, and only so many in one turn of the event loop. Heartbeats and writes run between the turns,
+ * however many visitors want something at once.
  */
 export class TurnQueue {
   readonly #runtime: Pick<Runtime, 'nextTurn'>;

@@ -7,8 +7,8 @@ export interface WaitingClient {
 }
 
 /**
- * One timer for all connections that wait for events. Each gets two heartbeats in an interval of progress. With the default
- * interval, a client hears its server before it would ping it, which costs the server several times as much.
+ * One timer for all connections that wait for events. Each gets two heartbeats in an interval of progress. With the
+ * default interval, a client hears its server before it would ping it, which costs the server several times as much.
  */
 export class WaitingClients {
   readonly #runtime: Runtime;

@@ -69,7 +69,10 @@ export class Watches {
     else node.submitRead(group, { ready, failed }, 0);
   }
 
-  /** A watch with a start revision needs no read index. A leader that has lost its quorum steps down, which ends its watches. */
+  /**
+   * A watch with a start revision needs no read index. A leader that has lost its quorum steps down, which ends its
+   * watches.
+   */
   #needsNoQuorum({ group, startRevision }: WatchMessage): boolean {
     const { groups, leaders } = this.#context;
     const revision = groups.machine(group)?.store.revision ?? 0;

@@ -5,8 +5,8 @@ import type { FullNode } from './endpoint-node.js';
 import type { Requester } from './pending-requests.js';
 
 /**
- * The groups that have writes in flight share what the links carry in this time. A write that fills a window alone leaves
- * them idle for one round trip in four.
+ * The groups that have writes in flight share what the links carry in this time. A write that fills a window alone
+ * leaves them idle for one round trip in four.
  */
 const WINDOW_ROUND_TRIPS = 3;
 const DISK_MS = 150;
@@ -17,8 +17,8 @@ const SHORT_BYTES_MAX = 1_024;
 /** The most that may wait on a node, in bytes. Further writes get Overloaded. */
 const WAITING_BYTES_MAX = 64 * 1_048_576;
 /**
- * The parts of a small container's memory that waiting and admitted writes may take. The quota sees a write only once it
- * is applied, and an admitted one is copied for the disk, for each follower and for the store.
+ * The parts of a small container's memory that waiting and admitted writes may take. The quota sees a write only once
+ * it is applied, and an admitted one is copied for the disk, for each follower and for the store.
  */
 const WAITING_MEMORY_SHARE = 1 / 32;
 const ADMITTED_MEMORY_SHARE = 1 / 128;
@@ -85,7 +85,9 @@ export class WriteAdmission {
     return this.#admittedBytes;
   }
 
-  /** How long the links of a group that has just admitted a write may need for all admitted writes of this node, in ms. */
+  /**
+   * How long the links of a group that has just admitted a write may need for all admitted writes of this node, in ms.
+   */
   backlogMs(group: number): number {
     if (this.#admittedBytes <= WINDOW_BYTES_MIN) return 0;
     const link = ((this.#windows.get(group) as GroupWindow).link ??= this.#node.quorumLink(group));

@@ -6,7 +6,8 @@ import type { Version } from '../store/version.js';
 /*
  * A key expires at a deadline in the time of its group's keys (see `KeyTime`). The leader adds its time to each command
  * that starts a time to live, and that sets the clock as a checkpoint does. So no later leader is ahead of the clock
- * from which the deadline was counted. Only checkpoints delete keys, so all replicas do it at the same place in the log.
+ * from which the deadline was counted. Only checkpoints delete keys, so all replicas do it at the same place in the
+ * log.
  */
 
 /** The most keys that one checkpoint deletes. */

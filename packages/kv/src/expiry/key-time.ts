@@ -12,8 +12,8 @@ export interface KeyTime extends GroupTime {
 }
 
 /**
- * The time of keys by the wall clock of one node. A node without an origin takes the latest, by which the least time has
- * passed. Without any origin, a wall clock shows nothing: -Infinity.
+ * The time of keys by the wall clock of one node. A node without an origin takes the latest, by which the least time
+ * has passed. Without any origin, a wall clock shows nothing: -Infinity.
  */
 export function timeByWallClock(origins: readonly ClockOrigin[], node: number, wallClockMs: number): number {
   if (origins.length === 0) return -Infinity;

@@ -128,7 +128,9 @@ export class LeaseClock {
     return awaited;
   }
 
-  /** The checkpoint after which no leader ends a lease before `end`. The next one may have to wait behind a slow write. */
+  /**
+   * The checkpoint after which no leader ends a lease before `end`. The next one may have to wait behind a slow write.
+   */
   #awaitedFor(lease: Lease, end: number): AwaitedCheckpoint {
     const [inFlight, next] = [this.#inFlight.get(lease), this.#unlogged.get(lease)];
     // Both may bring the deadline forward. A checkpoint that has failed may still be applied.
@@ -253,8 +255,8 @@ export class LeaseClock {
   }
 
   /**
-   * A restarted replica loses the time since the last checkpoint. The interval is therefore short before a near deadline, and
-   * early in a term, when more elections may follow. Otherwise it is long, so that the group can quiesce.
+   * A restarted replica loses the time since the last checkpoint. The interval is therefore short before a near
+   * deadline, and early in a term, when more elections may follow. Otherwise it is long, so that the group can quiesce.
    */
   #nextCheckpoint(): number {
     if (!this.#hasDeadlines) return this.#checkpointAt;

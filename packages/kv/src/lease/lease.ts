@@ -10,14 +10,14 @@ export const LEASE_BYTES = 280;
 export const ATTACHMENT_BYTES = 115;
 
 /**
- * A postponed deadline is at least this much later than a keep-alive at the time of its checkpoint would make it, in ms.
- * Rounding makes any other at most 2 ms later, so all replicas can tell the two apart.
+ * A postponed deadline is at least this much later than a keep-alive at the time of its checkpoint would make it, in
+ * ms. Rounding makes any other at most 2 ms later, so all replicas can tell the two apart.
  */
 export const POSTPONED_MS_MIN = 3;
 
 /**
- * A lease of a group. Its name, owner, time to live, deadline and keys are replicated. The other fields are known only to the
- * leader, and are never part of the state.
+ * A lease of a group. Its name, owner, time to live, deadline and keys are replicated. The other fields are known only
+ * to the leader, and are never part of the state.
  */
 export class Lease {
   readonly keyspace: number;
@@ -27,7 +27,9 @@ export class Lease {
   readonly owner: string | undefined;
   /** When it ends, in the group's time. Only `LeaseTable` changes it. */
   deadline: number = NO_DEADLINE;
-  /** False if its deadline has been postponed, or may have been: snapshots do not tell. Only `LeaseTable` changes it. */
+  /**
+   * False if its deadline has been postponed, or may have been: snapshots do not tell. Only `LeaseTable` changes it.
+   */
   mayBePostponed: boolean = true;
   /** Composite keys that are attached; undefined: none ever was. */
   keys: Set<string> | undefined;
@@ -94,8 +96,8 @@ function exact(operation: Operation): Operation {
 }
 
 /**
- * The replicated clock of a group, in ms. Checkpoints and writes with a time to live set it, and between them each replica advances it with
- * its own monotonic clock. No wall clock is read, and no two nodes compare their clocks.
+ * The replicated clock of a group, in ms. Checkpoints and writes with a time to live set it, and between them each
+ * replica advances it with its own monotonic clock. No wall clock is read, and no two nodes compare their clocks.
  *
  * A replica applies a checkpoint after the leader has read its time, so no replica is ahead of the leader. The group's
  * time therefore never runs faster than real time, even across leader changes.

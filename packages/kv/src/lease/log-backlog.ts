@@ -9,7 +9,10 @@ const GUESS_MS_MAX = 30_000;
 /** A lease that has this long left after the backlog can wait for it, in ms. */
 const MARGIN_MS = 10_000;
 
-/** How long large writes may keep later entries of a group's log from being committed. Times are the node's running time. */
+/**
+ * How long large writes may keep later entries of a group's log from being committed. Times are the node's running
+ * time.
+ */
 export class LogBacklog {
   /** The end of the backlog, by the measured rate of the links. */
   endsAt: number = -Infinity;

@@ -5,8 +5,8 @@ import type { Version } from '../store/version.js';
 import { reserveOf } from './reserve-use.js';
 
 /**
- * What a key counts beside its bytes, and what a lease counts. Replicas refuse commands by these numbers, so they do not
- * follow the estimates of memory: a change needs a new cluster level.
+ * What a key counts beside its bytes, and what a lease counts. Replicas refuse commands by these numbers, so they do
+ * not follow the estimates of memory: a change needs a new cluster level.
  */
 const KEY_COST = 52;
 const LEASE_COST = 280;

@@ -186,8 +186,8 @@ export class StorageQuota {
 
   /**
    * A reserve has room while the node is little above its limit. Writes in flight or a lowered limit may have taken the
-   * node far beyond that, so a reserve also has room while the group uses less than its share. Records leave half of the
-   * node's room to locks.
+   * node far beyond that, so a reserve also has room while the group uses less than its share. Records leave half of
+   * the node's room to locks.
    */
   #withReserves(full: Exceeded, { reserveUse, leases }: KvStore): FullQuota {
     const share = this.#shareOfGroup(full);

@@ -15,8 +15,8 @@ interface Size {
 type Steps = Generator<ReadonlyMap<number, Size>, void, undefined>;
 
 /**
- * The live keys by vShard, in steps that add up. The store may change between steps. History is left out, since it ends by
- * itself.
+ * The live keys by vShard, in steps that add up. The store may change between steps. History is left out, since it ends
+ * by itself.
  */
 export function vshardSizes(store: KvStore): Steps {
   return sizesOf(store, '', keyspacePrefix(1), vshardOfStoredKey);

@@ -46,7 +46,10 @@ export interface QueryRequest extends HandledRequest<QueryOperation> {
   readonly defer: () => void;
 }
 
-/** What a member knows of its machines, and what is wrong with them. It is the field `machines` of its status. Survives JSON. */
+/**
+ * What a member knows of its machines, and what is wrong with them. It is the field `machines` of its status. Survives
+ * JSON.
+ */
 export interface MachinesReport {
   /** For each of its machines. The counts are of the groups that it leads. Not in release 0.6. */
   readonly totals?: readonly {
@@ -92,8 +95,8 @@ export interface CallHandler {
   /** Takes a query whose read index is applied. What it throws refuses the query. */
   query(request: QueryRequest): void;
   /**
-   * Applies an entry on each replica, and returns its result. The caller commits the writes. A FlotillaError undoes them
-   * and is the answer; IncompatibleVersion and all other errors stop the group on this node.
+   * Applies an entry on each replica, and returns its result. The caller commits the writes. A FlotillaError undoes
+   * them and is the answer; IncompatibleVersion and all other errors stop the group on this node.
    */
   apply(store: KvStore, logged: LoggedCall): Uint8Array;
 }

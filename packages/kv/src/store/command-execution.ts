@@ -104,7 +104,11 @@ function execute(store: KvStore, command: Command, operation: Operation): Comman
 /** Where a key is in its record. As strings, the keys of one delete could exhaust a heap that it is meant to free. */
 type KeyPlace = Pick<Version, 'valueSource' | 'keyStart' | 'keyLength'>;
 
-/** What an operation would add if it were applied now. It changes nothing. @throws {FlotillaError} as `executeCommand` */
+/**
+ * What an operation would add if it were applied now. It changes nothing.
+ *
+ * @throws {FlotillaError} as `executeCommand`
+ */
 export function expectedGrowth(store: KvStore, command: Command, operation: Operation): Growth {
   try {
     new Execution(store, command).run(operation);

@@ -350,8 +350,8 @@ export class KvStore {
   }
 
   /**
-   * Gives vShards or keyspaces away and returns their contents: keys, history and leases, at the same revisions. The caller unpins
-   * them.
+   * Gives vShards or keyspaces away and returns their contents: keys, history and leases, at the same revisions. The
+   * caller unpins them.
    */
   fork(split: Split): ForkedContents {
     const contents = this.pinContents();
@@ -395,7 +395,9 @@ export class KvStore {
     this.#append(loaded);
   }
 
-  /** Like `load` of a base version, without a search. Returns false, and adds nothing, unless its key is the highest. */
+  /**
+   * Like `load` of a base version, without a search. Returns false, and adds nothing, unless its key is the highest.
+   */
   loadInOrder(version: Version): boolean {
     return this.#loadLast(version) !== undefined;
   }

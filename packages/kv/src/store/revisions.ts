@@ -29,8 +29,8 @@ export function revisionFloor(wallClockMs: number): number {
 }
 
 /**
- * The revision at which a group continues after it may have lost writes: the floor, unless the clock is behind the data.
- * Nothing is added to a floor that suffices: revisions ahead of the clock would be above the next floor.
+ * The revision at which a group continues after it may have lost writes: the floor, unless the clock is behind the
+ * data. Nothing is added to a floor that suffices: revisions ahead of the clock would be above the next floor.
  */
 export function revisionAfterLoss(revision: number, floor: number): number {
   return floor > revision ? floor : revision + SKIPPED_REVISIONS;

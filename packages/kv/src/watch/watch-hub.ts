@@ -89,8 +89,8 @@ export class Watcher {
 
 /**
  * All watchers of one group on one node. Each receives the events of its range exactly once, in order, grouped by
- * revision. A lagging watcher does not block others and buffers nothing: it resumes from the history, or ends if that was
- * compacted.
+ * revision. A lagging watcher does not block others and buffers nothing: it resumes from the history, or ends if that
+ * was compacted.
  */
 export class WatchHub {
   #store: KvStore;
@@ -127,7 +127,8 @@ export class WatchHub {
   /**
    * Begins a watch. Its first events come from `catchUp` or `advance`, never from inside this call.
    *
-   * @throws {FlotillaError} Compacted if the start is below the compaction point; WrongOwner after a split; KeyspaceDropped.
+   * @throws {FlotillaError} Compacted if the start is below the compaction point; WrongOwner after a split;
+   * KeyspaceDropped.
    */
   add(spec: WatchSpec, sink: WatchSink): Watcher {
     const { revision, compactRevision, history, splits } = this.#store;

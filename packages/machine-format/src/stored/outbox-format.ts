@@ -8,7 +8,10 @@ export interface Failure {
   readonly message: string;
   /** The error's `code`, if that is a string or a number. */
   readonly code?: string | number;
-  /** The error's `cause` as a further `Failure`, up to three deep, with texts of up to 200 characters. Typed as in `Error`. */
+  /**
+   * The error's `cause` as a further `Failure`, up to three deep, with texts of up to 200 characters. Typed as in
+   * `Error`.
+   */
   readonly cause?: unknown;
   /** Set if any attempt of the effect timed out or was interrupted, so that its work may have happened. */
   readonly outcome?: 'unknown';

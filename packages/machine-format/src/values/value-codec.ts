@@ -16,7 +16,8 @@ import { checkStorable } from './storable.js';
 
 const TAG = { date: 1, bigint: 2, negativeBigint: 3, set: 258, map: 259 } as const;
 
-// `cborg/extended` has these tags, but copies its tables in each call. `cborg/taglib` would add eleven more to each page.
+// `cborg/extended` has these tags, but copies its tables in each call. `cborg/taglib` would add eleven more to each
+// page.
 const ENCODING: EncodeOptions = {
   // Keeps the order of keys. The option is declared without `undefined`.
   mapSorter: undefined as never,

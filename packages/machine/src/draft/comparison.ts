@@ -40,7 +40,9 @@ interface EntryChanges {
   readonly added: Iterable<Entry>;
 }
 
-/** Compares a state with what user code has made of it. Where an overlay knows what was touched, it looks only there. */
+/**
+ * Compares a state with what user code has made of it. Where an overlay knows what was touched, it looks only there.
+ */
 export class Comparison {
   readonly #overlays: Overlays;
   readonly #path: Path = ['state'];

@@ -1,7 +1,9 @@
 import { type Entries, entriesOf, isObject } from '@flotilla/machine-format/internal';
 import type { OverlayHost } from './overlay.js';
 
-/** The changes to a large object, Map or Set, kept beside it. Its entries are those of the base, then the added ones. */
+/**
+ * The changes to a large object, Map or Set, kept beside it. Its entries are those of the base, then the added ones.
+ */
 export class EntriesOverlay implements Entries {
   readonly base: object;
   /** The present values of the base's keys that were read or written. */

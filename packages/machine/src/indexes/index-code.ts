@@ -119,8 +119,8 @@ function checkCount(entries: number): void {
 const TOKEN = /(["'`])(?:\\.|(?!\1)[^\\])*\1|\/\/.*|\/\*[^]*?\*\/|[\w$]+|=>|\S/g;
 
 /**
- * Changes when the function is edited. It ignores what differs between the runtimes and minifiers that may run one source
- * in one cluster: spaces, comments, quotes, optional signs, and the name of the parameter.
+ * Changes when the function is edited. It ignores what differs between the runtimes and minifiers that may run one
+ * source in one cluster: spaces, comments, quotes, optional signs, and the name of the parameter.
  */
 export function signatureOf(name: string, version: number, valueOf: Index['valueOf']): string {
   const tokens = (String(valueOf).match(TOKEN) ?? []).filter((token) => !/^(\/[/*]|;$)/.test(token));

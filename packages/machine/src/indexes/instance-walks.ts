@@ -56,7 +56,9 @@ export class InstanceWalks {
     this.#parts = parts;
   }
 
-  /** Rejects with the first error of a visit or of its write, and with NotReady if this member stops leading the group. */
+  /**
+   * Rejects with the first error of a visit or of its write, and with NotReady if this member stops leading the group.
+   */
   async visitAll(walk: Walk, visit: Visit): Promise<void> {
     const prefix = keyspacePrefix(0) + instancesPrefix(walk.machine);
     for (let next: string | undefined = prefix; next !== undefined && walk.isOver?.() !== true;) {

@@ -79,7 +79,9 @@ export class Migrations {
     throw migration.failure.error;
   }
 
-  /** @throws {FlotillaError} IncompatibleVersion while a member lacks the newest version, and could write old instances */
+  /**
+   * @throws {FlotillaError} IncompatibleVersion while a member lacks the newest version, and could write old instances
+   */
   #newestCode(group: number, store: KvStore, address: InstanceAddress): MachineCode {
     const code = this.#parts.machines.require(group, store, address);
     const versions = Array.from(this.#parts.members.choice(address.machine).members, ([node, { length }]) => ({

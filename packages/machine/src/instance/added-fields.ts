@@ -13,7 +13,10 @@ import {
 } from '@flotilla/machine-format/internal';
 import type { AnyMachine } from '../define-machine.js';
 
-/** An object that would bring more fields than this holds data, such as the seats of a hall. Each command checks all fields. */
+/**
+ * An object that would bring more fields than this holds data, such as the seats of a hall. Each command checks all
+ * fields.
+ */
 const FIELDS_MAX = 256;
 const NONE: readonly FieldPath[] = [];
 
@@ -60,8 +63,8 @@ export class AddedFields {
   }
 
   /**
-   * A state of release 0.6 has no note, so the commands are the only evidence of why it lacks a field. An inner field may
-   * have gone with an assignment, which leaves no such trace.
+   * A state of release 0.6 has no note, so the commands are the only evidence of why it lacks a field. An inner field
+   * may have gone with an assignment, which leaves no such trace.
    */
   #fieldsThatNoCommandDeletes(): readonly FieldPath[] {
     if (this.#neverDeleted !== undefined) return this.#neverDeleted;

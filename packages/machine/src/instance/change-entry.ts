@@ -4,7 +4,9 @@ import { malformed } from '@flotilla/errors/internal';
 import { encodeWith } from '@flotilla/protocol/internal';
 import { BUILD_STEP, type BuildStep } from '../indexes/index-builds.js';
 
-/** A key of an instance, by its suffix, with its new value. One in the mailbox that ends with `/` gets a position there. */
+/**
+ * A key of an instance, by its suffix, with its new value. One in the mailbox that ends with `/` gets a position there.
+ */
 export interface Put {
   readonly suffix: string;
   readonly value: Uint8Array;
@@ -19,7 +21,10 @@ export interface ChangeEntry {
   readonly baseId: number;
   /** Keys that earlier entries have staged for this one, or that it rewrites. It applies only if all exist. */
   readonly staged: readonly string[];
-  /** If set, the instance's keys below `SAVE_DELETES_UNTIL` are deleted, except its head and those that begin with this suffix. */
+  /**
+   * If set, the instance's keys below `SAVE_DELETES_UNTIL` are deleted, except its head and those that begin with this
+   * suffix.
+   */
   readonly keepOnly: string | undefined;
   /** The keys of timers, effects, messages and receipts that have ended. The entry applies only if all exist. */
   readonly deletes: readonly string[];

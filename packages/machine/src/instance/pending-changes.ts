@@ -35,7 +35,10 @@ export class PendingChanges {
   timers: Timers;
   /** The new value of the instance's trace, if a timer has failed. */
   trace: Uint8Array | undefined;
-  /** What becomes of the keys of effects and messages. The entry applies only if those in `deletes` and `required` exist. */
+  /**
+   * What becomes of the keys of effects and messages. The entry applies only if those in `deletes` and `required`
+   * exist.
+   */
   puts: Put[] = [];
   readonly deletes: string[] = [];
   readonly required: string[] = [];

@@ -19,7 +19,9 @@ export interface Actions {
   outgoing: Outgoing | undefined;
   timers: TimerChanges | undefined;
   removesInstance: boolean;
-  /** The last error that `this` has thrown into the command. It is Flotilla's, although it comes back from user code. */
+  /**
+   * The last error that `this` has thrown into the command. It is Flotilla's, although it comes back from user code.
+   */
   refusal: unknown;
 }
 

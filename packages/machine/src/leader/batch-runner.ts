@@ -89,7 +89,10 @@ export interface Plan {
   readonly waiting: number;
 }
 
-/** Runs the commands of a batch, or those of due timers or of messages, on the leader. One that fails changes nothing, and the next one goes on. */
+/**
+ * Runs the commands of a batch, or those of due timers or of messages, on the leader. One that fails changes nothing,
+ * and the next one goes on.
+ */
 export class BatchRunner {
   readonly #runtime: Runtime;
   readonly #clock: CheckedClock;

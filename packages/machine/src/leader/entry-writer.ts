@@ -111,7 +111,10 @@ export class EntryWriter {
     return indexed === undefined ? { kind: 'unchanged' } : { kind: 'changed', signatures: indexed.signatures };
   }
 
-  /** Returns the entry's `keepOnly`. New timers and new index entries need a new head, since later entries build on them. */
+  /**
+   * Returns the entry's `keepOnly`. New timers and new index entries need a new head, since later entries build on
+   * them.
+   */
   *#writeState(hasNewEntries: boolean): Steps<string | undefined> {
     const { state, patches, timerChanges } = this.#changes;
     const base = this.#base;

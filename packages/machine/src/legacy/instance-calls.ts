@@ -30,8 +30,8 @@ export function callAfter({ timeMs }: LegacyHead, body: Uint8Array): LegacyCall 
  * Runs logged calls on the instances in a node's stores.
  *
  * A small state is decoded and saved for each command. A large one stays in memory, and only some commands save it;
- * the others are stored as calls. Invariant: a cached state is the saved one, decoded, after these calls. So it does not
- * matter which states a replica has cached.
+ * the others are stored as calls. Invariant: a cached state is the saved one, decoded, after these calls. So it does
+ * not matter which states a replica has cached.
  */
 export class InstanceCalls {
   readonly #runner: MachineRunner;

@@ -31,7 +31,9 @@ import { StateChecks } from './state-checks.js';
 import { Upgrade } from './upgrade.js';
 
 const TICK_MS = 250;
-/** How long calls, or a stop, wait for old calls to be saved as state (ms). That goes on in the background afterwards. */
+/**
+ * How long calls, or a stop, wait for old calls to be saved as state (ms). That goes on in the background afterwards.
+ */
 const UPGRADE_WAIT_MS = 3_000;
 
 /** The parts that exist once the node belongs to a cluster. */
@@ -40,7 +42,10 @@ interface Running extends MemberNode {
   readonly checks: StateChecks;
 }
 
-/** Stands before the `MachineHandler` of a node. It serves cluster level 3 and the upgrade from there, and passes on the rest. */
+/**
+ * Stands before the `MachineHandler` of a node. It serves cluster level 3 and the upgrade from there, and passes on the
+ * rest.
+ */
 export class Level3Handler implements CallHandler {
   readonly #machines: MachinesByName;
   readonly #options: TimerOptions;
@@ -186,7 +191,9 @@ export class Level3Handler implements CallHandler {
   }
 }
 
-/** Whether a member keeps the cluster below the level at which the log holds changes. A voter that is down may be old. */
+/**
+ * Whether a member keeps the cluster below the level at which the log holds changes. A voter that is down may be old.
+ */
 function isHeldBack({ node, peers }: Running): boolean {
   return [...node.topology().nodes.values()].some(
     ({ id, state, voter }) =>

@@ -45,8 +45,8 @@ interface AttemptsParts {
 }
 
 /**
- * The attempts of this process, from their start until their end is recorded. They do not depend on leadership: a member
- * that hands a group over, or was too busy to keep it, lets them finish and reports to the next leader.
+ * The attempts of this process, from their start until their end is recorded. They do not depend on leadership: a
+ * member that hands a group over, or was too busy to keep it, lets them finish and reports to the next leader.
  */
 export class Attempts {
   /** Names this process in the items of effects: its member's id, and a random number. */

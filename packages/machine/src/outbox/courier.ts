@@ -130,7 +130,9 @@ export class Courier {
     return { refusals, wait: wait?.reason };
   }
 
-  /** Finds the receipts of the first messages. If there are none, it fetches the messages, which have then never run. */
+  /**
+   * Finds the receipts of the first messages. If there are none, it fetches the messages, which have then never run.
+   */
   async #examine(
     group: number,
     { to, from, messages: offered, isFull = false }: Offer,

@@ -1,8 +1,8 @@
 import type { Runtime } from '@flotilla/runtime';
 
 /**
- * What happens to an effect after its first, second and third crash in a row. It pauses, so that the dead member can come
- * back. For `aloneMs`, no other suspect starts beside it, so that the next crash counts only for the guilty one.
+ * What happens to an effect after its first, second and third crash in a row. It pauses, so that the dead member can
+ * come back. For `aloneMs`, no other suspect starts beside it, so that the next crash counts only for the guilty one.
  */
 const STAGES = [
   { pauseMs: 1_000, aloneMs: 0 },

@@ -37,7 +37,9 @@ interface CodeParts {
 export class EffectCode {
   readonly #parts: CodeParts;
   readonly #standIns: Effects;
-  /** The changes of results that have been reported, by machine and effect. A library returns its classes every time. */
+  /**
+   * The changes of results that have been reported, by machine and effect. A library returns its classes every time.
+   */
   readonly #reported = new Set<string>();
 
   /** @param standIns Run in place of the effects with their names */

@@ -37,8 +37,9 @@ interface RunnerParts {
 
 /**
  * Decides on the leader when an effect starts. Only the process that its item names as the runner may start it. The
- * command's own entry names the first, so that a new effect waits for no second entry. Any other process asks the runner
- * what has become of the effect, and then logs that it takes over. So even an attempt that kills its process is counted.
+ * command's own entry names the first, so that a new effect waits for no second entry. Any other process asks the
+ * runner what has become of the effect, and then logs that it takes over. So even an attempt that kills its process is
+ * counted.
  */
 export class EffectRunner {
   readonly #parts: RunnerParts;

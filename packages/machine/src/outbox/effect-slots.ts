@@ -24,10 +24,10 @@ interface Line {
 }
 
 /**
- * Keeps the `concurrency` of effects in the whole cluster, with the tickets of Ricart and Agrawala's mutual exclusion. A
- * member starts an effect if those that run, and the members with earlier tickets, leave a slot. Among effects that run
- * together, the one with the last ticket has counted all others. Nothing is stored, so a member that dies leaks no slot.
- * One that cannot be reached counts as dead.
+ * Keeps the `concurrency` of effects in the whole cluster, with the tickets of Ricart and Agrawala's mutual exclusion.
+ * A member starts an effect if those that run, and the members with earlier tickets, leave a slot. Among effects that
+ * run together, the one with the last ticket has counted all others. Nothing is stored, so a member that dies leaks no
+ * slot. One that cannot be reached counts as dead.
  */
 export class EffectSlots {
   readonly #peers: Peers;

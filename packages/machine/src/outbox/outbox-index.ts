@@ -17,7 +17,10 @@ import { EFFECT_PREFIX } from './outgoing.js';
 /** The lanes of a pool that run at a time, unless its effects have a `concurrency`. See `FairQueue`. */
 const RUNNING_MAX = 64;
 
-/** Keys of a mailbox that are worked off together: one effect, the messages to one receiver, all receipts, or one failed item. */
+/**
+ * Keys of a mailbox that are worked off together: one effect, the messages to one receiver, all receipts, or one failed
+ * item.
+ */
 export interface Lane {
   readonly kind: 'effect' | 'message' | 'receipt' | 'failed';
   readonly machine: string;
@@ -36,8 +39,8 @@ export interface Lane {
 type LaneName = Pick<Lane, 'kind' | 'machine' | 'owner' | 'prefix'>;
 
 /**
- * The lanes of one kind and one machine. They share a limit, so a slow service holds up no other machine. The effects of
- * a name with a `concurrency` have a pool of their own.
+ * The lanes of one kind and one machine. They share a limit, so a slow service holds up no other machine. The effects
+ * of a name with a `concurrency` have a pool of their own.
  */
 export interface Pool extends Pick<Lane, 'kind' | 'machine'> {
   /** Each lane is ready, parked, or has been taken by the keeper. */

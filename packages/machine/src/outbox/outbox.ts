@@ -24,7 +24,10 @@ import { OutboxMonitor, printFailure } from './outbox-monitor.js';
 import { Recorder } from './recorder.js';
 
 export interface OutboxOptions {
-  /** Whether effects that throw, and messages that are refused without a `failed` command, go to the console (default true). */
+  /**
+   * Whether effects that throw, and messages that are refused without a `failed` command, go to the console (default
+   * true).
+   */
   readonly printsFailures?: boolean;
   /** Run in place of the effects with their names. */
   readonly standIns?: Effects | undefined;

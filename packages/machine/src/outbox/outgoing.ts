@@ -31,7 +31,9 @@ const COMMAND_BYTES_MAX = 256 * 1_024;
 /** What an item takes beside its value, roughly. */
 export const KEY_BYTES = 100;
 
-/** Beyond this many bytes of one command, its items keep only the `traceparent` of their trace, so that the entry fits. */
+/**
+ * Beyond this many bytes of one command, its items keep only the `traceparent` of their trace, so that the entry fits.
+ */
 const TRACE_STATE_UNTIL_BYTES = 64 * 1_024;
 
 /** Begins the suffixes of effects. `itemName` follows, or the position that release 0.5 gave. */

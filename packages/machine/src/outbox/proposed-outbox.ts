@@ -44,8 +44,8 @@ export interface FailedItem {
 
 /**
  * Reads the outbox of an instance as it will be once its pending entries apply, and changes it in the next entry. It
- * runs no user code: the entry that deletes an item sets a timer for its `done` or `failed`. So these commands run once,
- * and wait as any timer does for their code and for room.
+ * runs no user code: the entry that deletes an item sets a timer for its `done` or `failed`. So these commands run
+ * once, and wait as any timer does for their code and for room.
  */
 export class ProposedOutbox {
   readonly changes: PendingChanges;

@@ -2,8 +2,8 @@ import { SLICE_MS } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 
 /**
- * Spreads the starts of effects over the turns of the event loop, so that heartbeats get out between them. Each start has
- * a task of its own. So the time also counts that an effect computes after awaiting something that was ready.
+ * Spreads the starts of effects over the turns of the event loop, so that heartbeats get out between them. Each start
+ * has a task of its own. So the time also counts that an effect computes after awaiting something that was ready.
  */
 export class StartGate {
   readonly #runtime: Pick<Runtime, 'now' | 'nextTurn'>;

@@ -16,7 +16,11 @@ interface OrderParts {
   readonly newId: () => string;
 }
 
-/** Reads a call with the question `work`. Its function returns whether the item was found. @throws {FlotillaError} InvalidArgument */
+/**
+ * Reads a call with the question `work`. Its function returns whether the item was found.
+ *
+ * @throws {FlotillaError} InvalidArgument
+ */
 export function workOrderOf(call: Call): (parts: OrderParts) => boolean {
   const [id] = argumentsOf(call, undefined);
   if (call.name !== 'retry' && call.name !== 'drop') throw badArgument('name', 'be retry or drop', call.name);

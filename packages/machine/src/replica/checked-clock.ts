@@ -42,7 +42,10 @@ export class CheckedClock {
     return verdict.majorityMs + this.#runtime.now() - verdict.at;
   }
 
-  /** Asks the voters of a group, if the last verdict is outdated. Returns a promise, which never rejects, while it waits. */
+  /**
+   * Asks the voters of a group, if the last verdict is outdated. Returns a promise, which never rejects, while it
+   * waits.
+   */
   check(group: number): Promise<void> | undefined {
     if (this.isCurrent) return undefined;
     if (!this.#checks.has(group)) this.#ask(group);

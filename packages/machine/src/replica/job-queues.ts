@@ -7,7 +7,9 @@ import type { Runtime } from '@flotilla/runtime';
  */
 const REST_SHARE = 0.1;
 
-/** Calls a function in the member's own asynchronous context, and not in that of the request that happened to wake it. */
+/**
+ * Calls a function in the member's own asynchronous context, and not in that of the request that happened to wake it.
+ */
 export type InOwnContext = <T>(run: () => T) => T;
 
 export const IN_ANY_CONTEXT: InOwnContext = (run) => run();

@@ -42,7 +42,8 @@ export class MachineTable {
   /**
    * The code for an instance; undefined if this member has none.
    *
-   * @throws {FlotillaError} InvalidConfig if a program has given its single machine a name, which would seem to empty it
+   * @throws {FlotillaError} InvalidConfig if a program has given its single machine a name, which would seem to empty
+   * it
    */
   find(store: KvStore, { machine, stored }: InstanceAddress): MachineCode | undefined {
     const code = this.#codes.get(machine);

@@ -176,7 +176,8 @@ export class MemberCode {
   }
 
   /**
-   * Which code counts for a machine of this member. A leader is connected with a majority, so it knows the code of that.
+   * Which code counts for a machine of this member. A leader is connected with a majority, so it knows the code of
+   * that.
    *
    * @throws {FlotillaError} NotReady until the live members have answered
    */

@@ -101,7 +101,9 @@ export class Queries {
     return batch.wantsBareOutcome === true ? throwIfRefused(outcome) : outcome;
   }
 
-  /** The state or a query of an instance that a listing has found. What it is answered from still matches the search. */
+  /**
+   * The state or a query of an instance that a listing has found. What it is answered from still matches the search.
+   */
   *#forListing(request: QueryRequest, address: InstanceAddress, batch: Batch): Steps<Uint8Array> {
     const { machines, members, leadership } = this.#parts;
     const store = request.store();

@@ -8,7 +8,9 @@ const STEP_KEYS = 1_024;
 
 type Visit = (key: string, version: Version) => void;
 
-/** Visits the keys of all instances in a store, in their order. It sees each key that is written ahead of it meanwhile. */
+/**
+ * Visits the keys of all instances in a store, in their order. It sees each key that is written ahead of it meanwhile.
+ */
 export function* visitKeys(store: KvStore, visit: Visit): Steps {
   // A write ends a walk, so each step begins a new one.
   for (let next: string | undefined = STORED_PREFIX; (next = visitSome(store, next, visit)) !== undefined;) yield;

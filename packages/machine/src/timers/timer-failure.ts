@@ -3,7 +3,9 @@ import { shown } from '@flotilla/errors/internal';
 
 declare const console: { error(...parts: unknown[]): void };
 
-/** A timer whose command threw, or left a value that cannot be stored. It has changed nothing, and does not run again. */
+/**
+ * A timer whose command threw, or left a value that cannot be stored. It has changed nothing, and does not run again.
+ */
 export interface TimerFailure extends ScheduledCommand {
   readonly machine: string;
   /** The key of the instance. */

@@ -53,7 +53,10 @@ function usesQuic({ node: { listen, seeds = [] } }: Pick<Resources, 'node'>): bo
   return listen.some(isQuicAddress) || (seeds.length > 0 && seeds.every(isQuicAddress));
 }
 
-/** Deno checks the addresses that its QUIC binds for outgoing connections. Peers are like the seeds, or like this server. */
+/**
+ * Deno checks the addresses that its QUIC binds for outgoing connections. Peers are like the seeds, or like this
+ * server.
+ */
 function neededToDialQuic({ listen, seeds = [] }: Resources['node']): DenoPermission[] {
   const hostsOf = (addresses: readonly string[]): string[] =>
     addresses.filter(isQuicAddress).map((address) => new URL(address).hostname);

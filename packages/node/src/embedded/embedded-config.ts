@@ -127,7 +127,9 @@ function tlsOf(options: EmbeddedOptions): Pick<ServerConfig, 'tls' | 'isTlsText'
   return { tls: { ca: join(folder, 'ca.pem'), cert: join(folder, 'cert.pem'), key: join(folder, 'key.pem') } };
 }
 
-/** A start that finds its port taken is repeated. So the node must not close the storage, and gets the same log again. */
+/**
+ * A start that finds its port taken is repeated. So the node must not close the storage, and gets the same log again.
+ */
 function borrowedStorage(storage: NodeStorage): NodeStorage {
   const { durability, snapshots, catalog, machineFolders } = storage;
   const leaveOpen = (): Promise<void> => Promise.resolve();

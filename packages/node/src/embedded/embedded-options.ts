@@ -35,15 +35,16 @@ export interface EmbeddedOptions {
   /** Log, snapshots and catalog of your own, in the place of a folder. `stop` closes it, and so does a failed start. */
   readonly storage?: NodeStorage;
   /**
-   * Transports of your own, which serve their schemes in the place of the built-in ones. `stop` closes them, and so does
-   * a failed start. A peer that such a transport lets in has all rights, unless the transport reports its certificate.
+   * Transports of your own, which serve their schemes in the place of the built-in ones. `stop` closes them, and so
+   * does a failed start. A peer that such a transport lets in has all rights, unless the transport reports its
+   * certificate.
    */
   readonly transports?: readonly Transport[];
   /** The mount point of the disk that holds `folder`. The server does not start while nothing is mounted there. */
   readonly dataMount?: string;
   /**
-   * Needed for `wss:` and `quic:` addresses: the folder that `flotilla cert node` made, or the PEM texts themselves. Files
-   * can be renewed while the server runs, whereas texts need a restart.
+   * Needed for `wss:` and `quic:` addresses: the folder that `flotilla cert node` made, or the PEM texts themselves.
+   * Files can be renewed while the server runs, whereas texts need a restart.
    */
   readonly tls?: string | Credentials;
   /** In the place of `tls`, for files with other names: the path of the authority's certificate. */
@@ -58,7 +59,10 @@ export interface EmbeddedOptions {
   readonly allowPlain?: boolean;
   /** How long the start waits for its folder and its ports, which a predecessor may still hold (default 5,000 ms). */
   readonly startWaitMs?: number;
-  /** How long `stop` waits for running calls and effects (default 10,000 ms). Calls that outlast it may end as `unknown`. */
+  /**
+   * How long `stop` waits for running calls and effects (default 10,000 ms). Calls that outlast it may end as
+   * `unknown`.
+   */
   readonly stopGraceMs?: number;
   /**
    * First stops the server that this process already runs on the same folder, or with `storage` at the same address

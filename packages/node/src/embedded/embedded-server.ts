@@ -21,7 +21,10 @@ export interface ServeOptions
   readonly seeds?: string | readonly string[];
   /** Addresses that others dial (default: those of `listen`). */
   readonly advertise?: string | readonly string[];
-  /** Addresses for clients with a token, such as pages: `ws:` on loopback behind a proxy, or with `tls` also `wss:` and `wt:`. */
+  /**
+   * Addresses for clients with a token, such as pages: `ws:` on loopback behind a proxy, or with `tls` also `wss:` and
+   * `wt:`.
+   */
   readonly listenPages?: string | readonly string[];
   /** Origins of the pages that may connect (default none). `http://localhost:*` stands for any port. */
   readonly allowedOrigins?: string | readonly string[];
@@ -45,8 +48,8 @@ export interface ServeOptions
    */
   readonly visitorQuotaBytes?: number;
   /**
-   * How many clients may be connected to this server, over all its listeners (default 10,000, or fewer if `ulimit -n` is
-   * low). Further ones are refused with Overloaded, and try again. Other servers do not count.
+   * How many clients may be connected to this server, over all its listeners (default 10,000, or fewer if `ulimit -n`
+   * is low). Further ones are refused with Overloaded, and try again. Other servers do not count.
    */
   readonly clientConnectionsMax?: number;
   /**

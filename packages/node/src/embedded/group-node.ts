@@ -131,7 +131,9 @@ export class GroupNode extends RaftNode implements GroupServer {
     return this.runningParts().groups.set.get(ONLY_GROUP)?.refusal();
   }
 
-  /** Stops the replica, because its state machine has failed outside of `apply`. It is reopened as after any failure. */
+  /**
+   * Stops the replica, because its state machine has failed outside of `apply`. It is reopened as after any failure.
+   */
   fail(error: Error): void {
     this.runningParts().groups.set.get(ONLY_GROUP)?.fail(error, 'using its state');
   }
@@ -216,7 +218,9 @@ export class GroupNode extends RaftNode implements GroupServer {
     });
   }
 
-  /** Asks the connected voter with the longest log to lead (thesis 3.10). If that fails, the others hold an election. */
+  /**
+   * Asks the connected voter with the longest log to lead (thesis 3.10). If that fails, the others hold an election.
+   */
   async #handOver(): Promise<boolean> {
     const { groups } = this.runningParts();
     const matchOf = (id: number): number => groups.matchIndex(ONLY_GROUP, id) ?? 0;

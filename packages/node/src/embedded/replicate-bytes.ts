@@ -21,8 +21,8 @@ export interface ReplicateOptions
   /** The state to replicate, in its first state: what the folder holds is restored into it. */
   readonly machine: StateMachine;
   /**
-   * The SPIFFE ids of the members, or all below a path: `spiffe://example.org/db/*`. Every other certificate is refused.
-   * It needs `wss:`. A folder in `tls` is then read again every second.
+   * The SPIFFE ids of the members, or all below a path: `spiffe://example.org/db/*`. Every other certificate is
+   * refused. It needs `wss:`. A folder in `tls` is then read again every second.
    */
   readonly spiffeMembers?: string | readonly string[];
 }

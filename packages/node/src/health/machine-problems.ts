@@ -8,7 +8,10 @@ type OutboxFinding = Omit<Reported, 'state'> & { readonly state: Reported['state
 
 const WHY_PARKED = 'members kept dying during the attempts; see flotilla machine work --state parked';
 
-/** For each machine: a problem for overdue timers, for stuck, parked and failed effects and messages, and for members that differ. */
+/**
+ * For each machine: a problem for overdue timers, for stuck, parked and failed effects and messages, and for members
+ * that differ.
+ */
 export function machineProblems(reports: readonly NodeReport[], nameOf: NameOf): readonly Problem[] {
   const known = reports.map((report) => ({ node: report.id, ...(report['machines'] as MachinesReport | undefined) }));
   const overdue = known.flatMap(({ node, overdue: own = [] }) => own.map((each) => ({ ...each, node })));

@@ -7,7 +7,9 @@ export interface TrailingReplica {
   readonly node: number;
   /** Committed entries that it has not applied, as far as the reports tell. */
   readonly entries: number;
-  /** The size of the entries that it has not received. Null: it needs a snapshot. Undefined: the leader does not say. */
+  /**
+   * The size of the entries that it has not received. Null: it needs a snapshot. Undefined: the leader does not say.
+   */
   readonly bytes: number | null | undefined;
 }
 

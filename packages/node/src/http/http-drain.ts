@@ -84,8 +84,8 @@ export class HttpDrain {
   }
 
   /**
-   * The kernel resets the connections that wait to be accepted when a listener closes, and Node accepts one in each turn
-   * of its event loop. So the listeners close right after a short turn that brought none.
+   * The kernel resets the connections that wait to be accepted when a listener closes, and Node accepts one in each
+   * turn of its event loop. So the listeners close right after a short turn that brought none.
    */
   async #stopListening(): Promise<void> {
     const runtime = this.#runtime;

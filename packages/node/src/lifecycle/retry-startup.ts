@@ -60,7 +60,9 @@ export async function retryStartup<T>(attempt: () => Promise<T>, options: RetryO
 export interface TransientFailure {
   /** Identifies the failure, independently of its message. */
   readonly kind: string;
-  /** The `predecessor` holds the folder or a port, and may be about to end. The `computer` lacks a disk or a network. */
+  /**
+   * The `predecessor` holds the folder or a port, and may be about to end. The `computer` lacks a disk or a network.
+   */
   readonly waitsFor: 'predecessor' | 'computer';
 }
 

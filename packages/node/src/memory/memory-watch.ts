@@ -13,7 +13,10 @@ const POLL_MS_MIN = 20;
 const POLL_MS_MAX = 1_000;
 /** The limit moves in steps of this part of the memory, so that it does not follow each measurement. */
 const STEP_SHARE = 1 / 128;
-/** When garbage is collected: once `used` of the memory is in use, and `garbage` of it may be garbage. The first row that applies counts. */
+/**
+ * When garbage is collected: once `used` of the memory is in use, and `garbage` of it may be garbage. The first row
+ * that applies counts.
+ */
 const PRESSURES = [
   { used: 4 / 5, garbage: 1 / 32 },
   { used: 1 / 2, garbage: 1 / 16 },

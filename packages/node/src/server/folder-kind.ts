@@ -10,7 +10,11 @@ export async function requireStores(catalog: Catalog): Promise<void> {
   throw invalidConfig('folder', 'it belongs to a state machine over bytes, which only its own program can read');
 }
 
-/** Marks a new folder as one of a state machine over bytes. @throws {FlotillaError} InvalidConfig for any other folder */
+/**
+ * Marks a new folder as one of a state machine over bytes.
+ *
+ * @throws {FlotillaError} InvalidConfig for any other folder
+ */
 export async function claimForBytes(catalog: Catalog): Promise<void> {
   const values = await catalog.load();
   if (values.size === 0) await catalog.save(new Map([[BYTES_MARK, new Uint8Array(0)]]));

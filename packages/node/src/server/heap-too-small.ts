@@ -3,7 +3,9 @@ import type { HostMemory } from '@flotilla/runtime';
 
 const MIB = 1_048_576;
 
-/** The error of a server whose data has outgrown the heap of its process. It names a flag for a heap of `advisedMiB`. */
+/**
+ * The error of a server whose data has outgrown the heap of its process. It names a flag for a heap of `advisedMiB`.
+ */
 export function heapTooSmall(
   { heapLimitBytes, heapUsedBytes }: HostMemory,
   advisedMiB: number = Math.ceil((2 * heapLimitBytes) / MIB),

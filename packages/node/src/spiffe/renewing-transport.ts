@@ -14,7 +14,9 @@ export interface TlsSource {
   readonly read: () => Promise<TlsFiles>;
 }
 
-/** A client's transport that reads the files of its certificates before each dial. A server has a `CertificateReloader`. */
+/**
+ * A client's transport that reads the files of its certificates before each dial. A server has a `CertificateReloader`.
+ */
 export class RenewingTransport implements Transport {
   readonly schemes: readonly string[];
   readonly #inner: CertifiedTransport;

@@ -11,7 +11,9 @@ import { bundleOf, trustDomainOf } from './trust-bundle.js';
  * decides, and a certificate that none matches is refused. All entries must be in one trust domain.
  */
 export interface SpiffeOptions {
-  /** The servers of the cluster, which also administer. The id replaces the check of the host and the pin of the key. */
+  /**
+   * The servers of the cluster, which also administer. The id replaces the check of the host and the pin of the key.
+   */
   readonly spiffeMembers?: string | readonly string[] | undefined;
   /** Clients that read, write and administer. */
   readonly spiffeAdmins?: string | readonly string[] | undefined;

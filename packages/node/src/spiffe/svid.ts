@@ -14,7 +14,8 @@ export function namedSpiffeId(der: Uint8Array): string | undefined {
 }
 
 /**
- * Returns the id of a leaf certificate (DER) that keeps the rules of X509-SVID, 4.3 and 5.2. The caller checks its chain.
+ * Returns the id of a leaf certificate (DER) that keeps the rules of X509-SVID, 4.3 and 5.2. The caller checks its
+ * chain.
  *
  * @throws {FlotillaError} Unauthorized
  */

@@ -8,8 +8,8 @@ export function trustDomainOf(uri: string): string | undefined {
 }
 
 /**
- * Leaves out the authorities that name another trust domain. A bundle may hold those of federated domains, and TLS would
- * let them sign any id.
+ * Leaves out the authorities that name another trust domain. A bundle may hold those of federated domains, and TLS
+ * would let them sign any id.
  *
  * @throws {FlotillaError} InvalidConfig if none is left, or the last one is cut off
  */

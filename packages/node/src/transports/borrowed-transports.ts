@@ -24,7 +24,9 @@ export function borrowedTransports(transports: readonly Transport[]): Transport[
   }));
 }
 
-/** For a transport that has no `resolve`. It gets its address unchanged, unless DNS knows several hosts of that name. */
+/**
+ * For a transport that has no `resolve`. It gets its address unchanged, unless DNS knows several hosts of that name.
+ */
 async function severalIpsOf(address: string): Promise<readonly string[]> {
   const { scheme, host } = parseAddress(address);
   if (isLocalScheme(scheme)) return [];

@@ -30,8 +30,8 @@ const HOW_TO_PERMIT =
 const SLACK = 1.5;
 
 /**
- * QUIC's own window for a stream that this side opens. Those of the peer's streams start at 2 MB and grow to it. It must
- * not be what limits a far link: our credit does that.
+ * QUIC's own window for a stream that this side opens. Those of the peer's streams start at 2 MB and grow to it. It
+ * must not be what limits a far link: our credit does that.
  */
 const STREAM_WINDOW_BYTES = 8 * 1024 * 1024;
 

@@ -48,7 +48,9 @@ export function forwardPackets(
   Table: typeof FlowTable,
 ): void {
   const { front, back, descriptorsMax, namedAddresses, isLoopback } = options;
-  /** Fits the smallest MTU of IPv6, 1,280 bytes. The library's longer probes are lost here, so it settles on this size. */
+  /**
+   * Fits the smallest MTU of IPv6, 1,280 bytes. The library's longer probes are lost here, so it settles on this size.
+   */
   const PACKET_BYTES_MAX = isLoopback && !('Deno' in globalThis) ? Infinity : 1_232;
   /** The most packets that are held for one flow. The library sends lost ones again. */
   const HELD_PACKETS_MAX = 32;
@@ -157,7 +159,10 @@ export function forwardPackets(
     fronts.get(path.local)?.send(packet, path.port, path.hostname);
   }
 
-  /** A long header, except that of a Retry or a Version Negotiation, which belong to no connection (RFC 9000 section 17.2). */
+  /**
+   * A long header, except that of a Retry or a Version Negotiation, which belong to no connection (RFC 9000 section
+   * 17.2).
+   */
   function isOfHandshake(packet: Buffer): boolean {
     const [first = 0] = packet;
     return (first & 0x80) !== 0 && (first & 0x30) !== 0x30 && packet.subarray(1, 5).some((byte) => byte !== 0);

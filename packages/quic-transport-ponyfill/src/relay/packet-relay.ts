@@ -33,9 +33,9 @@ function isLoopback(address: string): boolean {
 type TaintedAliases = () => Promise<readonly string[]>;
 
 /**
- * Owns the public port of a listener, and forwards its packets to the library on loopback. On its own, the library sends
- * packets of 16 kB in IP fragments, answers from the wrong address on a wildcard socket, and can give a new client the
- * bytes of an earlier one (docs/internals/quic.md).
+ * Owns the public port of a listener, and forwards its packets to the library on loopback. On its own, the library
+ * sends packets of 16 kB in IP fragments, answers from the wrong address on a wildcard socket, and can give a new
+ * client the bytes of an earlier one (docs/internals/quic.md).
  */
 export class PacketRelay {
   readonly #forwarder: Worker | MessagePort;

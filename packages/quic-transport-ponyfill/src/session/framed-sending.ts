@@ -21,7 +21,8 @@ interface Waiter {
 
 /**
  * Sends a framed stream. There is one pending write on the native stream, and never more data than the reader's credit
- * allows. The end is written together with the FIN, because a bare FIN can be lost permanently (docs/internals/quic.md).
+ * allows. The end is written together with the FIN, because a bare FIN can be lost permanently
+ * (docs/internals/quic.md).
  */
 export class FramedSending implements SendingHalf {
   readonly #failed = Promise.withResolvers<QuicError>();

@@ -99,8 +99,8 @@ export class ReceiveWindow {
     if (this.#state !== 'open') return undefined;
     const { firstBytes, streamBytes } = this.#bounds;
     const part = this.#ownBytes + Math.floor((this.#shared.free() + this.#takenBytes) / 2);
-    // A stream that uses its whole window at least doubles it in each round trip, as in slow start (RFC 9002 section 7.3.1).
-    // One that carries little leaves the budget to the others.
+    // A stream that uses its whole window at least doubles it in each round trip, as in slow start (RFC 9002 section
+    // 7.3.1). One that carries little leaves the budget to the others.
     const earned = START_BYTES + 2 * this.#read;
     const window = Math.max(firstBytes, Math.min(streamBytes, part, earned));
     // Half a window at a time: rarely enough to be cheap, and often enough that a steady reader never blocks the

@@ -10,11 +10,14 @@ export interface InflightLimits {
  * The append messages in flight to one follower, limited by count and bytes. Each message is identified by the index of
  * its last entry; the indexes increase.
  *
- * The window is full at `bytes >= maxInflightBytes`. One message may exceed that limit, so that a large entry can be sent.
+ * The window is full at `bytes >= maxInflightBytes`. One message may exceed that limit, so that a large entry can be
+ * sent.
  */
 export class Inflights {
   #bytes: number = 0;
-  /** The index and then the size of each message. Undefined while there is none, so an idle follower takes no memory. */
+  /**
+   * The index and then the size of each message. Undefined while there is none, so an idle follower takes no memory.
+   */
   #queue: number[] | undefined = undefined;
   /** Position of the oldest message in the queue. */
   #start: number = 0;

@@ -67,7 +67,9 @@ function withoutVoter(input: DeparturePlanInput, rule: PlacementRule, target: Gr
   return { group, voters, learners: target.learners.filter((id) => id !== to) };
 }
 
-/** The node that takes the place of the leaving one; 0: none. If the replica fits nowhere, the memory that is lacking. */
+/**
+ * The node that takes the place of the leaving one; 0: none. If the replica fits nowhere, the memory that is lacking.
+ */
 export function substituteFor(input: DeparturePlanInput, rule: PlacementRule, group: number): number | Shortage {
   const { topology, remove, replacement, reachable, replicationFactor } = input;
   const voters = rule.votersOf(group);

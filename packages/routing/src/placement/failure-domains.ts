@@ -22,7 +22,9 @@ interface GroupVoters {
   readonly liveVoters?: readonly number[];
 }
 
-/** The well-known levels. Each lies within those of a lower rank. Zones and data centres nest either way in practice. */
+/**
+ * The well-known levels. Each lies within those of a lower rank. Zones and data centres nest either way in practice.
+ */
 const RANKS: ReadonlyMap<string, number> = new Map([
   ['cloud', 0],
   ['country', 1],

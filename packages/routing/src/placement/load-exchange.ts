@@ -36,7 +36,10 @@ export interface ExchangeOptions {
 
 const DEFAULT_LOAD_THRESHOLDS: LoadThresholds = { loadMin: 100, tolerance: 0.2 };
 
-/** How many exchanges are tried for one node. If each of them helps, the load is worth moving however light its pieces are. */
+/**
+ * How many exchanges are tried for one node. If each of them helps, the load is worth moving however light its pieces
+ * are.
+ */
 const EXCHANGES_TRIED = 16;
 /** An exchange must narrow a gap by this share of the mean. Less than that is noise. */
 const STEP_MIN = 0.001;
@@ -49,10 +52,10 @@ export function isHeavy(load: number, mean: number, { tolerance }: LoadThreshold
 }
 
 /**
- * Relieves the hottest node that can be helped, by moves and swaps that each best narrow its gap to a colder node. A node
- * that cannot be helped, as with one hot key, does not count for the mean. Piece counts that were within one of each other
- * stay so, unless `prefersLoad` is set. A group moves at most once. Empty if no node is hot, or nothing helps.
- * Deterministic.
+ * Relieves the hottest node that can be helped, by moves and swaps that each best narrow its gap to a colder node. A
+ * node that cannot be helped, as with one hot key, does not count for the mean. Piece counts that were within one of
+ * each other stay so, unless `prefersLoad` is set. A group moves at most once. Empty if no node is hot, or nothing
+ * helps. Deterministic.
  */
 export function planLoadExchange(
   pieces: readonly LoadPiece[],

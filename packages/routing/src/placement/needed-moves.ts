@@ -86,7 +86,9 @@ export class NeededMoves {
     return [...this.#input.table.groups.values(), ...this.#input.targets.values()].some(holds);
   }
 
-  /** The node that takes the place of a voter that leaves the cluster. 0: the group shrinks; undefined: it must wait. */
+  /**
+   * The node that takes the place of a voter that leaves the cluster. 0: the group shrinks; undefined: it must wait.
+   */
   #afterRemoval(group: number, remove: number): number | undefined {
     const input = this.#input;
     if (this.#mustWait(group, remove)) return undefined;

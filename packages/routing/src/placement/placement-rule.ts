@@ -18,7 +18,9 @@ export interface PlacementInput {
   readonly reachable: ReadonlySet<number>;
   /** Nodes that may vanish with their disks, and so get only the replicas that a group lacks (default: none). */
   readonly provisional?: ReadonlySet<number>;
-  /** Nodes in trouble. They get only replicas that a group lacks, and only if no other node is as good (default: none). */
+  /**
+   * Nodes in trouble. They get only replicas that a group lacks, and only if no other node is as good (default: none).
+   */
   readonly avoided?: ReadonlySet<number> | undefined;
   /** The replicas that do not run, by group and node (default: none). */
   readonly stopped?: ReadonlyMap<number, ReadonlyMap<number, ReplicaTrouble>> | undefined;

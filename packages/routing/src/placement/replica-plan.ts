@@ -23,9 +23,9 @@ const RELIEF_MIN = 0.1;
  *
  * First it cancels the moves whose new replica has failed. A repair beyond the limit cancels another kind of move.
  *
- * A group gets at most one new replica; plan again when the moves are done. A group without a quorum or a leader is left
- * out. Draining, non-voting, undialable and unreachable nodes get nothing. Planning is deterministic, and converges to an
- * empty plan.
+ * A group gets at most one new replica; plan again when the moves are done. A group without a quorum or a leader is
+ * left out. Draining, non-voting, undialable and unreachable nodes get nothing. Planning is deterministic, and
+ * converges to an empty plan.
  */
 export function planReplicaMoves(input: ReplicaPlanInput): PlannedMove[] {
   return new ReplicaPlan(input).moves('balance');

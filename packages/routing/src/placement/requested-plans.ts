@@ -49,7 +49,9 @@ export function planReplicaCount(input: PlacementInput, mustFit: boolean): Group
   return targetsAfter(targets, moves);
 }
 
-/** The target that gives group 0 its least number of voters again; none if it has them, or no further node is reachable. */
+/**
+ * The target that gives group 0 its least number of voters again; none if it has them, or no further node is reachable.
+ */
 export function planMetadataRefill(input: PlacementInput): GroupTarget[] {
   const group = METADATA_GROUP;
   const rule = new PlacementRule(input);

@@ -7,8 +7,8 @@ export interface KeyspaceRange {
 }
 
 /**
- * A split between keyspaces: those of the parent whose ids were in the range have gone to the child. So the routing grows
- * with the splits, and not with the keyspaces.
+ * A split between keyspaces: those of the parent whose ids were in the range have gone to the child. So the routing
+ * grows with the splits, and not with the keyspaces.
  */
 export interface KeyspaceMove extends KeyspaceRange {
   readonly parent: number;

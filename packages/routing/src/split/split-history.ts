@@ -22,7 +22,10 @@ export const SPLIT: Codec<Split> = {
   },
 };
 
-/** The splits that a replica has applied. It decides which vShards and keyspaces the replica refuses, whatever the routing says. */
+/**
+ * The splits that a replica has applied. It decides which vShards and keyspaces the replica refuses, whatever the
+ * routing says.
+ */
 export class SplitHistory {
   /** Oldest first. */
   readonly splits: readonly Split[];

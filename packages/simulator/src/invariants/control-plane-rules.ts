@@ -110,9 +110,9 @@ function versionsText({ index, topology, routing, level }: Versions): string {
 const BALANCE: ReadonlySet<MoveReason> = new Set(['spread', 'even', 'load']);
 
 /**
- * The rebalancer never moves a group that elects a leader: one without a known leader, all of whose voters are reachable.
- * The sweep that first finds an election also moves no other group for balance, and splits none. Checked at the
- * dispatcher, since an election may begin before the decision is committed.
+ * The rebalancer never moves a group that elects a leader: one without a known leader, all of whose voters are
+ * reachable. The sweep that first finds an election also moves no other group for balance, and splits none. Checked at
+ * the dispatcher, since an election may begin before the decision is committed.
  */
 export function noMoveDuringAnElection(
   node: () => ClusterNode | undefined,

@@ -6,7 +6,10 @@ export class InjectedFailure extends Error {
   override readonly name = 'InjectedFailure';
 }
 
-/** How a replica fails. `always`: whatever its state. `until-restored`: with its present state. `once`: only the next time. */
+/**
+ * How a replica fails. `always`: whatever its state. `until-restored`: with its present state. `once`: only the next
+ * time.
+ */
 export type Breakage = 'always' | 'until-restored' | 'once';
 
 /** Makes chosen state machines of an application throw. */

@@ -8,7 +8,8 @@ import { Prng } from '@flotilla/runtime/virtual';
  * - `removed-server`: the operator removes it, and then does nothing more.
  * - `broken-server`: every state machine on it throws.
  * - `flapping-server`: it loses its network for five seconds, again and again.
- * - `cramped-server`: it can store no snapshot of a data group, so it fails as a target, and as the source of a new one.
+ * - `cramped-server`: it can store no snapshot of a data group, so it fails as a target, and as the source of a new
+ *   one.
  * - `cramped-newcomer`: such a server joins.
  * - `tight-disks`: the fullest disk is at 85 % from now on, and the others are as large.
  * - `damaged-snapshots`: a bit flips in each of its stored snapshots of data groups.

@@ -56,9 +56,9 @@ const onlyBrokenReplicasStop = defineInvariant('groups-keep-running', ({ onRepli
 });
 
 /**
- * Runs a large cluster in which servers and replicas stay broken. Each group that keeps a majority must get all its voters
- * back in time, a slow server must lead nothing, and then nothing may move. At last the machines are mended without a
- * restart: then every group must run again, and have each acknowledged command once.
+ * Runs a large cluster in which servers and replicas stay broken. Each group that keeps a majority must get all its
+ * voters back in time, a slow server must lead nothing, and then nothing may move. At last the machines are mended
+ * without a restart: then every group must run again, and have each acknowledged command once.
  *
  * A repair does no harm: a key that is not served, with the faults or after them, must not be served either by a second
  * run without moves, splits and rebuilds.

@@ -5,7 +5,10 @@ import { groupOfVshard, type RoutingTable, vshardOfKey } from '@flotilla/routing
 
 /** With several keys, both halves of a split are likely to have one. */
 const KEYS_PER_GROUP = 4;
-/** A key is served if one of these calls succeeds. Together they outlast an election, and an outage of a server that flaps. */
+/**
+ * A key is served if one of these calls succeeds. Together they outlast an election, and an outage of a server that
+ * flaps.
+ */
 const ATTEMPTS = 4;
 const CALL_MS = 5_000;
 
@@ -26,7 +29,11 @@ export function keysToProbe(routing: RoutingTable): ProbedKey[] {
   return keys;
 }
 
-/** Writes a line to each key, through the nodes in turn. Resolves to the keys that take none. @param name Of this probe */
+/**
+ * Writes a line to each key, through the nodes in turn. Resolves to the keys that take none.
+ *
+ * @param name Of this probe
+ */
 export async function unservedKeys(
   nodes: readonly ClusterNode[],
   keys: readonly ProbedKey[],

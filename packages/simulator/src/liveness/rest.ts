@@ -58,8 +58,8 @@ function whyGroupUnsettled(replicas: readonly Replica[], present: ReadonlySet<nu
 }
 
 /**
- * Describes the pending requests on these computers, if any. At rest there are usually none, but watches and compactions
- * cause some.
+ * Describes the pending requests on these computers, if any. At rest there are usually none, but watches and
+ * compactions cause some.
  */
 export function whyRequestsPending(computers: readonly SimulatedNode[]): string | undefined {
   for (const { name, running } of computers) {

@@ -8,7 +8,10 @@ interface Failures {
   readonly outcome: Outcome;
 }
 
-/** Finds the commands and queries that never succeed: they are broken, or their arguments test nothing. It also counts lost messages. */
+/**
+ * Finds the commands and queries that never succeed: they are broken, or their arguments test nothing. It also counts
+ * lost messages.
+ */
 export class CallTally {
   /** How many messages went nowhere, by `machine.command`. */
   readonly undelivered: Map<string, number> = new Map();

@@ -167,7 +167,9 @@ export class TypedRehearsal {
     return run;
   }
 
-  /** The earlier version gets the calls that it has too. Each of its states must migrate, and the last one is used on. */
+  /**
+   * The earlier version gets the calls that it has too. Each of its states must migrate, and the last one is used on.
+   */
   async #upgradeFrom(watched: WatchedMachine, earlier: AnyMachine): Promise<void> {
     const tally = new CallTally();
     const application = new ApplicationModel(this.#test, tally);

@@ -161,7 +161,8 @@ function recordingContext(
  * The newest version of a user's typed machine, as the simulator's members run it. A command may give another result
  * each time, so each run is recorded, and its outcome names the record. The log then shows which runs count.
  *
- * The log has no outcomes of timers and messages. So their runs leave a receipt: a timer with the mark, which is never due.
+ * The log has no outcomes of timers and messages. So their runs leave a receipt: a timer with the mark, which is never
+ * due.
  */
 export class WatchedMachine implements Surroundings {
   readonly original: AnyMachine;

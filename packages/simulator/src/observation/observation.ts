@@ -3,8 +3,8 @@ import type { Message, TraceEvent } from '@flotilla/raft-core';
 import type { LogBatch, RecoveredGroup } from '@flotilla/storage';
 
 /**
- * One replica of one group, in one life of its computer. A life is one run of the process, from a start to the next stop
- * or crash.
+ * One replica of one group, in one life of its computer. A life is one run of the process, from a start to the next
+ * stop or crash.
  */
 export interface ReplicaId {
   /** Name of the computer, such as `n1`; it stays when the node on it is wiped and joins under a new id. */

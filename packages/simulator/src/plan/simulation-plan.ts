@@ -36,7 +36,10 @@ export interface WorkloadPlan {
   readonly tenants?: boolean;
   /** The quota of some nodes is full now and then (default false). */
   readonly fullQuota?: boolean;
-  /** Further clients write once and close, over connections that stall and deliver their bytes much later (default false). */
+  /**
+   * Further clients write once and close, over connections that stall and deliver their bytes much later (default
+   * false).
+   */
   readonly lateBytes?: boolean;
 }
 

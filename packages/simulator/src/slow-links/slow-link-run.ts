@@ -34,9 +34,9 @@ const WAIT: Wait = { withinMs: 600_000, otherwise: 'liveness' };
 const CALL = { timeoutMs: WAIT.withinMs };
 
 /**
- * Runs a cluster with default timeouts on slow links. A near and then a far client move large values, while a third makes
- * small writes, and the far one holds a lock. Every call must finish in proportionate time, without an election or a lost
- * lock. At the end, a server that was down must catch up in such time.
+ * Runs a cluster with default timeouts on slow links. A near and then a far client move large values, while a third
+ * makes small writes, and the far one holds a lock. Every call must finish in proportionate time, without an election
+ * or a lost lock. At the end, a server that was down must catch up in such time.
  */
 export class SlowLinkRun {
   readonly #plan: SlowLinkPlan;

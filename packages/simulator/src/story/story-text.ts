@@ -8,7 +8,9 @@ const GROUP_WIDTH = 6;
 /** Only this many final lines of a story are shown, plus all faults. */
 const LINES_MAX = 150;
 
-/** Formats a story as columns (virtual ms, computer, group, event), followed by the violation and the replay command. */
+/**
+ * Formats a story as columns (virtual ms, computer, group, event), followed by the violation and the replay command.
+ */
 export function storyText(result: SimulationResult): string {
   const { plan, violation, story } = result;
   const lines = [header(plan.nodes, result), row('ms', 'node', 'group', 'what')];

@@ -9,15 +9,18 @@ import type { SimulatedCluster } from '../world/simulated-cluster.js';
 const HOST = 'brief';
 /** From less than a round trip to an hour. Above about 100 s, a client registers its session (virtual ms). */
 const TIMEOUTS_MS = [5, 300, 10_000, 90_000, 130_000, 300_000, 3_600_000];
-/** From longer than a client waits for a silent connection, to longer than a group remembers an ended session (virtual ms). */
+/**
+ * From longer than a client waits for a silent connection, to longer than a group remembers an ended session (virtual
+ * ms).
+ */
 const STALL_MS = [8_000, 300_000] as const;
 const STALL_PROBABILITY = 0.25;
 const PAUSE_MS = 2_000;
 
 /**
  * Clients that connect, write once and close, one after the other. Their connections often stall, as behind a proxy
- * that hangs. The client retries on another, and the stalled bytes arrive long after its session has ended. The invariant
- * `exactly-once` notices if they are applied again.
+ * that hangs. The client retries on another, and the stalled bytes arrive long after its session has ended. The
+ * invariant `exactly-once` notices if they are applied again.
  */
 export class KvBriefClients {
   readonly #cluster: SimulatedCluster;
@@ -30,7 +33,10 @@ export class KvBriefClients {
     this.#signal = signal;
   }
 
-  /** Resolves after the signal has aborted. Bytes that are still stalled then are lost, so that the cluster comes to rest. */
+  /**
+   * Resolves after the signal has aborted. Bytes that are still stalled then are lost, so that the cluster comes to
+   * rest.
+   */
   async run(): Promise<void> {
     const { director, network } = this.#cluster;
     while (!this.#signal.aborted) {

@@ -5,8 +5,8 @@ import { type Split, vshardOfKey } from '@flotilla/routing';
 import { linesOf, pinLines } from './disk-ledger.js';
 
 /**
- * A ledger in memory, which can be split. A line that ends with `key <number>` goes with that key. It leaves an empty line
- * behind, so that all lines keep their numbers.
+ * A ledger in memory, which can be split. A line that ends with `key <number>` goes with that key. It leaves an empty
+ * line behind, so that all lines keep their numbers.
  */
 export class MemoryLedger implements StateMachine {
   lines: string[] = [];

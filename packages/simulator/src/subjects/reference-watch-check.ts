@@ -13,7 +13,9 @@ export class ReferenceWatchCheck implements WatchCheck {
   /** All changes up to this revision were delivered. By key, since keys change groups. */
   #delivered = new Map<string, number>();
   #deliveredAtCursor: ReadonlyMap<string, number> = new Map();
-  /** The last change of each key when the watch started. It may deliver earlier changes, and must deliver later ones. */
+  /**
+   * The last change of each key when the watch started. It may deliver earlier changes, and must deliver later ones.
+   */
   readonly #lastAtStart = new Map<string, number>();
   #isFromFirstRevision = false;
 

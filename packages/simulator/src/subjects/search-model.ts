@@ -12,7 +12,9 @@ interface Write {
   answeredAt: number;
 }
 
-/** Knows which states each order can have had during a search. An order has one writer, which waits for each outcome. */
+/**
+ * Knows which states each order can have had during a search. An order has one writer, which waits for each outcome.
+ */
 export class SearchModel {
   readonly #writes = new Map<string, Write[]>();
   #clock = 0;

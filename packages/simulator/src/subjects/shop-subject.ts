@@ -22,8 +22,8 @@ const PATIENT = { timeoutMs: 60_000 };
 const ENDS: readonly Order['status'][] = ['sold out', 'shipped', 'refunded'];
 
 /**
- * An order saga, with a rolling deploy from euros to cents and with effects that fail or crash their process. In the end,
- * each customer must have paid the price of a shipped order or nothing, and the stock must lack what was shipped.
+ * An order saga, with a rolling deploy from euros to cents and with effects that fail or crash their process. In the
+ * end, each customer must have paid the price of a shipped order or nothing, and the stock must lack what was shipped.
  */
 export function shopSubject(): Subject {
   // A run creates its workload before it starts a process.

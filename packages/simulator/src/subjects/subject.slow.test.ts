@@ -3,7 +3,9 @@ import { simulate } from '../simulate.js';
 import { bytesNumber, Counter, type CounterInput } from '../../test/counter.js';
 import { stateMachineSubject } from './state-machine-subject.js';
 
-/** Every order of operations leads to another state, and all orders fail late. The checker would have to try them all. */
+/**
+ * Every order of operations leads to another state, and all orders fail late. The checker would have to try them all.
+ */
 const TOO_HARD = stateMachineSubject<Counter, number, CounterInput, number>({
   create: () => new Counter(),
   model: { init: 0, step: (state, _input, sum = 0) => (sum > 200 ? undefined : (state * 31 + sum) % 1_000_000_007) },

@@ -1,6 +1,6 @@
 /**
- * A node notices a jump of its clock when a timer is late. A jump that ends before the next timer is due, or just after,
- * cannot be told from time that has passed (ms).
+ * A node notices a jump of its clock when a timer is late. A jump that ends before the next timer is due, or just
+ * after, cannot be told from time that has passed (ms).
  */
 const UNNOTICED_JUMP_MS = 250;
 

@@ -169,9 +169,9 @@ export class SimulatedCluster extends InProcessCluster<SimulatedNode> {
   }
 
   /**
-   * Starts a process on a computer that is down and whose disk is missing, as when a mount failed: it writes to an empty
-   * one. It is another node at the same address, and is observed as a computer of its own, since nothing that it does
-   * concerns the missing disk.
+   * Starts a process on a computer that is down and whose disk is missing, as when a mount failed: it writes to an
+   * empty one. It is another node at the same address, and is observed as a computer of its own, since nothing that it
+   * does concerns the missing disk.
    *
    * @param config Extra configuration for this process
    * @throws {Error} while a process runs on the computer
@@ -216,8 +216,8 @@ export class SimulatedCluster extends InProcessCluster<SimulatedNode> {
   }
 
   /**
-   * A sole seed is its own majority. Once its cluster grows, it is configured as docs/reference/servers.md says. So is a
-   * computer that was removed, since all seeds may have been.
+   * A sole seed is its own majority. Once its cluster grows, it is configured as docs/reference/servers.md says. So is
+   * a computer that was removed, since all seeds may have been.
    */
   #seedsOf(name: string): Pick<ClusterNodeConfig, 'seeds' | 'existingCluster'> {
     const computers = this.names.filter((computer) => /^n\d+$/.test(computer));

@@ -101,7 +101,11 @@ function writeOf(sql: string, parameters: Uint8Array): Write {
   return { sql, named, values, allowBareNamedParameters, allowUnknownNamedParameters };
 }
 
-/** Runs the writes of a command again. @param differs Hears of each that has another result here, and of the recorded digest */
+/**
+ * Runs the writes of a command again.
+ *
+ * @param differs Hears of each that has another result here, and of the recorded digest
+ */
 export function repeatCommand(
   database: OpenDatabase,
   command: RecordedCommand,

@@ -18,8 +18,8 @@ export function checkSynchronous<Result>(result: Result, what: string): Result {
 }
 
 /**
- * The same for a nested transaction, whose result nobody awaits. It may be a query that runs later, or the promise of an
- * `async` function that has already returned.
+ * The same for a nested transaction, whose result nobody awaits. It may be a query that runs later, or the promise of
+ * an `async` function that has already returned.
  *
  * @throws {FlotillaError} InvalidArgument
  */

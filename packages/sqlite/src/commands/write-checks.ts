@@ -49,7 +49,9 @@ export function checkHistory({ sql, kind, tokens }: Compiled, { tables }: Checke
     throw ownNameRefused(sql, HISTORY_TABLE);
 }
 
-/** Whether the token at that place is in the query of a new view or table, or is the name of an ANALYZE or a REINDEX. */
+/**
+ * Whether the token at that place is in the query of a new view or table, or is the name of an ANALYZE or a REINDEX.
+ */
 function onlyReads(tokens: readonly string[], at: number): boolean {
   if (tokens[0] === 'analyze' || tokens[0] === 'reindex') return true;
   const hasQuery = tokens.slice(1, 3).includes('view') || splitAtTable(tokens)?.rest[0] === 'as';

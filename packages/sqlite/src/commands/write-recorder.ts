@@ -19,7 +19,9 @@ interface Setting {
   readonly others: OtherRuntimes;
 }
 
-/** Runs the writes of one command or migration in its trial. It refuses what cannot be replicated, and records the rest. */
+/**
+ * Runs the writes of one command or migration in its trial. It refuses what cannot be replicated, and records the rest.
+ */
 export class WriteRecorder {
   /** An error that left a write unrecorded. The command fails with it, even if it has caught it. */
   refusal: Error | undefined;

@@ -7,8 +7,8 @@ export interface Counts {
 }
 
 /**
- * Keeps those two functions the same for a write and for its replay. A trial does more between two writes than a replica:
- * it reads, and asks for EXPLAIN, which sets `changes()` to 0.
+ * Keeps those two functions the same for a write and for its replay. A trial does more between two writes than a
+ * replica: it reads, and asks for EXPLAIN, which sets `changes()` to 0.
  */
 export class Counters {
   readonly #connection: SqlConnection;

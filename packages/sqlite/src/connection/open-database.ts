@@ -36,7 +36,10 @@ export function openDatabase(path: string): OpenDatabase {
   }
 }
 
-/** Undefined if this runtime does not open the URI. Deno does so only with wide permissions, and must not prompt for them. */
+/**
+ * Undefined if this runtime does not open the URI. Deno does so only with wide permissions, and must not prompt for
+ * them.
+ */
 function sharedLocationOf(path: string): string | undefined {
   const uri = `${pathToFileURL(path).href}?cache=shared`;
   const isGranted = (name: 'read' | 'write'): boolean =>

@@ -80,8 +80,8 @@ export class RowDigest {
   }
 
   /**
-   * Gives each table its triggers, and takes them from those that have become part of a virtual table. Each CREATE TRIGGER
-   * would search all the others, so their rows are written into the schema, which is then read again.
+   * Gives each table its triggers, and takes them from those that have become part of a virtual table. Each CREATE
+   * TRIGGER would search all the others, so their rows are written into the schema, which is then read again.
    */
   watchAll(): void {
     const connection = this.#connection;

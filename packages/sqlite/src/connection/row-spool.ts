@@ -12,8 +12,8 @@ const SPOOL_ROWS = 512;
 /**
  * Hands rows from triggers to JavaScript, in memory that does not grow with their number.
  *
- * Node keeps the arguments of all calls of a function until the statement ends. So only the first rows of a statement are
- * arguments. The others go to a temporary table, a spool, which nested statements read and empty.
+ * Node keeps the arguments of all calls of a function until the statement ends. So only the first rows of a statement
+ * are arguments. The others go to a temporary table, a spool, which nested statements read and empty.
  */
 export class RowSpool {
   readonly #connection: SqlConnection;
@@ -21,7 +21,10 @@ export class RowSpool {
   readonly #take: (values: readonly SqlValue[]) => void;
   /** Undefined between two writes: a read may call the functions too, and must not change anything. */
   #directBytes: number | undefined;
-  /** How often the running write has begun to spool or has emptied a spool, and from which time on it hands over each row. */
+  /**
+   * How often the running write has begun to spool or has emptied a spool, and from which time on it hands over each
+   * row.
+   */
   #steps = 0;
   #lastStep = Infinity;
 
@@ -54,8 +57,8 @@ export class RowSpool {
   /**
    * Runs a write. When it has ended, also with an error, all rows that it has changed are handed over.
    *
-   * An error that undoes the write takes the last rows out of the spools too. But they are part of its digest, so the write
-   * runs once more, and hands those over one by one.
+   * An error that undoes the write takes the last rows out of the spools too. But they are part of its digest, so the
+   * write runs once more, and hands those over one by one.
    *
    * @param begin Called before each run
    */

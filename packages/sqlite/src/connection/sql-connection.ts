@@ -35,8 +35,8 @@ export interface Compiled {
 const CACHED_CHARACTERS_MAX = 1_000_000;
 const STATEMENT_CHARACTERS = 2_000;
 /**
- * The primary result codes that follow from a statement and the data alone: ERROR, TOOBIG, CONSTRAINT, MISMATCH and RANGE
- * (sqlite.org/rescode.html). Any other depends on this computer.
+ * The primary result codes that follow from a statement and the data alone: ERROR, TOOBIG, CONSTRAINT, MISMATCH and
+ * RANGE (sqlite.org/rescode.html). Any other depends on this computer.
  */
 const STATEMENT_ERRORS: ReadonlySet<number> = new Set([1, 18, 19, 20, 25]);
 /** Raft's log makes commands durable, so a commit needs no sync of its own. The cache has 16 MiB. */

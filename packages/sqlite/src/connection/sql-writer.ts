@@ -127,7 +127,8 @@ export class SqlWriter {
     const runOne = (): Counts & { rows: unknown[] } => this.#run(compiled, write, surroundings, format);
     const run =
       compiled.kind === 'schema' ? (): ReturnType<typeof runOne> => this.#changeSchema(compiled, runOne) : runOne;
-    // A full-text index may write its pending rows when the statement begins, unless a read of the trial has made it do so.
+    // A full-text index may write its pending rows when the statement begins, unless a read of the trial has made it do
+    // so.
     if (compiled.tokens.includes('changes') && connection.ofSchema(hasVirtualTables)) {
       this.counters.remember();
       this.#flushVirtualTables();

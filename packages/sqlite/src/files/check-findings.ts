@@ -35,8 +35,8 @@ export function damageAmong(check: QuickCheck): string | undefined {
 }
 
 /**
- * The first finding of a full-text index that does not match its own content. That is no proof of damage: it also arises
- * when another SQLite gives a stored float other digits, and so other words.
+ * The first finding of a full-text index that does not match its own content. That is no proof of damage: it also
+ * arises when another SQLite gives a stored float other digits, and so other words.
  */
 export function mismatchAmong(check: QuickCheck): string | undefined {
   return check.findings.find((finding) => MISMATCH.test(finding) && isOfOwnContent(finding, check));

@@ -72,7 +72,10 @@ export class DatabaseFile {
     await this.#pruneKept();
   }
 
-  /** Streams the last commit, once it is checked. Later commands only write to the WAL, so the file stays as it is until the next `sync`. */
+  /**
+   * Streams the last commit, once it is checked. Later commands only write to the WAL, so the file stays as it is until
+   * the next `sync`.
+   */
   async *read(): AsyncGenerator<Uint8Array, void, undefined> {
     while (!(await this.#worker.merge(this.path))) {
       // An empty chunk lets the caller end the wait.

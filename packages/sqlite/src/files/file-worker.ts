@@ -17,10 +17,11 @@ export interface Findings {
 
 /**
  * It is text, so that it survives bundlers. A copy reads within one transaction, and so shows one commit. A check needs
- * no true values of generated columns, so the functions that this connection lacks return NULL. If one of them cannot be
- * computed, or a collation is missing, it checks the tables one by one. Node 22 would collect a statement while its rows
- * are read, unless it is used afterwards. Unless all is well, it opens each virtual table, and lists the words of each
- * index of FTS5, which reads none of its content. FTS4 has such a list too, but that fails for healthy tables in SQLite 3.53.
+ * no true values of generated columns, so the functions that this connection lacks return NULL. If one of them cannot
+ * be computed, or a collation is missing, it checks the tables one by one. Node 22 would collect a statement while its
+ * rows are read, unless it is used afterwards. Unless all is well, it opens each virtual table, and lists the words of
+ * each index of FTS5, which reads none of its content. FTS4 has such a list too, but that fails for healthy tables in
+ * SQLite 3.53.
  */
 const SOURCE = `
 const { parentPort } = process.getBuiltinModule('node:worker_threads');

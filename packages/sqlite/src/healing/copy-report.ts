@@ -34,7 +34,10 @@ const DIFFERENCE = struct<Difference>({
   kind: oneOf('kind of difference', ['plain', 'runtime', 'unsure']),
 });
 
-/** Asks for a report. It goes past the log, which stands still if a majority has stopped. The question has the version at which the asking member differs. */
+/**
+ * Asks for a report. It goes past the log, which stands still if a majority has stopped. The question has the version
+ * at which the asking member differs.
+ */
 export const COPY_REPORT: RequestKind<number | undefined, CopyReport> = {
   id: RequestId.SqliteCopy,
   name: 'report of a SQLite copy',

@@ -18,8 +18,8 @@ export interface OwnDifference extends Difference {
 }
 
 /**
- * Stops a replica on which an entry has another result than on the member that computed it. The replica passes that entry
- * only after `agree`, or if an operator has chosen its copy. `SqliteHealing` finds out which is due.
+ * Stops a replica on which an entry has another result than on the member that computed it. The replica passes that
+ * entry only after `agree`, or if an operator has chosen its copy. `SqliteHealing` finds out which is due.
  */
 export class Differences implements DifferenceRules {
   current: OwnDifference | undefined;

@@ -35,8 +35,8 @@ interface Handling {
 }
 
 /**
- * Decides how a replica heals that differs from others or is damaged. The members ask each other about their copies, and
- * each comes to the same `verdictAt`.
+ * Decides how a replica heals that differs from others or is damaged. The members ask each other about their copies,
+ * and each comes to the same `verdictAt`.
  */
 export class SqliteHealing implements HealingGuide {
   readonly #machine: SqliteMachine;

@@ -51,8 +51,8 @@ export class Standing {
   }
 
   /**
-   * Call it at a start, when the replica has caught up. Others may have gone on with another result while this member was
-   * away, and have written nothing since.
+   * Call it at a start, when the replica has caught up. Others may have gone on with another result while this member
+   * was away, and have written nothing since.
    */
   async checkHistory(): Promise<void> {
     const survey = await this.#surveys.ask();
@@ -65,8 +65,8 @@ export class Standing {
   }
 
   /**
-   * Stops a replica whose file has failed a check, so that it is rebuilt. It waits until the others are a majority without
-   * it, and until one of them has a better copy: they may all have got the flaw from one file.
+   * Stops a replica whose file has failed a check, so that it is rebuilt. It waits until the others are a majority
+   * without it, and until one of them has a better copy: they may all have got the flaw from one file.
    */
   async stopWhenSpared(damage: FlotillaError): Promise<void> {
     const node = this.#node;

@@ -29,7 +29,8 @@ export function deviationAt(version: number, copy: CopyReport): number | undefin
  *
  * 1. the copy that an operator has chosen;
  * 2. the one that a majority has, unless all of them are unsure of it, or more members have another;
- * 3. one that was found to count before, or that has a deviation while all others have none, since only a verdict gives one;
+ * 3. one that was found to count before, or that has a deviation while all others have none, since only a verdict gives
+ *    one;
  * 4. the only one that is left, if the other voters have lost their files;
  * 5. the author's, if only replicas with another SQLite differ from it, and no voter with its SQLite has yet to tell.
  */
@@ -80,9 +81,9 @@ function isSure(alike: readonly Vote[]): boolean {
 }
 
 /**
- * The members of release 0.7 from which a replica may be rebuilt without a verdict. They give no report, but one that sends a
- * snapshot has passed the entry. If it is not the author, two copies agree, which overrule one. The author alone counts
- * as in the last rule above.
+ * The members of release 0.7 from which a replica may be rebuilt without a verdict. They give no report, but one that
+ * sends a snapshot has passed the entry. If it is not the author, two copies agree, which overrule one. The author
+ * alone counts as in the last rule above.
  *
  * @param earlier Those that are connected
  */

@@ -40,7 +40,9 @@ export const LEGACY_ENTRY: Codec<LegacyEntry> = versioned(
   struct({ origin: utf8(), base: varint, member: varint, commands: list(list(LEGACY_WRITE)) }),
 );
 
-/** That a write has failed, or else the count of changed rows and the last rowid. A change of the schema has neither. */
+/**
+ * That a write has failed, or else the count of changed rows and the last rowid. A change of the schema has neither.
+ */
 export function legacyOutcome({ error, changes, lastInsertRowid }: Written, changesSchema: boolean): string {
   if (error !== undefined) return 'failed';
   return changesSchema ? '' : `${changes} ${lastInsertRowid}`;

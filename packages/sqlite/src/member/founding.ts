@@ -27,7 +27,8 @@ export class FounderOrigins {
 }
 
 /**
- * Finds the first change of a group, the one that ends the format of release 0.6, and the one that notes a member's SQLite.
+ * Finds the first change of a group, the one that ends the format of release 0.6, and the one that notes a member's
+ * SQLite.
  *
  * The first change fixes the origin, and stops each founder that has another. So a member makes it only when a majority
  * has shown the same origin as its own.

@@ -4,7 +4,9 @@ import type { SqlFunctions, SqliteOptions, SqliteSeedOptions } from '../sqlite-a
 type Listed = SqliteOptions<SqlFunctions, SqlFunctions>;
 type Seeded = SqliteSeedOptions<SqlFunctions, SqlFunctions>;
 
-/** Turns `listen` and `seeds` into `id` and `members`. The seeds are numbered in sorted order, so all agree on the ids. */
+/**
+ * Turns `listen` and `seeds` into `id` and `members`. The seeds are numbered in sorted order, so all agree on the ids.
+ */
 export function withMemberList(options: Listed | Seeded): Listed {
   if (!('listen' in options || 'seeds' in options)) return options;
   const { listen, seeds = listen, ...rest } = options as Seeded;

@@ -29,7 +29,10 @@ export class MemberTurns {
     this.#wake?.();
   }
 
-  /** Resolves when no other member is ahead of this one, or soon after the turn is no longer wanted. It takes one caller at a time. */
+  /**
+   * Resolves when no other member is ahead of this one, or soon after the turn is no longer wanted. It takes one caller
+   * at a time.
+   */
   async whenNext(member: number, isWanted: () => boolean): Promise<void> {
     for (let first = this.#first; first !== undefined && first !== member; first = this.#first) {
       const leftMs = this.#turnBegunAt + (this.#waiting.get(first) ?? 0) - this.#runtime.now();

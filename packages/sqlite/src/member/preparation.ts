@@ -34,7 +34,10 @@ export interface MemberParts {
   readonly healing: Pick<SqliteHealing, 'checkHistory'>;
 }
 
-/** What a member does before its first call: it founds the group or upgrades it, if that is due, notes its SQLite, and runs its migrations. */
+/**
+ * What a member does before its first call: it founds the group or upgrades it, if that is due, notes its SQLite, and
+ * runs its migrations.
+ */
 export class Preparation {
   /** Rejects if a migration has failed, or the member has ended. */
   readonly done: Promise<void>;

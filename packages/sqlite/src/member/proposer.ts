@@ -75,8 +75,8 @@ export class Proposer {
   }
 
   /**
-   * Runs a trial, and proposes its change. One without writes is proposed too: only the log can tell whether it has read
-   * the newest state.
+   * Runs a trial, and proposes its change. One without writes is proposed too: only the log can tell whether it has
+   * read the newest state.
    *
    * @param timeoutOf Gets the result of the trial, and returns how long to wait for the log, in ms
    */

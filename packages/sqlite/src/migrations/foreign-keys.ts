@@ -3,7 +3,9 @@ import type { SqlConnection } from '../connection/sql-connection.js';
 import { refused } from '../sql/refusals.js';
 import { quoted } from '../sql/tokens.js';
 
-/** Counts the rows that refer to no row, by a description of their foreign key. A key that cannot work counts as one. */
+/**
+ * Counts the rows that refer to no row, by a description of their foreign key. A key that cannot work counts as one.
+ */
 export function brokenReferences(connection: SqlConnection): ReadonlyMap<string, number> {
   const broken = new Map<string, number>();
   const children = connection.own<{ name: string }>(

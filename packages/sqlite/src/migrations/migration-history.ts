@@ -60,8 +60,8 @@ function countRows(connection: SqlConnection): number {
 }
 
 /**
- * How many of the first migrations these texts cover. Release 0.7 also ran the files that undo a migration, so a history
- * has those up to some point.
+ * How many of the first migrations these texts cover. Release 0.7 also ran the files that undo a migration, so a
+ * history has those up to some point.
  *
  * @throws {FlotillaError} InvalidConfig if one has run with another text
  */

@@ -16,7 +16,10 @@ const SETTINGS: ReadonlySet<string> = new Set([
   'recursive_triggers',
   'writable_schema',
 ]);
-/** Those that would change the results of statements, and are not supported. All others only tune a file or a connection. */
+/**
+ * Those that would change the results of statements, and are not supported. All others only tune a file or a
+ * connection.
+ */
 const REFUSED_SETTINGS: ReadonlySet<string> = new Set([
   'case_sensitive_like',
   'query_only',
@@ -37,7 +40,9 @@ export interface StepRunner {
   read(sql: string): void;
 }
 
-/** SQLite cannot switch foreign keys within a transaction. So a migration that switches them off does so for all of it. */
+/**
+ * SQLite cannot switch foreign keys within a transaction. So a migration that switches them off does so for all of it.
+ */
 export function switchesKeysOff(script: string): boolean {
   if (!/foreign_keys/i.test(script)) return false;
   for (const { tokens } of stepsOf(script)) {

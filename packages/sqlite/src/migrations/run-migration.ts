@@ -65,7 +65,8 @@ export function tryMigration(
 /**
  * Runs a migration again on a replica. Call it outside of any transaction.
  *
- * @param asCommand Must call its argument as a command, within a transaction. That returns the digest, and the first error
+ * @param asCommand Must call its argument as a command, within a transaction. That returns the digest, and the first
+ * error
  */
 export function repeatMigration(
   database: OpenDatabase,

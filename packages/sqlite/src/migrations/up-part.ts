@@ -12,7 +12,9 @@ const UNDO_WORD = /\b(?:down(?:grade|s)?|undo|roll ?back|revert|reverse)\b/;
 /** A comment that begins like this is a marker, however long its explanation is. */
 const UNDO_LABEL =
   /^\W*(?:(?:down|undo|roll ?back|revert|reverse)(?: (?:migration|script|section|instructions?|steps?|statements|commands|sql)\b|\s*[:(-])|to (?:undo|roll ?back|revert|reverse)(?: this\b|\s*[,:]))/;
-/** A comment with more words is not a marker. One before the first statement may well be the title of a step forward. */
+/**
+ * A comment with more words is not a marker. One before the first statement may well be the title of a step forward.
+ */
 const MARKER_WORDS_MAX = { first: 1, later: 6 };
 const REMOVING: ReadonlySet<string | undefined> = new Set(['drop', 'delete', 'update', 'replace', 'with']);
 

@@ -4,7 +4,10 @@ import { digestOf } from '../connection/row-digest.js';
 import { type Change, type Entry, isEmpty, NO_VERSION } from './entry.js';
 import { type Mismatch, repeatChange } from './repeat-change.js';
 
-/** The only row of `flotilla_state`. It gets these last two columns with the upgrade, and later that of `registeredRuntimes`. */
+/**
+ * The only row of `flotilla_state`. It gets these last two columns with the upgrade, and later that of
+ * `registeredRuntimes`.
+ */
 interface StateRow {
   readonly origin: string;
   /** The version at the last checkpoint, and the record of that. */
@@ -81,7 +84,11 @@ export class Replica implements Position {
     return this.database.connection.native.isTransaction;
   }
 
-  /** Returns false if the entry was computed from another state. @throws {FlotillaError} InvalidConfig, StorageCorrupt */
+  /**
+   * Returns false if the entry was computed from another state.
+   *
+   * @throws {FlotillaError} InvalidConfig, StorageCorrupt
+   */
   apply(entry: Entry, rules: DifferenceRules): boolean {
     // An entry comes after all those that it was computed from.
     if (entry.base > this.version && entry.base !== NO_VERSION)

@@ -94,8 +94,8 @@ export class SqliteMachine implements StateMachine {
       return encode(RESULT, { isApplied, version: replica.version });
     });
     replica.unlockSchema();
-    // A short command can change many pages. Within a transaction, SQLite writes them to the WAL only when they fill its
-    // cache, and each trial that is rolled back brings them back into memory. Only a commit frees that.
+    // A short command can change many pages. Within a transaction, SQLite writes them to the WAL only when they fill
+    // its cache, and each trial that is rolled back brings them back into memory. Only a commit frees that.
     if (this.#walStamp !== file.walStamp()) onCheckpointDue();
     return results;
   }

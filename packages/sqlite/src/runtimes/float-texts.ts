@@ -1,5 +1,5 @@
-// SQLite 3.50 writes a float with 15 digits, and 3.53 with up to 17. While members differ in that, an entry has the texts
-// with floats that its writes have stored, and a replica stores those in place of its own.
+// SQLite 3.50 writes a float with 15 digits, and 3.53 with up to 17. While members differ in that, an entry has the
+// texts with floats that its writes have stored, and a replica stores those in place of its own.
 import type { OpenDatabase } from '../connection/open-database.js';
 import type { RowListener } from '../connection/row-digest.js';
 import { quoted } from '../sql/tokens.js';
@@ -49,8 +49,8 @@ interface Correction {
 }
 
 /**
- * Gives one write of a replica the texts of its trial. It takes only those that differ from its own in the last digits of
- * floats, so it cannot hide that a file is damaged. The digest then shows whether all else is equal.
+ * Gives one write of a replica the texts of its trial. It takes only those that differ from its own in the last digits
+ * of floats, so it cannot hide that a file is damaged. The digest then shows whether all else is equal.
  */
 export class FloatTextCorrections {
   readonly #texts: ReadonlyMap<number, string>;

@@ -49,7 +49,9 @@ export class MemberRuntimes {
     return typeof answer === 'object' ? answer : undefined;
   }
 
-  /** This member, and those that are connected and have its SQLite. Release 0.7 does not tell, and is taken to have it. */
+  /**
+   * This member, and those that are connected and have its SQLite. Release 0.7 does not tell, and is taken to have it.
+   */
   alike(): number[] {
     const { current } = othersOf(this.#node);
     const isAlike = (id: number): boolean => !current.includes(id) || this.ofConnected(id)?.name === thisRuntime().name;

@@ -25,7 +25,9 @@ interface Objection {
   readonly isUnknownSql: boolean;
 }
 
-/** Asks a member to run an entry and undo it. It does not object to an entry that comes too late, and will not apply. */
+/**
+ * Asks a member to run an entry and undo it. It does not object to an entry that comes too late, and will not apply.
+ */
 export const REHEARSAL: RequestKind<
   Uint8Array,
   { readonly isLate: boolean; readonly objection: Objection | undefined }
@@ -54,7 +56,10 @@ interface Peer {
 
 type Answer = Peer & { readonly objection: Objection | undefined };
 
-/** A member that the majority does not need gets this long to answer, and one that it needs that long, beside its work (ms). */
+/**
+ * A member that the majority does not need gets this long to answer, and one that it needs that long, beside its work
+ * (ms).
+ */
 const WAIT_MS = { spare: 1_000, needed: 10_000 };
 /** It may have to apply the last entry first, and may be slower than this one. */
 const WAIT_PER_TRIAL = 3;
@@ -62,8 +67,8 @@ const WAIT_PER_TRIAL = 3;
 const UNKNOWN_SQL: ReadonlySet<number | undefined> = new Set([1, 25, undefined]);
 
 /**
- * Lets the members with another SQLite try an entry before it is proposed. It is refused if one of them cannot run it, or
- * if those that get its results are not a majority. So a difference of versions stops a minority at most.
+ * Lets the members with another SQLite try an entry before it is proposed. It is refused if one of them cannot run it,
+ * or if those that get its results are not a majority. So a difference of versions stops a minority at most.
  */
 export class Rehearsals {
   readonly #node: GroupNode;

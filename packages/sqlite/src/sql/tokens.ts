@@ -25,7 +25,9 @@ export function firstToken(sql: string): string | undefined {
   return undefined;
 }
 
-/** Splits a script at its semicolons. A trigger has some inside, and ends with "; END" (sqlite.org/c3ref/complete.html). */
+/**
+ * Splits a script at its semicolons. A trigger has some inside, and ends with "; END" (sqlite.org/c3ref/complete.html).
+ */
 export function* statementsOf(script: string): Generator<string, void, undefined> {
   let tokens: string[] = [];
   let start = 0;

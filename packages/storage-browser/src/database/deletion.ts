@@ -16,8 +16,9 @@ export async function deleteDatabase(name: string): Promise<void> {
 }
 
 /**
- * Deletes the database of a node that was told to stop, or else all its data. A page that was frozen during a transaction
- * stays connected. A deletion would wait for it, could not be withdrawn, and would hold up every later opening.
+ * Deletes the database of a node that was told to stop, or else all its data. A page that was frozen during a
+ * transaction stays connected. A deletion would wait for it, could not be withdrawn, and would hold up every later
+ * opening.
  *
  * @throws StorageFailed
  */
@@ -37,7 +38,8 @@ export async function eraseStorage(name: string, runtime: Pick<Runtime, 'setTime
 
 /**
  * Keeps an empty database open until `signal`, to learn of its deletion. Resolves to its id, which is `newId` if it had
- * to be created. The id is the name of its only object store, so reading it needs no transaction that a page could block.
+ * to be created. The id is the name of its only object store, so reading it needs no transaction that a page could
+ * block.
  *
  * @throws StorageFailed, StorageFull
  */

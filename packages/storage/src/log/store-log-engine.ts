@@ -21,8 +21,9 @@ export interface LogStore {
 }
 
 /**
- * Makes a log engine of a store. The engine refuses invalid batches, keeps appends in order, merges those that wait into
- * one transaction, and turns the store's errors into typed ones. Its statistics count the data of entries, and no files.
+ * Makes a log engine of a store. The engine refuses invalid batches, keeps appends in order, merges those that wait
+ * into one transaction, and turns the store's errors into typed ones. Its statistics count the data of entries, and no
+ * files.
  *
  * @throws {FlotillaError} InvalidArgument for an incomplete store
  */

@@ -27,7 +27,8 @@ const MERGE_BYTES_MAX = 4 * 1024 * 1024;
 const CLOSING_BYTES = SECTOR_BYTES;
 
 /**
- * The segmented log shared by all groups of a worker, over any Files. For layout and rules see docs/internals/disk-format.md.
+ * The segmented log shared by all groups of a worker, over any Files. For layout and rules see
+ * docs/internals/disk-format.md.
  *
  * One write is in flight at a time; appends made meanwhile are encoded into the next one. Segments are prepared in
  * advance, and compaction runs concurrently with appends.

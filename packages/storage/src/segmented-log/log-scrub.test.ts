@@ -10,7 +10,9 @@ import { FileLogEngine } from './file-log-engine.js';
 const open = (files: MemoryFiles): Promise<FileLogEngine> =>
   FileLogEngine.open({ files, folder: 'log', segmentBytes: 8 * SECTOR_BYTES });
 
-/** A log with compacted, full, active, ready and free segments. Group 1 is busy, group 2 idle, and group 3 has a vote. */
+/**
+ * A log with compacted, full, active, ready and free segments. Group 1 is busy, group 2 idle, and group 3 has a vote.
+ */
 async function usedLog() {
   const files = new MemoryFiles();
   const [engine, model] = [await open(files), new MemoryLogEngine()];

@@ -27,8 +27,8 @@ export function segmentsOf({ chain, supply }: OpenLog): Segment[] {
 }
 
 /**
- * Rereads a segment, and resolves to the error with which a start would refuse it. Appends and compaction go on meanwhile,
- * so a segment that was freed or reused by then counts as whole.
+ * Rereads a segment, and resolves to the error with which a start would refuse it. Appends and compaction go on
+ * meanwhile, so a segment that was freed or reused by then counts as whole.
  */
 export async function damageOf(segment: Segment, checked: CheckedLog): Promise<Error | undefined> {
   const { chain, supply } = checked.log;

@@ -23,14 +23,18 @@ export interface FileSnapshotStoreOptions {
   readonly runtime?: Pick<Runtime, 'now'>;
 }
 
-/** Snapshots as files. Each is written under a temporary name, synced and renamed. See docs/internals/disk-format.md. */
+/**
+ * Snapshots as files. Each is written under a temporary name, synced and renamed. See docs/internals/disk-format.md.
+ */
 export class FileSnapshotStore implements SnapshotStore {
   readonly #files: Files;
   readonly #folder: string;
   readonly #runtime: Pick<Runtime, 'now'>;
   /** Complete snapshots by file name. */
   readonly #complete = new Map<string, StoredSnapshot>();
-  /** The complete files whose title could not be read. They are listed with what their names say, and fail each read. */
+  /**
+   * The complete files whose title could not be read. They are listed with what their names say, and fail each read.
+   */
   readonly #damaged = new Map<string, FlotillaError>();
   /** Partials without a writer, with the time of their last use. */
   readonly #partials = new Map<string, number>();

@@ -20,7 +20,9 @@ export interface Accepting {
   /** Called when the dialler is known: just before `accept`, or for an anonymous one when it is admitted. */
   readonly verified?: (() => void) | undefined;
   failed(): void;
-  /** Called when the connection has ended. The connection keeps only this, so the rest of the handshake can be freed. */
+  /**
+   * Called when the connection has ended. The connection keeps only this, so the rest of the handshake can be freed.
+   */
   readonly ended: (connection: MultiplexedConnection) => void;
 }
 

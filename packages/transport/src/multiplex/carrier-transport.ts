@@ -106,7 +106,9 @@ class CarrierTransport extends ListeningTransport<Listener> implements Transport
     return this.endpoints.dialled.dial(address.url, options, (signal) => this.#connectUntilAborted(address, signal));
   }
 
-  /** Not every carrier can cancel an attempt. The dial then ends in time all the same, and a late socket is destroyed. */
+  /**
+   * Not every carrier can cancel an attempt. The dial then ends in time all the same, and a late socket is destroyed.
+   */
   #connectUntilAborted(address: CarrierAddress, signal: AbortSignal): Promise<MessageSocket> {
     const aborted = (): Error => abortError(`dialling ${address.url}`, signal);
     return new Promise((resolve, reject) => {

@@ -22,7 +22,9 @@ export interface DialOptions {
 /** Opens a socket. `timeoutMs` is the time after which the signal fires. */
 type Connect = (signal: AbortSignal, timeoutMs: number) => Promise<MessageSocket>;
 
-/** Connecting is slow beyond this share of the handshake timeout. QUIC ends a little early, with an error of its own. */
+/**
+ * Connecting is slow beyond this share of the handshake timeout. QUIC ends a little early, with an error of its own.
+ */
 const SLOW_SHARE = 0.9;
 
 /** `DialledConnections` without the code for several channels, which a WebSocket client does not need. */

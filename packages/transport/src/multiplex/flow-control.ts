@@ -134,7 +134,9 @@ export class FlowControl implements ConnectionFlow {
     return this.acknowledgedBytes >= this.#payloadAtBytes;
   }
 
-  /** Whether a part of a transfer has arrived on this channel within `ms`. Acknowledgements may wait behind the rest. */
+  /**
+   * Whether a part of a transfer has arrived on this channel within `ms`. Acknowledgements may wait behind the rest.
+   */
   isReceivingTransfer(ms: number): boolean {
     return this.#host.runtime.now() - this.#partAtMs < ms;
   }
@@ -146,7 +148,9 @@ export class FlowControl implements ConnectionFlow {
     return this.#isAckDue || this.#isAskDue;
   }
 
-  /** How many of the `pending` bytes that are not urgent may go into the next message. At 0, the outlet is woken later. */
+  /**
+   * How many of the `pending` bytes that are not urgent may go into the next message. At 0, the outlet is woken later.
+   */
   allowance(pending: number): number {
     if (!this.#isPaced || pending === 0) return Infinity;
     const nowMs = this.#host.runtime.now();

@@ -25,7 +25,9 @@ const RATE_MIN = 4;
 const RATE_MAX = 1_250_000;
 /** One measurement multiplies the rate by at most this. */
 const GROWTH_MAX = 8;
-/** After each such time without a measurement, the rate moves halfway back to the guess, on a logarithmic scale (ms). */
+/**
+ * After each such time without a measurement, the rate moves halfway back to the guess, on a logarithmic scale (ms).
+ */
 const RATE_AGE_MS = 1_000;
 /** A longer round trip is taken for a pause of a process, and not for the length of the path (ms). */
 const ROUND_TRIP_MS_MAX = 3_000;
@@ -61,9 +63,9 @@ interface SentMessage {
 /**
  * Predicts how long the queue in front of a link is, wherever it forms: in the kernel, a proxy or a router.
  *
- * The receiver reports when messages arrive, by its own clock. Their delay above the lowest one is time in a queue, as in
- * LEDBAT (RFC 6817), so neither the offset of the clocks nor traffic in the other direction matters. The rate is bytes
- * per time in which the link had work. A short burst therefore measures a link without filling it.
+ * The receiver reports when messages arrive, by its own clock. Their delay above the lowest one is time in a queue, as
+ * in LEDBAT (RFC 6817), so neither the offset of the clocks nor traffic in the other direction matters. The rate is
+ * bytes per time in which the link had work. A short burst therefore measures a link without filling it.
  */
 export class LinkModel {
   /** Without the time in this side's queue, in ms. */

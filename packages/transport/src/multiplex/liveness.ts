@@ -7,8 +7,8 @@ export interface KeepAlive {
   readonly intervalMs: number;
   /**
    * The connection is broken after this many intervals without a byte. Intervals are counted instead of time, so that a
-   * process that was paused asks first. A connection with several channels is also broken if a single one does not answer
-   * for that long.
+   * process that was paused asks first. A connection with several channels is also broken if a single one does not
+   * answer for that long.
    */
   readonly missedMax: number;
 }

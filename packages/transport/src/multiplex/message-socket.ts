@@ -80,7 +80,9 @@ export interface MessageSocket {
   readonly greetedInMs?: number | undefined;
   /** Whether messages may be views of a shared array. Not for a carrier that transfers or clones their `buffer`. */
   readonly takesViews?: boolean;
-  /** An empty writer whose `view` may be passed to the next `send`, if the socket has one for a message of this size. */
+  /**
+   * An empty writer whose `view` may be passed to the next `send`, if the socket has one for a message of this size.
+   */
   lendWriter?(bytes: number): ByteWriter | undefined;
   /** Undefined if there is only one channel. Not used before the handshake is finished. */
   readonly channels?: MessageChannels;

@@ -18,7 +18,10 @@ export interface MultiplexOptions {
   readonly observe: (event: TransportEvent) => void;
 }
 
-/** The parts of a connection that WebSocket clients do not need. They are passed in, so that a client's bundle can omit them. */
+/**
+ * The parts of a connection that WebSocket clients do not need. They are passed in, so that a client's bundle can omit
+ * them.
+ */
 export interface ServingParts {
   readonly StreamLane: typeof StreamLane;
   readonly IncomingRequests: typeof IncomingRequests;

@@ -1,6 +1,6 @@
 /**
- * The format of messages, version 2. A message consists of pieces; a piece is one byte for its kind, followed by its fields.
- * Numbers are varints (seven bits per byte, low bits first). `bytes` is a varint length and that many bytes.
+ * The format of messages, version 2. A message consists of pieces; a piece is one byte for its kind, followed by its
+ * fields. Numbers are varints (seven bits per byte, low bits first). `bytes` is a varint length and that many bytes.
  *
  * | kind | fields | sent by |
  * |---|---|---|

@@ -70,9 +70,13 @@ export const FeatureLevel = {
   exactBackups: 6,
 
   // Level 7 is release 0.7.0.
-  /** A stopped replica asks its peers for a snapshot, and nodes report such replicas and their speed to the rebalancer. */
+  /**
+   * A stopped replica asks its peers for a snapshot, and nodes report such replicas and their speed to the rebalancer.
+   */
   healing: 7,
-  /** Group 0 has the nodes that must not lead, and the replacements of nodes whose replicas leave one after the other. */
+  /**
+   * Group 0 has the nodes that must not lead, and the replacements of nodes whose replicas leave one after the other.
+   */
   cordons: 7,
   /** A server reads and watches many groups for one request. Its own level counts, which its hello names. */
   mergedRequests: 7,
@@ -80,7 +84,9 @@ export const FeatureLevel = {
   shortCursors: 7,
   /** A group is split between its named keyspaces, and the routing table says where they have gone. */
   keyspaceSplits: 7,
-  /** The entries of a SQLite group have seeds, digests of the changed rows, and migrations with their own transaction. */
+  /**
+   * The entries of a SQLite group have seeds, digests of the changed rows, and migrations with their own transaction.
+   */
   sqliteDigests: 7,
   /** The change of an instance also changes its index entries, and vShards record which indexes they keep. */
   indexes: 7,

@@ -19,7 +19,9 @@ export interface GroupReport {
   readonly quiescent: boolean;
   /** Why the group stopped; null while it runs. */
   readonly stopped: string | null;
-  /** Linearizable reads that this replica was asked for since it was opened. Missing in reports of the first release. */
+  /**
+   * Linearizable reads that this replica was asked for since it was opened. Missing in reports of the first release.
+   */
   readonly readsTotal?: number | undefined;
   /** Whether this replica has yet to catch up after the start of its node. Missing before 0.5.0. */
   readonly catchingUp?: boolean | undefined;
@@ -103,9 +105,15 @@ export interface NodeReport {
   readonly topologyVersion: number;
   readonly routingVersion: number;
   readonly replicationFactor: number;
-  /** Formats that earlier releases cannot read are written only from a certain cluster level. Missing in reports of the first release. */
+  /**
+   * Formats that earlier releases cannot read are written only from a certain cluster level. Missing in reports of the
+   * first release.
+   */
   readonly clusterLevel?: number | undefined;
-  /** Nodes that keep the cluster from the next level, as this node sees it: they are not connected, or run an earlier release. */
+  /**
+   * Nodes that keep the cluster from the next level, as this node sees it: they are not connected, or run an earlier
+   * release.
+   */
   readonly levelHeldBackBy?: readonly number[] | undefined;
   /** Whether an operator has paused all moves. Missing before 0.8.0, like the next. */
   readonly movesPaused?: boolean | undefined;
@@ -118,7 +126,9 @@ export interface NodeReport {
   readonly cordons?:
     | readonly { readonly node: number; readonly reason: string; readonly untilMs?: number }[]
     | undefined;
-  /** How long a node may be away before its replicas are replaced, if this node leads group 0 (ms); 0: they never are. */
+  /**
+   * How long a node may be away before its replicas are replaced, if this node leads group 0 (ms); 0: they never are.
+   */
   readonly replaceDeadAfterMs?: number | undefined;
   readonly groups: readonly GroupReport[];
   readonly peers: readonly PeerReport[];

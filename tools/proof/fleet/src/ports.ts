@@ -3,9 +3,9 @@ import { createSocket } from 'node:dgram';
 import { type Server, createServer } from 'node:net';
 
 // A port is unbound before its server starts, and again while a test has killed that server. To keep all other
-// runs on this computer away from it, ports come in blocks: a process owns a block while it listens on the block's first
-// port. The range lies below the ports that the system gives to outgoing connections. Port 10080, which `fetch` and
-// browsers refuse, is such a first port and so is never given out.
+// runs on this computer away from it, ports come in blocks: a process owns a block while it listens on the block's
+// first port. The range lies below the ports that the system gives to outgoing connections. Port 10080, which `fetch`
+// and browsers refuse, is such a first port and so is never given out.
 const FIRST_PORT = 10_000;
 const BLOCK_SIZE = 40;
 const BLOCKS = 560;

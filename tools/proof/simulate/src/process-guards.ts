@@ -27,8 +27,9 @@ const WATCH = `
 `;
 
 /**
- * Kills this process if it uses more than `limitMs` of processor time between two calls of the returned function. Unlike
- * a timeout, this does not depend on the load of the computer. It needs a thread, since an endless loop blocks timers.
+ * Kills this process if it uses more than `limitMs` of processor time between two calls of the returned function.
+ * Unlike a timeout, this does not depend on the load of the computer. It needs a thread, since an endless loop blocks
+ * timers.
  */
 export function startWatchdog(limitMs: number): () => void {
   const thread = new Worker(WATCH, { eval: true, workerData: limitMs, execArgv: [] });

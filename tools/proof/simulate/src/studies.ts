@@ -33,7 +33,10 @@ export async function studyGraphs(extent: 'named' | 'all', seed: number): Promis
   return outcomes.some(({ violation }) => violation !== undefined) ? 1 : 0;
 }
 
-/** Runs a cluster on slow links for each seed, and prints how much of their time limits the calls took. Resolves with the exit code. */
+/**
+ * Runs a cluster on slow links for each seed, and prints how much of their time limits the calls took. Resolves with
+ * the exit code.
+ */
 export async function studySlowLinks({ from, to }: SeedRange): Promise<number> {
   let failed = 0;
   for (let seed = from; seed <= to; seed++) {
@@ -49,7 +52,10 @@ export async function studySlowLinks({ from, to }: SeedRange): Promise<number> {
   return failed === 0 ? 0 : 1;
 }
 
-/** Runs a large cluster with faults that nobody mends for each seed, and prints how soon it healed. Resolves with the exit code. */
+/**
+ * Runs a large cluster with faults that nobody mends for each seed, and prints how soon it healed. Resolves with the
+ * exit code.
+ */
 export async function studyLastingFaults({ from, to }: SeedRange): Promise<number> {
   let failed = 0;
   for (let seed = from; seed <= to; seed++) {

@@ -83,7 +83,10 @@ async function runTorture(flags: TortureFlags, command: Command): Promise<void> 
   );
 }
 
-/** Runs further seeds with only the kinds of fault that have had no effect. One at a time, so that every computer runs the same. */
+/**
+ * Runs further seeds with only the kinds of fault that have had no effect. One at a time, so that every computer runs
+ * the same.
+ */
 async function addMissingFaults(from: number, flags: TortureFlags, tally: SimulationTally): Promise<void> {
   for (let seed = from; seed < from + EXTRA_SEEDS_MAX; seed++) {
     const faults = ALL_KINDS.filter((kind) => !tally.result().counts.has(kind));

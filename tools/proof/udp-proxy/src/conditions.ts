@@ -14,7 +14,9 @@ export interface Conditions {
   readonly reorderByMs?: number;
   /** The bandwidth (default: unlimited). A packet that would wait for it longer than 200 ms is lost. */
   readonly bytesPerSecond?: number;
-  /** A packet with a longer payload is lost without notice, as in a tunnel whose ICMP is filtered (default: unlimited). */
+  /**
+   * A packet with a longer payload is lost without notice, as in a tunnel whose ICMP is filtered (default: unlimited).
+   */
   readonly packetBytesMax?: number;
 }
 

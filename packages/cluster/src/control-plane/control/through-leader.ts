@@ -82,8 +82,8 @@ export interface KnownGroup {
 }
 
 /**
- * As `throughLeader`, for a request that every voter answers or redirects. If the leader is unknown or down, it asks any
- * voter that is alive.
+ * As `throughLeader`, for a request that every voter answers or redirects. If the leader is unknown or down, it asks
+ * any voter that is alive.
  *
  * @param ask Runs the request on a node, which may be this one
  * @throws NotReady if no voter can be reached, or the last refusal

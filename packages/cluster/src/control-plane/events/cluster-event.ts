@@ -132,7 +132,10 @@ type RebalancerEvent =
 
 /** The steps of a split. Every node reports those that it sees in group 0, and its own failures. */
 type SplitEvent =
-  /** A split into the new group `child` began or ended. `vshards` is the number of vShards that leave, or 0 if keyspaces do. */
+  /**
+   * A split into the new group `child` began or ended. `vshards` is the number of vShards that leave, or 0 if keyspaces
+   * do.
+   */
   | {
       readonly name: 'split.begun' | 'split.ended';
       readonly group: number;
@@ -151,7 +154,10 @@ type RepairEvent =
 
 /** What goes wrong with the effects and messages of typed machines. `key` is empty for the instance without one. */
 type OutboxEvent =
-  /** An attempt of an effect threw or timed out on this member. `error` has the stack and the causes. Unless it is `final`, another attempt follows. */
+  /**
+   * An attempt of an effect threw or timed out on this member. `error` has the stack and the causes. Unless it is
+   * `final`, another attempt follows.
+   */
   | {
       readonly name: 'effect.failed';
       readonly machine: string;
@@ -179,7 +185,10 @@ type OutboxEvent =
       readonly id: string;
       readonly reason: string;
     }
-  /** The command of a message threw in this receiver. `error` has the stack. It is `handled` if the sender named a `failed` command. */
+  /**
+   * The command of a message threw in this receiver. `error` has the stack. It is `handled` if the sender named a
+   * `failed` command.
+   */
   | {
       readonly name: 'message.refused';
       readonly machine: string;

@@ -39,10 +39,11 @@ const SETTLING_MS = 50;
 
 /**
  * While this node leads group 0, spreads the leaders of data groups evenly over the nodes that may lead, which takes
- * them off draining and cordoned nodes. Then it moves busy groups off the nodes with much more load than the others. From
- * then on, only light groups move for the sake of the counts, so neither aim undoes the other.
+ * them off draining and cordoned nodes. Then it moves busy groups off the nodes with much more load than the others.
+ * From then on, only light groups move for the sake of the counts, so neither aim undoes the other.
  *
- * It runs a few transfers at a time, once the cluster has been quiet for a while. A group without a leader delays no other.
+ * It runs a few transfers at a time, once the cluster has been quiet for a while. A group without a leader delays no
+ * other.
  */
 export class LeaderBalancer {
   readonly #options: LeaderBalancerOptions;

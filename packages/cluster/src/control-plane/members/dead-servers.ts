@@ -37,7 +37,10 @@ export class DeadServers {
     }
   }
 
-  /** Removes the one that has been away for the longest time, as the leader of group 0. Resolves to whether there was one. */
+  /**
+   * Removes the one that has been away for the longest time, as the leader of group 0. Resolves to whether there was
+   * one.
+   */
   async removeOne(signal: AbortSignal): Promise<boolean> {
     const { view, onEvent } = this.#context;
     const node = this.#longestDead();

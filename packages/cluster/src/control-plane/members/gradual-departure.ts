@@ -6,8 +6,8 @@ import type { MetadataState } from '../metadata/metadata-state.js';
 type Targets = ReadonlyMap<number, GroupPlacement>;
 
 /**
- * Checks that all replicas of a node have a place, after those of the nodes that are leaving already. Returns the targets
- * that change at once, because they need no copy of a voter's replica.
+ * Checks that all replicas of a node have a place, after those of the nodes that are leaving already. Returns the
+ * targets that change at once, because they need no copy of a voter's replica.
  *
  * @param input Its targets may differ from those of `state`, if a drain that has begun gets another replacement
  * @throws {FlotillaError} as `planDeparture`

@@ -67,8 +67,8 @@ export interface Members {
   keep(node: number, options?: WaitOptions): Promise<void>;
   /**
    * Keeps a server from leading, as before maintenance, and resolves when that is decided. Its groups then get other
-   * leaders, and it keeps its replicas. Rejects with InvalidArgument unless the cordoned servers stay a minority, and with
-   * IncompatibleVersion below cluster level 7, or 8 with a duration.
+   * leaders, and it keeps its replicas. Rejects with InvalidArgument unless the cordoned servers stay a minority, and
+   * with IncompatibleVersion below cluster level 7, or 8 with a duration.
    */
   cordon(node: number, options?: CordonOptions): Promise<void>;
   /** Lets a server lead again. One that is still slow is cordoned anew. */

@@ -3,8 +3,8 @@ import { levelMismatch } from './cluster-errors.js';
 
 /**
  * The cluster level of this build. Raise it by one when a release needs log entries, formats or requests that the
- * previous release cannot read, and ask `mayUse` before such a thing is written. The features of each level are listed in
- * feature-levels.ts of the package `wire`.
+ * previous release cannot read, and ask `mayUse` before such a thing is written. The features of each level are listed
+ * in feature-levels.ts of the package `wire`.
  */
 export const CLUSTER_LEVEL = 8;
 

@@ -99,7 +99,9 @@ export type MetadataEntry =
       readonly topologyVersion: number;
       readonly targets: readonly GroupTarget[];
     }
-  /** Keeps a node from leading, or with no reason lets it lead again. Decided at this version. Needs cluster level 7. */
+  /**
+   * Keeps a node from leading, or with no reason lets it lead again. Decided at this version. Needs cluster level 7.
+   */
   | {
       readonly kind: 'cordon';
       readonly node: number;

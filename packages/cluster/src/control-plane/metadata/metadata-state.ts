@@ -152,7 +152,9 @@ const FOURTH_VERSION = 4;
 const FIFTH_VERSION = 5;
 /** Version 5, with the time of the last backup before the access state. It is written only after a backup. */
 const SIXTH_VERSION = 6;
-/** Version 6, with `SEVENTH_FIELDS` before the access state. It is written only if version 6 has no room for the state. */
+/**
+ * Version 6, with `SEVENTH_FIELDS` before the access state. It is written only if version 6 has no room for the state.
+ */
 const SEVENTH_VERSION = 7;
 /** Version 7, with `EIGHTH_FIELDS` before the access state. It is written only while one of them is in use. */
 const VERSION = 8;

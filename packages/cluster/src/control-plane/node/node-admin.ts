@@ -73,8 +73,8 @@ export abstract class NodeAdmin extends NodeGroups {
   }
 
   /**
-   * Runs a sweep of the rebalancer now, on group 0's leader. Resolves once the moves are decided. Rejects with NotReady,
-   * NotLeader, or IncompatibleVersion below cluster level 2.
+   * Runs a sweep of the rebalancer now, on group 0's leader. Resolves once the moves are decided. Rejects with
+   * NotReady, NotLeader, or IncompatibleVersion below cluster level 2.
    */
   async rebalance(options: SweepOptions & WaitOptions = {}): Promise<SweepReport> {
     checkChange('rebalance', options, { dryRun: FLAG });
@@ -130,9 +130,9 @@ export abstract class NodeAdmin extends NodeGroups {
 
   /**
    * Continues each data group that lost its majority from its newest surviving replica, and takes the lost nodes out of
-   * the cluster. Acknowledged writes may be lost. Resolves when the groups serve. Rejects with UnsafeMembershipChange if
-   * a named group has a majority or a group has no replica left, with QuorumLost if group 0 has no majority, and with
-   * IncompatibleVersion below cluster level 3.
+   * the cluster. Acknowledged writes may be lost. Resolves when the groups serve. Rejects with UnsafeMembershipChange
+   * if a named group has a majority or a group has no replica left, with QuorumLost if group 0 has no majority, and
+   * with IncompatibleVersion below cluster level 3.
    */
   async repair(options: RepairOptions = {}): Promise<RepairResult> {
     checkOptionNames(options, ['signal', 'groups', 'dryRun', 'startLostGroupsEmpty', 'lostNodes']);

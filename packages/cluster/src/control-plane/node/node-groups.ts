@@ -33,8 +33,8 @@ export abstract class NodeGroups extends NodeView {
    * retries through its own start, elections, moves and splits. The key only selects the group: the state machine does
    * not see it. Each state machine must be wrapped in a `SessionStateMachine`.
    *
-   * Rejects with InvalidArgument, InvalidConfig, LimitExceeded, IncompatibleVersion, Timeout, SessionExpired, Aborted or
-   * Shutdown. If `outcome` is `unknown`, the command is applied once or never.
+   * Rejects with InvalidArgument, InvalidConfig, LimitExceeded, IncompatibleVersion, Timeout, SessionExpired, Aborted
+   * or Shutdown. If `outcome` is `unknown`, the command is applied once or never.
    */
   call(key: string | Uint8Array, command: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
     return this.#calls.call(key, command, options);
@@ -170,8 +170,8 @@ export abstract class NodeGroups extends NodeView {
   }
 
   /**
-   * Sets the function that measures this node's memory, so that it gets no more replicas than fit. `reportQuota` then also asks
-   * for replicas to be moved away when memory runs short.
+   * Sets the function that measures this node's memory, so that it gets no more replicas than fit. `reportQuota` then
+   * also asks for replicas to be moved away when memory runs short.
    */
   measureMemory(measure: () => NodeMemory): void {
     this.#lifecycle.measureMemory = measure;

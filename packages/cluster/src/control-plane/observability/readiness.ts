@@ -29,7 +29,9 @@ export interface ReadinessCheck {
 
 /** Whether a server should get requests, and why. It is plain data, which a health route can return as JSON. */
 export interface Readiness {
-  /** True if all checks are ok. It is false until the server has caught up, and from the moment that it stops or fails. */
+  /**
+   * True if all checks are ok. It is false until the server has caught up, and from the moment that it stops or fails.
+   */
   readonly ready: boolean;
   readonly checks: readonly ReadinessCheck[];
 }

@@ -135,7 +135,9 @@ function promote(learner: number): ConfChange {
   return simpleChange(ConfChangeType.AddNode, learner);
 }
 
-/** An answer counts for this long (ms). A move may be cancelled before it is used, and begin anew with an empty replica. */
+/**
+ * An answer counts for this long (ms). A move may be cancelled before it is used, and begin anew with an empty replica.
+ */
 const ANSWER_MS = 10_000;
 
 /**

@@ -34,7 +34,9 @@ export class TrailingVoters {
     pass.runAt(this.#sampleAtMs);
   }
 
-  /** The voters that lack an entry that was committed `trailLimitMs` ago. Undefined unless this node leads the group. */
+  /**
+   * The voters that lack an entry that was committed `trailLimitMs` ago. Undefined unless this node leads the group.
+   */
   of(group: number): readonly TrailingVoterReport[] | undefined {
     const held = this.#options.groups.set.get(group);
     if (held?.isLeader !== true) return undefined;

@@ -9,7 +9,10 @@ import type { CopyError, NodeLoad } from './node-load.js';
 const PATIENCE_MS = 60_000;
 /** A state machine may work long without giving or taking a byte. Without an error, it gets the time for this pace. */
 const UNSEEN_BYTES_PER_MS = 4_096;
-/** A restore shows no progress at all, and a burst of writes may outrun a replica. Both get this many times the patience. */
+/**
+ * A restore shows no progress at all, and a burst of writes may outrun a replica. Both get this many times the
+ * patience.
+ */
 const BUSY_PATIENCE = 5;
 /** The patience doubles with each copy of the group that was given up, this many times at most. */
 const DOUBLINGS_MAX = 5;

@@ -24,7 +24,10 @@ export class KeyspaceTraffic {
     if (before > 0 || counts.size < KEYSPACES_MAX) counts.set(keyspace, before + 1);
   }
 
-  /** Requests a second, by keyspace. The lower of the last two windows counts, since a split cannot be undone after a burst. */
+  /**
+   * Requests a second, by keyspace. The lower of the last two windows counts, since a split cannot be undone after a
+   * burst.
+   */
   rates(group: number, nowMs: number): Map<number, number> {
     const [, last, before] = this.#windowsAt(nowMs).map((groups) => groups.get(group));
     const rateOf = (keyspace: number, count: number): number =>

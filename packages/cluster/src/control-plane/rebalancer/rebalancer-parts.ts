@@ -60,8 +60,8 @@ export function defaultParts(context: ControlContext, own: OwnLoad): RebalancerP
 }
 
 /**
- * The parts after a program has replaced some. Its dispatcher sees every move, but cannot hold back those that an operator
- * waits for: a removal, or a higher replication factor. Nor can it keep a move from being cancelled.
+ * The parts after a program has replaced some. Its dispatcher sees every move, but cannot hold back those that an
+ * operator waits for: a removal, or a higher replication factor. Nor can it keep a move from being cancelled.
  */
 export function withReplacedParts(own: RebalancerParts, replace: ReplaceRebalancerParts | undefined): RebalancerParts {
   if (replace === undefined) return own;

@@ -133,7 +133,8 @@ export class Rebalancer {
    */
   async plansJoins(): Promise<boolean> {
     const { metadata } = this.#options;
-    // No sweep may have measured the disk yet. The targets are read afterwards, so that they are current when the join is proposed.
+    // No sweep may have measured the disk yet. The targets are read afterwards, so that they are current when the join
+    // is proposed.
     const { labels, groups, disk, stopped = [], restoring = [] } = await this.#own.measure();
     const { level, targets, replicationFactor, movesPaused } = metadata.state;
     const free = [...targets.values()].filter(

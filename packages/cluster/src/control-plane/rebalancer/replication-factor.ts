@@ -12,8 +12,9 @@ import { inputOfLoads } from './node-facts.js';
 import type { NodeLoad } from './node-load.js';
 
 /**
- * The entry that sets the replication factor. It has the targets of the groups that shrink. The others must have a place
- * for their further voters, which the rebalancer adds within its limits. Below cluster level 7, it has their targets too.
+ * The entry that sets the replication factor. It has the targets of the groups that shrink. The others must have a
+ * place for their further voters, which the rebalancer adds within its limits. Below cluster level 7, it has their
+ * targets too.
  *
  * @throws {FlotillaError} InvalidArgument if there are too few servers; QuorumLost if a group could not follow;
  * UnsafeMembershipChange if the additional replicas have no place; QuotaExceeded if they do not fit
@@ -56,7 +57,9 @@ export function isReplicated(state: MetadataState): boolean {
   );
 }
 
-/** Whether the target of a data group has fewer voters than the factor asks for, although there are servers for more. */
+/**
+ * Whether the target of a data group has fewer voters than the factor asks for, although there are servers for more.
+ */
 export function lacksVoters(state: MetadataState): boolean {
   const wanted = Math.min(state.replicationFactor, servers(state).length);
   return [...state.targets.values()].some(({ group, voters }) => group !== METADATA_GROUP && voters.length < wanted);

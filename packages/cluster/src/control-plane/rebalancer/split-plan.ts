@@ -59,7 +59,10 @@ const TOLERANCE = 0.2;
 /** A split must take away at least this share of the group's requests, or of `splitBytes`. */
 const RELIEF_MIN = 0.2;
 
-/** The next split, or why a due one must wait; undefined if none is due, or none would help. Equal findings give equal plans. */
+/**
+ * The next split, or why a due one must wait; undefined if none is due, or none would help. Equal findings give equal
+ * plans.
+ */
 export async function planSplit(
   findings: SplitFindings,
 ): Promise<PlannedSplit | { readonly obstacle: string } | undefined> {

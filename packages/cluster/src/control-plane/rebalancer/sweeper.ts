@@ -89,8 +89,8 @@ const STALE_KICKS = 5 * PATIENCE_KICKS;
 const REMEASURE_CHANGE = 0.1;
 
 /**
- * A sweep makes all moves, or only plans them. `requested`: automatic moves are off, so it only completes joins, removals
- * and changes of the replication factor.
+ * A sweep makes all moves, or only plans them. `requested`: automatic moves are off, so it only completes joins,
+ * removals and changes of the replication factor.
  */
 type SweepMode = 'all' | 'dry-run' | 'requested';
 

@@ -3,7 +3,10 @@ import type { StateMachine } from '../state-machine.js';
 import type { AppliedWatermark } from './applied-watermark.js';
 import type { GroupRequests } from './group-requests.js';
 
-/** The `context` of an acknowledgement whose sender can wait for the commit index. The core and older releases ignore it. */
+/**
+ * The `context` of an acknowledgement whose sender can wait for the commit index. The core and older releases ignore
+ * it.
+ */
 const CAN_WAIT = 1;
 const NOTHING: readonly Message[] = [];
 
@@ -29,9 +32,9 @@ interface Follower {
 /**
  * Tells the commit index at once only to the followers on which somebody waits for it.
  *
- * A follower says in each acknowledgement whether it can wait. To such a follower, a busy leader sends no append without
- * entries, and its other appends without the commit index. So the follower learns that from heartbeats, and applies many
- * entries at a time. Raft is safe with any commit index that is too low.
+ * A follower says in each acknowledgement whether it can wait. To such a follower, a busy leader sends no append
+ * without entries, and its other appends without the commit index. So the follower learns that from heartbeats, and
+ * applies many entries at a time. Raft is safe with any commit index that is too low.
  */
 export class CommitNotices {
   readonly #group: NoticedGroup;

@@ -59,7 +59,8 @@ export class Elections {
 
   /**
    * The heartbeats of a node wait behind other data on a link that moves. The core gets a stand-in, so that a follower
-   * does not campaign and a leader does not step down. It confirms no read and no commit, so safety does not depend on it.
+   * does not campaign and a leader does not step down. It confirms no read and no commit, so safety does not depend on
+   * it.
    */
   hostDelayed(from: number): void {
     const { raw } = this.#group;

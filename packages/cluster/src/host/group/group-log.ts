@@ -143,8 +143,9 @@ export class GroupLog implements Storage {
   }
 
   /**
-   * The oldest snapshot that helps a peer that lags behind the log. The sender takes a new one if it has none that recent.
-   * It must reach the entries, and include the last membership change: a new member refuses one that does not list it.
+   * The oldest snapshot that helps a peer that lags behind the log. The sender takes a new one if it has none that
+   * recent. It must reach the entries, and include the last membership change: a new member refuses one that does not
+   * list it.
    */
   snapshot(): Snapshot {
     const index = Math.max(this.#snapshot?.index ?? 0, this.#confIndex, this.#baseIndex);

@@ -373,8 +373,8 @@ export class Group {
   /**
    * Stops this group. Other groups keep running.
    *
-   * @param doing What its state machine failed at, for messages. Without it, the fault is in the log or the core, or the
-   * node must not take part, and so the replica is never reopened
+   * @param doing What its state machine failed at, for messages. Without it, the fault is in the log or the core, or
+   * the node must not take part, and so the replica is never reopened
    */
   fail(cause: unknown, doing?: string): void {
     if (this.#state !== 'running' && !(this.hasFailedState && doing === undefined)) return;

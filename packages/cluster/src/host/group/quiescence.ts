@@ -37,8 +37,8 @@ interface QuiesceRound {
 }
 
 /**
- * Ticks that a leader waits for all confirmations, beyond the round trip. It repeats its request at this interval, since a
- * follower that declines needs heartbeats. Far below any election timeout.
+ * Ticks that a leader waits for all confirmations, beyond the round trip. It repeats its request at this interval,
+ * since a follower that declines needs heartbeats. Far below any election timeout.
  */
 const ROUND_TICKS = 2;
 

@@ -27,7 +27,9 @@ export interface StoppedReplica {
   readonly group: number;
   /** Time since its trouble began, in ms. Short runs in between do not end it. */
   readonly forMs: number;
-  /** `reopening`: it is tried again. `rebuilding`: it gets a peer's state now. `lost`: its log must not be used again. */
+  /**
+   * `reopening`: it is tried again. `rebuilding`: it gets a peer's state now. `lost`: its log must not be used again.
+   */
   readonly healing: 'reopening' | 'rebuilding' | 'lost';
 }
 
@@ -46,8 +48,9 @@ interface Trouble {
  * 1. A replica is reopened from its own snapshot or checkpoint, with growing pauses: a disk may have room again.
  * 2. If that keeps failing, or the state is damaged, it is rebuilt from the snapshot of a peer.
  *
- * Its own state is replaced only when the whole snapshot is on its disk, and comes from a running replica that has passed
- * the commands at which this one failed. If all replicas stop at the same command, there is none, and nothing is changed.
+ * Its own state is replaced only when the whole snapshot is on its disk, and comes from a running replica that has
+ * passed the commands at which this one failed. If all replicas stop at the same command, there is none, and nothing is
+ * changed.
  */
 export class ReplicaHealing {
   readonly #snapshots: Snapshots;

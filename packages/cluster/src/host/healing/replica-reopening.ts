@@ -15,7 +15,9 @@ const NO_DATA = new Uint8Array(0);
 /** Entries that one step of a replay applies. */
 const REPLAY_STEP = 128;
 
-/** The index that the next state of a stopped replica must reach. It includes the commands at which the replica failed. */
+/**
+ * The index that the next state of a stopped replica must reach. It includes the commands at which the replica failed.
+ */
 export function indexToReach({ appliedIndex, delivery, log }: Group): number {
   return Math.max(appliedIndex, delivery.triedIndex, log.snapshotMark?.index ?? 0);
 }
@@ -23,8 +25,8 @@ export function indexToReach({ appliedIndex, delivery, log }: Group): number {
 /**
  * Gives a stopped replica a new state, by the steps of a start, and lets it run again.
  *
- * It keeps its log, term and vote, so all its promises hold. It stays stopped until the new state has passed the commands
- * at which it failed. So an attempt that fails disturbs nobody, and the applied index never falls.
+ * It keeps its log, term and vote, so all its promises hold. It stays stopped until the new state has passed the
+ * commands at which it failed. So an attempt that fails disturbs nobody, and the applied index never falls.
  *
  * @param source `peer`: a peer's snapshot has just been stored, and replaces the state whatever that is
  * @throws any error of the state machine or of the storage; the replica then stays stopped
@@ -113,7 +115,9 @@ async function replaceOnDisk(
   return plan;
 }
 
-/** Applies the commands between the log's snapshot and `last`, in short steps. Each returns whether another must follow. */
+/**
+ * Applies the commands between the log's snapshot and `last`, in short steps. Each returns whether another must follow.
+ */
 function replaySteps(stopped: Group, machine: StateMachine, log: GroupLog, last: number): () => boolean {
   const { applyEntriesMax, applyBytesMax } = stopped.limits;
   let next = (log.snapshotMark?.index ?? 0) + 1;

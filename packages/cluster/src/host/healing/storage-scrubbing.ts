@@ -22,7 +22,9 @@ const FILE_BYTES = 65_536;
 export class StorageScrubbing {
   readonly #snapshots: Snapshots;
   readonly #log: LogEngine;
-  /** Aborts when the log has met damage by itself. It cannot be compacted until that is renewed, so nothing may wait. */
+  /**
+   * Aborts when the log has met damage by itself. It cannot be compacted until that is renewed, so nothing may wait.
+   */
   #urgency = new AbortController();
   /** How often in a row the log could not be renewed. */
   #failures = 0;

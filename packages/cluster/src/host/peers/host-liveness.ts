@@ -81,8 +81,8 @@ interface Host {
  * epoch, or if it stays silent briefly. A connected node is dead if it stops sending or stops receiving. It is alive
  * again once it is heard.
  *
- * A link that moves bytes is alive. Heartbeats are urgent frames, but they can still be stuck behind data in the network,
- * when a link has just become slower. The parts of that data then stand in for them.
+ * A link that moves bytes is alive. Heartbeats are urgent frames, but they can still be stuck behind data in the
+ * network, when a link has just become slower. The parts of that data then stand in for them.
  *
  * Time during which this node itself was paused does not count as silence.
  */

@@ -109,7 +109,9 @@ export class LinkDialling {
     if (allUnreachable && link.connection === undefined) unreachable?.(link.node);
   }
 
-  /** Dials a connected node at another address. Only the lower id does, since only its connection replaces any other. */
+  /**
+   * Dials a connected node at another address. Only the lower id does, since only its connection replaces any other.
+   */
   async dialToReplace(link: PeerLink, address: string): Promise<void> {
     if (!this.isLowerThan(link.node) || (await this.#dialMember(address, link)) !== undefined) return;
     link.firstAddressIndex = Math.max(0, link.dialAddresses.indexOf(address));

@@ -177,8 +177,8 @@ export class PeerLink {
   }
 
   /**
-   * Call it before `lost` if the connection broke. When QUIC breaks twice with the same process, the next dial goes to its
-   * `wss:` address. Every break counts, since only one side may know the cause, and both must choose alike.
+   * Call it before `lost` if the connection broke. When QUIC breaks twice with the same process, the next dial goes to
+   * its `wss:` address. Every break counts, since only one side may know the cause, and both must choose alike.
    */
   countBreak(): void {
     const { hostEpoch } = this;

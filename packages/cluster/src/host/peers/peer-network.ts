@@ -1,8 +1,8 @@
 import type { ConnectionFlow, FramePriority, IncomingStream, OutgoingStream } from '@flotilla/transport';
 
 /**
- * The connections to other nodes, as the loop uses them. Best effort: frames of one connection and priority arrive in order or not
- * at all.
+ * The connections to other nodes, as the loop uses them. Best effort: frames of one connection and priority arrive in
+ * order or not at all.
  *
  * Each peer has at most one usable connection. `PeerLinks` chooses it, and redials.
  */

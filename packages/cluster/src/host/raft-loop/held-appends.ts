@@ -15,8 +15,8 @@ interface HeldAppend {
 }
 
 /**
- * The appends for one peer that wait for room on its link. Groups share the link fairly, and the appends of a group keep
- * their order. The core's window limits how many there are.
+ * The appends for one peer that wait for room on its link. Groups share the link fairly, and the appends of a group
+ * keep their order. The core's window limits how many there are.
  */
 export class HeldAppends {
   readonly #scheduler: FrameScheduler;

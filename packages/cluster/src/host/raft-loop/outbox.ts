@@ -23,9 +23,9 @@ interface PeerBatch extends DelayedBatch {
 }
 
 /**
- * Collects the messages of a turn into one batch per peer, heartbeats first, cut at 1 MiB. Appends for which a link has no
- * room are held, so heartbeats, votes and answers do not wait behind them. If a connection refuses a frame, it is dropped,
- * and its groups are told that the peer is unreachable.
+ * Collects the messages of a turn into one batch per peer, heartbeats first, cut at 1 MiB. Appends for which a link has
+ * no room are held, so heartbeats, votes and answers do not wait behind them. If a connection refuses a frame, it is
+ * dropped, and its groups are told that the peer is unreachable.
  */
 export class Outbox {
   readonly #nodeId: number;

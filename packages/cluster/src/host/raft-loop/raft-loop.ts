@@ -151,7 +151,9 @@ export class RaftLoop implements AsyncDisposable {
     return this.#snapshots.sizesOf(group);
   }
 
-  /** The median time of the latest writes to the log that ended after this time, in ms; undefined if there were too few. */
+  /**
+   * The median time of the latest writes to the log that ended after this time, in ms; undefined if there were too few.
+   */
   writeMsSince(timeMs: number): number | undefined {
     return this.#writer.durations.medianSince(timeMs);
   }

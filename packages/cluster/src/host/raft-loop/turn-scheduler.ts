@@ -37,7 +37,9 @@ export class TurnScheduler {
     this.#runtime.nextTurn(this.#scheduledTurn);
   }
 
-  /** Takes the turn within the event that brings its work. One that is scheduled comes first, and so keeps its budget. */
+  /**
+   * Takes the turn within the event that brings its work. One that is scheduled comes first, and so keeps its budget.
+   */
   turnNow(): void {
     if (this.#scheduled || this.#inTurn) this.wake();
     else this.#takeTurn();

@@ -1,4 +1,5 @@
-// The record of a checkpoint has the format of a snapshot with sessions, with the host's record in the place of the state.
+// The record of a checkpoint has the format of a snapshot with sessions, with the host's record in the place of the
+// state.
 import { ByteWriter } from '@flotilla/bytes';
 import { type ReadSessions, readSessions, sessionSnapshot, type SessionState } from './session-snapshot.js';
 import type { SessionLimits } from './session-table.js';

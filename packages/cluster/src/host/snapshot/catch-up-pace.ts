@@ -16,8 +16,8 @@ interface PacedGroup {
 }
 
 /**
- * Slows the commands of a machine on disk while its snapshot is sent. That can take minutes, and the log after it stays in
- * memory. At full speed the log would reach its limit first, and the peer would need one snapshot after another.
+ * Slows the commands of a machine on disk while its snapshot is sent. That can take minutes, and the log after it stays
+ * in memory. At full speed the log would reach its limit first, and the peer would need one snapshot after another.
  */
 export class CatchUpPace {
   readonly #runtime: Runtime;
@@ -45,7 +45,10 @@ export class CatchUpPace {
     this.#pauses.set(group, pause);
   }
 
-  /** How long the log grew during the last transfer, in bytes. Its peer needs all of that. 0 once the log is short again. */
+  /**
+   * How long the log grew during the last transfer, in bytes. Its peer needs all of that. 0 once the log is short
+   * again.
+   */
   heldBytes(group: PacedGroup): number {
     return this.#heldBytes.get(group) ?? 0;
   }

@@ -10,7 +10,8 @@ const FOREIGN = 'belongs to another replica';
 
 /**
  * Opens a machine on disk, and reconciles it with the log. Its checkpoint takes the place of a snapshot. A stored
- * snapshot counts only if it is newer, as after a crash during its installation, or if the machine was in memory so far.
+ * snapshot counts only if it is newer, as after a crash during its installation, or if the machine was in memory so
+ * far.
  *
  * @throws StorageCorrupt if the state is missing, too old or another replica's, and neither a snapshot nor the log can
  * rebuild it
@@ -50,7 +51,8 @@ export async function recoverOnDisk(
 }
 
 /**
- * An interrupted restore leaves the state of the peer that took the snapshot, which has nothing that the snapshot lacks.
+ * An interrupted restore leaves the state of the peer that took the snapshot, which has nothing that the snapshot
+ * lacks.
  *
  * @throws StorageCorrupt if the folder has any other foreign state
  */

@@ -24,8 +24,8 @@ export interface OpenedState {
 }
 
 /**
- * Opens, checkpoints and closes the state machines that keep their state on disk (thesis, section 5.2). The calls on one
- * machine never overlap, and no command is applied during one.
+ * Opens, checkpoints and closes the state machines that keep their state on disk (thesis, section 5.2). The calls on
+ * one machine never overlap, and no command is applied during one.
  */
 export class DiskStates {
   readonly #context: SnapshotContext;
@@ -34,8 +34,8 @@ export class DiskStates {
   /** A machine whose checkpoint has failed may have lost commands, so it gets no record until it is opened anew. */
   readonly #broken = new WeakSet<DiskMachine>();
   /**
-   * The folders that are known to hold only the replica's own state. `new`: it was empty, and has no checkpoint yet. Any
-   * other folder may hold the only copy of something, and is set aside instead of removed.
+   * The folders that are known to hold only the replica's own state. `new`: it was empty, and has no checkpoint yet.
+   * Any other folder may hold the only copy of something, and is set aside instead of removed.
    */
   readonly #owned = new Map<number, 'new' | 'checkpointed'>();
 
@@ -86,8 +86,8 @@ export class DiskStates {
   }
 
   /**
-   * Does the same for a replica whose machine has found its folder damaged, and that is to restore a snapshot of this size.
-   * The folder is removed if it would take the room for that, and for the snapshot of the next rebuild.
+   * Does the same for a replica whose machine has found its folder damaged, and that is to restore a snapshot of this
+   * size. The folder is removed if it would take the room for that, and for the snapshot of the next rebuild.
    */
   async openForRebuild(group: number, machine: DiskMachine, bytes: number): Promise<OpenedState> {
     // If the disk cannot be measured, the folder is kept.

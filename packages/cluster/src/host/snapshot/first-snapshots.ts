@@ -62,8 +62,8 @@ export class FirstSnapshots {
   }
 
   /**
-   * Gives an empty replica its first snapshot; does nothing to any other. The replica keeps its term and vote, and stays
-   * as it is if the write fails. The caller releases the state.
+   * Gives an empty replica its first snapshot; does nothing to any other. The replica keeps its term and vote, and
+   * stays as it is if the write fails. The caller releases the state.
    */
   async fill(spec: GroupSpec, { mark, state }: FirstSnapshot): Promise<void> {
     this.#checkRunning();

@@ -11,8 +11,8 @@ interface Interrupted {
 }
 
 /**
- * The failed transfers of machines on disk. Their checkpoints are frequent, and each would otherwise outdate the snapshot,
- * so that a large one never got through a link that breaks now and then.
+ * The failed transfers of machines on disk. Their checkpoints are frequent, and each would otherwise outdate the
+ * snapshot, so that a large one never got through a link that breaks now and then.
  */
 export class InterruptedTransfers {
   readonly #runtime: Runtime;

@@ -165,8 +165,8 @@ export class SnapshotFiles {
   }
 
   /**
-   * Removes the snapshots that a replica does not need once its state at `index` is durable, except those that are being
-   * sent. A machine on disk has its checkpoint, so it does not need the one at `index` either.
+   * Removes the snapshots that a replica does not need once its state at `index` is durable, except those that are
+   * being sent. A machine on disk has its checkpoint, so it does not need the one at `index` either.
    */
   async prune({ id, machine }: Group, index: number): Promise<void> {
     const { store, signal } = this.#context;

@@ -60,7 +60,10 @@ export class SnapshotInstaller {
     );
   }
 
-  /** While `ask` runs, stores a snapshot at `index` or later for a replica that has stopped. Its core sees nothing of it. */
+  /**
+   * While `ask` runs, stores a snapshot at `index` or later for a replica that has stopped. Its core sees nothing of
+   * it.
+   */
   async expect(stopped: Group, index: number, ask: () => Promise<void>): Promise<void> {
     this.#expected.set(stopped, index);
     await ask().finally(() => this.#expected.delete(stopped));

@@ -9,9 +9,9 @@ export interface SnapshotPolicy {
   /** Bytes of commands kept in the log, counted from its end. */
   readonly keepBytes: number;
   /**
-   * A snapshot also waits until the log since the newest one has this percentage of that snapshot's size, so that a large
-   * state is not rewritten for a few changes (thesis, section 5.1.2). `entriesMax` and `bytesMax` then bound the log in
-   * memory. Omitted or 0: it does not wait.
+   * A snapshot also waits until the log since the newest one has this percentage of that snapshot's size, so that a
+   * large state is not rewritten for a few changes (thesis, section 5.1.2). `entriesMax` and `bytesMax` then bound the
+   * log in memory. Omitted or 0: it does not wait.
    */
   readonly logPercent?: number;
 }

@@ -83,7 +83,9 @@ export class SnapshotSender {
     if (this.#running.get(keyOf(group, message))?.term !== message.term) await this.#send({ group, message });
   }
 
-  /** Sends a snapshot at `index` or later to a peer whose replica has stopped. Resolves when that peer has stored it. */
+  /**
+   * Sends a snapshot at `index` or later to a peer whose replica has stopped. Resolves when that peer has stored it.
+   */
   async sendToStopped(group: Group, to: number, index: number): Promise<void> {
     const { nodeId: from, raw, confState } = group;
     const snapshot = { index, term: 0, confState, data: new Uint8Array(0) };

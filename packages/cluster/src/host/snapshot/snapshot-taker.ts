@@ -20,8 +20,8 @@ const CHECKPOINT_BYTES = 8 * 1_048_576;
 
 /**
  * Takes snapshots of a group's own state, by policy or on demand. The order: pin the state, write it, record its mark
- * in the log and compact the log in one write, then remove older snapshots. For a machine on disk, a checkpoint takes the
- * place of the first two steps.
+ * in the log and compact the log in one write, then remove older snapshots. For a machine on disk, a checkpoint takes
+ * the place of the first two steps.
  */
 export class SnapshotTaker {
   readonly shrunk: ShrunkStates;
@@ -135,8 +135,8 @@ export class SnapshotTaker {
   }
 
   /**
-   * Stores a full snapshot at `index` or later, unless a usable one is there. The replica itself does not need it, so an
-   * error of its `snapshot` only rejects.
+   * Stores a full snapshot at `index` or later, unless a usable one is there. The replica itself does not need it, so
+   * an error of its `snapshot` only rejects.
    */
   async provide(group: Group, index: number): Promise<void> {
     const isStored = (): boolean => this.#files.usable(group.id, index) !== undefined;
@@ -219,8 +219,8 @@ export class SnapshotTaker {
   /**
    * Pins the state at once, and writes it.
    *
-   * @param use `own`: it frees the log, and an error of the state machine stops the group. `peer`: the replica can do without
-   * it, so it must leave room for the log
+   * @param use `own`: it frees the log, and an error of the state machine stops the group. `peer`: the replica can do
+   * without it, so it must leave room for the log
    */
   async #write(group: Group, mark: SnapshotMark, use: 'own' | 'peer'): Promise<void> {
     group.delivery.bytesSinceSnapshot = 0;
@@ -247,7 +247,10 @@ export class SnapshotTaker {
     return this.#compactLog(group, mark, Math.max(least, this.#compactionIndex(group, unneeded, policy)));
   }
 
-  /** A slow follower may keep `bytesMax` from being compacted, and what came during its snapshot, unless the policy has fixed limits. */
+  /**
+   * A slow follower may keep `bytesMax` from being compacted, and what came during its snapshot, unless the policy has
+   * fixed limits.
+   */
   #keptForFollowersAfter(group: Group, { logPercent = 0, bytesMax }: SnapshotPolicy): number {
     if (logPercent === 0) return Infinity;
     const bytes = bytesMax + Math.min(this.#pace.heldBytes(group), 4 * bytesMax);

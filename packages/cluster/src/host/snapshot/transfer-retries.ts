@@ -4,7 +4,9 @@ import type { Group } from '../group/group.js';
 
 /** The longest pause, as a multiple of the first. A refusal costs nothing, so it is retried sooner. */
 const PAUSE_GROWTH_MAX = { refused: 64, failed: 512 };
-/** If the peer has no room, the pause is this many times as long as the attempt, which may have copied a large state. */
+/**
+ * If the peer has no room, the pause is this many times as long as the attempt, which may have copied a large state.
+ */
 const NO_ROOM = { pausePerAttempt: 10, pauseMsMax: 300_000 };
 /** After this many failures that another source might not have, a leader steps aside. */
 const FAILURES_PER_SOURCE = 5;
@@ -43,7 +45,9 @@ export class TransferRetries {
     return Math.max(this.#pauseMsMin, backoffMs({ firstMs, maxMs: growth * firstMs }, this.#failures));
   }
 
-  /** How long a snapshot that is being taken may stand still. It doubles, so that a slow one gets through in the end. */
+  /**
+   * How long a snapshot that is being taken may stand still. It doubles, so that a slow one gets through in the end.
+   */
   patienceMs(stallTimeoutMs: number): number {
     return SOURCE_PATIENCE * stallTimeoutMs * 2 ** this.#lateSnapshots;
   }

@@ -27,7 +27,10 @@ export class TransferRoom {
     this.#context = context;
   }
 
-  /** @param wholeBytes The size of the snapshot @throws StorageFull unless there is room for so many more bytes of it */
+  /**
+   * @param wholeBytes The size of the snapshot
+   * @throws StorageFull unless there is room for so many more bytes of it
+   */
   async check(group: number, bytes: number, wholeBytes: number): Promise<void> {
     await this.#refresh(bytes);
     this.#require(group, bytes, wholeBytes);
@@ -41,13 +44,19 @@ export class TransferRoom {
 
   #require(group: number, bytes: number, wholeBytes: number): void {
     if (bytes <= this.#leftBytes) return;
-    // A snapshot that leaves as much free as it takes is not what fills the disk, and a voter that stays behind is a danger too.
+    // A snapshot that leaves as much free as it takes is not what fills the disk, and a voter that stays behind is a
+    // danger too.
     if (bytes + wholeBytes <= this.#freeBytes) return;
     const message = `no room for a copy of group ${group}: ${bytes} more bytes would leave too little for the log`;
     throw new FlotillaError('StorageFull', { message, details: {} });
   }
 
-  /** Call it before bytes are written. @param wholeBytes The size of the snapshot, as far as it is known @throws StorageFull */
+  /**
+   * Call it before bytes are written.
+   *
+   * @param wholeBytes The size of the snapshot, as far as it is known
+   * @throws StorageFull
+   */
   async take(group: number, bytes: number, wholeBytes: number = Infinity): Promise<void> {
     await this.#refresh(bytes);
     this.#require(group, bytes, wholeBytes);

@@ -28,8 +28,8 @@ export interface CrashPoint {
 const REPEATED = 3;
 
 /**
- * Counts the steps of all computers from now on. `visit` is called before each step and can return a fault for a storage
- * call.
+ * Counts the steps of all computers from now on. `visit` is called before each step and can return a fault for a
+ * storage call.
  */
 export function watchSteps(run: CrashCluster, visit: (step: Step, text: string) => FilesFault | void): () => void {
   for (const { name: computer, disk } of run.cluster.nodes.values()) {
@@ -50,7 +50,8 @@ export function watchSteps(run: CrashCluster, visit: (step: Step, text: string) 
 }
 
 /**
- * Crashes a computer at a point. `fired` returns the step at which it crashed, or `undefined` if it has not crashed yet.
+ * Crashes a computer at a point. `fired` returns the step at which it crashed, or `undefined` if it has not crashed
+ * yet.
  */
 export function armCrash(run: CrashCluster, point: CrashPoint): { readonly fired: () => string | undefined } {
   let text: string | undefined;

@@ -119,7 +119,8 @@ async function verifyOne(
 
 /**
  * Crashes the recovery at its n-th call in every way. After a power cut the second recovery must have the same result.
- * After the death of a process the computer may still lose what the process had in flight, as it was never acknowledged.
+ * After the death of a process the computer may still lose what the process had in flight, as it was never
+ * acknowledged.
  */
 async function secondCrash(
   { point, expected }: CrashState,

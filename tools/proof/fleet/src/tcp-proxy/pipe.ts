@@ -5,7 +5,9 @@ import type { Direction } from './direction.js';
 const HELD_BYTES_MAX = 4 * 1_048_576;
 /** A slow direction delivers bytes in pieces of this size, so that they arrive steadily. */
 const PACKET_BYTES = 4_096;
-/** A slow direction reads this far ahead, in ms. The rest waits in the system's buffers, as it does in front of a modem. */
+/**
+ * A slow direction reads this far ahead, in ms. The rest waits in the system's buffers, as it does in front of a modem.
+ */
 const READ_AHEAD_MS = 20;
 
 interface Piece {

@@ -61,7 +61,9 @@ export interface LoadOptions {
   readonly watching: AbortSignal;
   /** Multiplies the pauses between requests (default 1). */
   readonly slowdown?: number;
-  /** A hash tag, such as `{hot}`, for all counters and every second register, so that one vShard has most of the load. */
+  /**
+   * A hash tag, such as `{hot}`, for all counters and every second register, so that one vShard has most of the load.
+   */
   readonly hotTag?: string;
   /** Adds callers of the HTTP API. */
   readonly http?: HttpRun;
@@ -192,8 +194,8 @@ export class Load {
   }
 
   /**
-   * Sends large values until the signal aborts. All go into the logs, but each key takes only its first. Overwrites would
-   * exceed the 16 MiB of history within a second, and rightly end a watch whose server is cut off for that long.
+   * Sends large values until the signal aborts. All go into the logs, but each key takes only its first. Overwrites
+   * would exceed the 16 MiB of history within a second, and rightly end a watch whose server is cut off for that long.
    */
   async fillLogs(signal: AbortSignal): Promise<void> {
     const { prefix } = this.#options;

@@ -13,7 +13,8 @@ export const LASTING_FAULT_SCENARIOS: Readonly<Record<string, LastingFaultPlan>>
   },
   // A single broken replica might leave by a move for balance.
   'broken-server': { ...CLUSTER, faults: [{ kind: 'broken-server', computer: 'n3', afterMs: 0 }] },
-  // The leader of group 0 does not hold the group. Otherwise the split would already count as a move during an election.
+  // The leader of group 0 does not hold the group. Otherwise the split would already count as a move during an
+  // election.
   'stopped-large-group': {
     ...CLUSTER,
     groups: 2,

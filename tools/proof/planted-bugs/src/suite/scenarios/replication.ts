@@ -64,8 +64,8 @@ export const REPLICATION_SCENARIOS: Scenarios = {
     },
   },
 
-  // A follower's disk is full while a backlog of many segments arrives. Then there is room for that backlog, but not for
-  // twice as much. Random runs cannot show this, because a disk that they heal has no limit.
+  // A follower's disk is full while a backlog of many segments arrives. Then there is room for that backlog, but not
+  // for twice as much. Random runs cannot show this, because a disk that they heal has no limit.
   'just-enough-room': {
     faultsMs: 8_000,
     config: NO_COMPACTION,
@@ -102,7 +102,8 @@ async function playFigure8(run: ScenarioRun): Promise<void> {
   const third = await run.leader(rest);
   run.cutOff(third);
   await run.wait(50);
-  // (c) That one crashes. One of the first two leads, and replicates the old entries to one more computer: three in all.
+  // (c) That one crashes. One of the first two leads, and replicates the old entries to one more computer: three in
+  // all.
   third.kill();
   run.rejoin(helper, first);
   await first.start();

@@ -18,10 +18,13 @@ show('h1', `${day} at the Harbour Hall`);
 for (const link of document.querySelectorAll('nav a'))
   link.setAttribute('href', `?${new URLSearchParams({ guest: subject, day: link.id })}`);
 
-async function drawBookings(): Promise<void> {
-  const { items } = await halls.find('byGuest', { equals: subject, query: 'mine' }).page();
-  show('#mine', items.map(({ key, result }) => `${key} ${result.join(' ')}`).join(', ') || 'none yet');
-}
+halls
+  .find('byGuest', { equals: subject, query: 'mine' })
+  .follow()
+  .subscribe(({ value, error }) => {
+    const bookings = value?.items.map(({ key, result }) => `${key} ${result.join(' ')}`);
+    show('#mine', error?.message ?? (bookings?.join(', ') || (value ? 'none yet' : '')));
+  });
 
 function drawSeats(): void {
   const seats = hall.getSnapshot().value;
@@ -39,5 +42,4 @@ hall.subscribe(({ value, connected, error }) => {
   document.body.classList.toggle('live', connected);
   show('#link', connected ? `Live for ${subject}` : (error?.message ?? (value ? 'Connection lost' : 'Connecting…')));
   drawSeats();
-  if (connected) drawBookings().catch((error: Error) => say(error.message));
 });

@@ -15,6 +15,7 @@ import { MACHINE_EFFECTS } from './machines/effects-command.js';
 import { MACHINE_ENTRIES } from './machines/entries-command.js';
 import { MACHINE_FOLLOWERS } from './machines/followers-command.js';
 import { MACHINES } from './machines/machines-command.js';
+import { MACHINE_DEPLOY, MACHINE_FOLLOWED_SEARCHES } from './machines/deploy-command.js';
 import { MACHINE_SEARCH } from './machines/search-command.js';
 import { MACHINE_TIMERS } from './machines/timers-command.js';
 import { BACKUP } from './puts/backup-command.js';
@@ -40,6 +41,8 @@ export const MEASUREMENTS: readonly Measurement[] = [
   MACHINES,
   MACHINE_ENTRIES,
   MACHINE_SEARCH,
+  MACHINE_DEPLOY,
+  MACHINE_FOLLOWED_SEARCHES,
   MACHINE_TIMERS,
   MACHINE_EFFECTS,
   MACHINE_FOLLOWERS,

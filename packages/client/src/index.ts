@@ -92,6 +92,7 @@ export type {
   MigrateAllOptions,
   MigrationProgress,
   Page,
+  Search,
   PageOptions,
   SearchOptions,
 } from './machine/listing-api.js';

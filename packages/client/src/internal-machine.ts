@@ -1,5 +1,6 @@
 // For the other packages of Flotilla only. These names may change in any release.
 export { checkSchema, describeIssues } from './data/json-values.js';
+export type { OwnIndex } from './machine/built-index.js';
 export { CallOrder, type Send } from './machine/call-order.js';
 export { type CallerParts, callerPartsOf } from './machine/caller-parts.js';
 export { ClientCaller, type StateAnswer } from './machine/client-caller.js';

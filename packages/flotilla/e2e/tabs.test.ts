@@ -280,6 +280,10 @@ describe.skipIf(findChromium() === undefined)('a machine shared by tabs', () => 
     expect(await second.evaluate(add)).toBe(1);
     const found = `member.find('byWho', { equals: 'ada', query: 'count', args: ['ada'], timeoutMs: 60_000 }).page()`;
     expect(await second.evaluate(found)).toMatchObject({ items: [{ key: 'a', result: 1 }] });
+    await second.evaluate(`void member.find('byWho').follow().subscribe((next) => (globalThis.shown = next))`);
+    await second.evaluate(`member.of('b').add('bob')`);
+    await becomes(second, `String(shown.value?.items) === 'a,b'`);
+    expect(await second.evaluate(`member.find('byWho').count()`)).toBe(2);
   });
 
   test('a store follows the commands of other tabs until its own member stops', async () => {

@@ -226,7 +226,21 @@ test('a token searches only the entries that it names, and learns only what it m
   expect(await ask('instances?machine=hall&index=byGuest&equals=zoe&query=mine', { headers })).toMatchObject({
     instances,
   });
+  const search = 'machine=hall&index=byGuest&equals=zoe';
+  expect(await ask(`instances/count?${search}`, { headers })).toEqual({ count: 1 });
+  const seen = [];
+  await using other = await cluster.connect({ token: await tokenOf('zoe') });
+  for await (const { items } of halls.find('byGuest', { equals: 'zoe', query: 'mine' }).follow()) {
+    if (seen.push(items[0]?.result) === 2) break;
+    await other.machine<typeof hall>('hall').of('public/zoe').hold('c2');
+  }
+  expect(seen).toEqual([['C1'], ['C1', 'C2']]);
+  const stream = new Request(`http://localhost/v1/instances/follow?${search}&query=mine&durationMs=1`, { headers });
+  expect(await (await httpApi(cluster.client)(stream)).text()).toBe(
+    'event: page\ndata: {"instances":[{"machine":"hall","key":"public/zoe","result":["C1","C2"]}]}\n\n',
+  );
   const denied = { error: { code: 'PermissionDenied' } };
+  expect(await ask(`instances/follow?${search}&state=true`, { headers })).toMatchObject(denied);
   expect([
     await ask('instances?machine=hall&index=byGuest', { headers }),
     await ask('machines', { headers }),

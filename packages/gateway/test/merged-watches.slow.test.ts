@@ -53,6 +53,20 @@ test.each(['direct', 'relayed'] as const)(
     }),
 );
 
+test('each batch comes with a cursor, also while groups are starting', () =>
+  withManyGroups('direct', async ({ world, db }) => {
+    const { cursor } = await db.range(ALL);
+    await Promise.all(Array.from({ length: 40 }, (_, at) => db.put(`k${at}`, '')));
+    await world.running.at(-1)!.crash();
+    const watches = [db.watch(ALL, { cursor: cursor! }), db.watch(ALL)];
+    const cursors = watches.map(async (watch) => {
+      for await (const _ of watch) return watch.cursor;
+      return undefined;
+    });
+    for (let at = 0; at < 40; at++) await db.put(`k${at}`, '');
+    expect(await Promise.all(cursors)).toEqual([expect.any(String), expect.any(String)]);
+  }));
+
 test('watches of so many groups that they start in turns answer a request for progress that came before', () =>
   OneAddress.run(
     async (world) => {

@@ -41,7 +41,9 @@ test('locks are listed in pages, with their holders and waiters', () =>
   }));
 
 test('instances are listed once each, however many keys they have', () =>
-  served(ONE_GROUP, async ({ a, db }) => {
+  served(ONE_GROUP, async ({ a, db, sleep }) => {
+    // A new cluster reaches its level a moment after its start.
+    await sleep(3_000);
     const parts = Array.from({ length: 450 }, (_, at) => `_machine/hall/{a}/${at}`);
     const heads = ['_machine/hall/{a}', '_machine/hall/{ab}', '_machine/hall/{b}', '_machine/{c}'];
     await Promise.all([...heads, ...parts].map((key) => db.put(key, '')));
@@ -50,7 +52,11 @@ test('instances are listed once each, however many keys they have', () =>
       [ab, first, b],
       [{ machine: 'default', key: 'c' }],
     ]);
-    expect(await pagesOf(a, 'GET /instances?machine=hall&prefix=a', 'instances')).toEqual([[ab, first]]);
+    expect(await pagesOf(a, 'GET /instances?machine=hall&prefix=a&limit=1', 'instances')).toEqual([[first], [ab]]);
+    expect(await a.json('GET /instances/count?machine=hall&prefix=a')).toEqual({ count: 2 });
+    // Release 0.7 gave the cursors of all machines for one machine too.
+    const { cursor } = await a.json('GET /instances?limit=1');
+    expect(await a.json(`GET /instances?machine=hall&cursor=${cursor}`)).toEqual({ instances: [first, b] });
     expect(await a.verdict('GET /instances?prefix=a')).toBe('422 InvalidArgument');
     expect(await a.verdict('GET /instance?machine=hall&key=none')).toBe('404 NotFound');
   }));

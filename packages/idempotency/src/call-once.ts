@@ -4,6 +4,7 @@ import { callerPartsOf, ClientCaller } from '@flotilla/client/internal/machine';
 import { isFlotillaError } from '@flotilla/errors';
 import { invalidArgument, withOutcome } from '@flotilla/errors/internal';
 import type { CallOnce } from '@flotilla/kv/internal/endpoint';
+import { isRefusal, throwIfRefused } from '@flotilla/machine-format/internal';
 import { digestOfCall } from './digests.js';
 import { IdempotencyKeys } from './idempotency-keys.js';
 import { KeyedRequest } from './keyed-request.js';
@@ -25,15 +26,20 @@ export function callsOnce(own: () => FlotillaClient | Promise<FlotillaClient>): 
       reused,
       stillRunning: reused,
     });
+    /** A refusal goes to the caller as an outcome. As an error, it might make the caller try other servers. */
+    let last: Uint8Array | undefined;
     try {
       await request.read();
-      const outcome = await request.inSession((claim) => {
+      const outcome = await request.inSession(async (claim) => {
+        last = undefined;
         const parts = callerPartsOf(inScope(client, { principal: { gate, claim } }));
-        return new ClientCaller(parts).command(headKey, call, {});
+        last = await new ClientCaller(parts).command(headKey, call, {});
+        return throwIfRefused(last);
       });
       if (!request.mayBeApplied) request.chargeAnswer(outcome.length);
       return outcome;
     } catch (error) {
+      if (last !== undefined && isRefusal(last)) return last;
       const concernsThisAttempt = isFlotillaError(error) && error.code !== 'InvalidArgument' && request.mayBeApplied;
       throw concernsThisAttempt ? withOutcome(error, 'unknown') : error;
     }

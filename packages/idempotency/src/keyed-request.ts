@@ -1,7 +1,7 @@
 import { ByteReader } from '@flotilla/bytes';
 import { fromHex } from '@flotilla/bytes/internal';
 import type { SessionClaim } from '@flotilla/client/internal';
-import { isFlotillaError } from '@flotilla/errors';
+import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { onlyReads, type TokenGate } from '@flotilla/kv/internal/endpoint';
 import { FeatureLevel } from '@flotilla/protocol/internal';
 import { digestOf } from './digests.js';
@@ -28,6 +28,14 @@ interface RequestParts {
    */
   readonly reused: () => Error;
   readonly stillRunning: () => Error;
+}
+
+/** The last command that one run of a request has sent. */
+interface Attempt {
+  sequence: number;
+  isCall: boolean;
+  /** Whether the session has an answer to it. */
+  isAnswered: boolean;
 }
 
 /**
@@ -70,10 +78,34 @@ export class KeyedRequest {
     return this.#earlier(await this.records.create({ ...this.#parts.digests, ...fields }));
   }
 
-  /** Runs a request of one command in the session of this key. Call `read` first. */
+  /**
+   * Runs a request of one command in the session of this key. Call `read` first.
+   *
+   * The session keeps a refusal like any result. If it may pass, the record therefore tells repeats to use the next
+   * number. At a full quota that note may fail, so a repeat that can write it tries once more.
+   */
   async inSession<T>(run: (claim: SessionClaim) => Promise<T>): Promise<T> {
-    let calls = 0;
-    const claim: SessionClaim = async ({ keyspace, operation }, to) => {
+    for (let mayTryAgain = this.record !== undefined; ; mayTryAgain = false) {
+      const attempt: Attempt = { sequence: 0, isCall: false, isAnswered: false };
+      try {
+        return await run(this.#claimFor(attempt));
+      } catch (error) {
+        if (!isFlotillaError(error) || this.record === undefined) throw error;
+        if (attempt.isAnswered && mayPass(error, attempt)) {
+          const isNoted = await this.#noteRefusal(this.record, attempt.sequence);
+          this.mayBeApplied = isNoted && mayTryAgain;
+          if (this.mayBeApplied) continue;
+        } else if (error.code === 'QuotaExceeded' && error.outcome === 'definite' && !this.mayBeApplied) {
+          // Refused writes must not use up the reserve that deletes need at a full quota.
+          await this.records.delete();
+        }
+        throw error;
+      }
+    }
+  }
+
+  #claimFor(attempt: Attempt): SessionClaim {
+    return async ({ keyspace, operation }, to) => {
       this.isRead = onlyReads(operation);
       if (this.isRead) return undefined;
       if (this.record === undefined) {
@@ -81,20 +113,30 @@ export class KeyedRequest {
         const own = await this.#register(keyspace, to);
         this.record = this.#earlier(await this.records.create(own)) ?? own;
       }
-      const { session, stamp } = this.record;
+      const { session, stamp, refused = 0 } = this.record;
       if (session === undefined) throw this.#parts.stillRunning();
+      attempt.isCall = operation.kind === 'call';
+      attempt.isAnswered = false;
       // Each repeat of a machine's command goes through the same numbers, up to the one that was applied.
-      const sequence = operation.kind === 'call' ? ++calls : 1;
-      return { clientId: fromHex(session), stamp, ttlMs: SESSION_MS, isRepeat: this.mayBeApplied, sequence };
+      attempt.sequence = Math.max(refused, attempt.isCall ? attempt.sequence : 0) + 1;
+      return {
+        clientId: fromHex(session),
+        stamp,
+        ttlMs: SESSION_MS,
+        isRepeat: this.mayBeApplied,
+        sequence: attempt.sequence,
+        answered: () => (attempt.isAnswered = true),
+      };
     };
-    try {
-      return await run(claim);
-    } catch (error) {
-      // Refused writes must not use up the reserve that deletes need at a full quota.
-      const isRefused = isFlotillaError(error, 'QuotaExceeded') && error.outcome === 'definite';
-      if (isRefused && this.record !== undefined && !this.mayBeApplied) await this.records.delete();
-      throw error;
-    }
+  }
+
+  /** Resolves to whether the record has the note. Another repeat may then use the next number at any time. */
+  async #noteRefusal(record: KeyRecord, refused: number): Promise<boolean> {
+    await this.records.replace({ ...record, refused });
+    const stored = await this.records.read().catch(() => undefined);
+    if ((stored?.refused ?? 0) < refused) return false;
+    this.record = stored;
+    return true;
   }
 
   /** An answer that is kept for repeats counts against the limits of the subject. */
@@ -128,4 +170,11 @@ export class KeyedRequest {
       return record;
     throw this.#parts.reused();
   }
+}
+
+/** What a machine's command throws is a result, and no FlotillaError. Its refusals end with room, or with a deploy. */
+function mayPass({ code }: FlotillaError, { isCall }: Attempt): boolean {
+  return (
+    code === 'QuotaExceeded' || (isCall && ['LimitExceeded', 'IncompatibleVersion', 'InvalidArgument'].includes(code))
+  );
 }

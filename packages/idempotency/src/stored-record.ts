@@ -20,6 +20,8 @@ export interface KeyRecord {
   readonly session?: string;
   /** The stamp of that session. Not below cluster level 6. */
   readonly stamp?: number;
+  /** How many of the session's first numbers were refused for a reason that may pass, and changed nothing. */
+  readonly refused?: number;
   /** While a request of several commands runs: its home group. */
   readonly home?: number;
   /** The answer over HTTP, where no session keeps it. */

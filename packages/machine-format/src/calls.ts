@@ -66,12 +66,26 @@ export function isStaleRun(error: unknown): boolean {
   return isFlotillaError(error, 'NotReady') && error.details.reason === STALE;
 }
 
+/** The argument of the question `index`, from a caller that has the machine's code. Release 0.7 ignores it. */
+export interface IndexAsker {
+  /** The member that the caller is part of; 0 for none. */
+  readonly node: number;
+  /** The signature of its function's text. */
+  readonly text: string;
+  /** The edition of its declared revision, if it has one. */
+  readonly declared: string | undefined;
+}
+
 /** The answer to the question `index`. */
 export interface IndexAnswer {
-  /** Stands for the code of the index on the answering member. Undefined while only other members have the index. */
+  /** The edition of the index that the caller should read. Undefined while there is none. */
   readonly signature: string | undefined;
-  /** What keeps that member from building it in the group that was asked. */
+  /** What keeps the answering member from building it in the group that was asked. */
   readonly obstacle: string | undefined;
+  /** From cluster level 8. Before, the signature is that of the text of the answering member's function. */
+  readonly hasEditions?: true;
+  /** Whether the edition may be complete in its side place, and not in the main one. */
+  readonly hasSide?: boolean;
 }
 
 /** The answer to the question `migrate`, about one group. */

@@ -79,4 +79,4 @@ export {
   savingPatch,
   unnotedFields,
 } from './stored/fields.js';
-export type { IndexAnswer, MigrationAnswer } from './calls.js';
+export type { IndexAnswer, IndexAsker, MigrationAnswer } from './calls.js';

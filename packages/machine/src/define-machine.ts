@@ -120,6 +120,7 @@ export interface Machine<State, C, Q, E = Effects, I = Indexes<never>> {
   readonly queries: Q;
   readonly effects?: E | undefined;
   readonly indexes?: I | undefined;
+  readonly indexRevisions?: Readonly<Record<string, number | undefined>> | undefined;
   readonly schemas?: Readonly<Record<string, StandardSchema<unknown, unknown> | undefined>> | undefined;
   readonly previous: AnyMachine | undefined;
   readonly migrate: ((state: never) => State) | undefined;
@@ -151,6 +152,11 @@ export interface MachineDefinition<State, C, Q, Previous extends AnyMachine, E =
    * They run after each command that changes the state, and must depend on nothing else.
    */
   readonly indexes?: I & Indexes<State>;
+  /**
+   * A number for some indexes, such as `{ byCustomer: 2 }`. Raise it whenever the index returns something else. Without
+   * one, the members find that out by comparing entries, which takes a while if few instances differ.
+   */
+  readonly indexRevisions?: NoInfer<{ readonly [Name in keyof I]?: number }>;
   /**
    * Standard Schemas by the name of a command or query, such as `{ hold: z.tuple([z.string()]) }`. Each checks the
    * array of arguments before the function runs, and must be synchronous. A token's holder can send any value.
@@ -204,17 +210,29 @@ export function defineMachine<
     'queries',
     'effects',
     'indexes',
+    'indexRevisions',
     'schemas',
     'version',
     'previous',
     'migrate',
   ]);
-  const { initial, commands, queries = {} as Q, effects, indexes, schemas, previous, migrate } = definition;
+  const {
+    initial,
+    commands,
+    queries = {} as Q,
+    effects,
+    indexes,
+    indexRevisions,
+    schemas,
+    previous,
+    migrate,
+  } = definition;
   check('initial', initial, FUNCTION);
   checkFunctions('commands', commands);
   checkFunctions('queries', queries);
   if (effects !== undefined) checkEffects(effects);
   if (indexes !== undefined) checkIndexes(indexes);
+  if (indexRevisions !== undefined) checkRevisions(indexRevisions, indexes ?? {});
   const twice = Object.keys(queries).find((name) => Object.hasOwn(commands, name));
   if (twice !== undefined) throw invalidArgument('queries', `${twice} is both a command and a query`);
   if (schemas !== undefined) checkSchemas(schemas, { ...commands, ...queries });
@@ -230,6 +248,7 @@ export function defineMachine<
     queries,
     effects,
     indexes,
+    indexRevisions,
     schemas,
     previous,
     migrate,
@@ -261,6 +280,14 @@ function checkIndexes(indexes: unknown): void {
   const names = Object.keys(indexes as object);
   if (names.length > INDEXES_MAX) throw badArgument('indexes', `have at most ${INDEXES_MAX} entries`, names.length);
   for (const name of names) check('a name in indexes', name, MACHINE_NAME);
+}
+
+/** A misspelt name would leave its index without the certainty that was asked for. */
+function checkRevisions(revisions: unknown, indexes: object): void {
+  for (const [name, revision] of Object.entries(record('indexRevisions', revisions))) {
+    if (!Object.hasOwn(indexes, name)) throw invalidArgument(`indexRevisions.${name}`, `${name} is no index`);
+    if (revision !== undefined) check(`indexRevisions.${name}`, revision, POSITIVE);
+  }
 }
 
 function checkEffects(effects: unknown): void {

@@ -28,6 +28,7 @@ export type {
   OpenTelemetry,
   OutboxItem,
   Page,
+  Search,
   PageOptions,
   ScheduledCommand,
   SearchOptions,

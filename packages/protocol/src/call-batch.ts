@@ -3,7 +3,7 @@ import type { ByteReader, ByteWriter } from '@flotilla/bytes';
 import { decode } from '@flotilla/bytes/internal';
 import { malformed } from '@flotilla/errors/internal';
 import { decodeCommand, encodeWith } from './command-codec.js';
-import type { Command } from './operation.js';
+import type { Command, Listing } from './operation.js';
 import { traceHeadersOf, traceOf } from './trace-context.js';
 
 /** A command or a query, with its arguments as an encoded array. */
@@ -51,6 +51,11 @@ export interface Batch {
    * entry, if any.
    */
   readonly seen?: string | undefined;
+  /**
+   * For `found` and `change`, from release 0.8: the entries of a search. The query, or `STATE_CALL`, is answered only
+   * while the instance has one of them.
+   */
+  readonly within?: Listing['within'] | undefined;
   /** The subject of the sender's token. The gate that checked the token writes it. */
   readonly caller?: string | undefined;
   readonly calls: readonly Call[];
@@ -58,16 +63,19 @@ export interface Batch {
 
 const FORMAT = 2;
 const FORMAT_WITH_TRACES = 3;
+const FORMAT_WITH_SEARCH = 4;
 const NOT_A_CALL = /* @__PURE__ */ malformed('a call');
 
-function write(writer: ByteWriter, { version, isExact = false, question, caller = '', seen = '', calls }: Batch): void {
-  const hasTraces = calls.some(({ trace }) => trace !== undefined);
-  writer.u8(hasTraces ? FORMAT_WITH_TRACES : FORMAT);
+function write(writer: ByteWriter, batch: Batch): void {
+  const { version, isExact = false, question, caller = '', seen = '', within, calls } = batch;
+  const hasTraces = within === undefined && calls.some(({ trace }) => trace !== undefined);
+  writer.u8(within !== undefined ? FORMAT_WITH_SEARCH : hasTraces ? FORMAT_WITH_TRACES : FORMAT);
   writer.varint(version);
   writer.boolean(isExact);
   writer.u8(QUESTIONS.indexOf(question));
   writer.string(caller);
   if (hasSeen(question)) writer.string(seen);
+  if (within !== undefined) for (const key of [within.key, within.end]) writer.bytes(key);
   for (const { name, args, trace = '' } of calls) {
     writer.string(name);
     writer.bytes(args);
@@ -77,19 +85,29 @@ function write(writer: ByteWriter, { version, isExact = false, question, caller 
 
 function read(reader: ByteReader): Batch {
   const format = reader.u8();
-  if (format !== FORMAT && format !== FORMAT_WITH_TRACES) reader.fail('unknown format');
+  if (format < FORMAT || format > FORMAT_WITH_SEARCH) reader.fail('unknown format');
   const version = reader.varint();
   const isExact = reader.boolean();
   const question = reader.u8();
   if (question >= QUESTIONS.length) reader.fail('unknown question');
   const caller = reader.string() || undefined;
   const seen = hasSeen(QUESTIONS[question]) ? reader.string() : '';
+  const within = format === FORMAT_WITH_SEARCH ? { key: reader.bytes(), end: reader.bytes() } : undefined;
+  if (within !== undefined && !hasSeen(QUESTIONS[question])) reader.fail('a search with another question');
   const calls = [];
   do {
     const call = { name: reader.string(), args: reader.bytes() };
-    calls.push(format === FORMAT ? call : { ...call, trace: traceOf(traceHeadersOf(reader.string())) });
+    calls.push(format !== FORMAT_WITH_TRACES ? call : { ...call, trace: traceOf(traceHeadersOf(reader.string())) });
   } while (reader.remaining > 0 && calls.length < BATCH_CALLS_MAX);
-  return { version, isExact, question: QUESTIONS[question], caller, calls, ...(seen !== '' && { seen }) };
+  return {
+    version,
+    isExact,
+    question: QUESTIONS[question],
+    caller,
+    calls,
+    ...(seen !== '' && { seen }),
+    ...(within && { within }),
+  };
 }
 
 function hasSeen(question: Batch['question']): boolean {

@@ -18,6 +18,7 @@ import {
   TXN_TOTAL_MAX,
   VALUE_BYTES_MAX,
 } from './limits.js';
+import { isValidListing } from './listing.js';
 import type { Command, Compare, Expiry, Operation, PutOperation, TxnOperation } from './operation.js';
 import { NO_SUCH_LEASE } from './operation-codec.js';
 
@@ -52,6 +53,12 @@ export function checkCommand(command: Command, encodedBytes: number = 0): void {
     case 'call':
     case 'query':
       return checkKey(operation.key);
+    case 'range':
+      checkRange(operation);
+      if (operation.listing === undefined) return;
+      checkRange(operation.listing.within);
+      if (isValidListing(keyspace, operation, operation.listing)) return;
+      throw invalidCommand('operation', 'a listing needs the instances or the entries of one machine, by their keys');
     case 'keyspaceCreate':
     case 'keyspaceDrop':
       if (isNamedKeyspace(keyspace) && keyspace !== DIRECTORY_KEYSPACE) return;

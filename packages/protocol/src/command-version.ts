@@ -12,6 +12,8 @@ export const LEASE_COMMAND_VERSION = 2;
 export const LEVEL_3_COMMAND_VERSION = 3;
 /** Version of commands that need cluster level 4. */
 export const LEVEL_4_COMMAND_VERSION = 4;
+/** Version of commands that need cluster level 8. There are no versions 5 to 7. */
+export const LEVEL_8_COMMAND_VERSION = 8;
 
 /** The `reason` of the NotReady error for a command that needs a higher level. Released clients compare it. */
 export function belowLevelReason(level: number): string {
@@ -22,7 +24,7 @@ export function belowLevelReason(level: number): string {
 
 /** The lowest version that has all parts of a command. */
 export function versionOfCommand({ keyspace, operation, splits = 0, time, guard, owner, fullQuota }: Command): number {
-  if ((time?.keyTimeMs ?? fullQuota) !== undefined) return LEVEL_4_COMMAND_VERSION;
+  if ((time?.keyTimeMs ?? fullQuota) !== undefined) return Math.max(LEVEL_4_COMMAND_VERSION, versionOf(operation));
   const hasLevel3Part = (time ?? guard ?? owner) !== undefined || isNamedKeyspace(keyspace);
   return Math.max(
     versionOf(operation),
@@ -39,6 +41,7 @@ export function needsLeases(operation: Command['operation']): boolean {
 function versionOf(operation: Command['operation']): number {
   switch (operation.kind) {
     case 'put':
+      if (operation.isOfMachine === true) return LEVEL_8_COMMAND_VERSION;
       if (operation.ttlMs !== undefined || operation.keepTtl === true) return LEVEL_3_COMMAND_VERSION;
       return operation.lease === 0 ? COMMAND_VERSION : LEASE_COMMAND_VERSION;
     case 'range':

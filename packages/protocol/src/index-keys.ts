@@ -3,14 +3,36 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { VSHARD_COUNT, vshardOfKey } from '@flotilla/routing';
 import { encodeBounds, type IndexBounds } from './index-values.js';
-import { type KeyRange, prefixRange } from './key-range.js';
+import { prefixEnd } from './key-range.js';
 import { instancesPrefix } from './machine-keys.js';
+import type { Listing } from './operation.js';
 
 /** Begins all keys of indexes. It sorts after the keys of all instances and mailboxes. */
 export const INDEX_ROOT = '_machine/~~';
 
 /** After the key of a head: the instance's entries, with a line `INDEX/VALUE` for each. */
 export const ENTRIES_SUFFIX = '/values';
+
+/** Where one edition of an index is stored: the name before its entries, and the signature of its marks. */
+export interface IndexPlace {
+  readonly name: string;
+  readonly signature: string;
+}
+
+/** @param edition Eight characters, of which the first is no `s` or `t` */
+export function mainPlaceOf(index: string, edition: string): IndexPlace {
+  return { name: index, signature: edition };
+}
+
+/** An edition lies here while another one has the main place, and until it is complete there itself. */
+export function sidePlaceOf(index: string, edition: string): IndexPlace {
+  return { name: `${index}.${edition}`, signature: (edition.startsWith('r') ? 't' : 's') + edition.slice(1) };
+}
+
+/** The key of an entry or a mark, as it would be in the main place of its index. Other keys stay as they are. */
+export function inMainPlace(key: string): string {
+  return key.replace(/^(_machine\/~~(?:entry|built)\/[\w-]+\/[\w-]+)\.\w{8}(?=\/)/, '$1');
+}
 
 /** Begins the entries of all indexes of a machine. A line of `ENTRIES_SUFFIX` follows, and then the instance's tag. */
 export function entriesPrefix(machine: string): string {
@@ -28,10 +50,10 @@ export function headOfEntry(machine: string, entry: string): string {
 }
 
 /** The keys of the entries within some bounds. @throws {FlotillaError} InvalidArgument */
-export function entriesRange(machine: string, index: string, bounds: IndexBounds): KeyRange {
+export function entriesRange(machine: string, index: string, bounds: IndexBounds): Listing['within'] {
   const { low, high } = encodeBounds(bounds);
   const keyOf = (value: string): Uint8Array => utf8Encode(`${entriesPrefix(machine)}${index}/${value}`);
-  return high === undefined ? prefixRange(keyOf(low)) : { key: keyOf(low), end: keyOf(high) };
+  return { key: keyOf(low), end: high === undefined ? prefixEnd(keyOf(low)) : keyOf(high) };
 }
 
 /** Begins the keys that say in which vShards an index is complete: for any code, or for that with a signature. */

@@ -200,6 +200,9 @@ export { traceHeadersOf, traceOf } from './trace-context.js';
 export { GROUP_WIDE_VSHARD, vshardOfCommand, vshardOfRange } from './vshard-of-command.js';
 export { readWatchEvent, WATCH_EVENT_BYTES_MIN, withoutMachines, writeWatchEvent } from './watch-event.js';
 export { sparingReservedKeys } from './wide-deletes.js';
+export { headOfListedForm, listedFormOf, reachOf } from './listing.js';
+export { keepingSearchesWhole } from './machine-puts.js';
+export type { Listing } from './operation.js';
 export {
   buildsPrefix,
   builtPrefix,
@@ -207,6 +210,10 @@ export {
   entriesPrefix,
   entriesRange,
   entryKeyOf,
+  inMainPlace,
+  type IndexPlace,
+  mainPlaceOf,
+  sidePlaceOf,
   headOfEntry,
   INDEX_ROOT,
   keyInVshard,

@@ -5,6 +5,7 @@ import {
   LEASE_COMMAND_VERSION,
   LEVEL_3_COMMAND_VERSION,
   LEVEL_4_COMMAND_VERSION,
+  LEVEL_8_COMMAND_VERSION,
 } from './command-version.js';
 import { CLOCK_ORIGINS } from './key-checkpoint.js';
 import { REQUEST_BYTES_MAX, TXN_OPERATIONS_MAX } from './limits.js';
@@ -18,6 +19,7 @@ import {
   expiryOf,
   type NumberOperation,
   type Operation,
+  type Listing,
   type PutOperation,
   type RangeOperation,
   type SortOrder,
@@ -49,6 +51,7 @@ const OperationKind = {
   growingChange: 20,
   freeingChange: 21,
   keyCheckpoint: 24,
+  listing: 30,
 } as const;
 
 /** Stands for the lease of a put in a format version without leases. Every release refuses such a put. */
@@ -58,10 +61,12 @@ const SORT_TARGETS: readonly SortTarget[] = ['key', 'version', 'create', 'mod', 
 const SORT_ORDERS: readonly SortOrder[] = ['none', 'ascend', 'descend'];
 const COMPARE_TARGETS: readonly CompareTarget[] = ['version', 'create', 'mod', 'value'];
 const COMPARE_RELATIONS: readonly CompareRelation[] = ['equal', 'notEqual', 'greater', 'less', 'atLeast', 'atMost'];
+const LISTINGS: readonly Listing['of'][] = ['instances', 'entries', 'moved'];
 const NUMBER_ACTIONS: readonly NumberOperation['action'][] = ['add', 'min', 'max'];
 
 const PUT_PREV_KV = 1;
 const PUT_IGNORE_VALUE = 2;
+const PUT_OF_MACHINE = 16;
 const NUMBER_IS_BIGINT = 1;
 /** Flags of both puts and numbers. */
 const HAS_TTL = 4;
@@ -123,6 +128,7 @@ const KEY_BYTES_READ_MAX = REQUEST_BYTES_MAX;
 export function kindOf(operation: Command['operation']): number {
   if (operation.kind === 'leaseGrant' && operation.isPermit === true) return OperationKind.permitGrant;
   if (operation.kind === 'leaseGrant' && operation.isExact === true) return OperationKind.exactLeaseGrant;
+  if (operation.kind === 'range' && operation.listing !== undefined) return OperationKind.listing;
   if (operation.kind === 'range' && operation.withTtl === true) return OperationKind.rangeWithTtl;
   if (operation.kind === 'call' && operation.effect === 'grows') return OperationKind.growingChange;
   if (operation.kind === 'call' && operation.effect === 'frees') return OperationKind.freeingChange;
@@ -140,7 +146,8 @@ export function writeOperation(writer: ByteWriter, operation: Command['operation
     case 'number':
       return writeNumber(writer, operation);
     case 'range':
-      return writeRange(writer, operation);
+      writeRange(writer, operation);
+      return operation.listing && writeListing(writer, operation.listing);
     case 'deleteRange':
       return writeDeleteRange(writer, operation);
     case 'txn':
@@ -151,10 +158,17 @@ export function writeOperation(writer: ByteWriter, operation: Command['operation
 }
 
 function writePut(writer: ByteWriter, put: PutOperation): void {
-  writeFlagsAndExpiry(writer, (put.prevKv ? PUT_PREV_KV : 0) | (put.ignoreValue ? PUT_IGNORE_VALUE : 0), put);
+  const flags = (put.prevKv ? PUT_PREV_KV : 0) | (put.ignoreValue ? PUT_IGNORE_VALUE : 0);
+  writeFlagsAndExpiry(writer, flags | (put.isOfMachine === true ? PUT_OF_MACHINE : 0), put);
   writer.varint(put.lease);
   writer.bytes(put.key);
   writer.bytes(put.value);
+}
+
+function writeListing(writer: ByteWriter, { of, within }: Listing): void {
+  writer.u8(LISTINGS.indexOf(of));
+  writer.bytes(within.key);
+  writer.bytes(within.end);
 }
 
 function writeNumber(writer: ByteWriter, operation: NumberOperation): void {
@@ -248,7 +262,13 @@ export function readOperation(reader: ByteReader, kind: number, version: number)
     const effect = kind === OperationKind.growingChange ? 'grows' : 'frees';
     return { kind: 'call', key: reader.bytes(), body: reader.bytes(), effect };
   }
+  if (kind === OperationKind.listing) return { ...readRange(reader), listing: readListing(reader) };
   return readMember(reader, kind, TXN_OPERATIONS_MAX, version);
+}
+
+function readListing(reader: ByteReader): Listing {
+  const of = LISTINGS[reader.u8()] ?? reader.fail('unknown kind of listing');
+  return { of, within: { key: reader.bytes(KEY_BYTES_READ_MAX), end: reader.bytes(KEY_BYTES_READ_MAX) } };
 }
 
 /** `depthLeft`: the remaining depth of nested transactions. */
@@ -290,7 +310,8 @@ export function readFlags(reader: ByteReader, known: number): number {
 
 function readPut(reader: ByteReader, version: number): PutOperation {
   const expiryFlags = version < LEVEL_3_COMMAND_VERSION ? 0 : HAS_TTL | KEEP_TTL;
-  const flags = readFlags(reader, PUT_PREV_KV | PUT_IGNORE_VALUE | expiryFlags);
+  const machineFlag = version < LEVEL_8_COMMAND_VERSION ? 0 : PUT_OF_MACHINE;
+  const flags = readFlags(reader, PUT_PREV_KV | PUT_IGNORE_VALUE | expiryFlags | machineFlag);
   const expiry = readExpiry(reader, flags);
   const named = reader.varint();
   const lease = named === 0 || version >= LEASE_COMMAND_VERSION ? named : NO_SUCH_LEASE;
@@ -303,6 +324,7 @@ function readPut(reader: ByteReader, version: number): PutOperation {
     lease,
     prevKv: (flags & PUT_PREV_KV) !== 0,
     ignoreValue: (flags & PUT_IGNORE_VALUE) !== 0,
+    ...((flags & PUT_OF_MACHINE) !== 0 && { isOfMachine: true }),
     ...expiry,
   };
 }

@@ -55,6 +55,21 @@ export interface RangeOperation extends KeyRange {
   readonly maxCreateRevision: number;
   /** Also returns the time to live that each key has left. */
   readonly withTtl?: boolean;
+  /** Yields only keys, and never enters the log. */
+  readonly listing?: Listing;
+}
+
+/** Makes a range one of the reads behind `list` and `find`. It needs cluster level 8. */
+export interface Listing {
+  /**
+   * `instances`: one key for each instance, which sorts as its own key does; the range is of such keys. `entries`: the
+   * entries that an index had at the revision, of the instances that the search still finds, and the present entries of
+   * those that it did not find then. `moved`: the entries that instances have got since the revision, if they existed
+   * at it.
+   */
+  readonly of: 'instances' | 'entries' | 'moved';
+  /** The stored keys of the whole listing. The range is what is left of it. */
+  readonly within: { readonly key: Uint8Array; readonly end: Uint8Array };
 }
 
 /** When a written key expires. Without either field it never does. */
@@ -72,6 +87,8 @@ export interface PutOperation extends Expiry {
   readonly value: Uint8Array;
   /** Attaches the key to a lease; 0: to none, and detaches it from any. */
   readonly lease: number;
+  /** Set by the leader from cluster level 8: the key belongs to a typed machine, whose indexes must follow it. */
+  readonly isOfMachine?: boolean;
   /** Also returns the previous pair. */
   readonly prevKv: boolean;
   /** Keeps the present value, which must exist; `value` must be empty. */
@@ -297,6 +314,7 @@ export function rangeOperation(
     minCreateRevision: options.minCreateRevision ?? 0,
     maxCreateRevision: options.maxCreateRevision ?? 0,
     ...(options.withTtl === true && { withTtl: true }),
+    ...(options.listing && { listing: options.listing }),
   };
 }
 

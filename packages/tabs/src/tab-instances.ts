@@ -12,6 +12,7 @@ import type {
   ListWorkOptions,
   MigrateAllOptions,
   MigrationProgress,
+  Search,
   StateOf,
   WorkItem,
 } from '@flotilla/machine';
@@ -20,6 +21,7 @@ import type { Service } from './tab-connection.js';
 import type { TabHost } from './tab-host.js';
 
 type Methods = Readonly<Record<string, (...args: unknown[]) => Promise<unknown>>>;
+type Follow<M extends AnyMachine> = (instances: Instances<M>, options: FollowOptions) => AsyncIterable<unknown>;
 type Call<M extends AnyMachine, T> = (instances: Instances<M>, signal: AbortSignal, service: Service) => Promise<T>;
 
 /** The instances of a member while one service lasts. `ended` also aborts when the member stops. */
@@ -64,7 +66,7 @@ export class TabInstances<M extends AnyMachine> implements Instances<M> {
   follow(key?: string, options: FollowOptions = {}): Live<unknown> {
     // Only checks the arguments, since nothing iterates it.
     this.#current().instances.follow(key, options);
-    return liveOf((given) => this.#valuesOf(key, given), options);
+    return liveOf((given) => this.#valuesOf((instances, own) => instances.follow(key, own), given), options);
   }
 
   remove(key?: string, options?: Omit<InstanceOptions, 'consistency'>): Promise<boolean> {
@@ -74,8 +76,21 @@ export class TabInstances<M extends AnyMachine> implements Instances<M> {
   readonly list: Instances<M>['list'] = (options) =>
     this.#listing((instances, signal) => instances.list({ ...options, signal } as never), options?.signal);
 
-  readonly find: Instances<M>['find'] = (index, options) =>
-    this.#listing((instances, signal) => instances.find(index, { ...options, signal } as never), options?.signal);
+  readonly find: Instances<M>['find'] = (index, options) => {
+    const open = (instances: Instances<M>, signal: AbortSignal | undefined): Search<unknown> =>
+      instances.find(index, { ...options, signal } as never);
+    const follow = (given: FollowOptions = {}): Live<never> => {
+      // Only checks the arguments, since nothing iterates it.
+      open(this.#current().instances, options?.signal).follow(given);
+      const signals = [given.signal, options?.signal].filter((each) => each !== undefined);
+      const pagesOf: Follow<M> = (instances, own) => open(instances, undefined).follow(own);
+      return liveOf((own) => this.#valuesOf(pagesOf, own), {
+        ...given,
+        signal: AbortSignal.any(signals),
+      }) as Live<never>;
+    };
+    return { ...this.#listing(open, options?.signal), follow };
+  };
 
   migrateAll(options?: MigrateAllOptions): Promise<MigrationProgress> {
     return this.read((instances, signal) => instances.migrateAll({ ...options, signal }), options?.signal);
@@ -87,6 +102,7 @@ export class TabInstances<M extends AnyMachine> implements Instances<M> {
   ): Listing<never> {
     const listing: Listing<unknown> = {
       page: () => this.read((instances, signal) => open(instances, signal).page(), given),
+      count: () => this.read((instances, signal) => open(instances, signal).count(), given),
       [Symbol.asyncIterator]: () => this.#readAll(open, given)[Symbol.asyncIterator](),
     };
     return listing as Listing<never>;
@@ -145,7 +161,7 @@ export class TabInstances<M extends AnyMachine> implements Instances<M> {
   }
 
   /** Ends without an error if the page asks for it, as the clean-up of a component does. */
-  async *#valuesOf(key: string | undefined, options: FollowOptions): AsyncGenerator {
+  async *#valuesOf(follow: Follow<M>, options: FollowOptions): AsyncGenerator {
     const { signal } = options;
     let last: { readonly value: unknown } | undefined;
     while (!this.#stopped.aborted && signal?.aborted !== true) {
@@ -155,7 +171,7 @@ export class TabInstances<M extends AnyMachine> implements Instances<M> {
       try {
         // The first value from another tab's replica may be the last one from the former's.
         let mayRepeat = true;
-        for await (const value of instances.follow(key, { ...options, signal: interrupted })) {
+        for await (const value of follow(instances, { ...options, signal: interrupted })) {
           if (interrupted.aborted) break;
           if (!mayRepeat || last === undefined || !isEqual(value, last.value)) yield (last = { value }).value;
           mayRepeat = false;

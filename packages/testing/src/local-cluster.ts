@@ -271,7 +271,9 @@ export class LocalCluster<
     await this.#start(node);
     await this.node(name).whenReady();
     this.#members.add(name);
-    return options?.machine && instancesOf(options.machine, () => this.client);
+    const [code, { nodeId }] = [node.machine, this.node(name)];
+    const ownNode = (): number => (node.machine === code && node.serving !== undefined ? nodeId : 0);
+    return options?.machine && instancesOf(options.machine, () => this.client, ownNode);
   }
 
   /** Deletes all data of a node that is down. It can no longer return with its old identity. */

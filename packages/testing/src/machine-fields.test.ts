@@ -42,6 +42,29 @@ test.for([10, 10_000])(
   },
 );
 
+test('an added field with a generated value has one value, whoever reads it first', () =>
+  withCluster(machineWith({}), async ({ cluster, lead }) => {
+    const keys = ['query', 'follow', 'client', 'list'];
+    for (const key of keys) await cluster.of(key).set({ a: 1 });
+    const { commands, queries } = machineWith({});
+    const machine = defineMachine({ initial: (): State => ({ id: crypto.randomUUID(), b: 2 }), commands, queries });
+    const members = await cluster.restart('n1', { machine });
+    await lead('n2');
+    // A leader with the old code cannot store it.
+    expect(await firstOf(members.follow('follow'))).not.toHaveProperty('id');
+    for (const name of ['n2', 'n3']) await cluster.restart(name, { machine });
+    const first = [
+      await members.of('query').all(),
+      await firstOf(members.follow('follow')),
+      await firstOf(cluster.client.machine().follow('client')),
+      (await firstOf(members.list({ prefix: 'list', state: true }))).state,
+    ];
+    expect(new Set(first.map((state) => (state as State)['id'])).size).toBe(4);
+    await cluster.crash(await cluster.leader('query'));
+    for (const key of keys) await members.of(key).set({ a: 1 });
+    expect(await Promise.all(keys.map((key) => members.of(key).all()))).toStrictEqual(first);
+  }));
+
 const v1 = defineMachine({
   initial: () => ({ euros: 0 }),
   commands: { pay: (state, euros: number) => (state.euros += euros) },

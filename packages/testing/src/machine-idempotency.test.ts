@@ -49,3 +49,22 @@ test('a call whose outcome is unknown is applied once, however late its repeat c
     expect(await cluster.of('a', keyed).add(5)).toBe(5);
     expect(await cluster.of('a').cents()).toBe(5);
   }));
+
+test('a refusal that passes is not the first result of a key', () =>
+  withCluster(
+    account,
+    async ({ cluster }) => {
+      const later = defineMachine({
+        initial: account.initial,
+        commands: { ...account.commands, double: (state) => (state.cents = 2 * state.cents + 1) },
+      });
+      const members = await cluster.restart('n1', { machine: later });
+      await cluster.restart('n1', { machine: account });
+      const double = () => members.of('a', { idempotencyKey: 'k' }).double();
+      for (let repeat = 0; repeat < 3; repeat++)
+        await expect(double()).rejects.toMatchObject({ code: 'InvalidArgument' });
+      await cluster.restart('n1', { machine: later });
+      expect(await Promise.all([double(), double(), double()])).toEqual([1, 1, 1]);
+    },
+    { nodes: 1 },
+  ));

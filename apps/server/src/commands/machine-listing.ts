@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import type { FlotillaClient } from '@flotilla/client';
+import type { FlotillaClient, Listing } from '@flotilla/client';
 import { boundsOf, listInstances } from '@flotilla/client/internal/machine';
 import { badArgument, invalidArgument } from '@flotilla/errors/internal';
 import { jsonFormOf } from '@flotilla/machine-format/internal';
@@ -16,6 +16,7 @@ interface ListOptions
   readonly limit?: number;
   readonly descend?: boolean;
   readonly state?: boolean;
+  readonly count?: boolean;
 }
 
 /** `flotilla machine list` and `find`. */
@@ -43,6 +44,7 @@ export function listingCommands(): Command[] {
   return [list, find].map((command) =>
     command
       .option('--limit <n>', 'at most this many', wholeNumber(1))
+      .addOption(new Option('--count', 'only print how many there are').conflicts(['state', 'query']))
       .option('--descend', 'from the last to the first')
       .addOption(new Option('--state', 'also print the state').conflicts('query'))
       .option('--query <name>', 'also print the result of this query')
@@ -73,8 +75,8 @@ function argumentsIn(text: string): unknown {
 
 async function printAll(client: FlotillaClient, options: ListOptions): Promise<void> {
   const { prefix = '', descend, state, query, args } = options;
-  if ((descend ?? state ?? query ?? args) !== undefined) {
-    throw invalidArgument('machine', '--descend, --state and --query need the name of a machine');
+  if ((options.count ?? descend ?? state ?? query ?? args) !== undefined) {
+    throw invalidArgument('machine', '--count, --descend, --state and --query need the name of a machine');
   }
   let left = options.limit ?? Infinity;
   for await (const { machine, key } of listInstances(client, {})) {
@@ -84,7 +86,11 @@ async function printAll(client: FlotillaClient, options: ListOptions): Promise<v
   }
 }
 
-async function print(machine: string, items: AsyncIterable<unknown>, options: ListOptions): Promise<void> {
+async function print(machine: string, items: Listing<unknown>, options: ListOptions): Promise<void> {
+  if (options.count === true) {
+    const count = await items.count();
+    return options.json === true ? json({ count }) : line(String(count));
+  }
   for await (const item of items) await printItem(machine, item, options);
 }
 

@@ -1,6 +1,6 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { type KeyRange, type KeyValue, rangeOperation } from '@flotilla/protocol';
-import { behind, pairOrder } from '@flotilla/protocol/internal';
+import { behind, type Listing, pairOrder } from '@flotilla/protocol/internal';
 import { invalidAnswer } from '../client-errors.js';
 import type { Coordination } from '../coordination.js';
 import type { Destination } from './destination.js';
@@ -26,13 +26,15 @@ interface Page extends GroupsPage {
 export class PagedScan {
   readonly #parts: Coordination;
   readonly #options: ScanOptions;
+  readonly #listing: Listing | undefined;
   readonly #pairsPerGroup: number;
   /** The groups that no longer have their revision. Undefined for a scan that must show one moment. */
   readonly #compacted: Set<number> | undefined;
   readonly #clusterId: string | undefined;
 
-  constructor(parts: Coordination, whole: KeyRange, options: ScanOptions) {
+  constructor(parts: Coordination, whole: KeyRange, options: ScanOptions, listing?: Listing) {
     const { keyspace = 0, bufferedPairsMax = BUFFERED_PAIRS_DEFAULT } = options;
+    this.#listing = listing;
     this.#parts = parts;
     this.#options = options;
     this.#pairsPerGroup = bufferedPairsMax / spreadOf(parts.view, keyspace, whole).destinations.length;
@@ -50,6 +52,9 @@ export class PagedScan {
       keysOnly = false,
       withTtl = false,
     } = options;
+    const listing = this.#listing;
+    // It compares with revisions that are gone.
+    if (listing?.of === 'moved') for (const { group } of destinations) this.#compacted?.add(group);
     return readGroups(this.#parts, destinations, {
       name: 'scan',
       consistency,
@@ -61,7 +66,14 @@ export class PagedScan {
         const limit = Math.max(1, Math.floor(groups * this.#pairsPerGroup));
         return {
           keyspace,
-          operation: rangeOperation(range, { sortOrder, keysOnly, withTtl, limit, count: 'returned' }),
+          operation: rangeOperation(range, {
+            sortOrder,
+            keysOnly,
+            withTtl,
+            limit,
+            count: 'returned',
+            ...(listing && { listing }),
+          }),
         };
       },
     });
@@ -130,7 +142,8 @@ export class PagedScan {
    * mattered.
    */
   #renew(range: KeyRange, pages: ReadonlySet<Page>, signal: AbortSignal): Promise<unknown> {
-    const operation = rangeOperation(range, { limit: 1, keysOnly: true, count: 'returned' });
+    // The range of a listing of instances is not one of stored keys.
+    const operation = rangeOperation(this.#listing?.within ?? range, { limit: 1, keysOnly: true, count: 'returned' });
     const commandFor = () => ({ keyspace: this.#options.keyspace ?? 0, operation });
     const query = { name: 'scan', consistency: 'linearizable', options: { signal }, commandFor } as const;
     const renewals = [...pages]

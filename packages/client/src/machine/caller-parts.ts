@@ -1,4 +1,5 @@
 import type { Runtime } from '@flotilla/runtime';
+import type { Coordination } from '../coordination.js';
 import { coreOf, type Keyspace } from '../core/scoped-client.js';
 import type { Caller } from '../data/call.js';
 import type { OrderSettings } from './call-order.js';
@@ -7,6 +8,8 @@ import type { OrderSettings } from './call-order.js';
 export interface CallerParts {
   /** Reads and watches the keys of instances. */
   readonly client: Keyspace;
+  /** For the reads of listings. */
+  readonly reads: Coordination;
   /** Sends calls and queries. */
   readonly sender: Caller;
   readonly runtime: Runtime;
@@ -29,6 +32,7 @@ export function callerPartsOf(client: Keyspace): CallerParts {
   const { runtime, settings, view } = services.parts;
   return {
     client,
+    reads: services.coordination,
     sender: caller,
     runtime,
     settings,

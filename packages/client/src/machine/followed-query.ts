@@ -1,6 +1,6 @@
 import { equals } from '@flotilla/bytes';
 import { isFlotillaError } from '@flotilla/errors';
-import { type Call, encodeBatch } from '@flotilla/protocol/internal';
+import { type Batch, type Call, encodeBatch } from '@flotilla/protocol/internal';
 import { LONG_POLL_MS } from '@flotilla/machine-format/internal';
 import { onAbort } from '@flotilla/runtime';
 import { microtask } from '@flotilla/runtime/internal';
@@ -38,6 +38,8 @@ interface Answer {
 /**
  * Yields the outcome of a query whenever it differs, by long polls of the instance's leader. So only results leave the
  * servers, and a slow reader or link gets fewer of them. The first one has every command that was answered before.
+ *
+ * @param within The entries of a search. It ends once the instance has none of them
  */
 export async function* followQuery(
   parts: CallerParts,
@@ -45,6 +47,7 @@ export async function* followQuery(
   headKey: string,
   call: Call,
   { signal: given, onConnection }: FollowOptions,
+  within?: Batch['within'],
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const { runtime } = parts;
   if (parts.closing().aborted) throw clientClosed(OPERATION, 'definite');
@@ -60,10 +63,10 @@ export async function* followQuery(
   let last: Uint8Array | undefined;
   try {
     for (let failures = 0; !signal.aborted;) {
-      let answer: Answer;
+      let answer: Answer | undefined;
       try {
         const timeoutMs = wasConnected && seen === undefined ? OUTAGE_MS : TIMEOUT_MS;
-        answer = await ask(parts, caller, headKey, call, seen, { signal, timeoutMs });
+        answer = await ask(parts, caller, headKey, call, { seen, within }, { signal, timeoutMs });
       } catch (error) {
         if (signal.aborted) break;
         if (!isFlotillaError(error)) throw error;
@@ -77,7 +80,7 @@ export async function* followQuery(
         if (parts.msUntilDial() > 0) await pause(runtime, parts.msUntilDial(), signal);
         continue;
       }
-      if (signal.aborted) break;
+      if (signal.aborted || answer === undefined) break;
       if (seen !== undefined) failures = 0;
       const { outcome } = answer;
       seen = answer.seen;
@@ -100,16 +103,17 @@ async function ask(
   caller: QueryCaller,
   headKey: string,
   call: Call,
-  seen: string | undefined,
+  { seen, within }: Pick<Batch, 'seen' | 'within'>,
   options: InstanceOptions,
-): Promise<Answer> {
-  const body = encodeBatch({ version: caller.version, question: 'change', seen, calls: [call] });
+): Promise<Answer | undefined> {
+  const body = encodeBatch({ version: caller.version, question: 'change', seen, within, calls: [call] });
   // The leader may be late, since it spreads the answers to many followers.
   const waitMs = seen === undefined ? 0 : 1.5 * LONG_POLL_MS;
   try {
     const request = { kind: 'query', headKey, name: call.name, body, near: 0, waitMs } as const;
     const reply = await sendCalls(sender, request, options);
     if (reply.kind === 'change' || reply.kind === 'bare') return reply;
+    if (within !== undefined) return undefined;
   } catch (error) {
     if (!isFlotillaError(error) || !isFlotillaError(error.cause, 'MalformedFrame')) throw error;
   }

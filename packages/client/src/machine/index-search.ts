@@ -1,132 +1,135 @@
+import { compare, utf8Encode } from '@flotilla/bytes';
+import { utf8Decode } from '@flotilla/bytes/internal';
 import { isFlotillaError } from '@flotilla/errors';
-import { notReady, shown } from '@flotilla/errors/internal';
-import { callOf, type IndexAnswer, settle } from '@flotilla/machine-format/internal';
-import type { KeyRange } from '@flotilla/protocol';
 import {
-  builtPrefix,
-  cursorScope,
-  encodeCursor,
-  type GroupPosition,
-  headKeyOf,
-  keyInVshard,
-  tagOfVshard,
+  entriesPrefix,
+  fromOneByteString,
+  headOfEntry,
+  inMainPlace,
+  keyAfter,
+  type Listing,
+  toOneByteString,
 } from '@flotilla/protocol/internal';
-import { VSHARD_COUNT } from '@flotilla/routing';
-import { delay } from '@flotilla/runtime';
-import { callAborted } from '../client-errors.js';
+import { countListed, listedKeys, type ListingRead } from '../data/listing-reads.js';
+import { BuiltIndex, type BuiltPlace, type IndexParts } from './built-index.js';
 import type { CallerParts } from './caller-parts.js';
 import { readOptionsOf } from './instance-reader.js';
 import type { InstanceOptions } from './instances-api.js';
-import { askMember } from './send-calls.js';
+import type { Found, KeyScan, KeySource, Proof } from './key-source.js';
+import { instanceAt } from './listed-keys.js';
+import type { ListingCursor, Moment } from './listing-cursor.js';
 
-/** The pause between two looks at an index that is being built (ms). */
-const POLL_MS = 100;
-
-/** How the keys of a listing are read. */
-export interface KeyScan {
-  readonly range: KeyRange;
-  /** The last key that the reader already has. */
-  readonly after: Uint8Array | undefined;
-  readonly sortOrder: 'ascend' | 'descend';
-  readonly bufferedPairsMax: number;
+/** What `find` was asked for. */
+export interface SearchOrder {
+  readonly machine: string;
+  readonly index: string;
+  /** The entries, in the main place of the index. Positions are keys of that place too. */
+  readonly range: Listing['within'];
+  readonly options: InstanceOptions;
 }
 
-/** Reads the entries of one index, and only at revisions at which it is complete (docs/internals/indexes.md). */
-export class IndexSearch {
+/**
+ * Reads the entries of one index, and only at revisions at which it is complete. Later pages keep the order of the
+ * first one's moment, so that no instance slips past a cursor (docs/internals/indexes.md).
+ */
+export class IndexSearch implements KeySource {
+  readonly index: BuiltIndex;
   readonly #parts: CallerParts;
-  readonly #machine: string;
-  readonly #index: string;
-  readonly #options: InstanceOptions;
-  /** The last signature of each index. It lets the two first reads of a search run at once. */
-  readonly #signatures: Map<string, string>;
+  readonly #order: SearchOrder;
+  #place: BuiltPlace | undefined;
+  #moment: Moment | undefined;
 
-  constructor(
-    parts: CallerParts,
-    signatures: Map<string, string>,
-    machine: string,
-    index: string,
-    options: InstanceOptions,
-  ) {
-    this.#parts = parts;
-    this.#signatures = signatures;
-    this.#machine = machine;
-    this.#index = index;
-    this.#options = options;
+  constructor(parts: IndexParts, order: SearchOrder) {
+    this.#parts = parts.parts;
+    this.#order = order;
+    this.index = new BuiltIndex(parts, order.machine, order.index, order.options);
   }
 
-  async *keys({ range, after: first, ...scan }: KeyScan): AsyncGenerator<Uint8Array, void, undefined> {
-    // No entry has the key of a bound.
-    let after = first ?? (scan.sortOrder === 'ascend' ? range.key : range.end);
-    for (let mayRepeat = true; ;) {
-      const cursor = encodeCursor({
-        scope: cursorScope(0, range.key, range.end),
-        positions: await this.#whenBuilt(),
-        after,
-      });
-      const options = { ...readOptionsOf(this.#options), ...scan, cursor, keysOnly: true };
+  /** That of the last read. */
+  get place(): BuiltPlace {
+    return this.#place as BuiltPlace;
+  }
+
+  /** The entries of the search in that place. */
+  get within(): Listing['within'] {
+    const { key, end } = this.#order.range;
+    return { key: this.#inPlace(key), end: this.#inPlace(end) };
+  }
+
+  async *found({ cursor, ...scan }: KeyScan): AsyncGenerator<Found, void, undefined> {
+    const options = { ...readOptionsOf(this.#order.options), ...scan };
+    let [after, earlier] = [cursor?.position, cursor?.moment];
+    for (let isKept = true, mayRepeat = true; ; isKept = false) {
+      const place = (this.#place = await this.index.whenBuilt(earlier?.signature));
+      const { within } = this;
+      if (compare(within.key, within.end) >= 0) return;
+      if (!place.hasListings) earlier = undefined;
+      const goesOn = isKept && earlier?.signature === place.signature;
+      if (!goesOn && earlier && after) yield* this.#movedBehind(this.#inPlace(after), earlier, options);
+      const { revisions } = (this.#moment = goesOn ? (earlier as Moment) : place);
+      const listing = goesOn ? ({ of: 'entries', within } as const) : undefined;
       try {
-        for await (const { key } of this.#parts.client.scan(
-          { key: range.key, end: range.end as Uint8Array },
-          options,
-        )) {
+        const read = { range: within, after: after && this.#inPlace(after), listing, revisions, options };
+        for await (const entry of listedKeys(this.#parts.reads, read)) {
           mayRepeat = true;
-          yield (after = key);
+          after = positionOfEntry(entry);
+          yield* instanceAt(after, this.#headOf(entry));
         }
         return;
       } catch (error) {
         // A slow reader goes on at the present revisions.
-        if (!isFlotillaError(error, 'Compacted') || !mayRepeat) throw error;
-        mayRepeat = false;
+        const isGone = isFlotillaError(error, 'Compacted') || (goesOn && isFlotillaError(error, 'FutureRevision'));
+        if (!isGone || !mayRepeat) throw error;
+        mayRepeat = goesOn;
+        earlier = this.#moment;
       }
     }
   }
 
-  /** Resolves to a revision of each group at which the index is complete. */
-  async #whenBuilt(): Promise<readonly GroupPosition[]> {
-    const { client, runtime, settings } = this.#parts;
-    const { signal, timeoutMs = settings.requestTimeoutMs } = this.#options;
-    const count = (signature: string | undefined) =>
-      signature === undefined
-        ? undefined
-        : client.range({ prefix: this.#marksOf(signature) }, { ...readOptionsOf(this.#options), countOnly: true });
-    for (const deadline = runtime.now() + timeoutMs; ;) {
-      const expected = this.#signatures.get(this.#index);
-      const [answer, marks] = await Promise.all([this.#ask(0, 'stale'), count(expected)]);
-      const { signature } = answer;
-      if (signature !== undefined) this.#signatures.set(this.#index, signature);
-      const built = signature === expected ? marks : await count(signature);
-      if (built?.count === VSHARD_COUNT) return built.revisions;
-      if (runtime.now() >= deadline) throw await this.#notBuilt(answer);
-      await delay(runtime, POLL_MS, signal).catch((reason: unknown) =>
-        Promise.reject(callAborted('find', reason, 'definite')),
-      );
+  /** Without the history, it cannot be told whether these instances have come before. */
+  async *#movedBehind(last: Uint8Array, { revisions }: Moment, options: ListingRead['options']): AsyncGenerator<Found> {
+    const { within } = this;
+    const range = options.sortOrder === 'descend' ? { ...within, key: last } : { ...within, end: keyAfter(last) };
+    const read = { range, listing: { of: 'moved', within }, revisions, options } as const;
+    for await (const entry of listedKeys(this.#parts.reads, read)) yield* instanceAt(undefined, this.#headOf(entry));
+  }
+
+  cursorAfter(position: Uint8Array): ListingCursor {
+    return { position, isListed: this.place.hasListings, moment: this.#moment };
+  }
+
+  proofOf({ position }: Found): Proof {
+    return this.place.hasListings ? { within: this.within } : { seen: utf8Decode(position as Uint8Array) };
+  }
+
+  async renew(): Promise<boolean> {
+    this.#place = await this.index.whenBuilt(this.place.signature);
+    return true;
+  }
+
+  async count(): Promise<number> {
+    for (let mayRepeat = true; ; mayRepeat = false) {
+      const { revisions } = (this.#place = await this.index.whenBuilt());
+      const read = { range: this.within, revisions, options: readOptionsOf(this.#order.options) };
+      try {
+        return await countListed(this.#parts.reads, read);
+      } catch (error) {
+        if (!isFlotillaError(error, 'Compacted') || !mayRepeat) throw error;
+      }
     }
   }
 
-  /** Says how far the build is, and asks the leader of a vShard without the index what it waits for. */
-  async #notBuilt(answer: IndexAnswer): Promise<Error> {
-    const prefix = this.#marksOf(answer.signature ?? 'none');
-    const options = { ...readOptionsOf(this.#options), keysOnly: true, limit: VSHARD_COUNT };
-    const marks = new Set((await this.#parts.client.range({ prefix }, options)).kvs.map((pair) => pair.keyText()));
-    let lacking = 0;
-    while (lacking < VSHARD_COUNT - 1 && marks.has(keyInVshard(prefix, lacking))) lacking++;
-    const { obstacle } = answer.signature === undefined ? answer : await this.#ask(lacking, this.#options.consistency);
-    const share = `${Math.floor((100 * marks.size) / VSHARD_COUNT)} % of it are done`;
-    const reason = `the index ${shown(this.#index)} is being built`;
-    return notReady(reason, {
-      message: `${reason}, and ${share}; ${obstacle ?? 'try again, or give a longer timeoutMs'}`,
-    });
+  #inPlace(key: Uint8Array): Uint8Array {
+    const { machine, index } = this.#order;
+    const prefix = entriesPrefix(machine);
+    return fromOneByteString(prefix + this.place.name + toOneByteString(key, prefix.length + index.length));
   }
 
-  async #ask(vshard: number, consistency: InstanceOptions['consistency'] = 'linearizable'): Promise<IndexAnswer> {
-    const headKey = headKeyOf(tagOfVshard(vshard), this.#machine);
-    const batch = { question: 'index', calls: [callOf(this.#index, [])] } as const;
-    return settle(
-      (await askMember(this.#parts, headKey, batch, { ...this.#options, consistency })) as Uint8Array,
-    ) as IndexAnswer;
+  #headOf(entry: Uint8Array): Uint8Array {
+    return utf8Encode(headOfEntry(this.#order.machine, utf8Decode(entry)));
   }
+}
 
-  #marksOf(signature: string): string {
-    return builtPrefix(this.#machine, this.#index, signature);
-  }
+export function positionOfEntry(entry: Uint8Array): Uint8Array {
+  return fromOneByteString(inMainPlace(toOneByteString(entry)));
 }

@@ -1,26 +1,13 @@
-// `list` and `find`: which instances they yield, with which details, and where the next page begins.
-import { compare, utf8Encode } from '@flotilla/bytes';
-import { fromBase64Url, toBase64Url, utf8Decode } from '@flotilla/bytes/internal';
-import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+// `list` and `find`: which instances they yield, and where the next page begins.
 import { badArgument } from '@flotilla/errors/internal';
-import { callOf, settle, sizeOf } from '@flotilla/machine-format/internal';
-import type { KeyRange } from '@flotilla/protocol';
-import {
-  type Call,
-  entriesRange,
-  headOfEntry,
-  type IndexBounds,
-  instanceOfHead,
-  instancesPrefix,
-  prefixRange,
-  STATE_CALL,
-} from '@flotilla/protocol/internal';
-import type { CallerParts } from './caller-parts.js';
-import { IndexSearch, type KeyScan } from './index-search.js';
-import { fetchPairs, readOptionsOf, type StateReader } from './instance-reader.js';
+import { sizeOf } from '@flotilla/machine-format/internal';
+import type { Call, Listing as ListedRange } from '@flotilla/protocol/internal';
+import type { IndexParts } from './built-index.js';
+import { type DetailChoice, type DetailParts, detailsCall, withDetails } from './instance-details.js';
 import type { InstanceOptions } from './instances-api.js';
-import type { Listing, PageOptions } from './listing-api.js';
-import { askMember } from './send-calls.js';
+import type { Found, KeyScan, KeySource } from './key-source.js';
+import type { Listing, Page, PageOptions } from './listing-api.js';
+import { decodeListingCursor, encodeListingCursor } from './listing-cursor.js';
 
 const PAGE_LIMIT_DEFAULT = 100;
 const PAGE_LIMIT_MAX = 1_000;
@@ -31,79 +18,113 @@ const DETAILS_AT_ONCE = 25;
 const BUFFERED_KEYS_MAX = 4_096;
 
 /** The options of `list` or `find`, after a check of their types. */
-export interface ListingOptions extends InstanceOptions, PageOptions, IndexBounds {
-  readonly state?: unknown;
-  readonly query?: unknown;
-  readonly args?: unknown;
-}
+export interface ListingOptions extends InstanceOptions, PageOptions, DetailChoice {}
 
 /** What a listing needs of a connected caller. */
-export interface ListingParts {
-  readonly parts: CallerParts;
-  readonly caller: { readonly version: number; readerOf(headKey: string): StateReader };
-  /** See `IndexSearch`. */
-  readonly signatures: Map<string, string>;
+export type ListingParts = IndexParts & DetailParts;
+
+/** What differs between `list` and `find`. */
+export interface ListingKind<Parts> {
+  connect(options: InstanceOptions): Promise<Parts>;
+  sourceOf(parts: Parts): KeySource;
 }
 
-interface Found {
-  /** The key of the entry or of the head, after which the listing goes on. */
-  readonly position: Uint8Array;
-  readonly headKey: string;
-  readonly key: string | undefined;
+/** The options of a listing, in the form in which it uses them. */
+export interface ListingOrder extends Omit<KeyScan, 'bufferedPairsMax'> {
+  readonly options: InstanceOptions;
+  readonly limit: number | undefined;
+  readonly details: Call | undefined;
 }
 
-/** The instances of a machine, by their keys or by an index. Each loop and each page reads them anew. */
-export class InstancePages implements Listing<unknown> {
-  readonly #connect: (options: InstanceOptions) => Promise<ListingParts>;
-  readonly #machine: string;
-  readonly #index: string | undefined;
-  readonly #options: InstanceOptions;
-  readonly #limit: number | undefined;
-  readonly #scan: Omit<KeyScan, 'bufferedPairsMax'>;
-  readonly #details: Call | undefined;
-
-  /** @throws {FlotillaError} InvalidArgument, CursorInvalid */
-  constructor(
-    connect: (options: InstanceOptions) => Promise<ListingParts>,
-    machine: string,
-    index: string | undefined,
-    given: ListingOptions,
-  ) {
-    const { consistency, timeoutMs, signal, cursor, sortOrder = 'ascend' } = given;
-    const range =
-      index === undefined
-        ? prefixRange(utf8Encode(instancesPrefix(machine, given.prefix)))
-        : entriesRange(machine, index, given);
-    this.#connect = connect;
-    this.#machine = machine;
-    this.#index = index;
-    this.#options = {
+/** @param rangeOf The keys in which a cursor must lie. @throws {FlotillaError} InvalidArgument, CursorInvalid */
+export function orderOf(given: ListingOptions, rangeOf: (isListed: boolean) => ListedRange['within']): ListingOrder {
+  const { consistency, timeoutMs, signal, cursor, limit, sortOrder = 'ascend' } = given;
+  return {
+    options: {
       ...(consistency && { consistency }),
       ...(timeoutMs !== undefined && { timeoutMs }),
       ...(signal && { signal }),
-    };
-    this.#limit = given.limit;
-    this.#scan = { range, sortOrder, after: cursor === undefined ? undefined : positionOf(cursor, range, sortOrder) };
-    this.#details = given.state === true ? stateCall(given) : queryCall(given);
+    },
+    limit,
+    sortOrder,
+    cursor: cursor === undefined ? undefined : decodeListingCursor(cursor, sortOrder, rangeOf),
+    details: detailsCall(given),
+  };
+}
+
+/** @throws {FlotillaError} InvalidArgument */
+export function pageLimitOf({ limit = PAGE_LIMIT_DEFAULT }: ListingOrder): number {
+  if (limit > PAGE_LIMIT_MAX) throw badArgument('limit', `be at most ${PAGE_LIMIT_MAX} for a page`, limit);
+  return limit;
+}
+
+/** One of several servers may have the whole page, and the instance after it. */
+export function scanOf({ cursor, sortOrder }: ListingOrder, limit: number): KeyScan {
+  return { cursor, sortOrder, bufferedPairsMax: Math.min(BUFFERED_KEYS_MAX, 2 * (limit + 1)) };
+}
+
+/** The instances of a machine, by their keys or by an index. Each loop and each page reads them anew. */
+export class InstancePages<Parts extends ListingParts> implements Listing<unknown> {
+  readonly #kind: ListingKind<Parts>;
+  readonly #order: ListingOrder;
+
+  constructor(kind: ListingKind<Parts>, order: ListingOrder) {
+    this.#kind = kind;
+    this.#order = order;
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<unknown, void, undefined> {
-    for await (const { items } of this.#chunks(this.#limit ?? Infinity)) yield* items;
+    const { limit = Infinity } = this.#order;
+    const [parts, source] = await this.#open();
+    for await (const { items } of this.#chunks(parts, source, source.found(scanOf(this.#order, limit)), limit))
+      yield* items;
   }
 
-  async page(): ReturnType<Listing<unknown>['page']> {
-    const limit = this.#limit ?? PAGE_LIMIT_DEFAULT;
-    if (limit > PAGE_LIMIT_MAX) throw badArgument('limit', `be at most ${PAGE_LIMIT_MAX} for a page`, limit);
+  async page(): Promise<Page<unknown>> {
+    const limit = pageLimitOf(this.#order);
+    const [parts, source] = await this.#open();
+    const gaps: { mayHaveGaps?: true } = {};
+    const inOrder = async function* (all: AsyncIterable<Found>): AsyncGenerator<Found> {
+      for await (const found of all) {
+        if (found.position === undefined) gaps.mayHaveGaps = true;
+        else yield found;
+      }
+    };
     const all = [];
     let last: Uint8Array | undefined;
     let bytes = 0;
-    for await (const { items, moreAfter } of this.#chunks(limit)) {
+    for await (const { items, moreAfter } of this.#chunks(
+      parts,
+      source,
+      inOrder(source.found(scanOf(this.#order, limit))),
+      limit,
+    )) {
       all.push(...items);
       last = moreAfter;
       bytes += sizeOf(items);
       if (bytes >= PAGE_BYTES) break;
     }
-    return { items: all, cursor: last && this.#scan.sortOrder[0] + toBase64Url(last) };
+    return {
+      items: all,
+      cursor: last && encodeListingCursor(source.cursorAfter(last), this.#order.sortOrder),
+      ...gaps,
+    };
+  }
+
+  async count(): Promise<number> {
+    const { limit = Infinity } = this.#order;
+    const [, source] = await this.#open();
+    const total = limit === Infinity ? await source.count() : undefined;
+    if (total !== undefined) return total;
+    let count = 0;
+    for await (const _ of source.found({ ...scanOf(this.#order, limit), cursor: undefined }))
+      if (++count === limit) break;
+    return count;
+  }
+
+  async #open(): Promise<readonly [Parts, KeySource]> {
+    const parts = await this.#kind.connect(this.#order.options);
+    return [parts, this.#kind.sourceOf(parts)];
   }
 
   /**
@@ -111,15 +132,16 @@ export class InstancePages implements Listing<unknown> {
    * next.
    */
   async *#chunks(
+    parts: Parts,
+    source: KeySource,
+    all: AsyncIterable<Found>,
     limit: number,
   ): AsyncGenerator<{ items: unknown[]; moreAfter: Uint8Array | undefined }, void, undefined> {
-    const connected = await this.#connect(this.#options);
     let chunk: Found[] = [];
     let left = limit;
-    // One of several servers may have the whole page.
-    for await (const found of this.#found(connected, Math.min(BUFFERED_KEYS_MAX, 2 * (limit + 1)))) {
+    for await (const found of all) {
       if (chunk.length === Math.min(left, DETAILS_AT_ONCE)) {
-        const items = await this.#itemsOf(connected, chunk);
+        const items = await this.#itemsOf(parts, source, chunk);
         yield { items, moreAfter: chunk.at(-1)?.position };
         left -= items.length;
         if (left === 0) return;
@@ -127,99 +149,18 @@ export class InstancePages implements Listing<unknown> {
       }
       chunk.push(found);
     }
-    yield { items: await this.#itemsOf(connected, chunk), moreAfter: undefined };
+    yield { items: await this.#itemsOf(parts, source, chunk), moreAfter: undefined };
   }
 
-  async *#found({ parts, signatures }: ListingParts, bufferedPairsMax: number): AsyncGenerator<Found, void, undefined> {
-    const [machine, index, scan] = [this.#machine, this.#index, { ...this.#scan, bufferedPairsMax }];
-    if (compare(scan.range.key, scan.range.end as Uint8Array) >= 0) return;
-    const positions =
-      index === undefined
-        ? storedKeys(parts, scan, this.#options)
-        : new IndexSearch(parts, signatures, machine, index, this.#options).keys(scan);
-    for await (const position of positions) {
-      const head = index === undefined ? position : utf8Encode(headOfEntry(machine, utf8Decode(position)));
-      const instance = instanceOfHead(head);
-      if (instance !== undefined) yield { position, headKey: utf8Decode(head), key: instance.key };
-    }
+  async #itemsOf(parts: Parts, source: KeySource, chunk: readonly Found[]): Promise<unknown[]> {
+    const { details, options } = this.#order;
+    if (details === undefined) return chunk.map(({ key }) => key);
+    const ask = (found: Found): Promise<object | undefined> =>
+      withDetails(parts, found, source.proofOf(found), details, options);
+    let items = await Promise.all(chunk.map(ask));
+    // An instance also lacks its entries while its part of the index is being built again.
+    if (items.includes(undefined) && (await source.renew()))
+      items = await Promise.all(items.map(async (item, at) => item ?? ask(chunk[at] as Found)));
+    return items.filter((item) => item !== undefined);
   }
-
-  async #itemsOf(connected: ListingParts, chunk: readonly Found[]): Promise<unknown[]> {
-    const call = this.#details;
-    if (call === undefined) return chunk.map(({ key }) => key);
-    return (await Promise.all(chunk.map((found) => this.#withDetails(connected, found, call)))).flat();
-  }
-
-  async #withDetails(
-    { parts, caller }: ListingParts,
-    { position, headKey, key }: Found,
-    call: Call,
-  ): Promise<object[]> {
-    const seen = this.#index === undefined ? undefined : utf8Decode(position);
-    const outcome = await askMember(
-      parts,
-      headKey,
-      { version: caller.version, question: 'found', seen, calls: [call] },
-      this.#options,
-    );
-    if (outcome === undefined) return [];
-    if (call !== STATE_CALL) return [{ key, result: settle(outcome) }];
-    try {
-      return [{ key, state: settle(outcome) }];
-    } catch (error) {
-      if (!isFlotillaError(error, 'LimitExceeded')) throw error;
-    }
-    // No answer holds this state, so it is read from the store.
-    for (const reader = caller.readerOf(headKey); ;) {
-      const state = await reader.stateOf(await fetchPairs(parts.client, reader.range, this.#options), this.#options);
-      if (state !== undefined) return [{ key, state }];
-    }
-  }
-}
-
-/**
- * The keys of all instances in a range. An instance may have many, so the reader buffers more than a short page needs.
- */
-async function* storedKeys(
-  { client }: CallerParts,
-  { range, after, sortOrder, bufferedPairsMax }: KeyScan,
-  options: InstanceOptions,
-): AsyncGenerator<Uint8Array, void, undefined> {
-  const { key, end = key } = range;
-  // No key of another instance begins with that of a head.
-  const rest =
-    sortOrder === 'ascend' ? { key: after ? Uint8Array.of(...after, 0xff) : key, end } : { key, end: after ?? end };
-  const scan = {
-    ...readOptionsOf(options),
-    sortOrder,
-    keysOnly: true,
-    bufferedPairsMax: Math.max(512, bufferedPairsMax),
-  };
-  for await (const pair of client.scan(rest, scan)) yield pair.key;
-}
-
-/** A cursor is a letter for the order, and the last key. So it holds through splits, restores and any pause. */
-function positionOf(cursor: string, { key, end = key }: KeyRange, sortOrder: string): Uint8Array {
-  try {
-    const position = fromBase64Url(cursor.slice(1));
-    if (cursor[0] === sortOrder[0] && compare(position, key) > 0 && compare(position, end) < 0) return position;
-  } catch {
-    // It is not base64, and gets the same advice.
-  }
-  const reason = 'it must be from an earlier page with the same bounds and order';
-  throw new FlotillaError('CursorInvalid', { message: `not a cursor of this listing: ${reason}`, details: { reason } });
-}
-
-function stateCall({ query }: ListingOptions): Call {
-  if (query !== undefined) throw badArgument('query', 'be left out beside state', query);
-  return STATE_CALL;
-}
-
-/** The query that some options name, if any. @throws {FlotillaError} InvalidArgument */
-export function queryCall({ query, args }: Pick<ListingOptions, 'query' | 'args'>): Call | undefined {
-  if (query === undefined && args === undefined) return undefined;
-  if (typeof query !== 'string' || query === STATE_CALL.name)
-    throw badArgument('query', 'be the name of a query', query);
-  if (args !== undefined && !Array.isArray(args)) throw badArgument('args', 'be an array', args);
-  return callOf(query, args ?? []);
 }

@@ -9,6 +9,7 @@ import type {
   MigrationProgress,
   PageOptions,
   PartsOf,
+  Search,
   SearchOptions,
   UntypedIndexes,
 } from './listing-api.js';
@@ -150,7 +151,7 @@ export interface Instances<M extends MachineTypes> {
    */
   remove(key?: string, options?: Omit<InstanceOptions, 'consistency'>): Promise<boolean>;
   /**
-   * Yields the keys of the instances that exist. The instance without a key is `undefined`. With `state: true` it
+   * Yields the keys that exist, in their order. The instance without a key is `undefined`. With `state: true` it
    * yields `{ key, state }`, and with a `query` it yields `{ key, result }`.
    */
   list<WithState extends boolean = false, Query extends (keyof M['queries'] & string) | undefined = undefined>(
@@ -168,7 +169,7 @@ export interface Instances<M extends MachineTypes> {
   >(
     index: Name,
     options?: InstanceOptions & SearchOptions<PartsOf<M, Name>> & PageOptions & DetailOptions<M, WithState, Query>,
-  ): Listing<Listed<M, WithState, Query>>;
+  ): Search<Listed<M, WithState, Query>>;
   /**
    * Stores all instances in the newest version, in the background. Afterwards `previous` can leave the code. All
    * members must have that version. No token allows it.

@@ -18,12 +18,14 @@ import type { CallGate } from '../core/call-gate.js';
 import type { Keyspace } from '../core/scoped-client.js';
 import { liveOf } from '../live/follow-store.js';
 import type { FollowOptions, Live } from '../live/live-api.js';
+import type { OwnIndex } from './built-index.js';
 import { callOnce } from './call-once.js';
 import type { CallOrder } from './call-order.js';
 import { type CallerParts, callerPartsOf } from './caller-parts.js';
 import { followQuery, type QueryCaller } from './followed-query.js';
 import { Followers } from './followers.js';
-import { InstancePages, type ListingOptions, type ListingParts, queryCall } from './instance-pages.js';
+import { queryCall } from './instance-details.js';
+import type { ListingOptions, ListingParts } from './instance-pages.js';
 import type { StateReader } from './instance-reader.js';
 import type {
   CommandOptions,
@@ -35,6 +37,7 @@ import type {
 } from './instances-api.js';
 import { KeyHabits } from './key-habits.js';
 import { showInstance } from './listing.js';
+import { FOLLOW_RULES, listOf, searchOf } from './listings.js';
 import { migrateAll } from './migrate-all.js';
 import { removalBy } from './removal.js';
 import { WORK_STATES, workOfMachine, workOrderBy } from './work.js';
@@ -46,6 +49,8 @@ export interface MachineCaller extends QueryCaller {
   call(headKey: string, call: Call, options: InstanceOptions): Promise<Uint8Array>;
   isCommand(headKey: string, name: string, options: InstanceOptions): boolean | Promise<boolean>;
   readerOf(headKey: string): StateReader;
+  /** Undefined if its code has no such index. */
+  ownIndex?(name: string): OwnIndex | undefined;
 }
 
 /** Gives the client for a call, at once if it is connected. */
@@ -71,7 +76,6 @@ type Method = (...args: unknown[]) => Promise<unknown>;
 
 const REMOVE: Call = { name: 'remove', args: new Uint8Array(0) };
 const NO_OPTIONS: CommandOptions = {};
-const FOLLOW_RULES: Rules = { signal: SIGNAL, onConnection: FUNCTION };
 const REMOVE_RULES: Rules = { signal: SIGNAL, timeoutMs: DURATION };
 const CALL_RULES: Rules = { ...REMOVE_RULES, consistency: oneOf('linearizable', 'stale', 'local') };
 const COMMAND_RULES: Rules = {
@@ -161,12 +165,12 @@ export function instancesFrom<M extends MachineTypes>(given: InstancesParts): In
     },
     list(options = {} as never) {
       checkRules(options, { ...LIST_RULES, ...PAGE_RULES });
-      return new InstancePages(connected, machine, undefined, options as ListingOptions) as never;
+      return listOf(connected, machine, options as ListingOptions) as never;
     },
     find(index, options = {} as never) {
       check('index', index, MACHINE_NAME);
       checkRules(options, { ...CALL_RULES, ...PAGE_RULES, ...SEARCH_RULES });
-      return new InstancePages(connected, machine, index, options as ListingOptions) as never;
+      return searchOf(connected, machine, index, options as ListingOptions) as never;
     },
     async migrateAll(options = {}) {
       checkRules(options, { ...REMOVE_RULES, onProgress: FUNCTION });
@@ -247,7 +251,7 @@ function connectingInOrder({ client: clientFor, callerOf }: InstancesParts): Con
     const parts = callerPartsOf(client);
     const caller = callerOf(parts);
     const followers = new Followers(client, parts.runtime, (headKey) => caller.readerOf(headKey));
-    return (known = { parts, caller, followers, signatures: new Map() });
+    return (known = { parts, caller, followers, places: new Map() });
   };
   return (options, use) => {
     const client = clientFor(options);

@@ -1,6 +1,7 @@
 // The types of `list`, `find` and `migrateAll`.
 import type { IndexPart, IndexValue } from '@flotilla/protocol';
 import type { CallOptions } from '../data/requests.js';
+import type { FollowOptions, Live } from '../live/live-api.js';
 
 /** What a listing needs of a machine's type. */
 interface ListedTypes {
@@ -43,6 +44,14 @@ export type Listed<M extends ListedTypes, WithState, Query> = Query extends keyo
 /** Instances, for a loop with `for await`, or page by page. */
 export interface Listing<Item> extends AsyncIterable<Item> {
   page(): Promise<Page<Item>>;
+  /** How many items a loop from the first one would yield, so at most `limit`. It reads no state. */
+  count(): Promise<number>;
+}
+
+/** What `find` returns. */
+export interface Search<Item> extends Listing<Item> {
+  /** The page, and another whenever its items differ. It waits through outages, and for the build of its index. */
+  follow(options?: FollowOptions): Live<Page<Item>>;
 }
 
 /** One page of a listing. */
@@ -50,6 +59,11 @@ export interface Page<Item> {
   readonly items: Item[];
   /** Gives the next page, also in another process. The last page has none. */
   readonly cursor: string | undefined;
+  /**
+   * Set if an instance may have moved past the cursor unseen, so that no page has it. That takes a cursor that is older
+   * than the history, or an index that has changed. To see all, begin again.
+   */
+  readonly mayHaveGaps?: true;
 }
 
 /** The names of a machine's indexes. */

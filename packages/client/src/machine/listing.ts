@@ -1,6 +1,14 @@
 // What the keys of the store tell about machines and their instances.
 import { isFlotillaError } from '@flotilla/errors';
-import { INDEX_ROOT, type InstanceName, instanceOfHead, RESERVED_PREFIX } from '@flotilla/protocol/internal';
+import {
+  DEFAULT_MACHINE,
+  fromOneByteString,
+  type InstanceName,
+  instancesPrefix,
+  MACHINE_NAME,
+  RESERVED_PREFIX,
+  toOneByteString,
+} from '@flotilla/protocol/internal';
 import {
   decodeOutboxItem,
   decodeTimer,
@@ -17,24 +25,46 @@ import {
   TRACE_SUFFIX,
 } from '@flotilla/machine-format/internal';
 import type { Keyspace } from '../core/scoped-client.js';
+import { callerPartsOf } from './caller-parts.js';
 import { fetchPairs, headAmong, readOptionsOf, type StateReader } from './instance-reader.js';
 import type { InstanceOptions, InstanceReport } from './instances-api.js';
+import { ListedKeys } from './listed-keys.js';
 
 /** Of timers, and of effects and messages. */
 const SHOWN_MAX = 100;
+const BUFFERED_KEYS = 4_096;
+/** The default machine has the last instances, since its keys go on with a brace. */
+const MACHINES_END = '_machine/|';
 
 /** The instances of all machines. */
 export async function* listInstances(
   client: Keyspace,
   options: InstanceOptions,
 ): AsyncGenerator<InstanceName, void, undefined> {
-  for await (const { key } of client.scan(
-    { key: RESERVED_PREFIX.machine, end: INDEX_ROOT },
-    { ...readOptionsOf(options), keysOnly: true },
-  )) {
-    const instance = instanceOfHead(key);
-    if (instance !== undefined) yield instance;
+  const parts = callerPartsOf(client);
+  for (let key = fromOneByteString(RESERVED_PREFIX.machine); ;) {
+    let first: string | undefined;
+    for await (const pair of client.scan(
+      { key, end: MACHINES_END },
+      { ...readOptionsOf(options), keysOnly: true, bufferedPairsMax: 1 },
+    )) {
+      first = toOneByteString(pair.key);
+      break;
+    }
+    if (first === undefined) return;
+    const [, folder = ''] = /^_machine\/(\{|[^/]*)/.exec(first) ?? [];
+    const machine = folder === '{' ? DEFAULT_MACHINE : folder;
+    const scan = { cursor: undefined, sortOrder: 'ascend', bufferedPairsMax: BUFFERED_KEYS } as const;
+    const isMachine = folder !== DEFAULT_MACHINE && MACHINE_NAME.holds(machine);
+    const all = isMachine ? new ListedKeys(parts, instancesPrefix(machine), options).found(scan) : [];
+    for await (const found of all) yield { machine, key: found.key };
+    key = fromOneByteString(afterFolder(folder, first));
   }
+}
+
+function afterFolder(folder: string, key: string): string {
+  if (folder === '{') return MACHINES_END;
+  return key === RESERVED_PREFIX.machine + folder ? `${key}\0` : `${RESERVED_PREFIX.machine}${folder}0`;
 }
 
 export async function showInstance(

@@ -43,17 +43,22 @@ export async function sendCalls(
   }
 }
 
-/** Asks one of the questions that came with release 0.7. Resolves to its outcome, if the reply has one. */
+/**
+ * Asks one of the questions that came with release 0.7. Resolves to its outcome, if the reply has one.
+ *
+ * @param near See `InstanceRequest`
+ */
 export async function askMember(
   { sender }: CallerParts,
   headKey: string,
-  batch: Pick<Batch, 'question' | 'seen' | 'calls'> & { readonly version?: number },
+  batch: Pick<Batch, 'question' | 'seen' | 'within' | 'calls'> & { readonly version?: number },
   options: InstanceOptions,
+  near: number = 0,
 ): Promise<Uint8Array | undefined> {
   const body = encodeBatch({ version: ANY_VERSION, ...batch });
   const name = batch.question === 'migrate' ? 'migrateAll' : 'a listing of instances';
   try {
-    const reply = await sendCalls(sender, { kind: 'query', headKey, name, body, near: 0 }, options);
+    const reply = await sendCalls(sender, { kind: 'query', headKey, name, body, near }, options);
     return reply.kind === 'bare' ? reply.outcome : undefined;
   } catch (error) {
     throw wasUnreadable(error)

@@ -35,6 +35,8 @@ export interface SharedSession extends SharedSessionName {
   readonly isRepeat: boolean;
   /** From 1. A machine's command is sent as the next number if the session says that it was not applied. */
   readonly sequence?: number;
+  /** Called before the request ends with a result or a refusal that the session keeps. */
+  readonly answered?: () => void;
 }
 
 /** The server of a merged read, and the groups that it is asked for. */

@@ -212,6 +212,7 @@ export class RequestEngine implements RequestOwner {
       this.#sessions.answered(request);
       const refusal = errorOfAnswer(inner);
       if (refusal?.code === 'WrongOwner') return this.failed(request, refusal, true);
+      request.spec.shared?.answered?.();
       if (refusal !== undefined) return this.#reject(request, refusal);
       const { answer, revision } = decodeAnswer(inner);
       const { expects, read } = request.spec;

@@ -60,6 +60,7 @@ export class GroupWatch {
   readonly #options: Omit<GroupWatchOptions, 'destinations'>;
   /** The destination of part 0. */
   readonly #only: Destination | undefined;
+  readonly #startsAtPresent: boolean;
   #groupOfOnly = 0;
   /** By part: the first revision that is not fully delivered. 0: it has not started, and starts at the present. */
   readonly #next = new Map<number, number>();
@@ -89,6 +90,7 @@ export class GroupWatch {
       const part = splits === undefined ? 0 : group;
       this.#add(part, options.startOf(part), splits);
     }
+    this.#startsAtPresent = [...this.#next.values()].includes(0);
     this.#legOwner = {
       spec: options.spec,
       startOf: (part) => ({
@@ -115,6 +117,11 @@ export class GroupWatch {
     return this.#unbegun.size === 0;
   }
 
+  /** Whether each part knows where it would resume. A watch from a cursor does so before it has begun. */
+  get hasPositions(): boolean {
+    return this.#startsAtPresent ? this.hasBegun : this.hasBegun || this.#only === undefined;
+  }
+
   /** The group of a part; 0 until it is known. */
   groupOf(part: number): number {
     return part || this.#groupOfOnly;
@@ -135,6 +142,14 @@ export class GroupWatch {
   /** Receives nothing more until `run`. */
   pause(): void {
     if (this.#state === 'running') this.#stop('paused');
+  }
+
+  /** Receives nothing more from the parts that have begun. Once all have, the owner must call `pause` and `run`. */
+  pauseBegunParts(): void {
+    if (this.#state !== 'running') return;
+    this.#stop('paused');
+    this.#state = 'running';
+    this.#open([...this.#unbegun]);
   }
 
   /** Ends permanently. */

@@ -83,7 +83,7 @@ export class KeyWatch implements ConnectedWatch {
       progress: given.progress ?? false,
     };
     const owner: GroupWatchOwner = {
-      began: () => this.#start.resolve(),
+      began: () => this.#began(),
       events: (part, events, before) => this.#received(part, events, before),
       progress: (part, before) => this.#progressed(part, before),
       forked: (parent, child) => this.#forked(parent, child),
@@ -103,7 +103,7 @@ export class KeyWatch implements ConnectedWatch {
 
   get cursor(): string | undefined {
     const groups = this.#groups;
-    if (!groups.hasBegun) return undefined;
+    if (!groups.hasPositions) return undefined;
     const positions = groups.parts.map((part) => ({
       group: groups.groupOf(part),
       revision: this.#behind.get(part)?.revision ?? groups.through(part),
@@ -152,6 +152,13 @@ export class KeyWatch implements ConnectedWatch {
 
   // Messages from the groups
 
+  #began(): void {
+    this.#start.resolve();
+    if (this.#paused) this.#groups.pause();
+    while (this.#queue.length > 0 && this.#readers.length > 0)
+      this.#readers.shift()?.resolve(this.#dequeue(this.#queue.shift() as Queued));
+  }
+
   /** The child inherits the reader's position, and the queued batches of its parent move that position on. */
   #forked(parent: number, child: number): void {
     const behind = this.#behind.get(parent);
@@ -182,7 +189,8 @@ export class KeyWatch implements ConnectedWatch {
     if (this.#end !== undefined) return;
     const groups = this.#groups;
     const batch = { group: groups.groupOf(part), revision: groups.through(part), events: events.map(watchedEvent) };
-    const reader = this.#readers.shift();
+    // A batch is held back until there is a cursor to save after it.
+    const reader = groups.hasPositions ? this.#readers.shift() : undefined;
     if (reader !== undefined) return reader.resolve({ done: false, value: batch });
     const bytes = events.reduce((sum, event) => sum + bytesOfEvent(event), 0);
     const behind = this.#behind.get(part) ?? { batches: 0, revision: before };
@@ -192,15 +200,16 @@ export class KeyWatch implements ConnectedWatch {
     this.#events += Math.max(1, batch.events.length);
     this.#bytes += bytes;
     const { watchEventsMax: eventsMax, watchBytesMax: bytesMax } = this.#options.settings.limits;
-    if (this.#paused || (this.#events < eventsMax && this.#bytes < bytesMax)) return;
+    if (this.#events < eventsMax && this.#bytes < bytesMax) return;
     this.#paused = true;
-    groups.pause();
+    if (groups.hasPositions) groups.pause();
+    else groups.pauseBegunParts();
   }
 
   // The reader's side
 
   #next(): Promise<Step> {
-    const item = this.#queue.shift();
+    const item = this.#groups.hasPositions ? this.#queue.shift() : undefined;
     if (item !== undefined) return Promise.resolve(this.#dequeue(item));
     if (this.#end !== undefined) return this.#ended(this.#end);
     return new Promise((resolve, reject) => this.#readers.push({ resolve, reject }));

@@ -48,7 +48,10 @@ export interface WatchBatch {
 export interface Watch extends AsyncIterable<WatchBatch>, AsyncDisposable {
   /** Resolves when the watch has started in every group. It sees all later changes. Rejects as the watch does. */
   readonly started: Promise<void>;
-  /** The position after the last delivered batch. Pass it to another watch to resume. Undefined before `started`. */
+  /**
+   * The position after the last delivered batch. Pass it to another watch to resume. It may be undefined before
+   * `started`, but never after a batch.
+   */
   readonly cursor: string | undefined;
   /**
    * The events alone, one by one. Do not use together with iterating batches. `cursor` moves a batch at a time, so

@@ -1,12 +1,10 @@
 // Routes that list, search and show the instances of typed machines. They only read.
 import { utf8Encode } from '@flotilla/bytes';
-import type { Keyspace } from '@flotilla/client';
-import { boundsOf, callerPartsOf, ClientCaller, instancesFrom, showInstance } from '@flotilla/client/internal/machine';
+import { callerPartsOf, ClientCaller, showInstance } from '@flotilla/client/internal/machine';
 import type { MachinesReport } from '@flotilla/kv/internal/endpoint';
 import { jsonFormOf } from '@flotilla/machine-format/internal';
 import { rangeOperation } from '@flotilla/protocol';
 import {
-  DEFAULT_MACHINE,
   headKeyOf,
   INDEX_ROOT,
   instanceOfHead,
@@ -17,36 +15,21 @@ import {
 import * as v from 'valibot';
 import { jsonReply } from '../exchange.js';
 import { Refusal, unprocessable } from '../refusals.js';
-import { jsonIn, type Route, route } from '../route.js';
-import { described, flag, given, integer, JSON_ARGUMENTS, NOT_EMPTY, optional } from './fields.js';
+import { type Route, route } from '../route.js';
+import { described, integer, NOT_EMPTY, optional } from './fields.js';
 import { MACHINE } from './machine-routes.js';
-import { NAMES_MAX, NEXT_PAGE, pageOfNames, PAGING } from './name-pages.js';
+import { NEXT_PAGE, pageOfNames } from './name-pages.js';
+import { SEARCH, SEARCH_ROUTES, searchPage } from './search-routes.js';
 
-const AS_JSON = 'It is read as JSON if it is that, and otherwise as text.';
-
-const SEARCH = v.strictObject({
-  machine: optional(MACHINE, 'Only those of this machine; "default" is that of replicate({ machine }).'),
-  index: optional(MACHINE, 'Searches this index of the machine.'),
-  equals: optional(v.string(), `The value in the index, or an array of its first parts. ${AS_JSON}`),
-  prefix: optional(
-    v.string(),
-    'Only the keys that begin with this. It needs machine. With index: the start of the next part.',
-  ),
-  from: optional(v.string(), `The next part is at least this. ${AS_JSON}`),
-  to: optional(v.string(), `The next part is below this. ${AS_JSON}`),
-  sortOrder: optional(v.picklist(['ascend', 'descend']), 'Default: ascend.'),
-  state: flag('Brings the state of each instance.'),
-  query: optional(NOT_EMPTY, 'Brings the result of this query for each instance.'),
-  args: JSON_ARGUMENTS,
-  ...PAGING,
-});
+/** Begins the cursors of `pageOfNames`, which release 0.7 also gave for the instances of one machine. */
+const NAME_CURSOR = 'X';
 
 const instances = route({
   id: 'listInstances',
   method: 'GET',
   path: '/v1/instances',
   summary: 'Lists a page of the instances of typed machines, by their keys or by an index.',
-  input: SEARCH,
+  input: v.strictObject(SEARCH),
   answer: v.object({
     instances: v.array(
       v.object({
@@ -57,10 +40,13 @@ const instances = route({
       }),
     ),
     cursor: NEXT_PAGE,
+    mayHaveGaps: optional(v.boolean(), 'An instance may have moved past the cursor unseen. To see all, begin again.'),
   }),
   async run({ db, input, request, visitor }) {
-    const { machine, prefix = '', limit: _limit, cursor: _cursor, ...search } = input;
-    if (Object.keys(search).length > 0) return jsonReply(await searchPage(visitor.client, input, request.signal));
+    const { machine, prefix = '', limit: _limit, cursor: start, ...search } = input;
+    const isOfOneMachine = machine !== undefined && start?.startsWith(NAME_CURSOR) !== true;
+    if (isOfOneMachine || Object.keys(search).length > 0)
+      return jsonReply(await searchPage(visitor.client, input, request.signal));
     if (machine === undefined && prefix !== '') throw unprocessable('a prefix needs the name of a machine');
     const stored = utf8Encode(machine === undefined ? RESERVED_PREFIX.machine : instancesPrefix(machine, prefix));
     const end = machine === undefined ? utf8Encode(INDEX_ROOT) : undefined;
@@ -68,25 +54,6 @@ const instances = route({
     return jsonReply({ instances: names, cursor });
   },
 });
-
-async function searchPage(
-  db: Keyspace,
-  input: v.InferOutput<typeof SEARCH>,
-  signal: AbortSignal | undefined,
-): Promise<object> {
-  const { machine = DEFAULT_MACHINE, index, prefix, sortOrder, state, query, cursor, limit = NAMES_MAX } = input;
-  const bounds = boundsOf(input);
-  if (index === undefined && Object.keys(bounds).length > 0) throw unprocessable('equals, from and to need an index');
-  const args = input.args === undefined ? undefined : jsonIn(v.array(v.unknown()), input.args, 'args');
-  const options = { ...bounds, ...given({ prefix, sortOrder, state, query, args, cursor, limit, signal }) } as never;
-  const all = instancesFrom({ machine, client: () => db, callerOf: (parts) => new ClientCaller(parts) });
-  const page = await (index === undefined ? all.list(options) : all.find(index as never, options)).page();
-  const entryOf = (item: unknown): object => {
-    const { key, ...details } = typeof item === 'object' ? (item as { key: unknown }) : { key: item };
-    return { machine, key, ...(jsonFormOf(details) as object) };
-  };
-  return { instances: page.items.map(entryOf), cursor: page.cursor };
-}
 
 const instance = route({
   id: 'showInstance',
@@ -154,4 +121,4 @@ const machines = route({
   },
 });
 
-export const INSTANCE_ROUTES: readonly Route[] = [machines, instances, instance];
+export const INSTANCE_ROUTES: readonly Route[] = [machines, instances, ...SEARCH_ROUTES, instance];

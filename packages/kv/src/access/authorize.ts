@@ -8,6 +8,7 @@ import {
   namesReservedKeys,
   type OperationName,
   operationOf,
+  reachOf,
   reservedKindOf,
   type Rights,
   shownKey,
@@ -134,7 +135,7 @@ class KeyRights {
   toRun(operation: Command['operation']): string | undefined {
     switch (operation.kind) {
       case 'range':
-        return this.toRead(operation);
+        return this.toRead(reachOf(operation));
       case 'put':
         // `ignoreValue` fails for a missing key, so it reads.
         return this.#toWrite(operation, operation.prevKv || operation.ignoreValue) ?? this.#toRecordPermit(operation);

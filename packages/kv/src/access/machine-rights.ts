@@ -45,16 +45,16 @@ export class InstanceRights {
   toRun({ kind, body }: CallOperation | QueryOperation): string | undefined {
     const searches = searchGrantsOf(this.#rights, this.#instance.machine);
     if (this.#grants.length + searches.length === 0) return `use ${this.#place}`;
-    const { calls, question, seen } = decodeBatch(body);
+    const { calls, question, seen, within } = decodeBatch(body);
     const { name } = calls[0] as Call;
     if (question === 'migrate') return 'migrate instances';
     if (kind === 'query' && question === 'index') {
       return searches.some(({ index }) => index === name) ? undefined : `search the index ${shown(name)}`;
     }
-    if (kind === 'query' && question === 'found') {
-      // The member answers only if this entry exists, and is one of this instance.
-      const entry = { key: utf8Encode(seen ?? ''), end: undefined };
-      const found = searches.filter((grant) => seen !== undefined && grantsEntries(grant, entry));
+    if (kind === 'query' && (question === 'found' || within !== undefined)) {
+      // The member answers only if the instance has an entry in this range, or this very entry.
+      const entries = within ?? (seen === undefined ? undefined : { key: utf8Encode(seen), end: undefined });
+      const found = searches.filter((grant) => entries !== undefined && grantsEntries(grant, entries));
       if (name === STATE_CALL.name) return found.some(({ state }) => state === true) ? undefined : this.toFollow();
       if (calls.length === 1 && found.some(({ queries }) => queries?.includes(name))) return undefined;
     }

@@ -4,7 +4,9 @@ import type { KeyRange, MachineGrant } from '@flotilla/protocol';
 import {
   builtPrefix,
   entriesRange,
+  fromOneByteString,
   INDEX_ROOT,
+  inMainPlace,
   prefixRange,
   SHARDED_KEYSPACE,
   type TokenRights,
@@ -28,14 +30,25 @@ export function maySearch(rights: TokenRights, keyspace: number, range: KeyRange
     searchGrantsOf(rights).some(
       (grant) =>
         grantsEntries(grant, range) ||
-        contains(prefixRange(utf8Encode(builtPrefix(grant.machine, grant.index))), range),
+        contains(prefixRange(utf8Encode(builtPrefix(grant.machine, grant.index))), mainRangeOf(range)),
     )
   );
 }
 
 export function grantsEntries(grant: SearchGrant, range: KeyRange): boolean {
   const { machine, index, equals } = grant;
-  return contains(entriesRange(machine, index, equals === undefined ? {} : { equals }), range);
+  return contains(entriesRange(machine, index, equals === undefined ? {} : { equals }), mainRangeOf(range));
+}
+
+/** A grant covers all editions of its index. A range that reaches from one into another stays as it is. */
+function mainRangeOf(range: KeyRange): KeyRange {
+  const [key, end] = [toOneByteString(range.key), range.end && toOneByteString(range.end)];
+  const place = key.split('/', 4).join('/');
+  if (end !== undefined && !end.startsWith(`${place}/`)) return range;
+  return {
+    key: fromOneByteString(inMainPlace(key)),
+    end: end === undefined ? end : fromOneByteString(inMainPlace(end)),
+  };
 }
 
 export function isIndexKey(keyspace: number, key: Uint8Array): boolean {

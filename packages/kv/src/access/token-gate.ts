@@ -129,11 +129,11 @@ export class TokenGate {
   #checkedAsSubject<O extends CallOperation | QueryOperation>(
     keyspace: number,
     sent: O,
-    { calls, question, seen }: Pick<Batch, 'calls' | 'question' | 'seen'>,
+    { calls, question, seen, within }: Pick<Batch, 'calls' | 'question' | 'seen' | 'within'>,
   ): O {
     const operation = {
       ...sent,
-      body: encodeBatch({ version: ANY_VERSION, question, seen, caller: this.token.subject, calls }),
+      body: encodeBatch({ version: ANY_VERSION, question, seen, within, caller: this.token.subject, calls }),
     };
     this.authorize({ kind: 'command', command: { keyspace, operation } });
     return operation;

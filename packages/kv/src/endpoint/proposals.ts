@@ -10,6 +10,7 @@ import {
   GROUP_WIDE_VSHARD,
   invalidCommand,
   isErrorBody,
+  keepingSearchesWhole,
   LEVEL_3_COMMAND_VERSION,
   LEVEL_4_COMMAND_VERSION,
   SHARDED_KEYSPACE,
@@ -228,6 +229,8 @@ export class Proposals implements ProposalSink {
     if (command.operation.kind === 'leaseExpire')
       throw invalidCommand('operation', 'leases are expired by their leader');
     if (command.operation.kind === 'query') throw invalidCommand('operation', 'a query is read, not proposed');
+    if (command.operation.kind === 'range' && command.operation.listing !== undefined)
+      throw invalidCommand('operation', 'a listing is read, not proposed');
     if (isLeadersOwn(command)) throw invalidCommand('operation', 'only the leader writes checkpoints and exact grants');
     // The version of a command is the level that it needs. Leases and calls of version 3 have refusals of their own.
     const level = commandVersion(envelope.command) ?? 0;
@@ -256,6 +259,7 @@ export class Proposals implements ProposalSink {
     const node = this.#node;
     let command = sent;
     if (node.mayUse(FeatureLevel.reservedKeys)) command = sparingReservedKeys(command) ?? command;
+    if (node.mayUse(FeatureLevel.listings)) command = keepingSearchesWhole(command) ?? command;
     if (node.mayUse(FeatureLevel.leaseDeadlines)) command = withExactTtl(command) ?? command;
     if (needsTime(command.operation, command.owner))
       command = { ...command, time: this.#expiry.timeForLog(group, command) };

@@ -19,12 +19,13 @@ import { noMachine } from '../state-machine/call-handler.js';
 import { compositeRange } from '../store/key-index.js';
 import type { KvStore } from '../store/kv-store.js';
 import { keyspaceRefusal } from '../store/named-keyspaces.js';
-import { RangeScan } from '../store/range-scan.js';
+import { ListingScan } from '../store/listing-scan.js';
+import { RangeScan, type Scan } from '../store/range-scan.js';
 import { type EndpointContext } from './endpoint-context.js';
 import type { ExpiryKeeper } from './expiry-keeper.js';
 import type { LeaseKeeper } from './lease-keeper.js';
 import { LongScans } from './long-scans.js';
-import { checkOwner, diskStuck, withCause, storeFor, groupStopped, quorumLost } from './refusals.js';
+import { checkListingLevel, checkOwner, diskStuck, withCause, storeFor, groupStopped, quorumLost } from './refusals.js';
 import { type Metered, meteredOperation } from './request-meter.js';
 import { type Requester, SlotTable } from './pending-requests.js';
 
@@ -128,6 +129,7 @@ export class Reads implements ReadSink {
     ) {
       throw invalidCommand('operation', 'only ranges, queries and leases can be read; propose what writes');
     }
+    if (query.kind === 'range') checkListingLevel(this.#context.node, query);
     const vshard = vshardOfCommand(command);
     checkOwner(this.#context.node, group, keyspace, vshard);
     this.#context.countRequest(group, keyspace, vshard);
@@ -321,7 +323,8 @@ export class Reads implements ReadSink {
     range: RangeOperation,
     revision: number,
     bytesMax: number,
-  ): RangeScan {
+  ): Scan {
+    if (range.listing !== undefined) return new ListingScan(store, range, range.listing, revision, bytesMax);
     const scan = new RangeScan(store, compositeRange(command.keyspace, range), range, revision, bytesMax);
     // A later page may lie within the keys of machines, which the whole range does not name.
     const whole = command.operation.kind === 'range' ? command.operation : range;

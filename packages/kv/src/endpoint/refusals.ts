@@ -1,8 +1,14 @@
 import { servicesOf } from '@flotilla/cluster/internal';
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { incompatibleVersion, notReady } from '@flotilla/errors/internal';
-import type { Command } from '@flotilla/protocol';
-import { belowLevelReason, groupOfKeyspace, invalidCommand, isMovableKeyspace } from '@flotilla/protocol/internal';
+import { incompatibleVersion, malformedFrame, notReady } from '@flotilla/errors/internal';
+import type { Command, RangeOperation } from '@flotilla/protocol';
+import {
+  belowLevelReason,
+  FeatureLevel,
+  groupOfKeyspace,
+  invalidCommand,
+  isMovableKeyspace,
+} from '@flotilla/protocol/internal';
 import { groupOfVshard } from '@flotilla/routing';
 import { checkOwnership, keyspaceElsewhere } from '../split/ownership.js';
 import type { KvGroups } from '../state-machine/kv-groups.js';
@@ -122,4 +128,10 @@ export function storeFor(groups: KvGroups, group: number, command: Command): KvS
   if (store === undefined) throw groupNotFound(group);
   checkOwnership(store.splits, command);
   return store;
+}
+
+/** Refuses a listing as a server of release 0.7 does. Its next page might go to one. @throws {FlotillaError} */
+export function checkListingLevel(node: Pick<FullNode, 'mayUse'>, { listing }: RangeOperation): void {
+  if (listing === undefined || node.mayUse(FeatureLevel.listings)) return;
+  throw malformedFrame(`a listing needs cluster level ${FeatureLevel.listings}`);
 }

@@ -59,6 +59,18 @@ export interface MachinesReport {
     /** Effects and messages that have not ended. */
     readonly waitingWork: number;
   }[];
+  /** For each index, in the groups that it leads. From release 0.8. */
+  readonly indexes?: readonly {
+    readonly machine: string;
+    readonly index: string;
+    /** Those in which some member's edition of the index cannot be searched yet. */
+    readonly vshardsLeft: number;
+    readonly instances: number;
+    /** Those that the build has not reached, roughly. */
+    readonly instancesLeft: number;
+    /** What holds the build up until an operator acts. */
+    readonly obstacle: string | null;
+  }[];
   /** In the groups that it leads. `lateMs` is that of the oldest timer, and `reason` why some of them wait. */
   readonly overdue: readonly {
     readonly machine: string;

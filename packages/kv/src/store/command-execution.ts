@@ -37,7 +37,7 @@ import { applyKeyCheckpoint, deadlineOf, expireKeys, keyTimeOf, setClocks } from
 import { checkAttachable, checkGuard, expireLeases, grantLease, revokeLease } from '../lease/lease-commands.js';
 import { fits, type Growth, quotaExceeded, uncommittedGrowth } from '../quota/growth.js';
 import { calculate, compareNumbers } from './decimal.js';
-import { deleteWithEntries } from './index-entries.js';
+import { deleteWithEntries, prepareForPut } from './index-entries.js';
 import { compositeRange, type CompositeRange } from './key-index.js';
 import type { KvStore } from './kv-store.js';
 import { createKeyspace, dropKeyspace, keyspaceRefusal } from './named-keyspaces.js';
@@ -181,7 +181,8 @@ class Execution {
       if (present === undefined) throw invalidCommand('key', 'key not found');
       value = present.value;
     }
-    const before = this.#write(key, value, put.lease, put);
+    const isStored = put.isOfMachine !== true || prepareForPut(this.#store, key, value);
+    const before = isStored ? this.#write(key, value, put.lease, put) : undefined;
     return { kind: 'put', prevKv: put.prevKv && before !== undefined ? this.#keyValue(before) : undefined };
   }
 

@@ -1,7 +1,13 @@
 // The entries of an instance in the indexes of its machine follow one key of that instance, which lists them. The store
 // keeps this rule itself, because clients remove an instance by deleting its keys.
 import {
+  buildsPrefix,
   DEFAULT_MACHINE,
+  fromOneByteString,
+  headOfEntry,
+  INDEX_ROOT,
+  instanceOfHead,
+  keyInVshard,
   ENTRIES_SUFFIX,
   entriesPrefix,
   entryKeyOf,
@@ -11,6 +17,8 @@ import {
   SHARDED_KEYSPACE,
   toOneByteString,
 } from '@flotilla/protocol/internal';
+import { vshardOfKey } from '@flotilla/routing';
+import type { CompositeRange } from './key-index.js';
 import type { KvStore } from './kv-store.js';
 import type { Version } from './version.js';
 
@@ -32,16 +40,77 @@ export function replaceEntries(store: KvStore, head: string, list: Uint8Array): 
   else store.put(head + ENTRIES_SUFFIX, list, 0);
 }
 
+/**
+ * A client, such as an import, is about to put a key of a machine. No code has indexed what it writes, so the vShard
+ * loses its marks, and its leader builds again. Returns false for a key of an index, which must not be stored: it would
+ * tell of another cluster's instances.
+ */
+export function prepareForPut(store: KvStore, key: string, value: Uint8Array): boolean {
+  if (!isStoredMachineKey(key)) return true;
+  if (key.startsWith(KEYSPACE + INDEX_ROOT)) return false;
+  const head = key.slice(0, key.indexOf('}') + 1);
+  const headBytes = fromOneByteString(head, Math.min(head.length, KEYSPACE.length));
+  const instance = instanceOfHead(headBytes);
+  if (instance === undefined) return true;
+  if (key === head + ENTRIES_SUFFIX) changeEntries(store, head, value);
+  forgetBuild(store, instance.machine, vshardOfKey(headBytes));
+  return true;
+}
+
+function forgetBuild(store: KvStore, machine: string, vshard: number): void {
+  // A build that is under way then finds no begin at its end.
+  if (store.delete(keyInVshard(KEYSPACE + buildsPrefix(machine), vshard)) === undefined) return;
+  const marks = `${KEYSPACE}${INDEX_ROOT}built/${machine}/`;
+  for (let from = marks; ;) {
+    const [[key] = ['']] = store.ascending(from, 'live');
+    if (!key.startsWith(marks)) return;
+    const ofOneIndex = key.includes('{') ? key.slice(0, key.indexOf('{')) : undefined;
+    if (ofOneIndex !== undefined) store.delete(keyInVshard(ofOneIndex, vshard));
+    from = ofOneIndex === undefined ? `${key}\0` : `${ofOneIndex}|`;
+  }
+}
+
+/** Whether an instance has an entry in a range: now, or at a revision. @param head As in the store */
+export function hasEntryWithin(
+  store: KvStore,
+  head: string,
+  { low, high }: Pick<CompositeRange, 'low' | 'high'>,
+  revision?: number,
+): boolean {
+  const list = revision === undefined ? store.latest(head + ENTRIES_SUFFIX) : store.at(head + ENTRIES_SUFFIX, revision);
+  const prefix = KEYSPACE + entriesPrefix(machineOf(head));
+  return linesOf(list?.value ?? EMPTY).some((line) => {
+    const entry = entryKeyOf(prefix, line, head);
+    return entry >= low && entry < high;
+  });
+}
+
+/** Also true for an instance whose entries may be missing, because its vShard has lost a mark since a revision. */
+export function mayHaveEntryWithin(store: KvStore, head: string, range: CompositeRange, since: number): boolean {
+  if (hasEntryWithin(store, head, range)) return true;
+  const vshard = vshardOfKey(fromOneByteString(head, KEYSPACE.length));
+  const build = store.latest(keyInVshard(KEYSPACE + buildsPrefix(machineOf(head)), vshard));
+  return (build?.mod ?? Infinity) > since && store.latest(head) !== undefined;
+}
+
+/** The head of an entry's instance. Both are keys of the store. */
+export function storedHeadOf(entry: string): string {
+  const [, , machine = ''] = entry.slice(KEYSPACE.length).split('/', 3);
+  return KEYSPACE + headOfEntry(machine, entry);
+}
+
+function machineOf(head: string): string {
+  return head.slice(KEYSPACE.length + RESERVED_PREFIX.machine.length, head.indexOf('{') - 1) || DEFAULT_MACHINE;
+}
+
 function changeEntries(store: KvStore, head: string, list: Uint8Array): void {
-  const machine =
-    head.slice(KEYSPACE.length + RESERVED_PREFIX.machine.length, head.indexOf('{') - 1) || DEFAULT_MACHINE;
-  const prefix = KEYSPACE + entriesPrefix(machine);
+  const prefix = KEYSPACE + entriesPrefix(machineOf(head));
   const added = new Set(linesOf(list));
   for (const line of linesOf(store.latest(head + ENTRIES_SUFFIX)?.value ?? EMPTY)) {
     // A list that a client has overwritten must not reach into another vShard, which may be leaving.
     if (!added.delete(line) && !line.includes('{')) store.delete(entryKeyOf(prefix, line, head));
   }
-  for (const line of added) store.put(entryKeyOf(prefix, line, head), EMPTY, 0);
+  for (const line of added) if (!line.includes('{')) store.put(entryKeyOf(prefix, line, head), EMPTY, 0);
 }
 
 function linesOf(list: Uint8Array): string[] {

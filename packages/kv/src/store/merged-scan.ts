@@ -1,10 +1,10 @@
 import type { KeyValue, RangeAnswer, RangeOperation } from '@flotilla/protocol';
 import { behind, pairOrder, type PairOrder, RANGE_PAGE_BYTES } from '@flotilla/protocol/internal';
-import type { RangeScan } from './range-scan.js';
+import type { Scan } from './range-scan.js';
 
 /** One group of a merged scan, at a revision that is pinned. */
 export interface ScanSource {
-  scan(operation: RangeOperation, bytesMax: number): RangeScan;
+  scan(operation: RangeOperation, bytesMax: number): Scan;
   /** The group's time, for times to live. */
   readonly timeMs: number;
 }

@@ -3,11 +3,15 @@ import type { RangeAnswer, RangeOperation, SortTarget } from '@flotilla/protocol
 import { isStoredMachineKey, NO_DEADLINE } from '@flotilla/protocol/internal';
 import { isDue, ttlAt } from '../expiry/key-expiry.js';
 import type { CompositeRange } from './key-index.js';
+import { KeysAtRevision } from './keys-at-revision.js';
 import type { KvStore } from './kv-store.js';
-import { answerBytesOf, keyValueOf, type Version, versionAt } from './version.js';
+import { answerBytesOf, keyValueOf, type Version } from './version.js';
 
 /** Sees writes that are not committed, as a transaction's own reads must. */
 export const UNCOMMITTED: number = Number.MAX_SAFE_INTEGER;
+
+/** A read that can run in several steps. See `RangeScan`. */
+export type Scan = Pick<RangeScan, 'advance' | 'answer' | 'answerBytes' | 'seen'>;
 
 /**
  * One range operation that can run in several steps, so that a long scan does not block the node's groups. The caller
@@ -30,6 +34,7 @@ export class RangeScan {
   #done = false;
   /** Where the next step begins: ascending from this key on, descending below it. */
   #position: string;
+  #keys: KeysAtRevision | undefined;
   #seen = 0;
   #hiddenUntilMs = 0;
   #hidesMachines = false;
@@ -88,11 +93,9 @@ export class RangeScan {
   #visitRange(keys: number, seenMax: number): void {
     const { low, high } = this.#range;
     const descending = this.#descending;
-    const store = this.#store;
-    const which = store.keysAt(this.#revision);
-    const pairs = descending ? store.descending(this.#position, which) : store.ascending(this.#position, which);
     let left = keys;
-    for (const [key, { newest }] of pairs) {
+    this.#keys ??= new KeysAtRevision(this.#store, this.#range, this.#revision, descending);
+    for (const [key, version] of this.#keys.from(this.#position)) {
       if (descending ? key < low : key >= high) {
         this.#done = true;
         return;
@@ -101,7 +104,6 @@ export class RangeScan {
         this.#position = descending ? `${key}\0` : key;
         return;
       }
-      const version = versionAt(newest, this.#revision);
       if (version !== undefined && this.#take(version)) {
         this.#done = true;
         return;

@@ -5,22 +5,27 @@ import {
   CallOrder,
   fetchPairs,
   type MachineCaller,
+  type OwnIndex,
   type Pairs,
   type Send,
   sendCalls,
+  type StateAnswer,
   stateDecoder,
   type StateReader,
   withTraceFallback,
 } from '@flotilla/client/internal/machine';
 import { ANY_VERSION, type Batch, type Call, instanceOfHead } from '@flotilla/protocol/internal';
 import {
+  callOf,
   type InstanceState,
+  isReturned,
+  settle,
   type ReadKey,
   type Reply,
   type ShapedState,
   thrownBy,
 } from '@flotilla/machine-format/internal';
-import type { AnyMachine } from '../define-machine.js';
+import { type AnyMachine, versionsOf } from '../define-machine.js';
 import { MachineCode } from '../instance/machine-code.js';
 import { timeAfter } from '../instance/instance-time.js';
 
@@ -100,14 +105,33 @@ export class MemberCaller implements MachineCaller {
 
   readerOf(headKey: string): StateReader {
     const decode = this.#decoderOf(headKey);
-    const stateOf = async (pairs: Pairs): Promise<object> => {
+    const stateOf: StateReader['stateOf'] = async (pairs, options) => {
+      const state = await decode(pairs);
+      if (this.#code.needsStoring(this.version, state) && (await this.#isStoredAnew(headKey, state, options)))
+        return undefined;
       try {
-        return this.#code.stateIn(this.#code.version, await decode(pairs)).value;
+        return this.#code.stateToRead(this.version, state);
       } catch (error) {
         throw thrownBy(error);
       }
     };
     return { range: stateKeysOf(headKey), stateOf };
+  }
+
+  /** The leader stores the generated fields of a state before it answers, if it can. */
+  async #isStoredAnew(headKey: string, { head }: InstanceState, options: InstanceOptions): Promise<boolean> {
+    const batch = { version: ANY_VERSION, question: 'state', calls: [callOf('follow', [head.id, true])] } as const;
+    const reply = await this.#send('query', headKey, batch, options);
+    return (
+      reply.kind === 'bare' && isReturned(reply.outcome) && (settle(reply.outcome) as StateAnswer).state === undefined
+    );
+  }
+
+  ownIndex(name: string): OwnIndex | undefined {
+    const newest = this.#code.newestIndexes.find((index) => index.name === name);
+    const all = versionsOf(this.#machine).flatMap(({ version }) => this.#code.indexes(version)?.all ?? []);
+    const texts = all.flatMap((index) => (index.name === name ? index.signature : []));
+    return newest && { asker: { node: this.#localNode(), text: newest.signature, declared: newest.declared }, texts };
   }
 
   #decoderOf(headKey: string): (pairs: Pairs) => Promise<InstanceState> {

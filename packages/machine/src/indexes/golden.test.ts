@@ -47,7 +47,9 @@ test('entries, questions and notes keep their bytes', () => {
 test('the stored keys of index entries and of index builds keep their format', () => {
   const store = new KvStore();
   const machine = defineMachine({ initial: () => ({}), commands: {}, indexes: { i: () => ['a {', -1, true, null] } });
-  const puts = [{ suffix: '/values', value: new IndexCode(machine).entriesOf({}).list }];
+  const puts = [
+    { suffix: '/values', value: utf8Encode(`i/${new IndexCode(machine).valuesOf({}).values.get('i')![0]}`) },
+  ];
   const builds = [step, { ...step, isEnd: true }].map(
     (each) => ({ ...emptyEntry(0), indexing: { kind: 'build', step: each } }) as const,
   );

@@ -1,133 +1,168 @@
 import { equals, utf8Encode } from '@flotilla/bytes';
-import { isFlotillaError } from '@flotilla/errors';
-import { shown } from '@flotilla/errors/internal';
-import { thrownBy } from '@flotilla/machine-format/internal';
-import { headKeyOf, tagOfVshard, toOneByteString } from '@flotilla/protocol/internal';
+import { notReady } from '@flotilla/errors/internal';
+import { headKeyOf, tagOfVshard } from '@flotilla/protocol/internal';
+import { vshardOfKey } from '@flotilla/routing';
 import { addressOf } from '../instance/instance-address.js';
 import type { MachineCode } from '../instance/machine-code.js';
+import { PATCH_BYTES_MAX } from '../instance/pending-changes.js';
 import type { Proposer } from '../leader/proposer.js';
+import { checkNoPassingGap, type EntryLists, type Gap, type Indexed } from './entry-lists.js';
+import { type Example, exampleOf, storedResultOf } from './examples.js';
 import { IndexBuilds } from './index-builds.js';
-import type { Indexed, SignedIndex } from './index-code.js';
+import type { IndexPlan, PlannedPlace } from './index-plan.js';
 import type { InstanceWalks, Visited, Walk } from './instance-walks.js';
 
 /** The indexes that one group should have for one machine. */
 export interface BuildOrder extends Walk {
   readonly code: MachineCode;
+  /** That in which commands run. */
   readonly version: number;
-  readonly indexes: readonly SignedIndex[];
+  readonly plan: IndexPlan;
   readonly vshards: readonly number[];
 }
 
-/** The first instance for which an index has no entries. */
-export interface IndexFailure {
-  readonly key: string | undefined;
-  readonly error: unknown;
+interface BuilderParts {
+  readonly walks: InstanceWalks;
+  readonly lists: EntryLists;
+  readonly proposer: Proposer;
+  /** Above 1, and that of no other build. */
+  readonly id: number;
+  /** Whether the plan of the order is still that of the members. */
+  readonly isCurrent: () => boolean;
+  /** Whether the quota leaves room for more entries. */
+  readonly hasRoom: () => boolean;
+  /** See `MachineEditions.doubt`. */
+  readonly doubt: (example: Example) => Promise<void> | undefined;
 }
+
+/** A build pauses early, because the rest of the quota is for the application. */
+export const NO_ROOM = 'its build is paused, because the quota is nearly full';
+
+const NOT_MIGRATED: Gap = { reason: 'an instance cannot be migrated' };
 
 /** One attempt to make the indexes of a group right. The log decides whether it counts: see `IndexBuilds`. */
 export class IndexBuilder {
-  /** By the name of the index. */
-  readonly failures: Map<string, IndexFailure> = new Map();
+  /** For each place that cannot be completed, the first instance that it lacks. */
+  readonly gaps: Map<PlannedPlace, Gap & { readonly key: string | undefined }> = new Map();
+  /** The instances that the present walk has looked at, in vShards that lack a mark. */
+  visited = 0;
   readonly #order: BuildOrder;
-  readonly #walks: InstanceWalks;
-  readonly #proposer: Proposer;
-  readonly #id: number;
-  /** The indexes that count as built, although an instance has other entries than this code gives. */
+  readonly #parts: BuilderParts;
+  readonly #builds: IndexBuilds;
+  /** The places that each vShard lacks for a gap. */
+  readonly #incomplete = new Map<number, Set<PlannedPlace>>();
+  /** The names of the places that count as built, although an instance has other entries than their code gives. */
   readonly #outdated = new Set<string>();
+  #doubted: Example | undefined;
 
-  /** @param id Above 1, and that of no other build */
-  constructor(order: BuildOrder, walks: InstanceWalks, proposer: Proposer, id: number) {
+  constructor(order: BuildOrder, parts: BuilderParts) {
     this.#order = order;
-    this.#walks = walks;
-    this.#proposer = proposer;
-    this.#id = id;
+    this.#parts = parts;
+    this.#builds = new IndexBuilds(order.store, order.machine);
   }
 
-  /** Whether the log says that there is nothing to build. */
-  static isFinished({ store, machine, indexes, vshards }: BuildOrder): boolean {
+  /** The vShards in which the log says that there is something to build. */
+  static unfinished({ store, machine, plan, vshards }: BuildOrder): readonly number[] {
     const builds = new IndexBuilds(store, machine);
-    return indexes.length === 0 ? !builds.hasAny : vshards.every((vshard) => builds.isFinished(vshard, indexes));
+    if (plan.places.length === 0) return builds.hasAny ? vshards : [];
+    return vshards.filter((vshard) => !builds.isFinished(vshard, plan.places));
   }
 
   /**
-   * An index that counts as built is checked too, because its function may call code that has changed. Searches go on
-   * until that finds a difference.
+   * Unless `isChecked`, what counts as built is checked too: other code may have written it. Searches go on until that
+   * finds a difference.
    */
-  async run(): Promise<void> {
-    const order = this.#order;
-    if (IndexBuilder.isFinished(order)) {
-      if (
-        order.indexes.length === 0 ||
-        (await this.#walk(
-          order.indexes.map(({ name }) => name),
-          undefined,
-        ))
-      )
-        return;
+  async run(isChecked: boolean): Promise<void> {
+    const { plan, vshards: all } = this.#order;
+    const unfinished = IndexBuilder.unfinished(this.#order);
+    if (unfinished.length === 0 && (plan.places.length === 0 || (await this.#walk(all, false)))) return;
+    let vshards = isChecked && unfinished.length > 0 ? unfinished : all;
+    for (; ; vshards = all) {
+      await this.#log(false, plan.places, vshards);
+      if (await this.#walk(vshards, true)) break;
     }
-    const builds = new IndexBuilds(order.store, order.machine);
-    let built: Set<string>;
-    do {
-      await this.#log(false, order.indexes);
-      built = new Set(order.vshards.flatMap((vshard) => builds.builtIn(vshard)));
-    } while (!(await this.#walk([...built], this.#proposer)));
-    await this.#log(
-      true,
-      order.indexes.filter(({ name }) => !this.failures.has(name)),
-    );
+    const placesOf = (vshard: number): PlannedPlace[] =>
+      plan.places.filter((place) => this.#incomplete.get(vshard)?.has(place) !== true);
+    for (const alike of Map.groupBy(vshards, (vshard) => String(placesOf(vshard).map(({ name }) => name))).values())
+      await this.#log(true, placesOf(alike[0] as number), alike);
   }
 
-  /** Resolves to false as soon as one of the built indexes turns out to be outdated. */
-  async #walk(built: readonly string[], proposer: Proposer | undefined): Promise<boolean> {
-    const { group, store, version } = this.#order;
-    const outdatedBefore = this.#outdated.size;
-    const hasFoundOutdated = (): boolean => this.#outdated.size > outdatedBefore;
-    await this.#walks.visitAll({ ...this.#order, isOver: hasFoundOutdated }, (instance) => {
-      const { list, failures } = this.#entriesOf(instance);
-      for (const [name, error] of failures ?? []) {
-        if (!this.failures.has(name))
-          this.failures.set(name, { key: instance.address.userKey, error: thrownBy(error) });
-        if (built.includes(name)) this.#outdated.add(name);
+  /** Resolves to false as soon as one of the built places turns out to be outdated. */
+  async #walk(vshards: readonly number[], mayWrite: boolean): Promise<boolean> {
+    const { walks, isCurrent, doubt } = this.#parts;
+    this.visited = 0;
+    this.#doubted = undefined;
+    const isOver = (): boolean => this.#doubted !== undefined || !isCurrent();
+    const only = vshards === this.#order.vshards ? undefined : new Set(vshards);
+    await walks.visitAll({ ...this.#order, only, isOver }, (instance) => this.#visit(instance, mayWrite));
+    const doubted = this.#doubted as Example | undefined;
+    // The entries may be those of another member's code. They must then stay, and this member needs its own.
+    if (doubted !== undefined) await doubt(doubted);
+    if (!isCurrent()) throw notReady('the indexes of the members have changed');
+    return doubted === undefined;
+  }
+
+  #visit(instance: Visited, mayWrite: boolean): Promise<void> | undefined {
+    const { machine, code, plan, store, version } = this.#order;
+    const { state, address } = instance;
+    const vshard = vshardOfKey(address.key);
+    const built = plan.places.filter((place) => this.#builds.isBuilt(place, vshard));
+    if (built.length < plan.places.length) this.visited++;
+    const indexed = this.#parts.lists.listOf({ machine, code, plan, state, spareBytes: PATCH_BYTES_MAX });
+    // An index may read a field that has no value until it is stored.
+    const mustStore = built.length < plan.places.length && code.needsStoring(version, state);
+    const compare = (right: Indexed): Promise<void> | undefined => {
+      checkNoPassingGap(right);
+      const isSame = equals(right.list, instance.entries);
+      for (const place of built) {
+        const gap = right.gaps.get(place);
+        // A state that cannot be sent says nothing against the entries that its command has written.
+        if (gap !== undefined && place.holders !== undefined) return this.#keepAsItIs(instance, right, built);
+        if (gap === undefined && (isSame || isSameIn(place, right.list, instance.entries))) continue;
+        this.#outdated.add(place.name);
+        this.#doubted ??= exampleOf(store, instance);
       }
-      if (list === undefined || equals(list, instance.entries)) return undefined;
-      for (const name of built) if (linesOf(name, list) !== linesOf(name, instance.entries)) this.#outdated.add(name);
-      return hasFoundOutdated() ? undefined : proposer?.migrate(group, store, instance.address, version);
-    });
-    return !hasFoundOutdated();
+      if (this.#doubted !== undefined || !mayWrite) return undefined;
+      if (!isSame || mustStore) return this.#write(instance, right);
+      this.#noteGaps(instance, right.gaps);
+      return undefined;
+    };
+    return indexed instanceof Promise ? indexed.then(compare) : compare(indexed);
   }
 
-  /** It has no list if the state cannot be migrated. */
-  #entriesOf({ state }: Visited): Partial<Indexed> {
-    const { code, version, indexes } = this.#order;
-    try {
-      return code.migration(state, version).indexed ?? {};
-    } catch (error) {
-      return { failures: new Map(indexes.map(({ name }) => [name, error])) };
+  /** A write would cost the vShard a place that it has, so it lacks the new ones instead. */
+  #keepAsItIs(instance: Visited, { gaps }: Indexed, built: readonly PlannedPlace[]): undefined {
+    const [gap] = gaps.values();
+    const lacking = this.#order.plan.places.filter((place) => !built.includes(place));
+    this.#noteGaps(instance, new Map(lacking.map((place) => [place, gaps.get(place) ?? (gap as Gap)])));
+  }
+
+  async #write(instance: Visited, { list, gaps }: Indexed): Promise<void> {
+    const { group, store, plan, version, code } = this.#order;
+    if (list.length > instance.entries.length && !this.#parts.hasRoom()) throw notReady(NO_ROOM);
+    if (!code.canMigrate(version, instance.state))
+      return this.#noteGaps(instance, new Map(plan.places.map((place) => [place, gaps.get(place) ?? NOT_MIGRATED])));
+    const written = await this.#parts.proposer.migrate(group, store, instance.address, version, plan);
+    checkNoPassingGap(written);
+    this.#noteGaps(instance, written.gaps);
+  }
+
+  #noteGaps({ address }: Visited, gaps: Indexed['gaps']): void {
+    const vshard = vshardOfKey(address.key);
+    for (const [place, gap] of gaps) {
+      this.#incomplete.set(vshard, (this.#incomplete.get(vshard) ?? new Set()).add(place));
+      if (!this.gaps.has(place)) this.gaps.set(place, { ...gap, key: address.userKey });
     }
   }
 
-  #log(isEnd: boolean, indexes: readonly SignedIndex[]): Promise<void> {
-    const { group, machine, vshards } = this.#order;
+  #log(isEnd: boolean, indexes: readonly PlannedPlace[], vshards: readonly number[]): Promise<void> {
+    const { group, machine } = this.#order;
+    const { proposer, id } = this.#parts;
     const address = addressOf(utf8Encode(headKeyOf(tagOfVshard(vshards[0] as number), machine)));
-    return this.#proposer.logBuildStep(group, address, {
-      id: this.#id,
-      isEnd,
-      indexes,
-      outdated: [...this.#outdated],
-      vshards,
-    });
+    return proposer.logBuildStep(group, address, { id, isEnd, indexes, outdated: [...this.#outdated], vshards });
   }
 }
 
-/** Why an index is not built. A token may hear it, so it names neither the instance nor what its state has caused. */
-export function obstacleOf({ error }: IndexFailure, member: number): string {
-  const what = isFlotillaError(error) ? `fails with ${shown(error.code)}` : 'throws';
-  return `its function ${what} for an instance, which member ${member} has printed`;
-}
-
-function linesOf(index: string, list: Uint8Array): string {
-  return toOneByteString(list)
-    .split('\n')
-    .filter((line) => line.startsWith(`${index}/`))
-    .join('\n');
+function isSameIn(place: PlannedPlace, one: Uint8Array, other: Uint8Array): boolean {
+  return storedResultOf(one, place) === storedResultOf(other, place);
 }

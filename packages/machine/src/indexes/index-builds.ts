@@ -3,15 +3,15 @@ import { type Codec, decode, encode, flag, list, struct, utf8, varint } from '@f
 import { isFlotillaError } from '@flotilla/errors';
 import { malformed } from '@flotilla/errors/internal';
 import type { KvStore } from '@flotilla/kv';
-import { buildsPrefix, builtPrefix, keyInVshard, keyspacePrefix } from '@flotilla/protocol/internal';
-import { type SignedIndex, signaturesOf } from './index-code.js';
+import { buildsPrefix, builtPrefix, type IndexPlace, keyInVshard, keyspacePrefix } from '@flotilla/protocol/internal';
+import { signaturesOf } from './index-plan.js';
 
 /** The last build in one vShard. */
 interface Build {
   /** Those of `indexes`. They come first, so that a write compares them without decoding the rest. */
   readonly signatures: string;
   /** The indexes that each write has kept since the build began. */
-  readonly indexes: readonly (SignedIndex & { readonly isBuilt: boolean })[];
+  readonly indexes: readonly (IndexPlace & { readonly isBuilt: boolean })[];
   /** Names the build while it runs, or after it has failed. 0 once it has finished. */
   readonly id: number;
 }
@@ -21,7 +21,7 @@ export interface BuildStep {
   readonly id: number;
   readonly isEnd: boolean;
   /** At the begin, all indexes of the leader. At the end, those that it has found or made right in each instance. */
-  readonly indexes: readonly SignedIndex[];
+  readonly indexes: readonly IndexPlace[];
   /** The names of indexes that count as built, although an instance has other entries than their code gives. */
   readonly outdated: readonly string[];
   readonly vshards: readonly number[];
@@ -34,7 +34,7 @@ const BUILD = struct<Build>({
   indexes: list(struct<Build['indexes'][number]>({ ...INDEX, isBuilt: flag })),
   id: varint,
 });
-export const SIGNED_INDEXES: Codec<readonly SignedIndex[]> = list(struct<SignedIndex>(INDEX));
+export const SIGNED_INDEXES: Codec<readonly IndexPlace[]> = list(struct<IndexPlace>(INDEX));
 export const BUILD_STEP: Codec<BuildStep> = struct<BuildStep>({
   id: varint,
   isEnd: flag,
@@ -69,16 +69,31 @@ export class IndexBuilds {
     return false;
   }
 
-  /** Whether exactly these indexes are built in a vShard. */
-  isFinished(vshard: number, wanted: readonly SignedIndex[]): boolean {
-    const { signatures, id } = this.#read(vshard);
-    const isMarked = (index: SignedIndex): boolean => this.#store.latest(this.#markOf(index, vshard)) !== undefined;
-    return id === 0 && signatures === signaturesOf(wanted) && wanted.every(isMarked);
+  /** The places of the first vShard that has any. */
+  get somePlaces(): readonly IndexPlace[] {
+    for (const [key, { newest }] of this.#store.ascending(this.#prefix, 'live')) {
+      if (!key.startsWith(this.#prefix)) break;
+      if (!newest.deleted) return buildIn(newest.value).indexes;
+    }
+    return [];
   }
 
-  /** The names of the indexes that are built in a vShard. */
-  builtIn(vshard: number): string[] {
-    return this.#read(vshard).indexes.flatMap(({ name, isBuilt }) => (isBuilt ? name : []));
+  hasBuild(vshard: number): boolean {
+    return this.#store.latest(keyInVshard(this.#prefix, vshard)) !== undefined;
+  }
+
+  /** Whether exactly these places are built in a vShard. */
+  isFinished(vshard: number, wanted: readonly IndexPlace[]): boolean {
+    const { signatures, id } = this.#read(vshard);
+    return id === 0 && signatures === signaturesOf(wanted) && wanted.every((place) => this.isBuilt(place, vshard));
+  }
+
+  isBuilt(place: IndexPlace, vshard: number): boolean {
+    return this.#store.latest(this.#markOf(place, vshard)) !== undefined;
+  }
+
+  builtIn(vshard: number): IndexPlace[] {
+    return this.#read(vshard).indexes.filter(({ isBuilt }) => isBuilt);
   }
 
   /** An instance was changed by code with these signatures. Any other index of its vShard is no longer complete. */
@@ -102,8 +117,7 @@ export class IndexBuilds {
   }
 
   #begin(vshard: number, build: Build, { id, indexes, outdated }: BuildStep): void {
-    const stays = (index: SignedIndex): boolean =>
-      !outdated.includes(index.name) && this.#store.latest(this.#markOf(index, vshard)) !== undefined;
+    const stays = (index: IndexPlace): boolean => !outdated.includes(index.name) && this.isBuilt(index, vshard);
     this.#write(
       vshard,
       build,
@@ -113,7 +127,7 @@ export class IndexBuilds {
   }
 
   #end(vshard: number, build: Build, step: BuildStep): void {
-    const isRight = ({ signature }: SignedIndex): boolean => step.indexes.some((each) => each.signature === signature);
+    const isRight = ({ signature }: IndexPlace): boolean => step.indexes.some((each) => each.signature === signature);
     const indexes = build.indexes.map((index) => ({ ...index, isBuilt: isRight(index) }));
     this.#write(vshard, build, indexes, indexes.every(isRight) ? 0 : step.id);
   }
@@ -133,17 +147,21 @@ export class IndexBuilds {
 
   #read(vshard: number): Build {
     const stored = this.#store.latest(keyInVshard(this.#prefix, vshard));
-    try {
-      return stored === undefined ? NO_BUILD : decode(BUILD, stored.value, NOT_A_BUILD);
-    } catch (error) {
-      // A client has overwritten the key. The next build replaces it.
-      if (isFlotillaError(error)) return { ...NO_BUILD, id: 1 };
-      throw error;
-    }
+    return stored === undefined ? NO_BUILD : buildIn(stored.value);
   }
 
-  #markOf({ name, signature }: SignedIndex, vshard: number): string {
+  #markOf({ name, signature }: IndexPlace, vshard: number): string {
     return keyInVshard(KEYSPACE + builtPrefix(this.#machine, name, signature), vshard);
+  }
+}
+
+function buildIn(bytes: Uint8Array): Build {
+  try {
+    return decode(BUILD, bytes, NOT_A_BUILD);
+  } catch (error) {
+    // A client has overwritten the key. The next build replaces it.
+    if (isFlotillaError(error)) return { ...NO_BUILD, id: 1 };
+    throw error;
   }
 }
 

@@ -1,42 +1,46 @@
 import type { ClusterNode } from '@flotilla/cluster';
-import { type Peers, raiseLevelNow } from '@flotilla/cluster/internal';
-import { invalidArgument, notReady, reasonOf, shown, toFlotillaError } from '@flotilla/errors/internal';
+import type { Peers } from '@flotilla/cluster/internal';
+import { notReady, reasonOf, toFlotillaError } from '@flotilla/errors/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
-import type { IndexAnswer } from '@flotilla/machine-format/internal';
+import { growthRefusal } from '@flotilla/kv/internal/endpoint';
 import { FeatureLevel } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { Leadership } from '../leader/leadership.js';
 import type { Proposer } from '../leader/proposer.js';
 import type { MachineTable } from '../replica/machine-table.js';
 import type { MemberCode } from '../replica/member-code.js';
-import { type BuildOrder, IndexBuilder, obstacleOf } from './index-builder.js';
+import type { EntryLists } from './entry-lists.js';
+import { type BuildOrder, IndexBuilder, NO_ROOM } from './index-builder.js';
 import { IndexBuilds } from './index-builds.js';
-import { signaturesOf } from './index-code.js';
+import type { IndexEditions } from './index-editions.js';
+import { type IndexFailurePrinter, publicReasonOf } from './index-failure.js';
+import { type IndexPlan, signaturesOf } from './index-plan.js';
 import { type InstanceWalks, vshardsByGroup } from './instance-walks.js';
 import type { MemberIndexes } from './member-indexes.js';
-
-declare const console: { error(...parts: unknown[]): void };
 
 /** The builds that a member runs at a time. Most of their time goes into waiting for the log. */
 const RUNNING_MAX = 16;
 /** The pause between two looks at a group whose indexes were right (ms). */
 const LOOK_MS = 1_000;
 const AFTER_INTERRUPTION_MS = 250;
-/** The pause after a function has failed for an instance, or the quota was full (ms). An operator may mend that. */
+/** The pause after a function has failed for an instance, or the quota was low (ms). An operator may mend that. */
 const AFTER_FAILURE_MS = 10_000;
 
 /** What a leader knows about the indexes of one machine in one store. */
-interface Progress {
+export interface Progress {
   /** The code of the members for which this one has checked all instances. */
   checkedFor?: string;
   /** The store's revision when all was right. */
   revision?: number;
+  /** That of the last look. */
+  plan?: IndexPlan;
   nextLookAt: number;
-  /** By the name of the index. */
-  obstacles: ReadonlyMap<string, string>;
+  builder?: IndexBuilder | undefined;
+  /** By the name of the place. `lasts`: an operator must act. */
+  obstacles: ReadonlyMap<string, { readonly reason: string; readonly lasts: boolean }>;
 }
 
-interface KeeperParts {
+export interface KeeperParts {
   readonly node: ClusterNode;
   readonly peers: Peers;
   readonly groups: KvGroups;
@@ -46,16 +50,17 @@ interface KeeperParts {
   readonly leadership: Leadership;
   readonly memberIndexes: MemberIndexes;
   readonly instanceWalks: InstanceWalks;
+  readonly editions: IndexEditions;
+  readonly lists: EntryLists;
+  readonly indexFailures: IndexFailurePrinter;
   /** @throws {FlotillaError} NotReady while the group may not log changes */
   readonly proposerFor: (group: number) => Proposer;
 }
 
-/** Starts the builds of indexes in the groups that this member leads, and tells searches what to wait for. */
+/** Starts the builds of indexes in the groups that this member leads. */
 export class IndexKeeper {
   readonly #parts: KeeperParts;
   readonly #progress = new WeakMap<KvStore, Map<string, Progress>>();
-  /** The failures that were printed, by machine and index. */
-  readonly #printed = new Set<string>();
   #running = 0;
   #isStopped = false;
 
@@ -65,12 +70,8 @@ export class IndexKeeper {
 
   /** Call it several times a second. */
   check(): void {
-    const { node, groups, machines, memberIndexes } = this.#parts;
-    if (!node.mayUse(FeatureLevel.indexes)) {
-      // A new or restored cluster would otherwise wait for its absent seeds.
-      if (memberIndexes.hasAny) raiseLevelNow(node, FeatureLevel.indexes);
-      return;
-    }
+    const { node, groups, machines } = this.#parts;
+    if (!node.mayUse(FeatureLevel.indexes)) return;
     for (const group of groups.groups()) {
       const store = groups.machine(group)?.store;
       if (store !== undefined) for (const machine of machines.names) this.#look(group, store, machine);
@@ -81,24 +82,7 @@ export class IndexKeeper {
     this.#isStopped = true;
   }
 
-  /** Rejects with InvalidArgument if no live member has the index. */
-  async answer(store: KvStore, machine: string, name: string): Promise<IndexAnswer> {
-    const { node, machines, members, memberIndexes } = this.#parts;
-    const own = machines.codeOf(machine)?.indexes(members.choice(machine).version)?.all;
-    const signature = own?.find((index) => index.name === name)?.signature;
-    if (signature === undefined) {
-      const versions = [...(await memberIndexes.ofLiveMembers(machine)).values()].flatMap((each) => each.slice(-1));
-      const known = [...new Set(versions.flatMap(({ indexes }) => indexes.map((index) => index.name)))];
-      if (known.includes(name)) return { signature, obstacle: 'not all members run the code that has it' };
-      const others = known.length === 0 ? '' : `; it has ${known.join(', ')}`;
-      throw invalidArgument('index', `the machine ${shown(machine)} has no index ${shown(name)}${others}`);
-    }
-    if (node.mayUse(FeatureLevel.indexes))
-      return { signature, obstacle: this.#progressOf(store, machine).obstacles.get(name) };
-    return { signature, obstacle: `indexes need cluster level ${FeatureLevel.indexes}` };
-  }
-
-  #progressOf(store: KvStore, machine: string): Progress {
+  progressOf(store: KvStore, machine: string): Progress {
     const all = this.#progress.get(store) ?? new Map<string, Progress>();
     const progress = all.get(machine) ?? { nextLookAt: 0, obstacles: new Map() };
     this.#progress.set(store, all.set(machine, progress));
@@ -106,83 +90,102 @@ export class IndexKeeper {
   }
 
   #look(group: number, store: KvStore, machine: string): void {
-    const { node, runtime, machines, members, leadership } = this.#parts;
-    const progress = this.#progressOf(store, machine);
-    if (this.#isStopped || this.#running >= RUNNING_MAX || runtime.now() < progress.nextLookAt) return;
+    const { node, runtime, machines, members, leadership, editions } = this.#parts;
+    const progress = this.progressOf(store, machine);
     const code = machines.codeOf(machine);
     const version = members.knownVersion(machine);
-    const indexes = code?.indexes(version)?.all;
-    if (code === undefined || indexes === undefined) return;
-    const isChecked = progress.checkedFor === this.#codeOfMembers(version);
+    const plan = editions.planOf(machine, version);
+    const isDue = runtime.now() >= progress.nextLookAt || (plan !== progress.plan && progress.nextLookAt < Infinity);
+    if (this.#isStopped || this.#running >= RUNNING_MAX || !isDue || code?.indexes(version) === undefined) return;
+    const isChecked = progress.checkedFor === this.#codeOfMembers(version, plan);
     if (isChecked && progress.revision === store.revision) return;
-    if (indexes.length === 0 && !new IndexBuilds(store, machine).hasAny) return this.#rest(progress, store, version);
+    progress.plan = plan;
+    if (plan.places.length === 0 && !new IndexBuilds(store, machine).hasAny)
+      return this.#rest(progress, store, version, plan);
     const vshards = leadership.leads(group) ? vshardsByGroup(node.routing()).get(group) : undefined;
     if (vshards === undefined) return;
-    const order = { group, store, machine, code, version, indexes, vshards };
-    if (isChecked && IndexBuilder.isFinished(order)) this.#rest(progress, store, version);
-    else void this.#build(order, progress);
+    const order = { group, store, machine, code, version, plan, vshards };
+    if (isChecked && IndexBuilder.unfinished(order).length === 0) return this.#rest(progress, store, version, plan);
+    void editions.of(machine)?.whenSettled();
+    if (editions.of(machine)?.isSettled !== false) void this.#build(order, progress, isChecked);
   }
 
   /** Changes with each start of a member, since that one may have led a group with other code before. */
-  #codeOfMembers(version: number): string {
-    return `${version} ${this.#parts.members.starts}`;
+  #codeOfMembers(version: number, { signatures }: IndexPlan): string {
+    return `${version} ${this.#parts.members.starts} ${signatures}`;
   }
 
-  #rest(progress: Progress, { revision }: KvStore, version: number): void {
+  #rest(progress: Progress, { revision }: KvStore, version: number, plan: IndexPlan): void {
     Object.assign(progress, {
       revision,
-      checkedFor: this.#codeOfMembers(version),
+      checkedFor: this.#codeOfMembers(version, plan),
       nextLookAt: this.#parts.runtime.now() + LOOK_MS,
+      obstacles: new Map(),
     });
   }
 
-  async #build(order: BuildOrder, progress: Progress): Promise<void> {
-    const { node, runtime, instanceWalks, proposerFor } = this.#parts;
-    const checkedFor = this.#codeOfMembers(order.version);
+  async #build(order: BuildOrder, progress: Progress, isChecked: boolean): Promise<void> {
+    const { node, runtime } = this.#parts;
+    const checkedFor = this.#codeOfMembers(order.version, order.plan);
     let pauseMs: number;
     progress.nextLookAt = Infinity;
     this.#running++;
     try {
-      await this.#checkMembersAgree(order);
       // A new leader may still be replaying its log.
       await node.readIndex(order.group);
-      const id = 2 + Math.floor(runtime.random() * 2 ** 48);
-      const builder = new IndexBuilder(order, instanceWalks, proposerFor(order.group), id);
-      await builder.run();
-      this.#print(order.machine, builder);
+      await this.#checkMembersAgree(order);
+      const builder = (progress.builder = this.#builderOf(order));
+      await builder.run(isChecked);
       progress.checkedFor = checkedFor;
-      progress.obstacles = new Map(
-        Array.from(builder.failures, ([name, each]) => [name, obstacleOf(each, node.nodeId)]),
-      );
-      pauseMs = builder.failures.size > 0 ? AFTER_FAILURE_MS : LOOK_MS;
+      progress.obstacles = this.#obstaclesOf(order.machine, builder);
+      pauseMs = builder.gaps.size > 0 ? AFTER_FAILURE_MS : AFTER_INTERRUPTION_MS;
     } catch (error) {
       const failure = toFlotillaError(error);
-      const obstacle = failure.code === 'NotReady' ? reasonOf(failure) : `its build has met ${failure.code}`;
-      progress.obstacles = new Map(order.indexes.map(({ name }) => [name, obstacle]));
-      pauseMs = failure.code === 'QuotaExceeded' ? AFTER_FAILURE_MS : AFTER_INTERRUPTION_MS;
+      const reason = failure.code === 'NotReady' ? reasonOf(failure) : `its build has met ${failure.code}`;
+      const lasts = failure.code === 'QuotaExceeded' || reason === NO_ROOM;
+      progress.obstacles = new Map(order.plan.places.map(({ name }) => [name, { reason, lasts }]));
+      pauseMs = lasts ? AFTER_FAILURE_MS : AFTER_INTERRUPTION_MS;
     }
+    progress.builder = undefined;
     progress.nextLookAt = runtime.now() + pauseMs;
     if (--this.#running === 0) this.check();
   }
 
-  /** Leaders with different indexes would undo each other's builds. The log keeps searches right even then. */
-  async #checkMembersAgree({ machine, version, indexes }: BuildOrder): Promise<void> {
-    for (const [member, versions] of await this.#parts.memberIndexes.ofLiveMembers(machine)) {
+  #builderOf(order: BuildOrder): IndexBuilder {
+    const { runtime, groups, instanceWalks, lists, editions, proposerFor } = this.#parts;
+    const { group, machine, version, plan } = order;
+    return new IndexBuilder(order, {
+      walks: instanceWalks,
+      lists,
+      proposer: proposerFor(group),
+      id: 2 + Math.floor(runtime.random() * 2 ** 48),
+      isCurrent: () => editions.planOf(machine, version) === plan,
+      hasRoom: () => groups.quota.state === 'room' && growthRefusal(groups.quota, group, false) === undefined,
+      doubt: (example) => editions.of(machine)?.doubt(example),
+    });
+  }
+
+  /** Below cluster level 8, leaders with different indexes would undo each other's builds. */
+  async #checkMembersAgree({ machine, version, plan }: BuildOrder): Promise<void> {
+    const { node, editions, memberIndexes } = this.#parts;
+    if (editions.of(machine) !== undefined) return;
+    const members = await memberIndexes.ofLiveMembers(machine);
+    for (const [member, versions] of members) {
       const theirs = versions.find((each) => each.version === version)?.indexes;
       // A member without this version runs no commands.
-      if (theirs === undefined || signaturesOf(theirs) === signaturesOf(indexes)) continue;
-      throw notReady(
-        `the members ${this.#parts.peers.nodeId} and ${member} have different indexes, as during a deploy`,
-      );
+      if (theirs === undefined || signaturesOf(theirs) === plan.signatures) continue;
+      throw notReady(`the members ${node.nodeId} and ${member} have different indexes, as during a deploy`);
     }
   }
 
-  #print(machine: string, { failures }: IndexBuilder): void {
-    for (const [name, { key, error }] of failures) {
-      if (this.#printed.has(`${machine} ${name}`)) continue;
-      this.#printed.add(`${machine} ${name}`);
-      // The first argument is a format, so the key must not be in it.
-      console.error('flotilla: an index cannot be built:', `${name} for ${shown(key)} of ${shown(machine)}:`, error);
-    }
+  #obstaclesOf(machine: string, { gaps }: IndexBuilder): Progress['obstacles'] {
+    const { node, indexFailures } = this.#parts;
+    return new Map(
+      Array.from(gaps, ([{ name, index }, gap]) => {
+        if ('reason' in gap) return [name, { reason: gap.reason, lasts: true }];
+        indexFailures.print(machine, { ...gap, index });
+        return [name, { reason: publicReasonOf({ ...gap, index }, node.nodeId), lasts: true }];
+      }),
+    );
   }
 }

@@ -2,19 +2,21 @@ import { isFlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
 import type { InstanceState, Steps } from '@flotilla/machine-format/internal';
-import { ENTRIES_SUFFIX, instancesPrefix, keyspacePrefix } from '@flotilla/protocol/internal';
-import type { RoutingTable } from '@flotilla/routing';
+import { ENTRIES_SUFFIX, fromOneByteString, instancesPrefix, keyspacePrefix } from '@flotilla/protocol/internal';
+import { type RoutingTable, vshardOfKey } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
 import { addressOfStored, type InstanceAddress } from '../instance/instance-address.js';
 import { headIn } from '../instance/stored-instance.js';
 import type { Leadership } from '../leader/leadership.js';
 import type { CommittedStates } from '../replica/committed-states.js';
 import type { JobQueues } from '../replica/job-queues.js';
-import { NOT_INDEXED } from './index-code.js';
+import { NOT_INDEXED } from './entry-lists.js';
 
 /** A step ends after this many instances, or after this time (ms). */
 const STEP_INSTANCES = 128;
 const STEP_MS = 5;
+/** An instance of another vShard counts as this much of one. */
+const SKIP_COST = 1 / 8;
 /** After a step and its writes, all walks of a member rest this many times as long, but at most this long (ms). */
 const REST_FACTOR = 3;
 const REST_MS_MAX = 250;
@@ -24,11 +26,15 @@ export interface Walk {
   readonly group: number;
   readonly store: KvStore;
   readonly machine: string;
+  /** The vShards to visit. Default: all. */
+  readonly only?: ReadonlySet<number> | undefined;
+  /** The walk writes nothing, so it needs no leader. */
+  readonly mayFollow?: boolean;
   /** Ends the walk early. It is asked between two steps. */
   readonly isOver?: () => boolean;
 }
 
-/** An instance, as it was committed at one moment. The visitor must not change or keep its state. */
+/** An instance, as it was committed at one moment. The visitor must not change its state. */
 export interface Visited {
   readonly address: InstanceAddress;
   readonly state: InstanceState;
@@ -75,21 +81,23 @@ export class InstanceWalks {
   }
 
   *#step(
-    { group, store }: Walk,
+    { group, store, only, mayFollow = false }: Walk,
     prefix: string,
     from: string,
     visit: Visit,
     goOn: (next: string | undefined) => void,
   ): Steps {
-    const { runtime, groups, leadership } = this.#parts;
-    if (this.#isStopped || groups.machine(group)?.store !== store || !leadership.leads(group)) {
+    const { runtime, groups, leadership, committed } = this.#parts;
+    if (this.#isStopped || groups.machine(group)?.store !== store || !(mayFollow || leadership.leads(group))) {
       throw notReady(`this member no longer leads group ${group}`);
     }
     const begun = runtime.now();
     const writes: Promise<unknown>[] = [];
     let head = nextHead(store, prefix, from);
-    for (let count = 0; head !== undefined && count < STEP_INSTANCES && runtime.now() - begun < STEP_MS; count++) {
-      const instance = yield* this.#load(store, head);
+    for (let count = 0; head !== undefined && count < STEP_INSTANCES && runtime.now() - begun < STEP_MS;) {
+      const isWanted = only?.has(vshardOfKey(fromOneByteString(head, head.indexOf('{')))) !== false;
+      count += isWanted ? 1 : SKIP_COST;
+      const instance = isWanted ? yield* loadInstance(committed, store, head) : undefined;
       const write = instance && visit(instance);
       // It may fail before the step waits for it.
       write?.catch(() => undefined);
@@ -101,21 +109,17 @@ export class InstanceWalks {
     goOn(head);
     if (restMs > 0) yield delay(runtime, restMs);
   }
+}
 
-  /** Undefined if a client has damaged the instance. Its calls report that. */
-  *#load(store: KvStore, key: string): Steps<Visited | undefined> {
-    try {
-      const address = addressOfStored(key);
-      const entries = store.latest(key + ENTRIES_SUFFIX)?.value.slice() ?? NOT_INDEXED.list;
-      return {
-        address,
-        entries,
-        state: yield* this.#parts.committed.take('queries', store, address, headIn(store, key)),
-      };
-    } catch (error) {
-      if (isFlotillaError(error, 'InvalidArgument')) return undefined;
-      throw error;
-    }
+/** Undefined if a client has damaged the instance. Its calls report that. */
+export function* loadInstance(committed: CommittedStates, store: KvStore, key: string): Steps<Visited | undefined> {
+  try {
+    const address = addressOfStored(key);
+    const entries = store.latest(key + ENTRIES_SUFFIX)?.value.slice() ?? NOT_INDEXED.list;
+    return { address, entries, state: yield* committed.take('queries', store, address, headIn(store, key)) };
+  } catch (error) {
+    if (isFlotillaError(error, 'InvalidArgument')) return undefined;
+    throw error;
   }
 }
 

@@ -1,17 +1,17 @@
 import { list, struct, utf8, varint } from '@flotilla/bytes/internal';
 import { type Peers, RequestId, type RequestKind } from '@flotilla/cluster/internal';
-import { FeatureLevel } from '@flotilla/protocol/internal';
+import { FeatureLevel, type IndexPlace } from '@flotilla/protocol/internal';
 import { versionsOf } from '../define-machine.js';
 import type { MachinesByName } from '../named-machines.js';
 import type { MemberCode } from '../replica/member-code.js';
 import { SIGNED_INDEXES } from './index-builds.js';
-import { IndexCode, type SignedIndex } from './index-code.js';
+import { IndexCode } from './index-code.js';
 
 /** The indexes of one version of a machine, on one member. */
 interface VersionFacts {
   readonly machine: string;
   readonly version: number;
-  readonly indexes: readonly SignedIndex[];
+  readonly indexes: readonly IndexPlace[];
 }
 
 const MACHINE_INDEXES: RequestKind<Record<never, never>, readonly VersionFacts[]> = {
@@ -38,10 +38,6 @@ export class MemberIndexes {
       versionsOf(newest).map((each) => ({ machine, version: each.version, indexes: new IndexCode(each).all })),
     );
     peers.handle(MACHINE_INDEXES, async () => this.#own);
-  }
-
-  get hasAny(): boolean {
-    return this.#own.some(({ indexes }) => indexes.length > 0);
   }
 
   /** The versions of a machine on each live member that runs it, this one included. Rejects if one does not answer. */

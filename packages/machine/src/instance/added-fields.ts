@@ -5,24 +5,24 @@ import {
   type Fields,
   holderOf,
   isSameField,
-  kindOf,
   missingFields,
   setField,
   type ShapedState,
   unnotedFields,
 } from '@flotilla/machine-format/internal';
 import type { AnyMachine } from '../define-machine.js';
+import { fieldsOf, type InitialField } from './generated-fields.js';
 
-/**
- * An object that would bring more fields than this holds data, such as the seats of a hall. Each command checks all
- * fields.
- */
-const FIELDS_MAX = 256;
+/** `initial` is called this many times to find what it generates. A coin gives one side each time in 1 of 2,000 runs. */
+const SAMPLES = 12;
 const NONE: readonly FieldPath[] = [];
+
+type Stored = Pick<ShapedState, 'value' | 'deleted'>;
 
 /** Gives old states the fields that were added to `initial` of one version since they were stored. */
 export class AddedFields {
   readonly #machine: AnyMachine;
+  #fields: ReadonlyMap<FieldPath, InitialField['value']> | undefined;
   #paths: readonly FieldPath[] | undefined;
   #neverDeleted: readonly FieldPath[] | undefined;
 
@@ -32,23 +32,43 @@ export class AddedFields {
 
   /** The fields of the initial state, also those of the plain objects in it. */
   get paths(): readonly FieldPath[] {
-    return (this.#paths ??= pathsIn(asUser(this.#machine.initial)));
+    return (this.#paths ??= [...this.#kinds.keys()]);
   }
 
-  /** The state's value itself if it lacks no added field, and otherwise a copy with them. */
-  filled({ value, deleted }: Pick<ShapedState, 'value' | 'deleted'>): object {
-    const added = unnotedFields(
-      value,
-      deleted === undefined ? this.#fieldsThatNoCommandDeletes() : this.paths,
-      deleted,
+  get #kinds(): ReadonlyMap<FieldPath, InitialField['value']> {
+    this.#fields ??= new Map(
+      fieldsOf(Array.from({ length: SAMPLES }, () => asUser(this.#machine.initial))).map(({ path, value }) => [
+        path,
+        value,
+      ]),
     );
-    if (added.length === 0) return value;
-    const [filled, initial] = [copyOf(value), asUser(this.#machine.initial)];
+    return this.#fields;
+  }
+
+  /** Whether a state lacks an added field that might get another value the next time. */
+  lacksGenerated(state: Stored): boolean {
+    return this.#lackedBy(state).some((path) => this.#kinds.get(path) !== 'fixed');
+  }
+
+  /**
+   * The state's value itself if it lacks no added field, and otherwise a copy with them.
+   *
+   * @param isForReader The copy will not be stored, so it gets no generated value, which the next reader would not see
+   */
+  filled(state: Stored, isForReader: boolean = false): object {
+    const added = this.#lackedBy(state).filter((path) => !isForReader || this.#kinds.get(path) !== 'varies');
+    if (added.length === 0) return state.value;
+    const [filled, initial] = [copyOf(state.value), asUser(this.#machine.initial)];
     for (const path of added) {
-      const name = path.at(-1) as string;
-      setField(holderOf(filled, path) as Fields, name, copyOf(holderOf(initial, path)?.[name]));
+      const [name, holder] = [path.at(-1) as string, holderOf(initial, path)];
+      if (holder !== undefined && Object.hasOwn(holder, name))
+        setField(holderOf(filled, path) as Fields, name, copyOf(holder[name]));
     }
     return filled;
+  }
+
+  #lackedBy({ value, deleted }: Stored): FieldPath[] {
+    return unnotedFields(value, deleted === undefined ? this.#fieldsThatNoCommandDeletes() : this.paths, deleted);
   }
 
   /** The note for a state that this code has made. It is `before` itself if that still holds. */
@@ -78,18 +98,4 @@ export class AddedFields {
     const isKept = ([name, inner]: FieldPath): boolean => !deletesAny && inner === undefined && !named.includes(name);
     return (this.#neverDeleted = this.paths.filter(isKept));
   }
-}
-
-function pathsIn(initial: unknown): FieldPath[] {
-  const paths: FieldPath[] = [];
-  const queue: (readonly [FieldPath, unknown])[] = [[[], initial]];
-  for (const [path, value] of queue) {
-    const fields = kindOf(value) === 'object' ? Object.entries(value as Fields) : [];
-    if (paths.length + fields.length > FIELDS_MAX) continue;
-    for (const [name, inner] of fields) {
-      paths.push([...path, name]);
-      queue.push([[...path, name], inner]);
-    }
-  }
-  return paths;
 }

@@ -18,7 +18,8 @@ import type { QueryContext } from '../contexts.js';
 import { type AnyMachine, versionsOf } from '../define-machine.js';
 import type { Changes } from '../draft/comparison.js';
 import { Draft } from '../draft/draft.js';
-import { IndexCode, type Indexed } from '../indexes/index-code.js';
+import { type CodedIndex, IndexCode, type IndexValues, NO_VALUES } from '../indexes/index-code.js';
+import type { IndexFailure } from '../indexes/index-failure.js';
 import { AddedFields } from './added-fields.js';
 import { argumentsOf } from './arguments.js';
 import { STATE_BYTES_MAX } from './state-limit.js';
@@ -34,7 +35,13 @@ export interface Run extends Changes, Readonly<Pick<Actions, 'timers' | 'outgoin
   readonly base: ShapedState;
   /** Of the new state. Both are undefined if the stored state stays as it is. */
   readonly deleted: readonly FieldPath[] | undefined;
-  readonly indexed: Indexed | undefined;
+  readonly values: IndexValues | undefined;
+  /** An index that fails for the new state, and did not for the stored one. The run must then not count. */
+  readonly indexFailure?: IndexFailure | undefined;
+}
+
+interface Converted extends Pick<ShapedState, 'value' | 'deleted'> {
+  readonly hasGenerated: boolean;
 }
 
 interface Version {
@@ -55,6 +62,8 @@ export class MachineCode {
   /** 1, unless earlier versions were removed from the code. */
   readonly oldestVersion: number;
   readonly #versions: readonly Version[];
+  /** The converted states that have an added field with a generated value. */
+  readonly #withGenerated = new WeakSet<ShapedState>();
 
   constructor(newest: AnyMachine) {
     this.#versions = versionsOf(newest).map((machine) => ({
@@ -69,6 +78,21 @@ export class MachineCode {
   /** Undefined if this code lacks the version. */
   indexes(version: number): IndexCode | undefined {
     return this.#versions[version - this.oldestVersion]?.indexes;
+  }
+
+  get newestIndexes(): readonly CodedIndex[] {
+    return this.#version(this.version).indexes.all;
+  }
+
+  /** What the indexes of a version give for a state, as a reader sees it in that version. Never throws. */
+  indexValuesOf(version: number, state: InstanceState): IndexValues {
+    const indexes = this.indexes(version);
+    if (indexes === undefined || indexes.all.length === 0) return NO_VALUES;
+    try {
+      return new Draft(this.stateToRead(version, state)).run((value) => indexes.valuesOf(value));
+    } catch (error) {
+      return indexes.failedWith(error);
+    }
   }
 
   /** The fields of the initial state. */
@@ -97,7 +121,7 @@ export class MachineCode {
     const { machine, fields, indexes } = this.#version(version);
     const base = this.stateIn(version, state);
     const draft = new Draft(base.value);
-    return draft.run((value) => {
+    const run = draft.run((value): Run => {
       // The arguments of a timer come from the machine itself.
       const args = argumentsOf(call, circumstances.dueTimer === undefined ? machine.schemas : undefined);
       const { context, actions } = runContext(circumstances, machine);
@@ -107,12 +131,40 @@ export class MachineCode {
         const { timers, outgoing, removesInstance } = actions;
         const changesState = !removesInstance && (patch !== undefined || base !== state.current);
         const deleted = changesState ? fields.deletedIn(value, base.deleted) : undefined;
-        const indexed = changesState ? indexes.entriesOf(value) : undefined;
-        return { outcome, base, patch, growth, timers, outgoing, removesInstance, deleted, indexed };
+        const values = changesState ? indexes.valuesOf(value) : undefined;
+        return { outcome, base, patch, growth, timers, outgoing, removesInstance, deleted, values };
       } catch (error) {
         throw actions.refusal !== undefined && thrownBy(error) === actions.refusal ? actions.refusal : error;
       }
     });
+    const failures = run.values?.failures;
+    if (failures === undefined || failures.size === 0) return run;
+    // An index that was added later than the instance must not make it unusable.
+    const before = state.current.version === 0 ? NO_VALUES : this.indexValuesOf(version, state);
+    const [index, error] = [...failures].find(([name]) => !before.failures.has(name)) ?? [];
+    return index === undefined ? run : { ...run, indexFailure: { index, key: circumstances.key, error } };
+  }
+
+  canMigrate(version: number, state: InstanceState): boolean {
+    try {
+      return this.stateIn(Math.max(version, state.current.version), state).size <= STATE_BYTES_MAX;
+    } catch {
+      return false;
+    }
+  }
+
+  /** Whether readers must wait for an instance to be stored anew, because it lacks a field with a generated value. */
+  needsStoring(version: number, state: InstanceState): boolean {
+    const inUse = Math.max(version, state.current.version);
+    return (
+      state.current.version > 0 && this.canMigrate(inUse, state) && this.#withGenerated.has(this.stateIn(inUse, state))
+    );
+  }
+
+  /** The value of `stateIn`, without the generated values that are not stored yet. */
+  stateToRead(version: number, state: InstanceState): object {
+    const shaped = this.stateIn(version, state);
+    return this.#withGenerated.has(shaped) ? this.#migrated(state.current, version, true).value : shaped.value;
   }
 
   /** Throws what would keep a command from starting: this code lacks it, or cannot migrate the state for it. */
@@ -121,13 +173,13 @@ export class MachineCode {
     checkSize('the migrated state', this.stateIn(version, state).size, STATE_BYTES_MAX);
   }
 
-  /** The run of a command that does nothing. It brings the state and its index entries up to date with the code. */
+  /** The run of a command that does nothing. It brings the state up to date with the code. */
   migration(state: InstanceState, version: number): Run {
     const base = this.stateIn(version, state);
-    const { fields, indexes } = this.#version(version);
+    const { fields } = this.#version(version);
     return {
       deleted: fields.deletedIn(base.value, base.deleted),
-      indexed: new Draft(base.value).run((value) => indexes.entriesDespiteFailures(value)),
+      values: undefined,
       outcome: returned(undefined),
       base,
       patch: undefined,
@@ -143,7 +195,7 @@ export class MachineCode {
     try {
       const query = this.#function('queries', version, call.name);
       const { schemas } = this.#version(version).machine;
-      return new Draft(this.stateIn(version, state).value).run((value) =>
+      return new Draft(this.stateToRead(version, state)).run((value) =>
         outcomeOf(query, context, value, argumentsOf(call, schemas)),
       );
     } catch (error) {
@@ -157,21 +209,27 @@ export class MachineCode {
     if (current.version > version) throw outdatedCode(version, current.version);
     if (state.converted?.version === version) return state.converted;
     const { machine, fields } = this.#version(version);
-    const { value, deleted } =
+    const { value, deleted, hasGenerated } =
       current.version === 0
-        ? { value: ownState(asUser(machine.initial), 'initial()'), deleted: undefined }
-        : this.#migrated(current, version);
+        ? { value: ownState(asUser(machine.initial), 'initial()'), deleted: undefined, hasGenerated: false }
+        : this.#migrated(current, version, false);
     if (value === current.value) return current;
-    return (state.converted = { version, value, size: sizeOf(value), deleted: fields.deletedIn(value, deleted) });
+    state.converted = { version, value, size: sizeOf(value), deleted: fields.deletedIn(value, deleted) };
+    if (hasGenerated) this.#withGenerated.add(state.converted);
+    return state.converted;
   }
 
-  #migrated(from: ShapedState, version: number): Pick<ShapedState, 'value' | 'deleted'> {
+  #migrated(from: ShapedState, version: number, isForReader: boolean): Converted {
     let { value, deleted } = from;
+    let hasGenerated = false;
     for (let at = from.version; at <= version; at++) {
       const { machine, fields } = this.#version(at);
       const migrate = at === from.version ? undefined : machine.migrate;
-      if (migrate === undefined) value = fields.filled({ value, deleted });
-      else {
+      if (migrate === undefined) {
+        const filled = fields.filled({ value, deleted }, isForReader);
+        hasGenerated ||= filled !== value && fields.lacksGenerated({ value, deleted });
+        value = filled;
+      } else {
         const old = copyOf(value) as never;
         value = ownState(
           asUser(() => migrate(old)),
@@ -180,7 +238,7 @@ export class MachineCode {
         deleted = fields.deletedIn(value);
       }
     }
-    return { value: value === from.value && version > from.version ? copyOf(value) : value, deleted };
+    return { value: value === from.value && version > from.version ? copyOf(value) : value, deleted, hasGenerated };
   }
 
   #function(kind: CallKind, version: number, name: string): UserFunction {

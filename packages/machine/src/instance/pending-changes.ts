@@ -9,7 +9,8 @@ import {
   sizeOf,
   SMALL_BYTES_MAX,
 } from '@flotilla/machine-format/internal';
-import { bytesOfEntries, type Indexed, NOT_INDEXED } from '../indexes/index-code.js';
+import { type Indexed, NOT_INDEXED } from '../indexes/entry-lists.js';
+import { bytesOfEntries, type IndexValues } from '../indexes/index-code.js';
 import { KEY_BYTES, type Outgoing } from '../outbox/outgoing.js';
 import { TimerChanges, type Timers } from '../timers/timer-changes.js';
 import type { Put } from './change-entry.js';
@@ -17,7 +18,7 @@ import type { Run } from './machine-code.js';
 import { STATE_BYTES_MAX } from './state-limit.js';
 
 /** The patches and timers of one entry. With a reply and the head, they stay within the limit of a request. */
-const PATCH_BYTES_MAX = 1_200 * 1_024;
+export const PATCH_BYTES_MAX: number = 1_200 * 1_024;
 
 /** The runs that have changed a state in memory, and are not in an entry yet. */
 export class PendingChanges {
@@ -44,8 +45,11 @@ export class PendingChanges {
   readonly required: string[] = [];
   /** The new effects and messages. */
   outgoing = 0;
-  /** The index entries of the new state; undefined until a run changes that. */
+  /** What the indexes give for the new state, if its run has computed that. */
+  values: IndexValues | undefined;
+  /** The index entries of the new state, once `setEntries` is called. */
   indexed: Indexed | undefined;
+  #hasNewState = false;
   #outgoingBytes = 0;
   readonly #readEntries: (() => Uint8Array | undefined) | undefined;
   #entriesBefore: Uint8Array | undefined;
@@ -79,22 +83,27 @@ export class PendingChanges {
   /** The list of index entries to store; undefined if the stored one is right. */
   get newEntries(): Uint8Array | undefined {
     const list = this.keepsIndexes ? this.indexed?.list : undefined;
-    return list === undefined || equals(list, this.#storedEntries) ? undefined : list;
+    return list === undefined || equals(list, this.storedEntries) ? undefined : list;
   }
 
-  get #storedEntries(): Uint8Array {
+  get storedEntries(): Uint8Array {
     return (this.#entriesBefore ??= this.#readEntries?.() ?? NOT_INDEXED.list);
   }
 
-  /** By how many bytes a run makes its instance grow, with its creation or migration. */
-  growthOf({ base, growth, timers, outgoing, removesInstance, indexed }: Run): number {
-    const own = base.size + growth + (timers?.growth ?? 0) + this.#growthOfEntries(indexed);
-    return (removesInstance ? 0 : own) + (outgoing?.bytes ?? 0) - this.state.current.size;
+  /** Whether `setEntries` must be called before the entry is written. */
+  get needsIndexing(): boolean {
+    return this.#hasNewState && this.keepsIndexes && !this.removesInstance && this.indexed === undefined;
   }
 
-  #growthOfEntries(indexed: Indexed | undefined): number {
-    if (indexed === undefined || !this.keepsIndexes) return 0;
-    return bytesOfEntries(indexed.list) - bytesOfEntries(this.indexed?.list ?? this.#storedEntries);
+  setEntries(indexed: Indexed): void {
+    this.indexed = indexed;
+    this.growth += bytesOfEntries(indexed.list) - bytesOfEntries(this.storedEntries);
+  }
+
+  /** By how many bytes a run makes its instance grow, with its creation or migration. Index entries do not count. */
+  growthOf({ base, growth, timers, outgoing, removesInstance }: Run): number {
+    const own = base.size + growth + (timers?.growth ?? 0);
+    return (removesInstance ? 0 : own) + (outgoing?.bytes ?? 0) - this.state.current.size;
   }
 
   /** Lets a run count. @throws {FlotillaError} LimitExceeded, and then changes nothing */
@@ -102,7 +111,7 @@ export class PendingChanges {
     const growth = this.growthOf(run);
     if (run.removesInstance) this.removesInstance = true;
     else this.#changeState(run);
-    this.indexed = run.indexed ?? this.indexed;
+    if (run.deleted !== undefined) [this.#hasNewState, this.values] = [true, run.values];
     if (run.timers !== undefined) this.#changeTimers(run.timers);
     if (run.outgoing !== undefined) this.#changeOutbox(run.outgoing);
     if (this.bytes > PATCH_BYTES_MAX) this.patches = undefined;

@@ -1,3 +1,4 @@
+import type { Peers } from '@flotilla/cluster/internal';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { limitExceeded } from '@flotilla/errors/internal';
 import { type Call, toOneByteString } from '@flotilla/protocol/internal';
@@ -16,6 +17,7 @@ import {
   versionOfTimer,
 } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
+import { type IndexFailure, type IndexFailurePrinter, publicReasonOf, throwFailure } from '../indexes/index-failure.js';
 import type { Put } from '../instance/change-entry.js';
 import { failureOf } from '../instance/failure.js';
 import type { InstanceAddress } from '../instance/instance-address.js';
@@ -65,13 +67,15 @@ export interface MessagesRun {
 /** Who or what runs a command. */
 type Origin = Partial<Pick<Circumstances, 'caller' | 'sender' | 'dueTimer' | 'argumentsVersion'>>;
 
-interface RunnerParts {
+export interface RunnerParts {
   readonly runtime: Runtime;
   readonly clock: CheckedClock;
   readonly meter: RunMeter;
   readonly level: OutboxLevel;
   readonly post: Post;
   readonly tracing: Tracing;
+  readonly peers: Peers;
+  readonly indexFailures: IndexFailurePrinter;
 }
 
 /** What the leader has decided about the next commands of an instance. */
@@ -100,9 +104,13 @@ export class BatchRunner {
   readonly #level: OutboxLevel;
   readonly #post: Post;
   readonly #tracing: Tracing;
+  readonly #peers: Peers;
+  readonly #indexFailures: IndexFailurePrinter;
   readonly #random: () => number;
 
-  constructor({ runtime, clock, meter, level, post, tracing }: RunnerParts) {
+  constructor({ runtime, clock, meter, level, post, tracing, peers, indexFailures }: RunnerParts) {
+    this.#peers = peers;
+    this.#indexFailures = indexFailures;
     this.#tracing = tracing;
     this.#level = level;
     this.#post = post;
@@ -149,6 +157,7 @@ export class BatchRunner {
     try {
       choice.checkCommand(version, call.name);
       const run = span.run(() => code.command(changes.state, version, call, circumstances));
+      if (run.indexFailure !== undefined) throwFailure(run.indexFailure);
       const early = this.#belowLevel(run);
       if (isFlotillaError(early, 'NotReady')) return early;
       if (early !== undefined) throw early;
@@ -238,6 +247,7 @@ export class BatchRunner {
     let hasSucceeded = false;
     try {
       const run = span.run(() => code.command(changes.state, version, call, circumstances));
+      if (run.indexFailure !== undefined) return this.#waitForIndex(address, run.indexFailure);
       const early = this.#belowLevel(run);
       const wait =
         early === undefined ? (needsRoom(plan, run, freedBytes) ? WAIT_FOR_ROOM : undefined) : waitAfter(early);
@@ -254,6 +264,11 @@ export class BatchRunner {
       span.end();
       this.#meter.ran(address.machine, kind, begun, hasSucceeded);
     }
+  }
+
+  #waitForIndex({ machine }: InstanceAddress, failure: IndexFailure): Wait {
+    this.#indexFailures.print(machine, failure);
+    return { for: 'code', reason: publicReasonOf(failure, this.#peers.nodeId) };
   }
 
   #belowLevel({ outgoing }: Run): FlotillaError | undefined {
@@ -297,6 +312,10 @@ function checkOutbox({ waiting, changes }: Plan, { outgoing }: Run): void {
   throw limitExceeded('effects and messages of one instance', OUTBOX_MAX, count, message);
 }
 
-function needsRoom({ quotaRefusal, changes }: Plan, run: Run, freedBytes = 0): boolean {
-  return quotaRefusal !== undefined && changes.growthOf(run) > freedBytes;
+/** The entries that the old state would have count as its own, also in an index that is not built yet. */
+function needsRoom({ quotaRefusal, changes, code, version }: Plan, run: Run, freedBytes = 0): boolean {
+  if (quotaRefusal === undefined) return false;
+  const { state } = changes;
+  const before = run.values === undefined || state.current.version === 0 ? 0 : code.indexValuesOf(version, state).bytes;
+  return changes.growthOf(run) + (run.values?.bytes ?? 0) - before > freedBytes;
 }

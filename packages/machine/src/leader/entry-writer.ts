@@ -20,7 +20,7 @@ import {
   TRACE_SUFFIX,
 } from '@flotilla/machine-format/internal';
 import { ENTRIES_SUFFIX } from '@flotilla/protocol/internal';
-import { NOT_INDEXED } from '../indexes/index-code.js';
+import { NOT_INDEXED } from '../indexes/entry-lists.js';
 import { type ChangeEntry, emptyEntry, type Indexing, type Put } from '../instance/change-entry.js';
 import type { PendingChanges } from '../instance/pending-changes.js';
 

@@ -1,8 +1,8 @@
 import { ByteReader, toHex } from '@flotilla/bytes';
-import type { ClusterNode, ProposalSink } from '@flotilla/cluster';
+import type { ProposalSink } from '@flotilla/cluster';
 import { stopReplica } from '@flotilla/cluster/internal';
 import { invalidArgument, InvariantViolation, notReady } from '@flotilla/errors/internal';
-import type { KvGroups, KvStore } from '@flotilla/kv';
+import type { KvStore } from '@flotilla/kv';
 import { type CallRequest, growthRefusal } from '@flotilla/kv/internal/endpoint';
 import { encodeCommand } from '@flotilla/protocol';
 import { type Call, type CallOperation, ENTRIES_SUFFIX, FeatureLevel, isErrorBody } from '@flotilla/protocol/internal';
@@ -18,7 +18,9 @@ import {
 } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { encodeSessionEnvelope } from '@flotilla/wire';
+import { type Indexed, NOT_INDEXED } from '../indexes/entry-lists.js';
 import type { BuildStep } from '../indexes/index-builds.js';
+import type { IndexPlan } from '../indexes/index-plan.js';
 import { type ChangeEntry, emptyEntry, encodeEntry, NO_STATE } from '../instance/change-entry.js';
 import type { InstanceAddress } from '../instance/instance-address.js';
 import { PendingChanges } from '../instance/pending-changes.js';
@@ -31,15 +33,15 @@ import { workOrderOf } from '../outbox/work-orders.js';
 import type { CheckedClock } from '../replica/checked-clock.js';
 import type { CommittedStates } from '../replica/committed-states.js';
 import type { JobQueues } from '../replica/job-queues.js';
-import type { MachineTable } from '../replica/machine-table.js';
 import type { MemberCode } from '../replica/member-code.js';
 import type { RunMeter } from '../replica/run-meter.js';
 import type { Tracing } from '../replica/tracing.js';
 import { dueTimers } from '../timers/timer-index.js';
 import type { TimersRun } from '../timers/timer-keeper.js';
 import { traceWith } from '../timers/timer-trace.js';
-import { BatchRunner, type Message, type MessagesRun, type Plan } from './batch-runner.js';
+import { BatchRunner, type Message, type MessagesRun, type Plan, type RunnerParts } from './batch-runner.js';
 import { DELETES_PER_STEP, EntryWriter } from './entry-writer.js';
+import { index, type IndexerParts } from './indexer.js';
 import type { Leadership } from './leadership.js';
 import { changedKeysOf, type Pipeline, Pipelines, proposedKey } from './pipelines.js';
 import { RecentRequests } from './recent-requests.js';
@@ -54,13 +56,10 @@ type Change<T> = (pipeline: Pipeline) => Steps<readonly [PendingChanges, T]>;
 /** A change that no caller waits for. Without `PendingChanges`, it needs no entry. */
 type OwnChange<T> = (pipeline: Pipeline) => Steps<readonly [PendingChanges | undefined, T]>;
 
-export interface ProposerParts {
-  readonly node: ClusterNode;
-  readonly groups: KvGroups;
+export interface ProposerParts extends IndexerParts, Pick<RunnerParts, 'peers' | 'indexFailures'> {
   readonly runtime: Runtime;
   readonly clock: CheckedClock;
   readonly meter: RunMeter;
-  readonly machines: MachineTable;
   readonly leadership: Leadership;
   readonly members: MemberCode;
   readonly committed: CommittedStates;
@@ -122,6 +121,7 @@ export class Proposer {
     const pipeline = yield* this.#pipelines.begin(store, address);
     try {
       const [changes, reply] = yield* run(pipeline);
+      yield* index(this.#parts, group, pipeline, changes);
       if (runtime.now() - begun > LONG_RUN_MS) yield leadership.regain(group);
       const entry = yield* this.#write(group, pipeline, changes, encodeReply(reply));
       const ended = (isCommitted: boolean): void => this.#pipelines.ended(pipeline, isCommitted);
@@ -280,17 +280,28 @@ export class Proposer {
     });
   }
 
-  /** Stores an instance in the shape of a version, and with its index entries, as its next command would. */
-  migrate(group: number, store: KvStore, address: InstanceAddress, version: number): Promise<void> {
-    const code = this.#parts.machines.require(group, store, address);
-    const outboxOf = this.#outboxOf;
+  /**
+   * Stores an instance in the shape of a version, as its next command would. Resolves to its index entries.
+   *
+   * @param ofBuild The plan of the build that wants those
+   */
+  migrate(
+    group: number,
+    store: KvStore,
+    address: InstanceAddress,
+    version: number,
+    ofBuild?: IndexPlan,
+  ): Promise<Indexed> {
+    const [parts, outboxOf] = [this.#parts, this.#outboxOf];
+    const code = parts.machines.require(group, store, address);
     return this.#change(group, store, address, function* (pipeline) {
       const { changes } = outboxOf(pipeline);
       const { state } = pipeline;
       if (state.head.id !== 0)
         changes.accept(code.migration(state, Math.max(version, state.head.version)), changes.timeMs);
+      yield* index(parts, group, pipeline, changes, ofBuild);
       yield;
-      return [changes, undefined];
+      return [changes, changes.indexed ?? NOT_INDEXED];
     });
   }
 
@@ -336,6 +347,7 @@ export class Proposer {
         this.#pipelines.withdraw(pipeline);
         return proposed(result);
       }
+      yield* index(this.#parts, group, pipeline, changes);
       if (runtime.now() - begun > LONG_RUN_MS) yield leadership.regain(group);
       const entry = yield* this.#write(group, pipeline, changes, new Uint8Array(0));
       if (beforeLog !== undefined) yield* beforeLog();

@@ -8,7 +8,7 @@ import { BoundedCache } from '@flotilla/runtime/internal';
 import { type InstanceAddress, storedKeyOf } from '../instance/instance-address.js';
 import type { Leadership } from '../leader/leadership.js';
 import type { MemberCode } from './member-code.js';
-import type { Queries } from './queries.js';
+import { isStillFound, type Queries } from './queries.js';
 
 /** The leader keeps them for as long as the query is followed. */
 const ARGUMENT_BYTES_MAX = 16 * 1_024;
@@ -78,12 +78,14 @@ export class FollowedQueries {
   answer(request: QueryRequest, address: InstanceAddress, batch: Batch): void {
     const { name, args } = batch.calls[0] as Call;
     checkSize('the arguments of a followed query', args.length, ARGUMENT_BYTES_MAX);
-    if (batch.seen === undefined)
+    // A poll for an instance outside the search would tell its token when that changes.
+    if (batch.seen === undefined || (batch.within !== undefined && !isStillFound(request.store(), address, batch)))
       return this.#parts.queries.enqueue(address, this.#answerNow(request, address, batch), request.fail);
     const [stamp = '', digest = ''] = batch.seen.split(' ', 2);
     const isCurrent = stamp === this.#stampOf(request, address);
     const followed = this.#instances.get(address.stored) ?? this.#open(address);
-    const question = `${batch.version} ${name.length} ${name}${toOneByteString(args)}`;
+    const search = [batch.within?.key, batch.within?.end].map((key) => key && `${key.length} ${toOneByteString(key)}`);
+    const question = `${batch.version} ${search.join()} ${name.length} ${name}${toOneByteString(args)}`;
     followed.polls.add({ request, batch, question, stamp, digest, endsAt: this.#parts.runtime.now() + LONG_POLL_MS });
     request.defer();
     if (!isCurrent) this.#startRound(followed);
@@ -186,11 +188,12 @@ export class FollowedQueries {
     request.answer(replyOf(yield* this.#run(request, address, batch), false));
   }
 
-  *#run(request: QueryRequest, address: InstanceAddress, { version, calls, caller }: Batch): Steps<Run> {
+  *#run(request: QueryRequest, address: InstanceAddress, { version, within, calls, caller }: Batch): Steps<Run> {
     const stamp = this.#stampOf(request, address);
     let isForAll = true;
     const reply = yield* this.#parts.queries.replyTo(request, address, {
       version,
+      within,
       calls,
       get caller() {
         isForAll = false;

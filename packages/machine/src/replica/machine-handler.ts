@@ -9,8 +9,11 @@ import { type Call, type CallOperation, FeatureLevel } from '@flotilla/protocol/
 import { decodeHead, failureOutcome, type Head, returned } from '@flotilla/machine-format/internal';
 import { vshardOfKey } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
+import { EntryLists } from '../indexes/entry-lists.js';
 import { IndexBuilds } from '../indexes/index-builds.js';
-import { IndexKeeper } from '../indexes/index-keeper.js';
+import { IndexEditions } from '../indexes/index-editions.js';
+import { IndexFailurePrinter } from '../indexes/index-failure.js';
+import { type Indexes, indexesOf } from '../indexes/indexes.js';
 import { InstanceWalks } from '../indexes/instance-walks.js';
 import { MemberIndexes } from '../indexes/member-indexes.js';
 import { Migrations } from '../indexes/migrations.js';
@@ -86,7 +89,7 @@ export class MachineHandler {
   readonly #walks: KeyWalks;
   readonly #queries: Queries;
   readonly #instanceWalks: InstanceWalks;
-  readonly #indexes: IndexKeeper;
+  readonly #indexes: Indexes;
   readonly #migrations: Migrations;
   readonly #monitor: MachineMonitor;
   /** The stores whose instances have been looked at. A snapshot or a split brings a new one. */
@@ -98,7 +101,7 @@ export class MachineHandler {
     const members = (this.members = new MemberCode(machines, peers, () => earlier.memberStarted()));
     const leadership = new Leadership(node, runtime, members);
     const jobs = new JobQueues(runtime, inOwnContext);
-    const parts = {
+    const shared = {
       ...member,
       members,
       leadership,
@@ -111,7 +114,10 @@ export class MachineHandler {
       meter: new RunMeter(machines.keys(), runtime),
       tracing: new Tracing(options.openTelemetry),
       level: new OutboxLevel(node, peers),
+      lists: new EntryLists(member),
+      indexFailures: new IndexFailurePrinter(),
     };
+    const parts = { ...shared, editions: new IndexEditions(shared) };
     this.#earlier = earlier;
     this.#runsTimers = runsTimers;
     this.outbox = outboxOf({ ...parts, machines, proposerFor: (group) => this.#proposerFor(group) }, options);
@@ -134,7 +140,11 @@ export class MachineHandler {
       instanceWalks: (this.#instanceWalks = new InstanceWalks(parts)),
       proposerFor: (group: number) => this.#proposerFor(group),
     };
-    this.#indexes = new IndexKeeper({ ...walking, memberIndexes: new MemberIndexes(machines, peers, members) });
+    this.#indexes = indexesOf({
+      ...walking,
+      memberIndexes: new MemberIndexes(machines, peers, members),
+      instancesIn: (...group) => this.#monitor.instancesIn(...group),
+    });
     this.#migrations = new Migrations(walking);
     this.followed = new FollowedQueries({ ...parts, queries: this.#queries });
     this.#monitor = new MachineMonitor({ ...parts, timers: this.timers }, [...machines.keys()]);
@@ -147,11 +157,12 @@ export class MachineHandler {
     this.machines.survey(groups);
     this.members.refresh();
     this.followed.tick();
+    this.#indexes.compare();
     if (this.#runsTimers && node.mayUse(FeatureLevel.machineChanges)) {
       this.timers.check();
       this.outbox.keeper.check();
       this.outbox.attempts.review();
-      this.#indexes.check();
+      this.#indexes.build();
     }
     this.#migrations.refuseRemovedVersions();
     this.#monitor.tick();
@@ -183,7 +194,7 @@ export class MachineHandler {
         return this.followed.answer(request, address, batch);
       case 'index':
         this.machines.require(request.group, request.store(), address);
-        return answerWith(this.#indexes.answer(request.store(), address.machine, name));
+        return answerWith(this.#indexes.answer(request.store(), address.machine, batch.calls[0] as Call));
       case 'migrate':
         request.defer();
         return answerWith(
@@ -209,7 +220,7 @@ export class MachineHandler {
       instances: counts.reduce((sum, [name, count]) => sum + (name === machine ? count : 0), 0),
       waitingWork: pools.reduce((sum, pool) => sum + (pool.machine === machine ? pool.size : 0), 0),
     }));
-    return { ...this.#monitor.report(), outbox: this.outbox.monitor.report(), totals };
+    return { ...this.#monitor.report(), outbox: this.outbox.monitor.report(), totals, indexes: this.#indexes.report() };
   }
 
   #proposerFor(group: number): Proposer {

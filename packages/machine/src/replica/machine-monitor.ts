@@ -69,6 +69,10 @@ export class MachineMonitor {
     );
   }
 
+  instancesIn(group: number, machine: string): number {
+    return this.#counts.of(group)?.byMachine.get(machine) ?? 0;
+  }
+
   /** Call it periodically. */
   tick(): void {
     const { runtime, jobs } = this.#parts;

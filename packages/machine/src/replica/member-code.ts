@@ -125,9 +125,12 @@ export class MemberCode {
 
   /** @throws {FlotillaError} NotReady until the live members have answered */
   #checkAnswered(): void {
-    for (const node of this.#members) {
-      if (!this.#isKnown(node) && this.isAlive(node)) throw notReady('a member has not said yet which commands it has');
-    }
+    if (!this.#haveAllAnswered()) throw notReady('a member has not said yet which commands it has');
+  }
+
+  #haveAllAnswered(): boolean {
+    for (const node of this.#members) if (!this.#isKnown(node) && this.isAlive(node)) return false;
+    return true;
   }
 
   /** The connected members that run the default machine. */
@@ -139,6 +142,11 @@ export class MemberCode {
   runnersOf(machine: string): readonly number[] {
     this.#checkAnswered();
     return [...this.#codesOf(machine).keys()];
+  }
+
+  /** Like `runnersOf`, but undefined where that throws. */
+  knownRunnersOf(machine: string): readonly number[] | undefined {
+    return this.#haveAllAnswered() ? this.runnersOf(machine) : undefined;
   }
 
   /** False only if all members have told their code, and none has the machine. */

@@ -2,8 +2,9 @@ import { equals, utf8Encode } from '@flotilla/bytes';
 import type { StateAnswer } from '@flotilla/client/internal/machine';
 import { isFlotillaError } from '@flotilla/errors';
 import { invalidArgument, shown } from '@flotilla/errors/internal';
-import type { KvStore } from '@flotilla/kv';
-import type { QueryRequest } from '@flotilla/kv/internal/endpoint';
+import type { KvGroups, KvStore } from '@flotilla/kv';
+import { hasEntryWithin } from '@flotilla/kv/internal';
+import { growthRefusal, type QueryRequest } from '@flotilla/kv/internal/endpoint';
 import {
   ANY_VERSION,
   type Batch,
@@ -40,7 +41,11 @@ import type { MachineTable } from './machine-table.js';
 import type { MemberCode } from './member-code.js';
 import type { RunMeter } from './run-meter.js';
 
+/** The reply about an instance that its listing no longer finds. */
+const NOT_FOUND = /* @__PURE__ */ encodeReply({ kind: 'outcomes', outcomes: [] });
+
 export interface QueryParts {
+  readonly groups: KvGroups;
   readonly runtime: Runtime;
   readonly clock: CheckedClock;
   readonly meter: RunMeter;
@@ -50,7 +55,7 @@ export interface QueryParts {
   readonly committed: CommittedStates;
   readonly jobs: JobQueues;
   /** Stores an instance in the shape of a version. */
-  readonly migrate: (group: number, store: KvStore, address: InstanceAddress, version: number) => Promise<void>;
+  readonly migrate: (group: number, store: KvStore, address: InstanceAddress, version: number) => Promise<unknown>;
 }
 
 /** Answers queries from committed states. They do not wait for commands. */
@@ -78,7 +83,7 @@ export class Queries {
   replyTo(request: QueryRequest, address: InstanceAddress, batch: ReceivedBatch): Steps<Uint8Array> {
     // A local query needs no majority, so no query waits for the check.
     void this.#parts.clock.check(request.group);
-    if (batch.question === 'found') return this.#forListing(request, address, batch);
+    if (batch.question === 'found' || batch.within !== undefined) return this.#forListing(request, address, batch);
     const isClient = batch.version === ANY_VERSION && batch.wantsBareOutcome !== true;
     return isClient ? this.#forClient(request, address, batch) : this.#forMember(request, address, batch);
   }
@@ -94,7 +99,7 @@ export class Queries {
     if (!hasQuery && batch.wantsBareOutcome !== true)
       return encodeReply({ kind: 'otherVersion', version: ANY_VERSION });
     const code = machines.require(request.group, store, address);
-    const outcome = yield* this.#withState(store, address, (state) => {
+    const outcome = yield* this.#withState(request, address, (state) => {
       const version = Math.max(state.current.version, Math.min(batch.version, code.version));
       return this.#run(code, address, state, version, { calls: batch.calls });
     });
@@ -107,16 +112,17 @@ export class Queries {
   *#forListing(request: QueryRequest, address: InstanceAddress, batch: Batch): Steps<Uint8Array> {
     const { machines, members, leadership } = this.#parts;
     const store = request.store();
-    if (!isStillFound(store, address, batch.seen)) return encodeReply({ kind: 'outcomes', outcomes: [] });
+    if (!isStillFound(store, address, batch)) return NOT_FOUND;
     const code = machines.require(request.group, store, address);
     const choice = members.choice(address.machine);
     if (!choice.isFit) leadership.handOverTo(request.group, choice.fitMembers);
     const wanted = batch.version === ANY_VERSION ? choice.version : Math.min(batch.version, code.version);
-    return yield* this.#withState(store, address, (state) => {
+    return yield* this.#withState(request, address, (state) => {
+      if (state.head.id === 0) return NOT_FOUND;
       const version = Math.max(wanted, state.current.version);
       if ((batch.calls[0] as Call).name !== STATE_CALL.name) return this.#run(code, address, state, version, batch);
       try {
-        return returned(code.stateIn(version, state).value);
+        return returned(code.stateToRead(version, state));
       } catch (error) {
         return failureOutcome(error, batch.caller);
       }
@@ -144,13 +150,13 @@ export class Queries {
     if (question === 'kind') return returned(kindOfName(code, choice, address, call.name));
     const version = Math.max(choice.version, head.version);
     if (question === undefined)
-      return yield* this.#withState(store, address, (state) => this.#run(code, address, state, version, batch));
+      return yield* this.#withState(request, address, (state) => this.#run(code, address, state, version, batch));
     if (needsConversion(head, version, call)) {
-      const outcome = yield* this.#withState(store, address, (state) =>
-        convertedState(code, state, version, batch.caller),
+      const outcome = yield* this.#withState(request, address, (state) =>
+        state.head.id === head.id ? convertedState(code, state, version, batch.caller) : 'changed',
       );
-      if (outcome !== undefined) return outcome;
-      yield this.#parts.migrate(request.group, store, address, version);
+      if (outcome instanceof Uint8Array) return outcome;
+      if (outcome === undefined) yield this.#parts.migrate(request.group, store, address, version);
     }
     return returned({ version, fields: version <= code.version ? code.fields(version) : [] } satisfies StateAnswer);
   }
@@ -176,14 +182,25 @@ export class Queries {
     return outcome;
   }
 
-  *#withState<T>(store: KvStore, address: InstanceAddress, outcomeOf: (state: InstanceState) => T): Steps<T> {
-    const { committed } = this.#parts;
-    const head = headIn(store, address.stored);
-    const idle = committed.idle(address, head);
-    const state = idle ?? (yield* committed.take('queries', store, address, head));
-    const outcome = outcomeOf(state);
-    if (idle === undefined) committed.keep('queries', address, state);
-    return outcome;
+  /** An added field with a generated value is stored before anyone reads it. Where it cannot be, it stays missing. */
+  *#withState<T>(request: QueryRequest, address: InstanceAddress, outcomeOf: (state: InstanceState) => T): Steps<T> {
+    const { committed, machines, members, leadership, groups, migrate } = this.#parts;
+    const { group } = request;
+    for (let mayStore = true; ; mayStore = false) {
+      const store = request.store();
+      const head = headIn(store, address.stored);
+      const idle = committed.idle(address, head);
+      const state = idle ?? (yield* committed.take('queries', store, address, head));
+      const version = members.knownVersion(address.machine);
+      const needsStoring = mayStore && machines.codeOf(address.machine)?.needsStoring(version, state) === true;
+      if (needsStoring && leadership.leads(group) && growthRefusal(groups.quota, group, false) === undefined) {
+        yield migrate(group, store, address, members.choice(address.machine).version);
+        continue;
+      }
+      const outcome = outcomeOf(state);
+      if (idle === undefined) committed.keep('queries', address, state);
+      return outcome;
+    }
   }
 }
 
@@ -193,11 +210,15 @@ function kindOfName(code: MachineCode, choice: CodeChoice, { machine }: Instance
   throw invalidArgument('name', `the machine ${shown(machine)} has no command or query ${shown(name)}`);
 }
 
-/** Whether an instance exists, and has the entry of an index if one is named. */
-function isStillFound(store: KvStore, { key, stored, machine }: InstanceAddress, entry: string | undefined): boolean {
+/** Whether an instance exists, and has an entry of the search if one is named. Release 0.7 names the very entry. */
+export function isStillFound(store: KvStore, address: InstanceAddress, { within, seen: entry }: Batch): boolean {
+  const { key, stored, machine } = address;
+  const storedKey = (bytes: Uint8Array): string => keyspacePrefix(0) + toOneByteString(bytes);
+  if (within !== undefined)
+    return hasEntryWithin(store, stored, { low: storedKey(within.key), high: storedKey(within.end) });
   if (entry === undefined) return store.latest(stored) !== undefined;
   const isOwn = entry.startsWith(entriesPrefix(machine)) && equals(utf8Encode(headOfEntry(machine, entry)), key);
-  return isOwn && store.latest(keyspacePrefix(0) + toOneByteString(utf8Encode(entry))) !== undefined;
+  return isOwn && store.latest(storedKey(utf8Encode(entry))) !== undefined;
 }
 
 /** Whether the client asks about the present head, and cannot decode its state or has found that it lacks a field. */
@@ -217,7 +238,7 @@ function convertedState(
     return returned({
       version,
       fields: code.fields(version),
-      state: code.stateIn(version, state).value,
+      state: code.stateToRead(version, state),
     } satisfies StateAnswer);
   } catch (error) {
     return isFlotillaError(error, 'LimitExceeded') && state.head.id !== 0 ? undefined : failureOutcome(error, caller);

@@ -36,6 +36,10 @@ export class StoreIndexes<Index extends StoreIndex> {
     for (const [group, { index }] of this.#open) yield [group, index];
   }
 
+  of(group: number): Index | undefined {
+    return this.#open.get(group)?.index;
+  }
+
   /** Call it periodically, since groups come and go. */
   refresh(): void {
     for (const [group, index] of this) if (this.#groups.machine(group)?.store !== index.store) this.#forget(group);

@@ -45,3 +45,15 @@ test('a machine in which members differ is one problem, about those that differ 
     ['machines_differ', `the members differ in the machine "shop": ${text}`, [1, 2]],
   ]);
 });
+
+test('the build of an index is one problem, with the progress of all leaders', () => {
+  const done = { machine: 'shop', index: 'i', vshardsLeft: 0, instances: 50, instancesLeft: 0, obstacle: null };
+  const building = { ...done, vshardsLeft: 9, instancesLeft: 25 };
+  expect(problemsOf({ indexes: [done] })).toEqual([]);
+  expect(problemsOf({ indexes: [done] }, { indexes: [building] })).toEqual([
+    ['index_building', expect.stringContaining('75 %'), [2]],
+  ]);
+  expect(problemsOf({ indexes: [{ ...building, obstacle: 'why' }] })).toEqual([
+    ['index_stuck', expect.stringContaining('why'), [1]],
+  ]);
+});

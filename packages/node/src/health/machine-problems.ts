@@ -5,17 +5,19 @@ import { type Problem, problem } from './problem.js';
 type NameOf = (node: number) => string;
 type Reported = NonNullable<MachinesReport['outbox']>[number];
 type OutboxFinding = Omit<Reported, 'state'> & { readonly state: Reported['state'] | 'parked'; readonly node: number };
+type IndexFinding = NonNullable<MachinesReport['indexes']>[number] & { readonly node: number };
 
 const WHY_PARKED = 'members kept dying during the attempts; see flotilla machine work --state parked';
 
 /**
- * For each machine: a problem for overdue timers, for stuck, parked and failed effects and messages, and for members
- * that differ.
+ * For each machine: a problem for overdue timers, for stuck, parked and failed effects and messages, for indexes
+ * that are being built, and for members that differ.
  */
 export function machineProblems(reports: readonly NodeReport[], nameOf: NameOf): readonly Problem[] {
   const known = reports.map((report) => ({ node: report.id, ...(report['machines'] as MachinesReport | undefined) }));
   const overdue = known.flatMap(({ node, overdue: own = [] }) => own.map((each) => ({ ...each, node })));
   const outbox = known.flatMap(({ node, outbox: own = [] }) => own.flatMap((each) => findingsIn(each, node)));
+  const indexes = known.flatMap(({ node, indexes: own = [] }) => own.map((each) => ({ ...each, node })));
   const differences = new Map(known.flatMap(({ differences: own = [] }) => own).map((each) => [each.machine, each]));
   return [
     ...Array.from(
@@ -23,6 +25,7 @@ export function machineProblems(reports: readonly NodeReport[], nameOf: NameOf):
       ([machine, each]) => overdueProblem(machine, each),
     ),
     ...Array.from(Map.groupBy(outbox, ({ machine, state }) => `${state} ${machine}`).values(), outboxProblem),
+    ...[...Map.groupBy(indexes, ({ machine, index }) => `${machine} ${index}`).values()].flatMap(indexProblems),
     ...Array.from(differences.values(), (each) => differenceProblem(each, nameOf)),
   ];
 }
@@ -39,6 +42,21 @@ function overdueProblem(
   return problem('timers_overdue', reason ? `${message}: ${reason}` : message, {
     nodes: found.map(({ node }) => node),
   });
+}
+
+function indexProblems(found: readonly IndexFinding[]): Problem[] {
+  const building = found.filter(({ vshardsLeft }) => vshardsLeft > 0);
+  if (building[0] === undefined) return [];
+  const sum = (field: 'instances' | 'instancesLeft'): number => found.reduce((total, each) => total + each[field], 0);
+  const percent = Math.min(99, Math.floor(100 * (1 - sum('instancesLeft') / Math.max(1, sum('instances')))));
+  const message = `the index "${building[0].index}" of the machine "${building[0].machine}" is ${percent} % built`;
+  const obstacle = building.find((each) => each.obstacle !== null)?.obstacle;
+  const nodes = building.map(({ node }) => node);
+  return [
+    obstacle
+      ? problem('index_stuck', `${message}: ${obstacle}`, { nodes })
+      : problem('index_building', `${message}; about ${sum('instancesLeft')} instances are left`, { nodes }),
+  ];
 }
 
 function findingsIn({ parked = 0, ...reported }: Reported, node: number): OutboxFinding[] {

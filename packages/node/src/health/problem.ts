@@ -39,6 +39,8 @@ export const SEVERITIES = {
   outbox_parked: 'warning',
   outbox_failed: 'warning',
   machines_differ: 'warning',
+  index_building: 'warning',
+  index_stuck: 'warning',
 } as const;
 
 export type ProblemKind = keyof typeof SEVERITIES;

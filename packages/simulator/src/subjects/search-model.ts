@@ -47,10 +47,36 @@ export class SearchModel {
       violated('search', `${search} finds ${found.join(', ')}, but ${faults.join(', or ')}`);
   }
 
+  /** Checks the keys of all pages of a search. Their order is that of an earlier moment. */
+  checkPages(search: string, begunAt: number, found: readonly string[], rankings: readonly Ranking[]): void {
+    const missing = rankings.map((ranking) => this.#certain(begunAt, ranking).find((key) => !found.includes(key)));
+    if (!missing.includes(undefined))
+      violated('search', `the pages of ${search} have ${found.join(', ')}, but not ${missing.join(' or ')}`);
+  }
+
+  checkCount(search: string, begunAt: number, count: number, rankings: readonly Ranking[]): void {
+    const bounds = rankings.map((ranking) => {
+      const possible = [...this.#writes.keys()].filter((key) =>
+        this.#ranksOf(key, begunAt, ranking).some((rank) => rank !== undefined),
+      );
+      return [this.#certain(begunAt, ranking).length, possible.length] as const;
+    });
+    if (!bounds.some(([least, most]) => count >= least && count <= most))
+      violated('search', `${search} counts ${count}, and not ${bounds.map((each) => each.join(' to ')).join(' or ')}`);
+  }
+
+  /** The orders that have matched all the time. */
+  #certain(begunAt: number, ranking: Ranking): string[] {
+    return [...this.#writes.keys()].filter((key) => !this.#ranksOf(key, begunAt, ranking).includes(undefined));
+  }
+
+  #ranksOf(key: string, begunAt: number, ranking: Ranking): (number | undefined)[] {
+    return this.#statesSince(key, begunAt).map((order) => order && ranking(order));
+  }
+
   #faultOf(begunAt: number, found: readonly string[], ranking: Ranking): string | undefined {
-    const ranksOf = (key: string): (number | undefined)[] =>
-      this.#statesSince(key, begunAt).map((order) => order && ranking(order));
-    const missing = [...this.#writes.keys()].find((key) => !found.includes(key) && !ranksOf(key).includes(undefined));
+    const ranksOf = (key: string): (number | undefined)[] => this.#ranksOf(key, begunAt, ranking);
+    const missing = this.#certain(begunAt, ranking).find((key) => !found.includes(key));
     if (missing !== undefined) return `${missing} is missing`;
     let last = -Infinity;
     for (const [at, key] of found.entries()) {

@@ -1,11 +1,12 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { simulate } from '../simulate.js';
 import { searchSubject } from './search-subject.js';
 
-test('each search fits the model, through crashes, splits, and deploys that add, change and remove an index', async () => {
-  const counts = { answered: 0, refused: 0 };
+test('searches, counts and followed searches fit the model, through crashes, splits and deploys', async () => {
+  vi.spyOn(console, 'error').mockReturnValue();
+  const counts = { answered: 0, refused: 0, followed: 0 };
   const result = await simulate({
-    seeds: { from: 1, to: 1 },
+    seeds: { from: 2, to: 2 },
     subject: searchSubject(counts),
     mode: 'safety',
     nodes: 3,
@@ -16,5 +17,7 @@ test('each search fits the model, through crashes, splits, and deploys that add,
     minimiseRuns: 0,
   });
   expect(result.violations.map(({ violation }) => violation)).toEqual([]);
-  expect(Math.min(counts.answered, counts.refused, result.counts.get('split') ?? 0)).toBeGreaterThan(0);
+  expect(
+    Object.entries({ ...counts, splits: result.counts.get('split') ?? 0 }).filter(([, count]) => count === 0),
+  ).toEqual([]);
 });

@@ -1,50 +1,26 @@
-import { FlotillaClient, type Instances } from '@flotilla/client';
+import { FlotillaClient } from '@flotilla/client';
 import { isFlotillaError } from '@flotilla/errors';
-import { type AnyMachine, defineMachine, type Indexes } from '@flotilla/machine';
+import type { AnyMachine } from '@flotilla/machine';
 import { machinesByName, storesOfMachines } from '@flotilla/machine/internal';
 import { delay } from '@flotilla/runtime';
 import type { Prng } from '@flotilla/runtime/virtual';
 import { violated } from '../invariants/invariant.js';
 import { kvApplicationWith } from '../world/application.js';
 import { kvSubject } from './kv-subject.js';
-import { type Order, type Ranking, SearchModel } from './search-model.js';
+import { BROKEN_INDEX, CUSTOMERS, DEPLOYS, machineWith } from './search-deploys.js';
+import { SearchModel } from './search-model.js';
+import { type Orders, type SearchCounts, Searcher } from './searcher.js';
 import type { Subject, Workload, WorkloadContext } from './subject.js';
 
-type State = NonNullable<Order>;
-
-const CUSTOMERS = ['ada', 'adam', 'bob'];
 /** Most orders are idle at any time, so an index lacks them until it is built. */
 const ORDERS_PER_WRITER = 12;
 /** How long one deploy is the current one (virtual ms). A member gets it whenever a fault restarts that member. */
-const DEPLOY_MS = 8_000;
+const DEPLOY_MS = 7_000;
 const PROBE_TIMEOUT_MS = 60_000;
+const INDEXES = ['byCustomer', 'added'];
 
-const byCustomer = ({ customer, cents }: State): [string, number] => [customer, cents];
-
-/** The second deploy adds an index, the third changes it, and the next round takes it back. */
-const DEPLOYS: readonly Indexes<State>[] = [
-  { byCustomer },
-  { byCustomer, added: ({ cents }) => (cents < 70 ? cents : undefined) },
-  { byCustomer, added: ({ cents }) => (cents > 30 ? 100 - cents : undefined) },
-];
-
-function machineWith(indexes: Indexes<State>): AnyMachine {
-  return defineMachine({
-    initial: (): State => ({ customer: '', cents: 0 }),
-    commands: { set: (state, order: State) => void Object.assign(state, order) },
-    indexes,
-  });
-}
-
-/** What the clients of the last run have seen. */
-export interface SearchCounts {
-  /** Searches in the index that a deploy has added: those with a result, and those that were told to wait. */
-  answered: number;
-  refused: number;
-}
-
-/** Orders with indexes, which clients change and search while deploys add, change and remove an index. */
-export function searchSubject(counts: SearchCounts = { answered: 0, refused: 0 }): Subject {
+/** Orders with indexes, which clients change and search while deploys add, break, change and remove an index. */
+export function searchSubject(counts: SearchCounts = { answered: 0, refused: 0, followed: 0 }): Subject {
   const editions = DEPLOYS.map(machineWith);
   const deploy = { current: (): number => 0 };
   return {
@@ -60,8 +36,6 @@ export function searchSubject(counts: SearchCounts = { answered: 0, refused: 0 }
   };
 }
 
-type Orders = Instances<ReturnType<typeof machineWith>>;
-
 class SearchWorkload implements Workload {
   operations = 0;
   readonly undecided = 0;
@@ -70,6 +44,8 @@ class SearchWorkload implements Workload {
   readonly #counts: SearchCounts;
   readonly #model = new SearchModel();
   readonly #clients: FlotillaClient[] = [];
+  readonly #searchers: Searcher[] = [];
+  readonly #ended = new AbortController();
   readonly #loops: Promise<void>[] = [];
   #isStopped = false;
   #failure: Error | undefined;
@@ -103,11 +79,22 @@ class SearchWorkload implements Workload {
       this.#repeat(prng.fork(`writer ${number}`), 1, (own) =>
         this.#write(orders, `${number}-${own.integer(0, ORDERS_PER_WRITER)}`, own),
       );
+      const searcher = new Searcher(orders, this.#model, this.#counts);
+      this.#searchers.push(searcher);
       this.#repeat(
         prng.fork(`reader ${number}`),
         4,
-        async (own) => void (await this.#search(orders, own.pick(['byCustomer', 'added']), own, 500)),
+        async (own) => void (await searcher.search(own.pick(INDEXES), own, 500)),
       );
+      for (const index of INDEXES) {
+        const following = searcher.follow(
+          index,
+          prng.fork(`follower ${number} ${index}`),
+          director,
+          this.#ended.signal,
+        );
+        following.catch((error: unknown) => void (this.#failure ??= error as Error));
+      }
     }
   }
 
@@ -131,37 +118,10 @@ class SearchWorkload implements Workload {
       await (order === undefined ? orders.remove(key) : orders.of(key)['set']?.(order as never));
       ended('applied');
     } catch (error) {
+      if (error instanceof Error && error.name === BROKEN_INDEX) return ended('definite');
       if (!isFlotillaError(error) || error.code === 'Internal') throw error;
       ended(error.outcome);
     }
-  }
-
-  /** Resolves to whether the search was answered. */
-  async #search(orders: Orders, index: string, prng: Prng, timeoutMs: number): Promise<boolean> {
-    const [equals, from, sign] = [prng.pick(CUSTOMERS), prng.integer(0, 50), prng.pick([1, -1])];
-    const bounds = index === 'added' ? { from } : { equals, from };
-    const rankingOf =
-      (indexes: Indexes<State>): Ranking =>
-      (order) => {
-        const cents =
-          index === 'added' ? indexes['added']?.(order) : order.customer === equals ? order.cents : undefined;
-        return typeof cents === 'number' && cents >= from ? sign * cents : undefined;
-      };
-    const begunAt = this.#model.now();
-    let found: readonly unknown[];
-    try {
-      ({ items: found } = await orders
-        .find(index, { ...bounds, sortOrder: sign > 0 ? 'ascend' : 'descend', limit: 1_000, timeoutMs })
-        .page());
-    } catch (error) {
-      if (!isFlotillaError(error) || error.code === 'Internal') throw error;
-      if (index === 'added' && error.code === 'NotReady') this.#counts.refused++;
-      return false;
-    }
-    if (index === 'added') this.#counts.answered++;
-    const rankings = DEPLOYS.filter((indexes) => index in indexes).map(rankingOf);
-    this.#model.check(`a search in ${index} for ${JSON.stringify(bounds)}`, begunAt, found as string[], rankings);
-    return true;
   }
 
   async stop(): Promise<void> {
@@ -170,7 +130,7 @@ class SearchWorkload implements Workload {
     this.#deploy.current = () => DEPLOYS.length - 1;
   }
 
-  /** Once the last deploy has reached all members, each index must answer. */
+  /** Once the last deploy has reached all members, each index must answer, and each followed search must catch up. */
   async probe(): Promise<void> {
     const { cluster, prng } = this.#context;
     for (const node of cluster.nodes.values()) {
@@ -178,14 +138,16 @@ class SearchWorkload implements Workload {
       await node.stop();
       await node.start();
     }
-    const orders = (this.#clients[0] as FlotillaClient).machine<AnyMachine>();
-    for (const index of ['byCustomer', 'added']) {
-      for (
-        const deadline = cluster.director.now() + PROBE_TIMEOUT_MS;
-        !(await this.#search(orders, index, prng, 10_000));
-      ) {
-        if (cluster.director.now() > deadline) violated('search', `the index ${index} is never built`);
+    const until = async (fault: string, isRight: () => Promise<boolean>): Promise<void> => {
+      for (const deadline = cluster.director.now() + PROBE_TIMEOUT_MS; !(await isRight());) {
+        if (cluster.director.now() > deadline) violated('search', fault);
         await delay(cluster.director, 100);
+      }
+    };
+    for (const searcher of this.#searchers) {
+      for (const index of INDEXES) {
+        await until(`the index ${index} is never built`, () => searcher.search(index, prng, 10_000));
+        await until(`a followed search in ${index} stays behind`, () => searcher.isFollowerCurrent(index));
       }
     }
   }
@@ -196,6 +158,7 @@ class SearchWorkload implements Workload {
 
   async close(): Promise<void> {
     this.#deploy.current = () => 0;
+    this.#ended.abort();
     await Promise.all(this.#clients.map((client) => client.close()));
   }
 }

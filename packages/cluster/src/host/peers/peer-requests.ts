@@ -70,6 +70,9 @@ export const RequestId = {
   SqliteCopy: 90,
   SqliteRehearsal: 91,
   SqliteRuntime: 92,
+  IndexEditions: 100,
+  IndexExamples: 101,
+  IndexValues: 102,
 } as const;
 
 export interface RequestSender {

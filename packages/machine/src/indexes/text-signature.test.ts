@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { signatureOf } from './index-code.js';
+import { signatureOf } from './text-signature.js';
 
 const signatureOfText = (source: string): string =>
   signatureOf(

@@ -1,0 +1,28 @@
+// The code that the members of `machine-deploy` get, one deploy after the other.
+import { type AnyMachine, defineMachine } from '@flotilla/machine';
+
+export type Deploy = 'first' | 'with migrate' | 'changed index';
+
+const first = defineMachine({
+  initial: () => ({ customer: '', cents: 0 }),
+  commands: { set: (order, customer: string, cents: number) => void Object.assign(order, { customer, cents }) },
+  indexes: { byCustomer: (order) => [order.customer, order.cents] },
+});
+
+function migrated(sign: number): AnyMachine {
+  return defineMachine({
+    previous: first,
+    migrate: ({ customer, cents }) => ({ customer, price: { cents } }),
+    initial: () => ({ customer: '', price: { cents: 0 } }),
+    commands: {
+      set: (order, customer: string, cents: number) => void Object.assign(order, { customer, price: { cents } }),
+    },
+    indexes: { byCustomer: ({ customer, price }) => [customer, sign * price.cents] },
+  });
+}
+
+export const DEPLOYS: Readonly<Record<Deploy, AnyMachine>> = {
+  first,
+  'with migrate': migrated(1),
+  'changed index': migrated(-1),
+};

@@ -1,0 +1,69 @@
+// Decides to which edition of an index a member's function belongs, by the entries that it gives for some states
+// (docs/internals/indexes.md).
+import { byAge, type Holding } from './index-plan.js';
+import { checksumOf } from './text-signature.js';
+
+/** The entries that a function gives for a state, as one text. `FAILS` if it throws; undefined if that is not known. */
+export type Result = string | undefined;
+/** No encoded value looks like it. */
+export const FAILS = '!';
+
+/** An edition that a function might belong to. */
+export interface Candidate extends Pick<Holding, 'edition' | 'madeAtMs' | 'usesSide'> {
+  /** For each example: what the longest running member of the edition gives, or else what is stored for it. */
+  readonly results: readonly Result[];
+  /** Whether that member runs longer than this one. Undefined if no other live member holds the edition. */
+  readonly isOfSenior: boolean | undefined;
+}
+
+export interface Evidence {
+  /** See `signatureOf`. */
+  readonly text: string;
+  /** What this member's function gives for each example. */
+  readonly results: readonly Result[];
+  readonly candidates: readonly Candidate[];
+  readonly nowMs: number;
+}
+
+export type Chosen = Pick<Holding, 'edition' | 'madeAtMs' | 'usesSide'>;
+
+/**
+ * A member takes the oldest edition that it agrees with, and otherwise makes one. Of two members that turn out to
+ * differ, the one that started later leaves.
+ *
+ * @param refuted The editions that the function is known to differ from. It only grows, so all choices come to rest
+ */
+export function chooseEdition(held: Chosen | undefined, evidence: Evidence, refuted: Set<string>): Chosen {
+  const agreeing = [];
+  for (const candidate of evidence.candidates) {
+    const pairs = candidate.results.flatMap((theirs, at) => {
+      const own = evidence.results[at];
+      return theirs === undefined || own === undefined ? [] : [theirs === own];
+    });
+    const isHeld = candidate.edition === held?.edition;
+    // If only the stored entries of its own edition differ, the leaders mend them.
+    if (pairs.includes(false) && (!isHeld || candidate.isOfSenior === true)) refuted.add(candidate.edition);
+    const hasProof = pairs.length > 0 || candidate.isOfSenior !== undefined;
+    // A member that runs stays away from an edition that all have left.
+    const isOpen = held === undefined || candidate.isOfSenior !== undefined;
+    if (!isHeld && hasProof && isOpen && !isDeclared(candidate.edition)) agreeing.push(candidate);
+  }
+  const [oldest] = [...(held === undefined ? [] : [held]), ...agreeing]
+    .filter(({ edition }) => !refuted.has(edition))
+    .sort(byAge);
+  if (oldest !== undefined) return { edition: oldest.edition, madeAtMs: oldest.madeAtMs, usesSide: oldest.usesSide };
+  // Members that start together with the same code come to the same id.
+  let edition = evidence.text;
+  while (refuted.has(edition)) edition = checksumOf(edition);
+  return { edition, madeAtMs: evidence.nowMs, usesSide: false };
+}
+
+/** A declared revision needs no evidence. The candidates only tell where its edition is. */
+export function declaredEdition(edition: string, { candidates, nowMs }: Evidence): Chosen {
+  const { madeAtMs = nowMs, usesSide = false } = candidates.find((each) => each.edition === edition) ?? {};
+  return { edition, madeAtMs, usesSide };
+}
+
+function isDeclared(edition: string): boolean {
+  return edition.startsWith('r');
+}

@@ -1,0 +1,198 @@
+import type { ClusterNode } from '@flotilla/cluster';
+import type { Peers } from '@flotilla/cluster/internal';
+import type { KvGroups, KvStore } from '@flotilla/kv';
+import { NO_HEAD, type ShapedState, stateOf, type Steps } from '@flotilla/machine-format/internal';
+import type { IndexPlace } from '@flotilla/protocol/internal';
+import type { Runtime } from '@flotilla/runtime';
+import type { MachineCode } from '../instance/machine-code.js';
+import type { CommittedStates } from '../replica/committed-states.js';
+import type { JobQueues } from '../replica/job-queues.js';
+import { type Candidate, type Evidence, FAILS, type Result } from './edition-choice.js';
+import {
+  type Announcement,
+  decodeState,
+  encodeState,
+  EXAMPLES,
+  type SentExample,
+  STATES_BYTES_MAX,
+  VALUES,
+} from './edition-requests.js';
+import { type Example, EXAMPLES_MAX, examplesIn, storedResultOf } from './examples.js';
+import type { CodedIndex } from './index-code.js';
+import type { Holding } from './index-plan.js';
+
+/** A member keeps this many of the last instances whose stored entries it has doubted. */
+const DOUBTS_KEPT = 8;
+/** Version 0 is an instance that does not exist. So even members without instances have one state to compare. */
+const INITIAL: Example = { state: { version: 0, value: {}, size: 0 }, list: new Uint8Array(0), built: [] };
+
+export interface ReviewParts {
+  readonly node: ClusterNode;
+  readonly peers: Peers;
+  readonly groups: KvGroups;
+  readonly runtime: Runtime;
+  readonly jobs: JobQueues;
+  readonly committed: CommittedStates;
+}
+
+/** The member that speaks for an edition: the one that has been running for the longest time. */
+interface Speaker extends Holding {
+  readonly node: number;
+  readonly isSenior: boolean;
+}
+
+/** Gathers the evidence by which one member chooses its editions of a machine's indexes, and gives others theirs. */
+export class EditionReview {
+  readonly #parts: ReviewParts;
+  readonly #machine: string;
+  readonly #code: MachineCode;
+  #doubts: readonly Example[] = [];
+  #jobs = 0;
+
+  constructor(parts: ReviewParts, machine: string, code: MachineCode) {
+    this.#parts = parts;
+    this.#machine = machine;
+    this.#code = code;
+  }
+
+  /** This instance is among the examples from now on. */
+  addDoubt(example: Example): void {
+    this.#doubts = [example, ...this.#doubts].slice(0, DOUBTS_KEPT);
+  }
+
+  /** Rejects if a member does not answer. @param others What the other live members have announced */
+  async evidence(
+    own: Announcement,
+    others: ReadonlyMap<number, Announcement>,
+  ): Promise<(index: CodedIndex) => Evidence> {
+    const { runtime, peers } = this.#parts;
+    const indexes = this.#code.newestIndexes;
+    const speakers = speakersAmong(peers.nodeId, own, others).filter(({ index }) =>
+      indexes.some(({ name }) => name === index),
+    );
+    const examples = [INITIAL, ...(await this.#examplesWith(others, speakers))];
+    const states = examples.map(({ state }) => state);
+    const [results, theirs] = await Promise.all([
+      this.resultsOf(
+        states,
+        indexes.map(({ name }) => name),
+      ),
+      Promise.all(speakers.map((speaker) => this.#ask(speaker, states))),
+    ]);
+    return (index) => {
+      const spoken = speakers.flatMap((speaker, at) =>
+        speaker.index === index.name ? [{ ...speaker, results: theirs[at] ?? [], isOfSenior: speaker.isSenior }] : [],
+      );
+      return {
+        text: index.signature,
+        results: results.map((each) => each[indexes.indexOf(index)]),
+        candidates: candidatesOf(index.name, spoken, examples),
+        nowMs: Math.max(2, Math.floor(runtime.wallClock())),
+      };
+    };
+  }
+
+  /** For each state, what some indexes of this member's newest code give. */
+  resultsOf(states: readonly ShapedState[], names: readonly string[]): Promise<Result[][]> {
+    const code = this.#code;
+    return this.#inJob(function* () {
+      const all = [];
+      for (const state of states) {
+        const isKnown = state.version <= code.version;
+        const values = isKnown ? code.indexValuesOf(code.version, stateOf(NO_HEAD, state)).values : undefined;
+        all.push(names.map((name) => values && (values.get(name)?.join('\n') ?? FAILS)));
+        yield;
+      }
+      return all;
+    });
+  }
+
+  /** As many examples of this member as one answer holds. */
+  async examplesToSend(): Promise<SentExample[]> {
+    let left = STATES_BYTES_MAX;
+    return (await this.#ownExamples()).flatMap((example) => {
+      const state = example.state.size < left ? encodeState(example.state) : undefined;
+      const bytes = (state?.length ?? Infinity) + example.list.length + 100 * example.built.length;
+      if (state === undefined || bytes > left) return [];
+      left -= bytes;
+      return [{ ...example, state }];
+    });
+  }
+
+  async #ownExamples(): Promise<Example[]> {
+    const { groups, committed } = this.#parts;
+    const stores = [...groups.groups()].flatMap((group): KvStore | [] => groups.machine(group)?.store ?? []);
+    return [...this.#doubts, ...(await this.#inJob(() => examplesIn(stores, this.#machine, committed)))];
+  }
+
+  /** Members with doubts are always asked, and the others while the examples are few. */
+  async #examplesWith(others: ReadonlyMap<number, Announcement>, speakers: readonly Speaker[]): Promise<Example[]> {
+    const examples = await this.#ownExamples();
+    for (const [node, { doubts }] of others) {
+      const isNeeded = doubts > 0 || examples.length < EXAMPLES_MAX || speakers.some((each) => each.node === node);
+      const sent = isNeeded ? await this.#parts.peers.call(node, EXAMPLES, { machine: this.#machine }) : [];
+      examples.push(...sent.map((each) => ({ ...each, state: decodeState(each.state) })));
+    }
+    return examples;
+  }
+
+  async #ask({ node, index, edition }: Speaker, states: readonly ShapedState[]): Promise<Result[]> {
+    const results: Result[] = states.map(() => undefined);
+    const left = states.flatMap((state, at) => {
+      const bytes = encodeState(state);
+      return bytes === undefined ? [] : [{ at, bytes }];
+    });
+    while (left.length > 0) {
+      let total = 0;
+      const sent = left.filter(({ bytes }) => (total += bytes.length) <= STATES_BYTES_MAX).map(({ bytes }) => bytes);
+      const question = { machine: this.#machine, editions: [{ index, edition }], states: sent };
+      const answer = await this.#parts.peers.call(node, VALUES, question);
+      for (const [place, { at }] of left.splice(0, Math.max(1, answer.length)).entries())
+        results[at] = answer[place]?.[0];
+    }
+    return results;
+  }
+
+  #inJob<T>(steps: () => Steps<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const job = function* (): Steps {
+        resolve(yield* steps());
+      };
+      // Each has a queue of its own, since a command of another member may wait for it.
+      this.#parts.jobs.add(`editions ${this.#machine} ${this.#jobs++}`, job(), reject);
+    });
+  }
+}
+
+function speakersAmong(self: number, own: Announcement, others: ReadonlyMap<number, Announcement>): Speaker[] {
+  const byStart = [[self, own] as const, ...others].sort(
+    ([a, one], [b, other]) => one.startedAtMs - other.startedAtMs || a - b,
+  );
+  const ownRank = byStart.findIndex(([node]) => node === self);
+  const all = byStart.flatMap(([node, { holdings = [] }], rank) =>
+    node === self ? [] : holdings.map((holding) => ({ ...holding, node, isSenior: rank < ownRank })),
+  );
+  return [...Map.groupBy(all, ({ index, edition }) => `${index} ${edition}`).values()].map(
+    ([first]) => first as Speaker,
+  );
+}
+
+/** The editions that members hold, and those that the examples are stored in. */
+function candidatesOf(index: string, spoken: readonly Candidate[], examples: readonly Example[]): Candidate[] {
+  const editionOf = ({ name, signature }: IndexPlace): string | undefined =>
+    name === index ? signature : name.startsWith(`${index}.`) ? name.slice(index.length + 1) : undefined;
+  const places = examples.flatMap(({ built }) => built);
+  const editions = new Set([
+    ...spoken.map(({ edition }) => edition),
+    ...places.flatMap((each) => editionOf(each) ?? []),
+  ]);
+  return Array.from(editions, (edition) => {
+    const held = spoken.find((each) => each.edition === edition);
+    const results = examples.map(({ list, built }, at) => {
+      const place = built.find((each) => editionOf(each) === edition);
+      return held?.results[at] ?? (place && storedResultOf(list, place));
+    });
+    const usesSide = places.some((each) => each.name !== index && editionOf(each) === edition);
+    return { edition, madeAtMs: Number(usesSide), usesSide, isOfSenior: undefined, ...held, results };
+  });
+}

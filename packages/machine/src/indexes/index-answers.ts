@@ -1,0 +1,72 @@
+// Tells a search which edition of an index it must read, and what that waits for.
+import { invalidArgument, notReady, shown } from '@flotilla/errors/internal';
+import type { KvStore } from '@flotilla/kv';
+import type { IndexAnswer, IndexAsker } from '@flotilla/machine-format/internal';
+import { FeatureLevel } from '@flotilla/protocol/internal';
+import type { IndexKeeper, KeeperParts } from './index-keeper.js';
+import { type Holding, type Holdings, mainOf } from './index-plan.js';
+
+interface IndexQuestion {
+  readonly store: KvStore;
+  readonly machine: string;
+  readonly index: string;
+  /** Undefined for a caller without the code. */
+  readonly asker: IndexAsker | undefined;
+}
+
+type AnswerParts = KeeperParts & { readonly keeper: IndexKeeper };
+
+/** Rejects with InvalidArgument if no live member has the index. */
+export async function answerAboutIndex(parts: AnswerParts, question: IndexQuestion): Promise<IndexAnswer> {
+  const { store, machine, index, asker } = question;
+  const editions = parts.editions.of(machine);
+  if (editions === undefined) return answerByText(parts, question);
+  const settling = editions.whenSettled();
+  // Another member can answer meanwhile, unless the question is about this one's code.
+  if (settling !== undefined && asker?.node !== parts.node.nodeId)
+    throw notReady('this member is comparing its indexes');
+  await settling;
+  const edition = editionFor(index, asker, editions.holdings);
+  if (edition === undefined) {
+    await checkKnown(parts, question);
+    return { signature: undefined, obstacle: 'no running member has compared its code yet', hasEditions: true };
+  }
+  const places = editions.plan.places.filter((each) => each.index === index && each.edition === edition);
+  const { obstacles } = parts.keeper.progressOf(store, machine);
+  const [obstacle] = places.flatMap(({ name }) => obstacles.get(name)?.reason ?? []);
+  return { signature: edition, obstacle, hasEditions: true, hasSide: places.some(({ name }) => name !== index) };
+}
+
+/** A member gets the edition of its own code. A client gets the one in the main place, which is the old one. */
+function editionFor(index: string, asker: IndexAsker | undefined, holdings: Holdings): string | undefined {
+  const main = mainOf(index, holdings);
+  if (asker === undefined) return main?.edition;
+  if (asker.declared !== undefined) return asker.declared;
+  const isSame = (holding: Holding): boolean => holding.index === index && holding.text === asker.text;
+  if (asker.node !== 0) return holdings.get(asker.node)?.find(isSame)?.edition;
+  // It has the code but is no member, as a tab that holds no replica.
+  const alike = [...holdings.values()].flat().filter(isSame);
+  return (alike.find(({ edition }) => edition === main?.edition) ?? alike[0] ?? main)?.edition;
+}
+
+async function answerByText(parts: AnswerParts, question: IndexQuestion): Promise<IndexAnswer> {
+  const { node, machines, members, keeper } = parts;
+  const { store, machine, index } = question;
+  const own = machines.codeOf(machine)?.indexes(members.choice(machine).version)?.all;
+  const signature = own?.find(({ name }) => name === index)?.signature;
+  if (signature === undefined) {
+    await checkKnown(parts, question);
+    return { signature, obstacle: 'not all members run the code that has it' };
+  }
+  if (!node.mayUse(FeatureLevel.indexes))
+    return { signature, obstacle: `indexes need cluster level ${FeatureLevel.indexes}` };
+  return { signature, obstacle: keeper.progressOf(store, machine).obstacles.get(index)?.reason };
+}
+
+async function checkKnown({ memberIndexes }: AnswerParts, { machine, index }: IndexQuestion): Promise<void> {
+  const versions = [...(await memberIndexes.ofLiveMembers(machine)).values()].flatMap((each) => each.slice(-1));
+  const known = [...new Set(versions.flatMap(({ indexes }) => indexes.map(({ name }) => name)))];
+  if (known.includes(index)) return;
+  const others = known.length === 0 ? '' : `; it has ${known.join(', ')}`;
+  throw invalidArgument('index', `the machine ${shown(machine)} has no index ${shown(index)}${others}`);
+}

@@ -1,0 +1,77 @@
+import { raiseLevelNow } from '@flotilla/cluster/internal';
+import { notReady, shown } from '@flotilla/errors/internal';
+import { FeatureLevel } from '@flotilla/protocol/internal';
+import type { MachineCode } from '../instance/machine-code.js';
+import type { MachineTable } from '../replica/machine-table.js';
+import type { Result } from './edition-choice.js';
+import { decodeState, EDITIONS, EXAMPLES, STATES_BYTES_MAX, VALUES, type ValuesQuestion } from './edition-requests.js';
+import { bytesOfText } from './index-code.js';
+import { type IndexPlan, planByText } from './index-plan.js';
+import { type EditionParts, MachineEditions } from './machine-editions.js';
+
+/** The editions of the indexes of all machines on one member. It answers the other members. */
+export class IndexEditions {
+  readonly #parts: EditionParts & { readonly machines: MachineTable };
+  readonly #all: ReadonlyMap<string, MachineEditions>;
+  readonly #plansByText = new Map<string, IndexPlan>();
+
+  constructor(parts: EditionParts & { readonly machines: MachineTable }) {
+    const { peers, machines } = (this.#parts = parts);
+    this.#all = new Map(
+      machines.names.map((name) => [name, new MachineEditions(parts, name, machines.codeOf(name) as MachineCode)]),
+    );
+    peers.handle(EDITIONS, async (theirs, { node, hello }) =>
+      this.#require(theirs.machine).hear(node, hello.hostEpoch, theirs),
+    );
+    peers.handle(EXAMPLES, async ({ machine }) => this.#require(machine).review.examplesToSend());
+    peers.handle(VALUES, async (question) => this.#valuesFor(question));
+  }
+
+  /** Undefined below cluster level 8, where the text of a function identifies its index. */
+  of(machine: string): MachineEditions | undefined {
+    return this.#parts.node.mayUse(FeatureLevel.indexEditions) ? this.#all.get(machine) : undefined;
+  }
+
+  /** The same object for as long as nothing changes. @param version That in which commands run */
+  planOf(machine: string, version: number): IndexPlan {
+    const plan = this.of(machine)?.plan ?? this.#plansByText.get(`${machine} ${version}`);
+    if (plan !== undefined) return plan;
+    const byText = planByText(version, this.#parts.machines.codeOf(machine)?.indexes(version)?.all ?? []);
+    this.#plansByText.set(`${machine} ${version}`, byText);
+    return byText;
+  }
+
+  /** Call it several times a second. */
+  tick(): void {
+    const { node } = this.#parts;
+    const lacking = [FeatureLevel.indexes, FeatureLevel.indexEditions].filter((level) => !node.mayUse(level));
+    for (const editions of this.#all.values()) {
+      if (lacking.length === 0) editions.tick();
+      // A new or restored cluster would otherwise wait for its absent seeds.
+      else if (editions.isInUse) raiseLevelNow(node, lacking[0] as number);
+    }
+  }
+
+  stop(): void {
+    for (const editions of this.#all.values()) editions.stop();
+  }
+
+  #require(machine: string): MachineEditions {
+    const editions = this.#all.get(machine);
+    if (editions === undefined) throw notReady(`this member does not run the machine ${shown(machine)}`);
+    return editions;
+  }
+
+  async #valuesFor({ machine, editions: wanted, states }: ValuesQuestion): Promise<Result[][]> {
+    const editions = this.#require(machine);
+    const own = editions.holdings.get(this.#parts.peers.nodeId) ?? [];
+    if (!wanted.every(({ index, edition }) => own.some((each) => each.index === index && each.edition === edition)))
+      throw notReady('this member has another edition of the index');
+    const names = wanted.map(({ index }) => index);
+    let bytes = 0;
+    return (await editions.review.resultsOf(states.map(decodeState), names)).filter((results, at) => {
+      for (const result of results) bytes += bytesOfText(result ?? '');
+      return at === 0 || bytes <= STATES_BYTES_MAX;
+    });
+  }
+}

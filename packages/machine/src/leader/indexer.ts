@@ -1,0 +1,72 @@
+import type { ClusterNode } from '@flotilla/cluster';
+import type { KvGroups } from '@flotilla/kv';
+import { growthRefusal } from '@flotilla/kv/internal/endpoint';
+import type { Steps } from '@flotilla/machine-format/internal';
+import { vshardOfKey } from '@flotilla/routing';
+import type { EntryLists, Indexed } from '../indexes/entry-lists.js';
+import { storedResultOf } from '../indexes/examples.js';
+import { IndexBuilds } from '../indexes/index-builds.js';
+import type { IndexEditions } from '../indexes/index-editions.js';
+import type { IndexPlan, PlannedPlace } from '../indexes/index-plan.js';
+import { PATCH_BYTES_MAX, type PendingChanges } from '../instance/pending-changes.js';
+import type { MachineTable } from '../replica/machine-table.js';
+import type { Pipeline } from './pipelines.js';
+
+export interface IndexerParts {
+  readonly node: ClusterNode;
+  readonly groups: KvGroups;
+  readonly machines: MachineTable;
+  readonly editions: IndexEditions;
+  readonly lists: EntryLists;
+}
+
+/**
+ * Gives the changes of an entry the list of index entries for their new state. It fails nothing: a place whose entries
+ * cannot be had loses its mark in this vShard, and is built again.
+ *
+ * @param ofBuild The plan of the build that makes this change
+ */
+export function* index(
+  parts: IndexerParts,
+  group: number,
+  pipeline: Pipeline,
+  changes: PendingChanges,
+  ofBuild?: IndexPlan,
+): Steps {
+  const { address, state, store } = pipeline;
+  const { machine } = address;
+  const code = parts.machines.codeOf(machine);
+  if (!changes.needsIndexing || code === undefined) return;
+  const editions = parts.editions.of(machine);
+  const isNeeded =
+    editions?.isInUse === true || (editions && new IndexBuilds(store, machine).hasBuild(vshardOfKey(address.key)));
+  const settling = isNeeded === true ? editions.whenSettled() : undefined;
+  if (settling !== undefined) yield settling;
+  const plan = ofBuild ?? parts.editions.planOf(machine, state.current.version);
+  const asked = parts.lists.listOf({
+    machine,
+    code,
+    plan,
+    state,
+    values: changes.values,
+    spareBytes: Math.max(0, PATCH_BYTES_MAX - changes.bytes),
+    isPaused:
+      ofBuild === undefined && plan.places.length > 0 ? pausedPlaces(parts, group, pipeline, changes) : undefined,
+  });
+  if (asked instanceof Promise) yield asked.then((indexed: Indexed) => changes.setEntries(indexed));
+  else changes.setEntries(asked);
+}
+
+/** An index that is not built takes none of the room that the application needs. */
+function pausedPlaces(
+  { groups: { quota } }: IndexerParts,
+  group: number,
+  { store, address }: Pipeline,
+  changes: PendingChanges,
+): ((place: PlannedPlace) => boolean) | undefined {
+  const isFull = growthRefusal(quota, group, false) !== undefined;
+  if (!isFull && quota.state === 'room') return undefined;
+  const builds = new IndexBuilds(store, address.machine);
+  return (place) =>
+    !builds.isBuilt(place, vshardOfKey(address.key)) && (isFull || storedResultOf(changes.storedEntries, place) === '');
+}

@@ -1,0 +1,42 @@
+// Ranges that list instances of typed machines, from cluster level 8 (docs/internals/indexes.md).
+import { entriesPrefix, INDEX_ROOT } from './index-keys.js';
+import type { Listing, RangeOperation } from './operation.js';
+import { SHARDED_KEYSPACE, toOneByteString } from './keyspace.js';
+
+const LISTED: Readonly<Record<string, string>> = { '%25': '%', '%7B': '|0', '|': '|1', '%7D': '|2', '%}': '', '}': '' };
+const STORED: Readonly<Record<string, string>> = { '%': '%25', '|0': '%7B', '|1': '|', '|2': '%7D' };
+
+/**
+ * The key of a head, or its start, in a form whose bytes sort as the keys of instances do. The instance without a key
+ * comes first. The form has no hash tag.
+ */
+export function listedFormOf(head: string): string {
+  return head.replace(/%25|%7B|%7D|\||%?\}/g, (part) => LISTED[part] as string);
+}
+
+export function headOfListedForm(listed: string): string {
+  return `${listed.replace(/%|\|[012]/g, (part) => STORED[part] as string)}${listed.endsWith('{') ? '%}' : '}'}`;
+}
+
+/** The keys by which the rights for a range are decided. */
+export function reachOf(range: RangeOperation): Listing['within'] | RangeOperation {
+  return range.listing?.within ?? range;
+}
+
+/** Whether a listing is of the instances or the entries of one machine, by their keys. */
+export function isValidListing(
+  keyspace: number,
+  { sortTarget, end }: RangeOperation,
+  { of, within }: Listing,
+): boolean {
+  const start = toOneByteString(within.key);
+  if (keyspace !== SHARDED_KEYSPACE || sortTarget !== 'key' || end === undefined) return false;
+  return of === 'instances'
+    ? /^_machine\/([\w-]+\/)?\{[^{}]*$/.test(start)
+    : isOfOneMachine(start, toOneByteString(within.end));
+}
+
+function isOfOneMachine(start: string, end: string): boolean {
+  const prefix = entriesPrefix(start.slice(INDEX_ROOT.length).split('/')[1] ?? '');
+  return start.startsWith(prefix) && end.startsWith(prefix);
+}

@@ -1,0 +1,199 @@
+import { defineMachine } from '@flotilla/machine';
+import { INDEX_ROOT } from '@flotilla/protocol/internal';
+import { expect, test, vi } from 'vitest';
+import { byCustomer, type Order, orderWith, place } from '../test/indexed-orders.js';
+import { allOf, samplesOf, withCluster } from '../test/machine-scene.js';
+import type { LocalCluster } from './index.js';
+
+const plain = orderWith({});
+const byCents = orderWith({ by: (state) => state.cents });
+const NOW = { timeoutMs: 300 };
+const ONE = { nodes: 1 };
+
+const keysOf = async (listing: AsyncIterable<unknown>): Promise<string> => (await allOf(listing)).join('');
+
+/** A write to an index, of an entry or of a mark, changes it. */
+async function indexKeysOf({ client }: Pick<LocalCluster, 'client'>): Promise<string[]> {
+  return (await allOf(client.scan({ prefix: INDEX_ROOT }))).map((pair) => `${pair.keyText()} ${pair.modRevision}`);
+}
+
+test('a changed index is built beside the old one, and each member searches its own, whoever leads', () =>
+  withCluster(byCents, async ({ cluster, lead, wait }) => {
+    const [old, client] = [cluster.machine(), cluster.client.machine<typeof byCents>()];
+    await place(old);
+    await old.find('by').page();
+    const machine = orderWith({ by: (state) => -state.cents });
+    const changed = await cluster.restart('n1', { machine });
+    expect(await keysOf(changed.find('by'))).toBe('acebd');
+    await lead('n1');
+    await old.of('d').set({ cents: 40 });
+    await lead('n2');
+    await old.of('b').set({ cents: 50 });
+    const all = () => Promise.all([old, client, changed].map((orders) => keysOf(orders.find('by', NOW))));
+    expect(await all()).toEqual(['ceadb', 'ceadb', 'bdace']);
+    await cluster.restart('n2', { machine });
+    await lead('n2');
+    expect(await all()).toEqual(['ceadb', 'ceadb', 'bdace']);
+
+    const { cursor } = await changed.find('by', { limit: 2 }).page();
+    await cluster.restart('n3', { machine });
+    for (let round = 0; round < 20; round++, await wait(100))
+      expect([await keysOf(client.find('by', NOW)), await keysOf(changed.find('by', NOW))]).toEqual(['bdace', 'bdace']);
+    expect(await changed.find('by', { cursor }).page()).toEqual({ items: ['a', 'c', 'e'], cursor: undefined });
+    // In the end it lies where a client of release 0.7 looks for it.
+    await wait(70_000);
+    const entries = await cluster.client.range({ prefix: `${INDEX_ROOT}entry/` });
+    expect(entries.kvs.map((pair) => pair.keyText().split('/')[3])).toEqual(Array(5).fill('by'));
+  }));
+
+test('an added index works on its first member, and one that is taken back leaves no key', () =>
+  withCluster(plain, async ({ cluster, lead, wait }) => {
+    await place(cluster);
+    const added = await cluster.restart('n1', { machine: byCents });
+    await lead('n2');
+    expect(await keysOf(added.find('by'))).toBe('dbcea');
+    await cluster.of('d').set({ cents: 99 });
+    expect(await keysOf(added.find('by', NOW))).toBe('bcead');
+    await cluster.restart('n1', { machine: plain });
+    await wait(5_000);
+    expect((await cluster.client.range({ prefix: '_machine/' })).count).toBe(5);
+  }));
+
+test('a deploy with another text and a migration, but the same entries, writes nothing to the index', () =>
+  withCluster(byCents, async ({ cluster, lead, wait }) => {
+    await place(cluster);
+    await cluster.machine().find('by').page();
+    const before = await indexKeysOf(cluster);
+    const machine = defineMachine({
+      previous: byCents,
+      migrate: ({ cents }) => ({ price: { cents } }),
+      initial: () => ({ price: { cents: 0 } }),
+      commands: { set: (state, { cents = 0 }: Partial<Order>) => void (state.price.cents = cents) },
+      indexes: { by: ({ price }) => price.cents },
+    });
+    for (const name of ['n1', 'n2', 'n3']) {
+      const orders = await cluster.restart(name, { machine });
+      expect(await keysOf(orders.find('by', { timeoutMs: 1_000 }))).toBe('dbcea');
+      await lead(name);
+      await orders.of('d').set({ cents: 5 });
+    }
+    await wait(5_000);
+    expect(await indexKeysOf(cluster)).toEqual(before);
+  }));
+
+/** The examples miss the order in the middle, and only it has the tag. */
+async function placeMany(cluster: Pick<LocalCluster<typeof plain>, 'of'>): Promise<void> {
+  await cluster.of('order 5').set({ tags: ['rare'] });
+  await Promise.all(Array.from({ length: 1_000 }, (_, at) => cluster.of(`order ${at}x`).set({ customer: 'ada' })));
+}
+const dear = (state: Order) => (state.cents > 0 ? state.cents : undefined);
+const dearOrRare = (state: Order) => (state.tags.includes('rare') ? 0 : dear(state));
+
+test('a difference in one instance of many is found in the background, and the old members keep their index', () =>
+  withCluster(orderWith({ by: dear }), async ({ cluster, lead, wait }) => {
+    await placeMany(cluster);
+    const changed = await cluster.restart('n1', { machine: orderWith({ by: dearOrRare }) });
+    await lead('n2');
+    for (let round = 0; round < 30; round++, await wait(200))
+      expect(await allOf(cluster.machine().find('by', NOW))).toEqual([]);
+    expect(await allOf(changed.find('by'))).toEqual(['order 5']);
+  }));
+
+test('a new revision is never answered from the old entries', () =>
+  withCluster(
+    orderWith({ by: dear }, { by: 1 }),
+    async ({ cluster }) => {
+      await placeMany(cluster);
+      const changed = await cluster.restart('n1', { machine: orderWith({ by: dearOrRare }, { by: 2 }) });
+      expect(await allOf(changed.find('by'))).toEqual(['order 5']);
+    },
+    ONE,
+  ));
+
+test('an index is built anew when only a function that it calls has changed', () => {
+  let sign = 1;
+  const signed = orderWith({ by: (state) => sign * state.cents });
+  return withCluster(
+    signed,
+    async ({ cluster }) => {
+      await place(cluster);
+      expect(await keysOf(cluster.machine().find('by'))).toBe('dbcea');
+      sign = -1;
+      await cluster.restart('n1', { machine: signed });
+      expect(await keysOf(cluster.client.machine().find('by'))).toBe('acebd');
+    },
+    ONE,
+  );
+});
+
+const byThird = (state: Order): string => state.customer[2 + Number(state.cents < 10)]!.toUpperCase();
+
+test('an index that throws for an old instance says so, holds up no other and no work, and is built once mended', () =>
+  withCluster(
+    plain,
+    async ({ cluster, wait, report }) => {
+      const printed = vi.spyOn(console, 'error').mockReturnValue();
+      await place(cluster);
+      const orders = await cluster.restart('n1', { machine: orderWith({ byCustomer, byThird }) });
+      await expect(orders.find('byThird', { timeoutMs: 2_000 }).page()).rejects.toMatchObject({ code: 'NotReady' });
+      expect(printed.mock.calls).toEqual([
+        [expect.any(String), expect.stringMatching(/byThird.*"d"/), expect.any(TypeError)],
+      ]);
+      expect(await report()).toMatchObject({
+        indexes: [
+          { index: 'byCustomer', vshardsLeft: 0, obstacle: null },
+          { index: 'byThird', vshardsLeft: 1, instances: 5, obstacle: expect.any(String) },
+        ],
+      });
+      expect(samplesOf(cluster.node('n1'), 'flotilla_machine_index_unbuilt_vshards')).toEqual({
+        'default byCustomer': 0,
+        'default byThird': 1,
+      });
+      await orders.of('d').setLater({ cents: 6 });
+      await orders.of('d').set({ tags: ['x'] });
+      await wait(2_000);
+      expect(await allOf(orders.find('byCustomer', { equals: ['bob', 6] }))).toEqual(['d']);
+      await orders.remove('d');
+      expect(await allOf(orders.find('byThird', { timeoutMs: 20_000 }))).toHaveLength(4);
+    },
+    ONE,
+  ));
+
+test('a caller that makes an index throw is told which, and a timer that does waits for mended code', () =>
+  withCluster(
+    orderWith({ byThird }),
+    async ({ cluster, wait }) => {
+      vi.spyOn(console, 'error').mockReturnValue();
+      await cluster.of('a').set({ customer: 'ada', cents: 10 });
+      await expect(cluster.of('a').set({ cents: 1 })).rejects.toMatchObject({
+        name: 'TypeError',
+        message: expect.stringMatching(/"byThird".*"a"/),
+      });
+      await cluster.of('a').setLater({ cents: 2 });
+      await wait(5_000);
+      expect(await allOf(cluster.machine().find('byThird', { query: 'cents' }))).toEqual([{ key: 'a', result: 10 }]);
+      await cluster.restart('n1', { machine: byCents });
+      await wait(5_000);
+      expect(await cluster.of('a').cents()).toBe(2);
+    },
+    ONE,
+  ));
+
+test.for(['_machine/', '_machine/{'])('instances that are imported from %s are found, and only they', (prefix) =>
+  withCluster(
+    byCents,
+    async ({ cluster }) => {
+      const orders = cluster.machine();
+      await place(orders);
+      const lines = (await allOf(cluster.client.exportLines({ prefix }))).join('');
+      for (const key of 'abcde') await orders.remove(key);
+      await orders.of('a').set({ cents: 1 });
+      await orders.of('f').set({ cents: 7 });
+      const changed = await cluster.restart('n1', { machine: orderWith({ by: (state) => -state.cents }) });
+      await changed.find('by').page();
+      await cluster.client.importLines(lines);
+      expect(await keysOf(changed.find('by'))).toBe('acebfd');
+    },
+    ONE,
+  ),
+);

@@ -69,7 +69,8 @@ export class LeaseKeeper {
   #listen(group: number, machine: KvStateMachine): void {
     const applied = (): void => {
       const { time, size } = machine.store.leases;
-      if (time.appliedAt === undefined && (size > 0 || time.loggedMs > 0)) time.appliedAt = this.#time.now();
+      if (time.appliedAt === undefined && (size > 0 || time.loggedMs > 0))
+        machine.store.leases.noteApplied(this.#time.now());
     };
     const restored = (): void => {
       machine.store.leases.onGranted = (lease) => this.#granted(group, lease);
@@ -82,9 +83,9 @@ export class LeaseKeeper {
   #granted(group: number, lease: Lease): void {
     const led = this.#led.get(group);
     if (led === undefined) return;
-    const now = this.#time.now();
-    if (led.clock === undefined) this.#time.scheduleTick(now);
-    else led.clock.granted(lease, now);
+    const isOfThisTerm = led.clock !== undefined || this.#context.node.groupStatus(group).appliedIndex > led.electedAt;
+    if (isOfThisTerm) this.#confirmed(group, led.term).clock.granted(lease, this.#time.now());
+    else this.#time.scheduleTick(this.#time.now());
   }
 
   /** This node won or lost the leadership of a group. */

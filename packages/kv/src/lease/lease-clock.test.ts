@@ -11,7 +11,7 @@ function lead(store: KvStore, since: number) {
   const pass = (now: number): string[] => {
     const due = clock.takeDue(now);
     for (const operation of due) if (operation.kind === 'leaseCheckpoint') store.leases.checkpoint(operation);
-    store.leases.time.appliedAt ??= now;
+    store.leases.noteApplied(now);
     clock.settled(true);
     return due.map(({ kind }) => kind);
   };
@@ -123,4 +123,26 @@ describe('a new leader that must make a slow write', () => {
     });
     expect(deadlines).toEqual([15_001, 15_001, 15_001, 15_001]);
   });
+});
+
+test('a lease ends on time, however much the time of its group has lost in elections', () => {
+  const { store } = withDeadline(600_000);
+  for (let since = 1_000; since < 599_000; since += 1_000) {
+    const { clock } = lead(store, since);
+    for (const operation of clock.takeDue(since))
+      if (operation.kind === 'leaseCheckpoint') store.leases.checkpoint(operation);
+    store.leases.noteApplied(since + 400);
+  }
+  const { pass } = lead(store, 599_000);
+  expect(pass(599_900)).not.toContain('leaseExpire');
+  expect(pass(600_100)).toContain('leaseExpire');
+});
+
+test('the leader that has postponed a deadline ends the lease on time if no keep-alive comes', () => {
+  const { store } = withDeadline();
+  const { pass, write } = lead(store, 1_000);
+  write(1_000, 30_000);
+  pass(1_000);
+  expect(pass(9_900)).not.toContain('leaseExpire');
+  expect(pass(10_100)).toContain('leaseExpire');
 });

@@ -16,6 +16,8 @@ const GRANT_DELAY_MS = 500;
 const QUIET_MS_MAX = 30_000;
 /** A new leader waits this long for late keep-alives, but never longer after a deadline (ms). */
 const GRACE_MS = 1_000;
+/** A deadline that is late by less than this is left as it is (ms). */
+const EARLY_MS_MIN = 250;
 /** During a backlog, the holder of a short lease may be silent for this long, and still counts as alive (ms). */
 const LATE_MS_MAX = 10_000;
 /** Bounds of the interval between checkpoints while any lease has a deadline, in ms. */
@@ -35,6 +37,13 @@ type Change = 'drop' | 'exact' | 'postpone';
 interface DroppedLease {
   readonly lease: Lease;
   readonly renewedAt: number;
+  readonly dueAt: number;
+  slot: number;
+}
+
+/** An inherited lease that is known to end before its deadline. */
+interface EarlyEnd {
+  readonly lease: Lease;
   readonly dueAt: number;
   slot: number;
 }
@@ -61,6 +70,9 @@ export class LeaseClock {
   #inFlight = new Map<Lease, Change>();
   /** The table lists these behind leases that were renewed later, so its order does not show when they are due. */
   readonly #dropped = new Heap<DroppedLease>((a, b) => a.dueAt < b.dueAt);
+  /** When inherited leases end whose deadline is later than it needs to be, and the same by time. */
+  readonly #earlyEnds = new Map<Lease, number>();
+  readonly #endingEarly = new Heap<EarlyEnd>((a, b) => a.dueAt < b.dueAt);
   /** When a checkpoint is due, apart from the regular ones. */
   #checkpointAt = Infinity;
   #lastCheckpointAt = -Infinity;
@@ -68,6 +80,8 @@ export class LeaseClock {
   #coveredUntil = -Infinity;
   /** Whether the last checkpoint has failed. */
   #hasFailed = false;
+  /** Until a checkpoint of this term is applied, the next leader may count from an earlier one, and be ahead. */
+  #hasLoggedTime = false;
 
   /**
    * @param now - A time at which this node led, and had applied all entries of earlier terms
@@ -87,6 +101,21 @@ export class LeaseClock {
     this.#clusterLogsTime = clusterLogsTime;
     this.#since = now;
     this.#offset = groupTimeAt(leases.time, now) - now;
+    for (const lease of leases.all()) {
+      if (lease.deadline === NO_DEADLINE) continue;
+      // Each keep-alive that was confirmed was sent before now.
+      const end = Math.min(now + lease.ttlMs, ownEndOf(lease));
+      if (end < lease.deadline - this.#offset - EARLY_MS_MIN) this.#endEarly(lease, end);
+    }
+  }
+
+  #endEarly(lease: Lease, end: number): void {
+    this.#earlyEnds.set(lease, end);
+    this.#endingEarly.push({ lease, dueAt: this.#afterGrace(end), slot: -1 });
+  }
+
+  #afterGrace(end: number): number {
+    return Math.max(end, Math.min(end, this.#since) + GRACE_MS);
   }
 
   /** The keys that expire by this clock. From cluster level 4 on, they have their own. */
@@ -135,7 +164,7 @@ export class LeaseClock {
     const [inFlight, next] = [this.#inFlight.get(lease), this.#unlogged.get(lease)];
     // Both may bring the deadline forward. A checkpoint that has failed may still be applied.
     if (inFlight === 'exact' || this.#isUnsure(lease) || (next !== undefined && next !== 'drop')) return 'next';
-    if (lease.deadline !== NO_DEADLINE && lease.deadline - this.#offset >= end) return 'none';
+    if (this.#hasLoggedTime && lease.deadline !== NO_DEADLINE && lease.deadline - this.#offset >= end) return 'none';
     if (next !== undefined) return 'next';
     if (inFlight === undefined) return lease.deadline === NO_DEADLINE ? 'none' : 'next';
     return inFlight === 'drop' || this.#postponedEndOf(lease) >= end ? 'in flight' : 'next';
@@ -152,7 +181,7 @@ export class LeaseClock {
       if (!this.#backlog.threatens(lease.deadline - this.#offset)) break;
       leases.add(lease);
     }
-    let mustWait = false;
+    let mustWait = !this.#hasLoggedTime && this.#leases.firstToEnd !== undefined;
     for (const lease of leases) {
       const isPending = this.#isInherited(lease) ? this.#prepareInherited(lease, now) : this.#dropDeadline(lease, now);
       mustWait ||= isPending;
@@ -229,6 +258,8 @@ export class LeaseClock {
 
   /** When a lease expires. */
   endOf(lease: Lease): number {
+    const early = this.#isInherited(lease) ? this.#earlyEnds.get(lease) : undefined;
+    if (early !== undefined) return early;
     const isLogged = lease.deadline !== NO_DEADLINE && (this.#isInherited(lease) || !this.#isChanging(lease));
     return isLogged ? lease.deadline - this.#offset : Math.max(lease.renewedAt, this.#since) + lease.ttlMs;
   }
@@ -236,7 +267,7 @@ export class LeaseClock {
   /** When a lease expires, or, if it needs a deadline first, when it gets one. */
   #nextActionAt(lease: Lease): number {
     const end = this.endOf(lease);
-    if (lease.deadline !== NO_DEADLINE) return Math.max(end, Math.min(end, this.#since) + GRACE_MS);
+    if (lease.deadline !== NO_DEADLINE) return this.#afterGrace(end);
     if (!this.#logsTime) return end;
     if (this.#isInherited(lease)) return this.#since;
     const quietAt = lease.renewedAt + idleLimitMs(lease);
@@ -247,7 +278,11 @@ export class LeaseClock {
 
   /** When `takeDue` next has something to propose; Infinity: never. */
   nextDue(): number {
-    let next = Math.min(this.#nextCheckpoint(), this.#dropped.peek()?.dueAt ?? Infinity);
+    let next = Math.min(
+      this.#nextCheckpoint(),
+      this.#dropped.peek()?.dueAt ?? Infinity,
+      this.#endingEarly.peek()?.dueAt ?? Infinity,
+    );
     for (const { first } of this.#leases.orders())
       if (first !== undefined) next = Math.min(next, this.#nextActionAt(first));
     const first = this.#leases.firstToEnd;
@@ -273,7 +308,7 @@ export class LeaseClock {
 
   /** The commands to propose now. Call `settled` before the next call. */
   takeDue(now: number): LeaseUpkeep[] {
-    const over = this.#dueLeases(this.#leases.byDeadline(), now);
+    const over = [...new Set([...this.#dueLeases(this.#leases.byDeadline(), now), ...this.#takeEarlyEnds(now)])];
     const quiet = this.#dueLeases(this.#withoutDeadline(now), now);
     if (!this.#logsTime) return this.#expiries(quiet);
     const silent = new Set([...quiet, ...this.#takeDropped(now)]);
@@ -293,6 +328,20 @@ export class LeaseClock {
       const lacksDeadline = lease.deadline === NO_DEADLINE || this.#isChanging(lease);
       if (lease.renewedAt === renewedAt && lacksDeadline && this.#exists(lease)) yield lease;
     }
+  }
+
+  #takeEarlyEnds(now: number): Lease[] {
+    const due: Lease[] = [];
+    for (
+      let next = this.#endingEarly.peek();
+      next !== undefined && next.dueAt <= now;
+      next = this.#endingEarly.peek()
+    ) {
+      this.#endingEarly.remove(next);
+      const { lease } = next;
+      if (this.#isInherited(lease) && this.#exists(lease) && due.push(lease) === LEASES_AT_ONCE_MAX) break;
+    }
+    return due;
   }
 
   #exists(lease: Lease): boolean {
@@ -321,10 +370,13 @@ export class LeaseClock {
     this.#unlogged = new Map();
     this.#checkpointAt = Infinity;
     this.#coveredUntil = Math.max(this.#backlog.endsAtLatest, now + POSTPONED_MS_MIN);
+    // The postponed deadline is for later leaders. This one sees whether a keep-alive comes.
+    for (const [lease, change] of this.#inFlight)
+      if (change === 'postpone' && !this.#earlyEnds.has(lease)) this.#endEarly(lease, this.endOf(lease));
     const deadlineOf = (lease: Lease, change: Change): number =>
       change === 'drop'
         ? NO_DEADLINE
-        : Math.ceil((change === 'exact' ? this.endOf(lease) : this.#postponedEndOf(lease)) + this.#offset);
+        : Math.max(1, Math.ceil((change === 'exact' ? this.endOf(lease) : this.#postponedEndOf(lease)) + this.#offset));
     const changes = [...this.#inFlight]
       .filter(([lease]) => this.#exists(lease))
       .map(([lease, change]) => ({ keyspace: lease.keyspace, lease: lease.id, deadline: deadlineOf(lease, change) }));
@@ -361,12 +413,22 @@ export class LeaseClock {
    */
   settled(wasApplied: boolean): void {
     this.#hasFailed = !wasApplied;
+    this.#hasLoggedTime ||= wasApplied && this.#lastCheckpointAt > -Infinity;
     if (!wasApplied && this.#inFlight.size > 0) {
       this.#unlogged = new Map([...this.#inFlight, ...this.#unlogged]);
       this.checkpointBy(this.#since);
     }
     this.#inFlight.clear();
   }
+}
+
+/**
+ * When a lease ends by this replica's own count since its deadline was logged. Unlike the group's time, that loses
+ * nothing in an election. A postponed deadline does not count, since later leaders confirm keep-alives by it.
+ */
+function ownEndOf({ deadline, loggedWith, mayBePostponed }: Lease): number {
+  if (!mayBePostponed || loggedWith?.moment.appliedAt === undefined) return Infinity;
+  return loggedWith.moment.appliedAt + deadline - loggedWith.timeMs;
 }
 
 /** How long a lease stays without a deadline after a keep-alive. */

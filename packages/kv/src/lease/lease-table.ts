@@ -31,6 +31,8 @@ export class LeaseTable {
   readonly #byDeadline = new BTree<Lease, undefined>(undefined, compareDeadlines);
   /** The clock of the deadlines. */
   time: GroupTime = { loggedMs: 0 };
+  /** Shared by the checkpoints since the last call of `noteApplied`. */
+  #moment: { appliedAt?: number } = {};
   /** Granted since the last commit. */
   #pending: Lease[] = [];
   #attachmentBytes = 0;
@@ -112,14 +114,23 @@ export class LeaseTable {
     return lease;
   }
 
+  /** All entries so far were applied by this running time of the node. */
+  noteApplied(now: number): void {
+    this.time.appliedAt ??= now;
+    this.#moment.appliedAt ??= now;
+  }
+
   /** Sets the group's time and the deadlines. Skips leases that no longer exist. */
   checkpoint({ timeMs, leases }: LeaseCheckpointOperation): void {
     this.time = { loggedMs: timeMs };
+    if (this.#moment.appliedAt !== undefined) this.#moment = {};
+    const loggedWith = { timeMs, moment: this.#moment };
     for (const { keyspace, lease: id, deadline } of leases) {
       const lease = this.get(keyspace, id);
       if (lease === undefined) continue;
       if (deadline === NO_DEADLINE) lease.mayBePostponed = true;
       else if (deadline !== lease.deadline) lease.mayBePostponed = deadline < timeMs + lease.ttlMs + POSTPONED_MS_MIN;
+      lease.loggedWith = loggedWith;
       this.#unschedule(lease);
       this.#list(lease, deadline);
     }

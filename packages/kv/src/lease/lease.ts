@@ -31,6 +31,8 @@ export class Lease {
    * False if its deadline has been postponed, or may have been: snapshots do not tell. Only `LeaseTable` changes it.
    */
   mayBePostponed: boolean = true;
+  /** The checkpoint that has set its deadline, and when this replica applied that. Snapshots do not tell. */
+  loggedWith: { readonly timeMs: number; readonly moment: Pick<GroupTime, 'appliedAt'> } | undefined = undefined;
   /** Composite keys that are attached; undefined: none ever was. */
   keys: Set<string> | undefined;
 

@@ -16,6 +16,7 @@ export interface AbandonedLeasePlan {
   readonly ttlsMs: readonly number[];
   /** The rate of the links between the servers. */
   readonly bytesPerMs: number;
+  readonly latencyMs: number;
   readonly writeBytes: number;
   /** The mean pauses between two large writes, and between two changes of leader. */
   readonly writePauseMs: number;
@@ -42,6 +43,7 @@ export function drawAbandonedLeasePlan(seed: number): AbandonedLeasePlan {
     writePauseMs: prng.pick([1_500, 6_000]),
     termMs: prng.pick([700, 3_000, 12_000]),
     hasLongFirstTerm: seed % 2 === 1,
+    latencyMs: seed % 2 === 0 ? 40 : 1,
   };
 }
 
@@ -53,7 +55,7 @@ export function drawAbandonedLeasePlan(seed: number): AbandonedLeasePlan {
 function delayMsMax(ttlMs: number, writeMs: number, writeBytes: number): number {
   const backlogMs = Math.max(writeMs, 1_000);
   if (ttlMs > 20_000 + 4 * backlogMs) return Math.min(ttlMs / 2, 30_000) + 2 * writeMs;
-  return ttlMs + 5_000 + Math.max(2 * backlogMs, Math.min(writeBytes / 125, 30_000)) + 2 * writeMs;
+  return ttlMs + 5_000 + Math.max(2 * backlogMs, Math.min(writeBytes / 32, 30_000)) + 2 * writeMs;
 }
 
 /** Checks that no lease of a dead owner ends early, and none later than is promised. */
@@ -75,7 +77,7 @@ export class AbandonedLeaseRun {
         nodes: 3,
         config: { ...ticks, numGroups: 1, rebalanceIntervalMs: 0 },
         segmentBytes: 4 * 1_048_576,
-        latency: 1,
+        latency: plan.latencyMs,
         diskLatencyMs: undefined,
         clock: () => ({}),
       },

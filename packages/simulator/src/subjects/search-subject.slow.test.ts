@@ -6,7 +6,7 @@ test('searches, counts and followed searches fit the model, through crashes, spl
   vi.spyOn(console, 'error').mockReturnValue();
   const counts = { answered: 0, refused: 0, followed: 0 };
   const result = await simulate({
-    seeds: { from: 2, to: 2 },
+    seeds: { from: 1, to: 2 },
     subject: searchSubject(counts),
     mode: 'safety',
     nodes: 3,

@@ -93,6 +93,7 @@ export function threadOf(server: QuicServer): LibraryThread {
   };
   return {
     close: (number) => dispatching._eventLoop?.closeSession?.(number, 0, ''),
+    turn: () => setImmediate(),
     async caughtUp() {
       while (!hasAnswered(dispatching._eventLoop)) await setImmediate();
       // The events are in this thread's queue now, which each whole turn of the event loop empties, unless it is long.

@@ -44,7 +44,7 @@ export class LibraryListener implements NativeListener {
       return;
     }
     const back = await this.#bindLibrary({ hostname: '127.0.0.1', port: 0 });
-    this.#relay = await PacketRelay.start({ front, back }, () => this.#numbers.taintedAddresses());
+    this.#relay = await PacketRelay.start({ front, back }, (only) => this.#numbers.taintedAddresses(only));
     this.#address = await this.#relay.bind();
   }
 
@@ -58,7 +58,7 @@ export class LibraryListener implements NativeListener {
   }
 
   close(): Promise<void> {
-    this.#closing ??= this.#close();
+    this.#closing ??= this.#close().finally(() => this.#numbers.stop());
     return this.#closing;
   }
 

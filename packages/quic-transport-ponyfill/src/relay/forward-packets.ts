@@ -29,7 +29,11 @@ export type RelayRequest =
   | { readonly type: 'answer-handshakes'; readonly except: readonly string[] };
 
 /** The relay holds packets with which the library answers handshakes, until their connections have been checked. */
-export type RelayQuestion = 'holding';
+export interface RelayQuestion {
+  readonly type: 'holding';
+  /** Their aliases, if each has had just one connection. */
+  readonly only: readonly string[] | undefined;
+}
 
 export interface RelayAnswer {
   /** For `bind` the bound address, and for `hold` that of the client. */
@@ -77,6 +81,8 @@ export function forwardPackets(
   /** Packets of handshakes: those that the open question is about, and those that have come since. */
   let asked: Map<Flow, Buffer[]> | undefined;
   let held = new Map<Flow, Buffer[]>();
+  /** The library's id of the first connection of each flow, and whether that was approved or followed by another. */
+  const firsts = new WeakMap<Flow, { readonly id: string; isApproved: boolean; hasSuccessor: boolean }>();
   const flows = new Table({
     spareFlowsMax: SPARE_FLOWS_MAX,
     hash: (text) => createHmac('sha256', secret).update(text).digest().readUInt32BE(),
@@ -170,20 +176,36 @@ export function forwardPackets(
 
   /** Without these packets a client has no keys, so it can read nothing that its connection was given by mistake. */
   function hold(flow: Flow, packet: Buffer): void {
+    const id = sourceIdOf(packet);
+    const first = firsts.get(flow) ?? { id, isApproved: false, hasSuccessor: false };
+    firsts.set(flow, first);
+    if (first.id !== id) first.hasSuccessor = true;
+    else if (first.isApproved) return sendToClient(flow, packet);
     const packets = held.get(flow) ?? [];
     if (packets.length < HELD_PACKETS_MAX) held.set(flow, [...packets, packet]);
     ask();
   }
 
+  /** See RFC 9000 section 17.2. */
+  function sourceIdOf(packet: Buffer): string {
+    const at = 6 + (packet[5] ?? 0);
+    return packet.toString('hex', at + 1, at + 1 + (packet[at] ?? 0));
+  }
+
   function ask(): void {
     if (asked !== undefined || held.size === 0) return;
     [asked, held] = [held, new Map<Flow, Buffer[]>()];
-    requests.postMessage('holding' satisfies RelayQuestion, []);
+    const waiting = [...asked.keys()];
+    const only = waiting.some((flow) => firsts.get(flow)?.hasSuccessor) ? undefined : waiting.map(({ alias }) => alias);
+    requests.postMessage({ type: 'holding', only } satisfies RelayQuestion, []);
   }
 
   function answerHandshakes(tainted: ReadonlySet<string>): void {
     for (const [flow, packets] of asked ?? []) {
-      if (!tainted.has(flow.alias)) for (const packet of packets) sendToClient(flow, packet);
+      if (tainted.has(flow.alias)) continue;
+      for (const packet of packets) sendToClient(flow, packet);
+      const first = firsts.get(flow);
+      if (first?.hasSuccessor === false) first.isApproved = true;
     }
     asked = undefined;
     ask();

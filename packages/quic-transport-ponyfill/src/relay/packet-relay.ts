@@ -30,7 +30,7 @@ function isLoopback(address: string): boolean {
 }
 
 /** Resolves to the aliases whose handshakes must not be answered. Never rejects. */
-type TaintedAliases = () => Promise<readonly string[]>;
+type TaintedAliases = (only: RelayQuestion['only']) => Promise<readonly string[]>;
 
 /**
  * Owns the public port of a listener, and forwards its packets to the library on loopback. On its own, the library
@@ -46,8 +46,8 @@ export class PacketRelay {
   private constructor(forwarder: Worker | MessagePort, tainted: TaintedAliases) {
     this.#forwarder = forwarder;
     forwarder.on('message', (message: RelayAnswer | RelayQuestion) => {
-      if (message !== 'holding') return this.#waiting.shift()?.(message);
-      void tainted().then((aliases) => this.#ask({ type: 'answer-handshakes', except: aliases }));
+      if (!('type' in message)) return this.#waiting.shift()?.(message);
+      void tainted(message.only).then((aliases) => this.#ask({ type: 'answer-handshakes', except: aliases }));
     });
   }
 

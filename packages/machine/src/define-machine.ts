@@ -238,10 +238,11 @@ export function defineMachine<
   if (schemas !== undefined) checkSchemas(schemas, { ...commands, ...queries });
   if (previous !== undefined || migrate !== undefined) checkMachine('previous', previous);
   if (migrate !== undefined) check('migrate', migrate, FUNCTION);
-  checkState(initial(), 'initial()');
+  const first = initial();
+  checkState(first, 'initial()');
   const version = versionOf(definition.version, previous);
   return Object.freeze({
-    [BRAND]: true,
+    [BRAND]: { first },
     version,
     initial,
     commands: commands as WithContext<C>,
@@ -314,6 +315,11 @@ function checkSchemas(schemas: unknown, functions: object): void {
       throw invalidArgument(`schemas.${name}`, `${name} is neither a command nor a query`);
     checkSchema(schema as StandardSchema, `schemas.${name}`);
   }
+}
+
+/** What `initial` returned when the machine was defined, which was a while before any later call. */
+export function firstInitialOf(machine: AnyMachine): object | undefined {
+  return (machine as { readonly [BRAND]?: { readonly first?: object } })[BRAND]?.first;
 }
 
 /** Whether `defineMachine` made the value. */

@@ -29,6 +29,11 @@ export function sidePlaceOf(index: string, edition: string): IndexPlace {
   return { name: `${index}.${edition}`, signature: (edition.startsWith('r') ? 't' : 's') + edition.slice(1) };
 }
 
+/** Whether two signatures are of one place, or of the two places of one edition. */
+export function areOfOneEdition(one: string, other: string): boolean {
+  return one.slice(1) === other.slice(1);
+}
+
 /** The key of an entry or a mark, as it would be in the main place of its index. Other keys stay as they are. */
 export function inMainPlace(key: string): string {
   return key.replace(/^(_machine\/~~(?:entry|built)\/[\w-]+\/[\w-]+)\.\w{8}(?=\/)/, '$1');

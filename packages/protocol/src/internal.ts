@@ -204,6 +204,7 @@ export { headOfListedForm, listedFormOf, reachOf } from './listing.js';
 export { keepingSearchesWhole } from './machine-puts.js';
 export type { Listing } from './operation.js';
 export {
+  areOfOneEdition,
   buildsPrefix,
   builtPrefix,
   ENTRIES_SUFFIX,

@@ -29,6 +29,8 @@ test('a changed index is built beside the old one, and each member searches its 
     await old.of('d').set({ cents: 40 });
     await lead('n2');
     await old.of('b').set({ cents: 50 });
+    const oldPage = await client.find('by', { limit: 2 }).page();
+    expect(await changed.find('by', { cursor: oldPage.cursor }).page()).toMatchObject({ mayHaveGaps: true });
     const all = () => Promise.all([old, client, changed].map((orders) => keysOf(orders.find('by', NOW))));
     expect(await all()).toEqual(['ceadb', 'ceadb', 'bdace']);
     await cluster.restart('n2', { machine });
@@ -93,11 +95,54 @@ test('a difference in one instance of many is found in the background, and the o
   withCluster(orderWith({ by: dear }), async ({ cluster, lead, wait }) => {
     await placeMany(cluster);
     const changed = await cluster.restart('n1', { machine: orderWith({ by: dearOrRare }) });
+    const live = changed.find('by').follow();
+    const unsubscribe = live.subscribe(() => undefined);
     await lead('n2');
     for (let round = 0; round < 30; round++, await wait(200))
       expect(await allOf(cluster.machine().find('by', NOW))).toEqual([]);
-    expect(await allOf(changed.find('by'))).toEqual(['order 5']);
+    expect([await allOf(changed.find('by')), live.getSnapshot().value?.items]).toEqual([['order 5'], ['order 5']]);
+    unsubscribe();
   }));
+
+test.for(['n1', 'n2'])('a difference that first shows in a later write of %s parts the members too', (leader) =>
+  withCluster(orderWith({ by: dear }), async ({ cluster, lead, wait }) => {
+    await cluster.of('a').set({ cents: 1 });
+    const changed = await cluster.restart('n1', { machine: orderWith({ by: dearOrRare }) });
+    await lead(leader);
+    await wait(5_000);
+    await cluster.of('b').set({ tags: ['rare'] });
+    await wait(2_000);
+    expect([await keysOf(cluster.machine().find('by')), await keysOf(changed.find('by'))]).toEqual(['a', 'ba']);
+  }),
+);
+
+test('a generated or changed initial value makes no other edition, and an added one is indexed once it is stored', () => {
+  const ticketWith = (more: () => object, indexes: object) =>
+    defineMachine({
+      initial: (): Record<string, string> => ({ code: crypto.randomUUID(), ...more() }),
+      commands: { open: (state) => void (state['status'] = 'open') },
+      indexes: { byCode: (state) => state['code'], byStatus: (state) => state['status'], ...indexes },
+    });
+  return withCluster(
+    ticketWith(() => ({ status: 'new' }), {}),
+    async ({ cluster, lead }) => {
+      for (const key of 'abc') await cluster.of(key).open();
+      await cluster.machine().find('byCode').page();
+      const before = await indexKeysOf(cluster);
+      const byPin = (state: Record<string, string>) => state['pin'];
+      const machine = ticketWith(() => ({ status: 'draft', pin: crypto.randomUUID() }), { byPin });
+      const first = await cluster.restart('n1', { machine });
+      await lead('n2');
+      await expect(first.find('byPin' as never, { timeoutMs: 3_000 }).count()).rejects.toMatchObject({
+        code: 'NotReady',
+      });
+      for (const name of ['n2', 'n3']) await cluster.restart(name, { machine });
+      expect(await first.find('byPin' as never).count()).toBe(3);
+      const ofOld = (keys: string[]) => keys.filter((key) => /byCode|byStatus/.test(key));
+      expect(ofOld(await indexKeysOf(cluster))).toEqual(ofOld(before));
+    },
+  );
+});
 
 test('a new revision is never answered from the old entries', () =>
   withCluster(

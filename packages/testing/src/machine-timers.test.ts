@@ -152,7 +152,7 @@ test.each<[string, AnyMachine]>([
         expect(await mended.show('a')).toMatchObject({ state: { rung: ['later'] }, timerCount: 0, failedTimers: [] });
         expect([failures, await overdue()]).toEqual([
           [],
-          { overdue: [], outbox: [], differences: [], totals: expect.any(Array) },
+          { overdue: [], outbox: [], differences: [], indexes: [], totals: expect.any(Array) },
         ]);
       },
       { nodes: 1, onTimerFailed: (failure) => failures.push(failure) },

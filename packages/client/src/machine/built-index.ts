@@ -86,6 +86,11 @@ export class BuiltIndex {
     return builtPrefix(this.#machine, name, signature);
   }
 
+  /** Begins the marks of all side places. Undefined for a caller without the code, which needs no word of them. */
+  get sideMarks(): string | undefined {
+    return this.#own && `${builtPrefix(this.#machine, this.#index).slice(0, -1)}.`;
+  }
+
   #placesOf({ signature, hasEditions, hasSide = false }: IndexAnswer): IndexPlace[] {
     // Below cluster level 8, the answer is about the code of whoever gives it.
     if (signature === undefined || (hasEditions !== true && this.#own?.texts.includes(signature) === false)) return [];

@@ -146,6 +146,10 @@ class SearchRound {
       this.#take(events.map(({ type, kv }) => ({ position: positionOfEntry(kv.key), isPut: type === 'put' }))),
     );
     void this.#watch(prefixRange(utf8Encode(index.marksOf(place))), { filters: ['put'] }, () => this.#finish({}));
+    // A member may find that its code needs an edition of its own, while the one that it has shared stays complete.
+    const { sideMarks } = index;
+    if (sideMarks !== undefined)
+      void this.#watch(prefixRange(utf8Encode(sideMarks)), { filters: ['delete'] }, () => this.#readAgain());
   }
 
   async #watch({ key, end = key }: KeyRange, options: WatchOptions, take: (batch: WatchBatch) => void): Promise<void> {

@@ -2,6 +2,7 @@ import { compare, utf8Encode } from '@flotilla/bytes';
 import { utf8Decode } from '@flotilla/bytes/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import {
+  areOfOneEdition,
   entriesPrefix,
   fromOneByteString,
   headOfEntry,
@@ -56,7 +57,7 @@ export class IndexSearch implements KeySource {
     return { key: this.#inPlace(key), end: this.#inPlace(end) };
   }
 
-  async *found({ cursor, ...scan }: KeyScan): AsyncGenerator<Found, void, undefined> {
+  async *found({ cursor, skipsLate = false, ...scan }: KeyScan): AsyncGenerator<Found, void, undefined> {
     const options = { ...readOptionsOf(this.#order.options), ...scan };
     let [after, earlier] = [cursor?.position, cursor?.moment];
     for (let isKept = true, mayRepeat = true; ; isKept = false) {
@@ -65,7 +66,10 @@ export class IndexSearch implements KeySource {
       if (compare(within.key, within.end) >= 0) return;
       if (!place.hasListings) earlier = undefined;
       const goesOn = isKept && earlier?.signature === place.signature;
-      if (!goesOn && earlier && after) yield* this.#movedBehind(this.#inPlace(after), earlier, options);
+      for await (const late of !goesOn && earlier && after ? this.#late(this.#inPlace(after), earlier, options) : []) {
+        yield late;
+        if (skipsLate) break;
+      }
       const { revisions } = (this.#moment = goesOn ? (earlier as Moment) : place);
       const listing = goesOn ? ({ of: 'entries', within } as const) : undefined;
       try {
@@ -86,11 +90,20 @@ export class IndexSearch implements KeySource {
     }
   }
 
-  /** Without the history, it cannot be told whether these instances have come before. */
-  async *#movedBehind(last: Uint8Array, { revisions }: Moment, options: ListingRead['options']): AsyncGenerator<Found> {
-    const { within } = this;
+  /**
+   * The entries before a position whose instances may not have come: those that have moved, or all if the index has
+   * changed.
+   */
+  async *#late(
+    last: Uint8Array,
+    { signature, revisions }: Moment,
+    options: ListingRead['options'],
+  ): AsyncGenerator<Found> {
+    const { within, place } = this;
     const range = options.sortOrder === 'descend' ? { ...within, key: last } : { ...within, end: keyAfter(last) };
-    const read = { range, listing: { of: 'moved', within }, revisions, options } as const;
+    const read = areOfOneEdition(signature, place.signature)
+      ? ({ range, listing: { of: 'moved', within }, revisions, options } as const)
+      : { range, revisions: place.revisions, options };
     for await (const entry of listedKeys(this.#parts.reads, read)) yield* instanceAt(undefined, this.#headOf(entry));
   }
 

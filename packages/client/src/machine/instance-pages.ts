@@ -96,7 +96,7 @@ export class InstancePages<Parts extends ListingParts> implements Listing<unknow
     for await (const { items, moreAfter } of this.#chunks(
       parts,
       source,
-      inOrder(source.found(scanOf(this.#order, limit))),
+      inOrder(source.found({ ...scanOf(this.#order, limit), skipsLate: true })),
       limit,
     )) {
       all.push(...items);

@@ -14,6 +14,8 @@ export interface KeyScan {
   readonly cursor: ListingCursor | undefined;
   readonly sortOrder: Order;
   readonly bufferedPairsMax: number;
+  /** The reader only wants to know whether any instance comes late. */
+  readonly skipsLate?: boolean;
 }
 
 /** By which a leader tells whether a listing still finds an instance. See `Batch`. */

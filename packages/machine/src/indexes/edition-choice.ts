@@ -1,15 +1,21 @@
 // Decides to which edition of an index a member's function belongs, by the entries that it gives for some states
 // (docs/internals/indexes.md).
+import { type IndexValues, NOT_STORED_YET } from './index-code.js';
 import { byAge, type Holding } from './index-plan.js';
 import { checksumOf } from './text-signature.js';
 
 /** The entries that a function gives for a state, as one text. `FAILS` if it throws; undefined if that is not known. */
 export type Result = string | undefined;
-/** No encoded value looks like it. */
+/** No encoded value looks like these. `OPEN`: the entries depend on a generated value that is not stored yet. */
 export const FAILS = '!';
+export const OPEN = '?';
+
+export function resultOf({ values, failures }: IndexValues, index: string): string {
+  return values.get(index)?.join('\n') ?? (failures.get(index) === NOT_STORED_YET ? OPEN : FAILS);
+}
 
 /** An edition that a function might belong to. */
-export interface Candidate extends Pick<Holding, 'edition' | 'madeAtMs' | 'usesSide'> {
+export interface Candidate extends Chosen {
   /** For each example: what the longest running member of the edition gives, or else what is stored for it. */
   readonly results: readonly Result[];
   /** Whether that member runs longer than this one. Undefined if no other live member holds the edition. */
@@ -25,7 +31,7 @@ export interface Evidence {
   readonly nowMs: number;
 }
 
-export type Chosen = Pick<Holding, 'edition' | 'madeAtMs' | 'usesSide'>;
+export type Chosen = Pick<Holding, 'edition' | 'madeAtMs' | 'movedAtMs' | 'usesSide'>;
 
 /**
  * A member takes the oldest edition that it agrees with, and otherwise makes one. Of two members that turn out to
@@ -51,17 +57,21 @@ export function chooseEdition(held: Chosen | undefined, evidence: Evidence, refu
   const [oldest] = [...(held === undefined ? [] : [held]), ...agreeing]
     .filter(({ edition }) => !refuted.has(edition))
     .sort(byAge);
-  if (oldest !== undefined) return { edition: oldest.edition, madeAtMs: oldest.madeAtMs, usesSide: oldest.usesSide };
+  if (oldest !== undefined) return chosenOf(oldest);
   // Members that start together with the same code come to the same id.
   let edition = evidence.text;
   while (refuted.has(edition)) edition = checksumOf(edition);
-  return { edition, madeAtMs: evidence.nowMs, usesSide: false };
+  return { edition, madeAtMs: evidence.nowMs, movedAtMs: 0, usesSide: false };
 }
 
 /** A declared revision needs no evidence. The candidates only tell where its edition is. */
 export function declaredEdition(edition: string, { candidates, nowMs }: Evidence): Chosen {
-  const { madeAtMs = nowMs, usesSide = false } = candidates.find((each) => each.edition === edition) ?? {};
-  return { edition, madeAtMs, usesSide };
+  const known = candidates.find((each) => each.edition === edition);
+  return known === undefined ? { edition, madeAtMs: nowMs, movedAtMs: 0, usesSide: false } : chosenOf(known);
+}
+
+function chosenOf({ edition, madeAtMs, movedAtMs, usesSide }: Chosen): Chosen {
+  return { edition, madeAtMs, movedAtMs, usesSide };
 }
 
 function isDeclared(edition: string): boolean {

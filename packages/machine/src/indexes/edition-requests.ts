@@ -18,6 +18,8 @@ export interface Announcement {
   readonly startedAtMs: number;
   /** How many states it has found whose stored entries are not those of its code. */
   readonly doubts: number;
+  /** Those of them that no build of its own mends. */
+  readonly alarms: number;
   /** Undefined until it has chosen its editions. */
   readonly holdings: readonly Holding[] | undefined;
 }
@@ -44,6 +46,7 @@ const HOLDING = struct<Holding>({
   ...EDITION,
   text: TEXT,
   madeAtMs: varint,
+  movedAtMs: varint,
   claimsMain: flag,
   usesSide: flag,
   hasMain: flag,
@@ -53,6 +56,7 @@ const ANNOUNCEMENT = struct<Announcement>({
   serial: varint,
   startedAtMs: varint,
   doubts: varint,
+  alarms: varint,
   holdings: optional(list(HOLDING)),
 });
 

@@ -1,13 +1,13 @@
 import type { ClusterNode } from '@flotilla/cluster';
 import type { Peers } from '@flotilla/cluster/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
-import { NO_HEAD, type ShapedState, stateOf, type Steps } from '@flotilla/machine-format/internal';
+import { absentState, NO_HEAD, type ShapedState, stateOf, type Steps } from '@flotilla/machine-format/internal';
 import type { IndexPlace } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { MachineCode } from '../instance/machine-code.js';
 import type { CommittedStates } from '../replica/committed-states.js';
 import type { JobQueues } from '../replica/job-queues.js';
-import { type Candidate, type Evidence, FAILS, type Result } from './edition-choice.js';
+import { type Candidate, type Evidence, type Result, resultOf } from './edition-choice.js';
 import {
   type Announcement,
   decodeState,
@@ -18,13 +18,11 @@ import {
   VALUES,
 } from './edition-requests.js';
 import { type Example, EXAMPLES_MAX, examplesIn, storedResultOf } from './examples.js';
-import type { CodedIndex } from './index-code.js';
+import { type CodedIndex, commonValuesOf, type IndexValues } from './index-code.js';
 import type { Holding } from './index-plan.js';
 
 /** A member keeps this many of the last instances whose stored entries it has doubted. */
 const DOUBTS_KEPT = 8;
-/** Version 0 is an instance that does not exist. So even members without instances have one state to compare. */
-const INITIAL: Example = { state: { version: 0, value: {}, size: 0 }, list: new Uint8Array(0), built: [] };
 
 export interface ReviewParts {
   readonly node: ClusterNode;
@@ -70,7 +68,8 @@ export class EditionReview {
     const speakers = speakersAmong(peers.nodeId, own, others).filter(({ index }) =>
       indexes.some(({ name }) => name === index),
     );
-    const examples = [INITIAL, ...(await this.#examplesWith(others, speakers))];
+    const stored = await this.#examplesWith(others, speakers);
+    const examples = stored.length > 0 ? stored : [this.#initialExample()];
     const states = examples.map(({ state }) => state);
     const [results, theirs] = await Promise.all([
       this.resultsOf(
@@ -92,15 +91,21 @@ export class EditionReview {
     };
   }
 
+  /** Without instances, members still have one state to compare. The oldest version is the likeliest to be known. */
+  #initialExample(): Example {
+    return { state: this.#code.stateIn(this.#code.oldestVersion, absentState()), list: new Uint8Array(0), built: [] };
+  }
+
   /** For each state, what some indexes of this member's newest code give. */
   resultsOf(states: readonly ShapedState[], names: readonly string[]): Promise<Result[][]> {
     const code = this.#code;
     return this.#inJob(function* () {
       const all = [];
       for (const state of states) {
-        const isKnown = state.version <= code.version;
-        const values = isKnown ? code.indexValuesOf(code.version, stateOf(NO_HEAD, state)).values : undefined;
-        all.push(names.map((name) => values && (values.get(name)?.join('\n') ?? FAILS)));
+        const valuesOf = (): IndexValues => code.indexValuesOf(code.version, stateOf(NO_HEAD, state));
+        // `migrate` may generate values too.
+        const values = state.version < code.version ? commonValuesOf(valuesOf(), valuesOf()) : valuesOf();
+        all.push(names.map((name) => (state.version > code.version ? undefined : resultOf(values, name))));
         yield;
       }
       return all;
@@ -193,6 +198,6 @@ function candidatesOf(index: string, spoken: readonly Candidate[], examples: rea
       return held?.results[at] ?? (place && storedResultOf(list, place));
     });
     const usesSide = places.some((each) => each.name !== index && editionOf(each) === edition);
-    return { edition, madeAtMs: Number(usesSide), usesSide, isOfSenior: undefined, ...held, results };
+    return { edition, madeAtMs: Number(usesSide), movedAtMs: 0, usesSide, isOfSenior: undefined, ...held, results };
   });
 }

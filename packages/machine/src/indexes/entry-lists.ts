@@ -4,9 +4,9 @@ import { notReady } from '@flotilla/errors/internal';
 import type { InstanceState } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { MachineCode } from '../instance/machine-code.js';
-import { FAILS, type Result } from './edition-choice.js';
+import { FAILS, OPEN, type Result } from './edition-choice.js';
 import { encodeState, STATES_BYTES_MAX, VALUES } from './edition-requests.js';
-import { bytesOfText, type IndexValues, LIST_BYTES_MAX, NO_VALUES } from './index-code.js';
+import { bytesOfText, type IndexValues, LIST_BYTES_MAX, NO_VALUES, NOT_STORED_YET } from './index-code.js';
 import { type IndexPlan, type PlannedPlace, signaturesOf } from './index-plan.js';
 
 /** How long a command waits for the entries that another member computes, and how long that one then is spared (ms). */
@@ -50,6 +50,7 @@ export interface ListOrder {
 const PAUSED: Gap = { reason: 'the quota is nearly full', isPassing: true };
 const TOO_LONG: Gap = { reason: 'an instance has too many entries for several editions of the index' };
 const TOO_LARGE: Gap = { reason: `a state is above ${STATES_BYTES_MAX} bytes, and its leader lacks the index's code` };
+const AWAITS_FIELD: Gap = { reason: 'it reads a generated value, which is stored once all members have its code' };
 const UNANSWERED: Gap = { reason: 'no member that has the code of the index answers', isPassing: true };
 
 /** Computes the lists of entries on a leader. For an edition whose code it lacks, it asks a member that has it. */
@@ -76,7 +77,7 @@ export class EntryLists {
     for (const place of plan.places) {
       if (isPaused?.(place) === true) found.set(place, PAUSED);
       else if (place.holders !== undefined) foreign.push(place);
-      else found.set(place, values.get(place.index) ?? { error: failures.get(place.index) });
+      else found.set(place, values.get(place.index) ?? gapOf(failures.get(place.index)));
     }
     if (foreign.length === 0) return listFrom(order, found);
     const encoded = encodeState(state.current);
@@ -118,8 +119,13 @@ export function checkNoPassingGap({ gaps }: Indexed): void {
   for (const gap of gaps.values()) if ('isPassing' in gap) throw notReady(gap.reason);
 }
 
+function gapOf(error: unknown): Gap {
+  return error === NOT_STORED_YET ? AWAITS_FIELD : { error };
+}
+
 function valuesIn(result: Result): readonly string[] | Gap {
   if (result === undefined) return { reason: 'an instance has a later version than the code of the index' };
+  if (result === OPEN) return AWAITS_FIELD;
   if (result === FAILS)
     return { reason: 'its function fails for an instance, on a member with other code than the leader' };
   return result === '' ? [] : result.split('\n');

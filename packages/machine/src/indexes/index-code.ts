@@ -39,6 +39,22 @@ interface Index extends CodedIndex {
 
 export const NO_VALUES: IndexValues = { values: new Map(), failures: new Map(), bytes: 0 };
 
+/**
+ * Stands for the failure of an index whose entries depend on a generated value that its instance has not stored yet.
+ */
+export const NOT_STORED_YET: Error = new Error('the index reads a generated value that is not stored yet');
+
+/** What two evaluations for one stored state agree on. */
+export function commonValuesOf(one: IndexValues, other: IndexValues): IndexValues {
+  const names = [...one.values.keys(), ...one.failures.keys()];
+  const open = names.filter((name) => one.values.get(name)?.join('\n') !== other.values.get(name)?.join('\n'));
+  return {
+    values: new Map([...one.values].filter(([name]) => !open.includes(name))),
+    failures: new Map([...one.failures, ...open.map((name) => [name, NOT_STORED_YET] as const)]),
+    bytes: one.bytes,
+  };
+}
+
 /** The indexes of one version of a machine. */
 export class IndexCode {
   /** In the order of their names. */

@@ -97,28 +97,29 @@ export class IndexKeeper {
     const plan = editions.planOf(machine, version);
     const isDue = runtime.now() >= progress.nextLookAt || (plan !== progress.plan && progress.nextLookAt < Infinity);
     if (this.#isStopped || this.#running >= RUNNING_MAX || !isDue || code?.indexes(version) === undefined) return;
-    const isChecked = progress.checkedFor === this.#codeOfMembers(version, plan);
+    const checkedFor = this.#codeOfMembers(machine, version, plan);
+    const isChecked = progress.checkedFor === checkedFor;
     if (isChecked && progress.revision === store.revision) return;
     progress.plan = plan;
     if (plan.places.length === 0 && !new IndexBuilds(store, machine).hasAny)
-      return this.#rest(progress, store, version, plan);
+      return this.#rest(progress, store, checkedFor);
     const vshards = leadership.leads(group) ? vshardsByGroup(node.routing()).get(group) : undefined;
     if (vshards === undefined) return;
     const order = { group, store, machine, code, version, plan, vshards };
-    if (isChecked && IndexBuilder.unfinished(order).length === 0) return this.#rest(progress, store, version, plan);
+    if (isChecked && IndexBuilder.unfinished(order).length === 0) return this.#rest(progress, store, checkedFor);
     void editions.of(machine)?.whenSettled();
     if (editions.of(machine)?.isSettled !== false) void this.#build(order, progress, isChecked);
   }
 
   /** Changes with each start of a member, since that one may have led a group with other code before. */
-  #codeOfMembers(version: number, { signatures }: IndexPlan): string {
-    return `${version} ${this.#parts.members.starts} ${signatures}`;
+  #codeOfMembers(machine: string, version: number, { signatures }: IndexPlan): string {
+    return `${version} ${this.#parts.members.starts} ${signatures} ${this.#parts.editions.of(machine)?.suspicion}`;
   }
 
-  #rest(progress: Progress, { revision }: KvStore, version: number, plan: IndexPlan): void {
+  #rest(progress: Progress, { revision }: KvStore, checkedFor: string): void {
     Object.assign(progress, {
       revision,
-      checkedFor: this.#codeOfMembers(version, plan),
+      checkedFor,
       nextLookAt: this.#parts.runtime.now() + LOOK_MS,
       obstacles: new Map(),
     });
@@ -126,7 +127,7 @@ export class IndexKeeper {
 
   async #build(order: BuildOrder, progress: Progress, isChecked: boolean): Promise<void> {
     const { node, runtime } = this.#parts;
-    const checkedFor = this.#codeOfMembers(order.version, order.plan);
+    const checkedFor = this.#codeOfMembers(order.machine, order.version, order.plan);
     let pauseMs: number;
     progress.nextLookAt = Infinity;
     this.#running++;

@@ -11,6 +11,8 @@ export interface Holding {
   readonly edition: string;
   /** When the edition was made, in ms since 1970. It is 0 for one that a member found in the main place. */
   readonly madeAtMs: number;
+  /** When it gave up its side place for the main one; 0 if it never has. */
+  readonly movedAtMs: number;
   readonly claimsMain: boolean;
   readonly usesSide: boolean;
   /** While it uses both places: whether the main one is complete in all replicas of this member. */
@@ -67,11 +69,16 @@ export function planOf(self: number, version: number, holdings: Holdings): Index
   return { version, places, signatures: signaturesOf(places) };
 }
 
-/** The edition in the main place of an index. Of several that claim it, the oldest gets it. */
+/**
+ * The edition in the main place of an index. Of several that claim it, the oldest gets it, unless one has moved there
+ * while that was out of reach.
+ */
 export function mainOf(index: string, holdings: Holdings): Holding | undefined {
   const all = [...holdings.values()].flat().filter((each) => each.index === index);
   const claiming = all.filter(({ claimsMain }) => claimsMain);
-  return (claiming.length > 0 ? claiming : all).sort(byAge)[0];
+  return (claiming.length > 0 ? claiming : all).sort(
+    (one, other) => other.movedAtMs - one.movedAtMs || byAge(one, other),
+  )[0];
 }
 
 /** Sorts the oldest edition first. */

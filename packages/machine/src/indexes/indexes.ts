@@ -3,9 +3,9 @@ import type { IndexAnswer, IndexAsker } from '@flotilla/machine-format/internal'
 import type { Call } from '@flotilla/protocol/internal';
 import { argumentsOf } from '../instance/arguments.js';
 import { answerAboutIndex } from './index-answers.js';
-import { IndexKeeper, type KeeperParts } from './index-keeper.js';
+import { IndexKeeper } from './index-keeper.js';
 import { IndexMonitor } from './index-monitor.js';
-import { ReplicaCheck } from './replica-check.js';
+import { type CheckParts, ReplicaCheck } from './replica-check.js';
 
 /** What a member does for indexes, apart from the entries that its commands write. */
 export interface Indexes {
@@ -18,13 +18,14 @@ export interface Indexes {
   stop(): void;
 }
 
-export function indexesOf(given: KeeperParts & { instancesIn(group: number, machine: string): number }): Indexes {
+export function indexesOf(given: CheckParts & { instancesIn(group: number, machine: string): number }): Indexes {
   const parts = { ...given, keeper: new IndexKeeper(given) };
-  const [monitor, check] = [new IndexMonitor(parts), new ReplicaCheck(parts)];
+  const monitor = new IndexMonitor(parts);
+  const checks = parts.machines.names.map((machine) => new ReplicaCheck(parts, machine));
   return {
     compare() {
       parts.editions.tick();
-      check.tick();
+      for (const check of checks) check.tick();
     },
     build: () => parts.keeper.check(),
     answer: (store, machine, call) =>

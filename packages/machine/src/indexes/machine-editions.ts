@@ -57,6 +57,7 @@ export class MachineEditions {
   #reviewing: Promise<void> | undefined;
   #plan: IndexPlan;
   #isInUse: boolean;
+  #alarmsHeard = 0;
 
   constructor(parts: EditionParts, machine: string, code: MachineCode) {
     this.#parts = parts;
@@ -65,7 +66,14 @@ export class MachineEditions {
     this.review = new EditionReview(parts, machine, code);
     this.#isInUse = code.newestIndexes.length > 0;
     const startedAtMs = Math.floor(parts.runtime.wallClock());
-    this.#announced = { machine, serial: 1, startedAtMs, doubts: 0, holdings: this.#isInUse ? undefined : [] };
+    this.#announced = {
+      machine,
+      serial: 1,
+      startedAtMs,
+      doubts: 0,
+      alarms: 0,
+      holdings: this.#isInUse ? undefined : [],
+    };
     this.#plan = planOf(parts.peers.nodeId, code.version, new Map());
   }
 
@@ -91,6 +99,16 @@ export class MachineEditions {
     return new Map([[this.#parts.peers.nodeId, this.#own], ...others]);
   }
 
+  /** The different functions that the live members have, by their texts. */
+  get texts(): readonly string[] {
+    return [...new Set([...this.holdings.values()].flat().map(({ text }) => text))].sort();
+  }
+
+  /** Changes whenever other code may have written entries that count as this member's. */
+  get suspicion(): string {
+    return `${this.#alarmsHeard + this.#announced.alarms} ${this.texts.join()}`;
+  }
+
   /** A promise while the first plan is awaited. It never rejects. */
   whenSettled(): Promise<void> | undefined {
     if (this.#hasSettled) return undefined;
@@ -105,6 +123,7 @@ export class MachineEditions {
     const known = this.#heard.get(node);
     const isSameProcess = known !== undefined && known.hostEpoch === hostEpoch;
     if (!isSameProcess || announcement.serial > known.announcement.serial) {
+      if (announcement.alarms > (isSameProcess ? known.announcement.alarms : 0)) this.#alarmsHeard++;
       this.#heard.set(node, { hostEpoch, announcement, confirmed: isSameProcess ? known.confirmed : 0 });
       this.#isInUse = true;
       this.#update();
@@ -120,6 +139,12 @@ export class MachineEditions {
     this.tick();
     await this.#reviewing;
     if (this.#reviewed !== this.#situation()) throw notReady('the members are comparing their indexes');
+  }
+
+  /** Like `doubt`, in a group that another member leads. All leaders then check their instances again. */
+  alarm(example: Example): Promise<void> {
+    this.#announce({ alarms: this.#announced.alarms + 1 });
+    return this.doubt(example);
   }
 
   /** Call it several times a second, from cluster level 8. */
@@ -257,7 +282,8 @@ export class MachineEditions {
     if (since === undefined) this.#completeSince.delete(index);
     else this.#completeSince.set(index, since);
     const usesSide = !claimsMain || (holding.usesSide && now < (since ?? now) + LINGER_MS);
-    return { ...holding, claimsMain, usesSide, hasMain };
+    const movedAtMs = holding.usesSide && !usesSide ? Math.floor(this.#parts.runtime.wallClock()) : holding.movedAtMs;
+    return { ...holding, claimsMain, usesSide, hasMain, movedAtMs };
   }
 
   #hasMain({ index, edition }: Holding, holdings: Holdings): boolean {

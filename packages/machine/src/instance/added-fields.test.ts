@@ -40,3 +40,10 @@ test('generated keys are data, and a reader gets no generated value that is not 
     epoch: new Date(0),
   });
 });
+
+test('a value that has changed since the machine was defined is generated', () => {
+  let clock = 'early';
+  const fields = new AddedFields(defineMachine({ initial: () => ({ id: clock }), commands: {} }));
+  clock = 'late';
+  expect(fields.filled({ value: {}, deleted: [] }, true)).toStrictEqual({});
+});

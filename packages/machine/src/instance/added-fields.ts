@@ -10,10 +10,10 @@ import {
   type ShapedState,
   unnotedFields,
 } from '@flotilla/machine-format/internal';
-import type { AnyMachine } from '../define-machine.js';
+import { type AnyMachine, firstInitialOf } from '../define-machine.js';
 import { fieldsOf, type InitialField } from './generated-fields.js';
 
-/** `initial` is called this many times to find what it generates. A coin gives one side each time in 1 of 2,000 runs. */
+/** `initial` is called this many times to find what it generates. A coin's toss is missed in 1 of 4,000 runs. */
 const SAMPLES = 12;
 const NONE: readonly FieldPath[] = [];
 
@@ -36,13 +36,11 @@ export class AddedFields {
   }
 
   get #kinds(): ReadonlyMap<FieldPath, InitialField['value']> {
-    this.#fields ??= new Map(
-      fieldsOf(Array.from({ length: SAMPLES }, () => asUser(this.#machine.initial))).map(({ path, value }) => [
-        path,
-        value,
-      ]),
-    );
-    return this.#fields;
+    if (this.#fields !== undefined) return this.#fields;
+    const results = Array.from({ length: SAMPLES }, () => asUser(this.#machine.initial));
+    // Calls in a row may all see the same time.
+    const fields = fieldsOf([...results, firstInitialOf(this.#machine) ?? results[0]]);
+    return (this.#fields = new Map(fields.map(({ path, value }) => [path, value])));
   }
 
   /** Whether a state lacks an added field that might get another value the next time. */

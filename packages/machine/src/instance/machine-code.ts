@@ -18,7 +18,7 @@ import type { QueryContext } from '../contexts.js';
 import { type AnyMachine, versionsOf } from '../define-machine.js';
 import type { Changes } from '../draft/comparison.js';
 import { Draft } from '../draft/draft.js';
-import { type CodedIndex, IndexCode, type IndexValues, NO_VALUES } from '../indexes/index-code.js';
+import { type CodedIndex, commonValuesOf, IndexCode, type IndexValues, NO_VALUES } from '../indexes/index-code.js';
 import type { IndexFailure } from '../indexes/index-failure.js';
 import { AddedFields } from './added-fields.js';
 import { argumentsOf } from './arguments.js';
@@ -84,12 +84,14 @@ export class MachineCode {
     return this.#version(this.version).indexes.all;
   }
 
-  /** What the indexes of a version give for a state, as a reader sees it in that version. Never throws. */
+  /** What the indexes of a version give for a state. Never throws. */
   indexValuesOf(version: number, state: InstanceState): IndexValues {
     const indexes = this.indexes(version);
     if (indexes === undefined || indexes.all.length === 0) return NO_VALUES;
     try {
-      return new Draft(this.stateToRead(version, state)).run((value) => indexes.valuesOf(value));
+      const valuesOf = (value: object): IndexValues => new Draft(value).run((draft) => indexes.valuesOf(draft));
+      const [whole, read] = [this.stateIn(version, state).value, this.stateToRead(version, state)];
+      return read === whole ? valuesOf(whole) : commonValuesOf(valuesOf(whole), valuesOf(read));
     } catch (error) {
       return indexes.failedWith(error);
     }

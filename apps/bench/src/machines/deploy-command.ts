@@ -17,7 +17,7 @@ import { type Deploy, DEPLOYS } from './deployed-orders.js';
 export const MACHINE_DEPLOY: Measurement = {
   name: 'machine-deploy',
   description: `Kills three members one by one, and starts them with other code, while a client searches and sends commands.
-The first deploy has a migration and the same index. The second changes the index; its last member starts once that is built.`,
+The first deploy has a migration and the same index. The second changes the index; its other members start once that is built.`,
   flags: { instances: '100000' },
   measure: (flags) =>
     withOrders(flags.number('instances'), async (cluster) => ({

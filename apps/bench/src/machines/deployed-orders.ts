@@ -9,7 +9,12 @@ const first = defineMachine({
   indexes: { byCustomer: (order) => [order.customer, order.cents] },
 });
 
-function migrated(sign: number): AnyMachine {
+interface Order {
+  customer: string;
+  price: { cents: number };
+}
+
+function migrated(byCustomer: (order: Order) => [string, number]): AnyMachine {
   return defineMachine({
     previous: first,
     migrate: ({ customer, cents }) => ({ customer, price: { cents } }),
@@ -17,12 +22,12 @@ function migrated(sign: number): AnyMachine {
     commands: {
       set: (order, customer: string, cents: number) => void Object.assign(order, { customer, price: { cents } }),
     },
-    indexes: { byCustomer: ({ customer, price }) => [customer, sign * price.cents] },
+    indexes: { byCustomer },
   });
 }
 
 export const DEPLOYS: Readonly<Record<Deploy, AnyMachine>> = {
   first,
-  'with migrate': migrated(1),
-  'changed index': migrated(-1),
+  'with migrate': migrated(({ customer, price }) => [customer, price.cents]),
+  'changed index': migrated(({ customer, price }) => [customer, -price.cents]),
 };

@@ -238,7 +238,7 @@ export class LeaseKeeper {
     if (led.clock === undefined) {
       const now = this.#time.now();
       const logsTime = (): boolean => this.#context.node.mayUse(FeatureLevel.leaseDeadlines);
-      led.clock = new LeaseClock(term, store, led.backlog, now, logsTime);
+      led.clock = new LeaseClock(term, store, led.backlog, now, logsTime, () => this.#time.pausedMs);
       if (led.slowWrites.length > 0) {
         led.backlog.delayUntil(now);
         led.clock.beforeSlowWrite(now);

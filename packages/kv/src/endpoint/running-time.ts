@@ -49,6 +49,11 @@ export class RunningTime {
     return now - this.#pausedMs;
   }
 
+  /** The time that has not counted, as of the last call of `now`. */
+  get pausedMs(): number {
+    return this.#pausedMs;
+  }
+
   /** Schedules a tick no later than `time`. */
   scheduleTick(time: number): void {
     if (time !== Infinity) this.#tickIn(Math.min(Math.max(time - this.now(), TICK_MS_MIN), TICK_MS_MAX));

@@ -5,9 +5,9 @@ import { LeaseClock } from './lease-clock.js';
 import { LogBacklog } from './log-backlog.js';
 
 /** A leader that takes over at `since`. `pass` applies the checkpoints that are due, and `write` is a slow write. */
-function lead(store: KvStore, since: number) {
+function lead(store: KvStore, since: number, pausedMs = () => 0) {
   const backlog = new LogBacklog();
-  const clock = new LeaseClock(since + 1, store, backlog, since, () => true);
+  const clock = new LeaseClock(since + 1, store, backlog, since, () => true, pausedMs);
   const pass = (now: number): string[] => {
     const due = clock.takeDue(now);
     for (const operation of due) if (operation.kind === 'leaseCheckpoint') store.leases.checkpoint(operation);
@@ -101,7 +101,7 @@ describe('a new leader that must make a slow write', () => {
     const { clock, pass, write } = lead(store, 1_000);
     expect(write(1_000, 31_000)).toBe(true);
     pass(1_000);
-    expect([3_300, 6_600, 30_000].map((now) => clock.keepAlive(lease, now))).toEqual(['none', 'none', 'none']);
+    expect([3_300, 6_600, 27_000].map((now) => clock.keepAlive(lease, now))).toEqual(['none', 'none', 'none']);
     expect(clock.keepAlive(lease, 32_000)).toBe('next');
   });
 
@@ -145,4 +145,29 @@ test('the leader that has postponed a deadline ends the lease on time if no keep
   pass(1_000);
   expect(pass(9_900)).not.toContain('leaseExpire');
   expect(pass(10_100)).toContain('leaseExpire');
+});
+
+test.for([
+  [20_000, 0, 'none'],
+  [29_000, 0, 'next'],
+  [20_000, 9_000, 'next'],
+] as const)(
+  'a postponed deadline covers a keep-alive only with a margin for the clocks of others: at %i ms, after pauses of %i ms',
+  ([now, pausedMs, awaited]) => {
+    const { store, lease } = withDeadline();
+    let paused = 0;
+    const { clock, pass, write } = lead(store, 1_000, () => paused);
+    write(1_000, 30_000);
+    pass(1_000);
+    paused = pausedMs;
+    expect(clock.keepAlive(lease, now)).toBe(awaited);
+  },
+);
+
+test('after a split, a deadline can still be postponed, and is still counted from its own checkpoint', () => {
+  const { store, lease } = withDeadline();
+  const child = new KvStore();
+  child.leases.inherit(lease);
+  const inherited = child.leases.get(lease.keyspace, lease.id)!;
+  expect([inherited.mayBePostponed, child.leases.ownEndOf(inherited)]).toEqual([true, store.leases.ownEndOf(lease)]);
 });

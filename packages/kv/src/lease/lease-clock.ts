@@ -4,7 +4,7 @@ import { Heap } from '@flotilla/runtime/internal';
 import type { ExpiringKeys } from '../expiry/expiring-keys.js';
 import { CHECKPOINT_KEYS_MAX, ROUND_KEYS_MAX } from '../expiry/key-expiry.js';
 import type { KvStore } from '../store/kv-store.js';
-import { groupTimeAt, type Lease, POSTPONED_MS_MIN } from './lease.js';
+import { groupTimeAt, type Lease, POSTPONED_MS_MIN, POSTPONED_TTL_MS_MAX } from './lease.js';
 import type { LeaseTable } from './lease-table.js';
 import type { LogBacklog } from './log-backlog.js';
 
@@ -16,6 +16,8 @@ const GRANT_DELAY_MS = 500;
 const QUIET_MS_MAX = 30_000;
 /** A new leader waits this long for late keep-alives, but never longer after a deadline (ms). */
 const GRACE_MS = 1_000;
+/** By how much the clock of another server may run faster. */
+const DRIFT_MAX = 0.1;
 /** A deadline that is late by less than this is left as it is (ms). */
 const EARLY_MS_MIN = 250;
 /** During a backlog, the holder of a short lease may be silent for this long, and still counts as alive (ms). */
@@ -78,14 +80,19 @@ export class LeaseClock {
   #lastCheckpointAt = -Infinity;
   /** The deadlines that the last checkpoint has postponed cover the keep-alives until then. */
   #coveredUntil = -Infinity;
-  /** Whether the last checkpoint has failed. */
+  /** Whether a checkpoint is in flight, and whether the last one has failed. */
+  #isLogging = false;
   #hasFailed = false;
-  /** Until a checkpoint of this term is applied, the next leader may count from an earlier one, and be ahead. */
-  #hasLoggedTime = false;
+  readonly #pausedMs: () => number;
+  /** The pauses of this node until it proposed the last checkpoint. */
+  #pausedAtCheckpoint = 0;
+  /** When the last checkpoint of this term that is applied was proposed. No successor counts from an earlier moment. */
+  #logged: { readonly at: number; readonly pausedMs: number } | undefined;
 
   /**
    * @param now - A time at which this node led, and had applied all entries of earlier terms
    * @param clusterLogsTime - Whether the cluster level allows checkpoints
+   * @param pausedMs - How far the running time has fallen behind the node's clock
    */
   constructor(
     term: number,
@@ -93,7 +100,9 @@ export class LeaseClock {
     backlog: LogBacklog,
     now: number,
     clusterLogsTime: () => boolean,
+    pausedMs: () => number,
   ) {
+    this.#pausedMs = pausedMs;
     this.#backlog = backlog;
     this.#term = term;
     this.#leases = leases;
@@ -104,7 +113,7 @@ export class LeaseClock {
     for (const lease of leases.all()) {
       if (lease.deadline === NO_DEADLINE) continue;
       // Each keep-alive that was confirmed was sent before now.
-      const end = Math.min(now + lease.ttlMs, ownEndOf(lease));
+      const end = Math.min(now + lease.ttlMs, leases.ownEndOf(lease));
       if (end < lease.deadline - this.#offset - EARLY_MS_MIN) this.#endEarly(lease, end);
     }
   }
@@ -164,10 +173,22 @@ export class LeaseClock {
     const [inFlight, next] = [this.#inFlight.get(lease), this.#unlogged.get(lease)];
     // Both may bring the deadline forward. A checkpoint that has failed may still be applied.
     if (inFlight === 'exact' || this.#isUnsure(lease) || (next !== undefined && next !== 'drop')) return 'next';
-    if (this.#hasLoggedTime && lease.deadline !== NO_DEADLINE && lease.deadline - this.#offset >= end) return 'none';
+    const needed = end + this.#leadOfSuccessors(end - lease.ttlMs);
+    if (lease.deadline !== NO_DEADLINE && lease.deadline - this.#offset >= needed) return 'none';
     if (next !== undefined) return 'next';
     if (inFlight === undefined) return lease.deadline === NO_DEADLINE ? 'none' : 'next';
-    return inFlight === 'drop' || this.#postponedEndOf(lease) >= end ? 'in flight' : 'next';
+    const lead = this.#leadSince(this.#lastCheckpointAt, this.#pausedAtCheckpoint, end - lease.ttlMs);
+    return inFlight === 'drop' || this.#postponedEndOf(lease) >= end + lead ? 'in flight' : 'next';
+  }
+
+  /** How far the group's time may be ahead on another replica. No checkpoint corrects that while the log is blocked. */
+  #leadOfSuccessors(now: number): number {
+    return this.#logged === undefined ? Infinity : this.#leadSince(this.#logged.at, this.#logged.pausedMs, now);
+  }
+
+  #leadSince(at: number, pausedBefore: number, now: number): number {
+    const pausedMs = this.#pausedMs() - pausedBefore;
+    return pausedMs + DRIFT_MAX * (now - at + pausedMs);
   }
 
   /**
@@ -181,7 +202,7 @@ export class LeaseClock {
       if (!this.#backlog.threatens(lease.deadline - this.#offset)) break;
       leases.add(lease);
     }
-    let mustWait = !this.#hasLoggedTime && this.#leases.firstToEnd !== undefined;
+    let mustWait = this.#logged === undefined && this.#leases.firstToEnd !== undefined;
     for (const lease of leases) {
       const isPending = this.#isInherited(lease) ? this.#prepareInherited(lease, now) : this.#dropDeadline(lease, now);
       mustWait ||= isPending;
@@ -229,7 +250,11 @@ export class LeaseClock {
    */
   #changeOfQuiet(lease: Lease, now: number): Change {
     const end = this.endOf(lease);
-    const mayBeAlive = this.#isInherited(lease) && lease.mayBePostponed && now < end - lease.ttlMs / 2;
+    const mayBeAlive =
+      this.#isInherited(lease) &&
+      lease.mayBePostponed &&
+      lease.ttlMs <= POSTPONED_TTL_MS_MAX &&
+      now < end - lease.ttlMs / 2;
     return mayBeAlive && now < this.#backlog.endsAt && this.#backlog.threatens(end) ? 'postpone' : 'exact';
   }
 
@@ -382,6 +407,8 @@ export class LeaseClock {
       .map(([lease, change]) => ({ keyspace: lease.keyspace, lease: lease.id, deadline: deadlineOf(lease, change) }));
     if (changes.length === 0 && !this.#hasDeadlines) return [];
     this.#lastCheckpointAt = now;
+    this.#pausedAtCheckpoint = this.#pausedMs();
+    this.#isLogging = true;
     const timeMs = this.timeAt(now);
     const dueKeys = this.#keys?.due(timeMs, ROUND_KEYS_MAX).length ?? 0;
     const checkpoints: LeaseCheckpointOperation[] = [];
@@ -413,22 +440,15 @@ export class LeaseClock {
    */
   settled(wasApplied: boolean): void {
     this.#hasFailed = !wasApplied;
-    this.#hasLoggedTime ||= wasApplied && this.#lastCheckpointAt > -Infinity;
+    if (wasApplied && this.#isLogging)
+      this.#logged = { at: this.#lastCheckpointAt, pausedMs: this.#pausedAtCheckpoint };
+    this.#isLogging = false;
     if (!wasApplied && this.#inFlight.size > 0) {
       this.#unlogged = new Map([...this.#inFlight, ...this.#unlogged]);
       this.checkpointBy(this.#since);
     }
     this.#inFlight.clear();
   }
-}
-
-/**
- * When a lease ends by this replica's own count since its deadline was logged. Unlike the group's time, that loses
- * nothing in an election. A postponed deadline does not count, since later leaders confirm keep-alives by it.
- */
-function ownEndOf({ deadline, loggedWith, mayBePostponed }: Lease): number {
-  if (!mayBePostponed || loggedWith?.moment.appliedAt === undefined) return Infinity;
-  return loggedWith.moment.appliedAt + deadline - loggedWith.timeMs;
 }
 
 /** How long a lease stays without a deadline after a keep-alive. */

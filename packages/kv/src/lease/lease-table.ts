@@ -6,7 +6,15 @@ import {
 } from '@flotilla/protocol/internal';
 import type { SplitHistory } from '@flotilla/routing';
 import { childWith } from '../split/ownership.js';
-import { ATTACHMENT_BYTES, type GroupTime, Lease, LEASE_BYTES, POSTPONED_MS_MIN, roundedTtl } from './lease.js';
+import {
+  ATTACHMENT_BYTES,
+  type GroupTime,
+  Lease,
+  LEASE_BYTES,
+  POSTPONED_MS_MIN,
+  POSTPONED_TTL_MS_MAX,
+  roundedTtl,
+} from './lease.js';
 import { RenewalOrder } from './renewal-order.js';
 import { BTree } from './sorted-btree.js';
 
@@ -16,7 +24,7 @@ export type PinnedLease = Pick<Lease, 'keyspace' | 'id' | 'ttlMs' | 'deadline'> 
 };
 
 /** A lease that left its group in a split, with the keys that it had then. */
-export type LeavingLease = PinnedLease & Pick<Lease, 'keys'>;
+export type LeavingLease = PinnedLease & Pick<Lease, 'keys' | 'mayBePostponed' | 'loggedWith'>;
 
 /**
  * The leases of a group, in the order of their grants. Only commands add or remove leases, so all replicas agree. No
@@ -33,6 +41,8 @@ export class LeaseTable {
   time: GroupTime = { loggedMs: 0 };
   /** Shared by the checkpoints since the last call of `noteApplied`. */
   #moment: { appliedAt?: number } = {};
+  /** The checkpoint by which the group's time is furthest ahead of the running time. */
+  #highest = { timeMs: 0, offset: -Infinity };
   /** Granted since the last commit. */
   #pending: Lease[] = [];
   #attachmentBytes = 0;
@@ -109,7 +119,7 @@ export class LeaseTable {
   load({ keyspace, id, ttlMs, deadline, owner }: PinnedLease): Lease {
     const lease = new Lease(keyspace, id, ttlMs, owner);
     this.#leases.set(nameOf(keyspace, id), lease);
-    lease.mayBePostponed = deadline === NO_DEADLINE;
+    lease.mayBePostponed = deadline === NO_DEADLINE || ttlMs > POSTPONED_TTL_MS_MAX;
     this.#list(lease, deadline);
     return lease;
   }
@@ -118,6 +128,20 @@ export class LeaseTable {
   noteApplied(now: number): void {
     this.time.appliedAt ??= now;
     this.#moment.appliedAt ??= now;
+    const offset = this.time.loggedMs - this.time.appliedAt;
+    if (offset > this.#highest.offset) this.#highest = { timeMs: this.time.loggedMs, offset };
+  }
+
+  /**
+   * When a lease ends by this replica's own count, from any checkpoint since its deadline was logged. Unlike the
+   * group's time, that loses nothing in an election. A postponed deadline does not count, since later leaders confirm
+   * keep-alives by it.
+   */
+  ownEndOf({ deadline, loggedWith, mayBePostponed }: Lease): number {
+    if (!mayBePostponed) return Infinity;
+    const { timeMs = 0, moment } = loggedWith ?? {};
+    const highest = this.#highest.timeMs > timeMs ? this.#highest.offset : -Infinity;
+    return deadline - Math.max(highest, timeMs - (moment?.appliedAt ?? Infinity));
   }
 
   /** Sets the group's time and the deadlines. Skips leases that no longer exist. */
@@ -151,11 +175,11 @@ export class LeaseTable {
   extract(leaving: SplitHistory): LeavingLease[] {
     const extracted: LeavingLease[] = [];
     for (const lease of this.#leases.values()) {
-      const { keyspace, id, ttlMs, deadline, owner, keys } = lease;
+      const { keyspace, id, ttlMs, deadline, owner, keys, mayBePostponed, loggedWith } = lease;
       const leaves =
         keyspace === SHARDED_KEYSPACE ? leaving.hasLeft(vshardOfLease(id)) : childWith(leaving, keyspace) !== undefined;
       if (!leaves) continue;
-      extracted.push({ keyspace, id, ttlMs, deadline, owner, keys });
+      extracted.push({ keyspace, id, ttlMs, deadline, owner, keys, mayBePostponed, loggedWith });
       this.remove(lease);
     }
     return extracted;
@@ -163,7 +187,8 @@ export class LeaseTable {
 
   /** Adds a lease that left another table, and takes over its set of keys. */
   inherit(lease: LeavingLease): void {
-    this.load(lease).keys = lease.keys;
+    const { keys, mayBePostponed, loggedWith } = lease;
+    Object.assign(this.load(lease), { keys, mayBePostponed, loggedWith });
     this.#attachmentBytes += attachmentBytes(lease.keys);
   }
 

@@ -14,6 +14,8 @@ export const ATTACHMENT_BYTES = 115;
  * ms. Rounding makes any other at most 2 ms later, so all replicas can tell the two apart.
  */
 export const POSTPONED_MS_MIN = 3;
+/** The deadline of a longer lease is never postponed (ms). */
+export const POSTPONED_TTL_MS_MAX = 300_000;
 
 /**
  * A lease of a group. Its name, owner, time to live, deadline and keys are replicated. The other fields are known only

@@ -2,10 +2,10 @@
 const SLOW_LOG_MS = 1_000;
 /** Nor behind this many bytes, however fast the links were: they may just have slowed down. */
 const LONG_LOG_BYTES = 512 * 1_024;
-/** The rate to which they may have fallen: 256 kbit/s. */
-const SLOWEST_BYTES_PER_MS = 32;
+/** The rate to which they may have fallen: 256 kbit/s, less a tenth for clocks that differ. */
+const SLOWEST_BYTES_PER_MS = 28;
 /** That guess is never believed for longer, in ms. */
-const GUESS_MS_MAX = 30_000;
+const GUESS_MS_MAX = 60_000;
 /** A lease that has this long left after the backlog can wait for it, in ms. */
 const MARGIN_MS = 10_000;
 

@@ -55,7 +55,7 @@ export function drawAbandonedLeasePlan(seed: number): AbandonedLeasePlan {
 function delayMsMax(ttlMs: number, writeMs: number, writeBytes: number): number {
   const backlogMs = Math.max(writeMs, 1_000);
   if (ttlMs > 20_000 + 4 * backlogMs) return Math.min(ttlMs / 2, 30_000) + 2 * writeMs;
-  return ttlMs + 5_000 + Math.max(2 * backlogMs, Math.min(writeBytes / 32, 30_000)) + 2 * writeMs;
+  return ttlMs + 5_000 + Math.max(2 * backlogMs, Math.min(writeBytes / 28, 60_000)) + 2 * writeMs;
 }
 
 /** Checks that no lease of a dead owner ends early, and none later than is promised. */

@@ -97,6 +97,8 @@ export class ConnectionNumbers {
     const areKnown = (): boolean => only?.every((address) => this.#known.has(address)) === true;
     if (only !== undefined && !areKnown()) await this.#thread.turn();
     if (!areKnown()) await this.#catchUp();
+    // The relay may forget a client, and take its next connection for the first.
+    for (const address of only ?? []) this.#known.delete(address);
     return [...this.#tainted.values()];
   }
 

@@ -81,8 +81,11 @@ export function forwardPackets(
   /** Packets of handshakes: those that the open question is about, and those that have come since. */
   let asked: Map<Flow, Buffer[]> | undefined;
   let held = new Map<Flow, Buffer[]>();
-  /** The library's id of the first connection of each flow, and whether that was approved or followed by another. */
-  const firsts = new WeakMap<Flow, { readonly id: string; isApproved: boolean; hasSuccessor: boolean }>();
+  /**
+   * The first Initial packet of a flow is of its first connection. Any further one may be of another, and only an
+   * Initial packet can give a client its keys.
+   */
+  const handshakes = new WeakMap<Flow, { initials: number; isApproved: boolean }>();
   const flows = new Table({
     spareFlowsMax: SPARE_FLOWS_MAX,
     hash: (text) => createHmac('sha256', secret).update(text).digest().readUInt32BE(),
@@ -176,27 +179,27 @@ export function forwardPackets(
 
   /** Without these packets a client has no keys, so it can read nothing that its connection was given by mistake. */
   function hold(flow: Flow, packet: Buffer): void {
-    const id = sourceIdOf(packet);
-    const first = firsts.get(flow) ?? { id, isApproved: false, hasSuccessor: false };
-    firsts.set(flow, first);
-    if (first.id !== id) first.hasSuccessor = true;
-    else if (first.isApproved) return sendToClient(flow, packet);
+    const state = handshakes.get(flow) ?? { initials: 0, isApproved: false };
+    handshakes.set(flow, state);
+    if (isInitial(packet)) state.initials++;
+    else if (state.isApproved) return sendToClient(flow, packet);
     const packets = held.get(flow) ?? [];
     if (packets.length < HELD_PACKETS_MAX) held.set(flow, [...packets, packet]);
     ask();
   }
 
-  /** See RFC 9000 section 17.2. */
-  function sourceIdOf(packet: Buffer): string {
-    const at = 6 + (packet[5] ?? 0);
-    return packet.toString('hex', at + 1, at + 1 + (packet[at] ?? 0));
+  /** It comes first among the packets of a datagram (RFC 9000 section 12.2). */
+  function isInitial([first = 0]: Buffer): boolean {
+    return (first & 0x30) === 0;
   }
 
   function ask(): void {
     if (asked !== undefined || held.size === 0) return;
     [asked, held] = [held, new Map<Flow, Buffer[]>()];
     const waiting = [...asked.keys()];
-    const only = waiting.some((flow) => firsts.get(flow)?.hasSuccessor) ? undefined : waiting.map(({ alias }) => alias);
+    const only = waiting.some((flow) => handshakes.get(flow)?.initials !== 1)
+      ? undefined
+      : waiting.map(({ alias }) => alias);
     requests.postMessage({ type: 'holding', only } satisfies RelayQuestion, []);
   }
 
@@ -204,8 +207,11 @@ export function forwardPackets(
     for (const [flow, packets] of asked ?? []) {
       if (tainted.has(flow.alias)) continue;
       for (const packet of packets) sendToClient(flow, packet);
-      const first = firsts.get(flow);
-      if (first?.hasSuccessor === false) first.isApproved = true;
+      handshakes.set(flow, { initials: handshakes.get(flow)?.initials ?? 0, isApproved: true });
+      const later = held.get(flow) ?? [];
+      for (const packet of later) if (!isInitial(packet)) sendToClient(flow, packet);
+      if (later.some(isInitial)) held.set(flow, later.filter(isInitial));
+      else held.delete(flow);
     }
     asked = undefined;
     ask();

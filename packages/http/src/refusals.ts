@@ -5,7 +5,7 @@ import { BODY_MS, jsonReply, type Reply } from './exchange.js';
 /** An error with a status of its own. Some have a code that only HTTP needs, since the client returns a value there. */
 export class Refusal extends Error {
   readonly status: number;
-  readonly code: ErrorCode | 'NotFound' | 'MethodNotAllowed' | 'ConditionFailed' | 'LockHeld' | 'KeyReused';
+  readonly code: ErrorCode | 'NotFound' | 'MethodNotAllowed' | 'ConditionFailed' | 'LockHeld' | 'KeyReused' | 'Thrown';
   readonly outcome: Outcome;
 
   constructor(status: number, code: Refusal['code'], message: string, outcome: Outcome = 'definite') {

@@ -6,4 +6,10 @@ export { encodeSnapshot, SNAPSHOT_VERSION, SnapshotDecoder } from './store/snaps
 export { type WatchChunk, Watcher, WatchHub, type WatchHubLimits, type WatchSink } from './watch/watch-hub.js';
 export { hashRange } from './store/range-hash.js';
 export type { Version } from './store/version.js';
-export { deleteWithEntries, hasEntryWithin, replaceEntries, storedHeadOf } from './store/index-entries.js';
+export {
+  deleteWithEntries,
+  hasEntryWithin,
+  lacksEntries,
+  replaceEntries,
+  storedHeadOf,
+} from './store/index-entries.js';

@@ -242,3 +242,60 @@ test.for(['_machine/', '_machine/{'])('instances that are imported from %s are f
     ONE,
   ),
 );
+
+test('entries that are missing, as after an import into release 0.7, are written after the next start', () =>
+  withCluster(
+    byCents,
+    async ({ cluster, wait }) => {
+      await place(cluster);
+      await cluster.machine().find('by').page();
+      await cluster.client.delete({ prefix: `${INDEX_ROOT}entry/` });
+      await cluster.restart('n1', { machine: byCents });
+      await wait(2_000);
+      expect(await keysOf(cluster.machine().find('by'))).toBe('dbcea');
+    },
+    ONE,
+  ));
+
+test('a member whose code is taken back joins the old edition again', () =>
+  withCluster(byCents, async ({ cluster, wait }) => {
+    vi.spyOn(console, 'error').mockReturnValue();
+    await place(cluster);
+    await cluster.restart('n1', { machine: orderWith({ by: (state) => (state.cents === 5 ? NaN : state.cents) }) });
+    await wait(5_000);
+    await cluster.crash('n1');
+    await cluster.restart('n1', { machine: byCents });
+    await wait(15_000);
+    expect((await indexKeysOf(cluster)).filter((key) => key.includes('/by.'))).toEqual([]);
+  }));
+
+test('what migrate generates is indexed as it is stored, and a migrate that throws stops no search of the old code', () => {
+  const first = orderWith({ by: (state) => state.cents }, { by: 1 });
+  const secondWith = (migrate: (state: Order) => Order, more: object) =>
+    defineMachine({
+      previous: first,
+      migrate,
+      initial: first.initial,
+      commands: first.commands,
+      indexes: { ...first.indexes, ...more },
+      indexRevisions: { by: 1 } as never,
+    });
+  return withCluster(first, async ({ cluster, lead, wait }) => {
+    await place(cluster);
+    await cluster.restart('n1', { machine: secondWith(() => JSON.parse('{') as Order, {}) });
+    await lead('n1');
+    await cluster.of('d').set({ cents: 99 });
+    await wait(2_000);
+    expect(await keysOf(cluster.client.machine().find('by', NOW))).toBe('bcead');
+    const machine = secondWith((state) => ({ ...state, customer: crypto.randomUUID() }), { byCustomer });
+    for (const name of ['n1', 'n2', 'n3']) {
+      await cluster.restart(name, { machine });
+      await lead(name);
+      await wait(2_000);
+    }
+    const orders = cluster.client.machine<typeof first>();
+    await orders.find('byCustomer' as never, { timeoutMs: 30_000 }).count();
+    const equals = (await orders.show('a'))!.state.customer;
+    expect(await allOf(orders.find('byCustomer' as never, { equals } as never))).toEqual(['a']);
+  });
+});

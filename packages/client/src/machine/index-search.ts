@@ -65,12 +65,12 @@ export class IndexSearch implements KeySource {
       const { within } = this;
       if (compare(within.key, within.end) >= 0) return;
       if (!place.hasListings) earlier = undefined;
-      const goesOn = isKept && earlier?.signature === place.signature;
+      const goesOn = isKept && earlier?.signature === place.signature && earlier.cluster === this.#cluster;
       for await (const late of !goesOn && earlier && after ? this.#late(this.#inPlace(after), earlier, options) : []) {
         yield late;
         if (skipsLate) break;
       }
-      const { revisions } = (this.#moment = goesOn ? (earlier as Moment) : place);
+      const { revisions } = (this.#moment = goesOn ? (earlier as Moment) : { ...place, cluster: this.#cluster });
       const listing = goesOn ? ({ of: 'entries', within } as const) : undefined;
       try {
         const read = { range: within, after: after && this.#inPlace(after), listing, revisions, options };
@@ -91,19 +91,20 @@ export class IndexSearch implements KeySource {
   }
 
   /**
-   * The entries before a position whose instances may not have come: those that have moved, or all if the index has
-   * changed.
+   * The entries before a position whose instances may not have come: those that have moved, or all after a change of
+   * the index or a restore.
    */
   async *#late(
     last: Uint8Array,
-    { signature, revisions }: Moment,
+    { cluster, signature, revisions }: Moment,
     options: ListingRead['options'],
   ): AsyncGenerator<Found> {
     const { within, place } = this;
     const range = options.sortOrder === 'descend' ? { ...within, key: last } : { ...within, end: keyAfter(last) };
-    const read = areOfOneEdition(signature, place.signature)
-      ? ({ range, listing: { of: 'moved', within }, revisions, options } as const)
-      : { range, revisions: place.revisions, options };
+    const read =
+      areOfOneEdition(signature, place.signature) && cluster === this.#cluster
+        ? ({ range, listing: { of: 'moved', within }, revisions, options } as const)
+        : { range, revisions: place.revisions, options };
     for await (const entry of listedKeys(this.#parts.reads, read)) yield* instanceAt(undefined, this.#headOf(entry));
   }
 
@@ -130,6 +131,10 @@ export class IndexSearch implements KeySource {
         if (!isFlotillaError(error, 'Compacted') || !mayRepeat) throw error;
       }
     }
+  }
+
+  get #cluster(): string {
+    return this.#parts.reads.view.clusterId?.slice(0, 8) ?? '';
   }
 
   #inPlace(key: Uint8Array): Uint8Array {

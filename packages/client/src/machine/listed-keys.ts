@@ -1,6 +1,7 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { utf8Decode } from '@flotilla/bytes/internal';
 import { isFlotillaError } from '@flotilla/errors';
+import { notReady } from '@flotilla/errors/internal';
 import {
   headOfListedForm,
   instanceOfHead,
@@ -10,6 +11,7 @@ import {
   prefixEnd,
   toOneByteString,
 } from '@flotilla/protocol/internal';
+import { delay } from '@flotilla/runtime';
 import { countListed, listedKeys, type ListingRead } from '../data/listing-reads.js';
 import type { CallerParts } from './caller-parts.js';
 import { readOptionsOf } from './instance-reader.js';
@@ -19,6 +21,7 @@ import type { ListingCursor } from './listing-cursor.js';
 
 /** An instance may have many keys, so a reader of all buffers more than a short page needs. */
 const STORED_KEYS_BUFFERED = 512;
+const POLL_MS = 100;
 
 /** The keys that begin with a prefix of `instancesPrefix`: as they are stored, or in their listed form. */
 export function instancesRange(prefix: string, isListed: boolean): Listing['within'] {
@@ -46,17 +49,22 @@ export class ListedKeys implements KeySource {
   async *found({ cursor, sortOrder, bufferedPairsMax }: KeyScan): AsyncGenerator<Found, void, undefined> {
     const after = cursor?.position;
     const options = { ...readOptionsOf(this.#options), sortOrder, bufferedPairsMax };
-    let mayFallBack = cursor === undefined;
-    try {
-      if (cursor?.isListed !== false) {
+    const { runtime, settings } = this.#parts;
+    const deadline = runtime.now() + (options.timeoutMs ?? settings.requestTimeoutMs);
+    for (let hasYielded = false; cursor?.isListed !== false;) {
+      try {
         for await (const key of listedKeys(this.#parts.reads, { ...this.#read, after, options })) {
-          mayFallBack = false;
+          hasYielded = true;
           yield* instanceAt(key, fromOneByteString(headOfListedForm(toOneByteString(key))));
         }
         return;
+      } catch (error) {
+        if (hasYielded || !isFlotillaError(error, 'MalformedFrame')) throw error;
       }
-    } catch (error) {
-      if (!mayFallBack || !isFlotillaError(error, 'MalformedFrame')) throw error;
+      if (cursor === undefined) break;
+      // A restored cluster reaches its level a moment after its start.
+      if (runtime.now() >= deadline) throw notReady('this cursor works once all members run release 0.8');
+      await delay(runtime, POLL_MS);
     }
     this.#isListed = false;
     const stored = {

@@ -10,6 +10,8 @@ export type Order = 'ascend' | 'descend';
 
 /** When a place of an index was complete. */
 export interface Moment {
+  /** Begins the id of the cluster, which a restore changes. */
+  readonly cluster: string;
   readonly signature: string;
   readonly revisions: readonly GroupPosition[];
 }
@@ -23,7 +25,11 @@ export interface ListingCursor {
 
 export function encodeListingCursor({ position, isListed, moment }: ListingCursor, order: Order): string {
   if (!isListed) return order[0] + toBase64Url(position);
-  const rest = moment && [moment.signature, encodeCursor({ scope: 0, positions: moment.revisions, after: undefined })];
+  const rest = moment && [
+    moment.cluster,
+    moment.signature,
+    encodeCursor({ scope: 0, positions: moment.revisions, after: undefined }),
+  ];
   return [order[0]?.toUpperCase() + toBase64Url(position), ...(rest ?? [])].join('.');
 }
 
@@ -34,11 +40,13 @@ export function decodeListingCursor(
   rangeOf: (isListed: boolean) => Listing['within'],
 ): ListingCursor {
   try {
-    const [first = '', signature, ...revisions] = cursor.split('.');
+    const [first = '', cluster = '', signature, ...revisions] = cursor.split('.');
     const [position, isListed] = [fromBase64Url(first.slice(1)), first[0] !== order[0]];
     const { key, end } = rangeOf(isListed);
     const moment =
-      signature === undefined ? undefined : { signature, revisions: decodeCursor(revisions.join('.'), 0).positions };
+      signature === undefined
+        ? undefined
+        : { cluster, signature, revisions: decodeCursor(revisions.join('.'), 0).positions };
     if (first[0]?.toLowerCase() === order[0] && compare(position, key) >= 0 && compare(position, end) < 0)
       return { position, isListed, moment };
   } catch {

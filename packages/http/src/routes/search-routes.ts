@@ -2,12 +2,12 @@
 import type { Keyspace, Listing, Page, Search } from '@flotilla/client';
 import { linkedAbort } from '@flotilla/client/internal';
 import { boundsOf, ClientCaller, instancesFrom } from '@flotilla/client/internal/machine';
-import { shutdown } from '@flotilla/errors/internal';
-import { jsonFormOf } from '@flotilla/machine-format/internal';
+import { shown, shutdown } from '@flotilla/errors/internal';
+import { isError, jsonFormOf } from '@flotilla/machine-format/internal';
 import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
 import * as v from 'valibot';
 import { jsonLine, jsonReply } from '../exchange.js';
-import { unprocessable } from '../refusals.js';
+import { Refusal, unprocessable } from '../refusals.js';
 import { jsonIn, type Route, route } from '../route.js';
 import { described, flag, given, integer, JSON_ARGUMENTS, NOT_EMPTY, type Optional, optional } from './fields.js';
 import { MACHINE } from './machine-routes.js';
@@ -47,7 +47,12 @@ export const SEARCH: typeof BOUNDS &
 type SearchInput = { readonly [Name in keyof typeof SEARCH]?: v.InferOutput<(typeof SEARCH)[Name]> };
 
 export async function searchPage(db: Keyspace, input: SearchInput, signal: AbortSignal | undefined): Promise<object> {
-  return pageJson(input, await listingOf(db, { ...input, limit: input.limit ?? NAMES_MAX }, signal).page());
+  return pageJson(
+    input,
+    await listingOf(db, { ...input, limit: input.limit ?? NAMES_MAX }, signal)
+      .page()
+      .catch(refuseThrown),
+  );
 }
 
 function listingOf(db: Keyspace, input: SearchInput, signal: AbortSignal | undefined): Listing<unknown> {
@@ -58,6 +63,12 @@ function listingOf(db: Keyspace, input: SearchInput, signal: AbortSignal | undef
   const options = { ...bounds, ...given({ prefix, sortOrder, state, query, args, cursor, limit, signal }) } as never;
   const all = instancesFrom({ machine, client: () => db, callerOf: (parts) => new ClientCaller(parts) });
   return index === undefined ? all.list(options) : all.find(index as never, options);
+}
+
+/** What a query has thrown names its instance. */
+function refuseThrown(error: unknown): never {
+  if (!isError(error) || !('instance' in error)) throw error;
+  throw new Refusal(422, 'Thrown', `the query fails for the instance ${shown(error.instance)}: ${error.message}`);
 }
 
 function pageJson({ machine = DEFAULT_MACHINE }: SearchInput, { items, ...rest }: Page<unknown>): object {
@@ -105,14 +116,14 @@ const follow = route({
       const pages: AsyncIterator<Page<unknown>, void> = search
         .follow({ signal: end.signal, onConnection })
         [Symbol.asyncIterator]();
-      const first = await pages.next();
+      const first = await pages.next().catch(refuseThrown);
       if (first.done === true) throw shutdown('this server is stopping');
       return {
         first: eventOf(first.value),
         end: () => end.abort(),
         async read() {
           const step = await pages.next().catch((error: unknown) => {
-            if (signal.aborted || !end.signal.aborted) throw error;
+            if (signal.aborted || !end.signal.aborted) refuseThrown(error);
           });
           return step?.value === undefined ? undefined : eventOf(step.value);
         },

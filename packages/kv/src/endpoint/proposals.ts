@@ -1,6 +1,6 @@
 import type { ProposalSink } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
-import { invalidArgument, limitExceeded, toFlotillaError } from '@flotilla/errors/internal';
+import { invalidArgument, limitExceeded, notReady, toFlotillaError } from '@flotilla/errors/internal';
 import { type Command, encodeCommand, REQUEST_BYTES_MAX } from '@flotilla/protocol';
 import {
   type CallOperation,
@@ -260,6 +260,8 @@ export class Proposals implements ProposalSink {
     let command = sent;
     if (node.mayUse(FeatureLevel.reservedKeys)) command = sparingReservedKeys(command) ?? command;
     if (node.mayUse(FeatureLevel.listings)) command = keepingSearchesWhole(command) ?? command;
+    else if (keepingSearchesWhole(command) !== undefined && this.#calls?.awaitsLevel?.() === true)
+      throw notReady(`the cluster is about to reach level ${FeatureLevel.listings}`);
     if (node.mayUse(FeatureLevel.leaseDeadlines)) command = withExactTtl(command) ?? command;
     if (needsTime(command.operation, command.owner))
       command = { ...command, time: this.#expiry.timeForLog(group, command) };

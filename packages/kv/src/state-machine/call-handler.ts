@@ -102,6 +102,8 @@ export interface CallHandler {
   report?(): MachinesReport | undefined;
   /** Whether a query on this node waits for a change of its instance. */
   isFollowed?(): boolean;
+  /** Whether it has indexes, and the cluster is about to reach the level from which puts keep them whole. */
+  awaitsLevel?(): boolean;
   /** Takes the call of a client. What it throws refuses the call. */
   call(request: CallRequest): void;
   /** Takes a query whose read index is applied. What it throws refuses the query. */

@@ -87,10 +87,18 @@ export function hasEntryWithin(
 
 /** Also true for an instance whose entries may be missing, because its vShard has lost a mark since a revision. */
 export function mayHaveEntryWithin(store: KvStore, head: string, range: CompositeRange, since: number): boolean {
+  if (store.latest(head) === undefined) return false;
   if (hasEntryWithin(store, head, range)) return true;
   const vshard = vshardOfKey(fromOneByteString(head, KEYSPACE.length));
   const build = store.latest(keyInVshard(KEYSPACE + buildsPrefix(machineOf(head)), vshard));
-  return (build?.mod ?? Infinity) > since && store.latest(head) !== undefined;
+  return (build?.mod ?? Infinity) > since;
+}
+
+/** Whether an instance's list names an entry that is not stored, as after an import into release 0.7. */
+export function lacksEntries(store: KvStore, head: string): boolean {
+  const prefix = KEYSPACE + entriesPrefix(machineOf(head));
+  const lines = linesOf(store.latest(head + ENTRIES_SUFFIX)?.value ?? EMPTY);
+  return lines.some((line) => !line.includes('{') && store.latest(entryKeyOf(prefix, line, head)) === undefined);
 }
 
 /** The head of an entry's instance. Both are keys of the store. */

@@ -15,7 +15,7 @@ export function resultOf({ values, failures }: IndexValues, index: string): stri
 }
 
 /** An edition that a function might belong to. */
-export interface Candidate extends Chosen {
+export interface Candidate extends Ranked {
   /** For each example: what the longest running member of the edition gives, or else what is stored for it. */
   readonly results: readonly Result[];
   /** Whether that member runs longer than this one. Undefined if no other live member holds the edition. */
@@ -32,14 +32,15 @@ export interface Evidence {
 }
 
 export type Chosen = Pick<Holding, 'edition' | 'madeAtMs' | 'movedAtMs' | 'usesSide'>;
+type Ranked = Chosen & Pick<Holding, 'claimsMain'>;
 
 /**
- * A member takes the oldest edition that it agrees with, and otherwise makes one. Of two members that turn out to
- * differ, the one that started later leaves.
+ * Of the editions that a member agrees with, it takes the one that members keep in the main place, or else the oldest.
+ * Without any, it makes one. Of two members that turn out to differ, the one that started later leaves.
  *
  * @param refuted The editions that the function is known to differ from. It only grows, so all choices come to rest
  */
-export function chooseEdition(held: Chosen | undefined, evidence: Evidence, refuted: Set<string>): Chosen {
+export function chooseEdition(held: Ranked | undefined, evidence: Evidence, refuted: Set<string>): Chosen {
   const agreeing = [];
   for (const candidate of evidence.candidates) {
     const pairs = candidate.results.flatMap((theirs, at) => {
@@ -56,7 +57,7 @@ export function chooseEdition(held: Chosen | undefined, evidence: Evidence, refu
   }
   const [oldest] = [...(held === undefined ? [] : [held]), ...agreeing]
     .filter(({ edition }) => !refuted.has(edition))
-    .sort(byAge);
+    .sort((one, other) => Number(other.claimsMain) - Number(one.claimsMain) || byAge(one, other));
   if (oldest !== undefined) return chosenOf(oldest);
   // Members that start together with the same code come to the same id.
   let edition = evidence.text;

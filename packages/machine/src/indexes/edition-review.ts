@@ -18,7 +18,7 @@ import {
   VALUES,
 } from './edition-requests.js';
 import { type Example, EXAMPLES_MAX, examplesIn, storedResultOf } from './examples.js';
-import { type CodedIndex, commonValuesOf, type IndexValues } from './index-code.js';
+import type { CodedIndex } from './index-code.js';
 import type { Holding } from './index-plan.js';
 
 /** A member keeps this many of the last instances whose stored entries it has doubted. */
@@ -102,9 +102,7 @@ export class EditionReview {
     return this.#inJob(function* () {
       const all = [];
       for (const state of states) {
-        const valuesOf = (): IndexValues => code.indexValuesOf(code.version, stateOf(NO_HEAD, state));
-        // `migrate` may generate values too.
-        const values = state.version < code.version ? commonValuesOf(valuesOf(), valuesOf()) : valuesOf();
+        const values = code.indexValuesOf(code.version, stateOf(NO_HEAD, state));
         all.push(names.map((name) => (state.version > code.version ? undefined : resultOf(values, name))));
         yield;
       }
@@ -198,6 +196,15 @@ function candidatesOf(index: string, spoken: readonly Candidate[], examples: rea
       return held?.results[at] ?? (place && storedResultOf(list, place));
     });
     const usesSide = places.some((each) => each.name !== index && editionOf(each) === edition);
-    return { edition, madeAtMs: Number(usesSide), movedAtMs: 0, usesSide, isOfSenior: undefined, ...held, results };
+    return {
+      edition,
+      madeAtMs: Number(usesSide),
+      movedAtMs: 0,
+      usesSide,
+      isOfSenior: undefined,
+      claimsMain: false,
+      ...held,
+      results,
+    };
   });
 }

@@ -50,7 +50,9 @@ export interface ListOrder {
 const PAUSED: Gap = { reason: 'the quota is nearly full', isPassing: true };
 const TOO_LONG: Gap = { reason: 'an instance has too many entries for several editions of the index' };
 const TOO_LARGE: Gap = { reason: `a state is above ${STATES_BYTES_MAX} bytes, and its leader lacks the index's code` };
-const AWAITS_FIELD: Gap = { reason: 'it reads a generated value, which is stored once all members have its code' };
+export const AWAITS_FIELD: Gap = {
+  reason: 'it reads a generated value, which is stored once all members have its code',
+};
 const UNANSWERED: Gap = { reason: 'no member that has the code of the index answers', isPassing: true };
 
 /** Computes the lists of entries on a leader. For an edition whose code it lacks, it asks a member that has it. */
@@ -77,7 +79,8 @@ export class EntryLists {
     for (const place of plan.places) {
       if (isPaused?.(place) === true) found.set(place, PAUSED);
       else if (place.holders !== undefined) foreign.push(place);
-      else found.set(place, values.get(place.index) ?? gapOf(failures.get(place.index)));
+      else
+        found.set(place, values.get(place.index) ?? declaredBefore(order, place) ?? gapOf(failures.get(place.index)));
     }
     if (foreign.length === 0) return listFrom(order, found);
     const encoded = encodeState(state.current);
@@ -117,6 +120,17 @@ export class EntryLists {
 /** @throws {FlotillaError} NotReady if a gap may close by itself, so that a build tries again soon */
 export function checkNoPassingGap({ gaps }: Indexed): void {
   for (const gap of gaps.values()) if ('isPassing' in gap) throw notReady(gap.reason);
+}
+
+/** If a state cannot be migrated, the function of its own version serves, provided that it has the same revision. */
+function declaredBefore(
+  { code, plan, state }: ListOrder,
+  { index, edition }: PlannedPlace,
+): readonly string[] | undefined {
+  const { version } = state.current;
+  const isSame =
+    version < plan.version && code.indexes(version)?.all.some(({ declared }) => declared === edition) === true;
+  return isSame ? code.indexValuesOf(version, state).values.get(index) : undefined;
 }
 
 function gapOf(error: unknown): Gap {

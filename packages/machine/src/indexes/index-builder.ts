@@ -1,12 +1,13 @@
 import { equals, utf8Encode } from '@flotilla/bytes';
 import { notReady } from '@flotilla/errors/internal';
+import { lacksEntries } from '@flotilla/kv/internal';
 import { headKeyOf, tagOfVshard } from '@flotilla/protocol/internal';
 import { vshardOfKey } from '@flotilla/routing';
 import { addressOf } from '../instance/instance-address.js';
 import type { MachineCode } from '../instance/machine-code.js';
 import { PATCH_BYTES_MAX } from '../instance/pending-changes.js';
 import type { Proposer } from '../leader/proposer.js';
-import { checkNoPassingGap, type EntryLists, type Gap, type Indexed } from './entry-lists.js';
+import { AWAITS_FIELD, checkNoPassingGap, type EntryLists, type Gap, type Indexed } from './entry-lists.js';
 import { type Example, exampleOf, storedResultOf } from './examples.js';
 import { IndexBuilds } from './index-builds.js';
 import type { IndexPlan, PlannedPlace } from './index-plan.js';
@@ -29,14 +30,14 @@ interface BuilderParts {
   readonly id: number;
   /** Whether the plan of the order is still that of the members. */
   readonly isCurrent: () => boolean;
-  /** Whether the quota leaves room for more entries. */
-  readonly hasRoom: () => boolean;
+  /** Whether the quota leaves room for more entries, or for those that take the place of others. */
+  readonly hasRoom: (isReplacement: boolean) => boolean;
   /** See `MachineEditions.doubt`. */
   readonly doubt: (example: Example) => Promise<void> | undefined;
 }
 
 /** A build pauses early, because the rest of the quota is for the application. */
-export const NO_ROOM = 'its build is paused, because the quota is nearly full';
+const NO_ROOM: Gap = { reason: 'its build is paused, because the quota is nearly full' };
 
 const NOT_MIGRATED: Gap = { reason: 'an instance cannot be migrated' };
 
@@ -105,12 +106,11 @@ export class IndexBuilder {
   #visit(instance: Visited, mayWrite: boolean): Promise<void> | undefined {
     const { machine, code, plan, store, version } = this.#order;
     const { state, address } = instance;
+    if (lacksEntries(store, address.stored)) return this.#clear(instance);
     const vshard = vshardOfKey(address.key);
     const built = plan.places.filter((place) => this.#builds.isBuilt(place, vshard));
     if (built.length < plan.places.length) this.visited++;
     const indexed = this.#parts.lists.listOf({ machine, code, plan, state, spareBytes: PATCH_BYTES_MAX });
-    // An index may read a field that has no value until it is stored.
-    const mustStore = built.length < plan.places.length && code.needsStoring(version, state);
     const compare = (right: Indexed): Promise<void> | undefined => {
       checkNoPassingGap(right);
       const isSame = equals(right.list, instance.entries);
@@ -123,11 +123,24 @@ export class IndexBuilder {
         this.#doubted ??= exampleOf(store, instance);
       }
       if (this.#doubted !== undefined || !mayWrite) return undefined;
-      if (!isSame || mustStore) return this.#write(instance, right);
+      // A generated value is stored by the first write of the code that has it.
+      const awaitsField = [...right.gaps].some(([{ holders }, gap]) => gap === AWAITS_FIELD && holders === undefined);
+      if (!isSame || (awaitsField && (version === plan.version || code.needsStoring(version, state))))
+        return this.#write(instance, right, built);
       this.#noteGaps(instance, right.gaps);
       return undefined;
     };
     return indexed instanceof Promise ? indexed.then(compare) : compare(indexed);
+  }
+
+  /** Without a list, the instance costs its vShard all marks. The next build then writes all of its entries. */
+  async #clear({ address, state }: Visited): Promise<void> {
+    const { group, store, plan } = this.#order;
+    await this.#parts.proposer.migrate(group, store, address, state.current.version, {
+      ...plan,
+      places: [],
+      signatures: '',
+    });
   }
 
   /** A write would cost the vShard a place that it has, so it lacks the new ones instead. */
@@ -137,9 +150,13 @@ export class IndexBuilder {
     this.#noteGaps(instance, new Map(lacking.map((place) => [place, gaps.get(place) ?? (gap as Gap)])));
   }
 
-  async #write(instance: Visited, { list, gaps }: Indexed): Promise<void> {
+  async #write(instance: Visited, { list, gaps }: Indexed, built: readonly PlannedPlace[]): Promise<void> {
     const { group, store, plan, version, code } = this.#order;
-    if (list.length > instance.entries.length && !this.#parts.hasRoom()) throw notReady(NO_ROOM);
+    // The walk goes on, since other instances may have entries to free.
+    if (list.length > instance.entries.length && !this.#parts.hasRoom(isReplacement(plan, built, instance.entries))) {
+      const unbuilt = plan.places.filter((place) => !built.includes(place));
+      return this.#noteGaps(instance, new Map(unbuilt.map((place) => [place, NO_ROOM])));
+    }
     if (!code.canMigrate(version, instance.state))
       return this.#noteGaps(instance, new Map(plan.places.map((place) => [place, gaps.get(place) ?? NOT_MIGRATED])));
     const written = await this.#parts.proposer.migrate(group, store, instance.address, version, plan);
@@ -165,4 +182,9 @@ export class IndexBuilder {
 
 function isSameIn(place: PlannedPlace, one: Uint8Array, other: Uint8Array): boolean {
   return storedResultOf(one, place) === storedResultOf(other, place);
+}
+
+/** Whether each place that is being built has entries of an earlier edition in a list. */
+function isReplacement({ places }: IndexPlan, built: readonly PlannedPlace[], list: Uint8Array): boolean {
+  return places.every((place) => built.includes(place) || storedResultOf(list, place) !== '');
 }

@@ -41,6 +41,16 @@ export class IndexEditions {
     return byText;
   }
 
+  /** Whether `tick` is going to raise the level, since no member holds it back. */
+  get awaitsLevel(): boolean {
+    const { node, peers } = this.#parts;
+    const members = [...node.topology().nodes.values()].filter(({ state }) => state !== 'decommissioned');
+    return (
+      [...this.#all.values()].some(({ isInUse }) => isInUse) &&
+      members.every(({ id }) => (peers.understoodLevelOf(id) ?? 0) >= FeatureLevel.indexEditions)
+    );
+  }
+
   /** Call it several times a second. */
   tick(): void {
     const { node } = this.#parts;

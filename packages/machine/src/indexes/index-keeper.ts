@@ -10,7 +10,7 @@ import type { Proposer } from '../leader/proposer.js';
 import type { MachineTable } from '../replica/machine-table.js';
 import type { MemberCode } from '../replica/member-code.js';
 import type { EntryLists } from './entry-lists.js';
-import { type BuildOrder, IndexBuilder, NO_ROOM } from './index-builder.js';
+import { type BuildOrder, IndexBuilder } from './index-builder.js';
 import { IndexBuilds } from './index-builds.js';
 import type { IndexEditions } from './index-editions.js';
 import { type IndexFailurePrinter, publicReasonOf } from './index-failure.js';
@@ -25,6 +25,9 @@ const LOOK_MS = 1_000;
 const AFTER_INTERRUPTION_MS = 250;
 /** The pause after a function has failed for an instance, or the quota was low (ms). An operator may mend that. */
 const AFTER_FAILURE_MS = 10_000;
+
+/** A changed index replaces its entries up to this share of the quota. It has no searches until then. */
+const REPLACING_UNTIL = 0.9;
 
 /** What a leader knows about the indexes of one machine in one store. */
 export interface Progress {
@@ -143,7 +146,7 @@ export class IndexKeeper {
     } catch (error) {
       const failure = toFlotillaError(error);
       const reason = failure.code === 'NotReady' ? reasonOf(failure) : `its build has met ${failure.code}`;
-      const lasts = failure.code === 'QuotaExceeded' || reason === NO_ROOM;
+      const lasts = failure.code === 'QuotaExceeded';
       progress.obstacles = new Map(order.plan.places.map(({ name }) => [name, { reason, lasts }]));
       pauseMs = lasts ? AFTER_FAILURE_MS : AFTER_INTERRUPTION_MS;
     }
@@ -161,7 +164,10 @@ export class IndexKeeper {
       proposer: proposerFor(group),
       id: 2 + Math.floor(runtime.random() * 2 ** 48),
       isCurrent: () => editions.planOf(machine, version) === plan,
-      hasRoom: () => groups.quota.state === 'room' && growthRefusal(groups.quota, group, false) === undefined,
+      hasRoom: (isReplacement) =>
+        growthRefusal(groups.quota, group, false) === undefined &&
+        (groups.quota.state === 'room' ||
+          (isReplacement && groups.quota.uses.every(({ used, limit }) => used < REPLACING_UNTIL * limit))),
       doubt: (example) => editions.of(machine)?.doubt(example),
     });
   }

@@ -14,6 +14,8 @@ export interface Indexes {
   build(): void;
   /** Answers the question `index`. */
   answer(store: KvStore, machine: string, call: Call): Promise<IndexAnswer>;
+  /** See `CallHandler.awaitsLevel`. */
+  awaitsLevel(): boolean;
   readonly report: IndexMonitor['report'];
   stop(): void;
 }
@@ -30,6 +32,7 @@ export function indexesOf(given: CheckParts & { instancesIn(group: number, machi
     build: () => parts.keeper.check(),
     answer: (store, machine, call) =>
       answerAboutIndex(parts, { store, machine, index: call.name, asker: askerIn(call) }),
+    awaitsLevel: () => parts.editions.awaitsLevel,
     report: () => monitor.report(),
     stop() {
       parts.keeper.stop();

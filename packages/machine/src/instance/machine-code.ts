@@ -90,7 +90,10 @@ export class MachineCode {
     if (indexes === undefined || indexes.all.length === 0) return NO_VALUES;
     try {
       const valuesOf = (value: object): IndexValues => new Draft(value).run((draft) => indexes.valuesOf(draft));
-      const [whole, read] = [this.stateIn(version, state).value, this.stateToRead(version, state)];
+      const whole = this.stateIn(version, state).value;
+      // `migrate` may generate values too, so it runs a second time.
+      const isMigrated = state.current.version > 0 && state.current.version < version;
+      const read = isMigrated ? this.#migrated(state.current, version, true).value : this.stateToRead(version, state);
       return read === whole ? valuesOf(whole) : commonValuesOf(valuesOf(whole), valuesOf(read));
     } catch (error) {
       return indexes.failedWith(error);

@@ -69,6 +69,13 @@ export class Level3Handler implements CallHandler {
     return this.next?.followed.isInUse === true;
   }
 
+  awaitsLevel(): boolean {
+    return (
+      this.next?.awaitsLevel() ??
+      [...this.#machines.values()].some(({ indexes = {} }) => Object.keys(indexes).length > 0)
+    );
+  }
+
   /** Undefined until the node belongs to a cluster. */
   get next(): MachineHandler | undefined {
     return this.#running?.handler;

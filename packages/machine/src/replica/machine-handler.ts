@@ -211,6 +211,10 @@ export class MachineHandler {
     }
   }
 
+  awaitsLevel(): boolean {
+    return this.#indexes.awaitsLevel();
+  }
+
   report(): MachinesReport {
     const counts = this.#monitor.ledCounts();
     const pools = this.outbox.keeper.ledPools().filter(({ kind }) => kind === 'effect' || kind === 'message');

@@ -21,6 +21,7 @@ export class RunningTime {
   /** The same moment by the wall clock. */
   #tickAtWallClock = Infinity;
   #pausedMs = 0;
+  #last = -Infinity;
   #isStopped = false;
 
   /** @param stallMsMax - Pauses up to this long do count, if the wall clock shows that they were no jumps */
@@ -35,6 +36,7 @@ export class RunningTime {
     if (this.#timer === undefined) this.#tickIn(TICK_MS_MAX);
   }
 
+  /** It never goes back. The lease clock tells by the order of two readings whether it has renewed a lease. */
   now(): number {
     this.start();
     const now = this.#runtime.now();
@@ -42,11 +44,12 @@ export class RunningTime {
     if (lateMs > LATE_MS) {
       const wallClock = this.#runtime.wallClock();
       const isStall = lateMs <= this.#stallMsMax && wallClock - this.#tickAtWallClock >= lateMs - LATE_MS;
-      if (!isStall) this.#pausedMs += lateMs;
+      // An earlier reading may have counted the start of this pause.
+      if (!isStall) this.#pausedMs = Math.min(this.#pausedMs + lateMs, now - this.#last);
       this.#tickAtWallClock = wallClock;
       this.#tickAt = now;
     }
-    return now - this.#pausedMs;
+    return (this.#last = Math.max(this.#last, now - this.#pausedMs));
   }
 
   /** The time that has not counted, as of the last call of `now`. */

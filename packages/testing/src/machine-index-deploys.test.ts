@@ -299,3 +299,34 @@ test('what migrate generates is indexed as it is stored, and a migrate that thro
     expect(await allOf(orders.find('byCustomer' as never, { equals } as never))).toEqual(['a']);
   });
 });
+
+test('members with the same code end up in one edition, also if the instance that parted them has changed', () =>
+  withCluster(orderWith({ by: dear }), async ({ cluster, wait }) => {
+    await place(cluster);
+    await cluster.of('f').set({ tags: ['rare'] });
+    const machine = orderWith({ by: dearOrRare });
+    await (await cluster.restart('n1', { machine })).find('by').page();
+    await cluster.remove('f');
+    for (const name of ['n2', 'n3']) await cluster.restart(name, { machine });
+    await wait(90_000);
+    expect((await indexKeysOf(cluster)).filter((key) => key.includes('/by.'))).toEqual([]);
+  }));
+
+test('a date that migrate stamps is stored once it is indexed', () => {
+  let today = '2030-01-01';
+  const { initial, commands } = plain;
+  const machine = defineMachine({
+    previous: plain,
+    migrate: (state) => ({ ...state, customer: today }),
+    initial,
+    commands,
+    indexes: { byCustomer },
+  });
+  return withCluster(plain, async ({ cluster, wait }) => {
+    await place(cluster);
+    for (const name of ['n1', 'n2', 'n3']) await (await cluster.restart(name, { machine })).find('byCustomer').page();
+    await wait(5_000);
+    today = '2030-01-02';
+    expect((await cluster.client.machine<typeof machine>().show('a'))?.state.customer).toBe('2030-01-01');
+  });
+});

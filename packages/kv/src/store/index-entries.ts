@@ -89,6 +89,8 @@ export function hasEntryWithin(
 export function mayHaveEntryWithin(store: KvStore, head: string, range: CompositeRange, since: number): boolean {
   if (store.latest(head) === undefined) return false;
   if (hasEntryWithin(store, head, range)) return true;
+  const place = `${range.low.split('/', 4).join('/')}/`;
+  if (hasEntryWithin(store, head, { low: place, high: `${place}\u00ff` })) return false;
   const vshard = vshardOfKey(fromOneByteString(head, KEYSPACE.length));
   const build = store.latest(keyInVshard(KEYSPACE + buildsPrefix(machineOf(head)), vshard));
   return (build?.mod ?? Infinity) > since;

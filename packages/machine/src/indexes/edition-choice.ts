@@ -38,7 +38,7 @@ type Ranked = Chosen & Pick<Holding, 'claimsMain'>;
  * Of the editions that a member agrees with, it takes the one that members keep in the main place, or else the oldest.
  * Without any, it makes one. Of two members that turn out to differ, the one that started later leaves.
  *
- * @param refuted The editions that the function is known to differ from. It only grows, so all choices come to rest
+ * @param refuted The editions that the function is known to differ from. One leaves it if its members come to agree
  */
 export function chooseEdition(held: Ranked | undefined, evidence: Evidence, refuted: Set<string>): Chosen {
   const agreeing = [];
@@ -50,6 +50,8 @@ export function chooseEdition(held: Ranked | undefined, evidence: Evidence, refu
     const isHeld = candidate.edition === held?.edition;
     // If only the stored entries of its own edition differ, the leaders mend them.
     if (pairs.includes(false) && (!isHeld || candidate.isOfSenior === true)) refuted.add(candidate.edition);
+    // The states that have refuted it are still among the examples, so it now has members with other code.
+    else if (candidate.isOfSenior !== undefined && !pairs.includes(false)) refuted.delete(candidate.edition);
     const hasProof = pairs.length > 0 || candidate.isOfSenior !== undefined;
     // A member that runs stays away from an edition that all have left.
     const isOpen = held === undefined || candidate.isOfSenior !== undefined;
@@ -63,6 +65,13 @@ export function chooseEdition(held: Ranked | undefined, evidence: Evidence, refu
   let edition = evidence.text;
   while (refuted.has(edition)) edition = checksumOf(edition);
   return { edition, madeAtMs: evidence.nowMs, movedAtMs: 0, usesSide: false };
+}
+
+/** The number of the first example on which the function differs from each candidate, if there is any. */
+export function refutingExamples({ results, candidates }: Evidence): number[] {
+  const differs = (theirs: Result, at: number): boolean =>
+    theirs !== undefined && results[at] !== undefined && theirs !== results[at];
+  return candidates.map((candidate) => candidate.results.findIndex(differs)).filter((at) => at >= 0);
 }
 
 /** A declared revision needs no evidence. The candidates only tell where its edition is. */

@@ -7,7 +7,7 @@ import type { Runtime } from '@flotilla/runtime';
 import type { MachineCode } from '../instance/machine-code.js';
 import type { CommittedStates } from '../replica/committed-states.js';
 import type { JobQueues } from '../replica/job-queues.js';
-import { type Candidate, type Evidence, type Result, resultOf } from './edition-choice.js';
+import { type Candidate, type Evidence, refutingExamples, type Result, resultOf } from './edition-choice.js';
 import {
   type Announcement,
   decodeState,
@@ -55,7 +55,7 @@ export class EditionReview {
 
   /** This instance is among the examples from now on. */
   addDoubt(example: Example): void {
-    this.#doubts = [example, ...this.#doubts].slice(0, DOUBTS_KEPT);
+    this.#doubts = [example, ...this.#doubts.filter((each) => each !== example)].slice(0, DOUBTS_KEPT);
   }
 
   /** Rejects if a member does not answer. @param others What the other live members have announced */
@@ -82,12 +82,15 @@ export class EditionReview {
       const spoken = speakers.flatMap((speaker, at) =>
         speaker.index === index.name ? [{ ...speaker, results: theirs[at] ?? [], isOfSenior: speaker.isSenior }] : [],
       );
-      return {
+      const evidence = {
         text: index.signature,
         results: results.map((each) => each[indexes.indexOf(index)]),
         candidates: candidatesOf(index.name, spoken, examples),
         nowMs: Math.max(2, Math.floor(runtime.wallClock())),
       };
+      // The instance may change or go, and the difference stays.
+      for (const at of refutingExamples(evidence)) this.addDoubt(examples[at] as Example);
+      return evidence;
     };
   }
 

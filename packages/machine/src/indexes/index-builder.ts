@@ -122,7 +122,11 @@ export class IndexBuilder {
         this.#outdated.add(place.name);
         this.#doubted ??= exampleOf(store, instance);
       }
-      if (this.#doubted !== undefined || !mayWrite) return undefined;
+      if (this.#doubted !== undefined) return undefined;
+      const mustStore =
+        isSame && right.list.length > 0 && this.#parts.hasRoom(false) && code.mayChangeUnstored(version, state);
+      if (mustStore) return this.#write(instance, right, built);
+      if (!mayWrite) return undefined;
       // A generated value is stored by the first write of the code that has it.
       const awaitsField = [...right.gaps].some(([{ holders }, gap]) => gap === AWAITS_FIELD && holders === undefined);
       if (!isSame || (awaitsField && (version === plan.version || code.needsStoring(version, state))))

@@ -22,6 +22,7 @@ import { type CodedIndex, commonValuesOf, IndexCode, type IndexValues, NO_VALUES
 import type { IndexFailure } from '../indexes/index-failure.js';
 import { AddedFields } from './added-fields.js';
 import { argumentsOf } from './arguments.js';
+import { hasNewTime } from './generated-fields.js';
 import { STATE_BYTES_MAX } from './state-limit.js';
 import { type Circumstances, type Actions, runContext } from './run-context.js';
 
@@ -163,6 +164,18 @@ export class MachineCode {
     const inUse = Math.max(version, state.current.version);
     return (
       state.current.version > 0 && this.canMigrate(inUse, state) && this.#withGenerated.has(this.stateIn(inUse, state))
+    );
+  }
+
+  /** Whether the entries of an instance may change by themselves until it is stored anew, as with today's date. */
+  mayChangeUnstored(version: number, state: InstanceState): boolean {
+    if (this.needsStoring(version, state)) return true;
+    const { version: stored, value } = state.current;
+    return (
+      stored > 0 &&
+      stored < version &&
+      this.canMigrate(version, state) &&
+      hasNewTime(value, this.stateIn(version, state).value)
     );
   }
 

@@ -133,6 +133,7 @@ export class KeyedRequest {
   /** Resolves to whether the record has the note. Another repeat may then use the next number at any time. */
   async #noteRefusal(record: KeyRecord, refused: number): Promise<boolean> {
     await this.records.replace({ ...record, refused });
+    // A note that cannot be read counts as missing, and the caller gets the refusal.
     const stored = await this.records.read().catch(() => undefined);
     if ((stored?.refused ?? 0) < refused) return false;
     this.record = stored;

@@ -286,7 +286,7 @@ function checkIndexes(indexes: unknown): void {
 /** A misspelt name would leave its index without the certainty that was asked for. */
 function checkRevisions(revisions: unknown, indexes: object): void {
   for (const [name, revision] of Object.entries(record('indexRevisions', revisions))) {
-    if (!Object.hasOwn(indexes, name)) throw invalidArgument(`indexRevisions.${name}`, `${name} is no index`);
+    if (!Object.hasOwn(indexes, name)) throw invalidArgument(`indexRevisions.${name}`, `${name} is not an index`);
     if (revision !== undefined) check(`indexRevisions.${name}`, revision, POSITIVE);
   }
 }

@@ -92,7 +92,7 @@ export class BuiltIndex {
   }
 
   #placesOf({ signature, hasEditions, hasSide = false }: IndexAnswer): IndexPlace[] {
-    // Below cluster level 8, the answer is about the code of whoever gives it.
+    // Below cluster level 8, the signature is that of the answering member's code.
     if (signature === undefined || (hasEditions !== true && this.#own?.texts.includes(signature) === false)) return [];
     return [mainPlaceOf(this.#index, signature), ...(hasSide ? [sidePlaceOf(this.#index, signature)] : [])];
   }

@@ -44,7 +44,7 @@ function editionFor(index: string, asker: IndexAsker | undefined, holdings: Hold
   if (asker.declared !== undefined) return asker.declared;
   const isSame = (holding: Holding): boolean => holding.index === index && holding.text === asker.text;
   if (asker.node !== 0) return holdings.get(asker.node)?.find(isSame)?.edition;
-  // It has the code but is no member, as a tab that holds no replica.
+  // The caller has the code but is not a member, such as a tab without a replica.
   const alike = [...holdings.values()].flat().filter(isSame);
   return (alike.find(({ edition }) => edition === main?.edition) ?? alike[0] ?? main)?.edition;
 }

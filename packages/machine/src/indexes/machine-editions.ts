@@ -196,6 +196,7 @@ export class MachineEditions {
     const isCurrent = this.#announcementOf(node) !== undefined && this.#heard.get(node)?.confirmed === sent.serial;
     if (isCurrent || this.#asking.has(node)) return;
     this.#asking.add(node);
+    // The next tick asks again.
     const answer = await peers.call(node, EDITIONS, sent).catch(() => undefined);
     this.#asking.delete(node);
     if (answer === undefined || peers.hostEpochOf(node) !== hostEpoch) return;
@@ -217,7 +218,7 @@ export class MachineEditions {
       .join(';');
   }
 
-  /** Resolves to whether the choice is final for now. */
+  /** Resolves to false if a replica may be behind, so that the choice must be made again. */
   async #choose(): Promise<boolean> {
     const indexes = this.#code.newestIndexes;
     const isFirst = this.#announced.holdings === undefined;

@@ -87,12 +87,14 @@ export class Searcher {
       } catch (error) {
         if (!isFlotillaError(error) || error.code === 'Internal') throw error;
       }
+      // An abort ends the loop.
       await delay(runtime, RETRY_MS, signal).catch(() => undefined);
     }
   }
 
   async isFollowerCurrent(index: string): Promise<boolean> {
     const followed = this.#followed.get(index);
+    // The caller asks again until its deadline.
     const page = await (followed && this.#orders.find(index, followed.drawn.options).page())?.catch(() => undefined);
     return page !== undefined && String(page.items) === String(followed?.page.items);
   }

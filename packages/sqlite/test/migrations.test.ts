@@ -149,6 +149,8 @@ test.for([
   ['rambler', `-- rambler up\n${UP};\n-- rambler down\n${DOWN}`],
   ['block comments', `/* Up */\n${UP};\n/* Down */\n${DOWN}`],
   ['a title', `-- Revert the prices\nDROP TABLE IF EXISTS t;\n${UP}`],
+  ['a direction', `-- Direction: down\n${DOWN}\n-- Direction: up\n${UP}`],
+  ['a remark', `${UP};\n-- backwards compatibility\nDROP TABLE IF EXISTS u`],
   ['a heading', `${UP};\n  -- ==== DOWN ====\n${DOWN}`],
   [
     'no tool',
@@ -205,6 +207,8 @@ test.for([
     '\n-- Down migration for the table of users and their orders',
     '\n-- To undo, run the following statements in this order:',
     ' -- rollback',
+    '\n-- backward',
+    '\n-- teardown',
   ].map((comment) => ({ '2_b.sql': `SELECT 1;${comment}\n${DOWN}` })),
   { '2_b.sql': `SELECT 1; -- migrate:down\n${DOWN}` },
   { '2_b.sql': `SELECT 1;\n-- To roll back this migration, run the following statements\n${DOWN}` },

@@ -19,7 +19,7 @@ async function newGroup() {
   onTestFinished(() => stack.disposeAsync());
   const members = Object.fromEntries((await freePorts(3)).map((port, at) => [at + 1, `ws://127.0.0.1:${port}`]));
   const running = new Map();
-  const start = async (id, runtime) => {
+  const start = async (id, runtime, env) => {
     await running.get(id)?.end('SIGKILL');
     const { command, args } =
       runtime === 'older' ? { command: fetchNode(OLDER), args: [PROGRAM] } : commandLine(runtime, undefined, PROGRAM);
@@ -28,7 +28,7 @@ async function newGroup() {
       pathToFileURL(join(repository, 'dist/sqlite.js')).href,
       JSON.stringify({ id, members, folder: `${id}` }),
     ];
-    running.set(id, stack.use(new Subprocess(command, words, { cwd: folder.path, interactive: true })));
+    running.set(id, stack.use(new Subprocess(command, words, { cwd: folder.path, env, interactive: true })));
   };
   const run = async (id, sql) => {
     const member = running.get(id);
@@ -57,8 +57,8 @@ test('an upgrade of Node changes no acknowledged value, and all members take com
       expect(next).toEqual([...texts, id <= upgraded ? '0.30000000000000004' : '0.3']);
       texts = next;
     }
-    if (upgraded === 1)
-      expect(await run(1, "INSERT INTO t VALUES (concat_ws(',', '', 'a'))")).toBe('IncompatibleVersion');
+    for (const id of upgraded < 3 ? [1, 3] : [])
+      expect(await run(id, "INSERT INTO t VALUES (concat_ws(',', '', 'a'))")).toBe('IncompatibleVersion');
     if (upgraded === 2)
       expect(await run(1, 'CREATE TABLE u (a); ALTER TABLE u ALTER a SET NOT NULL')).toBe('IncompatibleVersion');
     await expectOnAll(texts);
@@ -100,4 +100,14 @@ test('a write is not acknowledged before the members with another SQLite have re
   const answer = run(1, "INSERT INTO t VALUES (concat_ws(',', '', 'a'))");
   await Promise.all([2, 3].map((id) => start(id, 'older')));
   expect(await answer).toBe('IncompatibleVersion');
+});
+
+test('a statement whose calls of date() would fill the heap of Node is refused, and the member goes on', async () => {
+  const { start, run } = await newGroup();
+  await Promise.all(IDS.map((id) => start(id, 'node', { NODE_OPTIONS: '--max-old-space-size=96' })));
+  const countDates = (rows) =>
+    `WITH RECURSIVE n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n WHERE i < ${rows}) ` +
+    "INSERT INTO t SELECT count(datetime(i, 'unixepoch')) FROM n";
+  expect(await run(1, countDates(5_000_000))).toBe('LimitExceeded');
+  expect(await run(1, countDates(50_000))).toEqual(['50000']);
 });

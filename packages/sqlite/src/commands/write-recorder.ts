@@ -75,6 +75,7 @@ export class WriteRecorder {
         return this.#log.nowMs;
       },
       randomBytes: (length) => this.#log.randomBytes(length),
+      mayBeRefused: true,
       useTimeZone: () => {
         throw refused(sql, "'localtime' and 'utc' depend on the time zone of each replica");
       },

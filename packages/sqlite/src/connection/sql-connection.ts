@@ -6,6 +6,7 @@ import { kindOf, type StatementKind } from '../sql/statement-kind.js';
 import { firstToken, tokensOf } from '../sql/tokens.js';
 import type { SqlValue } from '../sqlite-api.js';
 import { addExactMath } from './exact-math.js';
+import { KeptValues } from './kept-values.js';
 import {
   damaged,
   hasExternalContent,
@@ -47,6 +48,7 @@ const SETUP = `PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA wa
 export const THIS_COMPUTER: Surroundings = {
   now: () => systemRuntime.wallClock(),
   randomBytes: (length) => systemRuntime.randomBytes(length),
+  mayBeRefused: true,
 };
 
 /** A cache of what is known about statements, by their SQL. */
@@ -69,6 +71,7 @@ export class SqlConnection {
   readonly #own = statementCache<NativeStatement>();
   readonly #compiled = statementCache<Compiled>();
   readonly #ofSchema = new Map<unknown, unknown>();
+  readonly #kept = new KeptValues();
   #surroundings = THIS_COMPUTER;
 
   /** @param location The path, or a URI for it */
@@ -81,6 +84,7 @@ export class SqlConnection {
         this.native,
         () => this.#surroundings,
         (name, args) => this.#builtIn(name, args),
+        this.#kept,
       );
       this.native.exec(SETUP);
       this.cutsTextAtNul = this.#builtIn('char', [0n]) === '';
@@ -142,6 +146,7 @@ export class SqlConnection {
   watched<T>(call: () => T, surroundings: Surroundings = THIS_COMPUTER): T {
     if (this.failure !== undefined) throw this.failure;
     this.#surroundings = surroundings;
+    this.#kept.beginStatement();
     try {
       return call();
     } catch (error) {

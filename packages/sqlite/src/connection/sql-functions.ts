@@ -1,5 +1,6 @@
 import { isBytes } from '@flotilla/errors/internal';
 import type { SqlValue } from '../sqlite-api.js';
+import type { KeptValues } from './kept-values.js';
 import type { NativeDatabase } from './node-sqlite.js';
 
 /** Where the running statement gets what would differ between replicas. Each method may throw to end the statement. */
@@ -10,6 +11,8 @@ export interface Surroundings {
   useTimeZone?(): void;
   /** Called before each call of a function of time. */
   useTimeFunction?(): void;
+  /** Whether the statement may fail for lack of memory. One that a replica repeats must run to its end. */
+  readonly mayBeRefused?: boolean;
 }
 
 /** The positions of the times among the arguments of each function (sqlite.org/lang_datefunc.html). */
@@ -32,10 +35,22 @@ export const TIME_FUNCTIONS: readonly string[] = [...Object.keys(TIME_ARGUMENTS)
 type BuiltIn = (name: string, args: readonly SqlValue[]) => SqlValue;
 
 /** Replaces SQLite's functions of chance and time, also in defaults, triggers and views. */
-export function replaceFunctions(database: NativeDatabase, surroundings: () => Surroundings, builtIn: BuiltIn): void {
+export function replaceFunctions(
+  database: NativeDatabase,
+  surroundings: () => Surroundings,
+  builtIn: BuiltIn,
+  kept: KeptValues,
+): void {
   // With another number of arguments than `compute` declares, SQLite finds its own function, and reports the mistake.
-  const define = (name: string, options: object, compute: (...args: SqlValue[]) => SqlValue): void =>
-    database.function(name, { useBigIntArguments: true, ...options }, compute);
+  const define = (name: string, options: object, compute: (...args: SqlValue[]) => SqlValue): void => {
+    const counted = (...args: SqlValue[]): SqlValue => {
+      const result = compute(...args);
+      if (surroundings().mayBeRefused === true) kept.addCall(name, args, result);
+      return result;
+    };
+    Object.defineProperty(counted, 'length', { value: compute.length });
+    database.function(name, { useBigIntArguments: true, ...options }, counted);
+  };
   const now = (byText?: string): string => new Date(surroundings().now(byText)).toISOString();
 
   define('random', {}, () => Buffer.from(surroundings().randomBytes(8)).readBigInt64BE());

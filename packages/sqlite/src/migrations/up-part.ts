@@ -6,9 +6,9 @@ import { type Comment, commentsOf, firstToken, statementsOf } from '../sql/token
 const TOOL_MARKER =
   /^(?:(?:migrate: ?|\+goose |\+migrate |rambler |!)(?<part>up|down)s?\b|\/\/ ?@undo\b|-* ?create above \/ drop below)/;
 /** Those of the npm packages `sqlite` and `node-pg-migrate`, also between ornaments. */
-const PLAIN_MARKER = /^\W*(?:migrat(?:e|ion)\W+)?(?<part>up|down)(?: migration)?\W*$/;
-const ANY_UNDO_WORD = /down|undo|roll ?back|revert|reverse|drop below/i;
-const UNDO_WORD = /\b(?:down(?:grade|s)?|undo|roll ?back|revert|reverse)\b/;
+const PLAIN_MARKER = /^\W*(?:(?:migrat(?:e|ion)|direction)\W+)?(?<part>up|down)(?: migration)?\W*$/;
+const ANY_UNDO_WORD = /down|undo|roll ?back|revert|reverse|backward|drop below/i;
+const UNDO_WORD = /\b(?:(?:tear)?down(?:grade|s)?|undo|roll ?back|revert|reverse|backwards?(?!\w|\W*(?:in)?compat))\b/;
 /** A comment that begins like this is a marker, however long its explanation is. */
 const UNDO_LABEL =
   /^\W*(?:(?:down|undo|roll ?back|revert|reverse)(?: (?:migration|script|section|instructions?|steps?|statements|commands|sql)\b|\s*[:(-])|to (?:undo|roll ?back|revert|reverse)(?: this\b|\s*[,:]))/;

@@ -7,7 +7,7 @@ import { delay } from '@flotilla/runtime';
 import type { BoundedCache } from '@flotilla/runtime/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { resultCodeOf } from '../connection/node-sqlite.js';
-import { statementCache } from '../connection/sql-connection.js';
+import { type SqlConnection, statementCache } from '../connection/sql-connection.js';
 import { votersOf } from '../member/other-members.js';
 import { type Change, decodeEntry, encodeEntry, type Entry, isEmpty } from '../replica/entry.js';
 import { describe, type Mismatch } from '../replica/repeat-change.js';
@@ -65,14 +65,18 @@ const WAIT_MS = { spare: 1_000, needed: 10_000 };
 const WAIT_PER_TRIAL = 3;
 /** SQLITE_ERROR, as for unknown syntax, and SQLITE_RANGE. An error without a code comes from binding the parameters. */
 const UNKNOWN_SQL: ReadonlySet<number | undefined> = new Set([1, 25, undefined]);
+/** SQLite 3.50.2 has changed what it does with an empty text. So one run of a statement says nothing about the next. */
+const CHANGED_FUNCTION = /concat_ws/i;
 
 /**
  * Lets the members with another SQLite try an entry before it is proposed. It is refused if one of them cannot run it,
  * or if those that get its results are not a majority. So a difference of versions stops a minority at most.
+ * With a function that is known to differ, all that answer must get its results.
  */
 export class Rehearsals {
   readonly #node: GroupNode;
   readonly #runtimes: MemberRuntimes;
+  readonly #withReplica: <T>(use: (replica: Replica) => T) => T;
   /** The statements that a member has run. Each connection has another `SqliteRuntime`. */
   readonly #known = new WeakMap<SqliteRuntime, BoundedCache<string, true>>();
   /** The members that have not answered their last rehearsal. */
@@ -81,6 +85,7 @@ export class Rehearsals {
   constructor(node: GroupNode, runtimes: MemberRuntimes, withReplica: <T>(use: (replica: Replica) => T) => T) {
     this.#node = node;
     this.#runtimes = runtimes;
+    this.#withReplica = withReplica;
     node.requests.handle(REHEARSAL, async (bytes, _from, signal) => {
       const entry = decodeEntry(bytes);
       if (withReplica(({ version }) => version) < entry.base) await node.read({ signal });
@@ -104,8 +109,9 @@ export class Rehearsals {
     const isMajority = (members: readonly number[]): boolean =>
       2 * members.filter((id) => voters.includes(id)).length > voters.length;
     const alike = this.#runtimes.alike();
+    const mayDiffer = this.#mayUseChangedFunction(change);
     const asked = isMajority(alike)
-      ? peers.filter((peer) => !this.#busy.has(peer.member) && !this.#hasRun(peer, change))
+      ? peers.filter((peer) => !this.#busy.has(peer.member) && (mayDiffer || !this.#hasRun(peer, change)))
       : peers;
     if (asked.length === 0 && isMajority(alike)) return undefined;
 
@@ -117,7 +123,7 @@ export class Rehearsals {
     const hasMajority = isMajority(agreeing(answers));
     const objector =
       answers.find(({ objection }) => objection?.isUnknownSql === true) ??
-      answers.find(({ objection }) => objection !== undefined && !hasMajority);
+      answers.find(({ objection }) => objection !== undefined && (mayDiffer || !hasMajority));
     if (objector?.objection !== undefined) {
       const { member, runtime, objection } = objector;
       return {
@@ -127,6 +133,12 @@ export class Rehearsals {
     }
     const waiting = 'waiting for the members with another SQLite to try the write';
     return hasMajority ? undefined : { error: notReady(waiting), commands: [] };
+  }
+
+  #mayUseChangedFunction(change: Change): boolean {
+    if (change.kind !== 'commands') return false;
+    if (statementsOf(change).some((sql) => CHANGED_FUNCTION.test(sql))) return true;
+    return this.#withReplica(({ database }) => database.connection.ofSchema(namesChangedFunction));
   }
 
   #peers(): Peer[] {
@@ -173,6 +185,11 @@ export class Rehearsals {
     this.#known.set(runtime, known);
     for (const sql of statementsOf(change)) known.set(sql, true);
   }
+}
+
+function namesChangedFunction(connection: SqlConnection): boolean {
+  const definitions = connection.own<{ sql: string }>('SELECT sql FROM sqlite_schema WHERE sql NOT NULL');
+  return definitions.some(({ sql }) => CHANGED_FUNCTION.test(sql));
 }
 
 function objectionOf(mismatches: readonly Mismatch[]): Objection | undefined {

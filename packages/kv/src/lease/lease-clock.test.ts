@@ -125,17 +125,46 @@ describe('a new leader that must make a slow write', () => {
   });
 });
 
-test('a lease ends on time, however much the time of its group has lost in elections', () => {
-  const { store } = withDeadline(600_000);
-  for (let since = 1_000; since < 599_000; since += 1_000) {
+/** An election in each second, whose first commit takes 400 ms. */
+function electAgainAndAgain(store: KvStore, from: number, until: number) {
+  for (let since = from; since < until; since += 1_000) {
     const { clock } = lead(store, since);
     for (const operation of clock.takeDue(since))
       if (operation.kind === 'leaseCheckpoint') store.leases.checkpoint(operation);
     store.leases.noteApplied(since + 400);
   }
+}
+
+test('a lease ends on time, however much the time of its group has lost in elections', () => {
+  const { store } = withDeadline(600_000);
+  electAgainAndAgain(store, 1_000, 599_000);
   const { pass } = lead(store, 599_000);
   expect(pass(599_900)).not.toContain('leaseExpire');
   expect(pass(600_100)).toContain('leaseExpire');
+});
+
+test('that also holds for a lease that came with a snapshot', () => {
+  const { leases } = withDeadline(200_000).store;
+  const store = new KvStore();
+  for (const lease of leases.pinned()) store.leases.load(lease);
+  store.leases.time = { loggedMs: leases.time.loggedMs };
+  store.leases.noteApplied(500);
+  electAgainAndAgain(store, 1_000, 199_000);
+  const { pass } = lead(store, 199_000);
+  expect(pass(199_900)).not.toContain('leaseExpire');
+  expect(pass(200_100)).toContain('leaseExpire');
+});
+
+test('a keep-alive that a postponed deadline has covered counts, although the time of the group has fallen behind', () => {
+  const { store, lease } = withDeadline();
+  const first = lead(store, 1_000);
+  first.write(1_000, 30_000);
+  first.pass(1_000);
+  electAgainAndAgain(store, 2_000, 8_000);
+  const covered = lease.deadline - lease.ttlMs - lead(store, 8_000).clock.timeAt(8_000) + 8_000;
+  electAgainAndAgain(store, 8_000, 50_000);
+  expect(store.leases.ownEndOf(lease)).toBeGreaterThanOrEqual(covered + lease.ttlMs);
+  expect(store.leases.ownEndOf(lease)).toBeLessThan(Infinity);
 });
 
 test('the leader that has postponed a deadline ends the lease on time if no keep-alive comes', () => {

@@ -4,12 +4,12 @@ import { Heap } from '@flotilla/runtime/internal';
 import type { ExpiringKeys } from '../expiry/expiring-keys.js';
 import { CHECKPOINT_KEYS_MAX, ROUND_KEYS_MAX } from '../expiry/key-expiry.js';
 import type { KvStore } from '../store/kv-store.js';
+import { EarlyEnds } from './early-ends.js';
 import { groupTimeAt, type Lease, POSTPONED_MS_MIN, POSTPONED_TTL_MS_MAX } from './lease.js';
+import { expiriesOf } from './lease-expiries.js';
 import type { LeaseTable } from './lease-table.js';
 import type { LogBacklog } from './log-backlog.js';
 
-/** The most leases that one expiry ends, and the most keys that it deletes, unless a single lease has more. */
-const EXPIRED_MAX = 1_000;
 /** The deadline of a new lease is logged after this long, in ms. Most locks are released before. */
 const GRANT_DELAY_MS = 500;
 /** A lease that is not kept alive for half its time to live, or for this long, gets a deadline (ms). */
@@ -43,13 +43,6 @@ interface DroppedLease {
   slot: number;
 }
 
-/** An inherited lease that is known to end before its deadline. */
-interface EarlyEnd {
-  readonly lease: Lease;
-  readonly dueAt: number;
-  slot: number;
-}
-
 /**
  * Decides when the leases and keys of a group expire, during one term of this node's leadership. Times are the node's
  * running time. docs/internals/leases.md says why no lease ends early, and how late one can end.
@@ -72,9 +65,7 @@ export class LeaseClock {
   #inFlight = new Map<Lease, Change>();
   /** The table lists these behind leases that were renewed later, so its order does not show when they are due. */
   readonly #dropped = new Heap<DroppedLease>((a, b) => a.dueAt < b.dueAt);
-  /** When inherited leases end whose deadline is later than it needs to be, and the same by time. */
-  readonly #earlyEnds = new Map<Lease, number>();
-  readonly #endingEarly = new Heap<EarlyEnd>((a, b) => a.dueAt < b.dueAt);
+  readonly #earlyEnds = new EarlyEnds();
   /** When a checkpoint is due, apart from the regular ones. */
   #checkpointAt = Infinity;
   #lastCheckpointAt = -Infinity;
@@ -119,8 +110,7 @@ export class LeaseClock {
   }
 
   #endEarly(lease: Lease, end: number): void {
-    this.#earlyEnds.set(lease, end);
-    this.#endingEarly.push({ lease, dueAt: this.#afterGrace(end), slot: -1 });
+    this.#earlyEnds.add(lease, end, this.#afterGrace(end));
   }
 
   #afterGrace(end: number): number {
@@ -283,7 +273,7 @@ export class LeaseClock {
 
   /** When a lease expires. */
   endOf(lease: Lease): number {
-    const early = this.#isInherited(lease) ? this.#earlyEnds.get(lease) : undefined;
+    const early = this.#isInherited(lease) ? this.#earlyEnds.endOf(lease) : undefined;
     if (early !== undefined) return early;
     const isLogged = lease.deadline !== NO_DEADLINE && (this.#isInherited(lease) || !this.#isChanging(lease));
     return isLogged ? lease.deadline - this.#offset : Math.max(lease.renewedAt, this.#since) + lease.ttlMs;
@@ -303,11 +293,7 @@ export class LeaseClock {
 
   /** When `takeDue` next has something to propose; Infinity: never. */
   nextDue(): number {
-    let next = Math.min(
-      this.#nextCheckpoint(),
-      this.#dropped.peek()?.dueAt ?? Infinity,
-      this.#endingEarly.peek()?.dueAt ?? Infinity,
-    );
+    let next = Math.min(this.#nextCheckpoint(), this.#dropped.peek()?.dueAt ?? Infinity, this.#earlyEnds.nextDueAt);
     for (const { first } of this.#leases.orders())
       if (first !== undefined) next = Math.min(next, this.#nextActionAt(first));
     const first = this.#leases.firstToEnd;
@@ -333,7 +319,8 @@ export class LeaseClock {
 
   /** The commands to propose now. Call `settled` before the next call. */
   takeDue(now: number): LeaseUpkeep[] {
-    const over = [...new Set([...this.#dueLeases(this.#leases.byDeadline(), now), ...this.#takeEarlyEnds(now)])];
+    const early = this.#earlyEnds.takeDue(now, (lease) => this.#isInherited(lease) && this.#exists(lease));
+    const over = [...new Set([...this.#dueLeases(this.#leases.byDeadline(), now), ...early])];
     const quiet = this.#dueLeases(this.#withoutDeadline(now), now);
     if (!this.#logsTime) return this.#expiries(quiet);
     const silent = new Set([...quiet, ...this.#takeDropped(now)]);
@@ -353,20 +340,6 @@ export class LeaseClock {
       const lacksDeadline = lease.deadline === NO_DEADLINE || this.#isChanging(lease);
       if (lease.renewedAt === renewedAt && lacksDeadline && this.#exists(lease)) yield lease;
     }
-  }
-
-  #takeEarlyEnds(now: number): Lease[] {
-    const due: Lease[] = [];
-    for (
-      let next = this.#endingEarly.peek();
-      next !== undefined && next.dueAt <= now;
-      next = this.#endingEarly.peek()
-    ) {
-      this.#endingEarly.remove(next);
-      const { lease } = next;
-      if (this.#isInherited(lease) && this.#exists(lease) && due.push(lease) === LEASES_AT_ONCE_MAX) break;
-    }
-    return due;
   }
 
   #exists(lease: Lease): boolean {
@@ -397,7 +370,7 @@ export class LeaseClock {
     this.#coveredUntil = Math.max(this.#backlog.endsAtLatest, now + POSTPONED_MS_MIN);
     // The postponed deadline is for later leaders. This one sees whether a keep-alive comes.
     for (const [lease, change] of this.#inFlight)
-      if (change === 'postpone' && !this.#earlyEnds.has(lease)) this.#endEarly(lease, this.endOf(lease));
+      if (change === 'postpone' && this.#earlyEnds.endOf(lease) === undefined) this.#endEarly(lease, this.endOf(lease));
     const deadlineOf = (lease: Lease, change: Change): number =>
       change === 'drop'
         ? NO_DEADLINE
@@ -420,19 +393,8 @@ export class LeaseClock {
   }
 
   #expiries(over: readonly Lease[]): LeaseExpireOperation[] {
-    const expiries: LeaseExpireOperation[] = [];
-    let leases: { readonly keyspace: number; readonly lease: number }[] = [];
-    let keys = Infinity;
-    for (const lease of over) {
-      if (keys >= EXPIRED_MAX) {
-        expiries.push({ kind: 'leaseExpire', leases: (leases = []) });
-        keys = 0;
-      }
-      lease.endedInTerm = this.#term;
-      leases.push({ keyspace: lease.keyspace, lease: lease.id });
-      keys += Math.max(1, lease.keys?.size ?? 0);
-    }
-    return expiries;
+    for (const lease of over) lease.endedInTerm = this.#term;
+    return expiriesOf(over);
   }
 
   /**

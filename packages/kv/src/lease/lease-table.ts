@@ -17,6 +17,7 @@ import {
 } from './lease.js';
 import { RenewalOrder } from './renewal-order.js';
 import { BTree } from './sorted-btree.js';
+import { TimeOffsets } from './time-offsets.js';
 
 /** A lease in a snapshot. Its keys are derived from the versions that name it. */
 export type PinnedLease = Pick<Lease, 'keyspace' | 'id' | 'ttlMs' | 'deadline'> & {
@@ -41,8 +42,7 @@ export class LeaseTable {
   time: GroupTime = { loggedMs: 0 };
   /** Shared by the checkpoints since the last call of `noteApplied`. */
   #moment: { appliedAt?: number } = {};
-  /** The checkpoint by which the group's time is furthest ahead of the running time. */
-  #highest = { timeMs: 0, offset: -Infinity };
+  readonly #offsets = new TimeOffsets();
   /** Granted since the last commit. */
   #pending: Lease[] = [];
   #attachmentBytes = 0;
@@ -128,20 +128,18 @@ export class LeaseTable {
   noteApplied(now: number): void {
     this.time.appliedAt ??= now;
     this.#moment.appliedAt ??= now;
-    const offset = this.time.loggedMs - this.time.appliedAt;
-    if (offset > this.#highest.offset) this.#highest = { timeMs: this.time.loggedMs, offset };
+    this.#offsets.note(this.time.loggedMs, this.time.loggedMs - this.time.appliedAt);
   }
 
   /**
    * When a lease ends by this replica's own count, from any checkpoint since its deadline was logged. Unlike the
-   * group's time, that loses nothing in an election. A postponed deadline does not count, since later leaders confirm
-   * keep-alives by it.
+   * group's time, that loses nothing in an election. Leaders confirm keep-alives by a postponed deadline for as long as
+   * it is more than the time to live away, so only later checkpoints count for such a one.
    */
-  ownEndOf({ deadline, loggedWith, mayBePostponed }: Lease): number {
-    if (!mayBePostponed) return Infinity;
+  ownEndOf({ deadline, ttlMs, loggedWith, mayBePostponed }: Lease): number {
     const { timeMs = 0, moment } = loggedWith ?? {};
-    const highest = this.#highest.timeMs > timeMs ? this.#highest.offset : -Infinity;
-    return deadline - Math.max(highest, timeMs - (moment?.appliedAt ?? Infinity));
+    if (!mayBePostponed) return deadline - this.#offsets.highestAfter(Math.max(timeMs, deadline - ttlMs));
+    return deadline - Math.max(this.#offsets.highestAfter(timeMs), timeMs - (moment?.appliedAt ?? Infinity));
   }
 
   /** Sets the group's time and the deadlines. Skips leases that no longer exist. */

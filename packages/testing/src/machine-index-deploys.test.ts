@@ -312,8 +312,8 @@ test('members with the same code end up in one edition, also if the instance tha
     expect((await indexKeysOf(cluster)).filter((key) => key.includes('/by.'))).toEqual([]);
   }));
 
-test('a date that migrate stamps is stored once it is indexed', () => {
-  let today = '2030-01-01';
+test('a value that migrate brings is stored once it is indexed', () => {
+  let today = 'Monday';
   const { initial, commands } = plain;
   const machine = defineMachine({
     previous: plain,
@@ -326,7 +326,53 @@ test('a date that migrate stamps is stored once it is indexed', () => {
     await place(cluster);
     for (const name of ['n1', 'n2', 'n3']) await (await cluster.restart(name, { machine })).find('byCustomer').page();
     await wait(5_000);
-    today = '2030-01-02';
-    expect((await cluster.client.machine<typeof machine>().show('a'))?.state.customer).toBe('2030-01-01');
+    today = 'Tuesday';
+    expect((await cluster.client.machine<typeof machine>().show('a'))?.state.customer).toBe('Monday');
   });
 });
+
+test('members share an index of a time that migrate reads, although their clocks differ', () => {
+  const { initial, commands } = plain;
+  const stamping = (nowMs: number) =>
+    defineMachine({
+      previous: plain,
+      migrate: (state) => ({ ...state, cents: nowMs }),
+      initial,
+      commands,
+      indexes: { by: (state) => state.cents },
+    });
+  return withCluster(plain, async ({ cluster, wait }) => {
+    await place(cluster);
+    for (const [at, name] of ['n1', 'n2', 'n3'].entries()) {
+      await cluster.restart(name, { machine: stamping(1_900_000_000_001 + at) });
+      await wait(5_000);
+    }
+    expect((await indexKeysOf(cluster)).filter((key) => key.includes('/by.'))).toEqual([]);
+    expect(await keysOf(cluster.client.machine<ReturnType<typeof stamping>>().find('by', NOW))).toHaveLength(5);
+  });
+});
+
+test.for([
+  [600, 4],
+  [400, 100],
+] as const)(
+  'a new index leaves the old one alone if an instance has %i entries of %i bytes in each',
+  ([count, length]) => {
+    const tags = (state: Order) => new Set(state.tags);
+    const texts = Array.from({ length: count }, (_, at) => `${at}`.padStart(length, 'x'));
+    const search = { equals: texts[0]!, ...NOW };
+    return withCluster(
+      orderWith({ tags }),
+      async ({ cluster, wait }) => {
+        await cluster.of('f').set({ tags: texts });
+        await cluster.machine().find('tags').page();
+        const orders = await cluster.restart('n1', { machine: orderWith({ tags, labels: tags }) });
+        await wait(5_000);
+        await orders.of('f').set({ cents: 1 });
+        expect(await keysOf(orders.find('tags', search))).toBe('f');
+        expect(await keysOf(orders.find('labels', search))).toBe('f');
+      },
+      ONE,
+    );
+  },
+);

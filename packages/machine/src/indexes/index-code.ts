@@ -29,6 +29,8 @@ export interface IndexValues {
   readonly values: ReadonlyMap<string, readonly string[]>;
   /** What the function threw, or why no index can hold its result. */
   readonly failures: ReadonlyMap<string, unknown>;
+  /** The errors for those in `values` with which the state passes the limits of all indexes together. */
+  readonly excesses: ReadonlyMap<string, unknown>;
   /** What the entries take in the store, roughly. */
   readonly bytes: number;
 }
@@ -37,20 +39,25 @@ interface Index extends CodedIndex {
   readonly valueOf: (state: never) => unknown;
 }
 
-export const NO_VALUES: IndexValues = { values: new Map(), failures: new Map(), bytes: 0 };
+export const NO_VALUES: IndexValues = { values: new Map(), failures: new Map(), excesses: new Map(), bytes: 0 };
 
 /**
  * Stands for the failure of an index whose entries depend on a generated value that its instance has not stored yet.
  */
 export const NOT_STORED_YET: Error = new Error('the index reads a generated value that is not stored yet');
 
+export function differingIndexes(one: IndexValues, other: IndexValues): string[] {
+  const names = [...one.values.keys(), ...one.failures.keys()];
+  return names.filter((name) => one.values.get(name)?.join('\n') !== other.values.get(name)?.join('\n'));
+}
+
 /** What two evaluations for one stored state agree on. */
 export function commonValuesOf(one: IndexValues, other: IndexValues): IndexValues {
-  const names = [...one.values.keys(), ...one.failures.keys()];
-  const open = names.filter((name) => one.values.get(name)?.join('\n') !== other.values.get(name)?.join('\n'));
+  const open = differingIndexes(one, other);
   return {
     values: new Map([...one.values].filter(([name]) => !open.includes(name))),
     failures: new Map([...one.failures, ...open.map((name) => [name, NOT_STORED_YET] as const)]),
+    excesses: one.excesses,
     bytes: one.bytes,
   };
 }
@@ -81,20 +88,27 @@ export class IndexCode {
     if (this.#indexes.length === 0) return NO_VALUES;
     const values = new Map<string, readonly string[]>();
     let failures: Map<string, unknown> | undefined;
+    let excesses: Map<string, unknown> | undefined;
     let [entries, listBytes] = [0, -1];
     for (const index of this.#indexes) {
       try {
         const own = encodedValuesOf(index, state);
-        const bytes = own.reduce((sum, value) => sum + index.name.length + 2 + bytesOfText(value), listBytes);
-        checkCount(entries + own.length);
-        checkSize('the index entries of one instance', bytes, LIST_BYTES_MAX);
+        const bytes = own.reduce((sum, value) => sum + index.name.length + 2 + bytesOfText(value), 0);
+        checkListSize(bytes - 1);
         values.set(index.name, own);
-        [entries, listBytes] = [entries + own.length, bytes];
+        [entries, listBytes] = [entries + own.length, listBytes + bytes];
+        checkCount(entries);
+        checkListSize(listBytes);
       } catch (error) {
-        (failures ??= new Map()).set(index.name, error);
+        (values.has(index.name) ? (excesses ??= new Map()) : (failures ??= new Map())).set(index.name, error);
       }
     }
-    return { values, failures: failures ?? NO_VALUES.failures, bytes: 2 * (listBytes + 1) + entries * ENTRY_BYTES };
+    return {
+      values,
+      failures: failures ?? NO_VALUES.failures,
+      excesses: excesses ?? NO_VALUES.excesses,
+      bytes: 2 * (listBytes + 1) + entries * ENTRY_BYTES,
+    };
   }
 
   /** All indexes fail for one reason, such as a state that cannot be migrated. */
@@ -134,4 +148,8 @@ function checkCount(entries: number): void {
   if (entries <= ENTRIES_MAX) return;
   const message = `an instance can have ${ENTRIES_MAX} index entries; nothing was changed`;
   throw limitExceeded('index entries of one instance', ENTRIES_MAX, entries, message);
+}
+
+function checkListSize(bytes: number): void {
+  checkSize('the index entries of one instance', bytes, LIST_BYTES_MAX);
 }

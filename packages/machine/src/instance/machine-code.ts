@@ -18,11 +18,18 @@ import type { QueryContext } from '../contexts.js';
 import { type AnyMachine, versionsOf } from '../define-machine.js';
 import type { Changes } from '../draft/comparison.js';
 import { Draft } from '../draft/draft.js';
-import { type CodedIndex, commonValuesOf, IndexCode, type IndexValues, NO_VALUES } from '../indexes/index-code.js';
+import {
+  type CodedIndex,
+  commonValuesOf,
+  differingIndexes,
+  IndexCode,
+  type IndexValues,
+  NO_VALUES,
+} from '../indexes/index-code.js';
 import type { IndexFailure } from '../indexes/index-failure.js';
 import { AddedFields } from './added-fields.js';
 import { argumentsOf } from './arguments.js';
-import { hasNewTime } from './generated-fields.js';
+import { withNewValuesChanged } from './new-values.js';
 import { STATE_BYTES_MAX } from './state-limit.js';
 import { type Circumstances, type Actions, runContext } from './run-context.js';
 
@@ -90,12 +97,12 @@ export class MachineCode {
     const indexes = this.indexes(version);
     if (indexes === undefined || indexes.all.length === 0) return NO_VALUES;
     try {
-      const valuesOf = (value: object): IndexValues => new Draft(value).run((draft) => indexes.valuesOf(draft));
       const whole = this.stateIn(version, state).value;
       // `migrate` may generate values too, so it runs a second time.
       const isMigrated = state.current.version > 0 && state.current.version < version;
       const read = isMigrated ? this.#migrated(state.current, version, true).value : this.stateToRead(version, state);
-      return read === whole ? valuesOf(whole) : commonValuesOf(valuesOf(whole), valuesOf(read));
+      const values = valuesIn(indexes, whole);
+      return read === whole ? values : commonValuesOf(values, valuesIn(indexes, read));
     } catch (error) {
       return indexes.failedWith(error);
     }
@@ -143,11 +150,12 @@ export class MachineCode {
         throw actions.refusal !== undefined && thrownBy(error) === actions.refusal ? actions.refusal : error;
       }
     });
-    const failures = run.values?.failures;
-    if (failures === undefined || failures.size === 0) return run;
+    const { failures, excesses } = run.values ?? NO_VALUES;
+    if (failures.size + excesses.size === 0) return run;
     // An index that was added later than the instance must not make it unusable.
     const before = state.current.version === 0 ? NO_VALUES : this.indexValuesOf(version, state);
-    const [index, error] = [...failures].find(([name]) => !before.failures.has(name)) ?? [];
+    const [index, error] =
+      [...failures, ...(before.excesses.size > 0 ? [] : excesses)].find(([name]) => !before.failures.has(name)) ?? [];
     return index === undefined ? run : { ...run, indexFailure: { index, key: circumstances.key, error } };
   }
 
@@ -169,14 +177,18 @@ export class MachineCode {
 
   /** Whether the entries of an instance may change by themselves until it is stored anew, as with today's date. */
   mayChangeUnstored(version: number, state: InstanceState): boolean {
-    if (this.needsStoring(version, state)) return true;
-    const { version: stored, value } = state.current;
-    return (
-      stored > 0 &&
-      stored < version &&
-      this.canMigrate(version, state) &&
-      hasNewTime(value, this.stateIn(version, state).value)
-    );
+    return this.needsStoring(version, state) || this.indexesOfNewValues(version, state, () => true).length > 0;
+  }
+
+  /** The indexes whose entries depend on values that an instance gets only when it is converted. Never throws. */
+  indexesOfNewValues(version: number, state: InstanceState, isWanted: (value: unknown) => boolean): string[] {
+    const { current } = state;
+    if (current.version === 0 || current.version > version || !this.canMigrate(version, state)) return [];
+    const { value } = this.stateIn(version, state);
+    const changed = value === current.value ? undefined : withNewValuesChanged(current.value, value, isWanted);
+    if (changed === undefined) return [];
+    const { indexes } = this.#version(version);
+    return differingIndexes(valuesIn(indexes, value), valuesIn(indexes, changed));
   }
 
   /** The value of `stateIn`, without the generated values that are not stored yet. */
@@ -271,6 +283,11 @@ export class MachineCode {
     if (found !== undefined) return found;
     throw version > this.version ? outdatedCode(this.version, version) : removedVersion(this.oldestVersion, version);
   }
+}
+
+/** Whatever the functions change is dropped. */
+function valuesIn(indexes: IndexCode, state: object): IndexValues {
+  return new Draft(state).run((draft) => indexes.valuesOf(draft));
 }
 
 function outcomeOf(run: UserFunction, context: QueryContext, state: unknown, args: readonly unknown[]): Uint8Array {

@@ -24,7 +24,7 @@ function lead(store: KvStore, since: number, pausedMs = () => 0) {
     clock.granted(lease, now);
     return lease;
   };
-  return { store, clock, pass, write, grant };
+  return { store, backlog, clock, pass, write, grant };
 }
 
 function grantInBacklog(ttlMs: number, endsAt: number) {
@@ -143,7 +143,21 @@ test('a lease ends on time, however much the time of its group has lost in elect
   expect(pass(600_100)).toContain('leaseExpire');
 });
 
-test('that also holds for a lease that came with a snapshot', () => {
+test('the log gets that end too, for a replica that restarts', () => {
+  const { store, lease } = withDeadline(600_000);
+  electAgainAndAgain(store, 1_000, 500_000);
+  expect(lease.deadline - lead(store, 500_000).clock.timeAt(500_000)).toBeLessThan(100_000 + 13_000);
+});
+
+test('a young lease loses its deadline before a write that would outlast it on the slowest links', () => {
+  const { clock, lease, pass, backlog } = withDeadline(30_000);
+  backlog.add(0, 1_000_000, () => 2_000);
+  expect(clock.beforeSlowWrite(2_000)).toBe(true);
+  pass(2_000);
+  expect(lease.deadline).toBe(NO_DEADLINE);
+});
+
+test('elections add nothing to a lease that came with a snapshot', () => {
   const { leases } = withDeadline(200_000).store;
   const store = new KvStore();
   for (const lease of leases.pinned()) store.leases.load(lease);

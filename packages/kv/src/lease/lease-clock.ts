@@ -17,9 +17,11 @@ const QUIET_MS_MAX = 30_000;
 /** A new leader waits this long for late keep-alives, but never longer after a deadline (ms). */
 const GRACE_MS = 1_000;
 /** By how much the clock of another server may run faster. */
-const DRIFT_MAX = 0.1;
+const DRIFT_MAX = 1 / 9;
 /** A deadline that is late by less than this is left as it is (ms). */
 const EARLY_MS_MIN = 250;
+/** One that is late by this share of the time to live, and by a second, is corrected in the log. */
+const CORRECTED_SHARE = 0.02;
 /** During a backlog, the holder of a short lease may be silent for this long, and still counts as alive (ms). */
 const LATE_MS_MAX = 10_000;
 /** Bounds of the interval between checkpoints while any lease has a deadline, in ms. */
@@ -105,7 +107,11 @@ export class LeaseClock {
       if (lease.deadline === NO_DEADLINE) continue;
       // Each keep-alive that was confirmed was sent before now.
       const end = Math.min(now + lease.ttlMs, leases.ownEndOf(lease));
-      if (end < lease.deadline - this.#offset - EARLY_MS_MIN) this.#endEarly(lease, end);
+      const lateMs = lease.deadline - this.#offset - end;
+      if (lateMs > EARLY_MS_MIN) this.#endEarly(lease, end);
+      // A replica that restarts forgets its own count. A corrected deadline could be postponed a second time, though.
+      if (lease.mayBePostponed && lateMs > Math.max(GRACE_MS, CORRECTED_SHARE * lease.ttlMs))
+        this.#unlogged.set(lease, 'exact');
     }
   }
 
@@ -143,7 +149,7 @@ export class LeaseClock {
   keepAlive(lease: Lease, now: number): AwaitedCheckpoint {
     const end = now + lease.ttlMs;
     const isFrequent = lease.wasKeptAlive && now < lease.renewedAt + idleLimitMs(lease);
-    const isThreatened = now < this.#backlog.endsAt && this.#backlog.threatens(end);
+    const isThreatened = now < this.#backlog.endsAt && this.#isThreatened(lease, end);
     const awaited = this.#awaitedFor(lease, end);
     lease.renewedAt = now;
     lease.wasKeptAlive = true;
@@ -189,7 +195,7 @@ export class LeaseClock {
     if (!this.#logsTime) return false;
     const leases = new Set([...this.#unlogged.keys(), ...this.#inFlight.keys(), ...this.#inheritedWithoutDeadline()]);
     for (const lease of this.#leases.byDeadline()) {
-      if (!this.#backlog.threatens(lease.deadline - this.#offset)) break;
+      if (!this.#backlog.mayThreaten(lease.deadline - this.#offset)) break;
       leases.add(lease);
     }
     let mustWait = this.#logged === undefined && this.#leases.firstToEnd !== undefined;
@@ -201,11 +207,16 @@ export class LeaseClock {
     return mustWait;
   }
 
+  /** A longer lease does not go by the guess: an election would then cost it more than `QUIET_MS_MAX`. */
+  #isThreatened({ ttlMs }: Lease, end: number): boolean {
+    return ttlMs <= 2 * QUIET_MS_MAX ? this.#backlog.mayThreaten(end) : this.#backlog.threatens(end);
+  }
+
   /** Returns whether that needs a checkpoint. */
   #dropDeadline(lease: Lease, now: number): boolean {
     const { renewedAt } = lease;
     const dueAt = renewedAt + patienceMs(lease);
-    if (now >= dueAt || !this.#backlog.threatens(this.endOf(lease))) return false;
+    if (now >= dueAt || !this.#isThreatened(lease, this.endOf(lease))) return false;
     if (lease.deadline === NO_DEADLINE && !this.#inFlight.has(lease) && !this.#isUnsure(lease)) {
       this.#unlogged.delete(lease);
       return false;

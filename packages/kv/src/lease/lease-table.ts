@@ -42,7 +42,7 @@ export class LeaseTable {
   time: GroupTime = { loggedMs: 0 };
   /** Shared by the checkpoints since the last call of `noteApplied`. */
   #moment: { appliedAt?: number } = {};
-  readonly #offsets = new TimeOffsets();
+  readonly offsets: TimeOffsets = new TimeOffsets();
   /** Granted since the last commit. */
   #pending: Lease[] = [];
   #attachmentBytes = 0;
@@ -128,7 +128,7 @@ export class LeaseTable {
   noteApplied(now: number): void {
     this.time.appliedAt ??= now;
     this.#moment.appliedAt ??= now;
-    this.#offsets.note(this.time.loggedMs, this.time.loggedMs - this.time.appliedAt);
+    this.offsets.note(this.time.loggedMs, this.time.loggedMs - this.time.appliedAt);
   }
 
   /**
@@ -138,8 +138,8 @@ export class LeaseTable {
    */
   ownEndOf({ deadline, ttlMs, loggedWith, mayBePostponed }: Lease): number {
     const { timeMs = 0, moment } = loggedWith ?? {};
-    if (!mayBePostponed) return deadline - this.#offsets.highestAfter(Math.max(timeMs, deadline - ttlMs));
-    return deadline - Math.max(this.#offsets.highestAfter(timeMs), timeMs - (moment?.appliedAt ?? Infinity));
+    if (!mayBePostponed) return deadline - this.offsets.highestAfter(Math.max(timeMs, deadline - ttlMs));
+    return deadline - Math.max(this.offsets.highestAfter(timeMs), timeMs - (moment?.appliedAt ?? Infinity));
   }
 
   /** Sets the group's time and the deadlines. Skips leases that no longer exist. */
@@ -150,9 +150,11 @@ export class LeaseTable {
     for (const { keyspace, lease: id, deadline } of leases) {
       const lease = this.get(keyspace, id);
       if (lease === undefined) continue;
+      const ownEnd = isCorrection(lease, deadline) ? this.ownEndOf(lease) : Infinity;
       if (deadline === NO_DEADLINE) lease.mayBePostponed = true;
       else if (deadline !== lease.deadline) lease.mayBePostponed = deadline < timeMs + lease.ttlMs + POSTPONED_MS_MIN;
-      lease.loggedWith = loggedWith;
+      lease.loggedWith =
+        ownEnd === Infinity ? loggedWith : { timeMs, moment: { appliedAt: ownEnd - deadline + timeMs } };
       this.#unschedule(lease);
       this.#list(lease, deadline);
     }
@@ -223,6 +225,15 @@ export class LeaseTable {
     lease.keys.add(key);
     this.#attachmentBytes += attachmentBytes([key]);
   }
+}
+
+/**
+ * Whether a leader has only brought a deadline closer to the real end. No keep-alive does that to one that was not
+ * postponed, so a replica's own count still holds.
+ */
+function isCorrection(lease: Lease, deadline: number): boolean {
+  const hasBoth = deadline !== NO_DEADLINE && lease.deadline !== NO_DEADLINE;
+  return hasBoth && lease.mayBePostponed && deadline < lease.deadline - POSTPONED_MS_MIN;
 }
 
 function attachmentBytes(keys: Iterable<string> = []): number {

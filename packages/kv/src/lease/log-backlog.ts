@@ -47,4 +47,9 @@ export class LogBacklog {
   threatens(end: number): boolean {
     return end <= this.endsAt + MARGIN_MS;
   }
+
+  /** The same if the links are much slower than they seem. */
+  mayThreaten(end: number): boolean {
+    return end <= this.endsAtLatest + MARGIN_MS;
+  }
 }

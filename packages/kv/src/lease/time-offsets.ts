@@ -20,6 +20,11 @@ export class TimeOffsets {
     this.#offsets.push({ timeMs, offset });
   }
 
+  /** Takes those of a group that had the same checkpoints up to that time. */
+  inherit(parent: TimeOffsets, timeMs: number): void {
+    this.#offsets = parent.#offsets.filter((each) => each.timeMs <= timeMs);
+  }
+
   /** The highest offset of the checkpoints after that time of the group; -Infinity if there is none. */
   highestAfter(timeMs: number): number {
     return this.#offsets.find((each) => each.timeMs > timeMs)?.offset ?? -Infinity;

@@ -126,6 +126,7 @@ export class ChildStore {
   /** If the parent compacted during the copy, the child drops these versions later, as after any compaction. */
   #finish(store: KvStore, { revision, compactRevision, leases, time, keyTime }: ForkedContents): void {
     store.leases.time = { ...time };
+    store.leases.offsets.inherit(this.#parent.leases.offsets, time.loggedMs);
     store.expiring.time = keyTime && { ...keyTime };
     for (const lease of leases) store.leases.inherit(lease);
     store.loaded(revision, compactRevision);

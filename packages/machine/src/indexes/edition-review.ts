@@ -4,7 +4,6 @@ import type { KvGroups, KvStore } from '@flotilla/kv';
 import { absentState, NO_HEAD, type ShapedState, stateOf, type Steps } from '@flotilla/machine-format/internal';
 import type { IndexPlace } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';
-import { looksLikeATime } from '../instance/generated-fields.js';
 import type { MachineCode } from '../instance/machine-code.js';
 import type { CommittedStates } from '../replica/committed-states.js';
 import type { JobQueues } from '../replica/job-queues.js';
@@ -72,29 +71,20 @@ export class EditionReview {
     const stored = await this.#examplesWith(others, speakers);
     const examples = stored.length > 0 ? stored : [this.#initialExample()];
     const states = examples.map(({ state }) => state);
-    const [results, stamped, theirs] = await Promise.all([
+    const [results, theirs] = await Promise.all([
       this.resultsOf(
         states,
         indexes.map(({ name }) => name),
       ),
-      this.#stampedIndexesOf(states),
       Promise.all(speakers.map((speaker) => this.#ask(speaker, states))),
     ]);
     return (index) => {
-      const ownResults = results.map((each) => each[indexes.indexOf(index)]);
-      // The same function gives other entries on another member if they have a time that `migrate` has just read.
-      const resultsOf = ({ text }: Speaker, given: readonly Result[] = []): Result[] =>
-        given.map((result, at) =>
-          text === index.signature && stamped[at]?.includes(index.name) ? ownResults[at] : result,
-        );
       const spoken = speakers.flatMap((speaker, at) =>
-        speaker.index === index.name
-          ? [{ ...speaker, results: resultsOf(speaker, theirs[at]), isOfSenior: speaker.isSenior }]
-          : [],
+        speaker.index === index.name ? [{ ...speaker, results: theirs[at] ?? [], isOfSenior: speaker.isSenior }] : [],
       );
       const evidence = {
         text: index.signature,
-        results: ownResults,
+        results: results.map((each) => each[indexes.indexOf(index)]),
         candidates: candidatesOf(index.name, spoken, examples),
         nowMs: Math.max(2, Math.floor(runtime.wallClock())),
       };
@@ -117,19 +107,6 @@ export class EditionReview {
       for (const state of states) {
         const values = code.indexValuesOf(code.version, stateOf(NO_HEAD, state));
         all.push(names.map((name) => (state.version > code.version ? undefined : resultOf(values, name))));
-        yield;
-      }
-      return all;
-    });
-  }
-
-  /** For each state, the indexes whose entries depend on a time that the state gets only when it is converted. */
-  #stampedIndexesOf(states: readonly ShapedState[]): Promise<string[][]> {
-    const code = this.#code;
-    return this.#inJob(function* () {
-      const all = [];
-      for (const state of states) {
-        all.push(code.indexesOfNewValues(code.version, stateOf(NO_HEAD, state), looksLikeATime));
         yield;
       }
       return all;

@@ -123,7 +123,8 @@ export class IndexBuilder {
         this.#doubted ??= exampleOf(store, instance);
       }
       if (this.#doubted !== undefined) return undefined;
-      const mustStore = isSame && this.#parts.hasRoom(false) && code.mayChangeUnstored(version, state);
+      const mustStore =
+        isSame && right.list.length > 0 && this.#parts.hasRoom(false) && code.mayChangeUnstored(version, state);
       if (mustStore) return this.#write(instance, right, built);
       if (!mayWrite) return undefined;
       // A generated value is stored by the first write of the code that has it.

@@ -53,13 +53,20 @@ function namesIn(values: readonly unknown[], isState: boolean): string[] {
   return isState || fixed.length === all.length ? fixed : [];
 }
 
-export function leavesOf(value: unknown): unknown[] {
+/** Whether a migrated state has something like a time that the old one lacked. It may come from a clock. */
+export function hasNewTime(old: unknown, migrated: unknown): boolean {
+  const times = leavesOf(migrated).filter(looksLikeATime);
+  const known = new Set(times.length === 0 ? [] : leavesOf(old).map(String));
+  return times.some((leaf) => !known.has(String(leaf)));
+}
+
+function leavesOf(value: unknown): unknown[] {
   const kind = kindOf(value);
   if (!isContainer(kind)) return kind === 'bytes' ? [] : [value];
   return (kind === 'object' ? Object.entries(value as Fields) : [...(value as Iterable<unknown>)]).flatMap(leavesOf);
 }
 
-export function looksLikeATime(leaf: unknown): boolean {
+function looksLikeATime(leaf: unknown): boolean {
   return LOOKS_LIKE_A_TIME.test(String(leaf));
 }
 

@@ -312,8 +312,8 @@ test('members with the same code end up in one edition, also if the instance tha
     expect((await indexKeysOf(cluster)).filter((key) => key.includes('/by.'))).toEqual([]);
   }));
 
-test('a value that migrate brings is stored once it is indexed', () => {
-  let today = 'Monday';
+test('a date that migrate stamps is stored once it is indexed', () => {
+  let today = '2030-01-01';
   const { initial, commands } = plain;
   const machine = defineMachine({
     previous: plain,
@@ -326,25 +326,27 @@ test('a value that migrate brings is stored once it is indexed', () => {
     await place(cluster);
     for (const name of ['n1', 'n2', 'n3']) await (await cluster.restart(name, { machine })).find('byCustomer').page();
     await wait(5_000);
-    today = 'Tuesday';
-    expect((await cluster.client.machine<typeof machine>().show('a'))?.state.customer).toBe('Monday');
+    today = '2030-01-02';
+    expect((await cluster.client.machine<typeof machine>().show('a'))?.state.customer).toBe('2030-01-01');
   });
 });
 
 test('members share an index of a time that migrate reads, although their clocks differ', () => {
   const { initial, commands } = plain;
-  const stamping = (nowMs: number) =>
+  let clock = () => 0;
+  const stamping = (aheadMs: number) =>
     defineMachine({
       previous: plain,
-      migrate: (state) => ({ ...state, cents: nowMs }),
+      migrate: (state) => ({ ...state, cents: clock() + aheadMs }),
       initial,
       commands,
       indexes: { by: (state) => state.cents },
     });
-  return withCluster(plain, async ({ cluster, wait }) => {
+  return withCluster(plain, async ({ cluster, wait, runtime }) => {
+    clock = () => Math.floor(runtime.now());
     await place(cluster);
     for (const [at, name] of ['n1', 'n2', 'n3'].entries()) {
-      await cluster.restart(name, { machine: stamping(1_900_000_000_001 + at) });
+      await cluster.restart(name, { machine: stamping(1_900_000_000_001 + 7 * at) });
       await wait(5_000);
     }
     expect((await indexKeysOf(cluster)).filter((key) => key.includes('/by.'))).toEqual([]);
@@ -376,3 +378,41 @@ test.for([
     );
   },
 );
+
+test('members whose migrate gives other dates do not share their entries', () => {
+  const { initial, commands } = plain;
+  const dated = (customer: string) =>
+    defineMachine({
+      previous: plain,
+      migrate: (state) => ({ ...state, customer }),
+      initial,
+      commands,
+      indexes: { byCustomer },
+    });
+  return withCluster(plain, async ({ cluster, wait }) => {
+    await place(cluster);
+    await cluster.restart('n1', { machine: dated('2030-02-01') });
+    await wait(3_000);
+    const mended = await cluster.restart('n2', { machine: dated('2030-01-02') });
+    expect(await keysOf(mended.find('byCustomer', { equals: ['2030-01-02'] }))).toHaveLength(5);
+  });
+});
+
+test('a build stores no default of the member that leads it', () => {
+  const crediting = (credit: number) =>
+    defineMachine({
+      initial: () => ({ ...plain.initial(), credit }),
+      commands: plain.commands,
+      indexes: { byCustomer },
+    });
+  return withCluster(
+    plain,
+    async ({ cluster }) => {
+      await place(cluster);
+      await (await cluster.restart('n1', { machine: crediting(1_000) })).find('byCustomer').page();
+      const orders = await cluster.restart('n1', { machine: crediting(10) });
+      expect((await orders.show('a'))?.state.credit).toBe(10);
+    },
+    ONE,
+  );
+});

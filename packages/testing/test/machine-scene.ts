@@ -1,6 +1,6 @@
 import type { ClusterNode } from '@flotilla/cluster';
 import type { AnyMachine } from '@flotilla/machine';
-import { delay } from '@flotilla/runtime';
+import { delay, type Runtime } from '@flotilla/runtime';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { LocalCluster, type LocalClusterOptions } from '../src/index.js';
 
@@ -8,6 +8,7 @@ interface Scene<M extends AnyMachine> {
   readonly cluster: LocalCluster<M>;
   /** The error of each replica that has stopped, by node. */
   readonly stopped: Map<string, string>;
+  readonly runtime: Runtime;
   readonly wait: (ms: number) => Promise<void>;
   /** What the first node knows to be wrong with its machines. */
   readonly report: () => Promise<unknown>;
@@ -42,7 +43,7 @@ export function withCluster<M extends AnyMachine>(
     };
     const report = async (): Promise<unknown> =>
       (await cluster.client.admin.nodeStatus(cluster.node('n1').status().addresses[0]!))['machines'];
-    await steps({ cluster, stopped, lead, report, wait: (ms) => delay(runtime, ms) });
+    await steps({ cluster, stopped, lead, report, runtime, wait: (ms) => delay(runtime, ms) });
   };
   return world.settle(run(), { deadlineMs: 600_000 });
 }

@@ -3,11 +3,11 @@ import type { Peers } from '@flotilla/cluster/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
 import { absentState, NO_HEAD, type ShapedState, stateOf, type Steps } from '@flotilla/machine-format/internal';
 import type { IndexPlace } from '@flotilla/protocol/internal';
-import type { Runtime } from '@flotilla/runtime';
+import { delay, type Runtime } from '@flotilla/runtime';
 import type { MachineCode } from '../instance/machine-code.js';
 import type { CommittedStates } from '../replica/committed-states.js';
 import type { JobQueues } from '../replica/job-queues.js';
-import { type Candidate, type Evidence, refutingExamples, type Result, resultOf } from './edition-choice.js';
+import { type Candidate, type Evidence, OPEN, refutingExamples, type Result, resultOf } from './edition-choice.js';
 import {
   type Announcement,
   decodeState,
@@ -23,6 +23,8 @@ import type { Holding } from './index-plan.js';
 
 /** A member keeps this many of the last instances whose stored entries it has doubted. */
 const DOUBTS_KEPT = 8;
+/** After this long, a clock that counts seconds shows another time (ms). */
+const CLOCK_STEP_MS = 1_010;
 
 export interface ReviewParts {
   readonly node: ClusterNode;
@@ -71,13 +73,17 @@ export class EditionReview {
     const stored = await this.#examplesWith(others, speakers);
     const examples = stored.length > 0 ? stored : [this.#initialExample()];
     const states = examples.map(({ state }) => state);
-    const [results, theirs] = await Promise.all([
-      this.resultsOf(
-        states,
-        indexes.map(({ name }) => name),
-      ),
+    const names = indexes.map(({ name }) => name);
+    const [results, answers] = await Promise.all([
+      this.resultsOf(states, names),
       Promise.all(speakers.map((speaker) => this.#ask(speaker, states))),
     ]);
+    const theirs = await Promise.all(
+      speakers.map((speaker, at) => {
+        const own = results.map((each) => each[names.indexOf(speaker.index)]);
+        return this.#withoutClocks(speaker, states, own, answers[at] ?? []);
+      }),
+    );
     return (index) => {
       const spoken = speakers.flatMap((speaker, at) =>
         speaker.index === index.name ? [{ ...speaker, results: theirs[at] ?? [], isOfSenior: speaker.isSenior }] : [],
@@ -92,6 +98,26 @@ export class EditionReview {
       for (const at of refutingExamples(evidence)) this.addDoubt(examples[at] as Example);
       return evidence;
     };
+  }
+
+  /**
+   * The results of a member with the same function. If `migrate` reads a clock, its own results change with time, and
+   * then a difference says nothing.
+   */
+  async #withoutClocks(
+    { index, text }: Speaker,
+    states: readonly ShapedState[],
+    own: readonly Result[],
+    theirs: readonly Result[],
+  ): Promise<readonly Result[]> {
+    const isAlike = this.#code.newestIndexes.some(({ signature }) => signature === text);
+    const differs = (at: number): boolean =>
+      (states[at] as ShapedState).version < this.#code.version && theirs[at] !== undefined && theirs[at] !== own[at];
+    if (!isAlike || !states.some((_, at) => differs(at))) return theirs;
+    await delay(this.#parts.runtime, CLOCK_STEP_MS);
+    const later = await this.resultsOf(states, [index]);
+    const varies = (at: number): boolean => later[at]?.[0] !== own[at] || own[at] === OPEN;
+    return theirs.map((result, at) => (differs(at) && varies(at) ? own[at] : result));
   }
 
   /** Without instances, members still have one state to compare. The oldest version is the likeliest to be known. */

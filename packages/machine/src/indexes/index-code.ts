@@ -46,7 +46,7 @@ export const NO_VALUES: IndexValues = { values: new Map(), failures: new Map(), 
  */
 export const NOT_STORED_YET: Error = new Error('the index reads a generated value that is not stored yet');
 
-export function differingIndexes(one: IndexValues, other: IndexValues): string[] {
+function differingIndexes(one: IndexValues, other: IndexValues): string[] {
   const names = [...one.values.keys(), ...one.failures.keys()];
   return names.filter((name) => one.values.get(name)?.join('\n') !== other.values.get(name)?.join('\n'));
 }

@@ -18,18 +18,11 @@ import type { QueryContext } from '../contexts.js';
 import { type AnyMachine, versionsOf } from '../define-machine.js';
 import type { Changes } from '../draft/comparison.js';
 import { Draft } from '../draft/draft.js';
-import {
-  type CodedIndex,
-  commonValuesOf,
-  differingIndexes,
-  IndexCode,
-  type IndexValues,
-  NO_VALUES,
-} from '../indexes/index-code.js';
+import { type CodedIndex, commonValuesOf, IndexCode, type IndexValues, NO_VALUES } from '../indexes/index-code.js';
 import type { IndexFailure } from '../indexes/index-failure.js';
 import { AddedFields } from './added-fields.js';
 import { argumentsOf } from './arguments.js';
-import { withNewValuesChanged } from './new-values.js';
+import { hasNewTime } from './generated-fields.js';
 import { STATE_BYTES_MAX } from './state-limit.js';
 import { type Circumstances, type Actions, runContext } from './run-context.js';
 
@@ -177,18 +170,14 @@ export class MachineCode {
 
   /** Whether the entries of an instance may change by themselves until it is stored anew, as with today's date. */
   mayChangeUnstored(version: number, state: InstanceState): boolean {
-    return this.needsStoring(version, state) || this.indexesOfNewValues(version, state, () => true).length > 0;
-  }
-
-  /** The indexes whose entries depend on values that an instance gets only when it is converted. Never throws. */
-  indexesOfNewValues(version: number, state: InstanceState, isWanted: (value: unknown) => boolean): string[] {
-    const { current } = state;
-    if (current.version === 0 || current.version > version || !this.canMigrate(version, state)) return [];
-    const { value } = this.stateIn(version, state);
-    const changed = value === current.value ? undefined : withNewValuesChanged(current.value, value, isWanted);
-    if (changed === undefined) return [];
-    const { indexes } = this.#version(version);
-    return differingIndexes(valuesIn(indexes, value), valuesIn(indexes, changed));
+    if (this.needsStoring(version, state)) return true;
+    const { version: stored, value } = state.current;
+    return (
+      stored > 0 &&
+      stored < version &&
+      this.canMigrate(version, state) &&
+      hasNewTime(value, this.stateIn(version, state).value)
+    );
   }
 
   /** The value of `stateIn`, without the generated values that are not stored yet. */

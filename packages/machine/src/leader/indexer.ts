@@ -36,7 +36,8 @@ export function* index(
   const { address, state, store } = pipeline;
   const { machine } = address;
   const code = parts.machines.codeOf(machine);
-  if (!changes.needsIndexing || code === undefined) return;
+  const isBuilding = ofBuild !== undefined && changes.keepsIndexes && state.head.id !== 0;
+  if (!(changes.needsIndexing || isBuilding) || code === undefined) return;
   const editions = parts.editions.of(machine);
   const isNeeded =
     editions?.isInUse === true || (editions && new IndexBuilds(store, machine).hasBuild(vshardOfKey(address.key)));

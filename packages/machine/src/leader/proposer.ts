@@ -297,7 +297,10 @@ export class Proposer {
     return this.#change(group, store, address, function* (pipeline) {
       const { changes } = outboxOf(pipeline);
       const { state } = pipeline;
-      if (state.head.id !== 0)
+      // A build may run on the first member of a deploy, whose defaults must not outlast a rollback.
+      const isCurrent = state.head.legacy === undefined && state.head.version >= version;
+      const keepsState = ofBuild !== undefined && isCurrent && !code.needsStoring(version, state);
+      if (state.head.id !== 0 && !keepsState)
         changes.accept(code.migration(state, Math.max(version, state.head.version)), changes.timeMs);
       yield* index(parts, group, pipeline, changes, ofBuild);
       yield;

@@ -17,6 +17,7 @@ const STARTED_BY_PATH: Record<string, readonly string[]> = {
   'packages/flotilla': ['e2e/counting-program.mjs', 'e2e/sqlite-program.mjs'],
   'packages/node': ['build-console.mjs'],
   'packages/quic-transport-ponyfill': ['test/browser-servers.ts', 'test/processes/typescript-imports.mjs'],
+  'packages/sqlite': ['build-thread.mjs', 'src/tenants/threads/thread-main.ts!'],
   'packages/storage-node': ['test/{appending,owning}-child.ts'],
   'tools/checks': ['src/pack-once.mjs'],
   'tools/proof/planted-bugs': ['src/suite/suite.ts!'],

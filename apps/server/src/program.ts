@@ -78,6 +78,7 @@ const LOADERS: ReadonlyMap<string, Loader> = new Map<string, Loader>([
   ['kv', async () => (await import('./commands/kv.js')).kvCommand()],
   ['keyspace', async () => (await import('./commands/keyspace.js')).keyspaceGroupCommand()],
   ['machine', async () => (await import('./commands/machine.js')).machineCommand()],
+  ['tenant', async () => (await import('./commands/tenant.js')).tenantCommand()],
   ['lock', async () => (await import('./commands/lock.js')).lockCommand()],
   ['locks', async () => (await import('./commands/locks.js')).locksCommand()],
   ['elect', async () => (await import('./commands/elect.js')).electCommand()],
@@ -117,7 +118,7 @@ export async function commandsFor(word: string | undefined, program: Command): P
 
 /** Commands that only read from a cluster, or that work on local files. */
 const SENDS_NO_CHANGE =
-  /^(?:serve|status|top|health|may-stop|groups|vshards|locate|locks|machine|cert(?! revoke$)|token create|backup|restore|completion|kv (?:get|ttl|scan|watch|export)|(?:members|lease|keyspace) list)(?: |$)/;
+  /^(?:serve|status|top|health|may-stop|groups|vshards|locate|locks|machine|tenant (?:list|show|copy-to)|cert(?! revoke$)|token create|backup|restore|completion|kv (?:get|ttl|scan|watch|export)|(?:members|lease|keyspace) list)(?: |$)/;
 
 /** Whether a command line may send a change to a cluster, so that the outcome of an error may be unknown. */
 export function sendsChanges(args: readonly string[]): boolean {

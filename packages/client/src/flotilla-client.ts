@@ -28,6 +28,7 @@ import { checkKeyspaceName } from './keyspace/keyspace-name.js';
 import { ClientCaller } from './machine/client-caller.js';
 import type { Instances, MachineTypes, UntypedMachine } from './machine/instances-api.js';
 import { instancesFrom } from './machine/instances.js';
+import type { Tenants, TenantTypes } from './machine/tenants-api.js';
 import { RequestEngine } from './request/request-engine.js';
 
 /**
@@ -125,6 +126,8 @@ export class FlotillaClient extends ScopedClient {
     return withBoundMethods(inScope(this, { keyspace: name }));
   }
 
+  /** The tenants of a cluster with a SQLite database for each. `T` is the type of the module that has their code. */
+  machine<T extends TenantTypes = never>(...name: [T] extends [never] ? [never] : [name?: 'default']): Tenants<T>;
   /**
    * The instances of a typed machine that the members run. It needs only the machine's type, not its code. The name is
    * that in `replicate({ machines })`; leave it out for the machine of `replicate({ machine })`.
@@ -134,7 +137,8 @@ export class FlotillaClient extends ScopedClient {
    * const counter = defineMachine({ initial: () => ({ total: 0 }), commands: { count: (state) => ++state.total } });
    * console.log(await db.machine<typeof counter>('counter').of('visits').count());
    */
-  machine<M extends MachineTypes = UntypedMachine>(name: string = DEFAULT_MACHINE): Instances<M> {
+  machine<M extends MachineTypes = UntypedMachine>(name?: string): Instances<M>;
+  machine<M extends MachineTypes>(name: string = DEFAULT_MACHINE): object {
     check('name', name, MACHINE_NAME);
     const { gate } = this.core.scope;
     // A call passes the gate as a whole, so its requests must not meet it again.

@@ -1,3 +1,8 @@
 // For the other packages of Flotilla only. These names may change in any release.
 export { type BackupOptions, type BackupStream, backupStream } from './backup/backup-stream.js';
-export { writeBackup, type WriteBackupOptions, type WrittenBackup } from './backup/write-backup.js';
+export {
+  type GroupWithTenants,
+  writeBackup,
+  type WriteBackupOptions,
+  type WrittenBackup,
+} from './backup/write-backup.js';

@@ -93,7 +93,7 @@ test('groups are split between keyspaces by size, but not while an older client 
     () => moved.put('key', ''),
     () => moved.watch('key').started,
     () =>
-      backupStream(async () => older, 'test')
+      backupStream(async () => older, { software: 'test' })
         .getReader()
         .read(),
   ])

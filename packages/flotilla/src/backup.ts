@@ -1,7 +1,8 @@
 import type { FlotillaClient } from '@flotilla/client';
-import { type BackupOptions, type BackupStream, backupStream } from '@flotilla/client/internal/backup';
+import { type BackupOptions, backupStream, type BackupStream } from '@flotilla/client/internal/backup';
 import { badArgument } from '@flotilla/errors/internal';
 import { VERSION } from '@flotilla/node/internal';
+import { writeTenants } from '@flotilla/tenants/internal';
 
 /**
  * A backup of the whole cluster at one moment, as a stream of the file that `flotilla restore` reads.
@@ -18,10 +19,11 @@ export function backup(
   source: FlotillaClient | { client(signal?: AbortSignal): Promise<FlotillaClient> },
   options?: BackupOptions,
 ): BackupStream {
+  const program = { software: VERSION, tenantsOf: writeTenants };
   if (typeof source === 'object' && source !== null) {
     // Not `instanceof`: the client may come from another copy of this package.
-    if ('exportGroup' in source) return backupStream(async () => source, VERSION, options);
-    if (typeof source.client === 'function') return backupStream((signal) => source.client(signal), VERSION, options);
+    if ('exportGroup' in source) return backupStream(async () => source, program, options);
+    if (typeof source.client === 'function') return backupStream((signal) => source.client(signal), program, options);
   }
   throw badArgument('source', 'be a client, a member with typed machines, or a server', source);
 }

@@ -63,6 +63,8 @@ export type {
   TxnOpSpec,
   TxnResult,
   TxnSpec,
+  Tenants,
+  TenantTypes,
   UntypedMachine,
   UpdateOptions,
   WatchBatch,
@@ -87,7 +89,7 @@ export type {
   TokensReport,
   VshardReport,
 } from '@flotilla/protocol';
-export type { BackupGroup, BackupSummary, Exactness, Verb } from '@flotilla/protocol/internal';
+export type { BackupGroup, BackupSummary, BackupTenants, Exactness, Verb } from '@flotilla/protocol/internal';
 export type { Change, LockCallback, NumberLike, RepairOptions, TokenSource } from '@flotilla/client/internal';
 export type {
   AddedMember,

@@ -15,6 +15,7 @@ import { bodyOf, BYTES, checked, checkHeaders, inputOf, type Route } from './rou
 import { lockOf, placeOfLock } from './routes/lock-routes.js';
 import { ROUTES } from './routes/routes.js';
 import { DOCUMENT_PATH, PATHS, routesAt } from './routing.js';
+import type { ServedTenants } from './served-tenants.js';
 import { keyOf } from './url-text.js';
 import { Visitor, Visitors } from './visitors.js';
 
@@ -46,6 +47,7 @@ interface Earlier {
 export interface ApiOptions {
   readonly access: EndpointAccess;
   readonly allowedOrigins: readonly string[];
+  readonly tenants?: ServedTenants | undefined;
   /** Called for each answer, with the `operationId` of its route. */
   readonly answered?: (route: string, status: number, ms: number) => void;
   /** Called for each answer with the status 500. */
@@ -59,9 +61,11 @@ export class Api {
   readonly #isAllowedOrigin: (origin: string) => boolean;
   readonly #answered: ApiOptions['answered'];
   readonly #failed: ApiOptions['failed'];
+  readonly #tenants: ServedTenants | undefined;
 
   /** @throws {FlotillaError} InvalidArgument, InvalidConfig */
-  constructor(client: FlotillaClient, { access, allowedOrigins, answered, failed }: ApiOptions) {
+  constructor(client: FlotillaClient, { access, allowedOrigins, answered, failed, tenants }: ApiOptions) {
+    this.#tenants = tenants;
     this.#visitors = new Visitors(client, access);
     this.#keys = new IdempotencyKeys(client, access.runtime);
     this.#isAllowedOrigin = originMatcher(allowedOrigins);
@@ -148,6 +152,7 @@ export class Api {
         body,
         lock,
         level: this.#keys.level,
+        tenants: this.#tenants,
         db: inScope(sender.client, { keyspace, guard: lock }),
       });
     if (key === undefined && !usesLocks) return runAs(visitor);
@@ -197,6 +202,7 @@ function bodyBytes(route: Route, request: ApiRequest, { token }: Visitor): Promi
   if (request.header('content-range') !== undefined) {
     throw badRequest('a value is written whole: leave out Content-Range');
   }
+  if (route.takesFile === true) return Promise.resolve(NO_BYTES);
   const bytesMax = route.body === BYTES ? VALUE_BYTES_MAX : JSON_BYTES_MAX;
   return request.body(Math.min(bytesMax, 4_096 + 2 * (token?.limits.writeBytes ?? Infinity)));
 }

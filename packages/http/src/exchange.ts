@@ -20,12 +20,14 @@ export interface ApiRequest {
   header(name: string): string | undefined;
   /** Rejects with `bodyTooLarge`, or if the sender is too slow. */
   body(bytesMax: number): Promise<Uint8Array>;
+  /** A body that is too large for memory. Only a server's own API has it. It fails as `body` does. */
+  chunks?(bytesMax: number): AsyncIterable<Uint8Array>;
 }
 
 /** A body that is produced only as fast as it is read. */
 export interface EventStream {
-  /** Undefined at the end. Never rejects. */
-  next(): Promise<string | undefined>;
+  /** Undefined at the end. Only a file rejects, which must cut the connection. */
+  next(): Promise<string | Uint8Array | undefined>;
   close(): void;
 }
 

@@ -116,7 +116,7 @@ function streamOf(events: EventStream): ReadableStream<Uint8Array> {
       const text = await events.next();
       if (isCancelled) return;
       if (text === undefined) controller.close();
-      else controller.enqueue(encoder.encode(text));
+      else controller.enqueue(typeof text === 'string' ? encoder.encode(text) : text);
     },
     cancel() {
       isCancelled = true;

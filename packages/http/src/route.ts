@@ -2,11 +2,12 @@ import type { KeySelector, Keyspace, Lock } from '@flotilla/client';
 import { roundedNumbersIn } from '@flotilla/client/internal';
 import { shown } from '@flotilla/errors/internal';
 import type { ClusterLevel } from '@flotilla/idempotency/internal';
-import * as v from 'valibot';
 import type { ApiRequest, Reply } from './exchange.js';
 import { badRequest, unprocessable } from './refusals.js';
+import type { ServedTenants } from './served-tenants.js';
 import { decodeUrlText, queryPairs } from './url-text.js';
 import type { Visitor } from './visitors.js';
+import * as v from 'valibot';
 
 export type Fields = v.GenericSchema<object> & { readonly entries: v.ObjectEntries };
 
@@ -22,6 +23,8 @@ export interface Call<Input = unknown, Body = unknown> {
   /** The lock that the request names. Every write of `db` depends on it. */
   readonly lock: Lock | undefined;
   readonly level: ClusterLevel;
+  /** Undefined unless the server is a member with tenants. */
+  readonly tenants: ServedTenants | undefined;
 }
 
 /** One operation. The checks of a request and the OpenAPI document both follow from it. */
@@ -37,6 +40,8 @@ export interface Route<Input extends Fields = Fields, Body extends v.GenericSche
   readonly headers?: v.ObjectEntries;
   /** `BYTES`, or the schema of JSON. */
   readonly body?: Body;
+  /** It reads its body itself, with `chunks`. */
+  readonly takesFile?: true;
   readonly answer: v.GenericSchema | 'events';
   /** It takes an `Idempotency-Key`, and is one command or several. */
   readonly writes?: 'once' | 'in steps';

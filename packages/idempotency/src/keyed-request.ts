@@ -1,7 +1,7 @@
 import { ByteReader } from '@flotilla/bytes';
 import { fromHex } from '@flotilla/bytes/internal';
 import type { SessionClaim } from '@flotilla/client/internal';
-import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { type ErrorCode, type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { onlyReads, type TokenGate } from '@flotilla/kv/internal/endpoint';
 import { FeatureLevel } from '@flotilla/protocol/internal';
 import { digestOf } from './digests.js';
@@ -15,6 +15,14 @@ const SESSION_MS = REMEMBERED_MS + 60_000;
 const RECORD_BYTES = 1_400;
 /** Half of a session's id, in hexadecimal digits. */
 const HALF_ID = 16;
+const REFUSALS_OF_CALLS: readonly ErrorCode[] = [
+  'LimitExceeded',
+  'IncompatibleVersion',
+  'InvalidArgument',
+  'InvalidConfig',
+  'StorageCorrupt',
+  'StorageFull',
+];
 
 interface RequestParts {
   readonly keys: IdempotencyKeys;
@@ -175,7 +183,5 @@ export class KeyedRequest {
 
 /** What a machine's command throws is a result, and no FlotillaError. Its refusals end with room, or with a deploy. */
 function mayPass({ code }: FlotillaError, { isCall }: Attempt): boolean {
-  return (
-    code === 'QuotaExceeded' || (isCall && ['LimitExceeded', 'IncompatibleVersion', 'InvalidArgument'].includes(code))
-  );
+  return code === 'QuotaExceeded' || (isCall && REFUSALS_OF_CALLS.includes(code));
 }

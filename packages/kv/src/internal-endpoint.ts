@@ -12,7 +12,7 @@ export { onlyReads } from './access/authorize.js';
 export type { CallOnce } from './endpoint/request-lane.js';
 
 // Running typed machines in its stores.
-export { groupsWithCalls, groupsWithSessions } from './endpoint/kv-node.js';
+export { groupsAround, groupsWithCalls, groupsWithSessions } from './endpoint/kv-node.js';
 export { quotaExceeded } from './quota/growth.js';
 export type {
   CallHandler,
@@ -20,12 +20,13 @@ export type {
   LoggedCall,
   MachinesReport,
   QueryRequest,
+  TenantsReport,
 } from './state-machine/call-handler.js';
 export { machineStatus } from './state-machine/kv-groups.js';
 export type { ClockReadings } from './expiry/key-clock.js';
 export { readWallClocks } from './endpoint/wall-clocks.js';
 export { growthRefusal } from './quota/storage-quota.js';
-export { storeFor } from './endpoint/refusals.js';
+export { belowLevel, groupNotFound, notLeader, storeFor } from './endpoint/refusals.js';
 
 // Configuring and measuring it in a process.
 export { DEFAULT_ENDPOINT_LIMITS } from './endpoint/endpoint-context.js';

@@ -95,4 +95,6 @@ export interface MigrationAnswer {
   readonly migrated: number;
   /** Empty while the leader is at work. Then these vShards have no old instance. */
   readonly finished: readonly number[];
+  /** With `finished`: the tenants for which a migration has failed, and the message for the first. */
+  readonly failures?: { readonly count: number; readonly first: string };
 }

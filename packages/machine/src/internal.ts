@@ -2,6 +2,7 @@
 export { checkMachine, checkStandIns, effectNamesOf, isMachine, versionsOf } from './define-machine.js';
 export { instancesOf } from './instances.js';
 export { groupsThatDeferCalls } from './legacy/logged-calls.js';
+export { memberChangesOf } from './member-changes.js';
 export { memberOf } from './member.js';
 export { groupsOfMachine, storesOfMachines } from './stores.js';
 export { type MachinesByName, machinesByName } from './named-machines.js';

@@ -14,3 +14,5 @@ export { milliseconds, mountOf, SERVER_DEFAULTS, tlsFiles } from './server/share
 export { startNode } from './server/start-node.js';
 export { readServerIdentity } from './server/tls.js';
 export { collectGarbage } from './memory/garbage-collection.js';
+export type { ProgramParts } from './server/open-node.js';
+export { copyFileToTenant, copyTenantToFile } from './tenants/tenant-copies.js';

@@ -6,9 +6,11 @@ import {
   list,
   oneOf,
   refine,
+  rest,
   struct,
   trailing,
   u32,
+  union,
   utf8,
   varint,
 } from '@flotilla/bytes/internal';
@@ -25,8 +27,10 @@ import { KEYSPACE_MOVES } from '@flotilla/routing/internal';
 export const FIRST_BACKUP_VERSION = 1;
 /** The version that releases 0.3 to 0.6 read. It cannot say where keyspaces have moved. */
 export const EXPIRY_BACKUP_VERSION = 2;
-/** The highest version that this build reads. */
-export const BACKUP_VERSION = 3;
+/** The version that release 0.7 reads. It cannot hold tenants. */
+export const KEYSPACES_BACKUP_VERSION = 3;
+/** The highest version that this build reads. Only a cluster with tenants gets it. */
+export const BACKUP_VERSION = 4;
 /** The first eight bytes of a backup. */
 export const BACKUP_MAGIC = 'FLOTBACK';
 /** Magic, version, and a checksum of both: the same in all versions. */
@@ -37,7 +41,7 @@ export const BLOCK_HEAD_BYTES = 5;
 export const BLOCK_BYTES_MAX = 4_194_304;
 
 /** The tags of the blocks. Never change or reuse one. */
-export const BlockKind = { Cluster: 1, Group: 2, Pairs: 3, GroupEnd: 4, End: 5 } as const;
+export const BlockKind = { Cluster: 1, Group: 2, Pairs: 3, GroupEnd: 4, End: 5, Tenant: 6 } as const;
 
 const CLUSTER_ID_BYTES = 16;
 const TEXT_BYTES_MAX = 256;
@@ -57,6 +61,8 @@ export interface BackupHead {
   readonly vshards: readonly number[];
   /** Absent if no keyspace has moved. */
   readonly keyspaces?: readonly KeyspaceMove[] | undefined;
+  /** Whether its groups have a file for each tenant. The version of the file says so. */
+  readonly hasTenants?: boolean;
 }
 
 /** The first bytes of a backup. */
@@ -72,7 +78,7 @@ export function preambleChecksum(preamble: Uint8Array): number {
 
 /** The content of a block of kind `Cluster`. */
 export const HEAD: Codec<BackupHead> = refine(
-  struct<BackupHead>({
+  struct<Omit<BackupHead, 'hasTenants'>>({
     clusterId: hex(CLUSTER_ID_BYTES),
     time: varint,
     software: utf8(TEXT_BYTES_MAX),
@@ -96,9 +102,10 @@ export const GROUP_START: Codec<{ group: number; revision: number }> = struct({ 
 
 /**
  * Whether a backup shows all groups at one moment. If not, the reason: it was made with `consistency: 'stale'`, from
- * servers before release 0.6, or by a program before that release; or the servers could not find or keep a moment.
+ * servers before release 0.6, or by a program before that release; the servers could not find or keep a moment;
+ * or it has tenants, each of which is a moment of its own.
  */
-export type Exactness = 'exact' | 'stale' | 'older-servers' | 'older-program' | 'no-moment';
+export type Exactness = 'exact' | 'stale' | 'older-servers' | 'older-program' | 'no-moment' | 'tenants';
 
 /** The content of a block of kind `GroupEnd`. Releases before 0.6 leave it empty, and do not read it. */
 export const GROUP_END: Codec<Exactness> = oneOf('exactness', [
@@ -107,4 +114,26 @@ export const GROUP_END: Codec<Exactness> = oneOf('exactness', [
   'stale',
   'older-servers',
   'no-moment',
+  'tenants',
 ]);
+
+/** A step in the copy of a tenant's file. These follow the pairs of its group. */
+export type TenantBlock =
+  /**
+   * Begins a file. One that was begun before and has not ended is dropped. The tenant without a key has an empty one.
+   */
+  | { readonly kind: 'begin'; readonly key: string }
+  /** Whole pages from this one on, counted from 1. They replace any that came before. */
+  | { readonly kind: 'pages'; readonly page: number; readonly bytes: Uint8Array }
+  /** `record` takes the place of the one among the pairs. `size` is in bytes. */
+  | { readonly kind: 'end'; readonly size: number; readonly record: Uint8Array }
+  /** No member had a good copy. */
+  | { readonly kind: 'damaged'; readonly key: string };
+
+/** The content of a block of kind `Tenant`. */
+export const TENANT_BLOCK: Codec<TenantBlock> = /* @__PURE__ */ union('block of a tenant', {
+  begin: [0, { key: /* @__PURE__ */ utf8(TEXT_BYTES_MAX) }],
+  pages: [1, { page: varint, bytes: rest }],
+  end: [2, { size: varint, record: rest }],
+  damaged: [3, { key: /* @__PURE__ */ utf8(TEXT_BYTES_MAX) }],
+});

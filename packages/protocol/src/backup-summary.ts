@@ -1,4 +1,4 @@
-import type { BackupHead, Exactness } from './backup-format.js';
+import type { BackupHead, Exactness, TenantBlock } from './backup-format.js';
 
 /** A group in a backup. */
 export interface BackupGroup {
@@ -8,6 +8,17 @@ export interface BackupGroup {
   readonly keys: number;
   /** Total size of keys and values. */
   readonly bytes: number;
+  /** Only in a cluster with tenants. */
+  readonly tenants?: BackupTenants;
+}
+
+/** The tenants in a backup. */
+export interface BackupTenants {
+  readonly count: number;
+  /** The size of their files. */
+  readonly bytes: number;
+  /** The keys of those that it lacks, since no member had a good copy. The tenant without a key is null. */
+  readonly damaged: readonly (string | null)[];
 }
 
 /** What a backup holds. */
@@ -21,6 +32,8 @@ export interface BackupSummary {
   readonly time: string;
   readonly keys: number;
   readonly bytes: number;
+  /** Only in a cluster with tenants. `keys` and `bytes` are then about Flotilla's own records. */
+  readonly tenants?: BackupTenants;
   readonly groups: readonly BackupGroup[];
 }
 
@@ -35,8 +48,30 @@ export function summaryOf(head: BackupHead, groups: readonly BackupGroup[], exac
     exactness,
     keys: sum(groups, ({ keys }) => keys),
     bytes: sum(groups, ({ bytes }) => bytes),
+    ...(head.hasTenants === true && { tenants: tenantsOf(groups) }),
     groups,
   };
+}
+
+function tenantsOf(groups: readonly BackupGroup[]): BackupTenants {
+  const all = groups.flatMap(({ tenants }) => tenants ?? []);
+  return {
+    count: sum(all, ({ count }) => count),
+    bytes: sum(all, ({ bytes }) => bytes),
+    damaged: all.flatMap(({ damaged }) => damaged),
+  };
+}
+
+/** Counts the blocks of a group's tenants. */
+export class TenantTally {
+  readonly tenants: { count: number; bytes: number; damaged: (string | null)[] } = { count: 0, bytes: 0, damaged: [] };
+
+  add(block: TenantBlock): void {
+    if (block.kind === 'damaged') this.tenants.damaged.push(block.key || null);
+    if (block.kind !== 'end') return;
+    this.tenants.count++;
+    this.tenants.bytes += block.size;
+  }
 }
 
 export function sum<T>(items: readonly T[], of: (item: T) => number): number {

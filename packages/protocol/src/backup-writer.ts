@@ -12,7 +12,10 @@ import {
   GROUP_END,
   GROUP_START,
   HEAD,
+  KEYSPACES_BACKUP_VERSION,
   preambleChecksum,
+  TENANT_BLOCK,
+  type TenantBlock,
 } from './backup-format.js';
 
 /** A position in a backup to which the writer can rewind. */
@@ -51,7 +54,8 @@ export class BackupWriter {
   head(head: BackupHead): Uint8Array {
     if (this.#length > 0) return this.#block(BlockKind.Cluster, encode(HEAD, head));
     const lowest = this.withExpiry ? EXPIRY_BACKUP_VERSION : FIRST_BACKUP_VERSION;
-    const preamble = encodePreamble(head.keyspaces === undefined ? lowest : BACKUP_VERSION);
+    const ofKeys = head.keyspaces === undefined ? lowest : KEYSPACES_BACKUP_VERSION;
+    const preamble = encodePreamble(head.hasTenants === true ? BACKUP_VERSION : ofKeys);
     this.#checksum = preambleChecksum(preamble);
     this.#length = preamble.length;
     return concat([preamble, this.#block(BlockKind.Cluster, encode(HEAD, head))]);
@@ -65,6 +69,10 @@ export class BackupWriter {
   /** @param pairs - As `writeStoredPair` writes them, in the order of stored keys */
   pairs(pairs: Uint8Array): Uint8Array {
     return this.#block(BlockKind.Pairs, pairs);
+  }
+
+  tenant(block: TenantBlock): Uint8Array {
+    return this.#block(BlockKind.Tenant, encode(TENANT_BLOCK, block));
   }
 
   groupEnd(exactness?: Exactness): Uint8Array {

@@ -19,7 +19,7 @@ export const ANY_VERSION = 0;
 export const BATCH_CALLS_MAX = 256;
 
 /** Their places are their numbers on the wire. */
-const QUESTIONS = [undefined, 'kind', 'state', 'change', 'work', 'index', 'found', 'migrate'] as const;
+const QUESTIONS = [undefined, 'kind', 'state', 'change', 'work', 'index', 'found', 'migrate', 'tenant'] as const;
 
 /** With the question `found`, asks for the state. No machine may have a query of this name. */
 export const STATE_CALL: Call = { name: 'then', args: /* @__PURE__ */ Uint8Array.of(0x80) };
@@ -44,6 +44,8 @@ export interface Batch {
    * Release 0.6 refuses the others. `index`: the signature of the index with the call's name. `found`: the query of an
    * instance that a listing has found, with no outcome if it no longer would. `migrate`: an operator's order to migrate
    * all instances of the group.
+   *
+   * `tenant`, from release 0.8, is an operator's order to read or replace the file of a tenant.
    */
   readonly question?: (typeof QUESTIONS)[number];
   /**

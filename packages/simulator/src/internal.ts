@@ -39,3 +39,5 @@ export { kvApplication } from './world/application.js';
 export type { Calls, CallsOfAll, InvariantsOfAll, StandInsOfAll, Testable } from './machines/machine-options.js';
 export type { Invariants } from './machines/user-invariants.js';
 export { searchSubject } from './subjects/search-subject.js';
+export { type TenantPlan, TenantRun } from './tenants/tenant-run.js';
+export { TENANT_SCENES } from './tenants/tenant-scenes.js';

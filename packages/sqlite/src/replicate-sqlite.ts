@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { checkWait, TIMED } from '@flotilla/cluster/internal';
 import { isFlotillaError } from '@flotilla/errors';
-import { check, checkOptionNames, checkOptions, oneOf, PATH, record } from '@flotilla/errors/internal';
+import { check, checkOptionNames, checkOptions, invalidConfig, oneOf, PATH, record } from '@flotilla/errors/internal';
 import { parsePath } from '@flotilla/node/internal';
 import { closingOnFailure, type GroupNode, inOwnContext, replicateBytes } from '@flotilla/node/internal/server';
 import { systemRuntime } from '@flotilla/runtime/system';
@@ -23,6 +23,8 @@ import type {
   SqliteOptions,
   SqliteSeedOptions,
 } from './sqlite-api.js';
+import { replicateTenants } from './tenants/replicate-tenants.js';
+import type { TenantsMember, TenantsOptions } from './tenants/tenants-api.js';
 
 const CONSISTENCY = { consistency: oneOf('linearizable', 'stale', 'local') };
 const CALL_OPTIONS = { ...TIMED, names: [...TIMED.names, 'consistency'] };
@@ -30,7 +32,23 @@ const CALL_OPTIONS = { ...TIMED, names: [...TIMED.names, 'consistency'] };
 const APPLY_ENTRIES_MAX = 4;
 
 /**
- * Runs this process as one member of a replicated SQLite database. Resolves once it listens; calls wait for a leader
+ * Runs this process as a member of a cluster that has a SQLite database for each tenant. Resolves once it listens.
+ * Rejects as `serve` does, and with InvalidConfig if a migration fails on an empty database.
+ *
+ * @example
+ * import { replicateSqlite } from 'flotilla/sqlite';
+ * const notes = await replicateSqlite({
+ *   listen: 'ws://127.0.0.1:7101', folder: 'data', numGroups: 64,
+ *   migrations: ['CREATE TABLE notes (text TEXT)'],
+ *   commands: { add: (db, text: string) => db.prepare('INSERT INTO notes VALUES (?)').run(text) },
+ * });
+ * await notes.of('acme').add('hello');
+ */
+export function replicateSqlite<Commands extends SqlFunctions, Queries extends SqlFunctions>(
+  options: TenantsOptions<Commands, Queries>,
+): Promise<TenantsMember<Commands, Queries>>;
+/**
+ * Without `numGroups`, it runs as one member of a single database. Resolves once it listens; calls wait for a leader
  * and for the migrations. Rejects as `replicate` does, and with GroupStopped if its database cannot be used.
  *
  * @example
@@ -42,10 +60,23 @@ const APPLY_ENTRIES_MAX = 4;
  * });
  * await notes.of().add('hello');
  */
+export function replicateSqlite<Commands extends SqlFunctions, Queries extends SqlFunctions>(
+  options: SqliteOptions<Commands, Queries> | SqliteSeedOptions<Commands, Queries>,
+): Promise<SqliteMember<Commands, Queries>>;
 export async function replicateSqlite<Commands extends SqlFunctions, Queries extends SqlFunctions>(
+  options: TenantsOptions<Commands, Queries> | SqliteOptions<Commands, Queries> | SqliteSeedOptions<Commands, Queries>,
+): Promise<TenantsMember<Commands, Queries> | SqliteMember<Commands, Queries>> {
+  record('options', options);
+  const given = options as Partial<TenantsOptions<Commands, Queries>>;
+  if (given.numGroups !== undefined) return await replicateTenants(options as TenantsOptions<Commands, Queries>);
+  const misplaced = (['module', 'tenantBytesMax'] as const).find((name) => given[name] !== undefined);
+  if (misplaced !== undefined) throw invalidConfig(misplaced, 'is for tenants, so give numGroups too');
+  return await replicateSingle(options as SqliteOptions<Commands, Queries>);
+}
+
+async function replicateSingle<Commands extends SqlFunctions, Queries extends SqlFunctions>(
   options: SqliteOptions<Commands, Queries> | SqliteSeedOptions<Commands, Queries>,
 ): Promise<SqliteMember<Commands, Queries>> {
-  record('options', options);
   const { commands, queries = {} as Queries } = options;
   const { node, machine, caller } = await closingOnFailure(options, () => startMember(withMemberList(options)));
   const callsWith = (given: SqliteCallOptions = {}): SqliteCalls<Commands, Queries> => {

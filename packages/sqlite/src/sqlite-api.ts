@@ -56,6 +56,10 @@ export interface DrizzleCursor {
 
 /** The database, as a command or a query sees it. It can be used only until that function returns. */
 export interface Database {
+  /** The key of the tenant, if it has one. */
+  readonly key?: string | undefined;
+  /** For a tenant: the subject of the caller's token. Undefined for a caller without one, who has all rights. */
+  readonly caller?: string | undefined;
   /** Takes one statement. Compiled statements are cached. */
   prepare<Row = Record<string, SqlValue>>(sql: string, options?: StatementOptions): Statement<Row>;
   /** Runs any number of statements without parameters. */
@@ -140,6 +144,8 @@ export interface SqliteInMemory<Commands extends SqlFunctions, Queries extends S
   extends SqliteCalls<Commands, Queries>, AsyncDisposable {
   /** The commands and queries, as a member has them. It ignores the options. */
   of(options?: SqliteCallOptions): SqlCalls<Commands> & SqlCalls<Queries>;
+  /** Those of a tenant, as a member with `numGroups` has them. */
+  of(key: string | undefined, options?: SqliteCallOptions): SqlCalls<Commands> & SqlCalls<Queries>;
   stop(): Promise<void>;
 }
 

@@ -1,5 +1,6 @@
 // For the other packages of Flotilla only. These names may change in any release.
 export { makeFolders } from './make-folders.js';
-export { storageError } from './node-error.js';
+export { codeOf, storageError } from './node-error.js';
 export { openFile } from './open-file.js';
 export { mayCallStatfs } from './statfs-permission.js';
+export { nodeDisk, onDisk, openToRead, removeFile } from './node-tenant-disk.js';

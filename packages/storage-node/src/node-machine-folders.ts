@@ -42,11 +42,12 @@ export function nodeMachineFolders(folder: string, files: Files): MachineFolders
         throw storageError('list', path, error);
       }
     },
-    async usage() {
+    async usage(knownBytes) {
       if (!mayCallStatfs()) return undefined;
       const { bavail, bsize } = await statfs(folder);
       const groupBytes = new Map<number, number>();
-      for (const group of await folders.list()) groupBytes.set(group, await sizeOf(join(folder, nameOf(group))));
+      for (const group of await folders.list())
+        groupBytes.set(group, knownBytes?.(group) ?? (await sizeOf(join(folder, nameOf(group)))));
       return { freeBytes: Math.min(bavail * bsize, Number.MAX_SAFE_INTEGER), groupBytes };
     },
   };

@@ -81,6 +81,11 @@ export interface LogEngine extends AsyncDisposable {
    * a `scrub`. Optional.
    */
   watchDamage?(listener: () => void): void;
+  /**
+   * Removes from the disk the bytes of all entries that were compacted or replaced before the call, while appends go
+   * on. Make one call at a time. It rejects if some are left, and the engine keeps working. Optional.
+   */
+  erase?(): Promise<void>;
   /** Statistics for monitoring. */
   stats(): LogEngineStats;
   /** Waits for appends in flight, then releases the lock. */

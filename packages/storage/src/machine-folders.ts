@@ -12,8 +12,12 @@ export interface MachineFolders {
   setAside?(group: number): Promise<string | undefined>;
   /** The groups that have a folder. */
   list(): Promise<readonly number[]>;
-  /** Measures the folders and their disk, so that replicas are placed where they fit. Undefined: unknown. Optional. */
-  usage?(): Promise<DiskUsage | undefined>;
+  /**
+   * Measures the folders and their disk, so that replicas are placed where they fit. Undefined: unknown. Optional.
+   *
+   * @param knownBytes Gives the size of a folder that need not be measured
+   */
+  usage?(knownBytes?: (group: number) => number | undefined): Promise<DiskUsage | undefined>;
 }
 
 /** The space that the machines on a disk take, and the space that is left. */

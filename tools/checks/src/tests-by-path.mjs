@@ -21,6 +21,10 @@ export const TESTS_BY_PATH = [
   ['packages/{kv,protocol,wire,bytes}/**', [SIMULATOR, ...server('data', 'upgrade')]],
   ['packages/{client/src/machine,machine-format}/**', ['examples/booking/**']],
   ['packages/client/**', server('clients', 'locks')],
+  [
+    'packages/{tenants,sqlite/src/tenants}/**',
+    ['tools/proof/crash-points/**', ...library('tenants'), ...server('tenants')],
+  ],
   ['packages/sqlite/**', [...library('sqlite'), ...server('sqlite-upgrade'), ...checks('sqlite-versions')]],
   ['packages/{http,tokens,gateway,idempotency}/**', [...server('http-api'), 'examples/chat/**']],
   ['packages/{machine,flotilla}/**', [...library('typed-cluster', 'tabs'), 'examples/booking/**']],

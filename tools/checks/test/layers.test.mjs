@@ -14,7 +14,7 @@ const LAYERS = [
   ['machine-format'],
   ['client', 'tokens'],
   ['idempotency'],
-  ['gateway', 'http', 'machine'],
+  ['gateway', 'http', 'machine', 'tenants'],
   ['testing', 'node', 'tabs'],
   ['simulator', 'sqlite'],
   ['flotilla'],
@@ -124,6 +124,8 @@ test.each(['host', 'standalone', 'control-plane'])('cluster/src/%s imports only 
 
 /** The folders and files at the top of the host. Each imports only earlier ones. */
 const HOST_ORDER = [
+  'erasable',
+  'running-ahead',
   'state-machine',
   'errors',
   'async',
@@ -161,6 +163,7 @@ const CONTROL_PLANE_ORDER = [
   'cluster-node',
   'member-access',
   'member-services',
+  'regain-leadership',
 ];
 
 test.each([

@@ -10,7 +10,9 @@ import {
   restoredGroups,
   restoredLevel,
 } from '@flotilla/kv/internal/backup';
+import { claimFolder } from '@flotilla/node/internal';
 import type { Runtime } from '@flotilla/runtime';
+import { restoredTenants } from '@flotilla/tenants/internal';
 import { BackupInput } from './backup-input.js';
 import { RestoreFolders } from './restore-folders.js';
 import { planShares, type Share } from './restore-shares.js';
@@ -84,11 +86,20 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
   const content = dropsAny ? await inspectBackup(parts(), now) : whole;
   const { head, groups } = content;
   const replicationFactor = options.replicationFactor ?? head.replicationFactor;
-  const shares = planShares(new Map(groups.map(({ summary, restored }) => [summary.group, restored])), {
-    servers: places.length,
-    replicationFactor,
-    quotaBytes: options.quotaBytes,
-  });
+  const shares = planShares(
+    new Map(
+      groups.map(({ summary, restored }, at) => [
+        summary.group,
+        { ...restored, fileBytes: content.summary.groups[at]?.tenants?.bytes ?? 0 },
+      ]),
+    ),
+    {
+      servers: places.length,
+      replicationFactor,
+      quotaBytes: options.quotaBytes,
+    },
+  );
+  for (const { storage } of nodes) await claimFolder(storage.catalog, head.hasTenants === true ? 'tenants' : 'stores');
   const servers = places.map((place, at) => ({ ...place, ...(shares[at] as Share) }));
   // Reading a stream may have taken long, and the floor must be as late as possible.
   const floor = revisionFloor(runtime.wallClock());
@@ -105,6 +116,7 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
       content,
       nowMs: now,
       floor,
+      ...(head.hasTenants === true && { around: restoredTenants }),
       votersOf: (group) => servers.filter((server) => server.groups.includes(group)).map(({ nodeId }) => nodeId),
     }),
     level: restoredLevel(content),

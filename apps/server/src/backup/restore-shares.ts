@@ -25,18 +25,26 @@ export interface ShareOptions {
  *
  * @throws QuotaExceeded if a share exceeds the quota
  */
-export function planShares(groups: ReadonlyMap<number, PairCount>, options: ShareOptions): Share[] {
+export function planShares(
+  groups: ReadonlyMap<number, PairCount & { readonly fileBytes?: number }>,
+  options: ShareOptions,
+): Share[] {
   const { servers, replicationFactor, quotaBytes } = options;
   const shares = Array.from({ length: servers }, (): Share => ({ groups: [], memoryBytes: 0, heapBytes: 0 }));
   const sizes = [...groups]
     .map(([group, pairs]) => {
       const { heapBytes, valueBytes } = restoredMemory(pairs);
-      return { group, heapBytes, memoryBytes: heapBytes + valueBytes };
+      return { group, heapBytes, memoryBytes: heapBytes + valueBytes, fileBytes: pairs.fileBytes ?? 0 };
     })
-    .sort((a, b) => b.memoryBytes - a.memoryBytes);
-  for (const { group, heapBytes, memoryBytes } of sizes) {
-    const emptiest = shares.toSorted((a, b) => a.memoryBytes - b.memoryBytes || a.groups.length - b.groups.length);
+    .sort((a, b) => b.fileBytes - a.fileBytes || b.memoryBytes - a.memoryBytes);
+  const files = new Map(shares.map((share) => [share, 0]));
+  const filesOf = (share: Share): number => files.get(share) ?? 0;
+  for (const { group, heapBytes, memoryBytes, fileBytes } of sizes) {
+    const emptiest = shares.toSorted(
+      (a, b) => filesOf(a) - filesOf(b) || a.memoryBytes - b.memoryBytes || a.groups.length - b.groups.length,
+    );
     for (const share of emptiest.slice(0, votersAtRest(group, servers, replicationFactor))) {
+      files.set(share, filesOf(share) + fileBytes);
       share.groups.push(group);
       share.memoryBytes += memoryBytes;
       share.heapBytes += heapBytes;

@@ -48,7 +48,7 @@ export class WaitingWork {
       if (done === true) return part;
       if (part.kind === 'head') this.#groups.clear();
       else if (part.kind === 'group') this.#groups.set(part.group, (work = new GroupWork()));
-      else for (const pair of part.pairs) work.add(pair);
+      else if (part.kind === 'pairs') for (const pair of part.pairs) work.add(pair);
       yield part;
     }
   }

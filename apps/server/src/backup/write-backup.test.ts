@@ -77,7 +77,8 @@ class Fixture implements AsyncDisposable {
       if (part.kind === 'pairs') this.last.pairs.push(...part.pairs);
       if (part.kind === 'head') vshards = part.head.vshards;
       else if (part.kind === 'group') group = part.group;
-      else for (const { key } of part.pairs) expect(vshards[vshardOfKey(key.subarray(1))]).toBe(group);
+      else if (part.kind === 'pairs')
+        for (const { key } of part.pairs) expect(vshards[vshardOfKey(key.subarray(1))]).toBe(group);
     }
     return { keys: summary.keys, groups: summary.groups.length, unreachable };
   }

@@ -3,14 +3,17 @@ import { writeBackup, type WriteBackupOptions, type WrittenBackup } from '@floti
 import { type BackupContent, inspectBackup } from '@flotilla/kv/internal/backup';
 import { printable, printableJson, VERSION } from '@flotilla/node/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
+import { writeTenants } from '@flotilla/tenants/internal';
 import { Command, Option } from 'commander';
 import { accessJson, accessText, WITHOUT_ACCESS } from '../backup/backup-access.js';
 import { exactnessText } from '../backup/backup-exactness.js';
 import { BackupInput } from '../backup/backup-input.js';
 import { openBackupOutput } from '../backup/backup-output.js';
+import { contentText, warningsOf } from '../backup/backup-text.js';
 import { type WaitingCounts, WaitingWork } from '../backup/waiting-work.js';
 import { clusterCommand, type ConnectionOptions } from '../cli/command-options.js';
 import { interruption, withClient } from '../cli/connection.js';
+import { ExitCode } from '../errors/exit-code.js';
 import { byteSize } from '../output/numbers.js';
 import { errorLine, json, line, warn } from '../output/print.js';
 import { progressBar } from '../output/progress.js';
@@ -49,12 +52,14 @@ async function backup(path: string, options: BackupOptions): Promise<void> {
   const { summary, unreachable, hasAccess } = await withClient(options, (client, waitsFor) =>
     copy({ client, output, signal, waitsFor }, options),
   );
-  const { keys, groups, bytes } = summary;
+  const { groups, tenants, exactness } = summary;
+  // The file is written, but a script must not take it for a whole backup.
+  if (tenants !== undefined && tenants.damaged.length > 0) process.exitCode = ExitCode.storage;
   const print = opened.kind === 'stdout' ? errorLine : line;
   const result = { file: path, ...summary, unreachable, hasAccess };
   if (options.json !== true) {
-    print(`${path}: ${keys} keys of ${groups.length} groups, ${byteSize(bytes)}`);
-    if (summary.exactness !== 'exact') warn(exactnessText(summary.exactness));
+    print(`${path}: ${contentText(summary, groups.length)}`);
+    for (const warning of warningsOf(exactness, tenants)) warn(warning);
     if (!hasAccess) warn(WITHOUT_ACCESS);
     if (unreachable.length === 0) return;
     warn(`could not ask ${unreachable.join(', ')}. Writes that only they have are missing`);
@@ -69,7 +74,15 @@ async function copy(
   const total = process.stderr.isTTY ? await keysIn(parts.client) : 0;
   using bar = progressBar('keys');
   const written = (keys: number): void => bar.at(keys, Math.max(keys, total));
-  return await writeBackup({ ...parts, runtime: systemRuntime, timeoutMs, consistency, software: VERSION, written });
+  return await writeBackup({
+    ...parts,
+    runtime: systemRuntime,
+    timeoutMs,
+    consistency,
+    software: VERSION,
+    written,
+    tenantsOf: writeTenants,
+  });
 }
 
 /** About how many keys there are, for the progress bar. */
@@ -113,19 +126,25 @@ function summaryText(
   { summary, keysWithLeases, expiringKeys, expiredKeys, access }: BackupContent,
   { waitingEffects, waitingMessages }: WaitingCounts,
 ): string {
-  const { clusterId, time, software, keys, bytes, groups } = summary;
-  const rows = groups.map((group) => [group.group, group.revision, group.keys, byteSize(group.bytes)]);
+  const { clusterId, time, software, groups, tenants } = summary;
+  const rows = groups.map((group) => [
+    group.group,
+    group.revision,
+    group.tenants?.count ?? group.keys,
+    byteSize((group.tenants ?? group).bytes),
+  ]);
   return [
     `Backup of cluster ${clusterId}\n`,
     `begun at ${time} by Flotilla ${printable(software)}\n`,
-    `${keys} keys, ${byteSize(bytes)}; every checksum is right\n`,
+    `${contentText(summary)}; every checksum is right\n`,
     `${exactnessText(summary.exactness)}\n`,
-    `waiting effects: ${waitingEffects}, waiting messages: ${waitingMessages}\n`,
+    tenants === undefined ? `waiting effects: ${waitingEffects}, waiting messages: ${waitingMessages}\n` : '',
+    ...warningsOf('exact', tenants).map((warning) => `${warning}\n`),
     keysWithLeases === 0 ? '' : `keys with a lease, which a restore leaves out: ${keysWithLeases}\n`,
     expiringKeys === 0 ? '' : `keys with a time to live: ${expiringKeys}\n`,
     expiredKeys === 0 ? '' : `keys that have expired since, which a restore leaves out: ${expiredKeys}\n`,
     `${access === undefined ? WITHOUT_ACCESS : accessText(access)}\n`,
     '\n',
-    table(['GROUP', 'REVISION', 'KEYS', 'SIZE'], rows),
+    table(['GROUP', 'REVISION', tenants === undefined ? 'KEYS' : 'TENANTS', 'SIZE'], rows),
   ].join('');
 }

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import type { InstanceReport, MigrationProgress } from '@flotilla/client';
+import type { InstanceReport } from '@flotilla/client';
 import { jsonFormOf } from '@flotilla/machine-format/internal';
 import { printable } from '@flotilla/node/internal';
 import type { Command } from 'commander';
@@ -10,6 +10,7 @@ import { json, line } from '../output/print.js';
 import { listingCommands } from './machine-listing.js';
 import { callText, itemText, MACHINE_HELP, WHOLE } from './machine-text.js';
 import { workCommands } from './machine-work.js';
+import { migrateAll } from './migrate-all.js';
 
 /** `flotilla machine`: the instances of typed machines. It needs none of their code. */
 export function machineCommand(): Command {
@@ -41,19 +42,9 @@ function showCommand(): Command {
 function migrateCommand(): Command {
   return clusterCommand('migrate', 'store all instances in the newest version, so that earlier ones can leave the code')
     .argument('<machine>', MACHINE_HELP)
-    .action(async (machine: string, options: ConnectionOptions) => {
-      let shownPercent = 0;
-      const onProgress = ({ done, checked }: MigrationProgress): void => {
-        const percent = 10 * Math.floor(10 * done);
-        if (options.json !== true && percent > shownPercent && done < 1) line(`${percent} %, ${checked} checked`);
-        shownPercent = percent;
-      };
-      const { checked, migrated } = await withClient(options, (client) =>
-        client.machine(machine).migrateAll({ onProgress }),
-      );
-      if (options.json === true) json({ checked, migrated });
-      else line(`migrated ${migrated} of ${checked} instances`);
-    });
+    .action((machine: string, options: ConnectionOptions) =>
+      withClient(options, (client) => migrateAll(client.machine(machine), 'instances', options)),
+    );
 }
 
 function printReport(report: InstanceReport<object>): void {

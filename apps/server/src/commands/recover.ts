@@ -3,12 +3,11 @@ import { join, resolve } from 'node:path';
 import { ClusterRecovery, type ClusterRecoveryReport } from '@flotilla/cluster/internal';
 import { invalidArgument } from '@flotilla/errors/internal';
 import { revisionAfterLoss, revisionFloor } from '@flotilla/kv/internal';
-import { groupsThatDeferCalls } from '@flotilla/machine/internal';
-import { requireStores } from '@flotilla/node/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { openNodeStorage } from '@flotilla/storage-node';
 import { Command } from 'commander';
 import { confirmed, json, printResult, warn } from '../output/print.js';
+import { groupsIn } from '../recovery/recovered-groups.js';
 import { CLOCK_BEHIND, recoveryText } from '../recovery/recovery-text.js';
 
 /** In the data folder: a line of JSON for each recovery. */
@@ -35,9 +34,14 @@ export function recoverCommand(): Command {
 async function recover(options: RecoverCommandOptions): Promise<void> {
   const { dataFolder, startLostGroupsEmpty = false } = options;
   await using storage = await openStoppedStorage(dataFolder);
-  await requireStores(storage.catalog);
-  const groups = groupsThatDeferCalls();
-  const recovery = await ClusterRecovery.open({ storage, runtime: systemRuntime, stateMachine: groups.stateMachine });
+  await using recovered = await groupsIn(dataFolder, storage.catalog);
+  const { groups, folders } = recovered;
+  const recovery = await ClusterRecovery.open({
+    storage,
+    runtime: systemRuntime,
+    stateMachine: groups.stateMachine,
+    folders,
+  });
   const { report } = recovery;
   // --yes recovers anyway: the folder may be an older copy of a cluster of one.
   if (recovery.isAlone && options.yes !== true) {

@@ -6,7 +6,7 @@ import { canonicalAddress } from '@flotilla/routing/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { Command, Option } from 'commander';
 import { accessJson, accessText, WITHOUT_ACCESS } from '../backup/backup-access.js';
-import { exactnessText } from '../backup/backup-exactness.js';
+import { contentText, warningsOf } from '../backup/backup-text.js';
 import { restoreBackup, type Restored } from '../backup/restore-backup.js';
 import { interruption } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';
@@ -98,8 +98,8 @@ function report(restored: Restored, dataFolder: string, options: RestoreOptions)
   const { groups, keysWithLeases, expiredKeys, access } = content;
   const keys = sum(groups, (group) => group.restored.keys);
   const bytes = sum(groups, (group) => group.restored.keyBytes + group.restored.valueBytes);
-  const { exactness } = content.summary;
-  if (exactness !== 'exact') warn(exactnessText(exactness));
+  const { exactness, tenants } = content.summary;
+  for (const warning of warningsOf(exactness, tenants)) warn(warning);
   if (access === undefined) warn(WITHOUT_ACCESS);
   if (isClockBehind) warn(CLOCK_BEHIND);
   const heapBytes = Math.max(...servers.map((server) => server.heapBytes));
@@ -118,6 +118,7 @@ function report(restored: Restored, dataFolder: string, options: RestoreOptions)
       keys,
       bytes,
       exactness,
+      ...(tenants && { tenants }),
       ...waiting,
       droppedEffects: options.dropEffects === true ? waiting.waitingEffects : 0,
       leftOut,
@@ -126,8 +127,12 @@ function report(restored: Restored, dataFolder: string, options: RestoreOptions)
       access: accessJson(access),
     });
   }
-  line(`${dataFolder}: ${keys} keys of ${groups.length} groups, ${byteSize(bytes)}`);
-  line(effectsText(waiting.waitingEffects, options));
+  line(`${dataFolder}: ${contentText({ keys, bytes, ...(tenants && { tenants }) }, groups.length)}`);
+  line(
+    tenants === undefined
+      ? effectsText(waiting.waitingEffects, options)
+      : `Its members are your program, with numGroups: ${groups.length}.`,
+  );
   if (waiting.waitingMessages > 0)
     line(`Waiting messages: ${waiting.waitingMessages}. They arrive once the cluster runs.`);
   if (access !== undefined && !isEmptyAccess(access))

@@ -11,6 +11,7 @@ import {
   problemText,
   releaseOf,
   reportsOf,
+  tenantTotals,
   type TrailingReplica,
   trailingReplicas,
   trailsBy,
@@ -38,6 +39,7 @@ export function statusCommand(): Command {
     const health = clusterHealth(answers);
     const leaderless = groups.filter((group) => group.leader === undefined).map((group) => group.group);
     const replicationFactor = groups.length === 0 ? undefined : latestReport(reportsOf(answers))?.replicationFactor;
+    const tenants = tenantTotals(reportsOf(answers));
     if (options.json === true) {
       json({
         nodes: nodes.map((node) => nodeJson(node, names)),
@@ -45,6 +47,7 @@ export function statusCommand(): Command {
         leaderless,
         replicationFactor: replicationFactor ?? null,
         health,
+        ...(tenants && { tenants }),
       });
     } else {
       process.stdout.write(nodeTable(nodes, groups, names));
@@ -54,6 +57,7 @@ export function statusCommand(): Command {
       const trailing = trailingReplicas(groups);
       if (trailing.length > 0) process.stdout.write(`${trailingTable(trailing, names)}\n`);
       if (replicationFactor !== undefined) line(`replication factor ${replicationFactor}`);
+      if (tenants !== undefined) line(tenantsText(tenants));
       for (const problem of health.problems) line(problemText(problem));
       for (const step of healingSteps(answers)) line(step);
       line(`${reachText(nodes)}; ${leadersText(groups, leaderless, health)}`);
@@ -140,6 +144,12 @@ function trailingTable(replicas: readonly TrailingReplica[], names: ReadonlyMap<
     return [{ text: idAndName(node, names) }, group, entries, toReceive];
   });
   return table(['BEHIND', 'GROUP', 'TRAILS BY', 'TO RECEIVE'], rows);
+}
+
+function tenantsText({ count, bytes, unmigrated }: NonNullable<ReturnType<typeof tenantTotals>>): string {
+  const rest =
+    unmigrated === 0 ? '' : `; ${unmigrated} will be migrated at their next use, or by flotilla tenant migrate`;
+  return `${count} ${count === 1 ? 'tenant' : 'tenants'}, ${byteSize(bytes)}${rest}`;
 }
 
 function reachText(nodes: readonly NodeAnswer[]): string {

@@ -28,6 +28,8 @@ export interface BackupSource {
   readonly answers: readonly NodeAnswer[];
   /** Call it for the groups in their order. */
   pages(group: number): AsyncIterable<GroupPage>;
+  /** The node whose replica gives the pages, if it is one in particular. */
+  nodeOf?(group: number): number | undefined;
   /** Tells the servers that no more pages will be read. Never rejects. */
   release?(): Promise<void>;
 }

@@ -6,7 +6,7 @@ import { CALL_RULES } from '../data/arguments.js';
 import { callRules, checkCall } from '../data/option-rules.js';
 import type { FlotillaClient } from '../flotilla-client.js';
 import { DONE, linkedAbort, untilAborted } from '../request/long-calls.js';
-import { writeBackup, type WrittenBackup } from './write-backup.js';
+import { writeBackup, type WriteBackupOptions, type WrittenBackup } from './write-backup.js';
 
 /** Options for `backup`. */
 export interface BackupOptions {
@@ -24,17 +24,18 @@ export interface BackupStream extends ReadableStream<Uint8Array> {
   readonly summary: Promise<BackupSummary>;
 }
 
+type Program = Pick<WriteBackupOptions, 'software' | 'tenantsOf'>;
+
 const RULES = callRules('backup', { ...CALL_RULES, consistency: oneOf('linearizable', 'stale') }, '.*');
 
 /**
  * A backup as a stream, in memory for one page.
  *
- * @param software - The release, for the head of the file
  * @throws {FlotillaError} InvalidArgument
  */
 export function backupStream(
   clientOf: (signal: AbortSignal) => Promise<FlotillaClient>,
-  software: string,
+  program: Program,
   options: BackupOptions = {},
 ): BackupStream {
   checkCall(options, RULES);
@@ -52,7 +53,7 @@ export function backupStream(
     try {
       await untilAborted(demand.promise, end.signal);
       const client = await clientOf(end.signal);
-      const { summary } = await sendBackup(client, software, { ...options, signal: end.signal }, send);
+      const { summary } = await sendBackup(client, program, { ...options, signal: end.signal }, send);
       controller.close();
       return summary;
     } catch (error) {
@@ -81,7 +82,7 @@ export function backupStream(
 /** Runs the backup as a long call, so that it ends with Shutdown as soon as the client closes. */
 function sendBackup(
   client: FlotillaClient,
-  software: string,
+  program: Program,
   options: BackupOptions & { readonly signal: AbortSignal },
   send: (bytes: Uint8Array) => Promise<void>,
 ): Promise<WrittenBackup> {
@@ -89,7 +90,7 @@ function sendBackup(
   const { consistency = 'linearizable', timeoutMs = settings.requestTimeoutMs } = options;
   const work = (signal: AbortSignal): Promise<WrittenBackup> => {
     const write = (bytes: Uint8Array): Promise<void> => untilAborted(send(bytes), signal);
-    return writeBackup({ client, runtime, timeoutMs, signal, consistency, software, output: { write } });
+    return writeBackup({ client, runtime, timeoutMs, signal, consistency, ...program, output: { write } });
   };
   // Only the steps have timeouts, so there is no cause to give for a timeout of the whole call.
   return long.wait('the backup', { signal: options.signal }, work, () => undefined);

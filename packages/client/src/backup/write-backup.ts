@@ -1,4 +1,4 @@
-import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { type FlotillaError, invariant, isFlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
 import {
   type BackupGroup,
@@ -9,6 +9,8 @@ import {
   FeatureLevel,
   readStoredPairs,
   summaryOf,
+  type TenantBlock,
+  TenantTally,
 } from '@flotilla/protocol/internal';
 import type { NodeAnswer } from '../admin/admin-api.js';
 import { callerOf } from '../admin/flotilla-admin.js';
@@ -36,6 +38,16 @@ export interface WriteBackupOptions extends BackupContext {
   readonly software: string;
   /** Called with the number of keys written so far. */
   readonly written?: (keys: number) => void;
+  /** Copies the tenants of a group. A cluster with tenants needs it. */
+  readonly tenantsOf?: (group: GroupWithTenants) => AsyncIterable<TenantBlock>;
+}
+
+/** A group whose pairs were written. */
+export interface GroupWithTenants extends BackupContext {
+  /** The stored keys of those pairs. */
+  readonly keys: readonly Uint8Array[];
+  /** For a stale backup: the node whose replica is the newest. */
+  readonly node: number | undefined;
 }
 
 /** A backup that was written. */
@@ -54,7 +66,9 @@ export async function writeBackup(options: WriteBackupOptions): Promise<WrittenB
   const time = Math.floor(runtime.wallClock());
   let source = await sourceOf(options, 0);
   // Servers that can find a moment may reach a higher level at any time.
-  const writer = new BackupWriter(source.exactness === 'exact' || source.answers.some(mayHaveExpiringKeys));
+  const writer = new BackupWriter(
+    source.exactness === 'exact' || hasTenants(source.answers) || source.answers.some(mayHaveExpiringKeys),
+  );
   const start = writer.mark;
   for (let lostMoments = 0; ;) {
     const { layout, answers, exactness } = source;
@@ -71,7 +85,7 @@ export async function writeBackup(options: WriteBackupOptions): Promise<WrittenB
         const access = await newestAccess(options, answers);
         await output.write(writer.end(access));
         await output.publish?.();
-        if (exactness === 'exact') await new Coordinators(options, answers).record();
+        if (exactness === 'exact' || exactness === 'tenants') await new Coordinators(options, answers).record();
         return {
           summary,
           hasAccess: access !== undefined,
@@ -95,11 +109,20 @@ async function sourceOf(options: WriteBackupOptions, lostMoments: number): Promi
   const { client, consistency, signal, timeoutMs } = options;
   if (consistency === 'stale') {
     const newest = await newestReplicas(options);
-    return { ...newest, exactness: 'stale', pages: (group) => pagesOf(group, newest, options) };
+    return {
+      ...newest,
+      exactness: 'stale',
+      nodeOf: (group) => newest.sources.get(group)?.node,
+      pages: (group) => pagesOf(group, newest, options),
+    };
   }
   const answers = await statusesOf(options);
   const coordinators = new Coordinators(options, answers);
-  const found = lostMoments < LOST_MOMENTS_MAX ? await coordinators.findMoment() : 'no-moment';
+  const found = hasTenants(answers)
+    ? 'tenants'
+    : lostMoments < LOST_MOMENTS_MAX
+      ? await coordinators.findMoment()
+      : 'no-moment';
   if (typeof found === 'object') return new MomentSource(options, answers, coordinators, found);
   return {
     exactness: found,
@@ -124,6 +147,12 @@ function isMember(answer: NodeAnswer): boolean {
   return answer.reachable && answer.report.clusterId !== null;
 }
 
+function hasTenants(answers: readonly NodeAnswer[]): boolean {
+  return answers.some(
+    (answer) => answer.reachable && 'tenants' in ((answer.report['machines'] as object | undefined) ?? {}),
+  );
+}
+
 function mayHaveExpiringKeys(answer: NodeAnswer): boolean {
   return answer.reachable && (answer.report.clusterLevel ?? 1) >= FeatureLevel.keyExpiry;
 }
@@ -134,32 +163,47 @@ async function writeGroups(
   time: number,
   writer: BackupWriter,
 ): Promise<BackupSummary> {
-  const { client, output, software } = options;
+  const { client, output, software, tenantsOf } = options;
   const replicationFactor = replicationFactorOf(source.answers);
-  const head: BackupHead = { clusterId: client.clusterId, time, software, replicationFactor, ...source.layout };
+  const head: BackupHead = {
+    clusterId: client.clusterId,
+    time,
+    software,
+    replicationFactor,
+    ...source.layout,
+    ...(hasTenants(source.answers) && { hasTenants: true }),
+  };
+  invariant(head.hasTenants !== true || tenantsOf !== undefined, 'the writer of a backup can copy tenants');
   await output.write(writer.head(head));
   const summaries: BackupGroup[] = [];
   let keysBefore = 0;
   for (const group of head.groups) {
     const { mark } = writer;
     let summary = { group, revision: 0, keys: 0, bytes: 0 };
+    let keys: Uint8Array[] = [];
     for await (const { first, revision, pairs } of source.pages(group)) {
       if (first) {
         await rewind(options, writer, mark);
         await output.write(writer.group(group, revision));
-        summary = { group, revision, keys: 0, bytes: 0 };
+        [summary, keys] = [{ group, revision, keys: 0, bytes: 0 }, []];
       }
       for (const { key, value, expiresAt } of readStoredPairs(pairs)) {
         if (expiresAt !== undefined && !writer.withExpiry) throw upgradedMeanwhile();
+        if (head.hasTenants === true) keys.push(new Uint8Array(key));
         summary.keys++;
         summary.bytes += key.length + value.length;
       }
       if (pairs.length > 0) await output.write(writer.pairs(pairs));
       options.written?.(keysBefore + summary.keys);
     }
+    const files = new TenantTally();
+    for await (const block of tenantsOf?.({ ...options, keys, node: source.nodeOf?.(group) }) ?? []) {
+      await output.write(writer.tenant(block));
+      files.add(block);
+    }
     await output.write(writer.groupEnd(source.exactness));
     keysBefore += summary.keys;
-    summaries.push(summary);
+    summaries.push(head.hasTenants === true ? { ...summary, tenants: files.tenants } : summary);
   }
   return summaryOf(head, summaries, source.exactness);
 }

@@ -27,6 +27,12 @@ export interface StateAnswer {
 /** Stands for the outcome of a call that waited among the commands, and turned out to be a query. */
 const IS_QUERY = new Uint8Array(0);
 
+interface OwnNames {
+  readonly commands: readonly string[];
+  readonly queries: readonly string[];
+  readonly node: () => number;
+}
+
 /** Calls one machine without its code. It asks the members for all that it cannot know. */
 export class ClientCaller implements MachineCaller {
   readonly order: CallOrder;
@@ -35,9 +41,14 @@ export class ClientCaller implements MachineCaller {
   readonly #timeoutMs: number;
   readonly #runtime: Runtime;
   readonly #takesTrials: () => boolean;
+  readonly #own: OwnNames | undefined;
   readonly #kinds = new Map<string, 'command' | 'query'>();
 
-  constructor({ sender, runtime, settings, takesTrials }: CallerParts) {
+  /** @param own For a member that knows the names of its own functions. Its stale queries go to its own replica */
+  constructor({ sender, runtime, settings, takesTrials }: CallerParts, own?: OwnNames) {
+    this.#own = own;
+    for (const name of own?.commands ?? []) this.#kinds.set(name, 'command');
+    for (const name of own?.queries ?? []) this.#kinds.set(name, 'query');
     this.#takesTrials = takesTrials;
     this.#sender = sender;
     this.#timeoutMs = settings.requestTimeoutMs;
@@ -55,7 +66,7 @@ export class ClientCaller implements MachineCaller {
         : await this.order.add(headKey, call, options, this.#sendByKind);
     if (outcome === IS_QUERY) outcome = await this.query(headKey, call, this.#timeLeft(options, begun));
     // The members may have got other code.
-    if (isRefusal(outcome)) this.#kinds.delete(call.name);
+    if (isRefusal(outcome) && this.#own === undefined) this.#kinds.delete(call.name);
     return outcome;
   }
 
@@ -132,7 +143,7 @@ export class ClientCaller implements MachineCaller {
     const { name } = batch.calls[0] as Call;
     const reply = await withTraceFallback(batch.calls, (calls) => {
       const body = encodeBatch({ ...batch, calls, version: ANY_VERSION });
-      return sendCalls(this.#sender, { kind, headKey, name, body, near: 0 }, options);
+      return sendCalls(this.#sender, { kind, headKey, name, body, near: this.#own?.node() ?? 0 }, options);
     });
     return reply.kind === 'bare' ? [reply.outcome] : reply.kind === 'outcomes' ? reply.outcomes : [];
   }

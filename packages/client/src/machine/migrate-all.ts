@@ -1,4 +1,5 @@
 import { toHex } from '@flotilla/bytes';
+import { invalidConfig } from '@flotilla/errors/internal';
 import { callOf, type MigrationAnswer, settle } from '@flotilla/machine-format/internal';
 import { headKeyOf, tagOfVshard } from '@flotilla/protocol/internal';
 import { VSHARD_COUNT } from '@flotilla/routing';
@@ -32,6 +33,7 @@ async function askLeaders(
 ): Promise<MigrationProgress> {
   const open = new Set(Array(VSHARD_COUNT).keys());
   const ended = { checked: 0, migrated: 0 };
+  const failed: NonNullable<MigrationAnswer['failures']>[] = [];
   const id = toHex(parts.runtime.randomBytes(8));
   const ask = async (vshard: number): Promise<MigrationAnswer> => {
     // An answer that has left out this vShard must not be given again.
@@ -43,12 +45,13 @@ async function askLeaders(
   for (;;) {
     const oneOfEachGroup = new Map([...open].map((vshard) => [parts.groupOf(vshard), vshard]));
     const running = { checked: 0, migrated: 0 };
-    for (const { checked, migrated, finished } of await Promise.all(
+    for (const { checked, migrated, finished, failures } of await Promise.all(
       [...oneOfEachGroup.values()].slice(0, GROUPS_AT_ONCE).map(ask),
     )) {
       const sums = finished.length > 0 ? ended : running;
       sums.checked += checked;
       sums.migrated += migrated;
+      if (failures !== undefined) failed.push(failures);
       for (const vshard of finished) open.delete(vshard);
     }
     const progress = {
@@ -57,6 +60,9 @@ async function askLeaders(
       done: 1 - open.size / VSHARD_COUNT,
     };
     onProgress?.(progress);
-    if (open.size === 0) return progress;
+    if (open.size > 0) continue;
+    if (failed[0] === undefined) return progress;
+    const count = failed.reduce((sum, each) => sum + each.count, 0);
+    throw invalidConfig('migrations', `all tenants are migrated but ${count}, such as this: ${failed[0].first}`);
   }
 }

@@ -1,7 +1,13 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { type ErrorCode, isFlotillaError } from '@flotilla/errors';
 import { ANY_VERSION, deleteRangeOperation, encodeBatch, prefixRange } from '@flotilla/protocol/internal';
-import { REMOVAL, returned, throwIfRefused, TIMER_PREFIX } from '@flotilla/machine-format/internal';
+import {
+  isRefusedForTenants,
+  REMOVAL,
+  returned,
+  throwIfRefused,
+  TIMER_PREFIX,
+} from '@flotilla/machine-format/internal';
 import type { Caller } from '../data/call.js';
 import { keyDestination } from '../data/destination.js';
 import type { CallOptions } from '../data/requests.js';
@@ -22,6 +28,7 @@ export function removalBy({ client, sender }: CallerParts): Send {
       const existed = await deleteIfWithoutTimers(sender, headKey, options);
       return existed === undefined ? await askLeader(sender, headKey, options) : [returned(existed)];
     } catch (error) {
+      if (isRefusedForTenants(error)) return await askLeader(sender, headKey, options);
       if (!isFlotillaError(error) || error.outcome === 'unknown' || !NOT_BY_LEADER.includes(error.code)) throw error;
       return [returned((await client.delete({ prefix: headKey }, options)).deleted > 0)];
     }

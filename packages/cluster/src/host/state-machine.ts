@@ -1,5 +1,7 @@
 import type { FlotillaError } from '@flotilla/errors';
 import type { Split } from '@flotilla/routing';
+import type { RunningAhead } from './running-ahead.js';
+import type { Erasable } from './erasable.js';
 
 /** One committed command, as a state machine sees it. Conf changes and empty entries are never among them. */
 export interface Command {
@@ -114,4 +116,8 @@ export interface StateMachine {
   checkpoint?(record: Uint8Array): Promise<void>;
   /** Closes the files, also after `open` has failed. It must not store what was applied since the last checkpoint. */
   close?(): Promise<void>;
+  /** @internal */
+  readonly runningAhead?: RunningAhead | undefined;
+  /** @internal */
+  readonly erasable?: Erasable | undefined;
 }

@@ -14,7 +14,7 @@ export class ApiError extends Error {
   }
 }
 
-/** Reads from the HTTP API of the server that sent this page, with the rights of a token or of this computer. */
+/** Calls the HTTP API of the server that sent this page, with the rights of a token or of this computer. */
 export class ApiReader {
   readonly #headers: Readonly<Record<string, string>>;
 
@@ -25,14 +25,26 @@ export class ApiReader {
 
   /** Rejects with an ApiError, or with what `fetch` throws. */
   async get<Answer>(route: string, parameters: Query, signal: AbortSignal): Promise<Answer> {
+    const timeout = AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]);
+    return (await (await this.#fetch(route, parameters, { signal: timeout })).json()) as Answer;
+  }
+
+  /** For an operator's step, which may take long. Rejects as `get` does. */
+  send(
+    method: 'GET' | 'PUT' | 'DELETE',
+    route: string,
+    parameters: Query,
+    body: Blob | null = null,
+  ): Promise<Response> {
+    return this.#fetch(route, parameters, { method, body });
+  }
+
+  async #fetch(route: string, parameters: Query, request: RequestInit): Promise<Response> {
     const query = Object.entries(parameters).flatMap(([name, value]) =>
       value === undefined ? [] : [`${name}=${percentEncoded(value)}`],
     );
-    const response = await fetch(`/v1/${route}?${query.join('&')}`, {
-      headers: this.#headers,
-      signal: AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]),
-    });
-    if (response.ok) return (await response.json()) as Answer;
+    const response = await fetch(`/v1/${route}?${query.join('&')}`, { ...request, headers: this.#headers });
+    if (response.ok) return response;
     const text = await response.text();
     const isJson = response.headers.get('content-type')?.startsWith('application/json') === true;
     throw new ApiError(response.status, isJson ? (JSON.parse(text) as ErrorAnswer).error.message : text);

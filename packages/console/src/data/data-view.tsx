@@ -5,10 +5,11 @@ import { KeysView } from './keys-view.js';
 import { Outcome } from './listing.js';
 import { LocksView } from './locks-view.js';
 import { MachinesView, type MachinesViewProps } from './machines-view.js';
+import { TenantsView } from './tenants-view.js';
 import { useReading } from './use-reading.js';
 import { WorkView } from './work-view.js';
 
-export type DataTab = 'keys' | 'locks' | 'machines' | 'work';
+export type DataTab = 'keys' | 'locks' | 'machines' | 'work' | 'tenants';
 
 interface DataViewProps extends Omit<MachinesViewProps, 'api'> {
   readonly tab: DataTab;
@@ -42,6 +43,7 @@ export function DataView({ tab, token, setToken, ...machines }: DataViewProps): 
         {tab === 'keys' ? <KeysView api={api} keyspaces={keyspaces} /> : null}
         {tab === 'locks' ? <LocksView api={api} keyspaces={keyspaces} /> : null}
         {tab === 'machines' ? <MachinesView api={api} {...machines} /> : null}
+        {tab === 'tenants' ? <TenantsView api={api} hasToken={token !== ''} /> : null}
         {tab === 'work' ? <WorkView api={api} /> : null}
       </Outcome>
       {token === '' ? null : (

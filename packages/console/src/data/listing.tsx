@@ -21,14 +21,16 @@ interface ListingProps<Entry, Start> {
   readonly read: (search: Search, start: Start | undefined, signal: AbortSignal) => Promise<Page<Entry, Start>>;
   readonly show: (entries: readonly Entry[]) => VNode;
   readonly ifEmpty: string;
+  /** The page is read again when it changes. */
+  readonly changes?: number;
 }
 
 /** A search form, and its results page by page. It holds one page, so the size of the data does not matter. */
-export function Listing<Entry, Start>({ children, read, show, ifEmpty }: ListingProps<Entry, Start>): VNode {
+export function Listing<Entry, Start>({ children, read, show, ifEmpty, changes }: ListingProps<Entry, Start>): VNode {
   const [search, setSearch] = useState<Search>({});
   /** Where the pages after the first begin, up to the one that is shown. */
   const [starts, setStarts] = useState<readonly Start[]>([]);
-  const reading = useReading((signal) => read(search, starts.at(-1), signal), [search, starts]);
+  const reading = useReading((signal) => read(search, starts.at(-1), signal), [search, starts, changes]);
   const { entries = [], next, isCut } = reading.answer ?? {};
   const submit = (event: Event): void => {
     event.preventDefault();

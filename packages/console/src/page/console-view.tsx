@@ -39,7 +39,7 @@ const recorder = new StatusRecorder();
 const finished = new FinishedMoves();
 const ranking = new GroupRanking();
 
-/** A read-only view of the cluster as one server sees it, now and in the last minutes, and of its data. */
+/** A view of the cluster as one server sees it, now and in the last minutes, and of its data. */
 export function ConsoleView(): VNode {
   const { data, failure, timeMs, earlier } = useServer();
   const [group, showGroup] = useState(1);
@@ -54,6 +54,7 @@ export function ConsoleView(): VNode {
   };
   const period = Math.floor(timeMs / COUNT_EVERY_MS);
   const status = data?.status;
+  const hasTenants = status?.machines?.tenants !== undefined;
   return (
     <>
       <header>
@@ -63,7 +64,7 @@ export function ConsoleView(): VNode {
             ? 'Console'
             : `The cluster as ${namesOf(status).get(status.id) ?? 'this server'} sees it`}
         </p>
-        <Tabs shown={tab} />
+        <Tabs shown={tab} hasTenants={hasTenants} />
       </header>
       <main class="console">
         <section class="card" role="status" data-testid="standing">
@@ -77,7 +78,9 @@ export function ConsoleView(): VNode {
         )}
         {status === undefined || tab !== 'cluster' ? null : (
           <>
-            {status.machines === undefined ? null : <ApplicationCard {...{ token, period }} choose={chooseMachine} />}
+            {status.machines === undefined || hasTenants ? null : (
+              <ApplicationCard {...{ token, period }} choose={chooseMachine} />
+            )}
             <div class="stage">
               <div class="card picture">
                 <Ring

@@ -10,6 +10,7 @@ const TITLES: Readonly<Record<Tab, string>> = {
   locks: 'Locks',
   machines: 'Machines',
   work: 'Work',
+  tenants: 'Tenants',
 };
 
 /** The tab that the address names, so that links, reloads and the back button work. */
@@ -23,10 +24,12 @@ export function useTab(): Tab {
   return Object.hasOwn(TITLES, hash.slice(1)) ? (hash.slice(1) as Tab) : 'cluster';
 }
 
-export function Tabs({ shown }: { readonly shown: Tab }): VNode {
+/** @param hasTenants Such a cluster has no other data */
+export function Tabs({ shown, hasTenants }: { readonly shown: Tab; readonly hasTenants: boolean }): VNode {
+  const tabs = Object.entries(TITLES).filter(([tab]) => tab === 'cluster' || (tab === 'tenants') === hasTenants);
   return (
     <nav class="tabs">
-      {Object.entries(TITLES).map(([tab, title]) => (
+      {tabs.map(([tab, title]) => (
         <a key={tab} href={`#${tab}`} aria-current={tab === shown ? 'page' : undefined}>
           {title}
         </a>

@@ -5,6 +5,7 @@ import { LOCK_ROUTES } from './lock-routes.js';
 import { MACHINE_ROUTES } from './machine-routes.js';
 import { RANGE_ROUTES } from './range-routes.js';
 import { SCAN_ROUTE } from './scan-route.js';
+import { TENANT_ROUTES } from './tenant-routes.js';
 import { TXN_ROUTE } from './txn-route.js';
 import { WATCH_ROUTE } from './watch-route.js';
 import { WORK_ROUTES } from './work-routes.js';
@@ -19,4 +20,5 @@ export const ROUTES: readonly Route[] = [
   ...MACHINE_ROUTES,
   ...WORK_ROUTES,
   ...LISTING_ROUTES,
+  ...TENANT_ROUTES,
 ];

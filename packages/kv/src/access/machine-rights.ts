@@ -47,6 +47,7 @@ export class InstanceRights {
     if (this.#grants.length + searches.length === 0) return `use ${this.#place}`;
     const { calls, question, seen, within } = decodeBatch(body);
     const { name } = calls[0] as Call;
+    if (question === 'tenant') return 'copy the file of a tenant';
     if (question === 'migrate') return 'migrate instances';
     if (kind === 'query' && question === 'index') {
       return searches.some(({ index }) => index === name) ? undefined : `search the index ${shown(name)}`;

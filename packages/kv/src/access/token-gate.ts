@@ -92,7 +92,8 @@ export class TokenGate {
   #admitCalls(keyspace: number, operation: CallOperation): CallOperation {
     const { calls, question } = decodeBatch(operation.body);
     // This refuses an operator's order. Below, it would lose its question, and become a command of the same name.
-    if (question === 'work') this.authorize({ kind: 'command', command: { keyspace, operation } });
+    if (question === 'work' || question === 'tenant')
+      this.authorize({ kind: 'command', command: { keyspace, operation } });
     const rights = InstanceRights.of(this.#rights, keyspace, operation.key);
     const refusedAt = calls.findIndex(({ name }) => rights?.mayCall('call', name) !== true);
     const granted = refusedAt < 0 ? calls : calls.slice(0, Math.max(1, refusedAt));

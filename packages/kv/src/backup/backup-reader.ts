@@ -18,6 +18,8 @@ import {
   preambleChecksum,
   readStoredPairs,
   type StoredPair,
+  TENANT_BLOCK,
+  type TenantBlock,
 } from '@flotilla/protocol/internal';
 
 /**
@@ -28,7 +30,8 @@ export type BackupPart =
   | { readonly kind: 'head'; readonly head: BackupHead }
   | { readonly kind: 'group'; readonly group: number; readonly revision: number }
   /** Views of the block: copy them to keep them. */
-  | { readonly kind: 'pairs'; readonly pairs: readonly StoredPair[] };
+  | { readonly kind: 'pairs'; readonly pairs: readonly StoredPair[] }
+  | { readonly kind: 'tenant'; readonly block: TenantBlock };
 
 /** What is known of a backup only at its end. */
 interface BackupEnd {
@@ -56,8 +59,7 @@ interface Block {
 export async function* backupParts(chunks: AsyncIterable<Uint8Array>, name: string): BackupParts {
   const bytes = new BackupBytes(chunks, name);
   try {
-    await bytes.preamble();
-    return yield* parts(bytes);
+    return yield* parts(bytes, (await bytes.preamble()) === BACKUP_VERSION);
   } catch (error) {
     if (error instanceof MalformedBytes) throw bytes.damaged(error.message);
     throw error;
@@ -74,24 +76,24 @@ export async function* readBackup(
   return (yield* backupParts(chunks, name)).access;
 }
 
-async function* parts(bytes: BackupBytes): BackupParts {
+async function* parts(bytes: BackupBytes, hasTenants: boolean): BackupParts {
   /** Groups that have not ended yet, the next one last; undefined before the head. */
   let due: number[] | undefined;
-  /** The group that has begun, and its last key. */
-  let open: { readonly revision: number; last: Uint8Array } | undefined;
+  /** The group that has begun, its last key, and the kind of its last block of a tenant. */
+  let open: { readonly revision: number; last: Uint8Array; tenant?: TenantBlock['kind'] } | undefined;
   let exactness: Exactness = 'exact';
   for (;;) {
     const { kind, content } = await bytes.next();
     if (kind === BlockKind.Cluster) {
       const head = decode(HEAD, content);
       [due, open, exactness] = [head.groups.toReversed(), undefined, 'exact'];
-      yield { kind: 'head', head };
+      yield { kind: 'head', head: hasTenants ? { ...head, hasTenants } : head };
     } else if (kind === BlockKind.Group && due !== undefined) {
       const { group, revision } = decode(GROUP_START, content);
       if (group !== due.at(-1)) throw bytes.damaged(`unexpected group ${group}`);
       open = { revision, last: new Uint8Array(0) };
       yield { kind: 'group', group, revision };
-    } else if (kind === BlockKind.Pairs && open !== undefined) {
+    } else if (kind === BlockKind.Pairs && open !== undefined && open.tenant === undefined) {
       const pairs = [...readStoredPairs(content)];
       for (const pair of pairs) {
         if (compare(pair.key, open.last) <= 0 || !isPossible(pair, open.revision))
@@ -99,6 +101,12 @@ async function* parts(bytes: BackupBytes): BackupParts {
         open.last = pair.key;
       }
       yield { kind: 'pairs', pairs };
+    } else if (kind === BlockKind.Tenant && open !== undefined && hasTenants) {
+      const block = decode(TENANT_BLOCK, content);
+      const isInFile = open.tenant === 'begin' || open.tenant === 'pages';
+      if (!isInFile && (block.kind === 'pages' || block.kind === 'end')) throw bytes.damaged('pages of no tenant');
+      open.tenant = block.kind;
+      yield { kind: 'tenant', block };
     } else if (kind === BlockKind.GroupEnd && open !== undefined) {
       if (exactness === 'exact') exactness = content.length === 0 ? 'older-program' : decode(GROUP_END, content);
       due?.pop();
@@ -129,8 +137,8 @@ class BackupBytes {
     this.#name = name;
   }
 
-  /** @throws InvalidArgument, IncompatibleVersion, StorageCorrupt */
-  async preamble(): Promise<void> {
+  /** Resolves to the version. @throws InvalidArgument, IncompatibleVersion, StorageCorrupt */
+  async preamble(): Promise<number> {
     const bytes = await this.#peek(PREAMBLE_BYTES);
     const isOurs = [...BACKUP_MAGIC].every((character, at) => bytes[at] === character.charCodeAt(0));
     if (!isOurs) throw notABackup(this.#name, bytes.length === 0);
@@ -142,6 +150,7 @@ class BackupBytes {
     if (version > BACKUP_VERSION) throw newerBackup(this.#name, version);
     if (version === 0) throw this.damaged('version 0');
     this.#take(PREAMBLE_BYTES);
+    return version;
   }
 
   async next(): Promise<Block> {

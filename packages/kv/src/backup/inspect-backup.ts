@@ -6,6 +6,7 @@ import {
   type StoredPair,
   sum,
   summaryOf,
+  TenantTally,
 } from '@flotilla/protocol/internal';
 import type { BackupParts } from './backup-reader.js';
 import { RestoreFilter } from './restore-filter.js';
@@ -44,6 +45,7 @@ class GroupTally implements GroupContent {
   readonly restored = { keys: 0, keyBytes: 0, valueBytes: 0 };
   readonly fates = { kept: 0, leased: 0, expired: 0, dropped: 0 };
   readonly filter: RestoreFilter;
+  readonly files = new TenantTally();
   expiringKeys = 0;
 
   constructor({ group, revision }: Pick<BackupGroup, 'group' | 'revision'>, place: number, nowMs: number) {
@@ -81,11 +83,12 @@ export async function inspectBackup(parts: BackupParts, nowMs: number): Promise<
     } else if (part.kind === 'group') {
       tally = new GroupTally(part, place++, nowMs);
       tallies.set(part.group, tally);
-    } else for (const pair of part.pairs) tally?.add(pair);
+    } else if (part.kind === 'tenant') tally?.files.add(part.block);
+    else for (const pair of part.pairs) tally?.add(pair);
   }
   if (head === undefined) throw new Error('a backup that was read to its end has a head');
-  const groups = [...tallies.values()];
-  const summaries = groups.map((group) => group.summary);
+  const [groups, { hasTenants = false }] = [[...tallies.values()], head];
+  const summaries = groups.map(({ summary, files: { tenants } }) => (hasTenants ? { ...summary, tenants } : summary));
   return {
     head,
     summary: summaryOf(head, summaries, next.value.exactness),

@@ -1,10 +1,13 @@
-import { SessionStateMachine } from '@flotilla/cluster';
+import { SessionStateMachine, type StateMachine } from '@flotilla/cluster';
 import type { RestoreClusterOptions } from '@flotilla/cluster/internal';
 import type { StoredPair } from '@flotilla/protocol/internal';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import type { BackupPart } from './backup-reader.js';
 import type { BackupContent } from './inspect-backup.js';
 import { RestoredState } from './restored-state.js';
+
+export type GroupParts = AsyncIterable<Extract<BackupPart, { kind: 'pairs' | 'tenant' }>>;
+type Pairs = AsyncIterable<readonly StoredPair[]>;
 
 interface RestoredGroupsOptions {
   /** The result of a first pass over the same backup. */
@@ -14,10 +17,13 @@ interface RestoredGroupsOptions {
   /** See `revisionFloor`. */
   readonly floor: number;
   readonly votersOf: (group: number) => readonly number[];
+  /** Makes the state of a group that has more than a store. It must read all parts. */
+  readonly around?: (parts: GroupParts, storeOf: (pairs: Pairs) => StateMachine) => StateMachine;
 }
 
 /** The cluster level that the restored keys need from the start. */
-export function restoredLevel({ expiringKeys, expiredKeys, needsLevel3 }: BackupContent): number {
+export function restoredLevel({ head, expiringKeys, expiredKeys, needsLevel3 }: BackupContent): number {
+  if (head.hasTenants === true) return FeatureLevel.tenants;
   if (expiringKeys > expiredKeys) return FeatureLevel.strictExpiry;
   return needsLevel3 ? FeatureLevel.namedKeyspaces : 1;
 }
@@ -28,25 +34,32 @@ export function restoredLevel({ expiringKeys, expiredKeys, needsLevel3 }: Backup
  */
 export async function* restoredGroups(
   parts: AsyncIterator<BackupPart, unknown, undefined>,
-  { content, nowMs, floor, votersOf }: RestoredGroupsOptions,
+  { content, nowMs, floor, votersOf, around = (ofGroup, storeOf) => storeOf(pairsIn(ofGroup)) }: RestoredGroupsOptions,
 ): RestoreClusterOptions['groups'] {
   const kept = new Set(content.groups.map(({ place }) => place));
   let next = await parts.next();
-  async function* pairs(): AsyncGenerator<readonly StoredPair[], void, undefined> {
-    for (next = await parts.next(); next.done !== true && next.value.kind === 'pairs'; next = await parts.next()) {
-      yield next.value.pairs;
+  async function* partsOfGroup(): GroupParts {
+    for (next = await parts.next(); next.done !== true; next = await parts.next()) {
+      if (next.value.kind !== 'pairs' && next.value.kind !== 'tenant') return;
+      yield next.value;
     }
   }
   for (let place = 0; next.done !== true;) {
     if (next.value.kind === 'group' && kept.has(place++)) {
       const { group, revision } = next.value;
       const voters = votersOf(group);
-      const state = new RestoredState(revision, pairs(), floor, {
+      const { needsLevel3 } = content;
+      const time = {
         nowMs,
-        needsLevel3: content.needsLevel3,
-        countsDowntime: restoredLevel(content) >= FeatureLevel.strictExpiry,
-      });
+        needsLevel3,
+        countsDowntime: needsLevel3 && restoredLevel(content) >= FeatureLevel.strictExpiry,
+      };
+      const state = around(partsOfGroup(), (pairs) => new RestoredState(revision, pairs, floor, time));
       yield { group, voters, state: new SessionStateMachine(state).snapshot() };
     } else next = await parts.next();
   }
+}
+
+async function* pairsIn(parts: GroupParts): Pairs {
+  for await (const part of parts) if (part.kind === 'pairs') yield part.pairs;
 }

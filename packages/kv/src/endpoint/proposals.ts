@@ -168,6 +168,7 @@ export class Proposals implements ProposalSink {
         session: envelope.kind === 'command' ? envelope : undefined,
         isLeader: () => this.#leaders.leads(group),
         store: () => storeFor(this.#groups, group, command),
+        answer: (result) => this.applied(slot, group, 0, 0, result),
         propose: (logged) => this.#node.submit(group, entryOf(logged), this, slot),
         proposeWhenRoom: (logged, ended) => {
           waiting.ended = ended;
@@ -232,6 +233,7 @@ export class Proposals implements ProposalSink {
     if (command.operation.kind === 'range' && command.operation.listing !== undefined)
       throw invalidCommand('operation', 'a listing is read, not proposed');
     if (isLeadersOwn(command)) throw invalidCommand('operation', 'only the leader writes checkpoints and exact grants');
+    this.#calls?.checkWrite?.(command);
     // The version of a command is the level that it needs. Leases and calls of version 3 have refusals of their own.
     const level = commandVersion(envelope.command) ?? 0;
     const isCheckedHere =

@@ -2,6 +2,7 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { invalidArgument } from '@flotilla/errors/internal';
 import type { ClusterNode } from '@flotilla/cluster';
+import type { Command } from '@flotilla/protocol';
 import type { CallOperation, QueryOperation } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { SessionCommand } from '@flotilla/wire';
@@ -28,6 +29,8 @@ export interface CallRequest extends HandledRequest<CallOperation> {
   readonly session: SessionCommand | undefined;
   /** Whether this node leads the group now. */
   readonly isLeader: () => boolean;
+  /** Ends the request with the result that its session has, or that it would have. Nothing is logged. */
+  readonly answer: (result: Uint8Array) => void;
   /** Logs an operation in place of the caller's, in its session. */
   readonly propose: (operation: CallOperation) => void;
   /**
@@ -87,11 +90,31 @@ export interface MachinesReport {
     readonly parked?: number;
     readonly reason: string;
   }[];
+  /** Only in a cluster with a database for each tenant. */
+  readonly tenants?: TenantsReport;
   /** The members of a variant have the same versions and commands of the machine. Version 0: they lack it. */
   readonly differences: readonly {
     readonly machine: string;
     readonly variants: readonly { readonly nodes: readonly number[]; readonly version: number }[];
   }[];
+}
+
+/** What a member knows of its tenants. Each list has the first 20. The key of the tenant without one is null. */
+export interface TenantsReport {
+  /** In the groups that it leads: their number, their size, and how many lack one of its migrations. */
+  readonly count: number;
+  readonly bytes: number;
+  readonly unmigrated: number;
+  /** Those for which a migration has failed on this member. */
+  readonly failedCount: number;
+  readonly failed: readonly { readonly key: string | null; readonly reason: string }[];
+  /** Its copies that are damaged, and for which it has found no good one. */
+  readonly damagedCount: number;
+  readonly damaged: readonly { readonly key: string | null; readonly reason: string }[];
+  /** How many damaged copies it has replaced since its start. */
+  readonly mended: number;
+  /** The tenants whose SQL has been running for more than ten seconds. */
+  readonly slow: readonly { readonly key: string | null; readonly name: string; readonly forMs: number }[];
 }
 
 /** Runs the calls and queries of a typed state machine on the stores of one node. */
@@ -104,6 +127,8 @@ export interface CallHandler {
   isFollowed?(): boolean;
   /** Whether it has indexes, and the cluster is about to reach the level from which puts keep them whole. */
   awaitsLevel?(): boolean;
+  /** Sees each write of a client. What it throws refuses the write. */
+  checkWrite?(command: Command): void;
   /** Takes the call of a client. What it throws refuses the call. */
   call(request: CallRequest): void;
   /** Takes a query whose read index is applied. What it throws refuses the query. */

@@ -28,7 +28,10 @@ export class KvGroups {
   /** @param wrap Puts exactly-once sessions, or anything else, around each state machine; by default nothing. */
   constructor(wrap?: (machine: StateMachine, group: number) => StateMachine);
   /** @internal */
-  constructor(wrap: (machine: StateMachine) => StateMachine, callsOf: ((groups: KvGroups) => CallHandler) | undefined);
+  constructor(
+    wrap: (machine: StateMachine, group: number) => StateMachine,
+    callsOf: ((groups: KvGroups) => CallHandler) | undefined,
+  );
   constructor(
     wrap: (machine: StateMachine, group: number) => StateMachine = (machine) => machine,
     callsOf?: (groups: KvGroups) => CallHandler,

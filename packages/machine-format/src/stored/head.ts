@@ -3,6 +3,7 @@ import { decode } from '@flotilla/bytes/internal';
 import { malformed } from '@flotilla/errors/internal';
 import { encodeWith } from '@flotilla/protocol/internal';
 import { damagedInstance } from './damage.js';
+import { noStateInTenants, TENANT_HEAD_FORMAT } from './tenant-heads.js';
 
 /**
  * The first key of an instance, which each change rewrites. The state is the result of a sequence of patches: those of
@@ -91,6 +92,7 @@ export function decodeHead(bytes: Uint8Array, modRevision: number): Head {
 
 /** The head for a call or a reader. @throws {FlotillaError} InvalidArgument if a client has overwritten it */
 export function intactHead(bytes: Uint8Array, modRevision: number): Head {
+  if (bytes[0] === TENANT_HEAD_FORMAT) throw noStateInTenants();
   try {
     return decodeHead(bytes, modRevision);
   } catch (cause) {

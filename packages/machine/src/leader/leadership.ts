@@ -1,12 +1,8 @@
 import type { ClusterNode } from '@flotilla/cluster';
-import { isFlotillaError } from '@flotilla/errors';
+import { regainLeadership } from '@flotilla/cluster/internal';
 import { notReady } from '@flotilla/errors/internal';
-import { delay, type Runtime } from '@flotilla/runtime';
+import type { Runtime } from '@flotilla/runtime';
 import type { MemberCode } from '../replica/member-code.js';
-
-/** Attempts to lead again, and the pause between them in ms. Together they outlast an election. */
-const ATTEMPTS_MAX = 20;
-const PAUSE_MS = 100;
 
 /** Moves the leadership of a group to where a command can take effect. */
 export class Leadership {
@@ -47,22 +43,8 @@ export class Leadership {
     );
   }
 
-  /**
-   * Takes the group back if a long run of user code has cost this member its leadership. Otherwise the command would
-   * depose each leader in turn, and never take effect. If that fails, the proposal is refused as usual.
-   */
-  async regain(group: number): Promise<void> {
-    const node = this.#node;
-    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-      try {
-        // A deposed leader learns of it only from the others.
-        await node.readIndex(group);
-        if (node.groupStatus(group).role === 'leader') return;
-        await node.transfer(group, node.nodeId);
-      } catch (error) {
-        if (isFlotillaError(error, 'Shutdown') || isFlotillaError(error, 'GroupNotFound')) return;
-        await delay(this.#runtime, PAUSE_MS);
-      }
-    }
+  /** Call it after a long run of user code. */
+  regain(group: number): Promise<void> {
+    return regainLeadership(this.#node, this.#runtime, group);
   }
 }

@@ -7,6 +7,7 @@ import { machineProblems } from './machine-problems.js';
 import { moveProblems } from './move-problems.js';
 import { nodeProblems, releaseProblems } from './node-problems.js';
 import type { Problem } from './problem.js';
+import { tenantProblems } from './tenant-problems.js';
 import { trailingProblems, trailingReplicas } from './trailing-replicas.js';
 
 /** The health of a cluster. All commands, pages and metrics get it from `clusterHealth`. */
@@ -44,6 +45,7 @@ export function clusterHealth(answers: readonly NodeAnswer[], earlier: readonly 
     ...releaseProblems(reports, nameOf),
     ...labelProblems(groups, reports, nameOf),
     ...machineProblems(reports, nameOf),
+    ...tenantProblems(reports, nameOf),
   ].sort((a, b) => WORST_FIRST.indexOf(a.severity) - WORST_FIRST.indexOf(b.severity));
   const worst = problems[0]?.severity ?? 'warning';
   return { state: worst === 'warning' ? 'healthy' : worst, problems };

@@ -19,6 +19,7 @@ export const SEVERITIES = {
   certificate_expired: 'degraded',
   voters_missing: 'degraded',
   too_few_replicas: 'degraded',
+  tenant_damaged: 'degraded',
   single_server: 'warning',
   endpoint: 'warning',
   node_replaced: 'warning',
@@ -41,6 +42,8 @@ export const SEVERITIES = {
   machines_differ: 'warning',
   index_building: 'warning',
   index_stuck: 'warning',
+  tenant_migration_failed: 'warning',
+  tenant_slow: 'warning',
 } as const;
 
 export type ProblemKind = keyof typeof SEVERITIES;

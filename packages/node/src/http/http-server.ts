@@ -196,7 +196,7 @@ const POLICY =
   "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; img-src data:; connect-src 'self'; " +
   "base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
-/** Answers with the console: a page that reads `/status`, `/metrics` and the HTTP API, and changes nothing. */
+/** Answers with the console: a page that reads `/status` and `/metrics`, and calls the HTTP API. */
 async function sendConsole(response: ServerResponse, isHead: boolean): Promise<void> {
   const { CONSOLE_PAGE } = await import('./console-page.js');
   if (CONSOLE_PAGE === undefined) {

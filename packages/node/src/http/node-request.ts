@@ -16,6 +16,8 @@ import { isLocalRequest } from './local-request.js';
 import { targetOf } from './request-target.js';
 
 const UNREAD_BYTES_MAX = 67_108_864;
+/** A file must arrive within this time, in ms. The server allows no request more. */
+const FILE_MS = 30_000;
 
 /** A request to the HTTP API that a server of `node:http` has received. */
 export class NodeRequest implements ApiRequest, RunningRequest {
@@ -79,6 +81,24 @@ export class NodeRequest implements ApiRequest, RunningRequest {
 
   header(name: string): string | undefined {
     return this.#incoming.headers[name] as string | undefined;
+  }
+
+  async *chunks(bytesMax: number): AsyncGenerator<Uint8Array, void, undefined> {
+    const incoming = this.#incoming;
+    if (Number(incoming.headers['content-length']) > bytesMax) throw bodyTooLarge(bytesMax);
+    const timer = systemRuntime.setTimer(FILE_MS, () => incoming.destroy());
+    let length = 0;
+    try {
+      for await (const chunk of incoming.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
+        if ((length += chunk.length) > bytesMax) break;
+        yield chunk;
+      }
+    } catch {
+      throw bodyIncomplete();
+    } finally {
+      timer.cancel();
+    }
+    if (length > bytesMax) throw bodyTooLarge(bytesMax);
   }
 
   body(bytesMax: number): Promise<Uint8Array> {

@@ -6,7 +6,7 @@ import { type KvEndpoint, startKvNode } from '@flotilla/kv/endpoint';
 import { DEFAULT_HISTORY_POLICY, groupsWithSessions } from '@flotilla/kv/internal/endpoint';
 import type { HostMemory } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
-import type { SnapshotStore } from '@flotilla/storage';
+import type { NodeStorage, SnapshotStore } from '@flotilla/storage';
 import { parseAddress } from '@flotilla/transport/internal/multiplex';
 import type { PageHttp } from '@flotilla/transport-ws/internal';
 import type { CertificateReloader, CertificateStatus } from '../certificates/certificate-reloader.js';
@@ -24,7 +24,7 @@ import {
   watchProcessMemory,
 } from './data-memory.js';
 import { clientConnectionsOf } from './connection-limits.js';
-import { claimForBytes, requireStores } from './folder-kind.js';
+import { claimFolder } from './folder-kind.js';
 import type { DiskStatus, FolderWatch } from './folder-watch.js';
 import { openResources } from './open-resources.js';
 import { checkAddress } from './preconditions.js';
@@ -57,6 +57,15 @@ export interface ProgramParts {
   readonly groups?: KvGroups;
   /** Makes a state machine over bytes for each group, in the place of a store. */
   readonly stateMachine?: () => StateMachine;
+  /** Set if `groups` has a file for each tenant beside each store. */
+  readonly tenants?: {
+    /** Called once the folder is locked. Its result is disposed of after the node has stopped. */
+    open(): Promise<Disposable>;
+    readonly diskBytesOf: (group: number) => number | undefined;
+    /** A folder for files on their way. Each start empties it. */
+    readonly scratch: string;
+    readonly tenantBytesMax: number;
+  };
   readonly observers?: readonly GroupObserver[];
   readonly rebalancerParts?: ReplaceRebalancerParts | undefined;
   readonly onEvent?: ((event: ClusterEvent) => void) | undefined;
@@ -80,6 +89,7 @@ export interface HostProcess extends ProgramParts {
 
 /** A listening node, with its key-value endpoint and the watchers of its certificates and folder. */
 export interface OpenNode extends AsyncDisposable {
+  readonly tenants: ProgramParts['tenants'];
   readonly node: ClusterNode;
   /** Undefined without TLS. */
   readonly reloader: CertificateReloader | undefined;
@@ -104,7 +114,7 @@ export interface OpenNode extends AsyncDisposable {
  * IncompatibleVersion
  */
 export async function openNode(config: ServerConfig, around: HostProcess): Promise<OpenNode> {
-  const { lifecycle, startedAt, http, groups = groupsWithSessions(), stateMachine, observers = [] } = around;
+  const { lifecycle, startedAt, http, groups = groupsWithSessions(), stateMachine, tenants, observers = [] } = around;
   const { logger, runtime } = lifecycle;
   for (const address of builtInAddresses(config, config.node.listen)) {
     const { host, port = 0 } = parseAddress(address);
@@ -113,7 +123,11 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
   await using stack = new CleanupStack();
   const resources = stack.use(await openResources(config, lifecycle, around.pageHttp));
   const { identity, transports, storage, folder } = resources;
-  await (stateMachine === undefined ? requireStores : claimForBytes)(storage.catalog);
+  await claimFolder(
+    storage.catalog,
+    tenants === undefined ? (stateMachine === undefined ? 'stores' : 'bytes') : 'tenants',
+  );
+  if (tenants !== undefined) stack.use(await tenants.open());
   const { quotaBytes } = config;
   const outgrown = quotaBytes === 0 ? new Promise<never>(() => undefined) : outgrownHeap(groups);
   if (quotaBytes !== 0 && stateMachine === undefined) stack.use(watchProcessMemory(groups));
@@ -136,7 +150,7 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
       config: withCertifiedId(config.node, identity),
       transports,
       ...pinOption(config, identity),
-      storage,
+      storage: tenants === undefined ? storage : withKnownSizes(storage, tenants.diskBytesOf),
       runtime: { ...runtime, memory: givenHostMemory },
       groups,
       ...(stateMachine && { stateMachine, adminOnly: true }),
@@ -177,6 +191,7 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
   const kept = stack.move();
   const { snapshots } = storage;
   return {
+    tenants,
     node,
     reloader,
     groups,
@@ -189,6 +204,13 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
     hostStatus,
     [Symbol.asyncDispose]: () => kept[Symbol.asyncDispose](),
   };
+}
+
+/** Measuring the folders would cost a look at the file of each tenant. */
+function withKnownSizes(storage: NodeStorage, bytesOf: (group: number) => number | undefined): NodeStorage {
+  const { machineFolders: folders } = storage;
+  if (folders === undefined) return storage;
+  return { ...storage, machineFolders: { ...folders, usage: async () => folders.usage?.(bytesOf) } };
 }
 
 /** The memory from which the quota follows. */

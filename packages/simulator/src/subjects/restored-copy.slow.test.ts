@@ -27,7 +27,7 @@ test.each([
   }
   const backup: Uint8Array[] = [];
   const file = new WritableStream<Uint8Array>({ write: (chunk) => void backup.push(chunk) });
-  await cluster.settle(backupStream(async () => db, 'test', { consistency }).pipeTo(file));
+  await cluster.settle(backupStream(async () => db, { software: 'test' }, { consistency }).pipeTo(file));
   const server = { runtime: cluster.virtual.createRuntime(), groups: groupsWithSessions() };
   const restored = withRestoredCopy(backup, server, async (copy) => {
     const pairs = await Promise.all(TENANTS.map((name) => copy.keyspace(name).get('key')));

@@ -39,6 +39,10 @@ export class ObservedLog implements LogEngine {
     await this.#engine.scrub?.(scrubber);
   }
 
+  async erase(): Promise<void> {
+    await this.#engine.erase?.();
+  }
+
   watchDamage(listener: () => void): void {
     this.#engine.watchDamage?.(listener);
   }

@@ -1,8 +1,9 @@
 import { check, invalidArgument, shown, TEXT } from '@flotilla/errors/internal';
 import { bytecodeOf } from '../connection/bytecode.js';
 import { configure, type NativeStatement, resultCodeOf } from '../connection/node-sqlite.js';
-import type { OpenDatabase } from '../connection/open-database.js';
-import { type Compiled, hasVirtualTables } from '../connection/sql-connection.js';
+import { type Compiled, hasVirtualTables, type PlainConnection } from '../connection/plain-connection.js';
+import type { SqlReader } from '../connection/sql-reader.js';
+import type { SqlWriter, Write } from '../connection/sql-writer.js';
 import {
   argumentsOf,
   type Bindings,
@@ -14,14 +15,30 @@ import {
 import { refused } from '../sql/refusals.js';
 import { pragmaOf } from '../sql/statement-kind.js';
 import { checkFinished } from './synchronous.js';
-import { checkWrite } from './write-checks.js';
-import type { WriteRecorder } from './write-recorder.js';
 
 /** What a statement has returned and changed. */
 export interface Executed {
   readonly rows: readonly unknown[];
   readonly changes: number | bigint;
   readonly lastInsertRowid: number | bigint;
+}
+
+/** The database on which a function runs. */
+export interface RunTarget {
+  readonly connection: PlainConnection;
+  readonly reader: Pick<SqlReader, 'read' | 'statementOfItsOwn'>;
+  /** Only where replicas repeat the writes. */
+  readonly writer?: Pick<SqlWriter, 'counters'>;
+}
+
+/** Runs the writes of one command. */
+export interface CommandWrites {
+  /** An error with which the command fails, even if it has caught it. */
+  refusal: Error | undefined;
+  write(write: Write, format: RowFormat): Executed;
+  writesVirtualTable(compiled: Compiled): boolean;
+  /** Call it when the command has returned. @throws if its writes must not count */
+  finish(): void;
 }
 
 /** The method of a statement that was called. */
@@ -43,10 +60,10 @@ const PLAIN: RunOptions = { ...DEFAULT_NAME_RULES, ...UNREAD_ROWS };
 const BEGUN = 'flotilla_begun';
 const NESTED = 'flotilla_nested';
 
-/** Runs the statements of one call of a command or a query. Without a recorder it is a query, and may not write. */
+/** Runs the statements of one call of a command or a query. Without `writes` it is a query, and may not write. */
 export class FunctionRun {
-  readonly #database: OpenDatabase;
-  readonly #recorder: WriteRecorder | undefined;
+  readonly #database: RunTarget;
+  readonly #writes: CommandWrites | undefined;
   readonly #cursors = new Set<Cursor>();
   #isInTransaction = false;
   /** Nested transactions that have begun, and that were neither kept nor undone. */
@@ -55,9 +72,9 @@ export class FunctionRun {
   #unsettledBy: Error | undefined;
   #hasEnded = false;
 
-  constructor(database: OpenDatabase, recorder: WriteRecorder | undefined) {
+  constructor(database: RunTarget, writes: CommandWrites | undefined) {
     this.#database = database;
-    this.#recorder = recorder;
+    this.#writes = writes;
   }
 
   /** @throws {FlotillaError} InvalidArgument */
@@ -87,17 +104,14 @@ export class FunctionRun {
     if (kind === 'file') throw refused(sql, 'it works on one file, and not on the data. ANALYZE renews the statistics');
     if (kind === 'setting' && pragmaOf(tokens).name !== 'defer_foreign_keys')
       throw refused(sql, 'it would change only one connection. A migration may have it');
-    if (this.#recorder === undefined) {
+    if (this.#writes === undefined) {
       // A query has nothing to undo.
       if (kind === 'savepoint') return NOTHING;
       throw invalidArgument('sql', `${shown(sql)} writes, which only a command may do`);
     }
     // While rows are being read, SQLite changes neither the schema nor an R-tree that they come from.
     for (const cursor of this.#cursors)
-      if (
-        kind !== 'rows' ||
-        (cursor.readsVirtualTable && checkWrite(this.#database, compiled).bytecode.writesVirtualTable)
-      )
+      if (kind !== 'rows' || (cursor.readsVirtualTable && this.#writes.writesVirtualTable(compiled)))
         this.#readAhead(cursor);
     const { allowBareNamedParameters, allowUnknownNamedParameters } = options;
     const write = {
@@ -109,10 +123,10 @@ export class FunctionRun {
     };
     const endsSavepoint = kind === 'savepoint' && tokens[0] !== 'savepoint';
     try {
-      return this.#recorder.write(write, method === 'run' ? UNREAD_ROWS : options);
+      return this.#writes.write(write, method === 'run' ? UNREAD_ROWS : options);
     } catch (error) {
       // SQLite itself refuses only a savepoint that does not exist.
-      if (endsSavepoint && resultCodeOf(error) === undefined) this.#recorder.refusal ??= error as Error;
+      if (endsSavepoint && resultCodeOf(error) === undefined) this.#writes.refusal ??= error as Error;
       throw error;
     }
   }
@@ -149,7 +163,7 @@ export class FunctionRun {
     const statement = configure(reader.statementOfItsOwn(compiled), options, options);
     this.#beforeRead(compiled);
     const readsVirtualTable =
-      this.#recorder !== undefined && connection.ofSchema(hasVirtualTables) && this.#readsVirtualTable(compiled);
+      this.#writes !== undefined && connection.ofSchema(hasVirtualTables) && this.#readsVirtualTable(compiled);
     const rows = connection.watched(() => statement.iterate(...argumentsOf(bindings)));
     const cursor = { statement, rows, readsVirtualTable };
     this.#cursors.add(cursor);
@@ -161,8 +175,8 @@ export class FunctionRun {
     if (this.#isInTransaction) throw refused('BEGIN', 'its transaction has no COMMIT');
     const { failure } = this.#database.connection;
     if (failure !== undefined) throw failure;
-    this.#recorder?.finish();
-    if (this.#recorder !== undefined && this.#unsettled > 0)
+    this.#writes?.finish();
+    if (this.#writes !== undefined && this.#unsettled > 0)
       throw this.#unsettledBy ?? invalidArgument('function', 'a nested transaction could not be undone');
   }
 
@@ -190,8 +204,8 @@ export class FunctionRun {
   /** Some reads change the counters: an EXPLAIN, and those that make a full-text index write. */
   #beforeRead({ tokens }: Compiled): void {
     const { connection, writer } = this.#database;
-    if (this.#recorder !== undefined && (tokens[0] === 'explain' || connection.ofSchema(hasVirtualTables)))
-      writer.counters.remember();
+    if (this.#writes !== undefined && (tokens[0] === 'explain' || connection.ofSchema(hasVirtualTables)))
+      writer?.counters.remember();
   }
 
   #readsVirtualTable({ sql, tokens }: Compiled): boolean {
@@ -218,7 +232,7 @@ export class FunctionRun {
     try {
       for (;;) {
         this.#checkRunning();
-        if (cursor.readsVirtualTable) this.#database.writer.counters.remember();
+        if (cursor.readsVirtualTable) this.#database.writer?.counters.remember();
         const next = this.#database.connection.watched(() => cursor.rows.next());
         if (next.done === true) return;
         yield next.value;

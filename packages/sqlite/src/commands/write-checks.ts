@@ -4,7 +4,8 @@ import type { BoundedCache } from '@flotilla/runtime/internal';
 import { type Bytecode, bytecodeOf } from '../connection/bytecode.js';
 import type { OpenDatabase } from '../connection/open-database.js';
 import { ROWID_MAX } from '../connection/row-digest.js';
-import { type Compiled, type SqlConnection, statementCache } from '../connection/sql-connection.js';
+import { type Compiled, statementCache } from '../connection/plain-connection.js';
+import type { SqlConnection } from '../connection/sql-connection.js';
 import type { Written } from '../connection/sql-writer.js';
 import { checkText, HISTORY_TABLE, ownNameRefused, refused, ROLLBACK_REASON } from '../sql/refusals.js';
 import { SCHEMA_PRAGMAS, splitAtTable, tableOf } from '../sql/statement-kind.js';
@@ -42,7 +43,10 @@ export function checkWrite({ connection, writer }: OpenDatabase, { sql, kind, to
 }
 
 /** @throws {FlotillaError} InvalidArgument if a write would change the table of migrations, or hide or extend it */
-export function checkHistory({ sql, kind, tokens }: Compiled, { tables }: CheckedWrite): void {
+export function checkHistory(
+  { sql, kind, tokens }: Pick<Compiled, 'sql' | 'kind' | 'tokens'>,
+  { tables }: Pick<CheckedWrite, 'tables'>,
+): void {
   const isHistory = (token: string): boolean => nameOf(token) === HISTORY_TABLE;
   const isNamed = kind === 'schema' && !onlyReads(tokens, tokens.findIndex(isHistory)) && tokens.some(isHistory);
   if (isNamed || tables.includes(HISTORY_TABLE) || tableOf(tokens) === HISTORY_TABLE)

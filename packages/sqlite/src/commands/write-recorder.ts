@@ -1,12 +1,14 @@
 import type { OpenDatabase } from '../connection/open-database.js';
+import type { Compiled } from '../connection/plain-connection.js';
 import type { RowListener } from '../connection/row-digest.js';
 import type { Surroundings } from '../connection/sql-functions.js';
 import { isBindingError, type Write, type Written } from '../connection/sql-writer.js';
+import { temporaryObjects } from '../connection/temporary-objects.js';
 import type { OtherRuntimes } from '../runtimes/other-runtimes.js';
 import type { RowFormat } from '../sql/parameters.js';
-import { NOTE_MIGRATION, refused } from '../sql/refusals.js';
-import type { SqlValue } from '../sqlite-api.js';
+import { checkNoNul, NOTE_MIGRATION, refused } from '../sql/refusals.js';
 import type { CommandLog } from './command-log.js';
+import type { CommandWrites } from './function-run.js';
 import { PresentTime } from './present-time.js';
 import { checkHistory, checkRowids, checkWrite } from './write-checks.js';
 
@@ -22,7 +24,7 @@ interface Setting {
 /**
  * Runs the writes of one command or migration in its trial. It refuses what cannot be replicated, and records the rest.
  */
-export class WriteRecorder {
+export class WriteRecorder implements CommandWrites {
   /** An error that left a write unrecorded. The command fails with it, even if it has caught it. */
   refusal: Error | undefined;
   readonly #database: OpenDatabase;
@@ -44,13 +46,17 @@ export class WriteRecorder {
     return written;
   }
 
+  writesVirtualTable(compiled: Compiled): boolean {
+    return checkWrite(this.#database, compiled).bytecode.writesVirtualTable;
+  }
+
   /** Checks what SQLite would check at a commit, and that the command leaves nothing in the connection. */
   finish(): void {
-    const { connection, writer, deferredKeys } = this.#database;
+    const { connection, deferredKeys } = this.#database;
     const swallowed = connection.failure ?? this.refusal;
     if (swallowed !== undefined) throw swallowed;
     if (this.#mayDeferKeys) deferredKeys.check();
-    const [missing] = this.#hasChangedSchema ? writer.temporaryObjects() : [];
+    const [missing] = this.#hasChangedSchema ? temporaryObjects(connection) : [];
     if (missing !== undefined)
       throw refused('CREATE TEMP', `a temporary object would be lost at a restart. End the command with ${missing}`);
   }
@@ -66,8 +72,7 @@ export class WriteRecorder {
       if (!isMigration || sql !== NOTE_MIGRATION) checkHistory(compiled, checked);
       for (const names of [functions, pureFunctions, aggregates]) others.checkFunctions(sql, names);
     }
-    if (connection.cutsTextAtNul && [...given.values, ...(given.named?.values() ?? [])].some(hasNul))
-      throw refused(sql, 'this runtime would read a text only up to its NUL character; store it as a Uint8Array');
+    if (connection.cutsTextAtNul) checkNoNul(sql, given);
     const presentTime = checked && new PresentTime(connection, sql, checked, writer.hasDigests);
     const surroundings: Surroundings = {
       now: (byText) => {
@@ -98,8 +103,4 @@ export class WriteRecorder {
 
 function both(one: RowListener | undefined, other: RowListener | undefined): RowListener | undefined {
   return one === undefined || other === undefined ? (one ?? other) : (row) => one(row) ?? other(row);
-}
-
-function hasNul(value: SqlValue): boolean {
-  return typeof value === 'string' && value.includes('\0');
 }

@@ -1,5 +1,5 @@
 // Asks SQLite what a statement would do, with its triggers, views, defaults and foreign keys (sqlite.org/opcode.html).
-import type { SqlConnection } from './sql-connection.js';
+import type { PlainConnection } from './plain-connection.js';
 
 /** What the program of a statement has in it. */
 export interface Bytecode {
@@ -26,7 +26,7 @@ const MAIN_DATABASE = 0;
 const ROLLBACK = 1;
 
 /** @throws the errors of SQLite */
-export function bytecodeOf(connection: SqlConnection, sql: string): Bytecode {
+export function bytecodeOf(connection: PlainConnection, sql: string): Bytecode {
   const program = connection.watched(() => {
     const statement = connection.native.prepare(`EXPLAIN ${sql.replace(/^[\s;]+/, '')}`);
     statement.setReturnArrays(true);

@@ -15,9 +15,12 @@ const EXACT_MATH: Readonly<Record<string, (...args: SqlValue[]) => SqlValue>> = 
   pi: () => Math.PI,
 };
 
+let hasMath: boolean | undefined;
+
 /** Adds them to a SQLite that lacks them. */
 export function addExactMath(database: NativeDatabase): void {
-  if (database.prepare("SELECT 1 WHERE sqlite_compileoption_used('ENABLE_MATH_FUNCTIONS')").get() !== undefined) return;
+  hasMath ??= database.prepare("SELECT 1 WHERE sqlite_compileoption_used('ENABLE_MATH_FUNCTIONS')").get() !== undefined;
+  if (hasMath) return;
   for (const [name, compute] of Object.entries(EXACT_MATH))
     database.function(name, { deterministic: true, useBigIntArguments: true }, compute);
 }

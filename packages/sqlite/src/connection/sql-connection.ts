@@ -1,45 +1,11 @@
-import { FlotillaError } from '@flotilla/errors';
-import { invalidArgument, isError, shown } from '@flotilla/errors/internal';
-import { BoundedCache } from '@flotilla/runtime/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
-import { kindOf, type StatementKind } from '../sql/statement-kind.js';
-import { firstToken, tokensOf } from '../sql/tokens.js';
 import type { SqlValue } from '../sqlite-api.js';
 import { addExactMath } from './exact-math.js';
 import { KeptValues } from './kept-values.js';
-import {
-  damaged,
-  hasExternalContent,
-  INDEX_OUT_OF_STEP,
-  isDamage,
-  isIndexError,
-  type NativeDatabase,
-  type NativeStatement,
-  openNative,
-  resultCodeOf,
-  UNREADABLE_INDEX,
-} from './node-sqlite.js';
+import { type NativeStatement, openNative } from './node-sqlite.js';
+import { PlainConnection } from './plain-connection.js';
 import { replaceFunctions, type Surroundings } from './sql-functions.js';
 
-/** A statement of the program. */
-export interface Compiled {
-  readonly sql: string;
-  readonly kind: StatementKind;
-  /** Empty for a plain SELECT. */
-  readonly tokens: readonly string[];
-  /** Undefined for those kinds that would take effect when they are compiled, or that never run. */
-  readonly statement: NativeStatement | undefined;
-  readonly hasReturning: boolean;
-}
-
-/** The cache holds this much SQL, where each statement counts as a little longer than it is. */
-const CACHED_CHARACTERS_MAX = 1_000_000;
-const STATEMENT_CHARACTERS = 2_000;
-/**
- * The primary result codes that follow from a statement and the data alone: ERROR, TOOBIG, CONSTRAINT, MISMATCH and
- * RANGE (sqlite.org/rescode.html). Any other depends on this computer.
- */
-const STATEMENT_ERRORS: ReadonlySet<number> = new Set([1, 18, 19, 20, 25]);
 /** Raft's log makes commands durable, so a commit needs no sync of its own. The cache has 16 MiB. */
 const SETUP = `PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA wal_autocheckpoint = 0;
   PRAGMA journal_size_limit = 67108864; PRAGMA cache_size = -16384; PRAGMA foreign_keys = ON`;
@@ -51,33 +17,18 @@ export const THIS_COMPUTER: Surroundings = {
   mayBeRefused: true,
 };
 
-/** A cache of what is known about statements, by their SQL. */
-export function statementCache<T>(): BoundedCache<string, T> {
-  return new BoundedCache(CACHED_CHARACTERS_MAX, (sql) => STATEMENT_CHARACTERS + sql.length);
-}
-
-/** The connection on which a replica runs its statements. After an error of the disk it refuses everything. */
-export class SqlConnection {
-  /** Such an error may have rolled back all commands since the last checkpoint. */
-  failure: FlotillaError | undefined;
+/** The connection on which a replica of the single database runs its statements, with its own time and chance. */
+export class SqlConnection extends PlainConnection {
   /** Whether this runtime reads a text only up to its first NUL character, as Deno does. */
   readonly cutsTextAtNul: boolean;
-  readonly native: NativeDatabase;
-  /** Hears that a virtual table has called itself corrupt, where the program may be the cause. */
-  onIndexError: (() => void) | undefined;
-  readonly #path: string;
   readonly #unchanged = openNative(':memory:');
   readonly #builtIns = new Map<string, NativeStatement>();
-  readonly #own = statementCache<NativeStatement>();
-  readonly #compiled = statementCache<Compiled>();
-  readonly #ofSchema = new Map<unknown, unknown>();
   readonly #kept = new KeptValues();
   #surroundings = THIS_COMPUTER;
 
   /** @param location The path, or a URI for it */
   constructor(path: string, location: string) {
-    this.#path = path;
-    this.native = openNative(location);
+    super(path, openNative(location));
     try {
       addExactMath(this.native);
       replaceFunctions(
@@ -90,125 +41,23 @@ export class SqlConnection {
       this.cutsTextAtNul = this.#builtIn('char', [0n]) === '';
     } catch (error) {
       this.close();
-      throw this.#failed(error);
+      throw this.failed(error);
     }
   }
 
-  /** Runs a statement of the adapter itself, and returns its rows. Any error is a failure. */
-  own<Row>(sql: string, ...values: SqlValue[]): Row[] {
-    if (this.failure !== undefined) throw this.failure;
-    try {
-      return this.#ownStatement(sql).all(...values) as Row[];
-    } catch (error) {
-      throw this.#failed(error);
-    }
-  }
-
-  /** The same for many rows, which it reads one by one. */
-  *ownArrays(sql: string): Generator<SqlValue[], void, undefined> {
-    if (this.failure !== undefined) throw this.failure;
-    try {
-      const statement = this.#ownStatement(sql);
-      statement.setReturnArrays(true);
-      yield* statement.iterate() as IterableIterator<SqlValue[]>;
-    } catch (error) {
-      throw this.#failed(error);
-    }
-  }
-
-  #ownStatement(sql: string): NativeStatement {
-    let statement = this.#own.get(sql);
-    if (statement === undefined) {
-      this.#own.set(sql, (statement = this.native.prepare(sql)));
-      statement.setReadBigInts(true);
-    }
-    return statement;
-  }
-
-  /** The same for a script that is not worth caching, or that has pragmas, which act when they are compiled. */
-  ownScript(sql: string): void {
-    if (this.failure !== undefined) throw this.failure;
-    try {
-      this.native.exec(sql);
-    } catch (error) {
-      throw this.#failed(error);
-    }
-  }
-
-  /** Allows or forbids writes to `sqlite_schema`. Forbidding them also reads the schema again. */
-  setWritableSchema(isWritable: boolean): void {
-    this.native.enableDefensive?.(!isWritable);
-    this.ownScript(`PRAGMA writable_schema = ${isWritable ? 'ON' : 'RESET'}`);
-    this.forgetSchema();
-  }
-
-  /** Runs a call of SQLite for the program. An error of the disk stays, even if the program catches it. */
-  watched<T>(call: () => T, surroundings: Surroundings = THIS_COMPUTER): T {
-    if (this.failure !== undefined) throw this.failure;
+  override watched<T>(call: () => T, surroundings: Surroundings = THIS_COMPUTER): T {
     this.#surroundings = surroundings;
     this.#kept.beginStatement();
     try {
-      return call();
-    } catch (error) {
-      const code = resultCodeOf(error);
-      if (code !== undefined && isIndexError(code, (error as Error).message)) throw this.#indexError(error as Error);
-      throw code === undefined || STATEMENT_ERRORS.has(code & 0xff) ? error : this.#failed(error);
+      return super.watched(call);
     } finally {
       this.#surroundings = THIS_COMPUTER;
     }
   }
 
-  /** @throws {FlotillaError} InvalidArgument unless it is one statement; the errors of SQLite */
-  compile(sql: string): Compiled {
-    const known = this.#compiled.get(sql);
-    if (known !== undefined) return known;
-    const first = firstToken(sql);
-    if (first === undefined) throw invalidArgument('sql', `${shown(sql)} has no statement`);
-    const tokens = first === 'select' ? [] : tokensOf(sql);
-    const kind = kindOf(tokens);
-    const isCompiled = kind !== 'setting' && kind !== 'file';
-    const statement = isCompiled ? this.watched(() => this.native.prepare(sql)) : undefined;
-    const hasMore =
-      statement === undefined
-        ? tokens.some((token, at) => tokens[at - 1] === ';' && token !== ';')
-        : firstToken(sql.slice(statement.sourceSQL.length)) !== undefined;
-    if (hasMore) throw invalidArgument('sql', `${shown(sql)} has several statements; use exec for those`);
-    const compiled = { sql, kind, tokens, statement, hasReturning: tokens.includes('returning') };
-    // A pragma may compute its answer when it is compiled.
-    if (first !== 'pragma') this.#compiled.set(sql, compiled);
-    return compiled;
-  }
-
-  /** Undefined unless the statement is compiled. */
-  knownKindOf(sql: string): StatementKind | undefined {
-    return this.#compiled.get(sql)?.kind;
-  }
-
-  /** The next run of this statement compiles it again. */
-  forget(sql: string): void {
-    this.#compiled.delete(sql);
-  }
-
-  /** Computes a value once for each schema. */
-  ofSchema<T>(compute: (connection: SqlConnection) => T): T {
-    if (!this.#ofSchema.has(compute)) this.#ofSchema.set(compute, compute(this));
-    return this.#ofSchema.get(compute) as T;
-  }
-
-  /** On Deno, a compiled `SELECT *` would keep its old columns, and return values under the wrong names. */
-  forgetSchema(): void {
-    for (const cache of [this.#compiled, this.#own, this.#ofSchema]) cache.clear();
-  }
-
-  /** Makes the failure for something in the file that cannot have been written that way. */
-  damage(reason: string, cause?: unknown): FlotillaError {
-    return (this.failure ??= damaged(this.#path, reason, cause));
-  }
-
-  /** Rolls back what is not committed. */
-  close(): void {
+  override close(): void {
     this.#unchanged.close();
-    this.native.close();
+    super.close();
   }
 
   #builtIn(name: string, args: readonly SqlValue[]): SqlValue {
@@ -221,34 +70,4 @@ export class SqlConnection {
     }
     return (statement.get(...args) as { readonly value: SqlValue }).value;
   }
-
-  #indexError(error: Error): Error {
-    if (UNREADABLE_INDEX.test(error.message) && !this.ofSchema(mayBeOutOfStep))
-      return this.damage(error.message, error);
-    this.onIndexError?.();
-    return error;
-  }
-
-  #failed(cause: unknown): FlotillaError {
-    // A full-text index also meets its damage when a savepoint makes it write its pending rows.
-    if (isDamage(cause) || resultCodeOf(cause) === INDEX_OUT_OF_STEP)
-      return this.damage((cause as Error).message, cause);
-    return (this.failure ??= new FlotillaError('StorageFailed', {
-      message: `SQLite failed on ${this.#path}: ${isError(cause) ? cause.message : shown(cause)}. Check the disk`,
-      details: { operation: 'sqlite', path: this.#path },
-      outcome: 'definite',
-      cause,
-    }));
-  }
-}
-
-/** For `ofSchema`. */
-export function hasVirtualTables(connection: SqlConnection): boolean {
-  return connection.own("SELECT 1 FROM sqlite_schema WHERE type = 'table' AND rootpage = 0 LIMIT 1").length > 0;
-}
-
-function mayBeOutOfStep(connection: SqlConnection): boolean {
-  const sql =
-    "SELECT sql FROM sqlite_schema WHERE rootpage = 0 UNION ALL SELECT sql FROM temp.sqlite_schema WHERE type = 'table'";
-  return connection.own<{ sql: string }>(sql).some((table) => hasExternalContent(table.sql));
 }

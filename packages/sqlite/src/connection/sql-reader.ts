@@ -3,13 +3,8 @@ import type { BoundedCache } from '@flotilla/runtime/internal';
 import { bytecodeOf } from './bytecode.js';
 import { addExactMath } from './exact-math.js';
 import { type NativeDatabase, type NativeStatement, openNative, resultCodeOf } from './node-sqlite.js';
-import {
-  type Compiled,
-  hasVirtualTables,
-  type SqlConnection,
-  statementCache,
-  THIS_COMPUTER,
-} from './sql-connection.js';
+import { type Compiled, hasVirtualTables, statementCache } from './plain-connection.js';
+import { type SqlConnection, THIS_COMPUTER } from './sql-connection.js';
 import { type Surroundings, TIME_FUNCTIONS } from './sql-functions.js';
 
 /** SQLITE_LOCKED_SHAREDCACHE: the schema has changes that are not committed. */

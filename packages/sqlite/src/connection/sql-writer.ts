@@ -1,12 +1,12 @@
 import { isError } from '@flotilla/errors/internal';
 import { argumentsOf, type Bindings, type NameRules, type RowFormat, UNREAD_ROWS } from '../sql/parameters.js';
-import { isOwnName } from '../sql/refusals.js';
 import { isOn, pragmaOf, splitAtTable } from '../sql/statement-kind.js';
 import { nameOf, quoted } from '../sql/tokens.js';
 import { Counters, type Counts } from './counters.js';
 import { configure, INDEX_OUT_OF_STEP, resultCodeOf } from './node-sqlite.js';
 import { digestOf, RowDigest, type RowListener } from './row-digest.js';
-import { type Compiled, hasVirtualTables, type SqlConnection } from './sql-connection.js';
+import { type Compiled, hasVirtualTables } from './plain-connection.js';
+import type { SqlConnection } from './sql-connection.js';
 import type { Surroundings } from './sql-functions.js';
 
 /** A statement that changes the database, with its parameters. */
@@ -160,17 +160,6 @@ export class SqlWriter {
       if (this.#connection.failure !== undefined) throw error;
       return { rows: [], ...NO_COUNTS, digest: 0, error: error as Error };
     }
-  }
-
-  /** The temporary tables, views and triggers of the program, as SQL that would drop them. */
-  temporaryObjects(): string[] {
-    const objects = this.#connection.own<{ type: string; name: string }>(
-      `SELECT type, name FROM temp.sqlite_schema WHERE type != 'index' AND name NOT GLOB 'sqlite_*'
-       AND name NOT GLOB 'flotilla_digest *'`,
-    );
-    return objects
-      .filter(({ name }) => !isOwnName(name))
-      .map(({ type, name }) => `DROP ${type} IF EXISTS temp.${quoted(name)}`);
   }
 
   #run(compiled: Compiled, write: Write, surroundings: Surroundings, format: RowFormat): Counts & { rows: unknown[] } {

@@ -2,14 +2,14 @@ import { createHash } from 'node:crypto';
 import { createReadStream, statSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { invalidConfig } from '@flotilla/errors/internal';
-import { checkText } from '../sql/refusals.js';
+import { checkText, CREATE_HISTORY } from '../sql/refusals.js';
 import { tokensOf } from '../sql/tokens.js';
 import { writeDurably } from './durable-files.js';
 import { checkFile } from './file-worker.js';
 
 const OWN_TABLES = `DROP TABLE IF EXISTS flotilla_state;
   CREATE TABLE flotilla_state (origin TEXT NOT NULL, version INTEGER NOT NULL, record BLOB);
-  CREATE TABLE IF NOT EXISTS flotilla_migrations (number INTEGER PRIMARY KEY, sql TEXT NOT NULL)`;
+  ${CREATE_HISTORY}`;
 
 /**
  * Writes the database with which a replica begins: an empty one, or a copy of `startFrom`.

@@ -1,12 +1,12 @@
 import { shown } from '@flotilla/errors/internal';
-import type { SqlConnection } from '../connection/sql-connection.js';
+import type { PlainConnection } from '../connection/plain-connection.js';
 import { refused } from '../sql/refusals.js';
 import { quoted } from '../sql/tokens.js';
 
 /**
  * Counts the rows that refer to no row, by a description of their foreign key. A key that cannot work counts as one.
  */
-export function brokenReferences(connection: SqlConnection): ReadonlyMap<string, number> {
+export function brokenReferences(connection: PlainConnection): ReadonlyMap<string, number> {
   const broken = new Map<string, number>();
   const children = connection.own<{ name: string }>(
     "SELECT DISTINCT name FROM sqlite_schema, pragma_foreign_key_list(name) WHERE type = 'table'",
@@ -30,7 +30,7 @@ export function brokenReferences(connection: SqlConnection): ReadonlyMap<string,
  *
  * @throws {FlotillaError} InvalidArgument if that would delete or change the rows of another table
  */
-export function checkDrop(connection: SqlConnection, sql: string, table: string): void {
+export function checkDrop(connection: PlainConnection, sql: string, table: string): void {
   const references = connection.own<{ child: string; field: string }>(
     `SELECT name AS child, "from" AS field FROM sqlite_schema, pragma_foreign_key_list(name) WHERE type = 'table'
      AND "table" = ? COLLATE NOCASE AND name != ? COLLATE NOCASE AND on_delete NOT IN ('NO ACTION', 'RESTRICT')`,
@@ -43,4 +43,10 @@ export function checkDrop(connection: SqlConnection, sql: string, table: string)
     const advice = 'To rebuild it, begin the migration with PRAGMA foreign_keys = OFF';
     throw refused(sql, `it would delete or change the rows of ${shown(child)} that refer to it. ${advice}`);
   }
+}
+
+/** A file that a database began with may have had such rows all along. */
+export function checkNoWorse(after: ReadonlyMap<string, number>, before: ReadonlyMap<string, number>): void {
+  const [problem] = [...after].find(([key, count]) => count > (before.get(key) ?? 0)) ?? [];
+  if (problem !== undefined) throw new Error(`FOREIGN KEY constraint failed: ${problem}`);
 }

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { invalidConfig } from '@flotilla/errors/internal';
-import type { SqlConnection } from '../connection/sql-connection.js';
+import type { PlainConnection } from '../connection/plain-connection.js';
 import { tokensOf } from '../sql/tokens.js';
 import type { Migration } from './migration-files.js';
 import { upPartOf } from './up-part.js';
@@ -39,7 +39,7 @@ export class MigrationHistory {
   }
 
   /** In a rolling deploy, the database may have more than this member. @throws {FlotillaError} InvalidConfig */
-  pendingIn(connection: SqlConnection): Pending {
+  pendingIn(connection: PlainConnection): Pending {
     const count = countRows(connection);
     // The replica has got an older copy.
     if (count < this.#checked.rows) this.#checked = { rows: 0, migrations: 0 };
@@ -51,7 +51,7 @@ export class MigrationHistory {
   }
 }
 
-function countRows(connection: SqlConnection): number {
+function countRows(connection: PlainConnection): number {
   if (connection.own("SELECT 1 FROM sqlite_schema WHERE name = 'flotilla_migrations'").length === 0) {
     const advice = 'Make a copy with copyTo and consistency "stale", and start a new group with startFrom and baseline';
     throw invalidConfig('migrations', `a command has dropped the table that says which of them have run. ${advice}`);
@@ -89,7 +89,7 @@ function isSame({ sql, text }: Migration, stored: string): boolean {
 }
 
 /** How many of the first migrations Drizzle or Prisma ran on the file with which the database began. */
-export function countRunElsewhere(connection: SqlConnection, migrations: readonly Migration[]): number {
+export function countRunElsewhere(connection: PlainConnection, migrations: readonly Migration[]): number {
   const records = Object.entries(FOREIGN_HISTORIES).flatMap(([table, condition]) =>
     connection.own('SELECT 1 FROM sqlite_schema WHERE name = ?', table).length === 0
       ? []

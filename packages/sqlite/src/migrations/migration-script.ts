@@ -2,6 +2,7 @@
 import type { OpenDatabase } from '../connection/open-database.js';
 import { digestOf } from '../connection/row-digest.js';
 import type { Write, Written } from '../connection/sql-writer.js';
+import { temporaryObjects } from '../connection/temporary-objects.js';
 import { DEFAULT_NAME_RULES } from '../sql/parameters.js';
 import { HISTORY_TABLE, NOTE_MIGRATION, refused } from '../sql/refusals.js';
 import { isOn, kindOf, pragmaOf, tableOf } from '../sql/statement-kind.js';
@@ -53,7 +54,7 @@ export function switchesKeysOff(script: string): boolean {
 }
 
 /** Runs a script, drops its temporary objects, and notes that it has run. Returns the digest of all its writes. */
-export function runScript({ writer }: OpenDatabase, number: number, script: string, runner: StepRunner): number {
+export function runScript({ connection }: OpenDatabase, number: number, script: string, runner: StepRunner): number {
   let digest = 0;
   const write = ({ sql, tokens }: Step, ...values: SqlValue[]): void => {
     digest = digestOf([digest, runner.write({ sql, named: undefined, values, ...DEFAULT_NAME_RULES }, tokens).digest]);
@@ -63,16 +64,17 @@ export function runScript({ writer }: OpenDatabase, number: number, script: stri
     if (action === 'write') write(step);
     else if (action === 'read') runner.read(step.sql);
   }
-  for (const sql of writer.temporaryObjects()) write({ sql, tokens: [] });
+  for (const sql of temporaryObjects(connection)) write({ sql, tokens: [] });
   write({ sql: NOTE_MIGRATION, tokens: [] }, number, script);
   return digest;
 }
 
-function* stepsOf(script: string): Generator<Step, void, undefined> {
+export function* stepsOf(script: string): Generator<Step, void, undefined> {
   for (const sql of statementsOf(script)) yield { sql, tokens: tokensOf(sql) };
 }
 
-function actionOf({ sql, tokens }: Step): 'write' | 'read' | 'skip' {
+/** @throws {FlotillaError} InvalidArgument */
+export function actionOf({ sql, tokens }: Step): 'write' | 'read' | 'skip' {
   const [keyword] = tokens;
   const kind = kindOf(tokens);
   if (kind === 'read') return 'read';

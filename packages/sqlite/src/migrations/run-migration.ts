@@ -9,7 +9,7 @@ import type { OtherRuntimes } from '../runtimes/other-runtimes.js';
 import { UNREAD_ROWS } from '../sql/parameters.js';
 import { refused } from '../sql/refusals.js';
 import { tableOf } from '../sql/statement-kind.js';
-import { brokenReferences, checkDrop } from './foreign-keys.js';
+import { brokenReferences, checkDrop, checkNoWorse } from './foreign-keys.js';
 import { runScript, switchesKeysOff } from './migration-script.js';
 
 /** The most that a migration may take when it is compressed. An entry of the log has at most 4 MiB. */
@@ -102,12 +102,6 @@ function withKeys<T>({ connection }: OpenDatabase, areOn: boolean, run: () => T)
   } finally {
     connection.ownScript('PRAGMA foreign_keys = ON');
   }
-}
-
-/** A file that a group began with may have had such rows all along. */
-function checkNoWorse(after: ReadonlyMap<string, number>, before: ReadonlyMap<string, number>): void {
-  const [problem] = [...after].find(([key, count]) => count > (before.get(key) ?? 0)) ?? [];
-  if (problem !== undefined) throw new Error(`FOREIGN KEY constraint failed: ${problem}`);
 }
 
 function compress(text: string): Uint8Array {

@@ -1,6 +1,7 @@
 // What the text of a statement tells about whether it can be replicated. This catches mistakes; it is not a sandbox.
 import type { FlotillaError } from '@flotilla/errors';
 import { invalidArgument, shown } from '@flotilla/errors/internal';
+import type { Bindings } from './parameters.js';
 import { nameOf } from './tokens.js';
 
 /** The tables, savepoints, functions and triggers of the adapter. */
@@ -8,6 +9,8 @@ const OWN_NAME =
   /^flotilla_(?:(?:state|reset|probe(?:_parent|_child)?|trial|command|created|digest|drain|spooling|spool_\d+)$|digest )/;
 /** A write may read this table of the adapter, but only a migration's end may change it. */
 export const HISTORY_TABLE = 'flotilla_migrations';
+export const CREATE_HISTORY =
+  'CREATE TABLE IF NOT EXISTS flotilla_migrations (number INTEGER PRIMARY KEY, sql TEXT NOT NULL)';
 export const NOTE_MIGRATION = 'INSERT INTO flotilla_migrations VALUES (?, ?)';
 
 export const ROLLBACK_REASON = 'ROLLBACK would also undo earlier commands; use ABORT';
@@ -23,6 +26,12 @@ export function checkText(sql: string, tokens: readonly string[]): void {
       throw refused(sql, ROLLBACK_REASON);
     if (/^.?flotilla_/i.test(token) && isOwnName(nameOf(token))) throw ownNameRefused(sql, nameOf(token));
   }
+}
+
+/** For a runtime that cuts a text at its first NUL character. @throws {FlotillaError} InvalidArgument */
+export function checkNoNul(sql: string, { values, named }: Bindings): void {
+  if ([...values, ...(named?.values() ?? [])].some((value) => typeof value === 'string' && value.includes('\0')))
+    throw refused(sql, 'this runtime would read a text only up to its NUL character; store it as a Uint8Array');
 }
 
 export function isOwnName(name: string): boolean {

@@ -8,7 +8,8 @@ import { asStorageError, failed, full, invalid } from '../storage-errors.js';
 import { BATCH_HEADER_BYTES, batchSectors, beginBatch, sealBatch } from './batch-frame.js';
 import { type FileLogEngineOptions, segmentBytesOf } from './file-log-options.js';
 import { groupWriteBytesMax } from './group-record.js';
-import { scrubLog } from './log-scrub.js';
+import { eraseDeadRecords } from './log-erasure.js';
+import { type ScrubbedEngine, scrubLog } from './log-scrub.js';
 import { LogUpkeep } from './log-upkeep.js';
 import { PendingWrite } from './pending-write.js';
 import { findLog, type FoundLog } from './recovery.js';
@@ -124,16 +125,22 @@ export class FileLogEngine implements LogEngine {
   }
 
   async scrub(scrubber: LogScrubber): Promise<void> {
-    const log = this.#usableLog();
-    const engine = {
-      log,
+    await scrubLog(this.#forUpkeep(), scrubber);
+  }
+
+  async erase(): Promise<void> {
+    await eraseDeadRecords(this.#forUpkeep());
+  }
+
+  #forUpkeep(): ScrubbedEngine {
+    return {
+      log: this.#usableLog(),
       folder: this.#folder,
       isWriting: () => this.#draining !== undefined,
       checkUsable: () => void this.#usableLog(),
       leaveActiveSegment: () => this.#leaveActiveSegment(),
       compact: async () => this.#upkeep?.compact(),
     };
-    await scrubLog(engine, scrubber);
   }
 
   watchDamage(listener: () => void): void {

@@ -37,7 +37,7 @@ export class LogCompactor {
   readonly #unreadable = new WeakSet<SegmentHeader>();
   #generation = 0;
   #runs = 0;
-  #freesDamaged = false;
+  #mustFree: ((segment: Segment) => boolean) | undefined;
   /**
    * A plan that had no space or no gain: its live bytes and its last source. It is tried again only after it has become
    * smaller.
@@ -62,9 +62,9 @@ export class LogCompactor {
     return this.#runs;
   }
 
-  /** Makes the next compaction end with the last damaged segment, whatever it gains. */
-  freeDamagedNext(): void {
-    this.#freesDamaged = true;
+  /** Makes the next compaction end with the last of these segments, whatever it gains. */
+  freeNext(mustFree: (segment: Segment) => boolean): void {
+    this.#mustFree = mustFree;
   }
 
   /** The next compaction, if one is worthwhile. */
@@ -75,8 +75,8 @@ export class LogCompactor {
     // Live records in a damaged segment cannot be copied.
     const unreadable = chain.findIndex((segment) => segment.isDamaged && index.groupsIn(segment).length > 0);
     const sealed = chain.slice(0, unreadable < 0 ? -1 : unreadable);
-    const sources = this.#freesDamaged ? sealed.slice(0, sealed.findLastIndex(({ isDamaged }) => isDamaged) + 1) : [];
-    this.#freesDamaged = false;
+    const sources = this.#mustFree === undefined ? [] : sealed.slice(0, sealed.findLastIndex(this.#mustFree) + 1);
+    this.#mustFree = undefined;
     if (sources.length > 0) return { sources, liveBytes: sources.reduce((sum, { liveBytes }) => sum + liveBytes, 0) };
     const plan = planCompaction(sealed, segmentBytes, supply.isFull);
     if (plan === undefined || this.#refused === undefined) return plan;

@@ -47,7 +47,7 @@ export async function scrubLog(engine: ScrubbedEngine, scrubber: LogScrubber): P
   invariant(groups().size === 0, 'a group that was rewritten has no live records in a damaged segment');
   // One that is running may end without another plan.
   await engine.compact();
-  compactor.freeDamagedNext();
+  compactor.freeNext(({ isDamaged }) => isDamaged);
   await engine.compact();
   engine.checkUsable();
   if (hasDamage()) throw full(folder);

@@ -16,6 +16,8 @@ export class SegmentSupply {
   /** In order of use. */
   readonly ready: Segment[] = [];
   readonly free: Segment[] = [];
+  /** While it is false, a segment that has held records is removed in place of being reused. */
+  keepsFree: boolean = true;
   readonly #files: SegmentFiles;
   readonly #segmentBytes: number;
   readonly #cancelled: () => boolean;
@@ -53,7 +55,7 @@ export class SegmentSupply {
   /** Keeps an unused segment for reuse, or removes it. It must already be labelled as free. */
   async keep(segment: Segment): Promise<void> {
     const fits = segment.capacityBytes === this.#segmentBytes && segment.isAllocated;
-    if (fits && this.free.length < FREE_MAX) this.free.push(segment);
+    if (fits && this.keepsFree && this.free.length < FREE_MAX) this.free.push(segment);
     else await this.#files.remove(segment);
     if (!fits || this.free.length > 1) this.#isFull = false;
   }
@@ -80,6 +82,12 @@ export class SegmentSupply {
     for (const segment of damaged) await this.release(segment);
     const wanted = 1 + Math.floor((FREE_MAX * liveBytes) / this.#segmentBytes);
     for (const segment of this.free.splice(wanted)) await this.#files.remove(segment);
+  }
+
+  /** Removes all free segments, also the reserve. */
+  async removeFree(): Promise<void> {
+    while (this.#preparing !== undefined) await this.#preparing;
+    for (const segment of this.free.splice(0)) await this.#files.remove(segment);
   }
 
   /** A free segment of at least this size for compaction, with undefined content. @throws StorageFull */

@@ -102,6 +102,8 @@ export const FeatureLevel = {
   indexEditions: 8,
   /** Servers read the pages of `list` and `find`, and a client's put to a machine's keys keeps searches whole. */
   listings: 8,
+  /** Groups hold a file for each tenant, and their logs have joint envelopes. */
+  tenants: 8,
 } as const;
 
 /** For the client, so that a page need not download the whole table. */

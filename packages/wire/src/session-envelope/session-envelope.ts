@@ -13,8 +13,8 @@ const EXPIRE_V1 = 3;
 const OPENING_COMMAND_V1 = 4;
 const STAMPED_REGISTER_V1 = 5;
 const STAMPED_COMMAND_V1 = 6;
-// 128 and 129 are the entries of a split, and 130 begins a generation of sessions. They are not decoded here, so a
-// client cannot propose them.
+// 128 and 129 are the entries of a split, 130 begins a generation of sessions, and 131 is a joint envelope. They are
+// not decoded here, so a client cannot propose them.
 
 /** Stands for the vShard of a session that a command has opened. Such a session serves all vShards of its group. */
 export const ANY_VSHARD = 0xffff;

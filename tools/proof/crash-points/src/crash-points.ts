@@ -7,6 +7,7 @@ import { type Scenario, scenarioNamed, SCENARIOS } from './node/scenarios.js';
 import type { Layer, Tally } from './report/tally.js';
 import type { Size } from './size.js';
 import { storageCrashes } from './storage/storage-crashes.js';
+import { SCENE_NAMES, tenantCrashes } from './tenants/tenant-crashes.js';
 
 export interface RunOptions {
   readonly seed: number;
@@ -14,6 +15,8 @@ export interface RunOptions {
   readonly layers: readonly Layer[];
   /** Scenarios of the node layer (default: all). */
   readonly scenarios?: readonly Scenario[] | undefined;
+  /** Those of the layer of tenants (default: all). */
+  readonly scenes?: typeof SCENE_NAMES;
 }
 
 /** Computers whose folders are damaged after a scenario, the most interesting first: one that received a snapshot. */
@@ -28,7 +31,7 @@ const SCRIPT_ROUNDS = 3;
 
 /** Runs all tests of the layers. Failures are added to the tally; this function does not throw. */
 export async function crashPoints(
-  { seed, size, layers, scenarios = SCENARIOS }: RunOptions,
+  { seed, size, layers, scenarios = SCENARIOS, scenes = SCENE_NAMES }: RunOptions,
   tally: Tally,
 ): Promise<void> {
   const part = async (layer: Layer, name: string, work: () => Promise<void>): Promise<void> => {
@@ -49,6 +52,8 @@ export async function crashPoints(
       await powerCuts(scenario, { seed, ...size.node }, tally);
     });
   }
+  for (const scene of scenes)
+    await part('tenants', `scenario ${scene}`, () => tenantCrashes(scene, seed, size.tenantSteps, tally));
 }
 
 async function damagedFolders(seed: number, size: Size, tally: Tally): Promise<void> {

@@ -4,8 +4,9 @@ import { scenarioNamed } from './node/scenarios.js';
 import { replay, type ReplayOptions } from './replay.js';
 import { type Layer, Tally } from './report/tally.js';
 import { SIZES } from './size.js';
+import { sceneNamed } from './tenants/tenant-crashes.js';
 
-const LAYERS: readonly Layer[] = ['storage', 'flips', 'node'];
+const LAYERS: readonly Layer[] = ['storage', 'flips', 'node', 'tenants'];
 
 interface CommandLine extends Omit<ReplayOptions, 'layer'> {
   readonly quick?: true;
@@ -21,7 +22,7 @@ const command = new Command('crash-points')
   .option('--full', 'test every state that can be enumerated (hours)')
   .option('--seed <number>', 'seed of the sample and of all random numbers', wholeNumber, 1)
   .addOption(new Option('--only <layer>', 'test one layer').choices(LAYERS))
-  .option('--scenario <name>', 'test one scenario of the node layer')
+  .option('--scenario <name>', 'test one scenario of the layer node or tenants')
   .optionsGroup('Repeat one state, with the options that a failure prints:')
   .option('--rounds <number>', 'rounds of the storage script', wholeNumber)
   .option('--node <name>', 'the computer that crashes, or all')
@@ -45,8 +46,14 @@ async function main(options: CommandLine): Promise<number> {
       await replay({ ...options, layer: only }, tally);
     } else {
       const size = SIZES[options.quick === true ? 'quick' : options.full === true ? 'full' : 'default'];
-      const scenarios = options.scenario === undefined ? undefined : [scenarioNamed(options.scenario)];
-      await crashPoints({ seed, size, layers: only === undefined ? LAYERS : [only], scenarios }, tally);
+      const { scenario } = options;
+      const chosen =
+        scenario === undefined
+          ? {}
+          : only === 'tenants'
+            ? { scenes: [sceneNamed(scenario)] }
+            : { scenarios: [scenarioNamed(scenario)], scenes: [] };
+      await crashPoints({ seed, size, layers: only === undefined ? LAYERS : [only], ...chosen }, tally);
     }
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;

@@ -8,6 +8,7 @@ import { scenarioNamed } from './node/scenarios.js';
 import type { Layer, Tally } from './report/tally.js';
 import { SIZES } from './size.js';
 import { storageCrash } from './storage/storage-crashes.js';
+import { sceneNamed, tenantCrash } from './tenants/tenant-crashes.js';
 
 /** Identifies one state, as printed by a failed run. Numbers are counted from 1. */
 export interface ReplayOptions {
@@ -36,7 +37,14 @@ export async function replay(options: ReplayOptions, tally: Tally): Promise<void
       return replayNode(options, tally);
     case 'flips':
       return replayDamage(options, tally);
+    case 'tenants':
+      return replayTenants(options, tally);
   }
+}
+
+function replayTenants({ seed, scenario, call, node, second }: ReplayOptions, tally: Tally): Promise<void> {
+  const [scene, step] = [sceneNamed(needed(scenario, 'scenario')), Number(needed(call, 'call')) - 1];
+  return tenantCrash({ scene, seed, step, cutsAll: node === 'all', second }, tally);
 }
 
 async function replayDamage({ seed, scenario, replica, damage }: ReplayOptions, tally: Tally): Promise<void> {

@@ -15,6 +15,8 @@ export interface Size {
   readonly rolledBackMembers: number;
   /** Number of real nodes whose folders are damaged, in addition to that of the script. */
   readonly nodeFolders: number;
+  /** The most steps of each scenario of tenants. */
+  readonly tenantSteps: number;
 }
 
 export type SizeName = 'quick' | 'default' | 'full';
@@ -29,6 +31,7 @@ export const SIZES: Readonly<Record<SizeName, Size>> = {
     damagedMembers: 4,
     rolledBackMembers: 2,
     nodeFolders: 0,
+    tenantSteps: 9,
   },
   default: {
     storage: { rounds: 4, survivals: 16, recoveryCrashEvery: 11 },
@@ -38,6 +41,7 @@ export const SIZES: Readonly<Record<SizeName, Size>> = {
     damagedMembers: 60,
     rolledBackMembers: 30,
     nodeFolders: 1,
+    tenantSteps: Number.POSITIVE_INFINITY,
   },
   full: {
     storage: { rounds: 8, survivals: 64, recoveryCrashEvery: 3 },
@@ -47,5 +51,6 @@ export const SIZES: Readonly<Record<SizeName, Size>> = {
     damagedMembers: 2_000,
     rolledBackMembers: 100,
     nodeFolders: 4,
+    tenantSteps: Number.POSITIVE_INFINITY,
   },
 };

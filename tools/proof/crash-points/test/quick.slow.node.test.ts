@@ -19,6 +19,9 @@ describe('every crash and bit flip is either recovered from or detected', () => 
   test('the cluster recovers from crashes of one node, and of all nodes at once', async () => {
     expect((await quick('node')).crashStates).toBeGreaterThan(60);
   }, 120_000);
+  test('tenants are equal and whole after power cuts', async () => {
+    expect((await quick('tenants')).crashStates).toBe(45);
+  }, 120_000);
   test('damage to any file of a replica is harmless or detected', async () => {
     expect((await quick('flips')).flips).toBeGreaterThan(3_000);
   }, 120_000);
@@ -35,8 +38,9 @@ describe('replaying one state', () => {
     await replay({ seed: 1, layer: 'flips', replica: 'script-3', damage: 'flip:catalog/catalog:40:1' }, tally);
     await replay({ seed: 1, layer: 'flips', scenario: 'snapshot', damage: 'flip:identity/catalog:40:1' }, tally);
     await replay({ seed: 1, layer: 'flips', scenario: 'writes', damage: 'rollback:20' }, tally);
+    await replay({ seed: 1, layer: 'tenants', scenario: 'change', call: '9', node: 'all' }, tally);
     expect(tally.unrecovered).toEqual([]);
-    expect(tally.summary()).toBe('6 crash states, 3 flips, 0 unrecovered');
+    expect(tally.summary()).toBe('7 crash states, 3 flips, 0 unrecovered');
   }, 120_000);
   test('rejects arguments that name no state', async () => {
     const tally = new Tally();

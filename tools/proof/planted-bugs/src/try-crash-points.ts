@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { type HuntResult, SILENCE_MS_MAX } from './hunt.js';
 
 /** The layers of the crash points; see their README. */
-export const CRASH_LAYERS = ['storage', 'flips', 'node'] as const;
+export const CRASH_LAYERS = ['storage', 'flips', 'node', 'tenants'] as const;
 export type CrashLayer = (typeof CRASH_LAYERS)[number];
 
 /** Entry of the crash points, relative to the root of the repository. */

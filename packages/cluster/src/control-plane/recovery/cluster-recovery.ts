@@ -8,10 +8,11 @@ import { onlyVoters, type StagedSnapshot, stageSnapshot } from '../../host/snaps
 import type { PinnedSnapshot, StateMachine } from '../../host/state-machine.js';
 import { finishStaged } from '../bootstrap/node-catalog.js';
 import { unsafeChange } from '../metadata/cluster-errors.js';
-import type { MetadataState } from '../metadata/metadata-state.js';
 import { metadataSnapshot, MetadataStateMachine } from '../metadata/metadata-state-machine.js';
+import type { MetadataState } from '../metadata/metadata-state.js';
 import { RecoveredSplits } from './recovered-splits.js';
 import { type ClusterRecoveryReport, replicaRecoveries } from './recovery-report.js';
+import { checkpointIn, type RecoveryFolders, stateIn } from './state-on-disk.js';
 import { readStoppedNode, type StoppedNode, type StoredNode, StoredReplica } from './stopped-node.js';
 
 /** Options for `ClusterRecovery`. */
@@ -23,6 +24,8 @@ export interface ClusterRecoveryOptions {
   readonly stateMachine: (group: number) => StateMachine;
   /** As in the node's options. */
   readonly metadataStateMachine?: () => StateMachine;
+  /** Set if the machines keep their state on disk. */
+  readonly folders?: RecoveryFolders | undefined;
 }
 
 /** Options for `recover`. */
@@ -78,7 +81,13 @@ export class ClusterRecovery {
     const stored = await readStoppedNode(options.storage);
     const { clusterId, groups } = stored.record;
     if (clusterId === undefined) throw refused('it belongs to no cluster, so there is nothing to recover');
-    const replicas = new Map(groups.map(({ group }) => [group, new StoredReplica(group, stored)]));
+    const replicas = new Map<number, StoredReplica>();
+    for (const { group } of groups) {
+      const folder = group === METADATA_GROUP ? undefined : options.folders?.own(group);
+      const checkpoint =
+        folder === undefined ? undefined : await checkpointIn(options.stateMachine(group), group, folder);
+      replicas.set(group, new StoredReplica(group, stored, checkpoint));
+    }
     return new ClusterRecovery(options, stored, await latestMetadata(options, stored, replicas), replicas);
   }
 
@@ -141,10 +150,13 @@ export class ClusterRecovery {
   }
 
   async #replayed(group: number, splits: RecoveredSplits, options: RecoverOptions): Promise<PinnedSnapshot> {
-    const machine = this.#options.stateMachine(group);
+    const { stateMachine, folders, storage } = this.#options;
+    const own = folders && { machine: stateMachine(group), folder: folders.own(group) };
+    const machine = stateMachine(group);
+    await machine.open?.({ group, folder: (await folders?.empty()) as string });
     const replica = this.#replicas.get(group);
     if (replica !== undefined && replica.lastIndex > 0) {
-      await replica.replay(machine, this.#options.storage.snapshots);
+      await replica.replay(machine, storage.snapshots, own && (() => stateIn(own.machine, group, own.folder)));
     } else if (!(await splits.restore(group, machine)) && options.startLostGroupsEmpty !== true) {
       throw groupsLost(this.report.node.id, [group]);
     }

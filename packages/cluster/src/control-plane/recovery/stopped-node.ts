@@ -1,4 +1,11 @@
-import type { Catalog, LogEngine, RecoveredGroup, SnapshotStore, StoredSnapshot } from '@flotilla/storage';
+import type {
+  Catalog,
+  LogEngine,
+  RecoveredGroup,
+  SnapshotMark,
+  SnapshotStore,
+  StoredSnapshot,
+} from '@flotilla/storage';
 import { planRecovery, type RecoveryPlan } from '../../host/log/recovery.js';
 import { replayCommands } from '../../host/log/replay.js';
 import { restoreMachine } from '../../host/snapshot/restore-machine.js';
@@ -38,11 +45,17 @@ export async function readStoppedNode(node: StoppedNode): Promise<StoredNode> {
 
 /** A replica in the storage of a stopped node. */
 export class StoredReplica {
-  readonly #plan: RecoveryPlan;
+  readonly #plan: RecoveryPlan<SnapshotMark>;
+  readonly #snapshot: StoredSnapshot | undefined;
 
-  /** @throws StorageCorrupt where log and snapshot do not fit together */
-  constructor(group: number, { logs, snapshots }: StoredNode) {
-    this.#plan = planRecovery(group, logs.get(group), snapshots.get(group));
+  /**
+   * @param checkpoint That of a machine on disk
+   * @throws StorageCorrupt where log and snapshot do not fit together
+   */
+  constructor(group: number, { logs, snapshots }: StoredNode, checkpoint?: SnapshotMark) {
+    const snapshot = snapshots.get(group);
+    this.#snapshot = snapshot !== undefined && snapshot.index > (checkpoint?.index ?? 0) ? snapshot : undefined;
+    this.#plan = planRecovery(group, logs.get(group), this.#snapshot ?? checkpoint);
   }
 
   /** 0: the replica is empty. */
@@ -69,10 +82,17 @@ export class StoredReplica {
   /**
    * Brings a fresh state machine to the end of the log, beyond what is known to be committed: a majority may have had
    * these entries, and then they were acknowledged.
+   *
+   * @param checkpointed Gives the state as of the checkpoint
    */
-  async replay(machine: StateMachine, store: SnapshotStore): Promise<void> {
+  async replay(
+    machine: StateMachine,
+    store: SnapshotStore,
+    checkpointed?: () => AsyncIterable<Uint8Array>,
+  ): Promise<void> {
     const { restoreFrom, log } = this.#plan;
-    if (restoreFrom !== undefined) await restoreMachine(machine, store.read(restoreFrom));
+    const state = this.#snapshot === undefined ? restoreFrom && checkpointed?.() : store.read(this.#snapshot);
+    if (state !== undefined) await restoreMachine(machine, state);
     const from = restoreFrom?.index ?? 0;
     const entries = log.entries.slice().filter(({ index }) => index > from);
     replayCommands(machine, entries);

@@ -118,12 +118,13 @@ export class CommittedDelivery {
    * fast state machine gets few calls and a slow one cannot block the loop.
    */
   deliver(isOver: () => boolean): void {
-    const { id, raw, limits } = this.#group;
+    const { id, raw, limits, machine } = this.#group;
+    const entriesMax = Math.min(limits.applyEntriesMax, machine.runningAhead?.entriesPerTurn ?? Infinity);
     let entries = 0;
     let bytes = 0;
-    while (this.isDue && entries < limits.applyEntriesMax && bytes < limits.applyBytesMax) {
+    while (this.isDue && entries < entriesMax && bytes < limits.applyBytesMax) {
       if (entries > 0 && isOver()) return;
-      const runEntries = Math.min(Math.max(FIRST_RUN_ENTRIES, entries), limits.applyEntriesMax - entries);
+      const runEntries = Math.min(Math.max(FIRST_RUN_ENTRIES, entries), entriesMax - entries);
       const run = this.#queue.next(runEntries, limits.applyBytesMax - bytes);
       invariant(run !== undefined, () => `group ${id} has apply work without entries`);
       if (!this.#mayDeliver(run)) return;

@@ -73,6 +73,8 @@ export const RequestId = {
   IndexEditions: 100,
   IndexExamples: 101,
   IndexValues: 102,
+  TenantCode: 110,
+  TenantCopy: 111,
 } as const;
 
 export interface RequestSender {

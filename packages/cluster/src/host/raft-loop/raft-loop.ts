@@ -7,6 +7,7 @@ import type { HostedGroups } from '../group-set/hosted-groups.js';
 import { DEFAULT_TICK_MS } from '../group/group-options.js';
 import type { Group } from '../group/group.js';
 import { ReplicaHealing } from '../healing/replica-healing.js';
+import { eraseLogs } from '../healing/log-erasure.js';
 import { StorageScrubbing } from '../healing/storage-scrubbing.js';
 import { type AppendBatch, AppendQueue } from '../log/append-queue.js';
 import { LogWriter } from '../log/log-writer.js';
@@ -198,6 +199,7 @@ export class RaftLoop implements AsyncDisposable {
       this.metrics.up = 1;
       this.#attachPeers();
       void new StorageScrubbing(this.#snapshots, this.#log).run();
+      void eraseLogs(this.#snapshots, this.#log);
       this.#turns.wake();
     } catch (error) {
       if (this.#state === 'starting') this.#state = 'stopped';

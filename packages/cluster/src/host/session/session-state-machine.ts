@@ -1,16 +1,18 @@
-import { toHex } from '@flotilla/bytes';
 import { encode, varint } from '@flotilla/bytes/internal';
-import { FlotillaError, invariant, isFlotillaError } from '@flotilla/errors';
+import { type FlotillaError, invariant, isFlotillaError } from '@flotilla/errors';
 import { isBytes } from '@flotilla/errors/internal';
 import type { Split, SplitHistory } from '@flotilla/routing';
 import { decodeSessionEnvelope, type SessionCommand, type SessionEnvelope } from '@flotilla/wire';
-import { ANY_VSHARD } from '@flotilla/wire/internal';
 import { applyChecked, type DiskMachine, isOnDisk, restoreChecked } from '../group/machine-checks.js';
+import type { Erasable } from '../erasable.js';
+import type { RunningAhead } from '../running-ahead.js';
 import { GroupSplits, type HeldFork, NEVER_SPLIT } from '../split/group-splits.js';
 import { decodeSplitCommand } from '../split/split-command.js';
 import type { Command, ForkedState, PinnedSnapshot, StateMachine } from '../state-machine.js';
+import { decodeJointEnvelope, type JointEnvelope, NOT_NEW } from './joint-envelope.js';
 import { checkpointWithSessions, readCheckpoint } from './session-checkpoint.js';
 import { decodeNextGeneration, SessionGenerations } from './session-generations.js';
+import { applyTogether, enterSession, knownResultIn, knownResultOf, sessionVshard } from './session-requests.js';
 import { EMPTY_RESULT, failedResult, okResult } from './session-result.js';
 import { type ReadSessions, readSessions, sessionSnapshot, type SessionState } from './session-snapshot.js';
 import {
@@ -75,7 +77,10 @@ export class SessionStateMachine implements StateMachine {
     this.#splits = new GroupSplits(inner, (split, forked) => this.#withSessions(split, forked));
     if (!isOnDisk(inner)) return;
     this.open = (replica) => this.#open(inner, replica);
-    this.checkpoint = async (record) => inner.checkpoint(await checkpointWithSessions(this.#state, record));
+    this.checkpoint = async (record) => {
+      const store = inner.runningAhead?.pinCheckpoint() ?? ((bytes: Uint8Array) => inner.checkpoint(bytes));
+      await store(await checkpointWithSessions(this.#state, record));
+    };
     this.close = () => inner.close();
   }
 
@@ -123,6 +128,16 @@ export class SessionStateMachine implements StateMachine {
     return this.#splits.held !== undefined;
   }
 
+  /** @internal */
+  get runningAhead(): RunningAhead | undefined {
+    return this.inner.runningAhead;
+  }
+
+  /** @internal */
+  get erasable(): Erasable | undefined {
+    return this.inner.erasable;
+  }
+
   get restoresInSlices(): boolean {
     return this.inner.restoresInSlices === true;
   }
@@ -145,6 +160,7 @@ export class SessionStateMachine implements StateMachine {
     try {
       if (decodeSplitCommand(command) !== undefined) return this.#splits.refusal();
       if (decodeNextGeneration(command) !== undefined) return undefined;
+      if (this.runningAhead !== undefined && decodeJointEnvelope(command) !== undefined) return undefined;
       const envelope = decodeSessionEnvelope(command);
       if (envelope.kind === 'bare') return this.inner.refusal?.(envelope.command);
       if (envelope.kind !== 'command') return undefined;
@@ -166,7 +182,11 @@ export class SessionStateMachine implements StateMachine {
       if (command === undefined) continue;
       this.#trimAt(command.index, results);
       const split = decodeSplitCommand(command.data);
-      if (split === undefined) {
+      const joint = decodeJointEnvelope(command.data);
+      if (joint !== undefined) {
+        this.#flush(results);
+        results[at] = okResult(this.#applyJoint(command, joint));
+      } else if (split === undefined) {
         this.#enqueue(command, at, results);
       } else {
         // A fork must include all earlier commands and their results.
@@ -176,6 +196,15 @@ export class SessionStateMachine implements StateMachine {
     }
     this.#flush(results);
     return results;
+  }
+
+  #applyJoint({ index, term }: Command, { requests, command: data }: JointEnvelope): Uint8Array {
+    let result = NOT_NEW;
+    applyTogether(this.#table, requests, () => {
+      [result = NOT_NEW] = applyChecked(this.inner, [{ index, term, data }]);
+      return result.length === 0;
+    });
+    return result;
   }
 
   #trimAt(index: number, results: Uint8Array[]): void {
@@ -237,23 +266,12 @@ export class SessionStateMachine implements StateMachine {
   }
 
   #enqueueSessionCommand(command: Command, envelope: SessionCommand, at: number, results: Uint8Array[]): void {
-    const { clientId, sequence, opens, stamp } = envelope;
-    const session =
-      this.#table.use(clientId, sessionVshard(envelope)) ??
-      (opens && this.#table.openOnce(clientId, opens.generation, opens.ttlMs));
-    if (session === undefined || (stamp !== undefined && stamp !== session.stamp)) {
-      results[at] = failedResult(expired(envelope, 'there is no such session: it was never opened, or it has expired'));
-      return;
-    }
-    this.#table.acknowledge(session, envelope.acknowledged);
-    if (sequence <= session.acknowledged) {
-      results[at] = failedResult(expired(envelope, `its result up to sequence ${session.acknowledged} is not kept`));
-      return;
-    }
-    if (session.results.has(sequence)) {
-      const stored = session.results.get(sequence);
-      if (stored !== undefined && stored.length > 0) results[at] = stored;
-      else this.#repeated.push({ at, session, sequence });
+    const { sequence } = envelope;
+    const session = enterSession(this.#table, envelope);
+    const known = knownResultIn(session, envelope);
+    if (session === undefined || known !== undefined) {
+      if (session !== undefined && known?.length === 0) this.#repeated.push({ at, session, sequence });
+      else results[at] = known as Uint8Array;
       return;
     }
     this.#table.reserve(session, sequence);
@@ -339,17 +357,9 @@ function decode(command: Command): SessionEnvelope | { readonly kind: 'malformed
   }
 }
 
-/** The vShard under which the table has the session of a command. */
-function sessionVshard({ opens, vshard }: SessionCommand): number {
-  return opens === undefined ? vshard : ANY_VSHARD;
-}
-
-function expired({ clientId, sequence }: SessionCommand, why: string): FlotillaError<'SessionExpired'> {
-  return new FlotillaError('SessionExpired', {
-    message: `sequence ${sequence} was not applied: ${why}; open a new session. An earlier attempt may have been applied`,
-    details: { session: toHex(clientId) },
-    outcome: 'definite',
-  });
+/** The result that a command would get without being applied. Undefined if it is new. */
+export function resultKnownTo({ sessions }: SessionStateMachine, request: SessionCommand): Uint8Array | undefined {
+  return knownResultOf(sessions as SessionTable, request);
 }
 
 /** Checks members and not the class, because the machine may come from another copy of this package. */

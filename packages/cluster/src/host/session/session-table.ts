@@ -146,6 +146,11 @@ export class SessionTable {
     return session;
   }
 
+  /** @internal Returns the session, if it exists. It changes nothing. */
+  find(clientId: Uint8Array, vshard: number): Session | undefined {
+    return this.#sessions.get(keyOf(clientId, vshard));
+  }
+
   has(clientId: Uint8Array, vshard: number): boolean {
     return this.#sessions.has(keyOf(clientId, vshard));
   }

@@ -25,7 +25,7 @@ export interface OpenedState {
 
 /**
  * Opens, checkpoints and closes the state machines that keep their state on disk (thesis, section 5.2). The calls on
- * one machine never overlap, and no command is applied during one.
+ * one machine never overlap, and no command is applied during one, unless the machine may run ahead.
  */
 export class DiskStates {
   readonly #context: SnapshotContext;
@@ -117,12 +117,16 @@ export class DiskStates {
       const refusal = group.refusal();
       if (refusal !== undefined) throw refusal;
       const mark = appliedMark(group);
+      if (group.machine.runningAhead !== undefined) {
+        group.delivery.bytesSinceSnapshot = 0;
+        const steps = [this.#storeRunning(group, mark), withState?.(mark)];
+        await Promise.allSettled(steps);
+        await Promise.all(steps);
+        return mark;
+      }
       group.delivery.isPaused = true;
       try {
-        await this.#store(group.id, mark);
-      } catch (error) {
-        if (!isFlotillaError(error, 'StorageFull')) group.fail(error, 'writing a checkpoint');
-        throw error;
+        await this.#storeRunning(group, mark);
       } finally {
         resume(group);
       }
@@ -130,6 +134,15 @@ export class DiskStates {
       await withState?.(mark);
       return mark;
     });
+  }
+
+  async #storeRunning(group: Group, mark: SnapshotMark): Promise<void> {
+    try {
+      await this.#store(group.id, mark);
+    } catch (error) {
+      if (!isFlotillaError(error, 'StorageFull')) group.fail(error, 'writing a checkpoint');
+      throw error;
+    }
   }
 
   /** Makes the state of a replica durable that is not running. */

@@ -35,9 +35,9 @@ export class SnapshotTaker {
   readonly #followers: FollowerNeeds;
   readonly #idle: IdleLogs;
   readonly #pace: CatchUpPace;
-  /** The log that may follow each snapshot. It is computed once, because that reads all groups. */
   /** The groups in `withoutEviction`. */
   readonly #kept = new Set<number>();
+  /** The log that may follow each snapshot. It is computed once, because that reads all groups. */
   readonly #allowances = new WeakMap<StoredSnapshot, LogSize>();
 
   constructor(
@@ -74,7 +74,8 @@ export class SnapshotTaker {
     const isDue = entries >= policy.entriesMax || bytes >= policy.bytesMax;
     if (isOnDisk(group.machine)) {
       this.#pace.applied(group, this.#sender.isSending(group.id));
-      if (isDue || bytes >= CHECKPOINT_BYTES || group.log.firstIndex() === 1) this.request(group);
+      const isWanted = group.machine.runningAhead?.wantsCheckpoint === true;
+      if (isDue || isWanted || bytes >= CHECKPOINT_BYTES || group.log.firstIndex() === 1) this.request(group);
       return;
     }
     if (!isDue) return;
@@ -131,6 +132,12 @@ export class SnapshotTaker {
     if (this.#context.signal.aborted) return Promise.reject(snapshotAborted());
     const taking = this.#inTurn(group, () => this.#take(group)).finally(() => this.#running.delete(group.id));
     this.#running.set(group.id, taking);
+    // The commands that it has applied meanwhile may be its last for a long time. The caller hears of a failure.
+    if (group.machine.runningAhead !== undefined)
+      taking.then(
+        (mark) => group.appliedIndex > mark.index && this.takeIfDue(group),
+        () => undefined,
+      );
     return taking;
   }
 
@@ -171,6 +178,29 @@ export class SnapshotTaker {
     this.#idle.forget(group);
     await this.#recordInLog(group, mark);
     await this.#files.prune(group, mark.index);
+  }
+
+  /**
+   * Takes a snapshot, and drops the entries up to an applied index, and the older snapshots. Resolves to false if some
+   * are still needed.
+   *
+   * @param sparesFollowers Whether the entries that a live follower lacks count as needed
+   */
+  async dropThrough(group: Group, index: number, sparesFollowers: boolean): Promise<boolean> {
+    const covers = (): boolean => (group.log.snapshotMark?.index ?? 0) >= index;
+    // A snapshot that is being written may be from before.
+    await this.#running.get(group.id);
+    if (!covers()) await this.take(group);
+    return await this.#files.exclusive.run(group.id, async () => {
+      const mark = group.log.snapshotMark;
+      const needed = sparesFollowers ? this.#followers.neededAfter(group) : Infinity;
+      const isFree = index <= Math.min(droppableIndex(group), needed, this.#sender.oldestSending(group.id));
+      if (group.state !== 'running' || group.delivery.isInstalling || mark === undefined || !covers() || !isFree)
+        return false;
+      await this.#compactLog(group, mark, Math.max(index, group.log.firstIndex() - 1));
+      await this.#files.prune(group, mark.index);
+      return true;
+    });
   }
 
   /** Replaces the snapshot of a state that has shrunk, and drops the log entries that the policy would keep. */

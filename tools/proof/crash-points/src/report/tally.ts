@@ -1,4 +1,4 @@
-export type Layer = 'storage' | 'node' | 'flips';
+export type Layer = 'storage' | 'node' | 'flips' | 'tenants';
 
 /** A state from which a replica did not recover. */
 export interface Unrecovered {

@@ -1,0 +1,27 @@
+// What `backup`, `backup inspect` and `restore` say about the content of a backup.
+import { printableJson } from '@flotilla/node/internal';
+import type { BackupSummary, BackupTenants, Exactness } from '@flotilla/protocol/internal';
+import { byteSize } from '../output/numbers.js';
+import { exactnessText } from './backup-exactness.js';
+
+const KEYS_SHOWN_MAX = 20;
+
+/** Such as `12 keys of 8 groups, 3 KiB`. */
+export function contentText(
+  { keys, bytes, tenants }: Pick<BackupSummary, 'keys' | 'bytes' | 'tenants'>,
+  groups?: number,
+): string {
+  const count = tenants === undefined ? `${keys} keys` : `${tenants.count} tenants`;
+  return `${count}${groups === undefined ? '' : ` of ${groups} groups`}, ${byteSize(tenants?.bytes ?? bytes)}`;
+}
+
+export function warningsOf(exactness: Exactness, tenants: BackupTenants | undefined): string[] {
+  const damaged = tenants?.damaged ?? [];
+  const keys = printableJson(damaged.slice(0, KEYS_SHOWN_MAX));
+  return [
+    ...(exactness === 'exact' || exactness === 'tenants' ? [] : [exactnessText(exactness)]),
+    ...(damaged.length === 0
+      ? []
+      : [`the backup lacks ${damaged.length} of the tenants, since no member had a good copy: ${keys}`]),
+  ];
+}

@@ -1,0 +1,29 @@
+import { join } from 'node:path';
+import type { RecoveryFolders } from '@flotilla/cluster/internal';
+import type { KvGroups } from '@flotilla/kv';
+import { groupsThatDeferCalls } from '@flotilla/machine/internal';
+import { claimFolder, kindOfFolder } from '@flotilla/node/internal';
+import type { Catalog } from '@flotilla/storage';
+import { nodeDisk } from '@flotilla/storage-node/internal';
+import { groupsToRecover } from '@flotilla/tenants/internal';
+
+interface RecoveredGroups extends AsyncDisposable {
+  readonly groups: KvGroups;
+  readonly folders: RecoveryFolders | undefined;
+}
+
+/** The state machines that can replay the logs of a data folder. @throws InvalidConfig if only its own program can */
+export async function groupsIn(dataFolder: string, catalog: Catalog): Promise<RecoveredGroups> {
+  if ((await kindOfFolder(catalog)) !== 'tenants') {
+    await claimFolder(catalog, 'stores');
+    return { groups: groupsThatDeferCalls(), folders: undefined, [Symbol.asyncDispose]: () => Promise.resolve() };
+  }
+  const copy = join(dataFolder, 'machines', 'scratch', 'recovery');
+  // Only the snapshots that are made from the copies must be durable.
+  const disk = nodeDisk(dataFolder, () => Promise.resolve());
+  const folders = {
+    own: (group: number) => join(dataFolder, 'machines', `group-${group}`),
+    empty: () => disk.removeFolder(copy).then(() => copy),
+  };
+  return { groups: groupsToRecover(disk), folders, [Symbol.asyncDispose]: () => disk.removeFolder(copy) };
+}

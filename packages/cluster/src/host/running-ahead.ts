@@ -1,0 +1,14 @@
+/**
+ * What a machine on disk declares if its files may be ahead of its checkpoint. Applying the log from the checkpoint
+ * must then make them right again, whatever part of the later commands they hold.
+ *
+ * Commands go on during its checkpoints. Its `snapshot` is called in the same step as `pinCheckpoint`.
+ */
+export interface RunningAhead {
+  /** Pins the state as of the last command. Returns the function that stores it, as `checkpoint` would. */
+  pinCheckpoint(): (record: Uint8Array) => Promise<void>;
+  /** True while it keeps files that only a replay needs. */
+  readonly wantsCheckpoint: boolean;
+  /** The most entries that it should get in one turn, since a short one may stand for much work. */
+  readonly entriesPerTurn: number;
+}

@@ -1,0 +1,140 @@
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { Table } from '../view/table.js';
+import type { ApiReader } from './api-reader.js';
+import { Field, Listing, type Page, type Search } from './listing.js';
+import { printable, sizeText } from './shown-text.js';
+
+/** As the HTTP API lists it. */
+interface Tenant {
+  readonly key: string | null;
+  readonly bytes: number;
+  readonly migrations: number;
+  readonly changedAtMs: number;
+}
+
+/** Runs one of the operator's steps. @param work Resolves to what it has done */
+type Act = (doing: string, work: () => Promise<string>) => void;
+
+/** The browser must have begun to save a file before its address ends (ms). */
+const SAVE_MS = 60_000;
+
+/** The tenants with their sizes, and what an operator can do with them. @param hasToken No token may make a backup */
+export function TenantsView({ api, hasToken }: { readonly api: ApiReader; readonly hasToken: boolean }): VNode {
+  const [step, setStep] = useState<{ readonly text: string; readonly state: 'running' | 'done' | 'failed' }>();
+  const [steps, setSteps] = useState(0);
+  const act: Act = (doing, work) => {
+    setStep({ text: `${doing}…`, state: 'running' });
+    void work()
+      .then(
+        (text) => setStep({ text, state: 'done' }),
+        (error: Error) => setStep({ text: printable(error.message), state: 'failed' }),
+      )
+      .then(() => setSteps((count) => count + 1));
+  };
+  const read = async (
+    { prefix }: Search,
+    cursor: string | undefined,
+    signal: AbortSignal,
+  ): Promise<Page<Tenant, string>> => {
+    const page = await api.get<{ tenants: Tenant[]; cursor?: string }>('tenants', { prefix, cursor }, signal);
+    return { entries: page.tenants, next: page.cursor };
+  };
+  const show = (tenants: readonly Tenant[]): VNode => (
+    <Table
+      of="figures"
+      titles={['Tenant', 'Size', 'Migrations', 'Changed', 'Actions']}
+      rows={tenants.map((tenant) => rowOf(tenant, api, act))}
+    />
+  );
+  return (
+    <fieldset class="tenants" disabled={step?.state === 'running'}>
+      {step === undefined ? null : (
+        <p
+          class={step.state === 'failed' ? 'card failure' : 'card'}
+          role={step.state === 'failed' ? 'alert' : 'status'}
+        >
+          {step.text}
+        </p>
+      )}
+      <Listing read={read} show={show} ifEmpty="No tenants." changes={steps}>
+        <Field label="Prefix" name="prefix" placeholder="any start" />
+      </Listing>
+      <CopyFrom api={api} act={act} />
+      <section class="card" aria-label="Backup">
+        <h2>Backup</h2>
+        <p class="note">
+          {hasToken ? (
+            <>
+              No token may make a backup. Run <code>flotilla backup FILE</code>.
+            </>
+          ) : (
+            <a href="/v1/backup" download="flotilla.backup">
+              Download a backup of all tenants.
+            </a>
+          )}{' '}
+          A restore makes the folder of a new cluster: <code>flotilla restore FILE --data-folder FOLDER</code>. To take
+          one tenant back, copy it out of that cluster, and in here.
+        </p>
+      </section>
+    </fieldset>
+  );
+}
+
+function rowOf({ key, bytes, migrations, changedAtMs }: Tenant, api: ApiReader, act: Act): (VNode | string)[] {
+  const [name, query] = [nameOf(key), { key: key ?? undefined }];
+  const copyOut = async (): Promise<string> => {
+    const href = URL.createObjectURL(await (await api.send('GET', 'tenant', query)).blob());
+    Object.assign(document.createElement('a'), { href, download: `${key ?? 'tenant'}.sqlite` }).click();
+    setTimeout(() => URL.revokeObjectURL(href), SAVE_MS);
+    return `Copied ${name} out.`;
+  };
+  const remove = (): void => {
+    if (!confirm(`Remove ${name}, which has ${sizeText(bytes)}? That cannot be undone.`)) return;
+    act(`Removing ${name}`, () => api.send('DELETE', 'tenant', query).then(() => `Removed ${name}.`));
+  };
+  return [
+    key === null ? <span class="note">without a key</span> : <code class="stored">{printable(key)}</code>,
+    sizeText(bytes),
+    String(migrations),
+    new Date(changedAtMs).toLocaleString(),
+    <span class="actions">
+      <button type="button" class="link" onClick={() => act(`Copying ${name} out`, copyOut)}>
+        Copy out
+      </button>
+      <button type="button" class="link" onClick={remove}>
+        Remove
+      </button>
+    </span>,
+  ];
+}
+
+function CopyFrom({ api, act }: { readonly api: ApiReader; readonly act: Act }): VNode {
+  const submit = (event: Event): void => {
+    event.preventDefault();
+    const form = new FormData(event.currentTarget as HTMLFormElement);
+    const [key, file] = [(form.get('key') as string) || undefined, form.get('file') as File];
+    const query = { key, baseline: (form.get('baseline') as string) || undefined };
+    const name = nameOf(key ?? null);
+    if (!confirm(`Make ${printable(file.name)} ${name}? If that exists, it is replaced.`)) return;
+    act(`Copying to ${name}`, () => api.send('PUT', 'tenant', query, file).then(() => `Copied the file to ${name}.`));
+  };
+  return (
+    <section class="card" aria-label="Copy in">
+      <h2>Create or replace a tenant</h2>
+      <form class="search" onSubmit={submit}>
+        <label>
+          SQLite file
+          <input name="file" type="file" required />
+        </label>
+        <Field label="Key" name="key" placeholder="none" />
+        <Field label="Migrations that it has" name="baseline" placeholder="as it says" />
+        <button class="primary">Copy in</button>
+      </form>
+    </section>
+  );
+}
+
+function nameOf(key: string | null): string {
+  return key === null ? 'the tenant without a key' : `the tenant "${printable(key)}"`;
+}

@@ -1,0 +1,119 @@
+// An operator's routes in a cluster with a database for each tenant. Their commands and queries are those of a machine.
+import { utf8Encode } from '@flotilla/bytes';
+import { FlotillaError } from '@flotilla/errors';
+import { rangeOperation } from '@flotilla/protocol';
+import { deleteRangeOperation, prefixRange, RESERVED_PREFIX } from '@flotilla/protocol/internal';
+import * as v from 'valibot';
+import { type EventStream, jsonReply, type Reply, reply } from '../exchange.js';
+import { Refusal } from '../refusals.js';
+import { BYTES, type Call, type Route, route } from '../route.js';
+import type { ServedTenants } from '../served-tenants.js';
+import { described, integer, NOT_EMPTY, optional } from './fields.js';
+import { NAMES_MAX, NEXT_PAGE, PAGING } from './name-pages.js';
+
+const KEY = optional(NOT_EMPTY, 'The key of the tenant, if it has one.');
+
+const list = route({
+  id: 'listTenants',
+  method: 'GET',
+  path: '/v1/tenants',
+  summary: 'Lists a page of the tenants, with their sizes.',
+  input: v.strictObject({ prefix: optional(v.string(), 'Only the keys that begin like this.'), ...PAGING }),
+  answer: v.object({
+    tenants: v.array(
+      v.object({
+        key: v.nullable(v.string()),
+        bytes: integer(0),
+        migrations: described(integer(0), 'How many it is known to have.'),
+        changedAtMs: v.number(),
+      }),
+    ),
+    cursor: NEXT_PAGE,
+  }),
+  async run(call) {
+    const { prefix = '', limit = NAMES_MAX, cursor } = call.input;
+    return jsonReply(await tenantsFor(call, 'read').page({ prefix, limit, cursor }));
+  },
+});
+
+const copyOut = route({
+  id: 'getTenant',
+  method: 'GET',
+  path: '/v1/tenant',
+  summary: 'Copies a tenant to an ordinary SQLite file, as of one moment.',
+  input: v.strictObject({ key: KEY }),
+  answer: BYTES,
+  async run(call) {
+    const copy = await tenantsFor(call, 'read').copyOut(call.input.key, call.request.signal);
+    if (copy === undefined) throw new Refusal(404, 'NotFound', 'no such tenant');
+    const answer = download(copy.body);
+    answer.headers['content-length'] = String(copy.size);
+    return answer;
+  },
+});
+
+const replace = route({
+  id: 'putTenant',
+  method: 'PUT',
+  path: '/v1/tenant',
+  summary: 'Creates a tenant from a SQLite file, or replaces it in one step.',
+  input: v.strictObject({
+    key: KEY,
+    baseline: optional(integer(0), 'How many of the first migrations the file has, if no tool has noted that in it.'),
+  }),
+  body: BYTES,
+  takesFile: true,
+  answer: v.object({}),
+  async run(call) {
+    const [tenants, { key, baseline = 0 }] = [tenantsFor(call, 'write'), call.input];
+    await tenants.replace(key, call.request.chunks?.(tenants.fileBytesMax) as AsyncIterable<Uint8Array>, baseline);
+    return jsonReply({});
+  },
+});
+
+const remove = route({
+  id: 'removeTenant',
+  method: 'DELETE',
+  path: '/v1/tenant',
+  summary: 'Removes a tenant.',
+  input: v.strictObject({ key: KEY }),
+  answer: v.object({ removed: described(v.boolean(), 'Whether it existed.') }),
+  async run(call) {
+    return jsonReply({ removed: await tenantsFor(call, 'write').remove(call.input.key) });
+  },
+});
+
+const backup = route({
+  id: 'backUpTenants',
+  method: 'GET',
+  path: '/v1/backup',
+  summary: 'Makes a backup of a cluster with tenants. No token may do that.',
+  input: v.strictObject({}),
+  answer: BYTES,
+  async run(call) {
+    const tenants = tenantsFor(call, 'read');
+    if (call.visitor.gate === undefined) return download(await tenants.backup());
+    const action = 'export the cluster';
+    throw new FlotillaError('PermissionDenied', {
+      message: `no token may ${action}; use flotilla backup`,
+      details: { action },
+    });
+  },
+});
+
+export const TENANT_ROUTES: readonly Route[] = [list, copyOut, replace, remove, backup];
+
+/** A token needs the right that would let it read or overwrite all instances of all machines. */
+function tenantsFor({ tenants, visitor: { gate } }: Call, verb: 'read' | 'write'): ServedTenants {
+  if (tenants === undefined) throw new Refusal(404, 'NotFound', 'this route is only served by a member with tenants');
+  const range = prefixRange(utf8Encode(RESERVED_PREFIX.machine));
+  gate?.admitCommand(
+    { keyspace: 0, operation: verb === 'read' ? rangeOperation(range) : deleteRangeOperation(range) },
+    undefined,
+  );
+  return tenants;
+}
+
+function download(body: EventStream): Reply {
+  return reply(200, 'application/octet-stream', body);
+}

@@ -1,0 +1,20 @@
+import type { EventStream } from './exchange.js';
+
+/** What a member with tenants does for its routes. It has all rights. A key is undefined for the tenant without one. */
+export interface ServedTenants {
+  /** No larger file can become a tenant. */
+  readonly fileBytesMax: number;
+  page(options: {
+    readonly prefix: string;
+    readonly limit: number;
+    readonly cursor: string | undefined;
+  }): Promise<object>;
+  /** Undefined if the tenant does not exist. */
+  copyOut(
+    key: string | undefined,
+    signal: AbortSignal,
+  ): Promise<{ readonly size: number; readonly body: EventStream } | undefined>;
+  replace(key: string | undefined, file: AsyncIterable<Uint8Array>, baseline: number): Promise<void>;
+  remove(key: string | undefined): Promise<boolean>;
+  backup(): Promise<EventStream>;
+}

@@ -1,0 +1,19 @@
+// In a cluster with a database for each tenant, clients call tenants as they would call the instances of a machine.
+import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
+
+/** The first byte of a head that is the record of a tenant. */
+export const TENANT_HEAD_FORMAT = 3;
+
+export function noStateInTenants(): FlotillaError<'InvalidArgument'> {
+  return invalidArgument('state', 'a tenant is a database, and has no state to show or follow. Call a query');
+}
+
+/** The refusal of any write that is not a call. */
+export function keysInTenants(): FlotillaError<'InvalidArgument'> {
+  return invalidArgument('tenants', 'this cluster has a database for each tenant, and no keys, leases or locks');
+}
+
+export function isRefusedForTenants(error: unknown): boolean {
+  return isFlotillaError(error, 'InvalidArgument') && error.details.argument === 'tenants';
+}

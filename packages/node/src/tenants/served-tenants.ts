@@ -1,0 +1,103 @@
+import { createReadStream } from 'node:fs';
+import { rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { FlotillaClient } from '@flotilla/client';
+import { backupStream } from '@flotilla/client/internal/backup';
+import { callerPartsOf } from '@flotilla/client/internal/machine';
+import { isFlotillaError } from '@flotilla/errors';
+import { aborted, invalidArgument, overloaded } from '@flotilla/errors/internal';
+import type { EventStream, ServedTenants } from '@flotilla/http/internal';
+import { storageError } from '@flotilla/storage-node/internal';
+import {
+  checkTenantKey,
+  factsOfTenant,
+  tenantPage,
+  UPLOAD_BYTES_PER_LIMIT,
+  writeTenants,
+} from '@flotilla/tenants/internal';
+import { VERSION } from '../version.js';
+import { copyFileToTenant, copyTenantToFile } from './tenant-copies.js';
+
+/** Each takes its size on the member's disk. */
+const FILES_MAX = 4;
+
+/** The tenants for the HTTP API. A copy changes while it is read, so it passes through a file in `scratch`. */
+export function servedTenants(
+  client: FlotillaClient,
+  { scratch, tenantBytesMax }: { readonly scratch: string; readonly tenantBytesMax: number },
+): ServedTenants {
+  const parts = callerPartsOf(client);
+  const paths = new Set<string>();
+  let count = 0;
+  const newPath = (): string => {
+    if (paths.size >= FILES_MAX) throw overloaded('files of tenants on their way over HTTP', FILES_MAX);
+    const path = join(scratch, `http-${count++}`);
+    paths.add(path);
+    return path;
+  };
+  // If that fails, the next start removes it.
+  const free = (path: string): void =>
+    void Promise.allSettled([rm(path, { force: true })]).then(() => paths.delete(path));
+  return {
+    fileBytesMax: UPLOAD_BYTES_PER_LIMIT * tenantBytesMax,
+    page: (options) => tenantPage(client, options),
+    remove: (key) => client.machine().remove(key),
+    async copyOut(given, signal) {
+      const key = checkTenantKey(given);
+      if ((await factsOfTenant(client, key)) === undefined) return undefined;
+      const path = newPath();
+      try {
+        const size = await copyTenantToFile(parts, key, path, { signal });
+        const file = createReadStream(path).once('close', () => free(path));
+        return { size, body: await bodyOf(file, () => file.destroy()) };
+      } catch (error) {
+        free(path);
+        throw error;
+      }
+    },
+    async replace(given, file, baseline) {
+      const [key, path] = [checkTenantKey(given), newPath()];
+      try {
+        await writeFile(path, file, { mode: 0o600 }).catch((error: unknown) => {
+          throw error instanceof Error && 'syscall' in error ? storageError('write', path, error) : error;
+        });
+        await copyFileToTenant(parts, key, { path, baseline }, {});
+      } catch (error) {
+        if (!isFlotillaError(error, 'InvalidArgument')) throw error;
+        throw invalidArgument('body', error.details.reason.replaceAll(path, 'the file'));
+      } finally {
+        free(path);
+      }
+    },
+    backup() {
+      const ended = new AbortController();
+      const stream = backupStream(
+        async () => client,
+        { software: VERSION, tenantsOf: writeTenants },
+        { signal: ended.signal },
+      );
+      return bodyOf(stream, () => ended.abort());
+    },
+  };
+}
+
+/**
+ * It waits for the first chunk, so that an early error gets its status. A file that is cut off never ends as if whole.
+ */
+async function bodyOf(source: AsyncIterable<Uint8Array>, stop: () => void): Promise<EventStream> {
+  const chunks = source[Symbol.asyncIterator]();
+  let first: IteratorResult<Uint8Array, undefined> | undefined = await chunks.next();
+  let isClosed = false;
+  return {
+    async next() {
+      if (isClosed) throw aborted('the download was cut off');
+      const { value } = first ?? ((await chunks.next()) as IteratorResult<Uint8Array, undefined>);
+      first = undefined;
+      return value;
+    },
+    close() {
+      isClosed = true;
+      stop();
+    },
+  };
+}

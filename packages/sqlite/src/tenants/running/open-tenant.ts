@@ -1,0 +1,123 @@
+import { crc32c } from '@flotilla/bytes';
+import { openToRead } from '@flotilla/storage-node/internal';
+import { type DiskFile, readOrZeros } from '@flotilla/storage/internal';
+import {
+  type ChangedFile,
+  CHECKSUM_BYTES,
+  damagedTenant,
+  type FileShape,
+  NO_FILE,
+  noteChecksums,
+  PAGE_BYTES,
+  PageChecksums,
+  type RunOrder,
+  SMALL_PAGES_MAX,
+} from '@flotilla/tenants/internal';
+import type { PlainConnection } from '../../connection/plain-connection.js';
+import { ScratchConnection } from '../files/scratch-connection.js';
+import { hardPagesMax } from './size-limit.js';
+
+/** A WAL never begins anew, so its connection is replaced when it has this size. */
+const WAL_BYTES_MAX = 4 * 1_048_576;
+/** SQLite's default cache has this many pages, and the rest of a connection takes about as much as that many. */
+const PAGES = { cache: 500, connection: 50 };
+
+const SMALL_FILE = new Uint8Array(SMALL_PAGES_MAX * PAGE_BYTES);
+const CHECKSUM = new Uint8Array(CHECKSUM_BYTES);
+const CHECKSUM_VIEW = new DataView(CHECKSUM.buffer);
+
+type Tenant = Pick<RunOrder, 'key' | 'paths' | 'record'>;
+
+/** A tenant that a leader has open. Its connection shows the content that `stamp` names, whatever the file has. */
+export class OpenTenant implements Disposable {
+  stamp: number;
+  #shape: FileShape;
+  readonly #tenant: Tenant;
+  readonly #scratch: ScratchConnection;
+  /** While it is small. A large one has them in its second file. */
+  readonly #checksums = new PageChecksums();
+  #hasCrossed = false;
+
+  /** @throws {FlotillaError} StorageCorrupt, StorageFailed, StorageFull */
+  constructor({ key, paths, record }: Tenant, link: string, pagesMax: number) {
+    this.#tenant = { key, paths, record };
+    this.stamp = record?.stamp ?? 0;
+    this.#shape = record ?? NO_FILE;
+    if (record !== undefined) this.#checkFile();
+    this.#scratch = new ScratchConnection(record && paths.file, link, hardPagesMax(this.#shape.pages, pagesMax));
+  }
+
+  get connection(): PlainConnection {
+    return this.#scratch.connection;
+  }
+
+  /** About as much memory as it may come to take, in pages. */
+  get weight(): number {
+    return PAGES.connection + Math.min(this.#shape.pages, PAGES.cache);
+  }
+
+  get isSpent(): boolean {
+    return this.stamp === 0 || this.#hasCrossed || this.#scratch.walBytes > WAL_BYTES_MAX;
+  }
+
+  /**
+   * What it has committed since the last change, beside the file, which must have all earlier ones. Call `adopt` once
+   * that is encoded.
+   */
+  takeChange(): (ChangedFile & Disposable) | undefined {
+    const committed = this.#scratch.takeCommitted();
+    if (committed === undefined) return undefined;
+    const { paths } = this.#tenant;
+    const before = this.#shape;
+    const file = before.pages === 0 ? undefined : openToRead(paths.file);
+    const second = before.pages > SMALL_PAGES_MAX ? openToRead(paths.checksums) : undefined;
+    return {
+      ...committed,
+      before,
+      readOld: (page, target) => void readOrZeros(file, (page - 1) * PAGE_BYTES, target),
+      checksumOf: (page) => (before.pages > SMALL_PAGES_MAX ? checksumIn(second, page) : this.#checksums.get(page)),
+      changed: (page, checksum) => page <= SMALL_PAGES_MAX && this.#checksums.set(page, checksum),
+      damaged: (page) => this.#damaged(`the checksum of page ${page} is wrong`),
+      [Symbol.dispose]() {
+        file?.[Symbol.dispose]();
+        second?.[Symbol.dispose]();
+      },
+    };
+  }
+
+  adopt(stamp: number, shape: FileShape): void {
+    this.#hasCrossed = this.#shape.pages > SMALL_PAGES_MAX && shape.pages <= SMALL_PAGES_MAX;
+    this.stamp = stamp;
+    this.#shape = shape;
+  }
+
+  [Symbol.dispose](): void {
+    this.#scratch[Symbol.dispose]();
+  }
+
+  /** A small file is checked whole. The first page of a large one says that SQLite must use a WAL. */
+  #checkFile(): void {
+    const [{ paths }, { pages, sum }] = [this.#tenant, this.#shape];
+    using file = openToRead(paths.file);
+    if (file?.size !== pages * PAGE_BYTES)
+      throw this.#damaged(file === undefined ? 'it is missing' : 'its size is wrong');
+    const bytes = readOrZeros(file, 0, SMALL_FILE.subarray(0, (pages > SMALL_PAGES_MAX ? 1 : pages) * PAGE_BYTES));
+    if (pages > SMALL_PAGES_MAX) {
+      using second = openToRead(paths.checksums);
+      if (crc32c(bytes) === checksumIn(second, 1)) return;
+    } else {
+      noteChecksums(this.#checksums, { page: 1, bytes });
+      if (this.#checksums.sum(pages) === sum) return;
+    }
+    throw this.#damaged('its checksum is wrong');
+  }
+
+  #damaged(reason: string): Error {
+    return damagedTenant(this.#tenant.key, this.#tenant.paths.file, reason);
+  }
+}
+
+function checksumIn(file: DiskFile | undefined, page: number): number {
+  readOrZeros(file, (page - 1) * CHECKSUM_BYTES, CHECKSUM);
+  return CHECKSUM_VIEW.getUint32(0, true);
+}

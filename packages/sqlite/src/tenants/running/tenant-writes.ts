@@ -1,0 +1,83 @@
+import { isBytes } from '@flotilla/errors/internal';
+import type { CommandWrites, Executed } from '../../commands/function-run.js';
+import { checkHistory } from '../../commands/write-checks.js';
+import { bytecodeOf } from '../../connection/bytecode.js';
+import { configure } from '../../connection/node-sqlite.js';
+import type { Compiled, PlainConnection } from '../../connection/plain-connection.js';
+import type { Write } from '../../connection/sql-writer.js';
+import { temporaryObjects } from '../../connection/temporary-objects.js';
+import { argumentsOf, type RowFormat, UNREAD_ROWS } from '../../sql/parameters.js';
+import { checkNoNul, HISTORY_TABLE, refused } from '../../sql/refusals.js';
+import { nameOf } from '../../sql/tokens.js';
+
+const NOTHING: Executed = { rows: [], changes: 0, lastInsertRowid: 0 };
+const DELETING: ReadonlySet<string | undefined> = new Set(['delete', 'drop']);
+
+let cutsTextAtNul: boolean | undefined;
+
+/** Runs the writes of one command of a tenant, within its transaction. Nothing has to repeat them. */
+export class TenantWrites implements CommandWrites {
+  refusal: Error | undefined;
+  /** Whether it has written in another way than by deleting. */
+  mayHaveAdded: boolean = false;
+  hasChangedSchema: boolean = false;
+  readonly #connection: PlainConnection;
+
+  constructor(connection: PlainConnection) {
+    this.#connection = connection;
+  }
+
+  write(write: Write, format: RowFormat): Executed {
+    const connection = this.#connection;
+    if (this.refusal !== undefined) throw this.refusal;
+    const compiled = connection.compile(write.sql);
+    const { kind, tokens, statement } = compiled;
+    checkWrite(connection, compiled, write);
+    this.mayHaveAdded ||= (kind === 'rows' || kind === 'schema') && !DELETING.has(tokens[0]);
+    this.hasChangedSchema ||= kind === 'schema';
+    try {
+      return connection.watched(() => {
+        if (statement === undefined) return (connection.native.exec(write.sql), NOTHING);
+        configure(statement, write, format);
+        if (format === UNREAD_ROWS) return { rows: [], ...statement.run(...argumentsOf(write)) };
+        return { ...NOTHING, rows: statement.all(...argumentsOf(write)) };
+      });
+    } catch (error) {
+      // After OR ROLLBACK, each further write would be committed by itself.
+      if (!connection.native.isTransaction) this.refusal = error as Error;
+      throw error;
+    } finally {
+      if (kind === 'schema' || (this.hasChangedSchema && tokens[0] === 'rollback')) connection.forgetSchema();
+    }
+  }
+
+  writesVirtualTable({ sql }: Compiled): boolean {
+    return bytecodeOf(this.#connection, sql).writesVirtualTable;
+  }
+
+  /** The next command may get another connection, so a temporary object ends with its command. */
+  finish(): void {
+    if (this.refusal !== undefined) throw this.refusal;
+    if (this.hasChangedSchema) dropTemporaryObjects(this.#connection);
+  }
+}
+
+export function dropTemporaryObjects(connection: PlainConnection): void {
+  for (const sql of temporaryObjects(connection)) connection.ownScript(sql);
+  connection.forgetSchema();
+}
+
+/** @throws {FlotillaError} InvalidArgument */
+function checkWrite(connection: PlainConnection, compiled: Compiled, write: Write): void {
+  const { sql, tokens } = compiled;
+  if (/flotilla_/i.test(sql)) {
+    const mayWriteHistory = tokens[0] === 'with' && tokens.some((token) => nameOf(token) === HISTORY_TABLE);
+    checkHistory(compiled, { tables: mayWriteHistory ? [HISTORY_TABLE] : [] });
+  }
+  // `node:sqlite` would take a Date for a list of names, and store NULL.
+  const [first = null] = write.values;
+  if (typeof first === 'object' && first !== null && !isBytes(first))
+    throw refused(sql, 'a parameter must be null, a number, a bigint, a string or bytes');
+  cutsTextAtNul ??= connection.own<{ text: string }>('SELECT char(0) AS text')[0]?.text === '';
+  if (cutsTextAtNul) checkNoNul(sql, write);
+}

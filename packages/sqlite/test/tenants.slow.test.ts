@@ -1,0 +1,132 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { DatabaseSync } from 'node:sqlite';
+import { gzipSync } from 'node:zlib';
+import { until } from '@flotilla/fleet';
+import { describe, expect, expectTypeOf, test } from 'vitest';
+import { replicateSqlite } from '../src/index.js';
+import { NOTES, tenantCluster } from './tenant-cluster.js';
+
+const PATIENT = { timeoutMs: 100_000 };
+const refused = (code: string): object => ({ code, outcome: 'definite' });
+
+describe('calls', () => {
+  test('from members and clients reach the database of their key, in the order in which they were made', async () => {
+    const { members, client } = await tenantCluster(3);
+    const tenants = client.machine<typeof NOTES>('default');
+    expectTypeOf(tenants.of('a').count).toEqualTypeOf<() => Promise<number>>();
+    const texts = Array.from({ length: 300 }, (_, at) => `${at}`);
+    const [ids] = await Promise.all([
+      Promise.all(texts.map((text) => members[1]!.of('a', PATIENT).add(text))),
+      tenants.of('Ü/{b}', PATIENT).add(Uint8Array.of(1)),
+      members[2]!.of(undefined, PATIENT).add('no key'),
+    ]);
+    expect(ids).toEqual(texts.map((_, at) => at + 1));
+    expect(await tenants.of('a').texts()).toEqual(texts);
+    expect(await members[0]!.of('Ü/{b}').texts()).toEqual([Uint8Array.of(1)]);
+    expect([await tenants.of().who(), await tenants.of('a').who()]).toEqual([[undefined, undefined], ['a', undefined]]);
+    expect(await Array.fromAsync(members[0]!.list())).toEqual([undefined, 'a', 'Ü/{b}']);
+    expect(await Array.fromAsync(tenants.list({ prefix: 'a', query: 'count' }))).toEqual([{ key: 'a', result: 300 }]);
+  });
+
+  test('that throw leave nothing, and neither they nor queries create a tenant', async () => {
+    const { members: [member] } = await tenantCluster(1);
+    await expect(member!.of('new').addAndFail()).rejects.toThrow(RangeError);
+    expect(await member!.of('new').texts()).toEqual([]);
+    const tenant = member!.of('a');
+    const outcomes = await Promise.allSettled([tenant.add('x'), tenant.addAndFail(), tenant.add('x'), tenant.add('y')]);
+    expect(outcomes.map(({ status }) => status)).toEqual(['fulfilled', 'rejected', 'rejected', 'fulfilled']);
+    await expect(tenant.read('DELETE FROM notes')).rejects.toMatchObject({ code: 'InvalidArgument' });
+    await expect(tenant.run('DELETE FROM flotilla_migrations')).rejects.toMatchObject({ code: 'InvalidArgument' });
+    expect([await tenant.texts(), await Array.fromAsync(member!.list())]).toEqual([['x', 'y'], ['a']]);
+  });
+
+  test('with one idempotency key are applied once, and keys and locks are refused', async () => {
+    const { members: [member], client } = await tenantCluster(1);
+    const once = member!.of('a', { idempotencyKey: 'order 1' });
+    expect([await once.add('x'), await once.add('x'), await once.count()]).toEqual([1, 1, 1]);
+    await expect(client.put('key', 'value')).rejects.toMatchObject(refused('InvalidArgument'));
+    await expect(client.lock('lock')).rejects.toMatchObject(refused('InvalidArgument'));
+    expect(() => member!.of('é'.repeat(41))).toThrow(expect.objectContaining({ code: 'LimitExceeded' }));
+  });
+
+  test('with large arguments and results, side by side, all get their answers', async () => {
+    const commands = { ...NOTES.commands, add: (_db: unknown, text: unknown) => text as number };
+    const { members: [member] } = await tenantCluster(1, { commands });
+    const texts = Array.from({ length: 12 }, (_, at) => `${at}`.padEnd(900_000, '.'));
+    expect((await Promise.all(texts.map((text) => member!.of('a', PATIENT).add(text)))).map((text) => `${text}`.slice(0, 3))).toEqual(texts.map((text) => text.slice(0, 3)));
+    await member!.of('b').fill(6_000);
+    await expect(member!.of('b').texts()).rejects.toMatchObject({ code: 'LimitExceeded' });
+  });
+});
+
+describe('a tenant at its limit', () => {
+  test('refuses to grow, and can still delete and then add again', async () => {
+    const { members: [member] } = await tenantCluster(1, { tenantBytesMax: 262_144 });
+    const tenant = member!.of('a');
+    await expect(tenant.fill(10_000)).rejects.toMatchObject(refused('QuotaExceeded'));
+    await until('it is full', () => tenant.fill(1).then(() => false, ({ code }) => code === 'QuotaExceeded'), { everyMs: 0 });
+    await member!.of('b').fill(10);
+    await tenant.run('DELETE FROM notes WHERE id % 2 = 0');
+    await tenant.fill(10);
+  });
+});
+
+describe('a migration', () => {
+  const migrations = [...NOTES.migrations, "CREATE UNIQUE INDEX by_letter ON notes (lower(text)); ALTER TABLE notes ADD seen DEFAULT 'no'"];
+
+  test('runs at first use, and one that fails for a tenant stops only that one', async () => {
+    const { members, start, reports } = await tenantCluster(1);
+    for (const [key, text] of [['used', 'a'], ['idle', 'a'], ['bad', 'a'], ['bad', 'A']]) await members[0]!.of(key).add(text);
+    const member = await start(0, { migrations });
+    expect(await member.of('used').read('SELECT seen FROM notes')).toEqual([{ seen: 'no' }]);
+    await expect(member.of('bad').add('b')).rejects.toMatchObject(refused('InvalidConfig'));
+    expect(await reports()).toMatchObject([{ count: 3, unmigrated: 2, failedCount: 1, failed: [{ key: 'bad' }] }]);
+    await expect(member.migrateAll()).rejects.toMatchObject({ code: 'InvalidConfig' });
+    expect(await reports()).toMatchObject([{ unmigrated: 1 }]);
+    const old = await start(0);
+    expect([await old.of('bad').texts(), await old.of('idle').add('b')]).toEqual([['a', 'A'], 2]);
+  });
+
+  test('that fails on an empty database keeps its member from starting', async () => {
+    const options = { ...NOTES, numGroups: 1, folder: 'unused', listen: 'ws://127.0.0.1:1', migrations: ['CREATE TABLE'] };
+    await expect(replicateSqlite(options)).rejects.toMatchObject({ code: 'InvalidConfig' });
+  });
+});
+
+describe('a copy', () => {
+  test('is one moment of a tenant that changes, and becomes another tenant', async () => {
+    const { members, at, filesOf } = await tenantCluster(3);
+    const tenant = members[0]!.of('a', PATIENT);
+    await tenant.fill(3_000);
+    const load = { isOn: true };
+    const changing = (async () => {
+      while (load.isOn) await tenant.run('UPDATE notes SET text = randomblob(900) WHERE id % 500 = 0');
+    })();
+    await members[1]!.copyTo(at('a.sqlite'), { key: 'a' }).finally(() => (load.isOn = false));
+    await changing;
+    {
+      using file = new DatabaseSync(at('a.sqlite'));
+      expect(file.prepare('PRAGMA integrity_check').get()).toEqual({ integrity_check: 'ok' });
+    }
+    await expect(members[1]!.copyTo(at('a.sqlite'), { key: 'a' })).rejects.toMatchObject({ code: 'InvalidArgument' });
+    await members[2]!.of('b').add('replaced');
+    await members[2]!.copyFrom(at('a.sqlite'), { key: 'b' });
+    expect([await members[0]!.of('b').add('next'), await members[0]!.of('b').count()]).toEqual([3_001, 3_001]);
+    for (const key of ['a', 'b']) await until('all copies are equal', () => new Set(filesOf(key).map((path) => readFileSync(path, 'hex'))).size === 1);
+  });
+
+  test('from a file of another program gets the migrations that it lacks, and a bad file changes nothing', async () => {
+    const { members: [member], at } = await tenantCluster(1, { migrations: [...NOTES.migrations, 'ALTER TABLE notes ADD seen'] });
+    {
+      using file = new DatabaseSync(at('own.db'));
+      file.exec(`PRAGMA page_size = 1024; ${NOTES.migrations[0]}; INSERT INTO notes VALUES (7, 'old')`);
+    }
+    await member!.copyFrom(at('own.db'), { key: 'a', baseline: 1 });
+    const whole = readFileSync(at('own.db'));
+    for (const bytes of [gzipSync(whole), whole.subarray(0, 1_500), Buffer.alloc(0)]) {
+      writeFileSync(at('bad.db'), bytes);
+      await expect(member!.copyFrom(at('bad.db'), { key: 'a' })).rejects.toMatchObject(refused('InvalidArgument'));
+    }
+    expect(await member!.of('a').read('SELECT * FROM notes')).toEqual([{ id: 7, text: 'old', seen: null }]);
+  });
+});

@@ -1,0 +1,58 @@
+import type { StateMachine } from '@flotilla/cluster';
+import { internalError } from '@flotilla/errors/internal';
+import type { GroupParts } from '@flotilla/kv/internal/backup';
+import { type StoredPair, toOneByteString } from '@flotilla/protocol/internal';
+import { encodeFrames, type SnapshotFrame } from '../format/snapshot-frames.js';
+import { checkTenantKey, decodeRecord, RECORDS_PREFIX, storedKeyOfTenant } from '../format/tenant-record.js';
+
+/**
+ * The state of a group with tenants, streamed from its part of a backup. It holds the group's pairs in memory, since a
+ * snapshot has them last. It is a state machine only so that it can be wrapped.
+ */
+export function restoredTenants(
+  parts: GroupParts,
+  storeOf: (pairs: AsyncIterable<readonly StoredPair[]>) => StateMachine,
+): StateMachine {
+  const pairs: StoredPair[] = [];
+  /** Those of the copies, by their stored keys. */
+  const records = new Map<string, Uint8Array>();
+  async function* frames(): AsyncGenerator<SnapshotFrame, void, undefined> {
+    let begun: string | undefined;
+    for await (const part of parts) {
+      if (part.kind === 'pairs') {
+        for (const pair of part.pairs)
+          pairs.push({ ...pair, key: new Uint8Array(pair.key), value: new Uint8Array(pair.value) });
+        continue;
+      }
+      const { block } = part;
+      if (block.kind === 'pages') {
+        yield { ...block, kind: 'piece' };
+        continue;
+      }
+      if (begun !== undefined)
+        yield { kind: 'tenantEnd', pages: block.kind === 'end' ? decodeRecord(block.record).pages : 0 };
+      if (begun !== undefined && block.kind === 'end')
+        records.set(storedKeyOfTenant(begun), new Uint8Array(block.record));
+      begun = block.kind === 'begin' ? checkTenantKey(block.key || undefined) : undefined;
+      if (begun !== undefined) yield { kind: 'tenant', key: begun };
+    }
+    if (begun !== undefined) yield { kind: 'tenantEnd', pages: 0 };
+    yield { kind: 'end', largeChanges: [] };
+  }
+  async function* keptPairs(): AsyncGenerator<readonly StoredPair[], void, undefined> {
+    yield pairs.flatMap((pair) => {
+      const key = toOneByteString(pair.key);
+      const value = key.startsWith(RECORDS_PREFIX) ? records.get(key) : pair.value;
+      return value === undefined ? [] : [{ ...pair, value }];
+    });
+  }
+  async function* read(): AsyncGenerator<Uint8Array, void, undefined> {
+    yield* encodeFrames(frames());
+    yield* storeOf(keptPairs()).snapshot().read();
+  }
+  return { snapshot: () => ({ read, release: () => undefined }), apply: readOnly, restore: readOnly };
+}
+
+function readOnly(): never {
+  throw internalError('the state of a backup is only read');
+}

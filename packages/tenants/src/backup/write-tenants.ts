@@ -1,0 +1,47 @@
+import type { GroupWithTenants } from '@flotilla/client/internal/backup';
+import { callerPartsOf } from '@flotilla/client/internal/machine';
+import { isFlotillaError } from '@flotilla/errors';
+import { type TenantBlock, toOneByteString } from '@flotilla/protocol/internal';
+import { PAGE_BYTES } from '../format/page-sums.js';
+import { encodeRecord, RECORDS_PREFIX, tenantOfStoredKey } from '../format/tenant-record.js';
+import { copyOfTenant } from '../orders/tenant-orders.js';
+
+/** Most tenants take one step, so the first steps of this many are on their way together. */
+const AHEAD = 8;
+
+/** Copies the tenants that a group had when its records were read, each as of a moment of its own. */
+export async function* writeTenants(group: GroupWithTenants): AsyncGenerator<TenantBlock, void, undefined> {
+  const keys = group.keys.map((key) => toOneByteString(key)).filter((key) => key.startsWith(RECORDS_PREFIX));
+  for (let at = 0; at < keys.length; at += AHEAD) {
+    const copies = keys.slice(at, at + AHEAD).map((key) => blocksOf(group, tenantOfStoredKey(key)));
+    const firsts = await Promise.all(copies.map((copy) => copy.next()));
+    for (const [place, first] of firsts.entries()) {
+      if (first.done === true) continue;
+      yield first.value;
+      yield* copies[place] ?? [];
+    }
+  }
+}
+
+async function* blocksOf(
+  { client, signal, timeoutMs, node }: GroupWithTenants,
+  key: string,
+): AsyncGenerator<TenantBlock, void, undefined> {
+  const options = { signal, timeoutMs, consistency: node === undefined ? 'linearizable' : 'stale' } as const;
+  let hasBegun = false;
+  try {
+    for await (const step of copyOfTenant(callerPartsOf(client), key, options, node)) {
+      // If the copy begins anew, all pages come again.
+      if (step.kind !== 'pieces') continue;
+      if (!hasBegun) yield { kind: 'begin', key };
+      hasBegun = true;
+      for (const piece of step.pieces) yield { kind: 'pages', ...piece };
+      if (step.record !== undefined)
+        yield { kind: 'end', size: step.record.pages * PAGE_BYTES, record: encodeRecord(step.record) };
+    }
+  } catch (error) {
+    // One tenant must not keep all others from their backup.
+    if (!isFlotillaError(error, 'StorageCorrupt')) throw error;
+    yield { kind: 'damaged', key };
+  }
+}

@@ -1,0 +1,86 @@
+import type { TenantDisk } from '@flotilla/storage/internal';
+import { SMALL_PAGES_MAX } from '../format/page-sums.js';
+import { pathsOf, type TenantPaths } from './tenant-paths.js';
+import { type PageWrite, writePages } from './write-pages.js';
+
+/** The files of the tenants of one replica. It knows which of them need a sync, and which may be damaged. */
+export class TenantFiles {
+  readonly disk: TenantDisk;
+  readonly folder: string;
+  #unsynced = new Set<string>();
+  /** The pages that had a wrong checksum after their last change. That is normal during a replay. */
+  readonly #wrongPages = new Map<string, Set<number>>();
+  /** The tenants that must be checked whole. */
+  readonly #doubted: Set<string>;
+
+  /** @param groupFolder That of the replica */
+  constructor(disk: TenantDisk, groupFolder: string, doubted: Iterable<string>) {
+    this.disk = disk;
+    this.folder = `${groupFolder}/tenants`;
+    this.#doubted = new Set(doubted);
+  }
+
+  pathsOf(key: string): TenantPaths {
+    return pathsOf(this.folder, key);
+  }
+
+  write(key: string, write: PageWrite): void {
+    const paths = this.pathsOf(key);
+    const { keptPages, pages } = write;
+    this.#unsynced.add(paths.file);
+    if (pages > SMALL_PAGES_MAX) this.#unsynced.add(paths.checksums);
+    // Also if the names are there: a process that was killed may have left them only in the kernel's cache.
+    if (keptPages === 0 || keptPages > SMALL_PAGES_MAX !== pages > SMALL_PAGES_MAX) this.#renamed(paths);
+    let wrong = this.#wrongPages.get(key);
+    writePages(this.disk, paths, write, (page, isRight) => {
+      if (isRight) wrong?.delete(page);
+      else (wrong ??= new Set()).add(page);
+    });
+    if (pages < keptPages) for (const page of wrong ?? []) if (page > pages) wrong?.delete(page);
+    if (wrong !== undefined && wrong.size > 0) this.#wrongPages.set(key, wrong);
+    else this.#wrongPages.delete(key);
+  }
+
+  remove(key: string): void {
+    const paths = this.pathsOf(key);
+    this.disk.remove(paths.file);
+    this.disk.remove(paths.checksums);
+    this.#renamed(paths);
+    this.trust(key);
+  }
+
+  /** The files of a tenant were written in another way than by `write`. */
+  rewritten(key: string): void {
+    const paths = this.pathsOf(key);
+    this.#unsynced.add(paths.file).add(paths.checksums);
+    this.#renamed(paths);
+  }
+
+  #renamed({ folder }: TenantPaths): void {
+    this.#unsynced.add(folder).add(this.folder);
+  }
+
+  /** The paths that a checkpoint must sync. If it does not, the replica must be opened anew. */
+  takeUnsynced(): string[] {
+    const paths = [...this.#unsynced];
+    this.#unsynced = new Set();
+    return paths;
+  }
+
+  doubt(key: string): void {
+    this.#doubted.add(key);
+  }
+
+  trust(key: string): void {
+    this.#doubted.delete(key);
+    this.#wrongPages.delete(key);
+  }
+
+  isDoubted(key: string): boolean {
+    return this.#doubted.has(key) || this.#wrongPages.has(key);
+  }
+
+  get doubted(): string[] {
+    return [...new Set([...this.#doubted, ...this.#wrongPages.keys()])];
+  }
+}

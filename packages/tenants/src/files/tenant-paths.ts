@@ -1,0 +1,24 @@
+import { toHex, utf8Encode } from '@flotilla/bytes';
+import { vshardOfKey } from '@flotilla/routing';
+import { headOfTenant, NO_KEY } from '../format/tenant-record.js';
+
+/** The files of one tenant. */
+export interface TenantPaths {
+  readonly folder: string;
+  readonly file: string;
+  /** Only a large tenant has it. See `SMALL_PAGES_MAX`. */
+  readonly checksums: string;
+}
+
+/** @param tenants The folder of all tenants of a group */
+export function pathsOf(tenants: string, key: string): TenantPaths {
+  const folder = `${tenants}/${vshardOfKey(headOfTenant(key))}`;
+  const stem = `${folder}/${fileNameOf(key)}`;
+  return { folder, file: `${stem}.sqlite`, checksums: `${stem}.sums` };
+}
+
+/** No two keys get names that a file system could take for the same, and no name has a dot or a slash. */
+export function fileNameOf(key: string): string {
+  if (key === NO_KEY) return '_';
+  return key.replaceAll(/[^a-z0-9-]/gu, (other) => toHex(utf8Encode(other)).replaceAll(/../g, '_$&'));
+}

@@ -1,0 +1,33 @@
+// A copy of a file that changes while it is read.
+import { blob, type Codec, list, optional, struct, union, utf8, varint } from '@flotilla/bytes/internal';
+import { RECORD, type TenantRecord } from './tenant-record.js';
+
+/** Whole pages in a row. They replace any that came before. */
+export interface Piece {
+  readonly page: number;
+  readonly bytes: Uint8Array;
+}
+
+/** The question for one step of a copy. Asking again gives the same answer. */
+export interface CopyQuestion {
+  readonly key: string;
+  /** Random, and the same for all steps. */
+  readonly id: string;
+  /** From 0. */
+  readonly step: number;
+}
+
+export type CopyStep =
+  /** The last step has the record. The pieces of all steps, cut to its size, have been checked against it. */
+  | { readonly kind: 'pieces'; readonly pieces: readonly Piece[]; readonly record: TenantRecord | undefined }
+  | { readonly kind: 'missing' }
+  /** The member does not know the earlier steps, so the copy must begin anew. */
+  | { readonly kind: 'forgotten' };
+
+export const PIECE: Codec<Piece> = struct<Piece>({ page: varint, bytes: blob() });
+export const COPY_QUESTION: Codec<CopyQuestion> = struct<CopyQuestion>({ key: utf8(), id: utf8(32), step: varint });
+export const COPY_STEP: Codec<CopyStep> = union('step of a copy', {
+  pieces: [0, { pieces: list(PIECE), record: optional(RECORD) }],
+  missing: [1, {}],
+  forgotten: [2, {}],
+});

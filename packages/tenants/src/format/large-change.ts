@@ -1,0 +1,18 @@
+import { type Codec, list, optional, struct, utf8, varint } from '@flotilla/bytes/internal';
+
+/** A change that is too large for one entry. Its chunks lie in a file, each behind its checksum. */
+export interface LargeChange {
+  readonly key: string;
+  readonly stamp: number;
+  /** Where each chunk ends in that file. */
+  readonly ends: readonly number[];
+  /** Undefined until it is committed. `done` counts the chunks that its tenant has. */
+  readonly progress: { readonly keptPages: number; readonly done: number } | undefined;
+}
+
+export const LARGE_CHANGE: Codec<LargeChange> = struct<LargeChange>({
+  key: utf8(),
+  stamp: varint,
+  ends: list(varint),
+  progress: optional(struct({ keptPages: varint, done: varint })),
+});

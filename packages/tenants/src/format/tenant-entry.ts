@@ -1,0 +1,72 @@
+// The commands in the log of a group with tenants. All others are those of its store.
+import { type Codec, decode, encode, prefixed, rest, u8, union, utf8, varint } from '@flotilla/bytes/internal';
+import { malformed } from '@flotilla/errors/internal';
+import { RECORD, type TenantRecord } from './tenant-record.js';
+
+/** The first byte. A store would take it for the version of a command, and stop. */
+const FORMAT = 0xf1;
+
+/** What an entry was computed from: the stamp of the tenant's record, or 0. It applies only if that still holds. */
+interface Based {
+  readonly key: string;
+  readonly base: number;
+}
+
+/** A new content of the file. */
+export interface Change extends Based {
+  readonly record: TenantRecord;
+  /** The pages beyond these begin as zeros. It is 0 if the file is replaced. */
+  readonly keptPages: number;
+}
+
+export type TenantEntry =
+  /** Calls that have changed nothing. */
+  | ({ readonly kind: 'confirm' } & Based)
+  | ({ readonly kind: 'change'; readonly changes: Uint8Array } & Change)
+  | ({ readonly kind: 'remove' } & Based)
+  /** One chunk of a large change, which is named by the stamp that it will give its tenant. */
+  | {
+      readonly kind: 'stage';
+      readonly key: string;
+      readonly stamp: number;
+      readonly chunk: number;
+      readonly changes: Uint8Array;
+    }
+  /** From here on the staged change counts, and its tenant is unfinished. */
+  | ({ readonly kind: 'commit'; readonly chunks: number } & Change)
+  /** Writes the next chunk into an unfinished tenant. */
+  | { readonly kind: 'finish'; readonly key: string }
+  /** Gives up a change that is not committed. */
+  | { readonly kind: 'drop'; readonly key: string; readonly stamp: number };
+
+const key = utf8();
+const BASED = { key, base: varint };
+const CHANGE = { ...BASED, record: RECORD, keptPages: varint };
+
+const ENTRY: Codec<TenantEntry> = prefixed(
+  u8,
+  FORMAT,
+  'unknown format',
+  union('entry of a tenant', {
+    confirm: [0, BASED],
+    change: [1, { ...CHANGE, changes: rest }],
+    remove: [2, BASED],
+    stage: [3, { key, stamp: varint, chunk: varint, changes: rest }],
+    commit: [4, { ...CHANGE, chunks: varint }],
+    finish: [5, { key }],
+    drop: [6, { key, stamp: varint }],
+  }),
+);
+
+export function encodeEntry(entry: TenantEntry): Uint8Array {
+  return encode(ENTRY, entry);
+}
+
+export function isTenantEntry(bytes: Uint8Array): boolean {
+  return bytes[0] === FORMAT;
+}
+
+/** @throws {FlotillaError} MalformedFrame */
+export function decodeEntry(bytes: Uint8Array): TenantEntry {
+  return decode(ENTRY, bytes, malformed('the entry of a tenant'));
+}

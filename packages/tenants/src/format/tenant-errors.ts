@@ -1,0 +1,22 @@
+import { FlotillaError } from '@flotilla/errors';
+import { shown } from '@flotilla/errors/internal';
+import { NO_KEY } from './tenant-record.js';
+
+/** For messages. */
+export function tenantName(key: string): string {
+  return key === NO_KEY ? 'the tenant without a key' : `the tenant ${shown(key)}`;
+}
+
+export function damagedTenant(key: string, path: string, reason: string): FlotillaError<'StorageCorrupt'> {
+  const message = `the file of ${tenantName(key)} is damaged: ${reason}`;
+  return new FlotillaError('StorageCorrupt', { message, details: { path, offset: 0, reason }, outcome: 'definite' });
+}
+
+/** @param used With `limit`, in bytes */
+export function noRoom(quota: 'tenant' | 'disk', used: number, limit: number): FlotillaError<'QuotaExceeded'> {
+  const message =
+    quota === 'tenant'
+      ? `the tenant would take ${used} bytes, and tenantBytesMax is ${limit}; nothing was changed. Delete rows, or raise that limit`
+      : "the disk of the tenant's leader has no room for this; nothing was changed. Delete rows or tenants, or add members";
+  return new FlotillaError('QuotaExceeded', { message, details: { quota, used, limit } });
+}

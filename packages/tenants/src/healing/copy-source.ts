@@ -1,0 +1,54 @@
+import { overloaded } from '@flotilla/errors/internal';
+import type { Runtime } from '@flotilla/runtime';
+import type { CopyQuestion, CopyStep } from '../format/file-pieces.js';
+import type { TenantReplica } from '../replica/tenant-replica.js';
+import { FileReading } from './file-reading.js';
+
+/** The copies of more than one step that a member serves at a time. */
+const COPIES_MAX = 64;
+/** A copy is forgotten if nobody asks for its next step within this time (ms). */
+const IDLE_MS = 60_000;
+
+interface Copy {
+  readonly key: string;
+  readonly reading: FileReading;
+  last: { readonly step: number; readonly answer: CopyStep; readonly at: number } | undefined;
+}
+
+/** Serves copies of tenants' files, step by step: to other members, to programs, and for backups. */
+export class CopySource {
+  readonly #runtime: Runtime;
+  readonly #copies = new Map<string, Copy>();
+
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime;
+  }
+
+  /** @throws {FlotillaError} StorageCorrupt, NotReady, Overloaded */
+  answer(replica: TenantReplica, { key, id, step }: CopyQuestion): CopyStep {
+    const known = this.#copies.get(id);
+    if (known?.key === key && known.last?.step === step) return known.last.answer;
+    if ((known?.key ?? key) !== key || step !== (known?.last?.step ?? -1) + 1) return { kind: 'forgotten' };
+    if (known === undefined && this.#copies.size >= COPIES_MAX) throw overloaded('copies of tenants', COPIES_MAX);
+    const copy = known ?? { key, reading: new FileReading(replica, key), last: undefined };
+    this.#copies.set(id, copy);
+    try {
+      const answer = copy.reading.step();
+      copy.last = { step, answer, at: this.#runtime.now() };
+      if (answer.kind === 'missing' || answer.record !== undefined) this.#forget(id);
+      return answer;
+    } catch (error) {
+      this.#forget(id);
+      throw error;
+    }
+  }
+
+  forgetIdle(): void {
+    for (const [id, { last }] of this.#copies) if (this.#runtime.now() - (last?.at ?? 0) > IDLE_MS) this.#forget(id);
+  }
+
+  #forget(id: string): void {
+    this.#copies.get(id)?.reading[Symbol.dispose]();
+    this.#copies.delete(id);
+  }
+}

@@ -1,0 +1,20 @@
+// For the other packages of Flotilla only. These names may change in any release.
+
+// Running tenants on a member.
+export { type ChangedFile, ChangeEncoder, type Chunk, type FileShape, NO_FILE } from './format/change-encoder.js';
+export { CHECKSUM_BYTES, PAGE_BYTES, PageChecksums, SMALL_PAGES_MAX } from './format/page-sums.js';
+export { damagedTenant, noRoom, tenantName } from './format/tenant-errors.js';
+export { noteChecksums } from './files/received-file.js';
+export type { CallsOfRequest, LoadOrder, Run, RunOrder, SizeLimit, TenantCode, TenantRunner } from './leader/runner.js';
+export { TENANT_HISTORY, type TenantGroups, tenantGroups } from './tenant-groups.js';
+
+// Calling them.
+export { UPLOAD_BYTES_PER_LIMIT } from './leader/uploads.js';
+export { checkTenantKey, headOfTenant, NO_KEY } from './format/tenant-record.js';
+export { copyOfTenant, replaceTenant } from './orders/tenant-orders.js';
+export { factsOfTenant, type TenantFacts, tenantPage } from './orders/tenant-facts.js';
+
+// Backups and recovery.
+export { restoredTenants } from './backup/restored-tenants.js';
+export { writeTenants } from './backup/write-tenants.js';
+export { groupsToRecover } from './tenant-groups.js';

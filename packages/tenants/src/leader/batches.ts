@@ -1,0 +1,136 @@
+// How the jobs that wait for one tenant are done together.
+import { toHex } from '@flotilla/bytes';
+import { okResult } from '@flotilla/cluster/internal';
+import { type ErrorCode, isFlotillaError } from '@flotilla/errors';
+import { encodeReply, failureOutcome, returned } from '@flotilla/machine-format/internal';
+import { encodeAnswer } from '@flotilla/protocol/internal';
+import type { SessionCommand } from '@flotilla/wire';
+import type { Replicas } from '../replica/replicas.js';
+import type { Place, ReadJob, WriteJob } from './jobs.js';
+import type { CallsOfRequest } from './runner.js';
+import { changedMeanwhile, type Ran, type TenantRuns, type Visit } from './tenant-runs.js';
+
+/** Another attempt, or another member, would meet these too. So they are the outcome of a call. */
+const REFUSALS: readonly ErrorCode[] = ['InvalidConfig', 'InvalidArgument', 'QuotaExceeded', 'StorageCorrupt'];
+
+/** Answers some of the queries, and resolves to the others. Rejects with the error for all. */
+export async function runQueries(
+  runs: TenantRuns,
+  place: Place,
+  jobs: readonly ReadJob[],
+): Promise<readonly ReadJob[]> {
+  const visit = await runs.visit(place, false);
+  const queries = jobs.filter(({ calls }) => calls.length > 0);
+  let outcomes: Ran['outcomes'] = [];
+  try {
+    if (queries.length > 0 || (visit.record !== undefined && runs.mustMigrate(visit.record))) {
+      using ran = await runs.run(visit, 'queries', callsOf(queries));
+      // A migration must be committed before anyone sees its result.
+      if (!(ran.hasChange ? await ran.log([]) : runs.isUnchanged(visit))) throw changedMeanwhile();
+      ({ outcomes } = ran);
+    }
+  } catch (error) {
+    const refusal = refusalOf(error);
+    for (const job of jobs) job.answer(refusal);
+    return [];
+  }
+  for (const [at, [outcome]] of outcomes.entries()) queries[at]?.answer(outcome);
+  for (const job of jobs) if (job.calls.length === 0) job.answer(undefined);
+  return queries.slice(outcomes.length);
+}
+
+/**
+ * Answers some of the writes, and resolves to the others. Rejects with the error for all.
+ *
+ * @param jobs Calls, or one job of another kind
+ */
+export async function runWrites(
+  runs: TenantRuns,
+  replicas: Replicas,
+  place: Place,
+  jobs: readonly WriteJob[],
+): Promise<readonly WriteJob[]> {
+  const visit = await runs.visit(place, true);
+  const { fresh, repeats } = answerKnown(replicas, place.group, jobs);
+  if (fresh.length === 0) return repeats;
+  const log = async (ran: Ran): Promise<readonly WriteJob[]> => {
+    const results = ran.outcomes.map(resultOf);
+    const requests = results.flatMap((command, at): SessionCommand[] => {
+      const session = fresh[at]?.request.session;
+      return session === undefined ? [] : [{ ...session, command }];
+    });
+    if (!(await ran.log(requests))) return [...fresh, ...repeats];
+    for (const [at, result] of results.entries()) fresh[at]?.request.answer(okResult(result));
+    return [...fresh.slice(results.length), ...repeats];
+  };
+  try {
+    using ran = await runTasks(runs, visit, fresh);
+    return await log(ran);
+  } catch (error) {
+    // A refusal is logged too, or a late repeat could succeed. Each of the other calls then gets its own attempt.
+    return await log(entryAlone(runs, visit, 'confirm', [[refusalOf(error)]]));
+  }
+}
+
+async function runTasks(runs: TenantRuns, visit: Visit, jobs: readonly WriteJob[]): Promise<Ran> {
+  const { task } = jobs[0] as WriteJob;
+  if (task.kind === 'calls')
+    return await runs.run(visit, 'commands', callsOf(jobs.map((job) => job.task as CallsOfRequest)));
+  if (task.kind === 'replace') {
+    const { path, baseline } = task;
+    return { ...(await runs.load(visit, { path, baseline })), outcomes: [[returned(true)]] };
+  }
+  const exists = visit.record !== undefined;
+  return entryAlone(runs, visit, exists ? 'remove' : 'confirm', [[returned(exists)]]);
+}
+
+/** Nothing else of a job goes to the runner, which may be in another thread. */
+function callsOf(requests: readonly CallsOfRequest[]): CallsOfRequest[] {
+  return requests.map(({ caller, calls }) => ({ caller, calls }));
+}
+
+function entryAlone(
+  { proposer }: TenantRuns,
+  { group, key, record }: Visit,
+  kind: 'confirm' | 'remove',
+  outcomes: Ran['outcomes'],
+): Ran {
+  return {
+    outcomes,
+    hasChange: kind === 'remove',
+    log: (requests) => proposer.propose(group, { kind, key, base: record?.stamp ?? 0 }, requests),
+    [Symbol.dispose]: () => undefined,
+  };
+}
+
+/** Answers the requests whose sessions have a result. A repeat of one that is still to run waits for the next batch. */
+function answerKnown(
+  replicas: Replicas,
+  group: number,
+  jobs: readonly WriteJob[],
+): { readonly fresh: WriteJob[]; readonly repeats: WriteJob[] } {
+  const sorted = { fresh: [] as WriteJob[], repeats: [] as WriteJob[] };
+  const seen = new Set<string>();
+  for (const job of jobs) {
+    const { session, answer } = job.request;
+    const known = session && replicas.knownResult(group, session);
+    const name =
+      session === undefined || jobs.length === 1 ? undefined : `${toHex(session.clientId)} ${session.sequence}`;
+    if (known !== undefined) answer(known);
+    else if (name !== undefined && seen.has(name)) sorted.repeats.push(job);
+    else sorted.fresh.push(job);
+    if (name !== undefined) seen.add(name);
+  }
+  return sorted;
+}
+
+/** What the store would answer to a call with these outcomes. */
+export function resultOf(outcomes: readonly Uint8Array[]): Uint8Array {
+  return encodeAnswer({ revision: 0, answer: { kind: 'call', result: encodeReply({ kind: 'outcomes', outcomes }) } });
+}
+
+/** @throws the error, unless it is the outcome of a call */
+export function refusalOf(error: unknown): Uint8Array {
+  if (!isFlotillaError(error) || error.outcome === 'unknown' || !REFUSALS.includes(error.code)) throw error;
+  return failureOutcome(error);
+}

@@ -1,0 +1,126 @@
+import { decodeSessionResult } from '@flotilla/cluster';
+import { encodeJointEnvelope } from '@flotilla/cluster/internal';
+import { isFlotillaError } from '@flotilla/errors';
+import { notReady, toFlotillaError, withOutcome } from '@flotilla/errors/internal';
+import { delay } from '@flotilla/runtime';
+import type { SessionCommand } from '@flotilla/wire';
+import type { Chunk, FileShape } from '../format/change-encoder.js';
+import { PAGE_BYTES } from '../format/page-sums.js';
+import { type Change, encodeEntry, type TenantEntry } from '../format/tenant-entry.js';
+import { noRoom } from '../format/tenant-errors.js';
+import { checkOpen } from '../replica/replicas.js';
+import type { TenantReplica } from '../replica/tenant-replica.js';
+import type { TenantMember } from '../tenant-member.js';
+import type { Run } from './runner.js';
+
+/** So many chunks of a large change are finished at a time. Other tenants wait behind them. */
+const WINDOW = 2;
+/** A follower may be this many chunks behind. For one that is further, the next chunk waits a while (ms). */
+const LAG = { chunks: 8, waitMs: 500, pollMs: 20 };
+/** The pause after a group has refused an entry because it is busy (ms). */
+const BUSY_PAUSE_MS = 50;
+
+/** A change whose size and sum are known only with its last chunk. */
+export interface PlannedChange {
+  readonly group: number;
+  readonly key: string;
+  readonly stamp: number;
+  readonly with: (after: FileShape) => Change;
+}
+
+/** Logs the entries of tenants. Its errors say whether the requests that an entry holds may be applied. */
+export class ChangeProposer {
+  readonly #member: TenantMember;
+
+  constructor(member: TenantMember) {
+    this.#member = member;
+  }
+
+  /** Resolves to false if the entry was computed from another state, or if one of the requests was not new. */
+  async propose(group: number, entry: TenantEntry, requests: readonly SessionCommand[] = []): Promise<boolean> {
+    return (await this.#submit(group, entry, requests)) !== undefined;
+  }
+
+  /** Logs a change in as many entries as it needs. A large one leaves its tenant unfinished. */
+  async commit(change: PlannedChange, first: Chunk, run: Run, requests: readonly SessionCommand[]): Promise<boolean> {
+    if (first.after !== undefined)
+      return await this.propose(
+        change.group,
+        { kind: 'change', ...change.with(first.after), changes: first.changes },
+        requests,
+      );
+    // Each replica holds the change twice for a while, and the others' disks are likely to be as full as this one.
+    const [needed, free] = [2 * run.writtenPages * PAGE_BYTES, (await this.#member.disk.freeBytes()) ?? Infinity];
+    if (needed > free) throw noRoom('disk', needed, free);
+    const { chunks, after } = await this.#stage(change, first, run).catch((error: unknown) => {
+      throw withOutcome(toFlotillaError(error), 'definite');
+    });
+    return await this.propose(change.group, { kind: 'commit', ...change.with(after), chunks }, requests);
+  }
+
+  /** Has all replicas write the rest of a committed large change into its tenant. */
+  async finish(replica: TenantReplica, key: string): Promise<void> {
+    for (let change = replica.large.of(key); change?.progress !== undefined; change = replica.large.of(key)) {
+      checkOpen(replica);
+      const length = Math.min(WINDOW, change.ends.length - change.progress.done);
+      await Promise.all(Array.from({ length }, () => this.propose(replica.group, { kind: 'finish', key })));
+    }
+  }
+
+  async #stage(
+    { group, key, stamp }: PlannedChange,
+    first: Chunk,
+    run: Run,
+  ): Promise<{ chunks: number; after: FileShape }> {
+    const indexes: number[] = [];
+    for (let [chunk, next] = [0, first]; ; chunk++) {
+      const { changes, after } = next;
+      // The next chunk is computed while this one is on its way.
+      const staging = this.#submit(group, { kind: 'stage', key, stamp, chunk, changes }, []);
+      const computing = after === undefined ? run.nextChunk() : Promise.resolve(next);
+      await Promise.allSettled([staging, computing]);
+      const index = await staging;
+      next = await computing;
+      if (index === undefined) throw notReady('another leader has taken over a large change');
+      if (after !== undefined) return { chunks: chunk + 1, after };
+      if (indexes.push(index) > LAG.chunks) await this.#awaitFollowers(group, indexes.shift() as number);
+    }
+  }
+
+  /** A follower that falls behind the log would need a snapshot of the whole group. */
+  async #awaitFollowers(group: number, index: number): Promise<void> {
+    const { node, runtime, signal } = this.#member;
+    const isBehind = (): boolean =>
+      [...(node.progress(group)?.values() ?? [])].some(
+        ({ match, state, recentlyActive }) => recentlyActive && state === 'replicate' && match < index,
+      );
+    for (let waitedMs = 0; waitedMs < LAG.waitMs && isBehind(); waitedMs += LAG.pollMs)
+      await delay(runtime, LAG.pollMs, signal);
+  }
+
+  /** Resolves to the index of the entry; to undefined if it has changed nothing. */
+  async #submit(group: number, entry: TenantEntry, requests: readonly SessionCommand[]): Promise<number | undefined> {
+    const { node, runtime, signal } = this.#member;
+    const bytes = encodeJointEnvelope({ requests, command: encodeEntry(entry) });
+    for (;;) {
+      try {
+        const [index, result] = await new Promise<[number, Uint8Array]>((resolve, reject) => {
+          node.submit(
+            group,
+            bytes,
+            {
+              applied: (_slot, _group, at, _term, given) => resolve([at, given]),
+              failed: (_slot, error) => reject(error),
+            },
+            0,
+          );
+        });
+        return decodeSessionResult(result).length === 0 ? index : undefined;
+      } catch (error) {
+        // Running the calls again would cost more than waiting.
+        if (!isFlotillaError(error, 'Overloaded') && !isFlotillaError(error, 'ProposalDropped')) throw error;
+        await delay(runtime, BUSY_PAUSE_MS, signal);
+      }
+    }
+  }
+}

@@ -1,0 +1,43 @@
+// What waits in the lane of a tenant.
+import type { CallRequest } from '@flotilla/kv/internal/endpoint';
+import type { CallsOfRequest, LoadOrder } from './runner.js';
+
+/** A query, or without calls the order to bring the tenant up to date. */
+export interface ReadJob extends CallsOfRequest {
+  /** False once nobody waits for it. */
+  readonly isWanted: () => boolean;
+  /** Without calls, the outcome is undefined unless it is a refusal. */
+  readonly answer: (outcome: Uint8Array | undefined) => void;
+  readonly fail: (error: unknown) => void;
+}
+
+export type Task =
+  | ({ readonly kind: 'calls' } & CallsOfRequest)
+  | { readonly kind: 'remove' }
+  | ({ readonly kind: 'replace' } & Omit<LoadOrder, 'limit'>);
+
+export interface WriteJob {
+  /** See `endingOnce`. */
+  readonly request: Pick<CallRequest, 'session' | 'answer' | 'fail'>;
+  readonly task: Task;
+}
+
+/** Where a tenant lives. */
+export interface Place {
+  readonly group: number;
+  readonly key: string;
+}
+
+/** A request that ignores whatever comes after its first answer or failure. */
+export function endingOnce({ session, answer, fail }: CallRequest, ended?: () => void): WriteJob['request'] {
+  let hasEnded = false;
+  const once =
+    <T>(end: (value: T) => void) =>
+    (value: T): void => {
+      if (hasEnded) return;
+      hasEnded = true;
+      end(value);
+      ended?.();
+    };
+  return { session, answer: once(answer), fail: once(fail) };
+}

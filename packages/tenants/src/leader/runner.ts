@@ -1,0 +1,75 @@
+// What runs the calls of tenants. `@flotilla/sqlite` has the one for SQLite.
+import type { Call } from '@flotilla/protocol/internal';
+import type { TenantPaths } from '../files/tenant-paths.js';
+import type { Chunk } from '../format/change-encoder.js';
+import type { TenantRecord } from '../format/tenant-record.js';
+
+/** What a member's program has. */
+export interface TenantCode {
+  readonly commands: readonly string[];
+  readonly queries: readonly string[];
+  /** The number of its migrations, and a checksum of their text. */
+  readonly migrations: number;
+  readonly schema: number;
+}
+
+/** The calls of one request. */
+export interface CallsOfRequest {
+  /** The subject of its token. */
+  readonly caller: string | undefined;
+  readonly calls: readonly Call[];
+}
+
+/** No command may make a tenant use more pages than this, unless it only deletes. */
+export interface SizeLimit {
+  readonly pages: number;
+  /** `disk`: it is lower than the tenant's own, since the disk is nearly full. */
+  readonly quota: 'tenant' | 'disk';
+}
+
+/** Calls to run on one tenant. Its file must not change meanwhile, or the run is worthless. */
+export interface RunOrder {
+  readonly kind: 'commands' | 'queries';
+  readonly key: string;
+  readonly paths: TenantPaths;
+  /** Undefined for a missing tenant. Queries then run on an empty schema, and change nothing. */
+  readonly record: TenantRecord | undefined;
+  /** Whether it may lack migrations, which then run first. */
+  readonly mustMigrate: boolean;
+  /** The stamp that the tenant gets with this run's change. */
+  readonly stamp: number;
+  readonly limit: SizeLimit;
+  readonly requests: readonly CallsOfRequest[];
+}
+
+/** An ordinary file that is to become a tenant. */
+export interface LoadOrder {
+  readonly path: string;
+  /** How many of the first migrations it has, if no tool has noted that in it. */
+  readonly baseline: number;
+  readonly limit: SizeLimit;
+}
+
+/** What a run has found. It has not written to the tenant's file. */
+export interface Run extends Disposable {
+  /** Those of the first requests, and of the last one perhaps only its first calls. There is at least one call's. */
+  readonly outcomes: readonly (readonly Uint8Array[])[];
+  /** The first chunk of its change; undefined if it has changed nothing. */
+  readonly first: Chunk | undefined;
+  /** How many pages it has written. */
+  readonly writtenPages: number;
+  /** Rejects with StorageCorrupt or StorageFailed. */
+  nextChunk(): Promise<Chunk>;
+}
+
+export interface TenantRunner {
+  readonly code: TenantCode;
+  /** Whether a run blocks the event loop. */
+  readonly blocks: boolean;
+  /** Rejects with StorageCorrupt if the file is damaged, and with InvalidConfig if a migration fails. */
+  run(order: RunOrder): Promise<Run>;
+  /** Rejects with InvalidArgument or QuotaExceeded if the file cannot be used. */
+  load(order: LoadOrder): Promise<Run>;
+  /** Closes the files whose paths begin like this, once their runs have ended. */
+  release(path: string): void;
+}

@@ -1,0 +1,189 @@
+import { ByteReader } from '@flotilla/bytes';
+import { regainLeadership } from '@flotilla/cluster/internal';
+import { isFlotillaError } from '@flotilla/errors';
+import { notReady } from '@flotilla/errors/internal';
+import { notLeader } from '@flotilla/kv/internal/endpoint';
+import type { SessionCommand } from '@flotilla/wire';
+import type { FileShape } from '../format/change-encoder.js';
+import { PAGE_BYTES } from '../format/page-sums.js';
+import type { Change } from '../format/tenant-entry.js';
+import type { TenantRecord } from '../format/tenant-record.js';
+import type { Mending } from '../healing/mending.js';
+import { checkOpen } from '../replica/replicas.js';
+import type { TenantReplica } from '../replica/tenant-replica.js';
+import type { TenantMember } from '../tenant-member.js';
+import { ChangeProposer } from './change-proposer.js';
+import { FailedMigrations } from './failed-migrations.js';
+import type { Place } from './jobs.js';
+import type { CallsOfRequest, LoadOrder, Run, RunOrder, SizeLimit } from './runner.js';
+
+/** A run that blocks the event loop for longer may have caused an election (ms). */
+const LONG_RUN_MS = 200;
+/** With less free space than this, no tenant grows. The log and the deletes need the rest. */
+const DISK_RESERVE_BYTES = 64 * 1_048_576;
+
+/** A tenant as a run has found it. */
+export interface Visit extends Place {
+  readonly replica: TenantReplica;
+  readonly record: TenantRecord | undefined;
+}
+
+/** A run whose change is not logged yet. */
+export interface Ran extends Disposable {
+  readonly outcomes: Run['outcomes'];
+  /** Whether its outcomes count only with an entry. */
+  readonly hasChange: boolean;
+  /** Resolves to false if the tenant has changed meanwhile, or one of the requests was not new. */
+  log(requests: readonly SessionCommand[]): Promise<boolean>;
+}
+
+/** What is known of a tenant's next record before its file is compared. */
+interface Next extends Pick<TenantRecord, 'stamp' | 'migrations' | 'schema'> {
+  readonly keptPages: number;
+}
+
+/** Prepares a tenant, lets the runner work on it, and logs what that has changed. One call at a time for a tenant. */
+export class TenantRuns {
+  readonly proposer: ChangeProposer;
+  readonly failedMigrations: FailedMigrations;
+  /** As last measured. */
+  freeBytes: number = Infinity;
+  readonly #member: TenantMember;
+  readonly #mending: Mending;
+  readonly #pagesMax: number;
+  /** The last term in which each replica has applied all entries of the earlier ones. */
+  readonly #caughtUp = new WeakMap<TenantReplica, number>();
+
+  constructor(member: TenantMember, mending: Mending, tenantBytesMax: number) {
+    this.#member = member;
+    this.#mending = mending;
+    this.#pagesMax = Math.floor(tenantBytesMax / PAGE_BYTES);
+    this.proposer = new ChangeProposer(member);
+    this.failedMigrations = new FailedMigrations(member.runtime);
+  }
+
+  /** Resolves once a tenant's file is as its record says, unless it is damaged. A leader's sessions are complete. */
+  async visit({ group, key }: Place, needsLeader: boolean): Promise<Visit> {
+    const { node, replicas, signal } = this.#member;
+    const term = needsLeader ? this.checkLeads(group) : undefined;
+    const replica = await replicas.exact(node, group, signal);
+    if (term !== undefined && this.#caughtUp.get(replica) !== term) {
+      await node.readIndex(group, { signal });
+      this.#caughtUp.set(replica, term);
+    }
+    if (replica.large.isUnfinished(key)) {
+      this.checkLeads(group);
+      await this.proposer.finish(replica, key).catch((cause: unknown) => {
+        throw notReady('a large change of the tenant is being finished', { cause });
+      });
+    }
+    checkOpen(replica);
+    return { group, key, replica, record: replica.directory.get(key) };
+  }
+
+  /** Returns the term. @throws {FlotillaError} NotLeader */
+  checkLeads(group: number): number {
+    const { role, leader, term } = this.#member.node.groupStatus(group);
+    if (role === 'leader') return term;
+    throw notLeader(group, leader === undefined ? undefined : { node: leader, address: undefined });
+  }
+
+  /** Whether the tenant is still as a visit has found it. */
+  isUnchanged({ replica, key, record }: Visit): boolean {
+    return replica.isOpen && replica.directory.get(key)?.stamp === record?.stamp;
+  }
+
+  mustMigrate(record: TenantRecord | undefined): boolean {
+    const { migrations, schema } = this.#member.runner.code;
+    return record === undefined || (record.schema !== schema && record.migrations <= migrations);
+  }
+
+  /** Rejects with StorageCorrupt if the file cannot be mended, and with InvalidConfig if a migration fails. */
+  async run(visit: Visit, kind: RunOrder['kind'], requests: readonly CallsOfRequest[]): Promise<Ran> {
+    const { node, runner, runtime } = this.#member;
+    const { group, key, replica, record } = visit;
+    const [mustMigrate, stamp, base] = [this.mustMigrate(record), this.#newStamp(), record?.stamp ?? 0];
+    const isMigration = mustMigrate && record !== undefined;
+    if (isMigration) this.checkLeads(group);
+    if (mustMigrate) this.failedMigrations.checkDue(key, base);
+    const order = { kind, key, paths: replica.files.pathsOf(key), record, mustMigrate, stamp, requests };
+    const begunAt = runtime.now();
+    try {
+      const run = await this.#onSoundFile(visit, () => runner.run({ ...order, limit: this.#limitFor(record) }));
+      const hasBlocked = runner.blocks && runtime.now() - begunAt > LONG_RUN_MS;
+      if (hasBlocked && (kind === 'commands' || isMigration)) await regainLeadership(node, runtime, group);
+      const { migrations, schema } = mustMigrate || record === undefined ? runner.code : record;
+      return this.#ran(visit, run, { stamp, migrations, schema, keptPages: record?.pages ?? 0 });
+    } catch (error) {
+      if (isFlotillaError(error, 'InvalidConfig')) this.failedMigrations.note(key, base, error, begunAt);
+      throw error;
+    }
+  }
+
+  /** Reads a file that is to replace the tenant. Its first use checks its migrations. */
+  async load(visit: Visit, order: Omit<LoadOrder, 'limit'>): Promise<Ran> {
+    const run = await this.#member.runner.load({ ...order, limit: this.#limitFor(visit.record) });
+    return this.#ran(visit, run, { stamp: this.#newStamp(), migrations: 0, schema: 0, keptPages: 0 });
+  }
+
+  /** If the runner finds damage, the file is checked and mended, and it runs once more. */
+  async #onSoundFile(visit: Visit, run: () => Promise<Run>): Promise<Run> {
+    const { key, replica } = visit;
+    for (let mayRepeat = true; ; mayRepeat = false) {
+      if (replica.files.isDoubted(key)) await this.#mending.mend(replica, key);
+      if (!this.isUnchanged(visit)) throw changedMeanwhile();
+      try {
+        return await run();
+      } catch (error) {
+        if (!this.isUnchanged(visit)) throw changedMeanwhile();
+        if (!isFlotillaError(error, 'StorageCorrupt') || !mayRepeat) throw error;
+        replica.files.doubt(key);
+      }
+    }
+  }
+
+  #ran({ group, key, replica, record }: Visit, run: Run, { keptPages, ...next }: Next): Ran {
+    const [base, changedAtMs] = [record?.stamp ?? 0, Math.floor(this.#member.runtime.wallClock())];
+    const changeWith = ({ pages, sum }: FileShape): Change => ({
+      key,
+      base,
+      keptPages,
+      record: { ...next, pages, sum, changedAtMs },
+    });
+    // A tenant that had all migrations gets a change of no pages, which notes that.
+    const isNoted = record === undefined || (record.schema === next.schema && record.migrations === next.migrations);
+    const first = run.first ?? (isNoted ? undefined : { changes: new Uint8Array(0), after: record });
+    const log = async (requests: readonly SessionCommand[]): Promise<boolean> => {
+      if (first === undefined) return await this.proposer.propose(group, { kind: 'confirm', key, base }, requests);
+      try {
+        return await this.proposer.commit({ group, key, stamp: next.stamp, with: changeWith }, first, run, requests);
+      } catch (error) {
+        if (!isFlotillaError(error, 'StorageCorrupt')) throw error;
+        // A later chunk has met a damaged page, so the next run mends the file first.
+        replica.files.doubt(key);
+        return false;
+      }
+    };
+    return {
+      outcomes: run.outcomes,
+      hasChange: first !== undefined,
+      log,
+      [Symbol.dispose]: () => run[Symbol.dispose](),
+    };
+  }
+
+  #limitFor(record: TenantRecord | undefined): SizeLimit {
+    const pages = record?.pages ?? 0;
+    const isFull = this.freeBytes < DISK_RESERVE_BYTES && pages < this.#pagesMax;
+    return isFull ? { pages, quota: 'disk' } : { pages: this.#pagesMax, quota: 'tenant' };
+  }
+
+  #newStamp(): number {
+    const reader = new ByteReader(this.#member.runtime.randomBytes(6));
+    return 1 + reader.u32() * 0x1_0000 + reader.u16();
+  }
+}
+
+export function changedMeanwhile(): Error {
+  return notReady('the tenant has changed during the call');
+}

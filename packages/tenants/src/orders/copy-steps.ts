@@ -1,0 +1,28 @@
+import { toHex } from '@flotilla/bytes';
+import { notReady } from '@flotilla/errors/internal';
+import { delay, type Runtime } from '@flotilla/runtime';
+import type { CopyQuestion, CopyStep } from '../format/file-pieces.js';
+import { tenantName } from '../format/tenant-errors.js';
+
+/** The pause while a large change of the tenant is being finished (ms). */
+const PAUSE_MS = 100;
+const STARTS_MAX = 10;
+
+/** Asks for the steps of a copy until one is the last. After a step `forgotten`, all pages come again. */
+export async function* stepsOfCopy(
+  runtime: Runtime,
+  key: string,
+  ask: (question: CopyQuestion) => Promise<CopyStep>,
+): AsyncGenerator<CopyStep, void, undefined> {
+  for (let start = 0; start < STARTS_MAX; start++) {
+    const id = toHex(runtime.randomBytes(8));
+    for (let step = 0; ; step++) {
+      const answer = await ask({ key, id, step });
+      yield answer;
+      if (answer.kind === 'forgotten') break;
+      if (answer.kind === 'missing' || answer.record !== undefined) return;
+      if (answer.pieces.length === 0) await delay(runtime, PAUSE_MS);
+    }
+  }
+  throw notReady(`the copy of ${tenantName(key)} was interrupted ${STARTS_MAX} times`);
+}

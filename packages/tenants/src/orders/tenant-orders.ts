@@ -1,0 +1,85 @@
+// What a program or the command asks of the leader of a tenant.
+import { toHex } from '@flotilla/bytes';
+import { decode, encode } from '@flotilla/bytes/internal';
+import type { InstanceOptions } from '@flotilla/client';
+import { type CallerParts, sendCalls } from '@flotilla/client/internal/machine';
+import { malformed, notReady } from '@flotilla/errors/internal';
+import { settle } from '@flotilla/machine-format/internal';
+import { ANY_VERSION, type Call, encodeBatch } from '@flotilla/protocol/internal';
+import { COPY_QUESTION, COPY_STEP, type CopyStep } from '../format/file-pieces.js';
+import { tenantName } from '../format/tenant-errors.js';
+import { headOfTenant } from '../format/tenant-record.js';
+import { stepsOfCopy } from './copy-steps.js';
+import { WRITE_ORDER, type WriteOrder } from './order-formats.js';
+
+const UPLOAD_BYTES = 512 * 1_024;
+/** Each change of the leader makes an upload begin anew. */
+const UPLOADS_MAX = 10;
+/** Without a timeout of its own, the last step gets a minute, and this much for each MiB (ms). */
+const REPLACE_MS = { least: 60_000, perMebibyte: 1_000 };
+
+/** A file that does not change while it is sent. */
+export interface SourceFile {
+  readonly size: number;
+  read(offset: number, length: number): Promise<Uint8Array>;
+}
+
+/**
+ * The steps of a copy of a tenant's file. The options are for each step.
+ *
+ * @param near The node that serves a stale copy; 0 for any
+ */
+export function copyOfTenant(
+  parts: CallerParts,
+  key: string,
+  options: InstanceOptions,
+  near: number = 0,
+): AsyncGenerator<CopyStep, void, undefined> {
+  return stepsOfCopy(parts.runtime, key, async (question) => {
+    const answer = await send(
+      parts,
+      'query',
+      key,
+      { name: 'copy', args: encode(COPY_QUESTION, question) },
+      { ...options, near },
+    );
+    return decode(COPY_STEP, answer as Uint8Array, malformed('a step of a copy'));
+  });
+}
+
+/** Sends a file to the leader, which checks it, and makes it the tenant in one step. */
+export async function replaceTenant(
+  parts: CallerParts,
+  key: string,
+  { file, baseline }: { readonly file: SourceFile; readonly baseline: number },
+  options: InstanceOptions,
+): Promise<void> {
+  const { size } = file;
+  const order = async (given: WriteOrder, wait: InstanceOptions): Promise<boolean> =>
+    (await send(parts, 'call', key, { name: given.kind, args: encode(WRITE_ORDER, given) }, wait)) === true;
+  const timeoutMs = Math.ceil(REPLACE_MS.least + (REPLACE_MS.perMebibyte * size) / 1_048_576);
+  for (let upload = 0; upload < UPLOADS_MAX; upload++) {
+    const id = toHex(parts.runtime.randomBytes(8));
+    let isKnown = true;
+    for (let offset = 0; isKnown && offset < size; offset += UPLOAD_BYTES) {
+      const bytes = await file.read(offset, Math.min(UPLOAD_BYTES, size - offset));
+      isKnown = await order({ kind: 'upload', id, offset, bytes }, options);
+    }
+    if (isKnown && (await order({ kind: 'replace', id, size, baseline }, { timeoutMs, ...options }))) return;
+  }
+  throw notReady(`the leader of ${tenantName(key)} has changed during ${UPLOADS_MAX} uploads; nothing was changed`);
+}
+
+async function send(
+  { sender }: CallerParts,
+  kind: 'call' | 'query',
+  key: string,
+  call: Call,
+  { near = 0, ...options }: InstanceOptions & { readonly near?: number },
+): Promise<unknown> {
+  const body = encodeBatch({ version: ANY_VERSION, question: 'tenant', calls: [call] });
+  const name = `the ${call.name} of ${tenantName(key)}`;
+  const reply = await sendCalls(sender, { kind, headKey: headOfTenant(key), name, body, near }, options);
+  const outcome = reply.kind === 'bare' ? reply.outcome : reply.kind === 'outcomes' ? reply.outcomes[0] : undefined;
+  return outcome && settle(outcome);
+}

@@ -1,0 +1,77 @@
+import type { KvStateMachine } from '@flotilla/kv';
+import {
+  decodeRecord,
+  encodeRecord,
+  RECORDS_PREFIX,
+  storedKeyOfTenant,
+  tenantOfStoredKey,
+  type TenantRecord,
+} from '../format/tenant-record.js';
+
+/** Sums over the records of a group. A checkpoint has them, so that a start need not read each record. */
+export interface Totals {
+  readonly pages: number;
+  /** The number of tenants, by their number of migrations. */
+  readonly byMigrations: ReadonlyMap<number, number>;
+}
+
+export const NO_TENANTS: Totals = { pages: 0, byMigrations: new Map() };
+
+/** The records of a group's tenants. They lie in its store, and so outside the heap. */
+export class Directory implements Totals {
+  pages: number;
+  readonly byMigrations: Map<number, number>;
+  readonly #keys: KvStateMachine;
+
+  constructor(keys: KvStateMachine, { pages, byMigrations }: Totals) {
+    this.#keys = keys;
+    this.pages = pages;
+    this.byMigrations = new Map(byMigrations);
+  }
+
+  get(key: string): TenantRecord | undefined {
+    const stored = this.#keys.store.latest(storedKeyOfTenant(key));
+    return stored && decodeRecord(stored.value);
+  }
+
+  /** @param record Undefined removes the tenant */
+  set(key: string, record: TenantRecord | undefined): void {
+    const { store } = this.#keys;
+    const stored = storedKeyOfTenant(key);
+    const before = store.latest(stored);
+    if (before !== undefined) this.count(decodeRecord(before.value), -1);
+    if (record === undefined) store.delete(stored);
+    else {
+      store.put(stored, encodeRecord(record), 0);
+      this.count(record, 1);
+    }
+    store.commit();
+  }
+
+  /** Adds a record to the totals, or takes it out. */
+  count({ pages, migrations }: TenantRecord, sign: 1 | -1): void {
+    this.pages += sign * pages;
+    const count = (this.byMigrations.get(migrations) ?? 0) + sign;
+    if (count === 0) this.byMigrations.delete(migrations);
+    else this.byMigrations.set(migrations, count);
+  }
+
+  /** How many tenants have fewer migrations than this. */
+  countBelow(migrations: number): number {
+    return [...this.byMigrations].reduce((sum, [has, count]) => sum + (has < migrations ? count : 0), 0);
+  }
+
+  /** All tenants, in the order of the store. It may be used across turns, and then sees later changes. */
+  *all(): Generator<readonly [key: string, record: TenantRecord], void, undefined> {
+    for (let next = this.#firstFrom(RECORDS_PREFIX); next !== undefined; next = this.#firstFrom(`${next[0]}\0`))
+      yield [tenantOfStoredKey(next[0]), next[1]];
+  }
+
+  #firstFrom(low: string): readonly [stored: string, record: TenantRecord] | undefined {
+    for (const [stored, { newest }] of this.#keys.store.ascending(low, 'live')) {
+      if (!stored.startsWith(RECORDS_PREFIX)) break;
+      if (!newest.deleted) return [stored, decodeRecord(newest.value)];
+    }
+    return undefined;
+  }
+}

@@ -1,0 +1,108 @@
+import { ByteReader, ByteWriter, crc32c } from '@flotilla/bytes';
+import { readOrZeros, type TenantDisk } from '@flotilla/storage/internal';
+import type { LargeChange } from '../format/large-change.js';
+import { CHECKSUM_BYTES } from '../format/page-sums.js';
+
+/** The large changes of one replica, at most one for each tenant. The files take no part in any decision. */
+export class LargeChanges {
+  readonly folder: string;
+  readonly #disk: TenantDisk;
+  readonly #byKey: Map<string, LargeChange>;
+  #unsynced = new Set<string>();
+  /** The files of changes that have ended. A replay needs them until the next checkpoint. */
+  #ended: string[] = [];
+
+  /** @param groupFolder That of the replica */
+  constructor(disk: TenantDisk, groupFolder: string, changes: readonly LargeChange[]) {
+    this.#disk = disk;
+    this.folder = stagedFolderOf(groupFolder);
+    this.#byKey = new Map(changes.map((change) => [change.key, change]));
+    const live = new Set(changes.map(({ stamp }) => String(stamp)));
+    for (const name of disk.list(this.folder)) if (!live.has(name)) this.#ended.push(`${this.folder}/${name}`);
+  }
+
+  get all(): LargeChange[] {
+    return [...this.#byKey.values()];
+  }
+
+  get hasEndedFiles(): boolean {
+    return this.#ended.length > 0;
+  }
+
+  of(key: string): LargeChange | undefined {
+    return this.#byKey.get(key);
+  }
+
+  /** Whether the tenant's record is ahead of its file. */
+  isUnfinished(key: string): boolean {
+    return this.#byKey.get(key)?.progress !== undefined;
+  }
+
+  pathOf({ stamp }: Pick<LargeChange, 'stamp'>): string {
+    return `${this.folder}/${stamp}`;
+  }
+
+  /** Returns false unless it is the next chunk. A first one replaces any change that is not committed. */
+  stage(key: string, stamp: number, chunk: number, changes: Uint8Array): boolean {
+    const known = this.#byKey.get(key);
+    const ends = known?.stamp === stamp ? known.ends : [];
+    if (known?.progress !== undefined || chunk !== ends.length) return false;
+    const [start, path] = [ends.at(-1) ?? 0, this.pathOf({ stamp })];
+    if (chunk === 0) {
+      this.end(key);
+      // A replay finds the file of its first run.
+      this.#ended = this.#ended.filter((each) => each !== path);
+    }
+    const writer = new ByteWriter(CHECKSUM_BYTES + changes.length);
+    writer.u32(crc32c(changes));
+    writer.raw(changes);
+    using file = this.#disk.create(path);
+    file.write(start, writer.view());
+    this.#unsynced.add(path).add(this.folder);
+    this.#byKey.set(key, { key, stamp, ends: [...ends, start + writer.length], progress: undefined });
+    return true;
+  }
+
+  /** Returns false unless all chunks are there. */
+  commit(key: string, stamp: number, chunks: number, keptPages: number): boolean {
+    const known = this.#byKey.get(key);
+    if (known?.stamp !== stamp || known.ends.length !== chunks || known.progress !== undefined) return false;
+    this.#byKey.set(key, { ...known, progress: { keptPages, done: 0 } });
+    return true;
+  }
+
+  /** Takes the next chunk of an unfinished tenant. It has no `changes` if its file is damaged. */
+  takeChunk(key: string): { readonly keptPages: number; readonly changes: Uint8Array | undefined } | undefined {
+    const known = this.#byKey.get(key);
+    if (known?.progress === undefined) return undefined;
+    const { keptPages, done } = known.progress;
+    const [start = 0, end = 0] = [known.ends[done - 1], known.ends[done]];
+    using file = this.#disk.open(this.pathOf(known));
+    const bytes = readOrZeros(file, start, new Uint8Array(end - start));
+    const changes = bytes.subarray(CHECKSUM_BYTES);
+    if (done + 1 === known.ends.length) this.end(key);
+    else this.#byKey.set(key, { ...known, progress: { keptPages, done: done + 1 } });
+    return { keptPages, changes: new ByteReader(bytes).u32() === crc32c(changes) ? changes : undefined };
+  }
+
+  end(key: string): void {
+    const known = this.#byKey.get(key);
+    if (known === undefined) return;
+    this.#byKey.delete(key);
+    this.#ended.push(this.pathOf(known));
+  }
+
+  /** What a checkpoint must sync, and the files that it may remove once it is durable. */
+  takeForCheckpoint(): { readonly unsynced: string[]; readonly removable: () => string[] } {
+    const [unsynced, ended] = [[...this.#unsynced], this.#ended];
+    [this.#unsynced, this.#ended] = [new Set(), []];
+    // A file that a start has found may belong to a change that the replay has reached since.
+    const isInUse = (path: string): boolean =>
+      this.#ended.includes(path) || this.all.some((change) => this.pathOf(change) === path);
+    return { unsynced, removable: () => ended.filter((path) => !isInUse(path)) };
+  }
+}
+
+export function stagedFolderOf(groupFolder: string): string {
+  return `${groupFolder}/staged`;
+}

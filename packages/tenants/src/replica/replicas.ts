@@ -1,0 +1,75 @@
+import type { ClusterNode, SessionStateMachine } from '@flotilla/cluster';
+import { type MemberServices, resultKnownTo, servicesOf } from '@flotilla/cluster/internal';
+import { notReady } from '@flotilla/errors/internal';
+import { groupNotFound } from '@flotilla/kv/internal/endpoint';
+import type { SessionCommand } from '@flotilla/wire';
+import type { TenantMachine } from './tenant-machine.js';
+import type { TenantReplica } from './tenant-replica.js';
+
+interface Machines {
+  readonly tenants: TenantMachine;
+  readonly sessions: SessionStateMachine;
+}
+
+/** The replicas on one member. */
+export class Replicas {
+  readonly #machines = new Map<number, Machines>();
+  readonly #becomingExact = new WeakMap<TenantReplica, Promise<void>>();
+
+  add(group: number, machines: Machines): void {
+    this.#machines.set(group, machines);
+  }
+
+  drop(group: number): void {
+    this.#machines.delete(group);
+  }
+
+  /** Those that are open. */
+  all(): TenantReplica[] {
+    return [...this.#machines.values()].flatMap(({ tenants }) => tenants.replica ?? []);
+  }
+
+  find(group: number): TenantReplica | undefined {
+    return this.#machines.get(group)?.tenants.replica;
+  }
+
+  /** @throws {FlotillaError} GroupNotFound, NotReady */
+  require(group: number): TenantReplica {
+    const replica = this.find(group);
+    if (replica !== undefined) return replica;
+    throw this.#machines.has(group) ? replicaClosed(group) : groupNotFound(group);
+  }
+
+  /** The result that a command would get from its session, without running. Undefined if it is new. */
+  knownResult(group: number, request: SessionCommand): Uint8Array | undefined {
+    const machines = this.#machines.get(group);
+    return machines && resultKnownTo(machines.sessions, request);
+  }
+
+  /**
+   * Resolves to a replica whose files may be read. They have only committed changes, so a read index from after their
+   * opening covers all that they may be ahead. Rejects as a read does.
+   */
+  async exact(node: ClusterNode, group: number, signal: AbortSignal): Promise<TenantReplica> {
+    const replica = this.require(group);
+    if (replica.isExact) return replica;
+    let read = this.#becomingExact.get(replica);
+    if (read === undefined) {
+      read = (servicesOf(node) as MemberServices).readWithQuorum(group, signal);
+      this.#becomingExact.set(replica, read);
+    }
+    await read.finally(() => this.#becomingExact.delete(replica));
+    checkOpen(replica);
+    replica.isExact = true;
+    return replica;
+  }
+}
+
+/** @throws {FlotillaError} NotReady */
+export function checkOpen({ isOpen, group }: TenantReplica): void {
+  if (!isOpen) throw replicaClosed(group);
+}
+
+function replicaClosed(group: number): Error {
+  return notReady(`the replica of group ${group} on this member is closed, or is getting a snapshot`);
+}

@@ -1,0 +1,112 @@
+import { malformedFrame } from '@flotilla/errors/internal';
+import type { KvStateMachine } from '@flotilla/kv';
+import type { TenantDisk } from '@flotilla/storage/internal';
+import { ReceivedFile } from '../files/received-file.js';
+import { pathsOf } from '../files/tenant-paths.js';
+import type { FileShape } from '../format/change-encoder.js';
+import type { LargeChange } from '../format/large-change.js';
+import { SMALL_PAGES_MAX } from '../format/page-sums.js';
+import { FrameReader } from '../format/snapshot-frames.js';
+import { Directory, NO_TENANTS } from './directory.js';
+import { stagedFolderOf } from './large-changes.js';
+
+/** What a replica has after a snapshot. */
+export interface Received {
+  readonly directory: Directory;
+  readonly largeChanges: readonly LargeChange[];
+  /** The tenants whose files differ from their records. They are ahead of the snapshot, or damaged. */
+  readonly doubted: readonly string[];
+}
+
+/** Syncs run beside the reading, so that the disk never has much to write at once. */
+const PATHS_PER_SYNC = 512;
+
+/** Writes the files of a snapshot beside those of a replica, and then puts them in their place. */
+export class SnapshotReceiver {
+  readonly #disk: TenantDisk;
+  readonly #folder: string;
+  readonly #incoming: string;
+  readonly #shapes = new Map<string, FileShape>();
+  readonly #folders = new Set<string>();
+  #unsynced: string[] = [];
+
+  /** @param folder That of the replica */
+  constructor(disk: TenantDisk, folder: string) {
+    this.#disk = disk;
+    this.#folder = folder;
+    this.#incoming = `${folder}/incoming`;
+  }
+
+  /**
+   * If it throws, the replica has its old files and its old store.
+   *
+   * @param adopt Called in the step in which the files change places
+   */
+  async receive(
+    chunks: AsyncIterable<Uint8Array>,
+    keys: KvStateMachine,
+    adopt: (received: Received) => void,
+  ): Promise<void> {
+    const [disk, tenants, outgoing] = [this.#disk, `${this.#folder}/tenants`, `${this.#folder}/outgoing`];
+    await removeLeftovers(disk, this.#folder);
+    try {
+      const reader = await FrameReader.of(chunks);
+      const largeChanges = await this.#readFiles(reader);
+      await disk.sync([...this.#unsynced, ...this.#folders, this.#incoming, stagedFolderOf(this.#folder)]);
+      await keys.restore(reader.store());
+      if (disk.list(tenants).length > 0) disk.rename(tenants, outgoing);
+      if (this.#shapes.size > 0) disk.rename(this.#incoming, tenants);
+      adopt({ largeChanges, ...this.#compareWith(new Directory(keys, NO_TENANTS)) });
+    } finally {
+      await removeLeftovers(disk, this.#folder);
+    }
+  }
+
+  async #readFiles(reader: FrameReader): Promise<readonly LargeChange[]> {
+    for (let frame = await reader.next(); ;) {
+      if (frame.kind === 'end') return frame.largeChanges;
+      if (frame.kind === 'tenant') await this.#readTenant(reader, frame.key);
+      else if (frame.kind === 'staged') {
+        // A change has the same bytes on all replicas, so this cannot harm one that this replica has.
+        const path = `${stagedFolderOf(this.#folder)}/${frame.stamp}`;
+        using file = this.#disk.create(path);
+        file.write(frame.offset, frame.bytes);
+        if (this.#unsynced.at(-1) !== path) this.#unsynced.push(path);
+      } else throw misplaced(frame.kind);
+      if (this.#unsynced.length >= PATHS_PER_SYNC) await this.#disk.sync(this.#unsynced.splice(0));
+      frame = await reader.next();
+    }
+  }
+
+  async #readTenant(reader: FrameReader, key: string): Promise<void> {
+    using file = new ReceivedFile(this.#disk, pathsOf(this.#incoming, key));
+    let frame = await reader.next();
+    for (; frame.kind === 'piece'; frame = await reader.next()) file.add(frame);
+    if (frame.kind !== 'tenantEnd') throw misplaced(frame.kind);
+    const { pages } = frame;
+    // A backup has begun a tenant that was then removed, or found damaged.
+    if (pages === 0) return this.#disk.remove(file.paths.file);
+    this.#shapes.set(key, { pages, sum: file.end(pages) });
+    this.#unsynced.push(file.paths.file, ...(pages > SMALL_PAGES_MAX ? [file.paths.checksums] : []));
+    this.#folders.add(file.paths.folder);
+  }
+
+  #compareWith(directory: Directory): Omit<Received, 'largeChanges'> {
+    const doubted = [];
+    for (const [key, record] of directory.all()) {
+      directory.count(record, 1);
+      const shape = this.#shapes.get(key);
+      if (shape?.pages !== record.pages || shape.sum !== record.sum) doubted.push(key);
+    }
+    return { directory, doubted };
+  }
+}
+
+/** Removes what a snapshot or a repair has left in the folder of a replica. */
+export async function removeLeftovers(disk: TenantDisk, folder: string): Promise<void> {
+  for (const name of ['incoming', 'outgoing', 'mending']) await disk.removeFolder(`${folder}/${name}`);
+}
+
+function misplaced(kind: string): Error {
+  return malformedFrame(`a snapshot of tenants has a frame of the kind ${kind} in the wrong place`);
+}

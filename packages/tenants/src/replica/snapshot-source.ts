@@ -1,0 +1,74 @@
+import type { PinnedSnapshot } from '@flotilla/cluster';
+import type { KvStateMachine, StoreContents } from '@flotilla/kv';
+import { readOrZeros, type TenantDisk } from '@flotilla/storage/internal';
+import type { TenantFiles } from '../files/tenant-files.js';
+import type { LargeChange } from '../format/large-change.js';
+import { PAGE_BYTES } from '../format/page-sums.js';
+import { encodeFrames, type SnapshotFrame } from '../format/snapshot-frames.js';
+import { RECORDS_PREFIX, tenantOfStoredKey } from '../format/tenant-record.js';
+import type { LargeChanges } from './large-changes.js';
+
+const PIECE_PAGES = 64;
+/** The keys that are looked up in one walk of the store. */
+const KEYS_AT_ONCE = 256;
+
+/**
+ * Pins the records and the large changes, and reads the files later, while they change. The receiver applies the log
+ * from the snapshot's index, as after a crash.
+ */
+export function pinSnapshot(keys: KvStateMachine, files: TenantFiles, large: LargeChanges): PinnedSnapshot {
+  const [store, ofStore, largeChanges] = [keys.store, keys.snapshot(), large.all];
+  const contents = store.pinContents();
+  function* frames(): Generator<SnapshotFrame, void, undefined> {
+    for (const key of tenantsIn(contents)) yield* framesOfTenant(files, key);
+    for (const change of largeChanges) yield* framesOfChange(files.disk, large.pathOf(change), change);
+    yield { kind: 'end', largeChanges };
+  }
+  return {
+    async *read() {
+      yield* encodeFrames(frames());
+      yield* ofStore.read();
+    },
+    release() {
+      store.unpin(contents.pin);
+      ofStore.release();
+    },
+  };
+}
+
+/** It may also yield tenants that had been removed before. A walk of the store does not outlast a turn. */
+function* tenantsIn({ index }: StoreContents): Generator<string, void, undefined> {
+  for (let from = RECORDS_PREFIX; ;) {
+    const stored: string[] = [];
+    for (const { key } of index.newestFrom(from))
+      if (!key.startsWith(RECORDS_PREFIX) || stored.push(key) === KEYS_AT_ONCE) break;
+    if (stored.length === 0) return;
+    yield* stored.map(tenantOfStoredKey);
+    from = `${stored.at(-1)}\0`;
+  }
+}
+
+/** The replay brings all pages that the file gains meanwhile, and removes a file that is missing now. */
+function* framesOfTenant(files: TenantFiles, key: string): Generator<SnapshotFrame, void, undefined> {
+  using file = files.disk.open(files.pathsOf(key).file);
+  if (file === undefined) return;
+  const pages = Math.ceil(file.size / PAGE_BYTES);
+  yield { kind: 'tenant', key };
+  for (let page = 1; page <= pages; page += PIECE_PAGES) {
+    const bytes = new Uint8Array(Math.min(PIECE_PAGES, pages + 1 - page) * PAGE_BYTES);
+    yield { kind: 'piece', page, bytes: readOrZeros(file, (page - 1) * PAGE_BYTES, bytes) };
+  }
+  yield { kind: 'tenantEnd', pages };
+}
+
+function* framesOfChange(
+  disk: TenantDisk,
+  path: string,
+  { stamp, ends, progress }: LargeChange,
+): Generator<SnapshotFrame, void, undefined> {
+  using file = disk.open(path);
+  for (let chunk = progress?.done ?? 0; chunk < ends.length; chunk++) {
+    const [offset = 0, end = 0] = [ends[chunk - 1], ends[chunk]];
+    yield { kind: 'staged', stamp, offset, bytes: readOrZeros(file, offset, new Uint8Array(end - offset)) };
+  }
+}

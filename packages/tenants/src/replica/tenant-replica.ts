@@ -1,0 +1,145 @@
+import type { TenantFiles } from '../files/tenant-files.js';
+import type { PageWrite } from '../files/write-pages.js';
+import type { Change, TenantEntry } from '../format/tenant-entry.js';
+import type { Directory } from './directory.js';
+import type { LargeChanges } from './large-changes.js';
+
+/** A write to the file of a tenant. Only that of an ordinary change has a `base`. */
+export interface AppliedWrite extends PageWrite {
+  readonly base: number | undefined;
+}
+
+/** Hears of each write to a file, and of its removal. It must not throw. */
+export type FileWatcher = (write: AppliedWrite | undefined) => void;
+
+interface ReplicaParts {
+  readonly group: number;
+  readonly folder: string;
+  readonly removedAt: number;
+  readonly directory: Directory;
+  readonly files: TenantFiles;
+  readonly large: LargeChanges;
+  readonly released: (path: string) => void;
+}
+
+/**
+ * The tenants of one replica, from its opening or its last snapshot on. Only `apply` and a repair write their files.
+ */
+export class TenantReplica {
+  readonly group: number;
+  readonly folder: string;
+  readonly directory: Directory;
+  readonly files: TenantFiles;
+  readonly large: LargeChanges;
+  /** See `Checkpoint`. */
+  removedAt: number;
+  /** False once it is closed or replaced. */
+  isOpen: boolean = true;
+  /** Whether it has applied all that its files may have held at its opening. Until then, nothing may read them. */
+  isExact: boolean = false;
+  readonly #released: (path: string) => void;
+  readonly #watchers = new Map<string, Set<FileWatcher>>();
+
+  constructor(parts: ReplicaParts) {
+    this.group = parts.group;
+    this.folder = parts.folder;
+    this.removedAt = parts.removedAt;
+    this.directory = parts.directory;
+    this.files = parts.files;
+    this.large = parts.large;
+    this.#released = parts.released;
+  }
+
+  /** Returns false if the entry was computed from another state, and has changed nothing. */
+  apply(entry: TenantEntry, index: number): boolean {
+    const { key } = entry;
+    const { large } = this;
+    if (entry.kind === 'stage') return large.stage(key, entry.stamp, entry.chunk, entry.changes);
+    if (entry.kind === 'finish') return this.#finish(key);
+    if (large.isUnfinished(key)) return false;
+    if (entry.kind === 'drop') {
+      if (large.of(key)?.stamp === entry.stamp) large.end(key);
+      return true;
+    }
+    if (entry.base !== (this.directory.get(key)?.stamp ?? 0)) return false;
+    switch (entry.kind) {
+      case 'confirm':
+        return true;
+      case 'remove':
+        this.#remove(key, index);
+        return true;
+      case 'commit':
+        if (!large.commit(key, entry.record.stamp, entry.chunks, entry.keptPages)) return false;
+        this.#note(entry);
+        return true;
+      case 'change':
+        large.end(key);
+        this.#note(entry);
+        this.#write(key, {
+          base: entry.base,
+          keptPages: entry.keptPages,
+          pages: entry.record.pages,
+          changes: entry.changes,
+        });
+        return true;
+    }
+  }
+
+  #note({ key, record, keptPages }: Change): void {
+    this.directory.set(key, record);
+    // All pages will be written anew.
+    if (keptPages === 0) this.files.trust(key);
+  }
+
+  #finish(key: string): boolean {
+    const chunk = this.large.takeChunk(key);
+    const pages = this.directory.get(key)?.pages;
+    if (chunk === undefined || pages === undefined) return false;
+    if (chunk.changes === undefined) this.files.doubt(key);
+    this.#write(key, {
+      base: undefined,
+      keptPages: chunk.keptPages,
+      pages,
+      changes: chunk.changes ?? new Uint8Array(0),
+    });
+    return true;
+  }
+
+  #write(key: string, write: AppliedWrite): void {
+    this.files.write(key, write);
+    this.#tell(key, write);
+  }
+
+  #remove(key: string, index: number): void {
+    this.large.end(key);
+    this.directory.set(key, undefined);
+    this.files.remove(key);
+    this.removedAt = index;
+    this.release(key);
+    this.#tell(key, undefined);
+  }
+
+  /** The file of a tenant has gone, or another has taken its name. */
+  release(key: string): void {
+    this.#released(this.files.pathsOf(key).file);
+  }
+
+  watch(key: string, watcher: FileWatcher): Disposable {
+    const watchers = this.#watchers.get(key) ?? new Set();
+    this.#watchers.set(key, watchers.add(watcher));
+    return {
+      [Symbol.dispose]: () => {
+        if (watchers.delete(watcher) && watchers.size === 0) this.#watchers.delete(key);
+      },
+    };
+  }
+
+  #tell(key: string, write: AppliedWrite | undefined): void {
+    for (const watcher of this.#watchers.get(key) ?? []) watcher(write);
+  }
+
+  close(): void {
+    if (this.isOpen) this.#released(this.files.folder);
+    this.isOpen = false;
+  }
+}

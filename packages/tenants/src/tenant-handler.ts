@@ -1,0 +1,142 @@
+import type { ClusterNode } from '@flotilla/cluster';
+import { damageEvent, type MemberServices, raiseLevelNow, reportEvent, servicesOf } from '@flotilla/cluster/internal';
+import {
+  type CallHandler,
+  type CallRequest,
+  groupNotFound,
+  type MachinesReport,
+  type QueryRequest,
+} from '@flotilla/kv/internal/endpoint';
+import { keysInTenants } from '@flotilla/machine-format/internal';
+import type { Command } from '@flotilla/protocol';
+import {
+  DEFAULT_MACHINE,
+  DIRECTORY_KEYSPACE,
+  FeatureLevel,
+  groupOfKeyspace,
+  upkeepKeyspace,
+} from '@flotilla/protocol/internal';
+import { delay, type Runtime } from '@flotilla/runtime';
+import type { TenantDisk } from '@flotilla/storage/internal';
+import { CopySource } from './healing/copy-source.js';
+import { COPY_TENANT } from './healing/file-replacement.js';
+import { Mending } from './healing/mending.js';
+import { scrubTenants } from './healing/scrubbing.js';
+import { Lanes } from './leader/lanes.js';
+import { MemberCode } from './leader/member-code.js';
+import { MigrationWalks } from './leader/migration-walks.js';
+import type { TenantRunner } from './leader/runner.js';
+import { TenantRuns } from './leader/tenant-runs.js';
+import { Uploads } from './leader/uploads.js';
+import type { Replicas } from './replica/replicas.js';
+import { groupOf, leads, type TenantMember } from './tenant-member.js';
+import { registerMetrics, reportOf } from './tenant-report.js';
+import { type RequestParts, TenantRequests } from './tenant-requests.js';
+
+/** What a member with tenants is made of. */
+export interface TenantOptions {
+  readonly disk: TenantDisk;
+  readonly runner: TenantRunner;
+  /** A folder for uploads, which is empty at the start. */
+  readonly scratch: string;
+  readonly tenantBytesMax: number;
+}
+
+/** The pause between two rounds of upkeep, and the one until the cluster has its level (ms). */
+const UPKEEP_MS = { usual: 1_000, starting: 100 };
+
+/** Serves the tenants of one member, and keeps them in order. */
+export class TenantHandler implements CallHandler {
+  readonly #options: TenantOptions;
+  readonly #replicas: Replicas;
+  #started:
+    | { readonly member: TenantMember; readonly parts: RequestParts; readonly requests: TenantRequests }
+    | undefined;
+
+  constructor(options: TenantOptions, replicas: Replicas) {
+    this.#options = options;
+    this.#replicas = replicas;
+  }
+
+  start(node: ClusterNode, runtime: Runtime): () => void {
+    const { disk, runner, scratch, tenantBytesMax } = this.#options;
+    const [replicas, stopping] = [this.#replicas, new AbortController()];
+    const member = { node, runtime, disk, runner, replicas, signal: stopping.signal };
+    const mending = new Mending(member, (damage, failure) => reportEvent(node, damageEvent(damage, failure)));
+    const runs = new TenantRuns(member, mending, tenantBytesMax);
+    const leading = { runs, lanes: new Lanes(member, runs), code: new MemberCode(member) };
+    const parts = {
+      ...leading,
+      mending,
+      walks: new MigrationWalks(member, leading),
+      uploads: new Uploads(member, scratch, tenantBytesMax),
+      copies: new CopySource(runtime),
+    };
+    this.#started = { member, parts, requests: new TenantRequests(member, parts) };
+    (servicesOf(node) as MemberServices).serveRequests(COPY_TENANT, async (question, _from, signal) => {
+      const group = groupOf(node, question.key);
+      await node.readIndex(group, { signal });
+      return parts.copies.answer(replicas.require(group), question);
+    });
+    const unobserve = node.observe({ groupRemoved: (group) => replicas.drop(group) });
+    registerMetrics(member, parts);
+    void keepUp(member, parts);
+    void scrubTenants(member, mending);
+    return () => {
+      unobserve();
+      stopping.abort();
+    };
+  }
+
+  /** The stores hold only the records of tenants and of idempotency keys, since each checkpoint writes them whole. */
+  checkWrite({ keyspace, operation: { kind } }: Command): void {
+    const group = groupOfKeyspace(keyspace);
+    const isOwn = keyspace === DIRECTORY_KEYSPACE || (group !== undefined && keyspace === upkeepKeyspace(group));
+    if (kind !== 'call' && kind !== 'compact' && !isOwn) throw keysInTenants();
+  }
+
+  call(request: CallRequest): void {
+    this.#requests(request).call(request);
+  }
+
+  query(request: QueryRequest): void {
+    this.#requests(request).query(request);
+  }
+
+  #requests({ group }: CallRequest | QueryRequest): TenantRequests {
+    if (this.#started === undefined) throw groupNotFound(group);
+    return this.#started.requests;
+  }
+
+  apply(): Uint8Array {
+    throw new Error('the log has a call of a typed machine, and this member has tenants');
+  }
+
+  report(): MachinesReport | undefined {
+    if (this.#started === undefined || this.#started.member.node.nodeId === 0) return undefined;
+    const tenants = reportOf(this.#started.member, this.#started.parts);
+    const totals = [{ machine: DEFAULT_MACHINE, indexes: [], instances: tenants.count, waitingWork: 0 }];
+    return { totals, overdue: [], differences: [], tenants };
+  }
+}
+
+/** Resolves when the member stops. */
+async function keepUp(member: TenantMember, parts: RequestParts): Promise<void> {
+  const { node, runtime, replicas, disk, signal } = member;
+  const round = async (): Promise<void> => {
+    // A new cluster would otherwise wait for its absent seeds.
+    if (!node.mayUse(FeatureLevel.tenants)) raiseLevelNow(node, FeatureLevel.tenants);
+    for (const { group, large } of replicas.all())
+      for (const { key } of large.all) if (leads(node, group)) parts.lanes.tidy({ group, key });
+    parts.mending.sweep();
+    parts.copies.forgetIdle();
+    parts.walks.forgetAbandoned();
+    parts.uploads.forgetIdle();
+    parts.runs.freeBytes = (await disk.freeBytes()) ?? Infinity;
+  };
+  while (!signal.aborted) {
+    const pauseMs = node.mayUse(FeatureLevel.tenants) ? UPKEEP_MS.usual : UPKEEP_MS.starting;
+    // After a failure, the next round tries again.
+    await Promise.allSettled([round(), delay(runtime, pauseMs, signal)]);
+  }
+}

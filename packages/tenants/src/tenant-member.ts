@@ -1,0 +1,31 @@
+import type { ClusterNode } from '@flotilla/cluster';
+import { groupOfVshard, vshardOfKey } from '@flotilla/routing';
+import type { Runtime } from '@flotilla/runtime';
+import type { TenantDisk } from '@flotilla/storage/internal';
+import { headOfTenant } from './format/tenant-record.js';
+import type { TenantRunner } from './leader/runner.js';
+import type { Replicas } from './replica/replicas.js';
+
+/** What all parts of a member with tenants share. */
+export interface TenantMember {
+  readonly node: ClusterNode;
+  readonly runtime: Runtime;
+  readonly disk: TenantDisk;
+  readonly runner: TenantRunner;
+  readonly replicas: Replicas;
+  /** Aborts when the member stops. */
+  readonly signal: AbortSignal;
+}
+
+export function groupOf(node: ClusterNode, key: string): number {
+  return groupOfVshard(node.routing(), vshardOfKey(headOfTenant(key))) ?? 0;
+}
+
+export function leads(node: ClusterNode, group: number): boolean {
+  try {
+    return node.groupStatus(group).role === 'leader';
+  } catch {
+    // The node has failed, or the replica is just being opened or dropped.
+    return false;
+  }
+}

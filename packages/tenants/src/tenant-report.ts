@@ -1,0 +1,63 @@
+// What operators see of a member's tenants.
+import type { FlotillaError } from '@flotilla/errors';
+import type { TenantsReport } from '@flotilla/kv/internal/endpoint';
+import { PAGE_BYTES } from './format/page-sums.js';
+import { NO_KEY } from './format/tenant-record.js';
+import { groupOf, leads, type TenantMember } from './tenant-member.js';
+import type { RequestParts } from './tenant-requests.js';
+
+/** A call that runs for longer is reported (ms). */
+const SLOW_MS = 10_000;
+const REPORTED_MAX = 20;
+
+export function registerMetrics(member: TenantMember, parts: RequestParts): void {
+  const metrics = [
+    ['gauge', 'flotilla_tenants', 'count', 'Tenants in the groups that this member leads.'],
+    ['gauge', 'flotilla_tenants_bytes', 'bytes', 'The size of the tenants in the groups that this member leads.'],
+    [
+      'gauge',
+      'flotilla_tenants_unmigrated',
+      'unmigrated',
+      'Tenants that lack a migration, in the groups that this member leads.',
+    ],
+    ['gauge', 'flotilla_tenants_failed', 'failedCount', 'Tenants for which a migration has failed on this member.'],
+    [
+      'gauge',
+      'flotilla_tenants_damaged',
+      'damagedCount',
+      'Damaged files of tenants for which this member has found no good copy.',
+    ],
+    ['counter', 'flotilla_tenants_mended_total', 'mended', 'Damaged files of tenants that this member has replaced.'],
+  ] as const;
+  for (const [type, name, field, help] of metrics)
+    member.node.metrics.register(type, name, help, () => [{ labels: {}, value: reportOf(member, parts)[field] }]);
+}
+
+export function reportOf(
+  { node, runtime, runner, replicas }: TenantMember,
+  { runs, mending, lanes }: RequestParts,
+): TenantsReport {
+  const led = replicas.all().flatMap(({ group, directory }) => (leads(node, group) ? [directory] : []));
+  const total = (of: (directory: (typeof led)[number]) => number): number =>
+    led.reduce((sum, each) => sum + of(each), 0);
+  const shownKey = (key: string): string | null => (key === NO_KEY ? null : key);
+  const reasons = (errors: readonly (readonly [string, FlotillaError])[]): TenantsReport['failed'] =>
+    errors.slice(0, REPORTED_MAX).map(([key, { message }]) => ({ key: shownKey(key), reason: message }));
+  const failed = runs.failedMigrations.current((key) => {
+    const replica = replicas.find(groupOf(node, key));
+    return replica && (replica.directory.get(key)?.stamp ?? 0);
+  });
+  const [damaged, now] = [mending.failures, runtime.now()];
+  const slow = lanes.runningSince(now - SLOW_MS).slice(0, REPORTED_MAX);
+  return {
+    count: total((directory) => directory.countBelow(Infinity)),
+    bytes: total(({ pages }) => pages * PAGE_BYTES),
+    unmigrated: total((directory) => directory.countBelow(runner.code.migrations)),
+    failedCount: failed.length,
+    failed: reasons(failed),
+    damagedCount: damaged.length,
+    damaged: reasons(damaged),
+    mended: mending.count,
+    slow: slow.map(({ key, name, since }) => ({ key: shownKey(key), name, forMs: Math.round(now - since) })),
+  };
+}

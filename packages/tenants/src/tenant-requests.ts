@@ -1,0 +1,179 @@
+import { decode, encode } from '@flotilla/bytes/internal';
+import { okResult } from '@flotilla/cluster/internal';
+import { isFlotillaError } from '@flotilla/errors';
+import { invalidArgument, malformed, notReady, shown } from '@flotilla/errors/internal';
+import { belowLevel, type CallRequest, type QueryRequest } from '@flotilla/kv/internal/endpoint';
+import { encodeReply, noStateInTenants, REMOVAL, returned, STALE_REPLY } from '@flotilla/machine-format/internal';
+import { type Batch, type Call, decodeBatch, FeatureLevel, STATE_CALL } from '@flotilla/protocol/internal';
+import { COPY_QUESTION, COPY_STEP } from './format/file-pieces.js';
+import { tenantOfHead } from './format/tenant-record.js';
+import type { CopySource } from './healing/copy-source.js';
+import type { Mending } from './healing/mending.js';
+import { refusalOf, resultOf } from './leader/batches.js';
+import { endingOnce, type Place } from './leader/jobs.js';
+import type { Lanes } from './leader/lanes.js';
+import type { MemberCode } from './leader/member-code.js';
+import type { MigrationWalks } from './leader/migration-walks.js';
+import type { TenantCode } from './leader/runner.js';
+import type { TenantRuns } from './leader/tenant-runs.js';
+import type { Uploads } from './leader/uploads.js';
+import { WRITE_ORDER } from './orders/order-formats.js';
+import type { TenantMember } from './tenant-member.js';
+
+export interface RequestParts {
+  readonly lanes: Lanes;
+  readonly runs: TenantRuns;
+  readonly code: MemberCode;
+  readonly walks: MigrationWalks;
+  readonly uploads: Uploads;
+  readonly copies: CopySource;
+  readonly mending: Mending;
+}
+
+const NOT_AN_ORDER = malformed('an order for a tenant');
+
+/** Takes the calls and queries of clients, which are those of a typed machine, to where they are done. */
+export class TenantRequests {
+  readonly #member: TenantMember;
+  readonly #parts: RequestParts;
+
+  constructor(member: TenantMember, parts: RequestParts) {
+    this.#member = member;
+    this.#parts = parts;
+  }
+
+  call(request: CallRequest): void {
+    const { lanes, runs } = this.#parts;
+    const { place, batch, first } = this.#read(request);
+    const { question, caller } = batch;
+    runs.checkLeads(place.group);
+    if (question === 'tenant') return this.#order(request, place, first);
+    if (question !== undefined && question !== 'kind') throw notForTenants();
+    if (question === undefined && first.name === REMOVAL.name)
+      return lanes.write(place, { request: endingOnce(request), task: { kind: 'remove' } });
+    const { commands } = this.#member.runner.code;
+    const unknownAt = batch.calls.findIndex(({ name }) => !commands.includes(name));
+    if (unknownAt === 0) return void this.#callUnknown(request, place, first.name).catch(request.fail);
+    const calls = unknownAt < 0 ? batch.calls : batch.calls.slice(0, unknownAt);
+    lanes.write(place, { request: endingOnce(request), task: { kind: 'calls', caller, calls } });
+  }
+
+  query(request: QueryRequest): void {
+    const { place, batch, first } = this.#read(request);
+    const answerWith = (answer: Promise<unknown>): void =>
+      void answer.then(returned, refusalOf).then(request.answer, request.fail);
+    switch (batch.question) {
+      case 'kind':
+        return void this.#kindOf(first.name).then((kind) => request.answer(returned(kind)), request.fail);
+      case 'migrate':
+        request.defer();
+        return answerWith(this.#parts.walks.progress(place.group, first.name));
+      case 'tenant':
+        return answerWith(this.#copyStep(place, first));
+      case 'found':
+        if (first.name === STATE_CALL.name) throw noStateInTenants();
+        if (this.#member.replicas.require(place.group).directory.get(place.key) === undefined)
+          return request.answer(encodeReply(STALE_REPLY));
+        return this.#runQuery(request, place, batch);
+      case undefined:
+        return this.#runQuery(request, place, batch);
+      default:
+        throw batch.question === 'state' ? noStateInTenants() : notForTenants();
+    }
+  }
+
+  #read({ group, operation }: CallRequest | QueryRequest): { place: Place; batch: Batch; first: Call } {
+    const { node } = this.#member;
+    if (!node.mayUse(FeatureLevel.tenants)) throw belowLevel(node, FeatureLevel.tenants);
+    const batch = decodeBatch(operation.body);
+    return { place: { group, key: tenantOfHead(operation.key) }, batch, first: batch.calls[0] as Call };
+  }
+
+  #runQuery(request: QueryRequest, place: Place, { caller, calls: [call] }: Batch): void {
+    const { name } = call as Call;
+    if (!this.#member.runner.code.queries.includes(name))
+      return void this.#refuseUnknown(place.group, 'queries', name).catch(request.fail);
+    const isWanted = (): boolean => {
+      try {
+        request.store();
+        return true;
+      } catch (error) {
+        request.fail(error);
+        return false;
+      }
+    };
+    const answer = (outcome: Uint8Array | undefined): void => request.answer(outcome as Uint8Array);
+    this.#parts.lanes.read(place, { caller, calls: [call as Call], isWanted, answer, fail: request.fail });
+  }
+
+  /** A leader with other code may have applied the command. */
+  async #callUnknown(request: CallRequest, place: Place, name: string): Promise<void> {
+    await this.#parts.runs.visit(place, true);
+    const known = request.session && this.#member.replicas.knownResult(place.group, request.session);
+    if (known === undefined) await this.#refuseUnknown(place.group, 'commands', name);
+    else request.answer(known);
+  }
+
+  async #refuseUnknown(group: number, kind: 'commands' | 'queries', name: string): Promise<never> {
+    await this.#parts.code.leaveToOthers(group, (code) => code[kind].includes(name));
+    throw unknownName(kind === 'commands' ? 'command' : 'query', name);
+  }
+
+  async #kindOf(name: string): Promise<'command' | 'query'> {
+    const kindIn = ({ commands, queries }: TenantCode): 'command' | 'query' | [] =>
+      commands.includes(name) ? 'command' : queries.includes(name) ? 'query' : [];
+    const [own] = [this.#member.runner.code].flatMap(kindIn);
+    const kind = own ?? [...(await this.#parts.code.ofOthers()).values()].flatMap(kindIn)[0];
+    if (kind === undefined) throw unknownName('command or query', name);
+    return kind;
+  }
+
+  async #copyStep({ group, key }: Place, { args }: Call): Promise<Uint8Array> {
+    const { replicas, node, signal } = this.#member;
+    const question = { ...decode(COPY_QUESTION, args, NOT_AN_ORDER), key };
+    const replica = replicas.require(group);
+    // Without a leader, nothing can be mended. The copy itself shows whether a doubt is founded.
+    const canMend = node.groupStatus(group).leader !== undefined;
+    if (canMend && question.step === 0 && replica.files.isDoubted(key))
+      await this.#parts.mending.mend(await replicas.exact(node, group, signal), key);
+    try {
+      return encode(COPY_STEP, this.#parts.copies.answer(replica, question));
+    } catch (error) {
+      throw canMend && isFlotillaError(error, 'StorageCorrupt')
+        ? notReady('the file of the tenant is being mended')
+        : error;
+    }
+  }
+
+  #order(request: CallRequest, place: Place, { args }: Call): void {
+    const { uploads, lanes } = this.#parts;
+    const order = decode(WRITE_ORDER, args, NOT_AN_ORDER);
+    const { id } = order;
+    const reply = (isKnown: boolean): void => request.answer(okResult(resultOf([returned(isKnown)])));
+    if (order.kind === 'upload') return reply(uploads.add(id, order.offset, order.bytes));
+    const path = uploads.hold(id, order.size);
+    if (path === undefined) {
+      // An earlier attempt may have been applied.
+      const answer = (): void => {
+        const known = request.session && this.#member.replicas.knownResult(place.group, request.session);
+        if (known === undefined) reply(false);
+        else request.answer(known);
+      };
+      return void this.#parts.runs.visit(place, true).then(answer, request.fail);
+    }
+    const held = endingOnce(request, () => uploads.forget(id));
+    try {
+      lanes.write(place, { request: held, task: { kind: 'replace', path, baseline: order.baseline } });
+    } catch (error) {
+      held.fail(error);
+    }
+  }
+}
+
+function unknownName(what: string, name: string): Error {
+  return invalidArgument('name', `no member has the ${what} ${shown(name)}`);
+}
+
+function notForTenants(): Error {
+  return invalidArgument('operation', 'tenants have commands and queries, but no follow, indexes, timers or effects');
+}

@@ -11,17 +11,19 @@ import { IDLE } from './groups/idle-command.js';
 import { RESTART } from './groups/restart-command.js';
 import { SNAPSHOT } from './groups/snapshot-command.js';
 import { LOCKS } from './locks/locks-command.js';
+import { MACHINE_DEPLOY, MACHINE_FOLLOWED_SEARCHES } from './machines/deploy-command.js';
 import { MACHINE_EFFECTS } from './machines/effects-command.js';
 import { MACHINE_ENTRIES } from './machines/entries-command.js';
 import { MACHINE_FOLLOWERS } from './machines/followers-command.js';
 import { MACHINES } from './machines/machines-command.js';
-import { MACHINE_DEPLOY, MACHINE_FOLLOWED_SEARCHES } from './machines/deploy-command.js';
 import { MACHINE_SEARCH } from './machines/search-command.js';
 import { MACHINE_TIMERS } from './machines/timers-command.js';
 import { BACKUP } from './puts/backup-command.js';
 import { DATA } from './puts/data-command.js';
 import { ONE_GROUP, PUTS, TOGETHER } from './puts/puts-command.js';
 import { SQLITE } from './sqlite/sqlite-command.js';
+import { LARGE_TENANT } from './tenants/large-tenant-command.js';
+import { TENANTS } from './tenants/tenants-command.js';
 import { HTTP, TOKENS } from './web/web-command.js';
 
 /** The benchmarks behind docs/reference/performance.md. */
@@ -53,6 +55,8 @@ export const MEASUREMENTS: readonly Measurement[] = [
   RESTART,
   BACKUP,
   SQLITE,
+  TENANTS,
+  LARGE_TENANT,
   IDLE,
   CORE,
 ];

@@ -78,7 +78,7 @@ export class Api {
     const { runtime } = this.#visitors;
     const begunAt = runtime.now();
     const origin = request.header('origin');
-    const isAllowed = origin === undefined || this.#isAllowedOrigin(origin);
+    const isAllowed = origin === undefined || this.#isAllowedOrigin(origin) || this.#isConsole(request, origin);
     let visitor: Visitor | undefined;
     let leave: (() => void) | undefined;
     const earlier: Earlier = { mayBeApplied: false };
@@ -114,6 +114,15 @@ export class Api {
       answer.headers['vary'] = 'origin';
     }
     return answer;
+  }
+
+  /** The console writes only to tenants. A browser names the origin of a write even to the page's own server. */
+  #isConsole(request: ApiRequest, origin: string): boolean {
+    return (
+      this.#tenants !== undefined &&
+      /^\/v1\/tenant(\?|$)/.test(request.target) &&
+      origin.replace(/^https?:\/\//, '') === request.header('host')
+    );
   }
 
   /** The route of a request, or an answer that needs no token. */

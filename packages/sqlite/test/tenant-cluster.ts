@@ -8,7 +8,8 @@ import { type Database, replicateSqlite, type TenantsOptions } from '../src/inde
 export const NOTES = {
   migrations: ['CREATE TABLE notes (id INTEGER PRIMARY KEY, text UNIQUE)'],
   commands: {
-    add: (db: Database, text: unknown) => Number(db.prepare('INSERT INTO notes (text) VALUES (?)').run(text as string).lastInsertRowid),
+    add: (db: Database, text: unknown) =>
+      Number(db.prepare('INSERT INTO notes (text) VALUES (?)').run(text as string).lastInsertRowid),
     run: (db: Database, sql: string) => db.exec(sql),
     addAndFail(db: Database) {
       db.exec("INSERT INTO notes (text) VALUES ('undone')");
@@ -20,7 +21,11 @@ export const NOTES = {
                INSERT INTO notes (text) SELECT randomblob(900) FROM n`),
   },
   queries: {
-    texts: (db: Database) => db.prepare<{ text: unknown }>('SELECT text FROM notes ORDER BY id').all().map(({ text }) => text),
+    texts: (db: Database) =>
+      db
+        .prepare<{ text: unknown }>('SELECT text FROM notes ORDER BY id')
+        .all()
+        .map(({ text }) => text),
     count: (db: Database) => db.prepare<{ count: number }>('SELECT count(*) AS count FROM notes').get()!.count,
     read: (db: Database, sql: string) => db.prepare(sql).all(),
     who: (db: Database) => [db.key, db.caller],
@@ -30,7 +35,8 @@ export const NOTES = {
 type Options = Partial<TenantsOptions<typeof NOTES.commands, typeof NOTES.queries>>;
 type Member = Awaited<ReturnType<typeof startMember>>;
 
-const startMember = (options: Options & { folder: string; listen: string }) => replicateSqlite({ ...NOTES, numGroups: 2, ...options });
+const startMember = (options: Options & { folder: string; listen: string }) =>
+  replicateSqlite({ ...NOTES, numGroups: 2, ...options });
 
 /** Members with tenants in this process, which end with the test. */
 export async function tenantCluster(size: number, common: Options = {}) {
@@ -45,11 +51,13 @@ export async function tenantCluster(size: number, common: Options = {}) {
   const start = async (place: number, options: Options = {}): Promise<Member> => {
     await members[place]?.stop();
     const own = { seeds, listen: seeds[place]!, folder: at(`${place}`) };
-    return (members[place] = await startMember({ ...own, ...common, ...options }));
+    return (members[place] = await startMember({ ...common, ...options, ...own }));
   };
   await Promise.all(seeds.map((_, place) => start(place)));
   const client = await members[0]!.client();
-  await until('all groups have all members', () => [...members[0]!.node.routing().groups.values()].every(({ voters }) => voters.length === size));
+  await until('all groups have all members', () =>
+    [...members[0]!.node.routing().groups.values()].every(({ voters }) => voters.length === size),
+  );
   return {
     members,
     seeds,
@@ -60,7 +68,9 @@ export async function tenantCluster(size: number, common: Options = {}) {
     filesOf: (key: string): string[] => globSync(at(`*/machines/group-*/tenants/*/${key}.sqlite`)).sort(),
     async reports(): Promise<TenantsReport[]> {
       const answers = await (await members[0]!.client()).admin.statuses();
-      return answers.flatMap((answer) => (answer.reachable ? [(answer.report['machines'] as { tenants: TenantsReport }).tenants] : []));
+      return answers.flatMap((answer) =>
+        answer.reachable ? [(answer.report['machines'] as { tenants: TenantsReport }).tenants] : [],
+      );
     },
   };
 }

@@ -10,27 +10,37 @@ function flip(path: string, position: number): void {
   writeFileSync(path, bytes.with(position, bytes.at(position)! ^ 1));
 }
 
-const areEqual = (paths: string[]): boolean => paths.length === 3 && new Set(paths.map((path) => readFileSync(path, 'hex'))).size === 1;
+const areEqual = (paths: string[]): boolean =>
+  paths.length === 3 && new Set(paths.map((path) => readFileSync(path, 'hex'))).size === 1;
 
 test.for([
   ['small', 5],
   ['large', 1_000],
-] as const)('two damaged copies of a %s tenant are mended from the third, and no other file is touched', async ([, rows]) => {
-  const { members, start, filesOf, reports } = await tenantCluster(3);
-  await Promise.all([members[0]!.of('a', PATIENT).fill(rows), members[0]!.of('other', PATIENT).add('x')]);
-  await until('all have it', () => areEqual(filesOf('a')) && areEqual(filesOf('other')));
-  await Promise.all(members.map((member) => member.stop()));
-  const [[first, second], inodes] = [filesOf('a'), filesOf('other').map((path) => statSync(path).ino)];
-  flip(first!, -100);
-  rmSync(second!);
-  await Promise.all([0, 1, 2].map((place) => start(place)));
-  await members[0]!.of('a', PATIENT).run('UPDATE notes SET text = randomblob(900)');
-  for (const member of members) await until('it reads its own copy', () => member.of('a', { consistency: 'stale' }).count().then((count) => count === rows));
-  await until('all copies are equal', () => areEqual(filesOf('a')));
-  expect(await members[0]!.of('a').read('SELECT * FROM pragma_integrity_check')).toEqual([{ integrity_check: 'ok' }]);
-  expect(filesOf('other').map((path) => statSync(path).ino)).toEqual(inodes);
-  expect(await reports()).toMatchObject([{ damagedCount: 0 }, { damagedCount: 0 }, { damagedCount: 0 }]);
-});
+] as const)(
+  'two damaged copies of a %s tenant are mended from the third, and no other file is touched',
+  async ([, rows]) => {
+    const { members, start, filesOf, reports } = await tenantCluster(3);
+    await Promise.all([members[0]!.of('a', PATIENT).fill(rows), members[0]!.of('other', PATIENT).add('x')]);
+    await until('all have it', () => areEqual(filesOf('a')) && areEqual(filesOf('other')));
+    await Promise.all(members.map((member) => member.stop()));
+    const [[first, second], inodes] = [filesOf('a'), filesOf('other').map((path) => statSync(path).ino)];
+    flip(first!, -100);
+    rmSync(second!);
+    await Promise.all([0, 1, 2].map((place) => start(place)));
+    await members[0]!.of('a', PATIENT).run('UPDATE notes SET text = randomblob(900)');
+    for (const member of members)
+      await until('it reads its own copy', () =>
+        member
+          .of('a', { consistency: 'stale' })
+          .count()
+          .then((count) => count === rows),
+      );
+    await until('all copies are equal', () => areEqual(filesOf('a')));
+    expect(await members[0]!.of('a').read('SELECT * FROM pragma_integrity_check')).toEqual([{ integrity_check: 'ok' }]);
+    expect(filesOf('other').map((path) => statSync(path).ino)).toEqual(inodes);
+    expect(await reports()).toMatchObject([{ damagedCount: 0 }, { damagedCount: 0 }, { damagedCount: 0 }]);
+  },
+);
 
 test('if all copies are damaged, none replaces another, only that tenant stops, and a file can replace it', async () => {
   const { members, start, filesOf, reports, at } = await tenantCluster(3);
@@ -41,9 +51,15 @@ test('if all copies are damaged, none replaces another, only that tenant stops, 
   for (const [place, path] of filesOf('a').entries()) flip(path, 5_000 + place);
   const damaged = filesOf('a').map((path) => readFileSync(path, 'hex'));
   await Promise.all([0, 1, 2].map((place) => start(place)));
-  await expect(members[0]!.of('a', PATIENT).add('y')).rejects.toMatchObject({ code: 'StorageCorrupt', outcome: 'definite' });
+  await expect(members[0]!.of('a', PATIENT).add('y')).rejects.toMatchObject({
+    code: 'StorageCorrupt',
+    outcome: 'definite',
+  });
   expect(await members[0]!.of('b').add('x')).toBe(1);
-  expect((await reports()).flatMap((report) => report.damaged)).toContainEqual({ key: 'a', reason: expect.any(String) });
+  expect((await reports()).flatMap((report) => report.damaged)).toContainEqual({
+    key: 'a',
+    reason: expect.any(String),
+  });
   expect(filesOf('a').map((path) => readFileSync(path, 'hex'))).toEqual(damaged);
   await members[0]!.copyFrom(at('saved'), { key: 'a' });
   expect(await members[0]!.of('a').texts()).toEqual(['x']);
@@ -57,11 +73,18 @@ test("a removed tenant's bytes leave all files of all members, also of one that 
       .filter((entry) => entry.isFile())
       .map(({ parentPath, name }) => `${parentPath}/${name}`)
       .filter((path) => readFileSync(path).includes(text));
-  await Promise.all([members[0]!.of('a', PATIENT).add('a secret of a'), members[0]!.of('b', PATIENT).add('a secret of b')]);
+  await Promise.all([
+    members[0]!.of('a', PATIENT).add('a secret of a'),
+    members[0]!.of('b', PATIENT).add('a secret of b'),
+  ]);
   await until('all have it, in a file and in the log', () => holders('a secret of a').length >= 6);
   await members[2]!.stop();
   expect([await members[0]!.remove('a', PATIENT), await members[0]!.remove('a')]).toEqual([true, false]);
   await start(2);
-  await until('it has gone', () => holders('a secret of a').length === 0, { everyMs: 500, retryErrors: true, explain: () => holders('a secret of a').join() });
+  await until('it has gone', () => holders('a secret of a').length === 0, {
+    everyMs: 500,
+    retryErrors: true,
+    explain: () => holders('a secret of a').join(),
+  });
   expect([await members[2]!.of('a').texts(), await members[2]!.of('b').texts()]).toEqual([[], ['a secret of b']]);
 });

@@ -23,13 +23,28 @@ describe('calls', () => {
     expect(ids).toEqual(texts.map((_, at) => at + 1));
     expect(await tenants.of('a').texts()).toEqual(texts);
     expect(await members[0]!.of('Ü/{b}').texts()).toEqual([Uint8Array.of(1)]);
-    expect([await tenants.of().who(), await tenants.of('a').who()]).toEqual([[undefined, undefined], ['a', undefined]]);
-    expect(await Array.fromAsync(members[0]!.list())).toEqual([undefined, 'a', 'Ü/{b}']);
-    expect(await Array.fromAsync(tenants.list({ prefix: 'a', query: 'count' }))).toEqual([{ key: 'a', result: 300 }]);
+    expect([await tenants.of().who(), await tenants.of('a').who()]).toEqual([
+      [undefined, undefined],
+      ['a', undefined],
+    ]);
+    expect(
+      await members[0]!
+        .list()
+        .page()
+        .then(({ items }) => items),
+    ).toEqual([undefined, 'a', 'Ü/{b}']);
+    expect(
+      await tenants
+        .list({ prefix: 'a', query: 'count' })
+        .page()
+        .then(({ items }) => items),
+    ).toEqual([{ key: 'a', result: 300 }]);
   });
 
   test('that throw leave nothing, and neither they nor queries create a tenant', async () => {
-    const { members: [member] } = await tenantCluster(1);
+    const {
+      members: [member],
+    } = await tenantCluster(1);
     await expect(member!.of('new').addAndFail()).rejects.toThrow(RangeError);
     expect(await member!.of('new').texts()).toEqual([]);
     const tenant = member!.of('a');
@@ -37,11 +52,20 @@ describe('calls', () => {
     expect(outcomes.map(({ status }) => status)).toEqual(['fulfilled', 'rejected', 'rejected', 'fulfilled']);
     await expect(tenant.read('DELETE FROM notes')).rejects.toMatchObject({ code: 'InvalidArgument' });
     await expect(tenant.run('DELETE FROM flotilla_migrations')).rejects.toMatchObject({ code: 'InvalidArgument' });
-    expect([await tenant.texts(), await Array.fromAsync(member!.list())]).toEqual([['x', 'y'], ['a']]);
+    expect([
+      await tenant.texts(),
+      await member!
+        .list()
+        .page()
+        .then(({ items }) => items),
+    ]).toEqual([['x', 'y'], ['a']]);
   });
 
   test('with one idempotency key are applied once, and keys and locks are refused', async () => {
-    const { members: [member], client } = await tenantCluster(1);
+    const {
+      members: [member],
+      client,
+    } = await tenantCluster(1);
     const once = member!.of('a', { idempotencyKey: 'order 1' });
     expect([await once.add('x'), await once.add('x'), await once.count()]).toEqual([1, 1, 1]);
     await expect(client.put('key', 'value')).rejects.toMatchObject(refused('InvalidArgument'));
@@ -51,9 +75,13 @@ describe('calls', () => {
 
   test('with large arguments and results, side by side, all get their answers', async () => {
     const commands = { ...NOTES.commands, add: (_db: unknown, text: unknown) => text as number };
-    const { members: [member] } = await tenantCluster(1, { commands });
+    const {
+      members: [member],
+    } = await tenantCluster(1, { commands });
     const texts = Array.from({ length: 12 }, (_, at) => `${at}`.padEnd(900_000, '.'));
-    expect((await Promise.all(texts.map((text) => member!.of('a', PATIENT).add(text)))).map((text) => `${text}`.slice(0, 3))).toEqual(texts.map((text) => text.slice(0, 3)));
+    expect(
+      (await Promise.all(texts.map((text) => member!.of('a', PATIENT).add(text)))).map((text) => `${text}`.slice(0, 3)),
+    ).toEqual(texts.map((text) => text.slice(0, 3)));
     await member!.of('b').fill(6_000);
     await expect(member!.of('b').texts()).rejects.toMatchObject({ code: 'LimitExceeded' });
   });
@@ -61,10 +89,20 @@ describe('calls', () => {
 
 describe('a tenant at its limit', () => {
   test('refuses to grow, and can still delete and then add again', async () => {
-    const { members: [member] } = await tenantCluster(1, { tenantBytesMax: 262_144 });
+    const {
+      members: [member],
+    } = await tenantCluster(1, { tenantBytesMax: 262_144 });
     const tenant = member!.of('a');
     await expect(tenant.fill(10_000)).rejects.toMatchObject(refused('QuotaExceeded'));
-    await until('it is full', () => tenant.fill(1).then(() => false, ({ code }) => code === 'QuotaExceeded'), { everyMs: 0 });
+    await until(
+      'it is full',
+      () =>
+        tenant.fill(1).then(
+          () => false,
+          ({ code }) => code === 'QuotaExceeded',
+        ),
+      { everyMs: 0 },
+    );
     await member!.of('b').fill(10);
     await tenant.run('DELETE FROM notes WHERE id % 2 = 0');
     await tenant.fill(10);
@@ -72,11 +110,20 @@ describe('a tenant at its limit', () => {
 });
 
 describe('a migration', () => {
-  const migrations = [...NOTES.migrations, "CREATE UNIQUE INDEX by_letter ON notes (lower(text)); ALTER TABLE notes ADD seen DEFAULT 'no'"];
+  const migrations = [
+    ...NOTES.migrations,
+    "CREATE UNIQUE INDEX by_letter ON notes (lower(text)); ALTER TABLE notes ADD seen DEFAULT 'no'",
+  ];
 
   test('runs at first use, and one that fails for a tenant stops only that one', async () => {
     const { members, start, reports } = await tenantCluster(1);
-    for (const [key, text] of [['used', 'a'], ['idle', 'a'], ['bad', 'a'], ['bad', 'A']]) await members[0]!.of(key).add(text);
+    for (const [key, text] of [
+      ['used', 'a'],
+      ['idle', 'a'],
+      ['bad', 'a'],
+      ['bad', 'A'],
+    ])
+      await members[0]!.of(key).add(text);
     const member = await start(0, { migrations });
     expect(await member.of('used').read('SELECT seen FROM notes')).toEqual([{ seen: 'no' }]);
     await expect(member.of('bad').add('b')).rejects.toMatchObject(refused('InvalidConfig'));
@@ -88,7 +135,13 @@ describe('a migration', () => {
   });
 
   test('that fails on an empty database keeps its member from starting', async () => {
-    const options = { ...NOTES, numGroups: 1, folder: 'unused', listen: 'ws://127.0.0.1:1', migrations: ['CREATE TABLE'] };
+    const options = {
+      ...NOTES,
+      numGroups: 1,
+      folder: 'unused',
+      listen: 'ws://127.0.0.1:1',
+      migrations: ['CREATE TABLE'],
+    };
     await expect(replicateSqlite(options)).rejects.toMatchObject({ code: 'InvalidConfig' });
   });
 });
@@ -104,23 +157,28 @@ describe('a copy', () => {
     })();
     await members[1]!.copyTo(at('a.sqlite'), { key: 'a' }).finally(() => (load.isOn = false));
     await changing;
-    {
-      using file = new DatabaseSync(at('a.sqlite'));
-      expect(file.prepare('PRAGMA integrity_check').get()).toEqual({ integrity_check: 'ok' });
-    }
+    const file = new DatabaseSync(at('a.sqlite'));
+    expect(file.prepare('PRAGMA integrity_check').get()).toEqual({ integrity_check: 'ok' });
+    file.close();
     await expect(members[1]!.copyTo(at('a.sqlite'), { key: 'a' })).rejects.toMatchObject({ code: 'InvalidArgument' });
     await members[2]!.of('b').add('replaced');
     await members[2]!.copyFrom(at('a.sqlite'), { key: 'b' });
     expect([await members[0]!.of('b').add('next'), await members[0]!.of('b').count()]).toEqual([3_001, 3_001]);
-    for (const key of ['a', 'b']) await until('all copies are equal', () => new Set(filesOf(key).map((path) => readFileSync(path, 'hex'))).size === 1);
+    for (const key of ['a', 'b'])
+      await until(
+        'all copies are equal',
+        () => new Set(filesOf(key).map((path) => readFileSync(path, 'hex'))).size === 1,
+      );
   });
 
   test('from a file of another program gets the migrations that it lacks, and a bad file changes nothing', async () => {
-    const { members: [member], at } = await tenantCluster(1, { migrations: [...NOTES.migrations, 'ALTER TABLE notes ADD seen'] });
-    {
-      using file = new DatabaseSync(at('own.db'));
-      file.exec(`PRAGMA page_size = 1024; ${NOTES.migrations[0]}; INSERT INTO notes VALUES (7, 'old')`);
-    }
+    const {
+      members: [member],
+      at,
+    } = await tenantCluster(1, { migrations: [...NOTES.migrations, 'ALTER TABLE notes ADD seen'] });
+    const file = new DatabaseSync(at('own.db'));
+    file.exec(`PRAGMA page_size = 1024; ${NOTES.migrations[0]}; INSERT INTO notes VALUES (7, 'old')`);
+    file.close();
     await member!.copyFrom(at('own.db'), { key: 'a', baseline: 1 });
     const whole = readFileSync(at('own.db'));
     for (const bytes of [gzipSync(whole), whole.subarray(0, 1_500), Buffer.alloc(0)]) {

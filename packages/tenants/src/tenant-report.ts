@@ -30,7 +30,7 @@ export function registerMetrics(member: TenantMember, parts: RequestParts): void
     ['counter', 'flotilla_tenants_mended_total', 'mended', 'Damaged files of tenants that this member has replaced.'],
   ] as const;
   for (const [type, name, field, help] of metrics)
-    member.node.metrics.register(type, name, help, () => [{ labels: {}, value: reportOf(member, parts)[field] }]);
+    member.node.metrics.single(type, name, help, () => reportOf(member, parts)[field]);
 }
 
 export function reportOf(

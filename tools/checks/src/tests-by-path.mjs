@@ -23,7 +23,12 @@ export const TESTS_BY_PATH = [
   ['packages/client/**', server('clients', 'locks')],
   [
     'packages/{tenants,sqlite/src/tenants}/**',
-    ['tools/proof/crash-points/**', ...library('tenants'), ...server('tenants')],
+    [
+      'tools/proof/crash-points/**',
+      'packages/sqlite/test/tenant*',
+      'examples/notes/**',
+      ...library('tenants', 'console-tenants'),
+    ],
   ],
   ['packages/sqlite/**', [...library('sqlite'), ...server('sqlite-upgrade'), ...checks('sqlite-versions')]],
   ['packages/{http,tokens,gateway,idempotency}/**', [...server('http-api'), 'examples/chat/**']],

@@ -49,3 +49,8 @@ export function rowsOf(figures: Figures, name: string, where: Row = {}): readonl
 export function numberIn(row: Row, column: string): number {
   return Number(row[column] ?? Number.NaN);
 }
+
+/** A row with a figure, another to compare it with, and their ratio. */
+export function compared(figure: string, value: number, beside: string, other: number): Row {
+  return { figure, value, beside, 'its value': other, ratio: value / other };
+}

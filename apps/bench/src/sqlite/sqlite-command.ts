@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { freePorts, temporaryFolder } from '@flotilla/fleet';
 import type { Flags, Measurement } from '../figures/measurement.js';
-import { cellText, type Row, type Table } from '../figures/table.js';
+import { cellText, compared, type Table } from '../figures/table.js';
 import { INSERT, SCHEMA, SMALL } from './rows.js';
 import { FOUNDERS, NEWCOMER, SqliteGroup } from './sqlite-group.js';
 
@@ -54,10 +54,6 @@ async function measure(flags: Flags): Promise<Table> {
         `${cellText(during.perSecond)} inserts per s. Elections in the whole run: ${(await group.highest('term')) - firstTerm}.`,
     ],
   };
-}
-
-function compared(figure: string, value: number, beside: string, other: number): Row {
-  return { figure, value, beside, 'its value': other, ratio: value / other };
 }
 
 /** The inserts per second of one connection that syncs each. */

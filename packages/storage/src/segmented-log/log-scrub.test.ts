@@ -48,7 +48,7 @@ async function usedLog() {
   const segments = files.paths().filter((path) => path.includes('segment-'));
   /** The compacted segment, which has the vote and the entries of the idle groups. */
   const oldest = segments.find((path) => files.peek(path)![32] === 2)!;
-  return { files, engine, work, scrubber, damages, flip, expectWhole, segments, oldest };
+  return { files, engine, append, work, scrubber, damages, flip, expectWhole, segments, oldest };
 }
 
 test('after a scrub, a start finds all, whichever sector was damaged', async () => {
@@ -141,4 +141,16 @@ test('a log that is closed during a scrub reports no damage', async () => {
     code: 'StorageFailed',
   });
   expect(damages).toEqual([]);
+});
+
+test('after an erasure, no file has a dropped entry, and a start finds all others', async () => {
+  const { files, engine, append, work, expectWhole } = await usedLog();
+  const data = new Uint8Array(40).fill(0x5e);
+  const holders = (): string[] => files.paths().filter((path) => files.peek(path)!.join().includes(data.join()));
+  await append([{ group: 4, entries: entriesOf(1, 1, 1, 1).map((entry) => ({ ...entry, data })) }]);
+  await append([{ group: 4, snapshotMark: markAt(1, 1), compactTo: 1 }]);
+  expect(holders()).toHaveLength(1);
+  await Promise.all([engine.erase(), work().then(work)]);
+  expect(holders()).toEqual([]);
+  await expectWhole();
 });

@@ -24,7 +24,7 @@ export type CopyStep =
   /** The member does not know the earlier steps, so the copy must begin anew. */
   | { readonly kind: 'forgotten' };
 
-export const PIECE: Codec<Piece> = struct<Piece>({ page: varint, bytes: blob() });
+const PIECE: Codec<Piece> = struct<Piece>({ page: varint, bytes: blob() });
 export const COPY_QUESTION: Codec<CopyQuestion> = struct<CopyQuestion>({ key: utf8(), id: utf8(32), step: varint });
 export const COPY_STEP: Codec<CopyStep> = union('step of a copy', {
   pieces: [0, { pieces: list(PIECE), record: optional(RECORD) }],

@@ -16,7 +16,7 @@ export type SnapshotFrame =
   | { readonly kind: 'end'; readonly largeChanges: readonly LargeChange[] };
 
 /** A store would take it for a snapshot of a later release. */
-export const SNAPSHOT_MAGIC: Uint8Array = Uint8Array.of(0x66, 0x6c, 0x74, 1);
+const SNAPSHOT_MAGIC: Uint8Array = Uint8Array.of(0x66, 0x6c, 0x74, 1);
 const LENGTH_BYTES = 4;
 const FRAME_BYTES_MAX = 64 * 1_048_576;
 

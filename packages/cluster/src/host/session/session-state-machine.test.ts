@@ -1,8 +1,9 @@
 import { concat, utf8Encode } from '@flotilla/bytes';
 import { utf8Decode } from '@flotilla/bytes/internal';
-import { encodeSessionEnvelope, type SessionEnvelope } from '@flotilla/wire';
+import { encodeSessionEnvelope, type SessionCommand, type SessionEnvelope } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import type { Command, StateMachine } from '../state-machine.js';
+import { encodeJointEnvelope } from './joint-envelope.js';
 import { decodeSessionResult } from './session-result.js';
 import { SessionStateMachine } from './session-state-machine.js';
 import type { SessionLimits } from './session-table.js';
@@ -342,4 +343,37 @@ test('the state does not depend on how the log is cut into batches, nor on snaps
     ),
     { numRuns: 300 },
   );
+});
+
+describe('a joint envelope', () => {
+  /** Its machine applies the command `yes`, and refuses any other. */
+  function jointLog() {
+    const log = new Log();
+    log.inner.apply = (commands) =>
+      commands.map(({ data }) => (utf8Decode(data) === 'yes' ? (log.inner.count++, new Uint8Array(0)) : data));
+    log.apply(register(1), register(2));
+    const joint = (text: string, ...requests: SessionEnvelope[]): boolean => {
+      const data = encodeJointEnvelope({ requests: requests as SessionCommand[], command: utf8Encode(text) });
+      return decodeSessionResult(log.machine.apply([{ index: ++log.index, term: 1, data }])[0]!).length === 0;
+    };
+    return { log, joint };
+  }
+
+  test('gives each request its result', () => {
+    const { log, joint } = jointLog();
+    expect(joint('yes', command(1, 1, 'first'), command(2, 1, 'second'))).toBe(true);
+    expect([...log.apply(command(2, 1, 'yes'), command(1, 1, 'yes')), log.inner.count]).toEqual(['second', 'first', 1]);
+  });
+
+  test('changes nothing if one request is a repeat or has no session, or if the machine refuses', () => {
+    const { log, joint } = jointLog();
+    joint('yes', command(1, 1, 'first'));
+    const fresh = command(2, 1, 'second');
+    expect([
+      joint('yes', fresh, command(1, 1, 'again')),
+      joint('yes', fresh, command(3, 1, 'third')),
+      joint('no', fresh),
+    ]).toEqual([false, false, false]);
+    expect([log.inner.count, joint('yes', fresh)]).toEqual([1, true]);
+  });
 });

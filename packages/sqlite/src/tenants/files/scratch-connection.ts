@@ -41,9 +41,10 @@ export class ScratchConnection implements Disposable {
         path ?? link,
         onDisk('open', link, () => openNative(link)),
       );
-      addExactMath(connection.native);
       // Setting the limit reads the file, which opens the WAL.
       connection.ownScript(`${SETUP}; ${path === undefined ? NEW_FILE : ''}; PRAGMA max_page_count = ${pagesMax}`);
+      // It may read the file, which must be locked first.
+      addExactMath(connection.native);
       const wal = openToRead(`${link}-wal`);
       if (wal === undefined) throw connection.damage('it is not in WAL mode');
       this.#wal = wal;

@@ -1,0 +1,14 @@
+// The code of the benchmark's tenants. Threads import it too.
+import type { Database } from 'flotilla/sqlite';
+import { INSERT, SCHEMA } from '../sqlite/rows.js';
+
+export const migrations: string[] = [SCHEMA];
+
+export const commands = {
+  insert: (db: Database, value: Uint8Array): void => void db.prepare(INSERT).run(value),
+  /** Four rows take a page. */
+  fill: (db: Database, rows: number): void =>
+    db.exec(`WITH RECURSIVE n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n WHERE i < ${rows})
+             INSERT INTO rows (value) SELECT randomblob(1000) FROM n`),
+  run: (db: Database, sql: string): void => db.exec(sql),
+};

@@ -1,0 +1,94 @@
+import { readFile } from 'node:fs/promises';
+import { CHROMIUM_FLAGS, findChromium, freePort } from '@flotilla/fleet';
+import { chromium } from 'playwright';
+import { expect, test } from 'vitest';
+import { connect as connectTo, createTokenKey, signToken } from '../src/index.js';
+import { tenantMembers } from './tenant-members.js';
+
+const MARKUP = '<img src=x onerror="document.title=1">';
+
+async function served(httpApi: 'local' | 'token') {
+  const members = await tenantMembers(1, 1);
+  const [http, pages] = [`http://127.0.0.1:${await freePort()}`, `ws://127.0.0.1:${await freePort()}`];
+  await members.start(0, { http, httpApi, listenPages: pages });
+  return { ...members, ...(await members.connect()), http, pages };
+}
+
+test.skipIf(findChromium() === undefined)(
+  'the console lists, copies out, replaces, removes and backs up tenants',
+  async () => {
+    const { http, tenants, at, output } = await served('local');
+    await Promise.all([tenants.of(MARKUP).fill(2_000), tenants.of('b').add('x')]);
+    await using browser = await chromium.launch({ executablePath: findChromium() ?? '', args: [...CHROMIUM_FLAGS] });
+    const page = await browser.newPage({ viewport: { width: 390, height: 800 } });
+    page.setDefaultTimeout(60_000);
+    page.on('dialog', (dialog) => void dialog.accept());
+    const press = (hasText: string, name: string) =>
+      page.locator('tbody tr', { hasText }).getByRole('button', { name }).click();
+    const save = async (name: string, click: Promise<void>) =>
+      (await Promise.all([page.waitForEvent('download'), click]))[0].saveAs(at(name));
+    expect(await (await fetch(`${http}/metrics`)).text()).toMatch(/^flotilla_tenants 2$/m);
+    await page.goto(`${http}/console`);
+    await page.getByRole('link', { name: 'Tenants' }).click();
+    await save('copy', press(MARKUP, 'Copy out'));
+    await page.getByLabel('SQLite file').setInputFiles(at('copy'));
+    await page.getByLabel('Key').fill('b');
+    await page.getByRole('button', { name: 'Copy in' }).click();
+    await page.getByText('Copied the file').waitFor();
+    expect(await tenants.of('b').count()).toBe(2_000);
+    expect([await page.locator('img').count(), await page.evaluate('document.documentElement.scrollWidth')]).toEqual([
+      0, 390,
+    ]);
+    await press(MARKUP, 'Remove');
+    await page.getByText('Removed the tenant').waitFor();
+    await save('saved', page.getByRole('link', { name: 'Download a backup' }).click());
+    expect(JSON.parse(await output('backup inspect saved --json'))).toMatchObject({ tenants: { count: 1 } });
+    await page
+      .getByLabel('SQLite file')
+      .setInputFiles({ name: 'text', mimeType: 'text/plain', buffer: await readFile(at('saved')) });
+    await page.getByRole('button', { name: 'Copy in' }).click();
+    expect(await page.getByRole('alert').innerText()).toContain('is not a SQLite database');
+  },
+);
+
+test('a token calls only what it was granted, from a page or over HTTP, and only an operator gets files', async () => {
+  const { http, pages, client } = await served('token');
+  const { privateKey, publicKey } = await createTokenKey();
+  await client.admin.tokens.addKey(publicKey);
+  const tokenFor = (...grants: Parameters<typeof signToken>[1]['grants']) =>
+    signToken(privateKey, { subject: 'ada', grants });
+  const user = await tokenFor({ machine: 'default', key: 'a', commands: ['add'], queries: ['names'], follow: true });
+  const reader = await tokenFor({ prefix: '_machine/', allow: ['read'] });
+  const writer = await tokenFor({ prefix: '_machine/', allow: ['read', 'write'] });
+  const everyKey = await tokenFor({ prefix: '', allow: ['read', 'write'] });
+  const send = (token: string, request: string, body: BodyInit | null = null, headers = {}) => {
+    const [method = '', path] = request.split(' ');
+    return fetch(`${http}/v1/${path}`, { method, body, headers: { authorization: `Bearer ${token}`, ...headers } });
+  };
+  await using page = await connectTo(pages, { token: user });
+  const mine = page.machine().of('a');
+  expect(await mine['add']!('from a page')).toBe(1);
+  for (const call of [mine['fill']!(1), page.machine().of('b')['add']!('x'), page.machine().remove('a')])
+    await expect(call).rejects.toMatchObject({ code: 'PermissionDenied' });
+  for (let repeat = 0; repeat < 2; repeat++) {
+    const answer = await send(user, 'POST command', '{"key":"a","name":"add","args":["over HTTP"]}', {
+      'idempotency-key': 'one',
+    });
+    expect(await answer.json()).toEqual({ result: 2 });
+  }
+  expect(await (await send(user, 'POST query', '{"key":"a","name":"names"}')).json()).toMatchObject({
+    result: ['from a page', 'over HTTP'],
+  });
+
+  const file = await (await send(reader, 'GET tenant?key=a')).blob();
+  const statuses = async (token: string): Promise<number[]> => {
+    const answers = [];
+    for (const request of ['GET tenants', 'GET tenant?key=a', 'PUT tenant?key=b', 'DELETE tenant?key=b', 'GET backup'])
+      answers.push(await send(token, request, request.startsWith('PUT') ? file : null));
+    return answers.map(({ status }) => status);
+  };
+  for (const token of [user, everyKey]) expect(await statuses(token)).toEqual([403, 403, 403, 403, 403]);
+  expect(await statuses(reader)).toEqual([200, 200, 403, 403, 403]);
+  expect(await statuses(writer)).toEqual([200, 200, 200, 200, 403]);
+  expect((await send(reader, 'GET tenant?key=b')).status).toBe(404);
+});

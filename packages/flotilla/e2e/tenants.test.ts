@@ -1,0 +1,171 @@
+import { globSync, readFileSync } from 'node:fs';
+import { DatabaseSync } from 'node:sqlite';
+import { until } from '@flotilla/fleet';
+import { expect, test } from 'vitest';
+import { PATIENT, tenantMembers } from './tenant-members.js';
+
+const KEYS = Array.from({ length: 40 }, (_, at) => `t${at}`);
+const ON_DENO = 1;
+const runtimeOf = (place: number) => (place === ON_DENO ? 'deno' : 'node');
+
+test(
+  'under load, three members grow to five, lose one for good, and take a migration in a rolling deploy',
+  { timeout: 600_000 },
+  async () => {
+    const { start, stop, connect, running, output, at, healthy } = await tenantMembers(5, 3, {
+      numGroups: 5,
+      rebalanceIntervalMs: 300,
+      replaceDeadAfterMs: 4_000,
+    });
+    await Promise.all([0, 1, 2].map((place) => start(place, {}, runtimeOf(place))));
+    const { client, tenants } = await connect();
+    await tenants.of('large', PATIENT).fill(10_000);
+    const acknowledged = new Map(KEYS.map((key) => [key, [] as string[]]));
+    const load = { isOn: true };
+    const callers = Promise.all(
+      [0, 1, 2, 3].map(async (caller) => {
+        for (let count = 0; load.isOn; count++) {
+          const [key, name] = [KEYS[(count * 7 + caller) % KEYS.length]!, `${caller} ${count}`];
+          acknowledged.get(key)![(await tenants.of(key, PATIENT).add(name)) - 1] = name;
+        }
+      }),
+    );
+    const holdings = async (): Promise<number[]> =>
+      (await client.admin.statuses()).flatMap((answer) =>
+        answer.reachable ? [answer.report.groups.filter(({ group }) => group > 0).length] : [],
+      );
+    const settles = (what: string, expected: string) =>
+      Promise.race([
+        callers,
+        until(what, async () => (await holdings()).sort().join() === expected, { ...PATIENT, everyMs: 500 }),
+      ]);
+
+    await Promise.all([3, 4].map((place) => start(place, { existingCluster: true })));
+    await settles('each has three groups', '3,3,3,3,3');
+    await running[0]!.end('SIGKILL');
+    await settles('the others have its groups', '3,4,4,4');
+    for (const place of [1, 2, 3, 4]) {
+      await healthy();
+      await stop(place);
+      await start(place, { migrations: 2, replaceDeadAfterMs: 600_000 }, runtimeOf(place));
+    }
+    load.isOn = false;
+    await callers;
+    expect(JSON.parse(await output('tenant migrate --json'))).toMatchObject({ checked: KEYS.length + 1 });
+
+    for (const [key, names] of acknowledged) expect(await tenants.of(key, PATIENT).names()).toEqual(names);
+    const copiesOf = (key: string): string[] => globSync(at(`[1-4]/machines/group-*/tenants/*/${key}.sqlite`));
+    const isEqual = (key: string): boolean =>
+      copiesOf(key).length === 3 && new Set(copiesOf(key).map((path) => readFileSync(path, 'hex'))).size === 1;
+    await until('each tenant has three equal copies', () => [...KEYS, 'large'].every(isEqual), { retryErrors: true });
+    await Promise.all([1, 2, 3, 4].map(stop));
+    for (const key of [...KEYS, 'large']) {
+      const file = new DatabaseSync(copiesOf(key)[0]!);
+      expect(
+        file
+          .prepare(
+            'SELECT integrity_check, (SELECT count(*) FROM flotilla_migrations) AS migrations FROM pragma_integrity_check',
+          )
+          .all(),
+      ).toEqual([{ integrity_check: 'ok', migrations: 2 }]);
+      file.close();
+    }
+    expect(running.map(({ stderr }) => stderr).join()).not.toMatch(/storage\.(renewed|damaged)/);
+  },
+);
+
+test.for(['node', 'deno'] as const)(
+  'on %s, queries that hold their threads stall no other tenant, and the status names them',
+  async (runtime) => {
+    const { start, connect, output } = await tenantMembers(1, 1);
+    await start(0, {}, runtime);
+    const { tenants } = await connect();
+    const slow = KEYS.slice(0, 6).map((key) => tenants.of(key, { timeoutMs: 600_000 }).slow(600_000));
+    void Promise.allSettled(slow);
+    for (const key of KEYS.slice(6)) expect(await tenants.of(key, PATIENT).addByRun('x')).toBe(1);
+    expect(await tenants.of('t7').names()).toEqual(['x']);
+    await until(
+      'they are reported',
+      async () => (await output('status --json')).match(/"tenant_slow"/g)?.length === 6,
+      { everyMs: 2_000 },
+    );
+  },
+);
+
+test('an operator lists, copies, replaces and removes tenants, and restores a backup of them', async () => {
+  const { start, stop, connect, output, flotilla, at } = await tenantMembers(1, 1);
+  await start(0);
+  const { tenants } = await connect();
+  await Promise.all([
+    tenants.of('a\tb').add('x'),
+    tenants.of('large', PATIENT).fill(5_000),
+    tenants.of().add('no key'),
+  ]);
+  expect(await output('tenant list')).toMatch(/^\t\d+\t1\t\S+\na\\\w+b\t\d+\t1\t\S+\nlarge\t\d{7}\t1\t\S+\n$/);
+  expect(JSON.parse(await output('tenant show large --json'))).toMatchObject({
+    key: 'large',
+    migrations: 1,
+    leader: 1,
+    nodes: [1],
+  });
+  expect(JSON.parse(await output('status --json'))).toMatchObject({ tenants: { count: 3, unmigrated: 0 } });
+  await output('tenant copy-to large.db large');
+  await output('tenant copy-from large.db second');
+  const codes = [
+    'tenant copy-from large.db',
+    'tenant remove large',
+    'tenant show none',
+    'tenant copy-to x none',
+    'tenant copy-to large.db large',
+  ].map(flotilla);
+  expect((await Promise.all(codes)).map(({ code }) => code)).toEqual([6, 6, 3, 3, 2]);
+  await output('tenant remove large --yes');
+  const made = JSON.parse(await output('backup saved.gz --json'));
+  expect(made).toMatchObject({ exactness: 'tenants', tenants: { count: 3, damaged: [] } });
+  expect(JSON.parse(await output('backup inspect saved.gz --json'))).toMatchObject({
+    tenants: made.tenants,
+    groups: made.groups,
+  });
+  await output('tenant copy-from large.db --yes');
+  expect(await tenants.of().count()).toBe(5_000);
+  await stop(0);
+
+  await output('restore saved.gz --data-folder restored --replaces-cluster');
+  await start(0, { folder: at('restored'), migrations: 2 });
+  const counts = await tenants
+    .list({ query: 'count', ...PATIENT })
+    .page()
+    .then(({ items }) => items);
+  expect(counts).toEqual([
+    { key: undefined, result: 1 },
+    { key: 'a\tb', result: 1 },
+    { key: 'second', result: 5_000 },
+  ]);
+  expect(await tenants.of('second').add('next')).toBe(5_001);
+});
+
+test('the last of three members gives a stale backup, and recovers all that it has after a kill', async () => {
+  const { start, connect, output, running, at, healthy } = await tenantMembers(3, 3, { compaction: { entries: 16 } });
+  await Promise.all([0, 1, 2].map((place) => start(place)));
+  const { client, tenants } = await connect();
+  await healthy();
+  await tenants.of('large', PATIENT).fill(5_000);
+  for (let round = 0; round < 3; round++)
+    await Promise.all(KEYS.map((key) => tenants.of(key, PATIENT).add(`${round}`)));
+  await until('all have applied it', async () => {
+    const applied = (await client.admin.statuses()).map(
+      (answer) => answer.reachable && answer.report.groups.map(({ appliedIndex }) => appliedIndex).join(),
+    );
+    return new Set(applied).size === 1;
+  });
+  await Promise.all([0, 1].map((place) => running[place]!.end('SIGKILL')));
+  expect(JSON.parse(await output('backup rest --consistency stale --json'))).toMatchObject({
+    tenants: { count: KEYS.length + 1, damaged: [] },
+  });
+  await running[2]!.end('SIGKILL');
+  await output('recover --data-folder 2 --yes');
+  await start(2);
+  await start(0, { folder: at('new'), existingCluster: true });
+  for (const key of KEYS) expect(await tenants.of(key, PATIENT).names()).toEqual(['0', '1', '2']);
+  expect(await tenants.of('large', PATIENT).add('next')).toBe(5_001);
+});

@@ -1,0 +1,28 @@
+import { expect, test } from 'vitest';
+import { NOTES } from '../../test/tenant-cluster.js';
+import { sqliteInMemory } from '../index.js';
+
+test('each key has a database of its own, with the rules of a member', async () => {
+  await using tenants = await sqliteInMemory({ ...NOTES, tenantBytesMax: 65_536 });
+  const [a, b] = [tenants.of('a'), tenants.of('b')];
+  await a.add('x');
+  await expect(a.addAndFail()).rejects.toThrow(RangeError);
+  await expect(a.fill(100)).rejects.toMatchObject({ code: 'QuotaExceeded' });
+  await expect(a.add(() => 1)).rejects.toMatchObject({ code: 'InvalidArgument' });
+  for (const sql of [
+    'VACUUM',
+    "ATTACH ':memory:' AS other",
+    'PRAGMA journal_mode = DELETE',
+    'PRAGMA wal_checkpoint',
+    'DROP TABLE flotilla_migrations',
+  ])
+    await expect(a.run(sql), sql).rejects.toMatchObject({ code: 'InvalidArgument' });
+  await expect(
+    a.run("INSERT INTO notes (text) VALUES ('y'); INSERT OR ROLLBACK INTO notes (text) VALUES ('x')"),
+  ).rejects.toThrow('UNIQUE');
+  await b.run(
+    "CREATE TEMP TABLE t AS SELECT date('now', 'localtime') AS a; INSERT INTO notes (text) SELECT length(a) FROM t",
+  );
+  await expect(b.read('SELECT * FROM t')).rejects.toThrow('no such table');
+  expect([await a.texts(), await b.texts(), await b.who()]).toEqual([['x'], [10], ['b', undefined]]);
+});

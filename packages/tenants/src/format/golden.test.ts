@@ -1,0 +1,162 @@
+// These bytes are on disks and on the wire since release 0.8. Never change them.
+import { ByteWriter, concat, MalformedBytes, toHex } from '@flotilla/bytes';
+import { decode, encode } from '@flotilla/bytes/internal';
+import { encodeJointEnvelope } from '@flotilla/cluster/internal';
+import { isFlotillaError } from '@flotilla/errors';
+import { TENANT_BLOCK } from '@flotilla/protocol/internal';
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { memoryDisk } from '../../test/memory-disk.js';
+import { fileNameOf } from '../files/tenant-paths.js';
+import { WRITE_ORDER } from '../orders/order-formats.js';
+import { readCheckpoint, writeCheckpoint } from '../replica/checkpoint-file.js';
+import { COPY_STEP } from './file-pieces.js';
+import { changedPagesOf, writePageChange } from './page-changes.js';
+import { PAGE_BYTES, termOfSum } from './page-sums.js';
+import { encodeFrames, FrameReader } from './snapshot-frames.js';
+import { decodeEntry, encodeEntry, type TenantEntry } from './tenant-entry.js';
+import { encodeRecord } from './tenant-record.js';
+
+const record = { stamp: 300, pages: 2, sum: 7, migrations: 1, schema: 9, changedAtMs: 1_000 };
+const [key, changes] = ['é', Uint8Array.of(1, 2)];
+const largeChanges = [{ key, stamp: 5, ends: [9], progress: { keptPages: 1, done: 0 } }];
+const ENTRIES: TenantEntry[] = [
+  { kind: 'confirm', key, base: 1 },
+  { kind: 'change', key, base: 1, record, keptPages: 1, changes },
+  { kind: 'remove', key, base: 1 },
+  { kind: 'stage', key, stamp: 5, chunk: 0, changes },
+  { kind: 'commit', key, base: 1, record, keptPages: 1, chunks: 3 },
+  { kind: 'finish', key },
+  { kind: 'drop', key, stamp: 5 },
+];
+
+function pageChange(): Uint8Array {
+  const writer = new ByteWriter(16);
+  writePageChange(
+    writer,
+    { page: 2, checksum: 7 },
+    new Uint8Array(PAGE_BYTES),
+    new Uint8Array(PAGE_BYTES).fill(1, 9, 10),
+  );
+  return writer.take();
+}
+
+async function snapshot(): Promise<Uint8Array> {
+  const chunks = [];
+  const frames = encodeFrames([
+    { kind: 'tenant', key },
+    { kind: 'piece', page: 1, bytes: changes },
+    { kind: 'tenantEnd', pages: 1 },
+    { kind: 'staged', stamp: 5, offset: 0, bytes: changes },
+    { kind: 'end', largeChanges },
+  ]);
+  for await (const chunk of frames) chunks.push(chunk);
+  return concat(chunks);
+}
+
+async function diskWithCheckpoint() {
+  const [disk, totals] = [memoryDisk(), { pages: 2, byMigrations: new Map([[1, 1]]) }];
+  await writeCheckpoint(
+    disk,
+    'g',
+    { record: changes, totals, largeChanges, doubted: [key], removedAt: 4, store: changes },
+    [],
+  );
+  return disk;
+}
+
+test('the formats of tenants keep their bytes', async () => {
+  const request = {
+    kind: 'command',
+    clientId: new Uint8Array(16),
+    sequence: 1,
+    acknowledged: 0,
+    vshard: 3,
+    command: changes,
+  } as const;
+  expect({
+    record: toHex(encodeRecord(record)),
+    entries: ENTRIES.map((entry) => toHex(encodeEntry(entry))),
+    joint: toHex(encodeJointEnvelope({ requests: [request], command: changes })),
+    page: toHex(pageChange()),
+    term: termOfSum(2, 7),
+    snapshot: toHex(await snapshot()),
+    checkpoint: toHex((await diskWithCheckpoint()).files.get('g/checkpoint')!),
+    copy: toHex(encode(COPY_STEP, { kind: 'pieces', pieces: [{ page: 1, bytes: changes }], record })),
+    order: toHex(encode(WRITE_ORDER, { kind: 'replace', id: 'a', size: 2, baseline: 1 })),
+    backup: toHex(encode(TENANT_BLOCK, { kind: 'end', size: 2, record: changes })),
+    names: ['', 'a-1', 'A_.é/'].map(fileNameOf),
+  }).toMatchInlineSnapshot(`
+    {
+      "backup": "02020102",
+      "checkpoint": "f83417d801020102020101010102c3a90501090101000102c3a9040102",
+      "copy": "0001010201020103ac0202070000000109000000e807",
+      "entries": [
+        "f10002c3a901",
+        "f10102c3a90103ac0202070000000109000000e807010102",
+        "f10202c3a901",
+        "f10302c3a905000102",
+        "f10402c3a90103ac0202070000000109000000e8070103",
+        "f10502c3a9",
+        "f10602c3a905",
+      ],
+      "joint": "830116010000000000000000000000000000000001000301020102",
+      "names": [
+        "_",
+        "a-1",
+        "_41_5f_2e_c3_a9_2f",
+      ],
+      "order": "0101610201",
+      "page": "02070000000800040000010000ffff",
+      "record": "03ac0202070000000109000000e807",
+      "snapshot": "666c7401040000000002c3a904000000010101020200000002010500000003050001020b000000040102c3a9050109010100",
+      "term": 2902783164,
+    }
+  `);
+  expect(ENTRIES.map((entry) => decodeEntry(encodeEntry(entry)))).toEqual(ENTRIES);
+});
+
+test('a checkpoint with any flipped bit is refused', async () => {
+  const disk = await diskWithCheckpoint();
+  const whole = disk.files.get('g/checkpoint')!;
+  for (const [at, byte] of whole.entries()) {
+    disk.files.set('g/checkpoint', whole.with(at, byte ^ 1));
+    expect(() => readCheckpoint(disk, 'g')).toThrow(expect.objectContaining({ code: 'StorageCorrupt' }));
+  }
+});
+
+test('mutated bytes are read, or refused with a typed error', async () => {
+  const readSnapshot = async (bytes: Uint8Array): Promise<void> => {
+    const reader = await FrameReader.of(
+      (async function* () {
+        yield bytes;
+      })(),
+    );
+    while ((await reader.next()).kind !== 'end');
+  };
+  const cases: [Uint8Array, (bytes: Uint8Array) => unknown][] = [
+    ...ENTRIES.map((entry): [Uint8Array, typeof decodeEntry] => [encodeEntry(entry), decodeEntry]),
+    [pageChange(), (bytes) => [...changedPagesOf(bytes)].map(({ patch }) => patch(new Uint8Array(PAGE_BYTES)))],
+    [await snapshot(), readSnapshot],
+    [
+      encode(WRITE_ORDER, { kind: 'upload', id: 'a', offset: 0, bytes: changes }),
+      (bytes) => decode(WRITE_ORDER, bytes),
+    ],
+  ];
+  await fc.assert(
+    fc.asyncProperty(
+      fc.constantFrom(...cases),
+      fc.nat(),
+      fc.nat(255),
+      fc.nat(3),
+      async ([whole, read], at, byte, cut) => {
+        try {
+          await read(whole.with(at % whole.length, byte).subarray(0, whole.length - cut));
+        } catch (error) {
+          expect(isFlotillaError(error) || error instanceof MalformedBytes, String(error)).toBe(true);
+        }
+      },
+    ),
+    { numRuns: 2_000 },
+  );
+});

@@ -67,12 +67,8 @@ class NodeFile implements DiskFile {
   }
 
   read(position: number, target: Uint8Array): number {
-    return onDisk('read', this.#path, () => {
-      let done = 0;
-      for (let count = -1; count !== 0 && done < target.length; done += count)
-        count = readSync(this.#descriptor, target, done, target.length - done, position + done);
-      return done;
-    });
+    // A regular file gives less than was asked only at its end, and checksums would tell otherwise.
+    return onDisk('read', this.#path, () => readSync(this.#descriptor, target, 0, target.length, position));
   }
 
   write(position: number, bytes: Uint8Array): void {

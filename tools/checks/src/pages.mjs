@@ -43,6 +43,11 @@ export function saveExamples(name) {
   const folder = join(root, '.nx', name);
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
-  for (const { file, code } of [...examples, ...commentExamples]) writeFileSync(join(folder, file), code);
+  for (const { file, code } of [...examples, ...commentExamples]) {
+    writeFileSync(join(folder, file), code);
+    // Another example may import it by the name in its first line.
+    const [, own] = /^\/\/ (\w+\.mts)\n/.exec(code) ?? [];
+    if (own !== undefined) writeFileSync(join(folder, own), code);
+  }
   return folder;
 }

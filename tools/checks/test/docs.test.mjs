@@ -68,6 +68,7 @@ describe('examples', () => {
   test('all pass the type checker, also those that cannot run here', async () => {
     const compilerOptions = {
       noEmit: true,
+      allowImportingTsExtensions: true,
       // As `tsc --init` sets them.
       strict: true,
       noUncheckedIndexedAccess: true,

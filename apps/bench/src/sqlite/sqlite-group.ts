@@ -25,6 +25,10 @@ export class SqliteGroup implements AsyncDisposable {
     this.#ports = ports;
   }
 
+  get processes(): Remote<SqliteProcess>[] {
+    return Array.from(this.#running.values(), ({ process }) => process);
+  }
+
   addressOf(id: number): string {
     return `ws://127.0.0.1:${this.#ports[id - 1]}`;
   }

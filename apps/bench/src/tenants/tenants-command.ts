@@ -10,7 +10,7 @@ export const TENANTS: Measurement = {
   name: 'tenants',
   description: `Measures three members with a SQLite database for each tenant: the rate of commands beside that of one replicated database,
 the cost of idle tenants, and the pause after a leader is killed. It needs 6 GiB of disk for 100,000 tenants.`,
-  flags: { tenants: '100000', active: '10000', groups: '64', callers: '192', seconds: '8', rounds: '3', kills: '9' },
+  flags: { tenants: '100000', active: '10000', groups: '64', callers: '64', seconds: '8', rounds: '3', kills: '9' },
   measure,
 };
 
@@ -29,7 +29,7 @@ async function measure(flags: Flags): Promise<Table> {
           'create',
           from + Math.ceil((at * (to - from)) / 3),
           from + Math.ceil(((at + 1) * (to - from)) / 3),
-          callers / 3,
+          callers,
         ),
       ),
     );
@@ -74,7 +74,7 @@ async function idleCost(cluster: TenantCluster): Promise<Record<'startMs' | 'res
   };
 }
 
-/** The callers of one database or tenant are on its leader, and the others on all members. */
+/** The callers of one tenant are on its leader, and those of many on each member. So are those of the one database. */
 async function ratesOf(cluster: TenantCluster, folder: string, flags: Flags): Promise<Row[]> {
   const [active, callers, seconds] = [flags.number('active'), flags.number('callers'), flags.number('seconds')];
   await using single = new SqliteGroup(folder, await freePorts(NEWCOMER));
@@ -83,22 +83,18 @@ async function ratesOf(cluster: TenantCluster, folder: string, flags: Flags): Pr
   const rows = [];
   for (const hasThreads of [false, true]) {
     await cluster.restart(hasThreads);
-    const rounds: Record<'ofSingle' | 'busy' | 'spread', number>[] = [];
+    const rounds: Record<'busy' | 'besideBusy' | 'spread' | 'besideSpread', number>[] = [];
     for (let round = 0; round < flags.number('rounds'); round++) {
-      const { perSecond: ofSingle } = await (await single.find('leader')).process.call('load', callers, seconds);
+      const { perSecond: besideBusy } = await (await single.find('leader')).process.call('load', callers, seconds);
       const { perSecond: busy } = await loadOn([await cluster.leaderOf(0)], { from: 0, to: 1, callers }, wait);
-      const { perSecond: spread } = await loadOn(cluster.members, { from: 1, to: active, callers }, wait);
-      rounds.push({ ofSingle, busy, spread });
+      const ofAll = await Promise.all(single.processes.map((process) => process.call('load', callers, seconds)));
+      const { perSecond: spread } = await loadOn(cluster.members, { from: 1, to: active, callers: 3 * callers }, wait);
+      rounds.push({ busy, besideBusy, spread, besideSpread: sum(ofAll.map(({ perSecond }) => perSecond)) });
     }
-    const [how, other] = [hasThreads ? ', with `module`' : '', medianOf(rounds, 'ofSingle')];
+    const how = hasThreads ? ', with `module`' : '';
     rows.push(
-      compared(`commands per s for one tenant${how}`, medianOf(rounds, 'busy'), 'one database', other),
-      compared(
-        `commands per s for ${cellText(active)} at random${how}`,
-        medianOf(rounds, 'spread'),
-        'one database',
-        other,
-      ),
+      compared(`commands per s for one tenant${how}`, medianOf(rounds, 'busy'), 'one database', medianOf(rounds, 'besideBusy')),
+      compared(`commands per s for ${cellText(active)} at random${how}`, medianOf(rounds, 'spread'), 'one database', medianOf(rounds, 'besideSpread')),
     );
   }
   return rows;

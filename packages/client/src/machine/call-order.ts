@@ -1,6 +1,6 @@
 import { type ErrorCode, isFlotillaError, type Outcome } from '@flotilla/errors';
 import { BATCH_CALLS_MAX, type Call } from '@flotilla/protocol/internal';
-import { onAbort, type Runtime } from '@flotilla/runtime';
+import { onAbort, type Runtime, turn } from '@flotilla/runtime';
 import { callAborted, callTimedOut, clientOverloaded } from '../client-errors.js';
 import type { CallOptions } from '../data/requests.js';
 import { type OpenTelemetry, traceIn } from './open-telemetry.js';
@@ -114,6 +114,8 @@ export class CallOrder {
         for (const [at, call] of calls.entries()) this.#answer(call, outcomes[at]);
         // The calls that a leader leaves out are sent again, and a token pays for them again.
         callsMax = Math.min(BATCH_CALLS_MAX, 2 * (outcomes.length < calls.length ? outcomes.length + 1 : callsMax));
+        // Callers that have got their answers often call again. The first of them would otherwise travel alone.
+        if (outcomes.length > 1) await turn(this.#runtime);
       } catch (error) {
         for (const call of calls) {
           if (call !== first && concernsFirstCall(error)) this.#answer(call, undefined);

@@ -32,12 +32,12 @@ export function runCommand(
   given: TenantCall,
   limit: SizeLimit,
 ): Uint8Array {
-  const writes = new TenantWrites(connection);
+  const writes = new TenantWrites(connection, 'own');
   connection.own('BEGIN');
   try {
     const before = pagesNearLimit(connection, limit);
     // A result that cannot travel fails the command.
-    const outcome = returned(run(connection, commands, given, writes));
+    const outcome = returned(runFunctionOf(connection, commands, given, writes));
     const after = writes.mayHaveAdded ? pagesNearLimit(connection, limit) : 0;
     if (after > Math.max(before, limit.pages)) throw aboveLimit(after, limit);
     connection.watched(() => connection.compile('COMMIT').statement?.run());
@@ -55,14 +55,15 @@ export function runCommand(
 /** Returns the outcome. @throws the failure of the connection */
 export function runQuery(connection: PlainConnection, queries: SqlFunctions, given: TenantCall): Uint8Array {
   try {
-    return returned(run(connection, queries, given, undefined));
+    return returned(runFunctionOf(connection, queries, given, undefined));
   } catch (error) {
     if (connection.failure !== undefined) throw connection.failure;
     return failureOutcome(error, given.caller);
   }
 }
 
-function run(
+/** Returns its result. Without `writes`, it is a query. */
+export function runFunctionOf(
   connection: PlainConnection,
   functions: SqlFunctions,
   { key, caller, call }: TenantCall,

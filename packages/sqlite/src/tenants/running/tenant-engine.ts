@@ -1,17 +1,10 @@
 import { isReturned } from '@flotilla/machine-format/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
-import {
-  type ChangedFile,
-  ChangeEncoder,
-  type Chunk,
-  type FileShape,
-  type LoadOrder,
-  type Run,
-  type RunOrder,
-} from '@flotilla/tenants/internal';
+import { type ChangedFile, ChangeEncoder, type Chunk, type FileShape, type LoadOrder, type Run, type RunOrder } from '@flotilla/tenants/internal';
 import type { Migration } from '../../migrations/migration-files.js';
 import { loadFile } from './loaded-file.js';
 import { OpenTenant } from './open-tenant.js';
+import { runTogether } from './shared-transaction.js';
 import { runCommand, runQuery, type TenantFunctions } from './tenant-calls.js';
 import { TenantMigrations } from './tenant-migrations.js';
 
@@ -149,22 +142,26 @@ export class TenantEngine {
 
   #runCalls({ connection }: OpenTenant, { kind, key, requests, limit }: RunOrder): Uint8Array[][] {
     const { commands, queries } = this.#functions;
-    const outcomes: Uint8Array[][] = [];
-    const until = systemRuntime.now() + BATCH.ms;
-    let bytes = 0;
-    for (const { caller, calls } of requests) {
-      const ofRequest: Uint8Array[] = [];
-      outcomes.push(ofRequest);
-      for (const call of calls) {
-        const given = { key, caller, call };
-        const outcome =
-          kind === 'commands' ? runCommand(connection, commands, given, limit) : runQuery(connection, queries, given);
-        ofRequest.push(outcome);
-        if ((bytes += outcome.length) > BATCH.outcomeBytes || systemRuntime.now() > until) return outcomes;
+    const all = requests.flatMap(({ caller, calls }) => calls.map((call) => ({ key, caller, call })));
+    const runEach = (isLast = endOfBatch()): Uint8Array[] => {
+      const each = [];
+      for (const call of all) {
+        const outcome = kind === 'commands' ? runCommand(connection, commands, call, limit) : runQuery(connection, queries, call);
+        each.push(outcome);
+        if (isLast(outcome)) break;
       }
-    }
-    return outcomes;
+      return each;
+    };
+    const outcomes = (kind === 'commands' && runTogether(connection, commands, all, { limit, isLast: endOfBatch() })) || runEach();
+    return requests.map(({ calls }) => outcomes.splice(0, calls.length)).filter(({ length }) => length > 0);
   }
+}
+
+/** Tells for each outcome whether a batch that begins now ends with it. */
+function endOfBatch(): (outcome: Uint8Array) => boolean {
+  const until = systemRuntime.now() + BATCH.ms;
+  let bytes = 0;
+  return ({ length }) => (bytes += length) > BATCH.outcomeBytes || systemRuntime.now() > until;
 }
 
 const NO_CHANGE: Omit<EngineRun, typeof Symbol.dispose> = {

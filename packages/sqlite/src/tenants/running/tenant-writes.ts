@@ -21,9 +21,13 @@ export class TenantWrites implements CommandWrites {
   /** Whether it has written in another way than by deleting. */
   mayHaveAdded: boolean = false;
   hasChangedSchema: boolean = false;
+  hasTried: boolean = false;
   readonly #connection: PlainConnection;
+  readonly #isShared: boolean;
 
-  constructor(connection: PlainConnection) {
+  /** @param transaction One that is shared with other commands takes only changes of rows */
+  constructor(connection: PlainConnection, transaction: 'own' | 'shared') {
+ this.#isShared = transaction === 'shared';
     this.#connection = connection;
   }
 
@@ -32,6 +36,8 @@ export class TenantWrites implements CommandWrites {
     if (this.refusal !== undefined) throw this.refusal;
     const compiled = connection.compile(write.sql);
     const { kind, tokens, statement } = compiled;
+    this.hasTried = true;
+    if (this.#isShared && kind !== 'rows') throw (this.refusal = new Error('the command needs a transaction of its own'));
     checkWrite(connection, compiled, write);
     this.mayHaveAdded ||= (kind === 'rows' || kind === 'schema') && !DELETING.has(tokens[0]);
     this.hasChangedSchema ||= kind === 'schema';

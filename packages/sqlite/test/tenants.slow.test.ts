@@ -61,9 +61,11 @@ describe('calls', () => {
     ]).toEqual([['x', 'y'], ['a']]);
   });
 
-  test('of one batch cannot undo each other, nor hide each other\'s broken references', async () => {
+  test("of one batch cannot undo each other, nor hide each other's broken references", async () => {
     const migrations = [...NOTES.migrations, 'CREATE TABLE links (note REFERENCES notes)'];
-    const { members: [member] } = await tenantCluster(1, { migrations });
+    const {
+      members: [member],
+    } = await tenantCluster(1, { migrations });
     const statusesOf = async (key: string, ...statements: string[]): Promise<string> => {
       const tenant = member!.of(key);
       await tenant.add('first');
@@ -74,7 +76,9 @@ describe('calls', () => {
     expect(await statusesOf('a', 'SELECT 1', `SAVEPOINT s; ${note}`, 'ROLLBACK TO s')).toBe('ffr 2');
     expect(await statusesOf('b', 'SELECT 1', `PRAGMA defer_foreign_keys = ON; ${link}`, note)).toBe('frf 2');
     expect(await statusesOf('c', 'SELECT 1', note, 'INSERT OR ROLLBACK INTO notes (id) VALUES (7)')).toBe('ffr 2');
-    await member!.of('d').run('DROP TABLE links; CREATE TABLE links (note REFERENCES notes DEFERRABLE INITIALLY DEFERRED)');
+    await member!
+      .of('d')
+      .run('DROP TABLE links; CREATE TABLE links (note REFERENCES notes DEFERRABLE INITIALLY DEFERRED)');
     expect(await statusesOf('d', 'SELECT 1', link, note)).toBe('frf 2');
   });
 

@@ -45,6 +45,9 @@ export interface TenantOptions {
 /** The pause between two rounds of upkeep, and the one until the cluster has its level (ms). */
 const UPKEEP_MS = { usual: 1_000, starting: 100 };
 
+/** A leader whose run has taken this long keeps its group, unless it must give it up (ms). */
+const LONG_RUN_MS = 1_000;
+
 /** Serves the tenants of one member, and keeps them in order. */
 export class TenantHandler implements CallHandler {
   readonly #options: TenantOptions;
@@ -128,6 +131,8 @@ async function keepUp(member: TenantMember, parts: RequestParts): Promise<void> 
     if (!node.mayUse(FeatureLevel.tenants)) raiseLevelNow(node, FeatureLevel.tenants);
     for (const { group, large } of replicas.all())
       for (const { key } of large.all) if (leads(node, group)) parts.lanes.tidy({ group, key });
+    const busy = new Set(parts.lanes.runningSince(runtime.now() - LONG_RUN_MS).map(({ group }) => group));
+    for (const replica of replicas.all()) replica.hasLongRun = busy.has(replica.group);
     parts.mending.sweep();
     parts.copies.forgetIdle();
     parts.walks.forgetAbandoned();

@@ -93,8 +93,18 @@ async function ratesOf(cluster: TenantCluster, folder: string, flags: Flags): Pr
     }
     const how = hasThreads ? ', with `module`' : '';
     rows.push(
-      compared(`commands per s for one tenant${how}`, medianOf(rounds, 'busy'), 'one database', medianOf(rounds, 'besideBusy')),
-      compared(`commands per s for ${cellText(active)} at random${how}`, medianOf(rounds, 'spread'), 'one database', medianOf(rounds, 'besideSpread')),
+      compared(
+        `commands per s for one tenant${how}`,
+        medianOf(rounds, 'busy'),
+        'one database',
+        medianOf(rounds, 'besideBusy'),
+      ),
+      compared(
+        `commands per s for ${cellText(active)} at random${how}`,
+        medianOf(rounds, 'spread'),
+        'one database',
+        medianOf(rounds, 'besideSpread'),
+      ),
     );
   }
   return rows;

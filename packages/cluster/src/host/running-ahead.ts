@@ -9,6 +9,8 @@ export interface RunningAhead {
   pinCheckpoint(): (record: Uint8Array) => Promise<void>;
   /** True while it keeps files that only a replay needs. */
   readonly wantsCheckpoint: boolean;
+  /** True while its leader does work that another one would have to begin anew. */
+  readonly hasLongWork: boolean;
   /** The most entries that it should get in one turn, since a short one may stand for much work. */
   readonly entriesPerTurn: number;
 }

@@ -48,9 +48,9 @@ export class Lanes {
   }
 
   /** The batches that began before that time. */
-  runningSince(time: number): { readonly key: string; readonly name: string; readonly since: number }[] {
-    return [...this.#lanes.values()].flatMap(({ key, running }) =>
-      running !== undefined && running.since < time ? [{ key, ...running }] : [],
+  runningSince(time: number): (Place & { readonly name: string; readonly since: number })[] {
+    return [...this.#lanes.values()].flatMap(({ group, key, running }) =>
+      running !== undefined && running.since < time ? [{ group, key, ...running }] : [],
     );
   }
 

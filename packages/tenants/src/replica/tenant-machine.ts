@@ -56,6 +56,10 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
     return this.replica?.large.hasEndedFiles === true;
   }
 
+  get hasLongWork(): boolean {
+    return this.replica?.hasLongRun === true;
+  }
+
   get eraseThrough(): number {
     return this.replica?.removedAt ?? 0;
   }

@@ -37,6 +37,8 @@ export class TenantReplica {
   isOpen: boolean = true;
   /** Whether it has applied all that its files may have held at its opening. Until then, nothing may read them. */
   isExact: boolean = false;
+  /** Whether the calls of a tenant have been running for a while, as last seen. */
+  hasLongRun: boolean = false;
   readonly #released: (path: string) => void;
   readonly #watchers = new Map<string, Set<FileWatcher>>();
 

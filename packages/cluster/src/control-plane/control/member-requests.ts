@@ -1,4 +1,16 @@
-import { blob, convert, list, merge, nothing, oneOf, struct, union, varint } from '@flotilla/bytes/internal';
+import {
+  blob,
+  convert,
+  flag,
+  list,
+  merge,
+  nothing,
+  oneOf,
+  struct,
+  trailing,
+  union,
+  varint,
+} from '@flotilla/bytes/internal';
 import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
 import { IDS, PINS } from '../metadata/cluster-change.js';
 import type { MetadataProposed } from '../metadata/metadata-result.js';
@@ -87,13 +99,15 @@ export const OPEN_REPLICA: RequestKind<OpenReplica, undefined> = {
 export interface TransferCommand {
   readonly group: number;
   readonly to: number;
+  /** From level 8. It only serves the balance, so a leader refuses it if it would lose long work. */
+  readonly isOptional?: boolean | undefined;
 }
 
 /** Asks a group's leader to transfer its leadership; answered once another node leads. */
 export const TRANSFER: RequestKind<TransferCommand, undefined> = {
   id: RequestId.Transfer,
   name: 'transfer of leadership',
-  question: struct({ group: varint, to: varint }),
+  question: struct<TransferCommand>({ group: varint, to: varint, isOptional: trailing(flag) }),
   answer: nothing,
 };
 

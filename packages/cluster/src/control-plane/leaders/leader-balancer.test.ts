@@ -33,6 +33,7 @@ function startBalancer(
 ) {
   const runtime = world.createRuntime();
   const loop = new ReconcileLoop(runtime);
+  const optional = new Set<boolean>();
   const balancer = new LeaderBalancer({
     runtime,
     nodeId: 1,
@@ -42,13 +43,14 @@ function startBalancer(
     mayLead: () => true,
     thresholds,
     commands: {
-      transferLeadership: async (_from, group, to) => {
+      transferLeadership: async (_from, group, to, how) => {
+        optional.add(how?.isOptional === true);
         leaders.set(group, to);
       },
     },
   });
   loop.run([(pass) => balancer.reconcile(pass)], new AbortController().signal);
-  return { balancer, loop };
+  return { balancer, loop, optional };
 }
 
 /** Returns the leaders after balancing. At first node 1 leads all groups except the leaderless one. */
@@ -181,3 +183,17 @@ test('elections that never end in one group delay the balancing of the others on
   }
   expect(new Set(leaders.values()).size).toBe(3);
 });
+
+test.for([
+  ['active', 8, true],
+  ['draining', 8, false],
+  ['active', 7, false],
+] as const)(
+  'transfers from a node that is %s, at level %i, are optional: %s',
+  async ([nodeState, level, isOptional]) => {
+    const [world, state] = [new VirtualWorld({ seed: 1 }), { ...stateOf(3, [nodeState, 'active', 'active']), level }];
+    const { optional } = startBalancer(world, state, new Map([1, 2, 3].map((group) => [group, 1])));
+    await world.advance(30_000);
+    expect([...optional]).toEqual([isOptional]);
+  },
+);

@@ -1,6 +1,7 @@
 import { type LeaderTransfer, type LedGroup, METADATA_GROUP, planLeaderTransfers } from '@flotilla/routing';
 import { isHeavy, type LoadThresholds, nodesInState, planLoadExchange } from '@flotilla/routing/internal';
 import type { Runtime } from '@flotilla/runtime';
+import { FeatureLevel } from '@flotilla/wire/internal';
 import type { MetadataAuthority } from '../control/metadata-group.js';
 import type { Change, Pass } from '../control/reconcile-loop.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
@@ -202,10 +203,12 @@ export class LeaderBalancer {
   }
 
   async #transfer({ group, from, to }: LeaderTransfer): Promise<void> {
-    const { runtime, commands, electionTimeoutMs } = this.#options;
+    const { runtime, commands, electionTimeoutMs, metadata } = this.#options;
+    const mayStay = this.#eligible().has(from) && stayingVoters(metadata.state, group).includes(from);
+    const isOptional = mayStay && metadata.state.level >= FeatureLevel.tenants;
     this.#transferring.set(group, Infinity);
     try {
-      await commands.transferLeadership(from, group, to);
+      await commands.transferLeadership(from, group, to, isOptional ? { isOptional } : {});
     } catch {
       this.#backoffUntilMs.set(group, runtime.now() + BACKOFF_ELECTIONS * electionTimeoutMs);
     }

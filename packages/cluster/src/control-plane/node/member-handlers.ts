@@ -51,8 +51,8 @@ export function answerRequests(context: HandlerContext, control: ControlPlane): 
     await groups.readIndex(group, { signal });
     return undefined;
   });
-  requests.handle(TRANSFER, async ({ group, to }, _from, signal) => {
-    await transferTo(groups, group, to, { signal });
+  requests.handle(TRANSFER, async (command, _from, signal) => {
+    await transferTo(groups, command, { signal });
     return undefined;
   });
 }

@@ -7,10 +7,23 @@ test('a transfer that a third node wins is not reported as done', async () => {
     transferLeadership: async () => undefined,
     status: () => ({ leader: 3 }),
   } as unknown as HostedGroups;
-  await expect(transferTo(groups, 1, 3, {})).resolves.toBeUndefined();
-  await expect(transferTo(groups, 1, 2, {})).rejects.toMatchObject({
+  await expect(transferTo(groups, { group: 1, to: 3 }, {})).resolves.toBeUndefined();
+  await expect(transferTo(groups, { group: 1, to: 2 }, {})).rejects.toMatchObject({
     code: 'NotLeader',
     outcome: 'unknown',
     details: { leader: 3 },
   });
+});
+
+test('a leader with long work refuses only a transfer that is optional', async () => {
+  const set = new Map([[1, { machine: { runningAhead: { hasLongWork: true } } }]]);
+  const groups = {
+    set,
+    transferLeadership: async () => undefined,
+    status: () => ({ leader: 2 }),
+  } as unknown as HostedGroups;
+  await expect(transferTo(groups, { group: 1, to: 2, isOptional: true }, {})).rejects.toMatchObject({
+    code: 'NotReady',
+  });
+  await expect(transferTo(groups, { group: 1, to: 2 }, {})).resolves.toBeUndefined();
 });

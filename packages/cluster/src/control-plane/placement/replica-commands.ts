@@ -1,5 +1,5 @@
 import { isFlotillaError } from '@flotilla/errors';
-import { timedOut } from '@flotilla/errors/internal';
+import { notReady, timedOut } from '@flotilla/errors/internal';
 import { withDeadline } from '@flotilla/runtime';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import { wrongLeader } from '../../host/errors.js';
@@ -13,6 +13,7 @@ import {
   OPEN_REPLICA,
   type OpenReplica,
   TRANSFER,
+  type TransferCommand,
 } from '../control/member-requests.js';
 import { REQUEST_TIMEOUT_MS } from '../control/peers.js';
 import { changeMembership } from './membership-changes.js';
@@ -23,11 +24,12 @@ import type { ReplicaKeeper } from './replica-keeper.js';
  * caller asks that one.
  */
 export async function transferTo(
-  groups: Pick<HostedGroups, 'transferLeadership' | 'status'>,
-  group: number,
-  to: number,
+  groups: Pick<HostedGroups, 'transferLeadership' | 'status' | 'set'>,
+  { group, to, isOptional }: TransferCommand,
   wait: WaitOptions,
 ): Promise<void> {
+  if (isOptional === true && groups.set.get(group)?.machine.runningAhead?.hasLongWork === true)
+    throw notReady(`the leader of group ${group} would lose long work`);
   await groups.transferLeadership(group, to, wait);
   const { leader } = groups.status(group);
   if (leader === undefined || leader === to) return;
@@ -66,11 +68,16 @@ export class ReplicaCommands {
   }
 
   /** Asks a group's leader to transfer its leadership to `to`, once that node has caught up. */
-  async transferLeadership(leader: number, group: number, to: number, wait: WaitOptions = {}): Promise<void> {
+  async transferLeadership(
+    leader: number,
+    group: number,
+    to: number,
+    { isOptional, ...wait }: WaitOptions & Pick<TransferCommand, 'isOptional'> = {},
+  ): Promise<void> {
     const { peers, groups } = this.#options;
     if (to !== leader) await this.catchUp(to, group, wait);
-    if (leader === peers.nodeId) await transferTo(groups, group, to, wait);
-    else await peers.call(leader, TRANSFER, { group, to }, { group, signal: wait.signal });
+    if (leader === peers.nodeId) await transferTo(groups, { group, to, isOptional }, wait);
+    else await peers.call(leader, TRANSFER, { group, to, isOptional }, { group, signal: wait.signal });
   }
 
   /**

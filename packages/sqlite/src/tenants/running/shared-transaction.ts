@@ -1,5 +1,5 @@
-// A commit costs more than a small command. So the commands of a batch first try to share one, without savepoints, which
-// would copy each page that a command changes.
+// A commit costs more than a small command. So the commands of a batch first try to share one, without savepoints,
+// which would copy each page that a command changes.
 import { failureOutcome, returned } from '@flotilla/machine-format/internal';
 import type { SizeLimit } from '@flotilla/tenants/internal';
 import type { PlainConnection } from '../../connection/plain-connection.js';

@@ -1,6 +1,14 @@
 import { isReturned } from '@flotilla/machine-format/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
-import { type ChangedFile, ChangeEncoder, type Chunk, type FileShape, type LoadOrder, type Run, type RunOrder } from '@flotilla/tenants/internal';
+import {
+  type ChangedFile,
+  ChangeEncoder,
+  type Chunk,
+  type FileShape,
+  type LoadOrder,
+  type Run,
+  type RunOrder,
+} from '@flotilla/tenants/internal';
 import type { Migration } from '../../migrations/migration-files.js';
 import { loadFile } from './loaded-file.js';
 import { OpenTenant } from './open-tenant.js';
@@ -146,13 +154,15 @@ export class TenantEngine {
     const runEach = (isLast = endOfBatch()): Uint8Array[] => {
       const each = [];
       for (const call of all) {
-        const outcome = kind === 'commands' ? runCommand(connection, commands, call, limit) : runQuery(connection, queries, call);
+        const outcome =
+          kind === 'commands' ? runCommand(connection, commands, call, limit) : runQuery(connection, queries, call);
         each.push(outcome);
         if (isLast(outcome)) break;
       }
       return each;
     };
-    const outcomes = (kind === 'commands' && runTogether(connection, commands, all, { limit, isLast: endOfBatch() })) || runEach();
+    const outcomes =
+      (kind === 'commands' && runTogether(connection, commands, all, { limit, isLast: endOfBatch() })) || runEach();
     return requests.map(({ calls }) => outcomes.splice(0, calls.length)).filter(({ length }) => length > 0);
   }
 }

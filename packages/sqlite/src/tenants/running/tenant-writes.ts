@@ -27,7 +27,7 @@ export class TenantWrites implements CommandWrites {
 
   /** @param transaction One that is shared with other commands takes only changes of rows */
   constructor(connection: PlainConnection, transaction: 'own' | 'shared') {
- this.#isShared = transaction === 'shared';
+    this.#isShared = transaction === 'shared';
     this.#connection = connection;
   }
 
@@ -37,7 +37,8 @@ export class TenantWrites implements CommandWrites {
     const compiled = connection.compile(write.sql);
     const { kind, tokens, statement } = compiled;
     this.hasTried = true;
-    if (this.#isShared && kind !== 'rows') throw (this.refusal = new Error('the command needs a transaction of its own'));
+    if (this.#isShared && kind !== 'rows')
+      throw (this.refusal = new Error('the command needs a transaction of its own'));
     checkWrite(connection, compiled, write);
     this.mayHaveAdded ||= (kind === 'rows' || kind === 'schema') && !DELETING.has(tokens[0]);
     this.hasChangedSchema ||= kind === 'schema';

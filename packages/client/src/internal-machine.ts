@@ -3,7 +3,7 @@ export { checkSchema, describeIssues } from './data/json-values.js';
 export type { OwnIndex } from './machine/built-index.js';
 export { CallOrder, type Send } from './machine/call-order.js';
 export { type CallerParts, callerPartsOf } from './machine/caller-parts.js';
-export { ClientCaller, type StateAnswer } from './machine/client-caller.js';
+export { ClientCaller, READS_APPENDS, type StateAnswer } from './machine/client-caller.js';
 export { followQuery } from './machine/followed-query.js';
 export { fetchPairs, type Pairs, stateDecoder, type StateReader } from './machine/instance-reader.js';
 export { type ClientSource, instancesFrom, type MachineCaller } from './machine/instances.js';

@@ -58,10 +58,12 @@ export async function replicateTyped(options: TypedOptions): Promise<MemberOfMac
   checkOptions(options, { onTimerFailed: FUNCTION, openTelemetry: OPEN_TELEMETRY });
   const serveOptions = 'members' in rest || 'id' in rest ? fromList(rest as MemberList) : (rest as ServeOptions);
   const hasEffects = effectNamesOf(machines.values()).length > 0;
+  const opened = Promise.withResolvers<Pick<Parameters<typeof memberOf>[0], 'client'>>();
   const started = await startEmbedded(serveOptions, ({ calls }) => {
     const { groups, drain, finishUpgrade } = storesOfMachines(machines, {
       onTimerFailed,
       openTelemetry,
+      client: async (call) => (await opened.promise).client(call),
       // A log gets them as events.
       printsFailures: (serveOptions.logger ?? serveOptions.log) === undefined,
       // An effect may call its own member, and must be able to finish while that stops.
@@ -70,6 +72,7 @@ export async function replicateTyped(options: TypedOptions): Promise<MemberOfMac
     return { groups, drain, openTelemetry, beforeHandOver: finishUpgrade };
   });
   const { gateway } = started.open;
+  opened.resolve(gateway);
   return memberOf({
     machines,
     server: embeddedServerOf(started),

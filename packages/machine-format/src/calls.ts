@@ -5,21 +5,26 @@ import { malformed, notReady } from '@flotilla/errors/internal';
 import { VALUE_BYTES_MAX } from '@flotilla/protocol';
 import { type Call, encodeWith } from '@flotilla/protocol/internal';
 import { checkSize } from './values/size-limit.js';
-import { encodeValue } from './values/value-codec.js';
+import { encodeForMember, encodeValue } from './values/value-codec.js';
 
 /**
  * `outcomes` has those of the first calls of a batch; the caller sends the others again. `otherVersion` says that
  * the member lacks the query, or, from release 0.4, that commands run in that version. `bare` is the outcome of a
- * single call. `change` answers that question: its `outcome` is empty if the follower has it already.
+ * single call. `change` answers that question: its `outcome` is empty if the follower has it already. `delta`
+ * answers it with what differs from the last outcome, if `seen` ended with `TAKES_DELTAS`.
  */
 export type Reply =
   | { readonly kind: 'outcomes'; readonly outcomes: readonly Uint8Array[] }
   | { readonly kind: 'otherVersion'; readonly version: number }
   | { readonly kind: 'change'; readonly seen: string; readonly outcome: Uint8Array }
+  | { readonly kind: 'delta'; readonly seen: string; readonly delta: Uint8Array }
   | { readonly kind: 'bare'; readonly outcome: Uint8Array };
 
 /** A leader answers the question `change` after about this long, even if the result is the same (ms). */
 export const LONG_POLL_MS = 15_000;
+
+/** Leaders before release 0.8 ignore it. */
+export const TAKES_DELTAS = ' d';
 
 const ARGUMENT_BYTES_MAX = VALUE_BYTES_MAX - 4_096;
 
@@ -29,12 +34,21 @@ const REPLY = /* @__PURE__ */ union('kind of reply', {
   outcomes: [FIRST_REPLY_TAG, { outcomes: /* @__PURE__ */ list(/* @__PURE__ */ blob()) }],
   otherVersion: [FIRST_REPLY_TAG + 1, { version: varint }],
   change: [FIRST_REPLY_TAG + 2, { seen: /* @__PURE__ */ utf8(), outcome: /* @__PURE__ */ blob() }],
+  delta: [FIRST_REPLY_TAG + 3, { seen: /* @__PURE__ */ utf8(), delta: /* @__PURE__ */ blob() }],
 });
 const NOT_A_REPLY = /* @__PURE__ */ malformed('a reply');
 
 /** @throws {FlotillaError} InvalidArgument, LimitExceeded */
 export function callOf(name: string, given: readonly unknown[]): Call {
-  const args = encodeValue(given, 'arguments');
+  return checkedCall(name, encodeForMember(given, 'arguments'));
+}
+
+/** Like `callOf`, for a timer, whose arguments the clients of all releases read. */
+export function storedCallOf(name: string, given: readonly unknown[]): Call {
+  return checkedCall(name, encodeValue(given, 'arguments'));
+}
+
+function checkedCall(name: string, args: Uint8Array): Call {
   checkSize('the arguments', args.length, ARGUMENT_BYTES_MAX);
   return { name, args };
 }

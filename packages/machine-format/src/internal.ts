@@ -9,6 +9,8 @@ export {
   type Reply,
   STALE_REPLY,
   staleRun,
+  storedCallOf,
+  TAKES_DELTAS,
 } from './calls.js';
 export { decodeHead, encodeHead, type Head, intactHead, NO_HEAD } from './stored/head.js';
 export { absentState, type InstanceState, loadState, type ShapedState, stateOf } from './stored/instance-state.js';
@@ -42,13 +44,16 @@ export {
 export {
   decodeTimer,
   encodeTimer,
+  type EndedWork,
   scheduledCommandOf,
   timeOfTimer,
   timerIdOf,
   versionOfTimer,
+  workOfTimer,
 } from './stored/timer-format.js';
 export { decodeTrace, encodeTrace, failedTimerOf, type TraceRecord } from './stored/trace-format.js';
 export { copyOf, copyInSteps } from './values/copy.js';
+export { applyDelta, deltaBetween } from './values/delta.js';
 export { type Entries, entriesOf } from './values/entries.js';
 export { isEqual } from './values/equality.js';
 export { jsonFormOf } from './values/json-form.js';
@@ -63,9 +68,26 @@ export {
   threw,
   throwIfRefused,
 } from './values/outcome.js';
-export { applyPatch, type Edit, ENTRIES, ITEMS, type Patch, piecesOf, REPLACE, type Splice } from './values/patch.js';
+export {
+  APPEND,
+  applyPatch,
+  type Edit,
+  ENTRIES,
+  ITEMS,
+  type Patch,
+  piecesOf,
+  REPLACE,
+  type Splice,
+} from './values/patch.js';
 export { checkSize } from './values/size-limit.js';
-export { checkFieldNames, checkPart, checkState, checkStorable, type Path } from './values/storable.js';
+export {
+  checkFieldNames,
+  checkPart,
+  checkState,
+  checkStorable,
+  type Path,
+  withoutHalfPairs,
+} from './values/storable.js';
 export { asUser, isError, plainPartsOf, Thrown, thrownBy } from './values/user-errors.js';
 export { decodeValue, encodeChecked, encodeValue } from './values/value-codec.js';
 export { type Fields, isContainer, isObject, kindOf, setField } from './values/value-kind.js';

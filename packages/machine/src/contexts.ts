@@ -2,7 +2,7 @@
 
 /** `this` in a query. */
 export interface QueryContext {
-  /** The instance's key; undefined for the instance without one. */
+  /** The instance's key; undefined for the instance without one. With `keyed: true`, its type is `string`. */
   readonly key: string | undefined;
   /** The time in ms since 1970. It goes back only when a clock that was wrong by over 30 s is corrected. */
   readonly now: number;
@@ -23,6 +23,11 @@ export interface CommandContext extends QueryContext {
    * for work that release 0.5 stored.
    */
   readonly argumentsVersion?: number | undefined;
+  /**
+   * True in a `done` that gets undefined in place of its effect's result, because that was above 128 KiB or could not
+   * be read. The effect has done its work.
+   */
+  readonly resultLost?: boolean;
   /** A number from 0 to below 1. Not for secrets. */
   random(): number;
   /**
@@ -82,7 +87,7 @@ export interface Receiver<Command = string> {
   readonly failed?: Command | undefined;
 }
 
-/** `this` in an effect. */
+/** `this` in an effect. Inside `defineMachine`, it also has `instance`. */
 export interface EffectContext {
   /** 32 hexadecimal digits, the same in each attempt, and in no other effect. Use it as an idempotency key. */
   readonly id: string;

@@ -1,9 +1,10 @@
-import type { StandardSchema } from '@flotilla/client';
+import type { Instance, StandardSchema, UntypedMachine } from '@flotilla/client';
 import { checkSchema } from '@flotilla/client/internal/machine';
 import {
   badArgument,
   check,
   checkOptionNames,
+  FLAG,
   FUNCTION,
   invalidArgument,
   POSITIVE,
@@ -18,12 +19,31 @@ import type { EffectCall, Linked, LongMessage, ShortMessage } from './typed-link
 /** The effects of any machine, by name. */
 export type Effects = Readonly<Record<string, (...args: never[]) => unknown>>;
 
+/** `this.key` of a machine that has `keyed: true`. */
+type OwnKey<Keyed> = [Keyed] extends [true] ? { readonly key: string } : unknown;
+
+/** If TypeScript needs an effect's result before it has seen the commands or queries, any name and arguments do. */
+type Known<Functions> = unknown extends Functions ? UntypedMachine['commands'] : Functions & object;
+
+/** `this` in an effect inside `defineMachine`. */
+interface OwnEffectContext<C, Q> extends EffectContext {
+  /**
+   * The commands and queries of the instance that ordered the effect. Calls take effect once and in their order, also
+   * without `await`, and before `done` or `failed`. One that fails without `await` fails the attempt. They reject with
+   * Aborted once the attempt is cancelled or replaced, or the instance is removed.
+   */
+  readonly instance: Instance<{ initial: () => object; commands: Known<C>; queries: Known<Q> }>;
+}
+
 /** Functions that a test runs in place of a machine's effects. */
 export type StandIns<M extends AnyMachine> = {
   readonly [Name in keyof NonNullable<M['effects']>]?: NonNullable<M['effects']>[Name] extends (
     ...args: infer Args
   ) => infer Result
-    ? (this: EffectContext, ...args: Args) => Result | Awaited<Result>
+    ? (
+        this: OwnEffectContext<M['commands'], M['queries']> & OwnKey<M['keyed']>,
+        ...args: Args
+      ) => Result | Awaited<Result>
     : never;
 };
 
@@ -89,8 +109,21 @@ interface CheckedContext<Names, Functions, E> extends Omit<CommandContext, 'sche
  * Infers the commands a second time, for `this`. If a command returns something of `this`, TypeScript needs its type
  * before it has seen all commands. `Functions` then stays unknown, and only the names are checked.
  */
-interface WithCheckedContext<Names extends PropertyKey, Functions, E> {
-  readonly commands: Functions & Record<Names, unknown> & ThisType<CheckedContext<Names, Functions, E>>;
+interface WithCheckedContext<Names extends PropertyKey, Functions, E, Keyed> {
+  readonly commands: Functions & Record<Names, unknown> & ThisType<CheckedContext<Names, Functions, E> & OwnKey<Keyed>>;
+}
+
+/**
+ * Infers the commands and queries once more, so that an effect which returns something of `this` fixes no other type.
+ */
+interface WithOwnInstance<C, Q, Keyed> {
+  // Beside other type parameters, TypeScript infers a plain one only after it has seen the whole definition.
+  readonly commands: { readonly [Name in keyof C]: C[Name] };
+  readonly queries?: { readonly [Name in keyof Q]: Q[Name] };
+  /**
+   * Whether each instance has a key. Then `this.key` and listed keys are strings, and a call without a key is refused.
+   */
+  readonly keyed?: Keyed;
 }
 
 /** The commands with a type for `this`, so that an edited copy of the type `typeof machine.commands` can use it. */
@@ -112,7 +145,7 @@ export type ArgumentSchemas<Functions> = {
 };
 
 /** What `defineMachine` returns. */
-export interface Machine<State, C, Q, E = Effects, I = Indexes<never>> {
+export interface Machine<State, C, Q, E = Effects, I = Indexes<never>, Keyed = boolean> {
   /** 1, or one more than that of `previous`, unless the definition gives it. */
   readonly version: number;
   readonly initial: () => State;
@@ -122,6 +155,7 @@ export interface Machine<State, C, Q, E = Effects, I = Indexes<never>> {
   readonly indexes?: I | undefined;
   readonly indexRevisions?: Readonly<Record<string, number | undefined>> | undefined;
   readonly schemas?: Readonly<Record<string, StandardSchema<unknown, unknown> | undefined>> | undefined;
+  readonly keyed?: Keyed | undefined;
   readonly previous: AnyMachine | undefined;
   readonly migrate: ((state: never) => State) | undefined;
 }
@@ -133,7 +167,16 @@ export type AnyMachine = Machine<object, Commands<never>, Queries<never>>;
 export type StateOf<M extends AnyMachine> = ReturnType<M['initial']>;
 
 /** The argument of `defineMachine`. */
-export interface MachineDefinition<State, C, Q, Previous extends AnyMachine, E = Effects, I = Indexes<State>> {
+export interface MachineDefinition<
+  State,
+  C,
+  Q,
+  Previous extends AnyMachine,
+  E = Effects,
+  I = Indexes<State>,
+  InQuery = QueryContext,
+  InEffect = EffectContext,
+> {
   /**
    * The state of a new instance: an object, an array, a Map or a Set. Old instances get the fields that you add here.
    */
@@ -144,9 +187,9 @@ export interface MachineDefinition<State, C, Q, Previous extends AnyMachine, E =
    */
   readonly commands: C;
   /** Functions that only read the state. */
-  readonly queries?: Q & Queries<State> & ThisType<QueryContext>;
-  /** Asynchronous functions for `this.effect`. They get no state, and may run more than once. */
-  readonly effects?: E & ThisType<EffectContext>;
+  readonly queries?: Q & Queries<State> & ThisType<InQuery>;
+  /** Asynchronous functions for `this.effect`. They may run more than once, and reach the state by `this.instance`. */
+  readonly effects?: E & ThisType<InEffect>;
   /**
    * Functions of the state, by which `find` searches instances, such as `{ byCustomer: (order) => [order.customer] }`.
    * They run after each command that changes the state, and must depend on nothing else.
@@ -201,9 +244,23 @@ export function defineMachine<
   Functions = unknown,
   E extends Effects = Effects,
   I extends Indexes<State> = Record<never, never>,
+  Keyed extends boolean = false,
+  OwnCommands = unknown,
+  OwnQueries = unknown,
 >(
-  definition: MachineDefinition<State, C, Q, Previous, E, I> & WithCheckedContext<Names, Functions, E>,
-): Machine<State, WithContext<C>, Q, E, I> {
+  definition: MachineDefinition<
+    State,
+    C,
+    Q,
+    Previous,
+    E,
+    I,
+    QueryContext & OwnKey<Keyed>,
+    OwnEffectContext<OwnCommands, OwnQueries> & OwnKey<Keyed>
+  > &
+    WithCheckedContext<Names, Functions, E, Keyed> &
+    WithOwnInstance<OwnCommands, OwnQueries, Keyed>,
+): Machine<State, WithContext<C>, Q, E, I, Keyed> {
   checkOptionNames(record('definition', definition), [
     'initial',
     'commands',
@@ -212,6 +269,7 @@ export function defineMachine<
     'indexes',
     'indexRevisions',
     'schemas',
+    'keyed',
     'version',
     'previous',
     'migrate',
@@ -224,12 +282,14 @@ export function defineMachine<
     indexes,
     indexRevisions,
     schemas,
+    keyed,
     previous,
     migrate,
   } = definition;
   check('initial', initial, FUNCTION);
   checkFunctions('commands', commands);
   checkFunctions('queries', queries);
+  if (keyed !== undefined) check('keyed', keyed, FLAG);
   if (effects !== undefined) checkEffects(effects);
   if (indexes !== undefined) checkIndexes(indexes);
   if (indexRevisions !== undefined) checkRevisions(indexRevisions, indexes ?? {});
@@ -251,6 +311,7 @@ export function defineMachine<
     indexes,
     indexRevisions,
     schemas,
+    keyed,
     previous,
     migrate,
   });

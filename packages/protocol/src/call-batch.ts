@@ -24,6 +24,13 @@ const QUESTIONS = [undefined, 'kind', 'state', 'change', 'work', 'index', 'found
 /** With the question `found`, asks for the state. No machine may have a query of this name. */
 export const STATE_CALL: Call = { name: 'then', args: /* @__PURE__ */ Uint8Array.of(0x80) };
 
+/** The attempt of an effect, by the suffix of its item's key, and the process that runs it. */
+export interface AttemptName {
+  readonly suffix: string;
+  readonly runner: string;
+  readonly number: number;
+}
+
 /** Calls to one instance, which run in their order. A query has one. */
 export interface Batch {
   /** The version of the machine in which the caller wants a query to run. Commands run in that of the members. */
@@ -58,6 +65,8 @@ export interface Batch {
    * while the instance has one of them.
    */
   readonly within?: Listing['within'] | undefined;
+  /** From cluster level 8: the calls of an effect. They are refused unless this is its present attempt. */
+  readonly attempt?: AttemptName | undefined;
   /** The subject of the sender's token. The gate that checked the token writes it. */
   readonly caller?: string | undefined;
   readonly calls: readonly Call[];
@@ -66,28 +75,45 @@ export interface Batch {
 const FORMAT = 2;
 const FORMAT_WITH_TRACES = 3;
 const FORMAT_WITH_SEARCH = 4;
+/** It also has traces. */
+const FORMAT_WITH_ATTEMPT = 5;
 const NOT_A_CALL = /* @__PURE__ */ malformed('a call');
 
 function write(writer: ByteWriter, batch: Batch): void {
-  const { version, isExact = false, question, caller = '', seen = '', within, calls } = batch;
-  const hasTraces = within === undefined && calls.some(({ trace }) => trace !== undefined);
-  writer.u8(within !== undefined ? FORMAT_WITH_SEARCH : hasTraces ? FORMAT_WITH_TRACES : FORMAT);
+  const { version, isExact = false, question, caller = '', seen = '', within, attempt, calls } = batch;
+  const format = formatOf(batch);
+  writer.u8(format);
   writer.varint(version);
   writer.boolean(isExact);
   writer.u8(QUESTIONS.indexOf(question));
   writer.string(caller);
   if (hasSeen(question)) writer.string(seen);
   if (within !== undefined) for (const key of [within.key, within.end]) writer.bytes(key);
+  else if (attempt !== undefined) {
+    writer.string(attempt.suffix);
+    writer.string(attempt.runner);
+    writer.varint(attempt.number);
+  }
   for (const { name, args, trace = '' } of calls) {
     writer.string(name);
     writer.bytes(args);
-    if (hasTraces) writer.string(trace);
+    if (hasTraces(format)) writer.string(trace);
   }
+}
+
+function formatOf({ within, attempt, calls }: Batch): number {
+  if (within !== undefined) return FORMAT_WITH_SEARCH;
+  if (attempt !== undefined) return FORMAT_WITH_ATTEMPT;
+  return calls.some(({ trace }) => trace !== undefined) ? FORMAT_WITH_TRACES : FORMAT;
+}
+
+function hasTraces(format: number): boolean {
+  return format === FORMAT_WITH_TRACES || format === FORMAT_WITH_ATTEMPT;
 }
 
 function read(reader: ByteReader): Batch {
   const format = reader.u8();
-  if (format < FORMAT || format > FORMAT_WITH_SEARCH) reader.fail('unknown format');
+  if (format < FORMAT || format > FORMAT_WITH_ATTEMPT) reader.fail('unknown format');
   const version = reader.varint();
   const isExact = reader.boolean();
   const question = reader.u8();
@@ -96,10 +122,15 @@ function read(reader: ByteReader): Batch {
   const seen = hasSeen(QUESTIONS[question]) ? reader.string() : '';
   const within = format === FORMAT_WITH_SEARCH ? { key: reader.bytes(), end: reader.bytes() } : undefined;
   if (within !== undefined && !hasSeen(QUESTIONS[question])) reader.fail('a search with another question');
+  const attempt =
+    format === FORMAT_WITH_ATTEMPT
+      ? { suffix: reader.string(), runner: reader.string(), number: reader.varint() }
+      : undefined;
+  if (attempt !== undefined && question !== 0) reader.fail('an attempt with a question');
   const calls = [];
   do {
     const call = { name: reader.string(), args: reader.bytes() };
-    calls.push(format !== FORMAT_WITH_TRACES ? call : { ...call, trace: traceOf(traceHeadersOf(reader.string())) });
+    calls.push(hasTraces(format) ? { ...call, trace: traceOf(traceHeadersOf(reader.string())) } : call);
   } while (reader.remaining > 0 && calls.length < BATCH_CALLS_MAX);
   return {
     version,
@@ -109,6 +140,7 @@ function read(reader: ByteReader): Batch {
     calls,
     ...(seen !== '' && { seen }),
     ...(within && { within }),
+    ...(attempt && { attempt }),
   };
 }
 

@@ -64,8 +64,14 @@ test('a Date counts as its ISO text, a bigint as its number, and undefined as nu
   expect(isFound([new Date(0), 7n, undefined, -0], { equals: ['1970-01-01T00:00:00.000Z', 7, null, 0] })).toBe(true);
 });
 
-test.for(
-  [NaN, {}, [[1]], new Date(NaN), new Date(-1e14), 2n ** 60n, '\ud800', Uint8Array.of(1)].map((each) => ({ each })),
-)('$each is no value of an index', ({ each }) => {
-  expect(() => encodeParts('value', each)).toThrow(expect.objectContaining({ code: 'InvalidArgument' }));
+test.for([NaN, {}, [[1]], new Date(NaN), new Date(-1e14), 2n ** 60n, Uint8Array.of(1)].map((each) => ({ each })))(
+  '$each is no value of an index',
+  ({ each }) => {
+    expect(() => encodeParts('value', each)).toThrow(expect.objectContaining({ code: 'InvalidArgument' }));
+  },
+);
+
+test('halves of surrogate pairs differ from each other, and give keys that are UTF-8', () => {
+  const encoded = ['\ud83d', '\ud83e', '\ufffd', '|3d83d', '😀'].map((text) => encodeParts('value', text));
+  expect(new Set(encoded.map((text) => text.toWellFormed())).size).toBe(5);
 });

@@ -20,8 +20,8 @@ export interface IndexBounds {
 export const END = ' ';
 /** Sorts after each letter that begins a part. */
 const AFTER_PARTS = '~';
-/** The characters up to `!`, and `{`, `|` and `}`. */
-const ESCAPED = /[\0-!{-}]/g;
+/** The characters up to `!`; `{`, `|` and `}`; and half of a surrogate pair, which then sorts after `}`. */
+const ESCAPED = /[\0-!{-}\p{Surrogate}]/gu;
 const PART = 'be text, a number, a Date, true, false or null';
 
 const BITS = /* @__PURE__ */ new DataView(/* @__PURE__ */ new ArrayBuffer(8));
@@ -36,7 +36,7 @@ export function encodeParts(argument: string, value: unknown): string {
 
 /** A letter for the type, and the content. */
 function encodePart(argument: string, part: unknown): string {
-  if (typeof part === 'string') return startOfText(argument, part) + END;
+  if (typeof part === 'string') return startOfText(part) + END;
   if (typeof part === 'number' && !Number.isNaN(part)) return `d${sortableBits(part)}`;
   if (typeof part === 'boolean') return part ? 'b1' : 'b0';
   if (part === null || part === undefined) return 'a';
@@ -50,13 +50,13 @@ function encodePart(argument: string, part: unknown): string {
   throw badArgument(argument, PART, part);
 }
 
-function startOfText(argument: string, text: string): string {
-  if (!text.isWellFormed()) throw badArgument(argument, 'have no half of a surrogate pair', text);
+function startOfText(text: string): string {
   return `t${text.replace(ESCAPED, escaped)}`;
 }
 
 function escaped(character: string): string {
   const code = character.charCodeAt(0);
+  if (character > '}') return `|3${code.toString(16)}`;
   return character < '{' ? `!${String.fromCharCode(0x40 + code)}` : `|${code - 0x7b}`;
 }
 
@@ -85,7 +85,7 @@ export function encodeBounds(bounds: IndexBounds): { readonly low: string; reado
   if (prefix !== undefined) {
     if (typeof prefix !== 'string') throw badArgument('prefix', 'be text; give whole parts as equals', prefix);
     if (from !== undefined || to !== undefined) throw badArgument('prefix', 'be left out beside from and to', prefix);
-    return { low: start + startOfText('prefix', prefix) };
+    return { low: start + startOfText(prefix) };
   }
   if (from === undefined && to === undefined) return { low: start, high: start + AFTER_PARTS };
   const low = from === undefined ? undefined : encodePart('from', from);

@@ -36,6 +36,7 @@ export { type BackupGroup, type BackupSummary, sum, summaryOf } from './backup-s
 export { type BackupMark, BackupWriter, emptyAccess } from './backup-writer.js';
 export {
   ANY_VERSION,
+  type AttemptName,
   type Batch,
   BATCH_CALLS_MAX,
   type Call,

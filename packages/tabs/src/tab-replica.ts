@@ -61,6 +61,8 @@ export async function runReplica(options: ReplicaOptions, lost: AbortSignal): Pr
   if (lost.aborted) return storage.close();
   const { groups, firstTimerMs } = storesOfMachines(machinesByName({ machine }), {
     runsTimers: activity !== undefined,
+    appendsText: false,
+    client: options.client,
   });
   const replica = await startKvNode({
     config: {

@@ -74,9 +74,15 @@ async function serve(
 ): Promise<Serving> {
   if (machine === undefined) return serveKeys(options);
   if (typeof machine === 'object') {
-    const machines = storesOfMachines(machine, forMachines);
+    const opened = Promise.withResolvers<Gateway>();
+    const machines = storesOfMachines(machine, {
+      ...forMachines,
+      client: async (call) => (await opened.promise).client(call),
+    });
     const { groups, drain } = machines;
-    return { ...(await serveKeys({ ...options, groups })), drain, machines };
+    const serving = await serveKeys({ ...options, groups });
+    opened.resolve(serving.gateway);
+    return { ...serving, drain, machines };
   }
   const node = await ClusterNode.start({
     ...options,
@@ -85,7 +91,7 @@ async function serve(
   return { node, stop: () => node.stop() };
 }
 
-async function serveKeys(options: KvNodeOptions): Promise<Serving> {
+async function serveKeys(options: KvNodeOptions): Promise<Serving & { readonly gateway: Gateway }> {
   const { runtime = systemRuntime, transports } = options;
   const server = await startKvNode(options);
   const { node, endpoint } = server;

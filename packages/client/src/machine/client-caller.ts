@@ -24,6 +24,9 @@ export interface StateAnswer {
   readonly state?: object;
 }
 
+/** The third argument of the question `state`, from release 0.8. See `Head.hasAppends`. */
+export const READS_APPENDS = true;
+
 /** Stands for the outcome of a call that waited among the commands, and turned out to be a query. */
 const IS_QUERY = new Uint8Array(0);
 
@@ -171,11 +174,13 @@ export class ClientCaller implements MachineCaller {
         const head = headAmong(pairs, headKey);
         const needsCode = (): boolean => head.id === 0 || head.legacy !== undefined || head.version < version;
         if (needsCode()) {
-          const converted = await ask([head.id], options);
+          const converted = await ask([head.id, false, READS_APPENDS], options);
           if (needsCode()) return converted;
         }
         const { value, deleted } = (await decode(pairs)).current;
-        return unnotedFields(value, fields, deleted).length === 0 ? value : ask([head.id, true], options);
+        return unnotedFields(value, fields, deleted).length === 0
+          ? value
+          : ask([head.id, true, READS_APPENDS], options);
       },
     };
   }

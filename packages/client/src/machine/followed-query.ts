@@ -1,7 +1,7 @@
 import { equals } from '@flotilla/bytes';
 import { isFlotillaError } from '@flotilla/errors';
 import { type Batch, type Call, encodeBatch } from '@flotilla/protocol/internal';
-import { LONG_POLL_MS } from '@flotilla/machine-format/internal';
+import { applyDelta, LONG_POLL_MS, TAKES_DELTAS } from '@flotilla/machine-format/internal';
 import { onAbort } from '@flotilla/runtime';
 import { microtask } from '@flotilla/runtime/internal';
 import { callAborted, clientClosed } from '../client-errors.js';
@@ -66,7 +66,7 @@ export async function* followQuery(
       let answer: Answer | undefined;
       try {
         const timeoutMs = wasConnected && seen === undefined ? OUTAGE_MS : TIMEOUT_MS;
-        answer = await ask(parts, caller, headKey, call, { seen, within }, { signal, timeoutMs });
+        answer = await ask(parts, caller, headKey, call, { seen, within }, last, { signal, timeoutMs });
       } catch (error) {
         if (signal.aborted) break;
         if (!isFlotillaError(error)) throw error;
@@ -104,15 +104,23 @@ async function ask(
   headKey: string,
   call: Call,
   { seen, within }: Pick<Batch, 'seen' | 'within'>,
+  last: Uint8Array | undefined,
   options: InstanceOptions,
 ): Promise<Answer | undefined> {
-  const body = encodeBatch({ version: caller.version, question: 'change', seen, within, calls: [call] });
+  const body = encodeBatch({
+    version: caller.version,
+    question: 'change',
+    seen: seen && seen + TAKES_DELTAS,
+    within,
+    calls: [call],
+  });
   // The leader may be late, since it spreads the answers to many followers.
   const waitMs = seen === undefined ? 0 : 1.5 * LONG_POLL_MS;
   try {
     const request = { kind: 'query', headKey, name: call.name, body, near: 0, waitMs } as const;
     const reply = await sendCalls(sender, request, options);
     if (reply.kind === 'change' || reply.kind === 'bare') return reply;
+    if (reply.kind === 'delta' && last) return { seen: reply.seen, outcome: applyDelta(last, reply.delta) };
     if (within !== undefined) return undefined;
   } catch (error) {
     if (!isFlotillaError(error) || !isFlotillaError(error.cause, 'MalformedFrame')) throw error;

@@ -89,7 +89,8 @@ export interface WorkItem extends OutboxItem {
   /**
    * - `waiting`: it is queued, runs, or pauses between attempts.
    * - `parked`: the members that ran the effect kept dying, so it waits for an operator.
-   * - `failed`: it has failed for good, and no command was told. It can be retried.
+   * - `failed`: it has failed for good, and no command was told; or its `done` or `failed` has thrown. It can be
+   *   retried.
    * - `handled`: it has failed for good, and its `failed` command was told. It cannot be retried.
    */
   readonly state: 'waiting' | 'parked' | 'failed' | 'handled';
@@ -186,7 +187,8 @@ export interface Instances<M extends MachineTypes> {
   retryWork(key: string | undefined, id: string, options?: Omit<InstanceOptions, 'consistency'>): Promise<boolean>;
   /**
    * Ends an effect or a message, whose `failed` command then gets a `DroppedError`. A message that has run already
-   * counts as delivered. Resolves to whether the item was found. No token allows it.
+   * counts as delivered. For work that has failed, and for a failed timer, it deletes the record with its arguments.
+   * Resolves to whether the item was found. No token allows it.
    */
   dropWork(key: string | undefined, id: string, options?: Omit<InstanceOptions, 'consistency'>): Promise<boolean>;
 }

@@ -10,6 +10,12 @@ interface ListedTypes {
   readonly indexes?: object | undefined;
 }
 
+type KeyOf<M> = M extends { readonly keyed?: infer Keyed }
+  ? [Keyed] extends [true | undefined]
+    ? string
+    : string | undefined
+  : string | undefined;
+
 /** Which part of a listing is wanted. */
 export interface PageOptions {
   /** How many instances at most. Default: all in a loop, and 100 in a page. A page has at most 1,000. */
@@ -34,12 +40,12 @@ export type DetailOptions<M extends ListedTypes, WithState, Query> = {
 /** An instance in a listing. Without details it is its key, which is undefined for the instance without one. */
 export type Listed<M extends ListedTypes, WithState, Query> = Query extends keyof M['queries']
   ? {
-      readonly key: string | undefined;
+      readonly key: KeyOf<M>;
       readonly result: M['queries'][Query] extends (...args: never) => infer Result ? Result : never;
     }
   : WithState extends true
-    ? { readonly key: string | undefined; readonly state: ReturnType<M['initial']> }
-    : string | undefined;
+    ? { readonly key: KeyOf<M>; readonly state: ReturnType<M['initial']> }
+    : KeyOf<M>;
 
 /** Instances, for a loop with `for await`, or page by page. */
 export interface Listing<Item> extends AsyncIterable<Item> {

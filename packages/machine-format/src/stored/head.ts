@@ -26,6 +26,11 @@ export interface Head {
   readonly timers: number;
   readonly timersSet: number;
   readonly inline: Uint8Array;
+  /**
+   * Whether a part has an `APPEND`, which clients before release 0.8 cannot apply. Such a head gives them version 0, so
+   * that they ask a member for the state. Its true version follows the other fields.
+   */
+  readonly hasAppends?: boolean | undefined;
   /** The whole head, if the instance is still stored as cluster level 3 did it. Then `id` is its revision. */
   readonly legacy?: Uint8Array;
 }
@@ -49,7 +54,7 @@ const FORMAT = 2;
 function write(writer: ByteWriter, head: Head): void {
   writer.u8(FORMAT);
   writer.u64(head.id);
-  writer.varint(head.version);
+  writer.varint(head.hasAppends ? 0 : head.version);
   writer.varint(head.timeMs);
   writer.varint(head.size);
   writer.varint(head.saveId);
@@ -57,14 +62,15 @@ function write(writer: ByteWriter, head: Head): void {
   writer.varint(head.partBytes);
   writer.varint(head.timers);
   writer.varint(head.timersSet);
-  writer.raw(head.inline);
+  if (head.hasAppends) writer.varint(head.version);
+  else writer.raw(head.inline);
 }
 
 function read(reader: ByteReader): Head {
   const format = reader.u8();
   if (format === LEGACY_FORMAT) return readLegacyHead(reader);
   if (format !== FORMAT) reader.fail('unknown format');
-  return {
+  const head = {
     id: reader.u64(),
     version: reader.varint(),
     timeMs: reader.varint(),
@@ -74,8 +80,11 @@ function read(reader: ByteReader): Head {
     partBytes: reader.varint(),
     timers: reader.varint(),
     timersSet: reader.varint(),
-    inline: reader.raw(reader.remaining),
+    inline: NO_HEAD.inline,
   };
+  if (head.version === 0 && head.parts > 0) return { ...head, version: reader.varint(), hasAppends: true };
+  head.inline = reader.raw(reader.remaining);
+  return head;
 }
 
 const NOT_A_HEAD = /* @__PURE__ */ malformed('an instance');

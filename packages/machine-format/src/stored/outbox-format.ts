@@ -49,6 +49,10 @@ export interface OutboxItem {
   readonly retryAtMs?: number | undefined;
   /** Whether the effect waits for an operator, because the members that ran it kept dying. */
   readonly parked?: boolean;
+  /** When it failed for good, in ms since 1970. It is deleted 30 days later. */
+  readonly failedAtMs?: number | undefined;
+  /** Set if the work itself has ended, and its `done` or `failed` threw. `name` and `args` are then that command's. */
+  readonly isCommand?: boolean;
 }
 
 /** An item with what only members need. Release 0.5 ignores the fields that it does not know, and keeps them. */
@@ -65,6 +69,10 @@ export interface StoredOutboxItem extends OutboxItem {
   readonly pauseMs?: number;
   /** Whether an operator has dropped the message. Its receiver refuses it, unless it has run already. */
   readonly dropped?: boolean;
+  /** Whether its instance has a key under `AWAITED_PREFIX` for it, although no command hears of its end. */
+  readonly isMarked?: boolean;
+  /** With `isCommand`. See `CommandContext.resultLost`. */
+  readonly resultLost?: boolean;
   /** See `Call.trace`. */
   readonly trace?: string | undefined;
 }
@@ -101,10 +109,21 @@ export function intactOutboxItem(bytes: Uint8Array | undefined): StoredOutboxIte
   }
 }
 
+const PRIVATE_FIELDS = [
+  'runner',
+  'crashes',
+  'retriedAfter',
+  'timedOut',
+  'pauseMs',
+  'dropped',
+  'isMarked',
+  'resultLost',
+  'trace',
+] as const;
+
 /** An item as users see it. */
 export function publicItemOf(stored: StoredOutboxItem): OutboxItem {
   const item = { ...stored };
-  for (const field of ['runner', 'crashes', 'retriedAfter', 'timedOut', 'pauseMs', 'dropped', 'trace'] as const)
-    delete item[field];
+  for (const field of PRIVATE_FIELDS) delete item[field];
   return item;
 }

@@ -36,7 +36,7 @@ export const TRACE_CONTEXT_PREFIX: LastingSuffix = '/traced/';
 /** The key with the last effects and messages that have failed for good. */
 export const FAILURES_SUFFIX: LastingSuffix = '/unsuccessful';
 
-/** With an item's id, the key that says that this instance awaits its end. A successor under the same key does not. */
+/** With an item's id, the key that says that this instance has ordered it. A successor under the same key does not. */
 export const AWAITED_PREFIX: LastingSuffix = '/waits/';
 
 /** Ends the keys of an instance, since `0` is the character after `/`. */

@@ -24,15 +24,33 @@ const TIMER = /* @__PURE__ */ struct<Omit<Call, 'trace'>>({
 });
 const NOT_A_TIMER = /* @__PURE__ */ malformed('a timer');
 
-/** @param version That of the machine which wrote the arguments. It is in the id, where earlier releases ignore it */
-export function timerIdOf(atMs: number, number: number, version?: number): string {
+/** The effect or message of whose end a timer tells. */
+export interface EndedWork {
+  readonly id: string;
+  /** See `CommandContext.resultLost`. */
+  readonly resultLost: boolean;
+}
+
+/**
+ * The last two are in the id, where earlier releases ignore them.
+ *
+ * @param version That of the machine which wrote the arguments
+ */
+export function timerIdOf(atMs: number, number: number, version?: number, work?: EndedWork): string {
   const id = `${atMs.toString(36).padStart(TIME_DIGITS, '0')}-${number.toString(36).padStart(NUMBER_DIGITS, '0')}`;
+  if (work !== undefined) return `${id}-${version ?? 0}-${work.id}${work.resultLost ? '-lost' : ''}`;
   return version === undefined ? id : `${id}-${version}`;
 }
 
 /** Undefined for a timer of release 0.5 or earlier. */
 export function versionOfTimer(id: string): number | undefined {
   return Number(id.split('-')[2]) || undefined;
+}
+
+/** Undefined for a timer of `this.schedule`, and for one of release 0.7 or earlier. */
+export function workOfTimer(timerId: string): EndedWork | undefined {
+  const [id, lost] = timerId.split('-').slice(3);
+  return id === undefined ? undefined : { id, resultLost: lost !== undefined };
 }
 
 /** In ms since 1970. */

@@ -7,16 +7,19 @@ import { isLarge, sizeOf } from './value-size.js';
 export const REPLACE = 0;
 export const ENTRIES = 1;
 export const ITEMS = 2;
+/** From cluster level 8. */
+export const APPEND = 3;
 
 export type Edit<Key> = readonly [key: Key, patch: Patch];
 export type Splice = readonly [at: number, removed: number, inserted: readonly unknown[]];
 
 /**
- * `ENTRIES` is for an object, a Map or a Set; `added` has keys and values in turn. `ITEMS` is for an array. The lists
- * apply in their order.
+ * `ENTRIES` is for an object, a Map or a Set; `added` has keys and values in turn. `ITEMS` is for an array, and
+ * `APPEND` for a string. The lists apply in their order.
  */
 export type Patch =
   | readonly [kind: typeof REPLACE, value: unknown]
+  | readonly [kind: typeof APPEND, text: string]
   | readonly [
       kind: typeof ENTRIES,
       edits: readonly Edit<unknown>[],
@@ -38,6 +41,7 @@ const PIECE_BYTES = 32 * 1_024;
  */
 export function applyPatch(value: unknown, patch: Patch, copies?: Set<unknown>): unknown {
   if (patch[0] === REPLACE) return patch[1];
+  if (patch[0] === APPEND) return (value as string) + patch[1];
   const target = copies === undefined || copies.has(value) ? value : shallowCopyOf(value);
   copies?.add(target);
   if (patch[0] === ITEMS) {

@@ -5,9 +5,23 @@ import { type Fields, isContainer, kindOf } from './value-kind.js';
 /** Nesting of a stored value. It bounds the recursion of the encoder on every runtime. */
 const DEPTH_MAX = 100;
 const SHOWN_STEPS_MAX = 12;
+const ADVICE = 'Use plain objects, arrays, Map, Set, Date, Uint8Array and primitives';
 
 /** The way to a value: the name of its root, then properties, indexes and the keys of Maps. */
 export type Path = (string | number | { readonly mapKey: unknown })[];
+
+let refusesHalfPairs = false;
+
+/** Runs synchronous code that must store nothing which a member of release 0.7 would change when it reads it. */
+export function withoutHalfPairs<T>(run: () => T): T {
+  const before = refusesHalfPairs;
+  refusesHalfPairs = true;
+  try {
+    return run();
+  } finally {
+    refusesHalfPairs = before;
+  }
+}
 
 /** Refuses a state that cannot be stored or changed in place. @throws {FlotillaError} InvalidArgument */
 export function checkState(state: unknown, name: string): void {
@@ -24,7 +38,8 @@ export function checkState(state: unknown, name: string): void {
  */
 export function checkStorable(value: unknown, path: Path): void {
   if (typeof value === 'function' || typeof value === 'symbol') throw unstorable(path, `a ${typeof value}`);
-  if (typeof value === 'string' && !value.isWellFormed()) throw unstorable(path, 'text with half a surrogate pair');
+  if (refusesHalfPairs && typeof value === 'string' && !value.isWellFormed())
+    throw unstorable(path, 'text with half a surrogate pair', 'That works once all members run release 0.8');
   if (typeof value !== 'object' || value === null) return;
   if (path.length > DEPTH_MAX) throw unstorable(path, `a value that contains itself, or is over ${DEPTH_MAX} deep`);
   const kind = kindOf(value);
@@ -56,12 +71,12 @@ export function checkPart(path: Path, step: Path[number], value: unknown): void 
   path.pop();
 }
 
-function unstorable([root, ...steps]: Path, what: string): FlotillaError<'InvalidArgument'> {
+function unstorable([root, ...steps]: Path, what: string, advice = ADVICE): FlotillaError<'InvalidArgument'> {
   const cut = steps.length > SHOWN_STEPS_MAX ? '…' : '';
   const path = `${root as string}${steps.slice(0, SHOWN_STEPS_MAX).map(stepText).join('')}${cut}`;
   const reason = `${what} cannot be stored`;
   return invalidArgument(path, reason, {
-    message: `${path}: ${reason}; nothing was changed. Use plain objects, arrays, Map, Set, Date, Uint8Array and primitives`,
+    message: `${path}: ${reason}; nothing was changed. ${advice}`,
   });
 }
 

@@ -1,7 +1,8 @@
 import { toHex } from '@flotilla/bytes';
-import fc from 'fast-check';
+import { decode } from 'cborg';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { decodeValue, encodeValue } from './value-codec.js';
+import { decodeValue, encodeForMember, encodeValue } from './value-codec.js';
+import fc from 'fast-check';
 
 const again = (value: unknown) => decodeValue(encodeValue(value));
 
@@ -52,13 +53,30 @@ test.each([
   ['value.get("a b")["c d"]', 'a symbol', new Map([['a b', { 'c d': Symbol('x') }]])],
   ['value[0].at', 'an instance of URL', new Set([{ at: new URL('https://example.com') }])],
   ['value.stack', 'an instance of Stack', { stack: new (class Stack extends Array {})() }],
-  ['value.text', 'half a surrogate pair', { text: 'a\ud800' }],
   ['value', 'a symbol as a key', { [Symbol('x')]: 1 }],
   [`value${'.self'.repeat(12)}…`, 'contains itself', circle],
 ])('%s is refused as %s', (argument, what, value) => {
   expect(() => encodeValue(value)).toThrow(
     expect.objectContaining({ code: 'InvalidArgument', details: { argument, reason: expect.stringContaining(what) } }),
   );
+});
+
+test('any string comes back as it was, as a value and as a key', () => {
+  const unit = fc.constantFrom('a', 'é', '\ud83d', '\ude00', '\ud7ff', '\ue000', '\ufffd', '\ufeff', '\0');
+  fc.assert(
+    fc.property(fc.string({ unit }), (text) => {
+      const value = [text, { [text]: 1n }, new Map([[text, undefined]]), Uint8Array.of(0xed, 0xa0, 0x80)];
+      expect(decodeValue(encodeValue(value))).toEqual(value);
+      expect(decodeValue(encodeForMember(value, 'value'))).toEqual(value);
+    }),
+  );
+});
+
+test('the decoder of release 0.7 reads past half of a surrogate pair in a state, and refuses one in arguments', () => {
+  expect(toHex(encodeValue('a\ud83d'))).toBe('6461eda0bd');
+  expect(decode(encodeValue('a\ud83d'))).toMatch(/^a\ufffd+$/);
+  expect(() => decode(encodeForMember(['a\ud83d'], 'arguments'))).toThrow('tag');
+  expect(decode(encodeForMember(['한😀'], 'arguments'))).toEqual(['한😀']);
 });
 
 test('any bytes are a value or a MalformedFrame', () => {

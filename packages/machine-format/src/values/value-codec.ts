@@ -1,20 +1,24 @@
 // Values are CBOR (RFC 8949), with the registered tags for Map, Set, Date and bigint.
-import { toHex } from '@flotilla/bytes';
+import { concat, toHex } from '@flotilla/bytes';
 import { fromHex, inThisRealm } from '@flotilla/bytes/internal';
 import { malformedFrame } from '@flotilla/errors/internal';
 import {
-  decode,
   decodeFirst,
   type DecodeOptions,
   encode,
   type EncodeOptions,
   objectToTokens,
   Token,
+  Tokenizer,
   Type,
 } from 'cborg';
-import { checkStorable } from './storable.js';
+import { mayHaveHalfPair, wtf8Decode, wtf8Encode } from './half-pairs.js';
+import { checkStorable, withoutHalfPairs } from './storable.js';
 
-const TAG = { date: 1, bigint: 2, negativeBigint: 3, set: 258, map: 259 } as const;
+const TAG = { date: 1, bigint: 2, negativeBigint: 3, set: 258, map: 259, selfDescribed: 55_799 } as const;
+/** The tag `selfDescribed`, which changes no value (RFC 8949, section 3.4.6). */
+const SELF_DESCRIBED = /* @__PURE__ */ Uint8Array.of(0xd9, 0xd9, 0xf7);
+const NOT_A_VALUE = 'not a stored value';
 
 // `cborg/extended` has these tags, but copies its tables in each call. `cborg/taglib` would add eleven more to each
 // page.
@@ -23,6 +27,8 @@ const ENCODING: EncodeOptions = {
   mapSorter: undefined as never,
   typeEncoders: {
     number: (value: number) => (Object.is(value, -0) ? [new Token(Type.float, value)] : null),
+    string: (text: string) =>
+      text.isWellFormed() ? null : [Object.assign(new Token(Type.string, text), { encodedBytes: wtf8Encode(text) })],
     bigint(value: bigint) {
       const hex = (value < 0n ? -1n - value : value).toString(16);
       const bytes = fromHex(hex.length % 2 === 0 ? hex : `0${hex}`);
@@ -39,14 +45,33 @@ const ENCODING: EncodeOptions = {
 };
 
 const DECODING: DecodeOptions = {
+  strictUtf8: true,
   tags: {
     [TAG.bigint]: decodeBigint,
     [TAG.negativeBigint]: (content) => -1n - decodeBigint(content),
     [TAG.date]: decodeDate,
     [TAG.set]: (content) => new Set(content() as unknown[]),
     [TAG.map]: (content) => new Map(content.entries()),
+    [TAG.selfDescribed]: (content) => content(),
   },
 };
+
+/** It copies each text, so it reads only the values that are not UTF-8. */
+class Wtf8Tokenizer extends Tokenizer {
+  constructor(bytes: Uint8Array) {
+    super(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length), {
+      retainStringBytes: true,
+      allowUndefined: true,
+      allowBigInt: true,
+      allowIndefinite: true,
+    });
+  }
+
+  override next(): Token {
+    const token = super.next();
+    return token.byteValue === undefined ? token : new Token(Type.string, wtf8Decode(token.byteValue));
+  }
+}
 
 function decodeBigint(content: () => unknown): bigint {
   return BigInt(`0x0${toHex(content() as Uint8Array)}`);
@@ -69,6 +94,20 @@ export function encodeValue(value: unknown, name: string = 'value'): Uint8Array 
   return encodeChecked(value);
 }
 
+/**
+ * Like `encodeValue`, for a member of any release. One before 0.8 would change half of a surrogate pair, so such a
+ * value gets a tag that makes it refuse.
+ */
+export function encodeForMember(value: unknown, name: string): Uint8Array {
+  const bytes = encodeValue(value, name);
+  try {
+    if (mayHaveHalfPair(bytes)) withoutHalfPairs(() => checkStorable(value, [name]));
+    return bytes;
+  } catch {
+    return concat([SELF_DESCRIBED, bytes]);
+  }
+}
+
 /** Encodes a value whose parts are known to be storable. */
 export function encodeChecked(value: unknown): Uint8Array {
   return encode(value, ENCODING);
@@ -76,18 +115,20 @@ export function encodeChecked(value: unknown): Uint8Array {
 
 /** The value, which shares no memory with the bytes. @throws {FlotillaError} MalformedFrame */
 export function decodeValue(bytes: Uint8Array): unknown {
-  try {
-    return decode(inThisRealm(bytes), DECODING);
-  } catch (cause) {
-    throw malformedFrame('not a stored value', { cause });
-  }
+  const [value, rest] = decodeFirstValue(bytes);
+  if (rest.length > 0) throw malformedFrame(NOT_A_VALUE);
+  return value;
 }
 
 /** The first of several values in a row (RFC 8742), and the bytes after it. Throws as `decodeValue` does. */
 export function decodeFirstValue(bytes: Uint8Array): readonly [value: unknown, rest: Uint8Array] {
   try {
     return decodeFirst(inThisRealm(bytes), DECODING);
-  } catch (cause) {
-    throw malformedFrame('not a stored value', { cause });
+  } catch {
+    try {
+      return decodeFirst(inThisRealm(bytes), { ...DECODING, tokenizer: new Wtf8Tokenizer(bytes) });
+    } catch (cause) {
+      throw malformedFrame(NOT_A_VALUE, { cause });
+    }
   }
 }

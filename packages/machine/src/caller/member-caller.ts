@@ -7,6 +7,7 @@ import {
   type MachineCaller,
   type OwnIndex,
   type Pairs,
+  READS_APPENDS,
   type Send,
   sendCalls,
   type StateAnswer,
@@ -120,7 +121,11 @@ export class MemberCaller implements MachineCaller {
 
   /** The leader stores the generated fields of a state before it answers, if it can. */
   async #isStoredAnew(headKey: string, { head }: InstanceState, options: InstanceOptions): Promise<boolean> {
-    const batch = { version: ANY_VERSION, question: 'state', calls: [callOf('follow', [head.id, true])] } as const;
+    const batch = {
+      version: ANY_VERSION,
+      question: 'state',
+      calls: [callOf('follow', [head.id, true, READS_APPENDS])],
+    } as const;
     const reply = await this.#send('query', headKey, batch, options);
     return (
       reply.kind === 'bare' && isReturned(reply.outcome) && (settle(reply.outcome) as StateAnswer).state === undefined

@@ -1,4 +1,5 @@
 import {
+  APPEND,
   checkFieldNames,
   checkPart,
   checkStorable,
@@ -29,7 +30,12 @@ export interface Changes {
   readonly patch: Patch | undefined;
   /** By how many bytes the state grows; negative if it shrinks. */
   readonly growth: number;
+  /** Whether the patch has an `APPEND`. */
+  readonly appends?: boolean;
 }
+
+/** A shorter string is replaced whole. It may be an id or a status that only happens to begin as the last one did. */
+const APPEND_FROM_LENGTH = 32;
 
 type Entry = readonly [key: unknown, value: unknown];
 
@@ -46,15 +52,18 @@ interface EntryChanges {
 export class Comparison {
   readonly #overlays: Overlays;
   readonly #path: Path = ['state'];
+  readonly #mayAppend: boolean;
   #growth = 0;
+  #appends = false;
 
-  constructor(overlays: Overlays) {
+  constructor(overlays: Overlays, mayAppend: boolean) {
+    this.#mayAppend = mayAppend;
     this.#overlays = overlays;
   }
 
   /** @throws {FlotillaError} InvalidArgument if a new part cannot be stored */
   changes(before: object, after: unknown): Changes {
-    return { patch: this.#compare(before, after), growth: this.#growth };
+    return { patch: this.#compare(before, after), growth: this.#growth, appends: this.#appends };
   }
 
   #compare(before: unknown, after: unknown): Patch | undefined {
@@ -74,7 +83,10 @@ export class Comparison {
     if (isEqual(before, after)) return undefined;
     checkStorable(after, this.#path);
     this.#growth -= sizeOf(before);
-    return [REPLACE, this.#taken(after)];
+    const taken = this.#taken(after);
+    const added = this.#mayAppend ? appendedText(before, after) : undefined;
+    this.#appends ||= added !== undefined;
+    return added === undefined ? [REPLACE, taken] : [APPEND, added];
   }
 
   #compareAt(step: Path[number], before: unknown, after: unknown): Patch | undefined {
@@ -156,6 +168,13 @@ export class Comparison {
     for (const [offset, item] of inserted.entries()) checkPart(this.#path, at + offset, item);
     return [at, removed.length, Array.from(inserted, (item) => this.#taken(item))];
   }
+}
+
+function appendedText(before: unknown, after: unknown): string | undefined {
+  if (typeof before !== 'string' || typeof after !== 'string' || before.length < APPEND_FROM_LENGTH) return undefined;
+  // `startsWith` compares character by character, and is many times slower.
+  const start = after.slice(0, before.length);
+  return start === before ? after.slice(before.length) : undefined;
 }
 
 function itemsPatch(edits: readonly Edit<number>[], splices: readonly Splice[]): Patch | undefined {

@@ -57,8 +57,8 @@ export class Draft implements OverlayHost {
    *
    * @throws {FlotillaError} InvalidArgument if a part cannot be stored
    */
-  changes(): Changes {
-    return new Comparison(this.#overlays).changes(this.#base, this.#state);
+  changes(mayAppend: boolean = false): Changes {
+    return new Comparison(this.#overlays, mayAppend).changes(this.#base, this.#state);
   }
 
   handOut(part: unknown): unknown {

@@ -125,6 +125,7 @@ export class MachineCode {
   command(state: InstanceState, version: number, call: Call, circumstances: Circumstances): Run {
     const command = this.#function('commands', version, call.name);
     const { machine, fields, indexes } = this.#version(version);
+    checkKey(machine, circumstances);
     const base = this.stateIn(version, state);
     const draft = new Draft(base.value);
     const run = draft.run((value): Run => {
@@ -133,12 +134,12 @@ export class MachineCode {
       const { context, actions } = runContext(circumstances, machine);
       try {
         const outcome = outcomeOf(command, context, value, args);
-        const { patch, growth } = draft.changes();
+        const { patch, growth, appends = false } = draft.changes(circumstances.mayAppend);
         const { timers, outgoing, removesInstance } = actions;
         const changesState = !removesInstance && (patch !== undefined || base !== state.current);
         const deleted = changesState ? fields.deletedIn(value, base.deleted) : undefined;
         const values = changesState ? indexes.valuesOf(value) : undefined;
-        return { outcome, base, patch, growth, timers, outgoing, removesInstance, deleted, values };
+        return { outcome, base, patch, growth, appends, timers, outgoing, removesInstance, deleted, values };
       } catch (error) {
         throw actions.refusal !== undefined && thrownBy(error) === actions.refusal ? actions.refusal : error;
       }
@@ -213,9 +214,10 @@ export class MachineCode {
   query(state: InstanceState, version: number, call: Call, context: QueryContext): Uint8Array {
     try {
       const query = this.#function('queries', version, call.name);
-      const { schemas } = this.#version(version).machine;
+      const { machine } = this.#version(version);
+      checkKey(machine, context);
       return new Draft(this.stateToRead(version, state)).run((value) =>
-        outcomeOf(query, context, value, argumentsOf(call, schemas)),
+        outcomeOf(query, context, value, argumentsOf(call, machine.schemas)),
       );
     } catch (error) {
       return failureOutcome(error, context.caller);
@@ -272,6 +274,10 @@ export class MachineCode {
     if (found !== undefined) return found;
     throw version > this.version ? outdatedCode(this.version, version) : removedVersion(this.oldestVersion, version);
   }
+}
+
+function checkKey({ keyed }: AnyMachine, { key }: Pick<QueryContext, 'key'>): void {
+  if (keyed === true && key === undefined) throw invalidArgument('key', 'this machine is keyed, so a call needs a key');
 }
 
 /** Whatever the functions change is dropped. */

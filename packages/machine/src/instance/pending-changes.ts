@@ -4,6 +4,7 @@ import {
   applyPatch,
   checkSize,
   encodeChecked,
+  type EndedWork,
   type InstanceState,
   notePatch,
   sizeOf,
@@ -11,7 +12,7 @@ import {
 } from '@flotilla/machine-format/internal';
 import { type Indexed, NOT_INDEXED } from '../indexes/entry-lists.js';
 import { bytesOfEntries, type IndexValues } from '../indexes/index-code.js';
-import { KEY_BYTES, type Outgoing } from '../outbox/outgoing.js';
+import { EFFECT_PREFIX, KEY_BYTES, type Outgoing } from '../outbox/outgoing.js';
 import { TimerChanges, type Timers } from '../timers/timer-changes.js';
 import type { Put } from './change-entry.js';
 import type { Run } from './machine-code.js';
@@ -20,12 +21,17 @@ import { STATE_BYTES_MAX } from './state-limit.js';
 /** The patches and timers of one entry. With a reply and the head, they stay within the limit of a request. */
 export const PATCH_BYTES_MAX: number = 1_200 * 1_024;
 
+/** A smaller state costs less as a whole than a further part does. */
+const APPEND_FROM_BYTES = 256;
+
 /** The runs that have changed a state in memory, and are not in an entry yet. */
 export class PendingChanges {
   readonly state: InstanceState;
   /** Encoded. Undefined if the state must be saved whole. */
   patches: Uint8Array[] | undefined;
   patchBytes = 0;
+  /** Whether a patch has an `APPEND`. */
+  appends = false;
   growth = 0;
   /** The time of the last change, in ms since 1970. */
   timeMs: number;
@@ -34,8 +40,8 @@ export class PendingChanges {
   /** Undefined until a run changes any. */
   timerChanges: TimerChanges | undefined;
   timers: Timers;
-  /** The new value of the instance's trace, if a timer has failed. */
-  trace: Uint8Array | undefined;
+  /** Whether the head must change, so that no entry applies that was made without knowing of this one. */
+  needsNewHead = false;
   /**
    * What becomes of the keys of effects and messages. The entry applies only if those in `deletes` and `required`
    * exist.
@@ -122,6 +128,7 @@ export class PendingChanges {
   #changeOutbox({ puts, cancelled, count, bytes }: Outgoing): void {
     this.puts.push(...puts);
     this.outgoing += count;
+    this.needsNewHead ||= puts.some(({ suffix }) => suffix.startsWith(EFFECT_PREFIX));
     this.#outgoingBytes += bytes + cancelled.size * KEY_BYTES;
     if (cancelled.size === 0) return;
     // An effect that is ordered and cancelled in one entry is never stored.
@@ -132,14 +139,15 @@ export class PendingChanges {
 
   /** Gives a key a new value. The entry applies only if the key still exists. */
   rewrite(suffix: string, value: Uint8Array): void {
+    this.needsNewHead = true;
     this.required.push(suffix);
     this.puts.push({ suffix, value });
   }
 
   /** Sets a timer that no command has asked for, as `TimerChanges.set` does. */
-  setTimer(atMs: number, call: Call, version: number | undefined): string {
+  setTimer(atMs: number, call: Call, version: number | undefined, work?: EndedWork): string {
     const changes = new TimerChanges(this.timers);
-    const id = changes.set(atMs, call, version);
+    const id = changes.set(atMs, call, version, work);
     this.#changeTimers(changes);
     return id;
   }
@@ -163,12 +171,18 @@ export class PendingChanges {
     if (patch === undefined && base === state.current && deleted === base.deleted) return;
     const size = base.size + run.growth;
     if (size > state.current.size) checkSize('the state of one instance', size, STATE_BYTES_MAX);
-    if (base !== state.current || state.head.parts === 0 || size <= SMALL_BYTES_MAX) this.patches = undefined;
+    this.appends ||= run.appends === true;
+    if (base !== state.current || state.head.parts === 0 || this.fitsInHead(size)) this.patches = undefined;
     if (patch !== undefined) this.#keep(patch);
     if (deleted !== undefined && deleted !== base.deleted) this.#keep(notePatch(deleted));
     const value = patch === undefined ? base.value : (applyPatch(base.value, patch) as object);
     state.current = { version: base.version, value, size, deleted };
     state.converted = undefined;
+  }
+
+  /** A small state is saved whole with each change, unless text is being appended to it. */
+  fitsInHead(size: number): boolean {
+    return size <= (this.appends ? APPEND_FROM_BYTES : SMALL_BYTES_MAX);
   }
 
   /** A patch is encoded at once, because its values join the state, where later runs change them. */

@@ -1,5 +1,5 @@
 import { badArgument } from '@flotilla/errors/internal';
-import { callOf, kindOf } from '@flotilla/machine-format/internal';
+import { kindOf, storedCallOf, workOfTimer } from '@flotilla/machine-format/internal';
 import type { CommandContext } from '../contexts.js';
 import type { AnyMachine } from '../define-machine.js';
 import { isItemId, Outgoing, type OutgoingParts } from '../outbox/outgoing.js';
@@ -12,6 +12,8 @@ export interface Circumstances extends Pick<CommandContext, 'key' | 'caller' | '
   readonly sender?: CommandContext['sender'];
   /** The id of the timer for which the command runs. */
   readonly dueTimer?: string | undefined;
+  /** Whether its patch may have an `APPEND`. */
+  readonly mayAppend?: boolean;
 }
 
 /** What a run has done beside changing the state. */
@@ -53,6 +55,7 @@ export function runContext(
     caller,
     sender,
     argumentsVersion,
+    resultLost: dueTimer !== undefined && workOfTimer(dueTimer)?.resultLost === true,
     random,
     effect: (...given) => refusing(() => outgoing().effect(...given)),
     send: (...given: unknown[]) => refusing(() => outgoing().send(given)),
@@ -61,7 +64,7 @@ export function runContext(
         if (typeof command !== 'string' || !Object.hasOwn(commands, command)) {
           throw badArgument('command', `be one of ${Object.keys(commands).join(', ')}`, command);
         }
-        return changes.set(Math.max(now, msOf(at, now)), callOf(command, args), version);
+        return changes.set(Math.max(now, msOf(at, now)), storedCallOf(command, args), version);
       }),
     cancel: (id) =>
       changeTimers((changes) => {

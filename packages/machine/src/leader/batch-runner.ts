@@ -15,6 +15,7 @@ import {
   timeOfTimer,
   TRACE_CONTEXT_PREFIX,
   versionOfTimer,
+  withoutHalfPairs,
 } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { type IndexFailure, type IndexFailurePrinter, publicReasonOf, throwFailure } from '../indexes/index-failure.js';
@@ -28,7 +29,7 @@ import type { Circumstances } from '../instance/run-context.js';
 import type { ReceivedBatch } from '../instance/received-batch.js';
 import type { OutboxLevel } from '../outbox/outbox-level.js';
 import type { Post } from '../outbox/outgoing.js';
-import type { ProposedOutbox } from '../outbox/proposed-outbox.js';
+import type { FailedItem, ProposedOutbox } from '../outbox/proposed-outbox.js';
 import type { CheckedClock } from '../replica/checked-clock.js';
 import type { CodeChoice } from '../replica/code-choice.js';
 import type { RunMeter } from '../replica/run-meter.js';
@@ -91,6 +92,11 @@ export interface Plan {
   readonly quotaRefusal: FlotillaError | undefined;
   /** The committed effects and messages of the instance that have not ended. */
   readonly waiting: number;
+  /** Whether all members can read half of a surrogate pair. */
+  readonly takesAnyText: boolean;
+  readonly mayAppend: boolean;
+  /** Whether a `done` or `failed` that throws becomes failed work. */
+  readonly keepsFailedCommands: boolean;
 }
 
 /**
@@ -143,20 +149,23 @@ export class BatchRunner {
       }
       outcomes.push(outcome);
       bytes += outcome.length;
+      // The effect decides whether its later calls are still wanted.
+      if (batch.attempt !== undefined && !isReturned(outcome)) break;
     }
     return { kind: 'outcomes', outcomes };
   }
 
   /** An error in place of the outcome means that the caller should send the call again. */
   #outcome(plan: Plan, batch: ReceivedBatch, call: Call): Uint8Array | Error {
-    const { address, code, changes, version, choice } = plan;
+    const { address, changes, version, choice } = plan;
     const span = this.#tracing.start('command', address, call);
     const circumstances = this.#circumstances(plan, { caller: batch.caller }, span.trace);
     const begun = this.#runtime.now();
     let outcome: Uint8Array;
     try {
+      if (batch.attempt !== undefined) plan.outbox.requireAttempt(batch.attempt);
       choice.checkCommand(version, call.name);
-      const run = span.run(() => code.command(changes.state, version, call, circumstances));
+      const run = span.run(() => runCommand(plan, call, circumstances));
       if (run.indexFailure !== undefined) throwFailure(run.indexFailure);
       const early = this.#belowLevel(run);
       if (isFlotillaError(early, 'NotReady')) return early;
@@ -180,6 +189,7 @@ export class BatchRunner {
     const { address, code, changes, version } = plan;
     const begun = this.#runtime.now();
     const failures: TimerFailure[] = [];
+    let failedWork: FailedItem | undefined;
     for (const [at, [id, call]] of [...due].entries()) {
       if (at > 0 && (this.#mustEnd(changes, begun, 0) || !code.has('commands', version, call.name))) break;
       const context = plan.outbox.read(TRACE_CONTEXT_PREFIX + id);
@@ -190,11 +200,20 @@ export class BatchRunner {
         changes.dropTimer(id);
         const { machine, userKey: key } = address;
         failures.push({ machine, key, ...scheduledCommandOf(id, call), error: thrownBy(error) });
+        if (plan.keepsFailedCommands)
+          failedWork = plan.outbox.keepFailedTimer(
+            id,
+            call,
+            failureOf(thrownBy(error)),
+            Math.floor(this.#clock.nowMs()),
+          );
       }
       if (context !== undefined) changes.deletes.push(TRACE_CONTEXT_PREFIX + id);
+      // Its arguments may fill the entry.
+      if (failedWork !== undefined) break;
       yield;
     }
-    return { failures, wait: undefined };
+    return { failures, failedWork, wait: undefined };
   }
 
   /** Returns what the timer must wait for, if anything. Throws only if its own command has run, and failed. */
@@ -246,7 +265,7 @@ export class BatchRunner {
     const begun = this.#runtime.now();
     let hasSucceeded = false;
     try {
-      const run = span.run(() => code.command(changes.state, version, call, circumstances));
+      const run = span.run(() => runCommand(plan, call, circumstances));
       if (run.indexFailure !== undefined) return this.#waitForIndex(address, run.indexFailure);
       const early = this.#belowLevel(run);
       const wait =
@@ -281,7 +300,11 @@ export class BatchRunner {
     );
   }
 
-  #circumstances({ address, changes, outbox }: Plan, origin: Origin, trace: string | undefined): Circumstances {
+  #circumstances(
+    { address, changes, outbox, mayAppend }: Plan,
+    origin: Origin,
+    trace: string | undefined,
+  ): Circumstances {
     const { caller, sender, dueTimer, argumentsVersion } = origin;
     const now = Math.max(
       timeAfter(changes.timeMs, this.#clock.nowMs()),
@@ -299,9 +322,15 @@ export class BatchRunner {
       dueTimer,
       argumentsVersion,
       trace,
+      mayAppend,
       keysOfEffect: outbox.keysOfEffect,
     };
   }
+}
+
+function runCommand({ code, changes, version, takesAnyText }: Plan, call: Call, circumstances: Circumstances): Run {
+  const run = (): Run => code.command(changes.state, version, call, circumstances);
+  return takesAnyText ? run() : withoutHalfPairs(run);
 }
 
 /** Only callers are held back. The timers and messages of a full instance go on, so that none is lost. */

@@ -14,10 +14,8 @@ import {
   SAVE_DELETES_UNTIL,
   savePrefix,
   savingPatch,
-  SMALL_BYTES_MAX,
   type Steps,
   TIMER_PREFIX,
-  TRACE_SUFFIX,
 } from '@flotilla/machine-format/internal';
 import { ENTRIES_SUFFIX } from '@flotilla/protocol/internal';
 import { NOT_INDEXED } from '../indexes/entry-lists.js';
@@ -37,7 +35,7 @@ const HEAD_SUFFIX = '';
 /** Logs an entry that prepares a later one. Resolves when it is applied. */
 export type Stage = (entry: ChangeEntry) => Promise<unknown>;
 
-type Layout = Pick<Head, 'saveId' | 'parts' | 'partBytes' | 'inline'>;
+type Layout = Pick<Head, 'saveId' | 'parts' | 'partBytes' | 'inline' | 'hasAppends'>;
 
 /**
  * Turns the changes of one batch into an entry. What does not fit is staged by earlier entries, under keys that no head
@@ -69,12 +67,17 @@ export class EntryWriter {
     for (; reply.length > PART_BYTES; reply = reply.subarray(PART_BYTES)) {
       yield this.#stagePart(`${REPLY_PREFIX}${this.#id}/${this.#staged.length}`, reply.subarray(0, PART_BYTES));
     }
-    const { removesInstance, timerChanges, trace, state, puts, required } = this.#changes;
+    const { removesInstance, timerChanges, state, puts, required } = this.#changes;
     const changed = [...(timerChanges?.changed ?? [])];
     const deletes = changed.filter(([, value]) => value === undefined).map(([id]) => TIMER_PREFIX + id);
     deletes.push(...this.#changes.deletes);
     const mailbox = puts.filter(({ suffix }) => suffix.startsWith(MAILBOX));
-    const entry = { ...emptyEntry(this.#base.id, reply), staged: this.#staged, deletes, puts: mailbox };
+    const entry = {
+      ...emptyEntry(this.#base.id, reply),
+      staged: [...this.#staged, ...required],
+      deletes,
+      puts: mailbox,
+    };
     if (removesInstance) {
       Object.assign(state, absentState());
       if (!mayLeaveTimers || this.#base.timers <= DELETES_PER_STEP) return { ...entry, removesInstance };
@@ -82,7 +85,6 @@ export class EntryWriter {
       return { ...entry, deletes: [...deletes, HEAD_SUFFIX], keepOnly: savePrefix(this.#id) };
     }
     for (const [id, value] of changed) if (value !== undefined) this.#puts.push({ suffix: TIMER_PREFIX + id, value });
-    if (trace !== undefined) this.#puts.push({ suffix: TRACE_SUFFIX, value: trace });
     this.#puts.push(...puts.filter(({ suffix }) => !suffix.startsWith(MAILBOX)));
     const { newEntries, keepsIndexes, indexed } = this.#changes;
     // The entry that creates an instance first deletes all that is left under its key.
@@ -116,14 +118,14 @@ export class EntryWriter {
    * them.
    */
   *#writeState(hasNewEntries: boolean): Steps<string | undefined> {
-    const { state, patches, timerChanges } = this.#changes;
+    const { state, patches, timerChanges, needsNewHead } = this.#changes;
     const base = this.#base;
     if (patches === undefined || (patches.length > 0 && this.#isSaveDue)) {
-      this.#putHead(state.current.size <= SMALL_BYTES_MAX ? this.#saveInHead() : yield* this.#saveInParts());
+      this.#putHead(this.#changes.fitsInHead(state.current.size) ? this.#saveInHead() : yield* this.#saveInParts());
       return base.parts > 0 || base.legacy !== undefined ? savePrefix(this.#id) : undefined;
     }
     if (patches.length > 0) this.#putHead(this.#append(concat(patches)));
-    else if ((timerChanges !== undefined || hasNewEntries) && base.id !== 0) this.#putHead(base);
+    else if ((timerChanges !== undefined || hasNewEntries || needsNewHead) && base.id !== 0) this.#putHead(base);
     return undefined;
   }
 
@@ -140,7 +142,8 @@ export class EntryWriter {
     for (let at = 0; at < bytes.length; at += PART_BYTES) {
       this.#puts.push({ suffix: partSuffix(saveId, parts++), value: bytes.subarray(at, at + PART_BYTES) });
     }
-    return { saveId, parts, partBytes: partBytes + bytes.length, inline: NO_HEAD.inline };
+    const hasAppends = this.#base.hasAppends === true || this.#changes.appends;
+    return { saveId, parts, partBytes: partBytes + bytes.length, inline: NO_HEAD.inline, hasAppends };
   }
 
   #saveInHead(): Layout {
@@ -164,11 +167,23 @@ export class EntryWriter {
     return { saveId: this.#id, parts, partBytes: size, inline: NO_HEAD.inline };
   }
 
-  #putHead({ saveId, parts, partBytes, inline }: Layout): void {
+  #putHead({ saveId, parts, partBytes, inline, hasAppends }: Layout): void {
     const { state, timeMs } = this.#changes;
     const { version, size } = state.current;
     const { timers, timersSet } = this.#changes.timers;
-    state.head = { id: this.#id, version, timeMs, size, saveId, parts, partBytes, timers, timersSet, inline };
+    state.head = {
+      id: this.#id,
+      version,
+      timeMs,
+      size,
+      saveId,
+      parts,
+      partBytes,
+      timers,
+      timersSet,
+      inline,
+      hasAppends,
+    };
     this.#puts.push({ suffix: HEAD_SUFFIX, value: encodeHead(state.head) });
   }
 

@@ -35,6 +35,7 @@ import type { CommittedStates } from '../replica/committed-states.js';
 import type { JobQueues } from '../replica/job-queues.js';
 import type { MemberCode } from '../replica/member-code.js';
 import type { RunMeter } from '../replica/run-meter.js';
+import type { TextAppends } from '../replica/text-appends.js';
 import type { Tracing } from '../replica/tracing.js';
 import { dueTimers } from '../timers/timer-index.js';
 import type { TimersRun } from '../timers/timer-keeper.js';
@@ -66,6 +67,7 @@ export interface ProposerParts extends IndexerParts, Pick<RunnerParts, 'peers' |
   readonly jobs: JobQueues;
   readonly level: OutboxLevel;
   readonly tracing: Tracing;
+  readonly appends: TextAppends;
   /** The process that may start new effects. See `StoredOutboxItem.runner`. */
   readonly runner: () => string;
   /** The committed effects and messages of an instance. */
@@ -134,9 +136,9 @@ export class Proposer {
   }
 
   /** The change for a removal, or for an operator's order. No grant of a token allows these. */
-  #withoutCode({ calls, caller, question }: ReceivedBatch): Change<Reply> | undefined {
+  #withoutCode({ calls, caller, question, attempt }: ReceivedBatch): Change<Reply> | undefined {
     const call = calls[0] as Call;
-    if (caller !== undefined) return undefined;
+    if (caller !== undefined || attempt !== undefined) return undefined;
     if (question !== 'work')
       return call.name === REMOVAL.name ? (pipeline) => removal(this.#outboxOf(pipeline).changes) : undefined;
     const carryOut = workOrderOf(call);
@@ -156,6 +158,8 @@ export class Proposer {
       ? () => proposedKey(pipeline, ENTRIES_SUFFIX)
       : undefined;
     const changes = new PendingChanges(pipeline.state, (id) => proposedKey(pipeline, TIMER_PREFIX + id), readEntries);
+    if (pipeline.state.head.hasAppends && !this.#parts.appends.areAllowed(pipeline.address))
+      changes.patches = undefined;
     return new ProposedOutbox(pipeline, changes);
   };
 
@@ -197,11 +201,14 @@ export class Proposer {
   }
 
   #plan(group: number, pipeline: Pipeline, { code, choice }: Pick<Plan, 'code' | 'choice'>, caller?: string): Plan {
-    const { groups, members, outboxCount } = this.#parts;
+    const { node, groups, members, outboxCount, appends } = this.#parts;
     const { address, state } = pipeline;
     members.noteStored(address.machine, state.current.version);
     const outbox = this.#outboxOf(pipeline);
     return {
+      takesAnyText: node.mayUse(FeatureLevel.streamedText),
+      keepsFailedCommands: node.mayUse(FeatureLevel.callsOfEffects),
+      mayAppend: appends.areAllowed(address),
       address,
       code,
       choice,
@@ -227,8 +234,8 @@ export class Proposer {
     const run = yield* this.#runner.runTimers(plan, due);
     const { changes } = plan;
     if (run.failures.length > 0 && node.mayUse(FeatureLevel.timerTraces)) {
-      // The timers of an instance run one entry at a time, so no pending entry has changed its trace.
-      changes.trace = traceWith(store.latest(address.stored + TRACE_SUFFIX)?.value, run.failures, clock.nowMs());
+      const value = traceWith(plan.outbox.read(TRACE_SUFFIX), run.failures, clock.nowMs());
+      changes.puts.push({ suffix: TRACE_SUFFIX, value });
     }
     return [changes.timerChanges && changes, run];
   }

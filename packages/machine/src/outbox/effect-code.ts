@@ -1,10 +1,12 @@
+import { utf8Decode } from '@flotilla/bytes/internal';
 import type { ClusterNode } from '@flotilla/cluster';
 import { reportEvent } from '@flotilla/cluster/internal';
 import { copyOf, type StoredOutboxItem } from '@flotilla/machine-format/internal';
-import { type Runtime, withDeadline } from '@flotilla/runtime';
+import { onAbort, withDeadline } from '@flotilla/runtime';
+import { FeatureLevel } from '@flotilla/protocol/internal';
 import { type Backoff, backoffMs } from '@flotilla/runtime/internal';
 import type { EffectContext } from '../contexts.js';
-import { type Effects, versionsOf } from '../define-machine.js';
+import { type AnyMachine, type Effects, versionsOf } from '../define-machine.js';
 import { failureOf, fieldOf, stackOf } from '../instance/failure.js';
 import type { InstanceAddress } from '../instance/instance-address.js';
 import type { MachinesByName } from '../named-machines.js';
@@ -14,17 +16,18 @@ import type { Tracing } from '../replica/tracing.js';
 import { type AttemptEnd, attemptOf } from './effect-item.js';
 import { storedResultOf } from './effect-result.js';
 import type { FailurePrinter } from './failure-printer.js';
+import { type Methods, OwnInstance, type OwnInstanceParts } from './own-instance.js';
+import type { StoredItem } from './proposed-outbox.js';
 
 /** The pauses between attempts. Each is shortened at random by up to a quarter. */
 const PAUSES: Backoff = { firstMs: 1_000, maxMs: 60_000 };
 /** The longest pause that an error can name (ms). */
 const RETRY_AFTER_MS_MAX = 86_400_000;
 
-export type Effect = (this: EffectContext, ...args: readonly unknown[]) => unknown;
+export type Effect = (this: EffectContext & { readonly instance: Methods }, ...args: readonly unknown[]) => unknown;
 
-interface CodeParts {
+interface CodeParts extends OwnInstanceParts {
   readonly node: ClusterNode;
-  readonly runtime: Runtime;
   readonly machines: MachinesByName;
   readonly meter: RunMeter;
   readonly tracing: Tracing;
@@ -64,46 +67,88 @@ export class EffectCode {
   async attempt(
     effect: Effect,
     address: InstanceAddress,
-    item: StoredOutboxItem,
+    { suffix, item }: StoredItem,
     signal: AbortSignal,
   ): Promise<AttemptEnd> {
-    const { runtime, meter, tracing, inOwnContext } = this.#parts;
-    const { id, args = [], timeoutMs = 0, version } = item;
-    const context = { id, key: address.userKey, attempt: attemptOf(item), argumentsVersion: version };
+    const { runtime, machines, meter, tracing, inOwnContext } = this.#parts;
+    const { id, args = [], timeoutMs = 0, version, runner = '' } = item;
+    const attempt = attemptOf(item);
+    const ended = new AbortController();
+    const unwatch = onAbort(signal, () => ended.abort(signal.reason));
+    let own: OwnInstance | undefined;
+    const ownInstance = (): OwnInstance =>
+      (own ??= new OwnInstance(this.#parts, {
+        machine: machines.get(address.machine) as AnyMachine,
+        headKey: utf8Decode(address.key),
+        name: { suffix, runner, number: attempt },
+        timeoutMs,
+        fail: (error) => ended.abort(error),
+      }));
+    let isOver = false;
+    const span = tracing.start('effect', address, item, { 'flotilla.id': id, 'flotilla.attempt': attempt });
+    const run = async (cutOff: AbortSignal): Promise<unknown> => {
+      const context = {
+        id,
+        key: address.userKey,
+        attempt,
+        argumentsVersion: version,
+        signal: cutOff,
+        get instance() {
+          if (isOver) ownInstance().end();
+          return ownInstance().methods;
+        },
+      };
+      try {
+        return await inOwnContext(() => span.run(() => effect.call(context, ...copyOf(args))));
+      } finally {
+        if (own !== undefined) await own.settled();
+      }
+    };
     const expired = (): Error =>
       Object.assign(new Error(`the effect took more than ${timeoutMs} ms`), { name: 'TimeoutError' });
-    const span = tracing.start('effect', address, item, { 'flotilla.id': id, 'flotilla.attempt': context.attempt });
     const begun = runtime.now();
     let returned: unknown;
     try {
-      returned = await withDeadline(runtime, { ms: timeoutMs, signal, expired }, async (own) =>
-        inOwnContext(() => span.run(() => effect.call({ ...context, signal: own }, ...copyOf(args)))),
-      );
+      returned = await withDeadline(runtime, { ms: timeoutMs, signal: ended.signal, expired }, run);
     } catch (thrown) {
-      if (signal.aborted) {
+      if (signal.aborted || own?.isCutOff === true) {
         span.abort();
-        return { kind: 'stopped' };
+        return { kind: signal.aborted ? 'stopped' : 'cutOff' };
       }
       span.fail(thrown);
       meter.ran(address.machine, 'effect', begun, false);
       return this.#threw(address, item, thrown);
     } finally {
+      isOver = true;
+      own?.end();
+      unwatch();
       span.end();
     }
     meter.ran(address.machine, 'effect', begun, true);
-    return { kind: 'returned', result: this.#resultFor(address, item, returned), trace: span.trace };
+    return this.#returned(address, item, returned, { trace: span.trace, hasWritten: own?.hasWritten === true });
   }
 
-  #resultFor(address: InstanceAddress, item: StoredOutboxItem, returned: unknown): unknown {
-    if (item.done === undefined) return undefined;
-    const { result, change: reason } = storedResultOf(returned);
-    if (reason === undefined) return result;
+  #returned(
+    address: InstanceAddress,
+    item: StoredOutboxItem,
+    returned: unknown,
+    { trace, hasWritten }: { readonly trace: string | undefined; readonly hasWritten: boolean },
+  ): AttemptEnd {
+    const { node, printer } = this.#parts;
+    const stored = storedResultOf(
+      item.done === undefined ? undefined : returned,
+      node.mayUse(FeatureLevel.streamedText),
+    );
+    const { result, change: reason, isLost: resultLost = false } = stored;
     const subject = `${address.machine} ${item.name}`;
-    if (result === undefined || !this.#reported.has(subject)) {
-      reportEvent(this.#parts.node, { name: 'effect.result_changed', ...eventFieldsOf(address, item), reason });
+    if (reason !== undefined && (resultLost || !this.#reported.has(subject))) {
+      reportEvent(node, { name: 'effect.result_changed', ...eventFieldsOf(address, item), reason });
+      this.#reported.add(subject);
+      if (resultLost) printer?.lostResult(address, item.name, reason);
     }
-    this.#reported.add(subject);
-    return result;
+    return (hasWritten || resultLost) && node.mayUse(FeatureLevel.callsOfEffects)
+      ? { kind: 'returnedWithDetails', result, trace, resultLost, hasWritten }
+      : { kind: 'returned', result, trace };
   }
 
   #threw(address: InstanceAddress, item: StoredOutboxItem, thrown: unknown): AttemptEnd {

@@ -39,6 +39,8 @@ const END: Codec<AttemptEnd> = union('end of an attempt', {
   returned: [1, { result: VALUE, trace: optional(TEXT) }],
   threw: [2, { error: FAILURE_WITH_DETAILS, stack: TEXT, timedOut: flag, pauseMs: optional(varint) }],
   stopped: [3, {}],
+  returnedWithDetails: [4, { result: VALUE, trace: optional(TEXT), resultLost: flag, hasWritten: flag }],
+  cutOff: [5, {}],
 });
 const SLOT_USE = struct<SlotUse>({ name: TEXT, running: varint, ticket: varint });
 

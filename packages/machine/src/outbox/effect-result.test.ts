@@ -22,5 +22,9 @@ test.each([
   ['a large value', 'x'.repeat(140_000), undefined],
   ['a value too deep for the arguments of done', nested(100, (inner) => [inner]), undefined],
 ])('%s is changed for done, and is not a failure', (_, returned, result) => {
-  expect(storedResultOf(returned)).toEqual({ result, change: expect.any(String) });
+  expect(storedResultOf(returned)).toEqual({
+    result,
+    change: expect.any(String),
+    ...(result === undefined && { isLost: true }),
+  });
 });

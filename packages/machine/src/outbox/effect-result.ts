@@ -1,4 +1,11 @@
-import { checkSize, decodeValue, encodeValue, isError, kindOf } from '@flotilla/machine-format/internal';
+import {
+  checkSize,
+  decodeValue,
+  encodeValue,
+  isError,
+  kindOf,
+  withoutHalfPairs,
+} from '@flotilla/machine-format/internal';
 import { failureOf, fieldOf } from '../instance/failure.js';
 import { ITEM_BYTES_MAX } from './outgoing.js';
 
@@ -6,20 +13,23 @@ import { ITEM_BYTES_MAX } from './outgoing.js';
 interface StoredResult {
   readonly result: unknown;
   readonly change?: string;
+  readonly isLost?: true;
 }
 
+const LOST = `it is unreadable or above ${ITEM_BYTES_MAX} bytes, so done gets undefined, and this.resultLost is true`;
+
 /** A copy of a result that can be stored. It never throws: the effect has done its work, whatever it returned. */
-export function storedResultOf(returned: unknown): StoredResult {
+export function storedResultOf(returned: unknown, takesAnyText: boolean = true): StoredResult {
   try {
-    return { result: storable(returned) };
+    return { result: takesAnyText ? storable(returned) : withoutHalfPairs(() => storable(returned)) };
   } catch {
     try {
       return {
-        result: storable(plainCopyOf(returned)),
+        result: storable(plainCopyOf(returned, takesAnyText)),
         change: 'it is not plain data, so done gets a copy of the data in it',
       };
     } catch {
-      return { result: undefined, change: `it is unreadable or above ${ITEM_BYTES_MAX} bytes, so done gets undefined` };
+      return { result: undefined, change: LOST, isLost: true };
     }
   }
 }
@@ -32,14 +42,14 @@ function storable(result: unknown): unknown {
 }
 
 /** An instance of a class becomes what its `toJSON` returns, or its own fields. Functions and cycles are left out. */
-function plainCopyOf(root: unknown): unknown {
+function plainCopyOf(root: unknown, takesAnyText: boolean): unknown {
   const ancestors = new Set<unknown>();
   let parts = 0;
 
   function copy(value: unknown): unknown {
     // Each part takes at least a byte.
     checkSize('the result of an effect', ++parts, ITEM_BYTES_MAX);
-    if (typeof value === 'string') return value.toWellFormed();
+    if (typeof value === 'string') return takesAnyText ? value : value.toWellFormed();
     if (typeof value === 'function' || typeof value === 'symbol' || ancestors.has(value)) return undefined;
     if (typeof value !== 'object' || value === null) return value;
     ancestors.add(value);
@@ -58,7 +68,7 @@ function plainCopyOf(root: unknown): unknown {
     const toJSON = fieldOf(value, 'toJSON');
     const json: unknown = typeof toJSON === 'function' ? toJSON.call(value) : value;
     if (json !== value) return copy(json);
-    const fields = Object.keys(value).map((name) => [name.toWellFormed(), copy(fieldOf(value, name))]);
+    const fields = Object.keys(value).map((name) => [copy(name), copy(fieldOf(value, name))]);
     return Object.fromEntries(fields.filter(([, each]) => each !== undefined));
   }
 

@@ -133,7 +133,9 @@ export class EffectRunner {
       // Meanwhile a command may have cancelled the effect, or another member may have led the group.
       const own = intactOutboxItem(valueAt(turn, lane.prefix));
       if (own?.runner !== runner || !this.#mayStart(turn)) return;
-      await attempts.make(turn, own, (cutOff) => code.attempt(effect, address, own, cutOff));
+      await attempts.make(turn, own, (cutOff) =>
+        code.attempt(effect, address, { suffix: lane.prefix, item: own }, cutOff),
+      );
     } finally {
       freeSlot?.();
     }

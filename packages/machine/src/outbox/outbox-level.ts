@@ -6,10 +6,14 @@ import { incompatibleVersion, notReady } from '@flotilla/errors/internal';
 import { FeatureLevel } from '@flotilla/protocol/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
 
-const LEVEL = FeatureLevel.outboxes;
-const NEEDS = `effects and messages need cluster level ${LEVEL}`;
+type Level = typeof FeatureLevel.outboxes | typeof FeatureLevel.callsOfEffects;
 
-/** Both numbers are the level. */
+const FEATURES: Readonly<Record<Level, string>> = {
+  [FeatureLevel.outboxes]: 'effects and messages',
+  [FeatureLevel.callsOfEffects]: 'calls of effects to their instances',
+};
+
+/** Both numbers are the level. Release 0.7 raises it to that of outboxes, whatever it is asked for. */
 const WANT_OUTBOXES: RequestKind<number, number> = {
   id: RequestId.WantOutboxes,
   name: 'raise the level for effects and messages',
@@ -29,27 +33,31 @@ export class OutboxLevel {
   constructor(node: ClusterNode, peers: Peers) {
     this.#node = node;
     this.#peers = peers;
-    peers.handle(WANT_OUTBOXES, async () => (raiseLevelNow(node, LEVEL), LEVEL));
+    peers.handle(WANT_OUTBOXES, async (level) => {
+      if (level in FEATURES) raiseLevelNow(node, level);
+      return level;
+    });
   }
 
   /** Undefined at the level. NotReady while that can be reached, and IncompatibleVersion if a member holds it back. */
-  demand(): FlotillaError | undefined {
+  demand(level: Level = FeatureLevel.outboxes): FlotillaError | undefined {
     const [node, peers] = [this.#node, this.#peers];
-    if (node.mayUse(LEVEL)) return undefined;
-    const old = [node.nodeId, ...peers.connected()].find((id) => (peers.understoodLevelOf(id) ?? LEVEL) < LEVEL);
+    if (node.mayUse(level)) return undefined;
+    const needs = `${FEATURES[level]} need cluster level ${level}`;
+    const old = [node.nodeId, ...peers.connected()].find((id) => (peers.understoodLevelOf(id) ?? level) < level);
     if (old !== undefined) {
-      const message = `${NEEDS}; upgrade member ${old}, without a lower maxClusterLevel. Nothing was changed`;
-      return incompatibleVersion(`cluster level ${LEVEL}`, 'a lower level', message);
+      const message = `${needs}; upgrade member ${old}, without a lower maxClusterLevel. Nothing was changed`;
+      return incompatibleVersion(`cluster level ${level}`, 'a lower level', message);
     }
-    this.#ask(node.leaderHint(METADATA_GROUP)?.node);
-    return notReady(NEEDS, { message: `${NEEDS}, which a cluster reaches once all its members run this release` });
+    this.#ask(node.leaderHint(METADATA_GROUP)?.node, level);
+    return notReady(needs, { message: `${needs}, which a cluster reaches once all its members run this release` });
   }
 
-  #ask(leader: number | undefined): void {
-    if (leader === this.#node.nodeId) return raiseLevelNow(this.#node, LEVEL);
+  #ask(leader: number | undefined, level: Level): void {
+    if (leader === this.#node.nodeId) return raiseLevelNow(this.#node, level);
     if (leader === undefined || this.#isAsking) return;
     this.#isAsking = true;
     // The next demand asks again.
-    void Promise.allSettled([this.#peers.call(leader, WANT_OUTBOXES, LEVEL)]).then(() => (this.#isAsking = false));
+    void Promise.allSettled([this.#peers.call(leader, WANT_OUTBOXES, level)]).then(() => (this.#isAsking = false));
   }
 }

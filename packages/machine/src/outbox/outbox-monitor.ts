@@ -61,7 +61,11 @@ export class OutboxMonitor {
     this.#failures.set(series, (this.#failures.get(series) ?? 0) + 1);
     if (!isUnheard) return;
     const count = (this.#recent(machine)?.count ?? 0) + 1;
-    this.#unheard.set(machine, { count, name: `the ${kind} ${shown(item.name)}`, at: this.#runtime.now() });
+    this.#unheard.set(machine, {
+      count,
+      name: `the ${item.isCommand ? 'command' : kind} ${shown(item.name)}`,
+      at: this.#runtime.now(),
+    });
   }
 
   report(): Report {

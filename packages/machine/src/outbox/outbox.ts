@@ -1,5 +1,6 @@
 import type { ClusterNode } from '@flotilla/cluster';
 import type { Peers } from '@flotilla/cluster/internal';
+import { notReady } from '@flotilla/errors/internal';
 import type { KvGroups } from '@flotilla/kv';
 import type { Runtime } from '@flotilla/runtime';
 import type { Effects } from '../define-machine.js';
@@ -16,11 +17,13 @@ import { Attempts } from './attempts.js';
 import { Courier } from './courier.js';
 import { EffectCode } from './effect-code.js';
 import { EffectRunner } from './effect-runner.js';
+import { FailureExpiry } from './failure-expiry.js';
 import { FailurePrinter } from './failure-printer.js';
 import { MailRouter } from './mail-requests.js';
 import { OutboxKeeper } from './outbox-keeper.js';
 import type { OutboxLevel } from './outbox-level.js';
 import { OutboxMonitor, printFailure } from './outbox-monitor.js';
+import type { OwnInstanceParts } from './own-instance.js';
 import { Recorder } from './recorder.js';
 
 export interface OutboxOptions {
@@ -31,6 +34,10 @@ export interface OutboxOptions {
   readonly printsFailures?: boolean;
   /** Run in place of the effects with their names. */
   readonly standIns?: Effects | undefined;
+  /** The member's client of its own cluster. Without it, effects cannot call their instances. */
+  readonly client?: OwnInstanceParts['client'] | undefined;
+  /** The module `@opentelemetry/api`. Without it, no span is made and no trace context is stored. */
+  readonly openTelemetry?: OwnInstanceParts['openTelemetry'];
 }
 
 interface OutboxParts {
@@ -56,11 +63,13 @@ export interface Outbox {
   readonly keeper: OutboxKeeper;
   readonly attempts: Attempts;
   readonly monitor: OutboxMonitor;
+  readonly expiry: FailureExpiry;
   readonly printer: FailurePrinter | undefined;
 }
 
 /** Puts together the parts of a member that run effects and messages. */
-export function outboxOf(parts: OutboxParts, { standIns, printsFailures = true }: OutboxOptions): Outbox {
+export function outboxOf(parts: OutboxParts, options: OutboxOptions): Outbox {
+  const { standIns, printsFailures = true, client = noClient, openTelemetry } = options;
   const { node, runtime, machines } = parts;
   const router = new MailRouter(parts);
   const recorder = new Recorder({
@@ -77,7 +86,7 @@ export function outboxOf(parts: OutboxParts, { standIns, printsFailures = true }
     ...parts,
     recorder,
     attempts,
-    code: new EffectCode({ ...parts, printer }, standIns),
+    code: new EffectCode({ ...parts, printer, client, openTelemetry }, standIns),
   });
   const courier = new Courier({ ...parts, router, recorder });
   const keeper = new OutboxKeeper({
@@ -92,5 +101,9 @@ export function outboxOf(parts: OutboxParts, { standIns, printsFailures = true }
     },
   });
   const monitor: OutboxMonitor = new OutboxMonitor(keeper, runtime, node.metrics, [...machines.keys()]);
-  return { keeper, attempts, monitor, printer };
+  return { keeper, attempts, monitor, printer, expiry: new FailureExpiry(parts) };
+}
+
+function noClient(): never {
+  throw notReady('this member has no client of its own cluster, so an effect cannot call its instance');
 }

@@ -138,9 +138,10 @@ export class Outgoing {
     const args = encodeValue(item.args, 'arguments');
     checkSize('the arguments of an effect or a message', args.length, ITEM_BYTES_MAX);
     const { post, now, trace } = this.#parts;
+    const isHeard = (item.done ?? item.failed) !== undefined;
     const added = {
       version: this.#machine.version,
-      ...(item.to === undefined && { runner: post.runner?.() }),
+      ...(item.to === undefined && { runner: post.runner?.(), ...(!isHeard && { isMarked: true }) }),
       ...(trace !== undefined && {
         trace: this.bytes < TRACE_STATE_UNTIL_BYTES ? trace : traceHeadersOf(trace).traceparent,
       }),
@@ -150,7 +151,7 @@ export class Outgoing {
     this.bytes += KEY_BYTES + value.length;
     this.count++;
     const puts: Put[] = [{ suffix, value }];
-    if ((item.done ?? item.failed) !== undefined) puts.push({ suffix: AWAITED_PREFIX + item.id, value: NOTHING });
+    if (isHeard || item.to === undefined) puts.push({ suffix: AWAITED_PREFIX + item.id, value: NOTHING });
     this.puts.push(...puts);
     return puts.map((put) => put.suffix);
   }

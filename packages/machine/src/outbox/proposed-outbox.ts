@@ -2,7 +2,6 @@ import { utf8Encode } from '@flotilla/bytes';
 import { invariant } from '@flotilla/errors';
 import {
   AWAITED_PREFIX,
-  callOf,
   decodeValue,
   encodeChecked,
   FAILED_PREFIX,
@@ -12,17 +11,19 @@ import {
   OUTBOX_PREFIX,
   type OutboxItem,
   publicItemOf,
+  storedCallOf,
   type StoredOutboxItem,
   TRACE_CONTEXT_PREFIX,
+  versionOfTimer,
+  workOfTimer,
 } from '@flotilla/machine-format/internal';
+import type { AttemptName, Call } from '@flotilla/protocol/internal';
 import type { PendingChanges } from '../instance/pending-changes.js';
 import { candidateSuffixes, type Pipeline, proposedKey } from '../leader/pipelines.js';
 import { AT_ONCE } from '../timers/timer-index.js';
+import { checkAttempt, isOrphan } from './attempt-fence.js';
+import { failuresWith, RECORD_SUFFIXES, type Revise, revisedRecords } from './failure-records.js';
 import { EFFECT_PREFIX, isItemId, itemName } from './outgoing.js';
-
-/** What an instance keeps of its failures. */
-const FAILURES_MAX = 10;
-const ARGUMENT_BYTES_MAX = 4_096;
 
 /** An item, with the suffix of its key. */
 export interface StoredItem {
@@ -33,6 +34,8 @@ export interface StoredItem {
 /** How an item has ended: with an error, or else with a result. */
 export interface Ending extends StoredItem {
   readonly result?: unknown;
+  /** See `CommandContext.resultLost`. */
+  readonly resultLost?: boolean;
   readonly error?: Failure | undefined;
 }
 
@@ -119,17 +122,29 @@ export class ProposedOutbox {
   end(endings: readonly Ending[], nowMs: number): readonly FailedItem[] {
     const failures = endings.flatMap((ending) => this.#end(ending, nowMs) ?? []);
     if (failures.length > 0 && this.changes.state.head.id !== 0) {
-      this.changes.puts.push({ suffix: FAILURES_SUFFIX, value: failuresWith(this.read(FAILURES_SUFFIX), failures) });
+      this.changes.puts.push({
+        suffix: FAILURES_SUFFIX,
+        value: failuresWith(
+          this.read(FAILURES_SUFFIX),
+          failures.map(({ item }) => item),
+        ),
+      });
     }
     return failures;
   }
 
-  #end({ suffix, item, result, error }: Ending, nowMs: number): FailedItem | undefined {
+  #end({ suffix, item, result, resultLost = false, error }: Ending, nowMs: number): FailedItem | undefined {
     invariant(suffix.startsWith(OUTBOX_PREFIX), () => `the key ${suffix} is not in the outbox, and cannot end`);
     invariant(error === undefined || result === undefined, () => `the item ${item.id} both succeeded and failed`);
     const { changes } = this;
     const command = this.#isAwaited(item.id) ? item[error === undefined ? 'done' : 'failed'] : undefined;
-    const failed = error && { ...item, failures: item.failures + 1, error, retryAtMs: undefined };
+    const failed = error && {
+      ...item,
+      failures: item.failures + 1,
+      error,
+      retryAtMs: undefined,
+      failedAtMs: Math.floor(nowMs),
+    };
     const isUnheard = failed !== undefined && command === undefined && item.dropped !== true;
     if (isUnheard) {
       // The instance goes on awaiting it, so that `done` runs if an operator's retry succeeds.
@@ -139,27 +154,69 @@ export class ProposedOutbox {
       this.delete(suffix);
     }
     if (command !== undefined) {
-      const timer = changes.setTimer(AT_ONCE, callOf(command, [error ?? result, ...(item.args ?? [])]), item.version);
+      const timer = this.#tell({ ...item, name: command, args: [error ?? result, ...(item.args ?? [])], resultLost });
       if (item.trace !== undefined)
         changes.puts.push({ suffix: TRACE_CONTEXT_PREFIX + timer, value: utf8Encode(item.trace) });
     }
     return failed && { item: publicItemOf(failed), isUnheard };
   }
-}
 
-function failuresWith(stored: Uint8Array | undefined, added: readonly FailedItem[]): Uint8Array {
-  const cut = added.map(({ item }) =>
-    encodeChecked(item.args).length > ARGUMENT_BYTES_MAX ? { ...item, args: undefined } : item,
-  );
-  return encodeChecked([...failuresIn(stored), ...cut].slice(-FAILURES_MAX));
-}
+  /** Sets the timer for a `done` or `failed`, and returns its id. */
+  #tell({ id, name, args = [], version, resultLost = false }: StoredOutboxItem): string {
+    return this.changes.setTimer(AT_ONCE, storedCallOf(name, args), version, { id, resultLost });
+  }
 
-function failuresIn(stored: Uint8Array | undefined): readonly unknown[] {
-  try {
-    const failures = stored && decodeValue(stored);
-    return Array.isArray(failures) ? failures : [];
-  } catch {
-    // A client has overwritten the key. That must not hold up the record.
-    return [];
+  /** Keeps a timer that has thrown as failed work, if it is a `done` or `failed`. */
+  keepFailedTimer(timerId: string, { name, args }: Call, error: Failure, nowMs: number): FailedItem | undefined {
+    const work = workOfTimer(timerId);
+    if (work === undefined) return undefined;
+    const item: StoredOutboxItem = {
+      ...work,
+      name,
+      args: decodeValue(args) as unknown[],
+      isCommand: true,
+      version: versionOfTimer(timerId),
+      createdAtMs: nowMs,
+      failedAtMs: nowMs,
+      failures: 1,
+      error,
+    };
+    this.changes.puts.push(
+      { suffix: FAILED_PREFIX + itemName(nowMs, item.id), value: encodeChecked(item) },
+      { suffix: AWAITED_PREFIX + item.id, value: new Uint8Array(0) },
+    );
+    return { item: publicItemOf(item), isUnheard: true };
+  }
+
+  /** Runs a kept `done` or `failed` again, unless its instance is gone. */
+  retryCommand({ suffix, item }: StoredItem): void {
+    if (this.#isAwaited(item.id)) this.#tell(item);
+    this.delete(suffix);
+  }
+
+  /** Changes or drops the records of the last failures. Returns whether it has found any to change. */
+  reviseRecords(revise: Revise): boolean {
+    const { changes } = this;
+    const changed = RECORD_SUFFIXES.filter((suffix) => {
+      const stored = changes.state.head.id === 0 ? undefined : this.read(suffix);
+      const revised = stored && revisedRecords(suffix, stored, revise);
+      if (revised === stored) return false;
+      if (revised === undefined) changes.deletes.push(suffix);
+      else changes.rewrite(suffix, revised);
+      return true;
+    });
+    changes.needsNewHead ||= changed.length > 0;
+    return changed.length > 0;
+  }
+
+  /** Lets the entry depend on an attempt. @throws {FlotillaError} Aborted unless it is the present one */
+  requireAttempt(attempt: AttemptName): void {
+    const { state, deletes, required } = this.changes;
+    const read = (suffix: string): Uint8Array | undefined => (deletes.includes(suffix) ? undefined : this.read(suffix));
+    required.push(...checkAttempt(attempt, state.head, read).filter((suffix) => !required.includes(suffix)));
+  }
+
+  isOrphan(item: StoredOutboxItem): boolean {
+    return isOrphan(item, this.changes.state.head, (suffix) => this.read(suffix));
   }
 }

@@ -82,11 +82,13 @@ export class Recorder {
 
   #apply(outbox: ProposedOutbox, { suffix, item }: StoredItem, end: AttemptEnd): readonly FailedItem[] {
     const nowMs = Math.floor(this.#parts.clock.nowMs());
-    if (end.kind === 'returned') {
-      return outbox.end([{ suffix, item: { ...item, trace: end.trace ?? item.trace }, result: end.result }], nowMs);
+    if (end.kind === 'returned' || end.kind === 'returnedWithDetails') {
+      return outbox.end([{ ...end, suffix, item: { ...item, trace: end.trace ?? item.trace } }], nowMs);
     }
-    if (end.kind === 'stopped') {
-      outbox.rewrite(suffix, interrupted(item, 'stop'));
+    if (end.kind === 'stopped' || end.kind === 'cutOff') {
+      // Nobody wants the rest of its work, and its arguments must not outlast the instance as failed work.
+      if (end.kind === 'cutOff' && outbox.isOrphan(item)) outbox.delete(suffix);
+      else outbox.rewrite(suffix, interrupted(item, 'stop'));
       return [];
     }
     const { pauseMs } = end;
@@ -102,11 +104,15 @@ export class Recorder {
   }
 }
 
-/** A success counts from any attempt, however late. Any other end counts only from the present attempt. */
+/**
+ * A success counts from any attempt, however late, unless that has written to its instance: the next one may have
+ * written over it. Any other end counts only from the present attempt.
+ */
 function counts(
   { suffix, runner, attempt, end }: AttemptReport,
   item: StoredOutboxItem | undefined,
 ): item is StoredOutboxItem {
   if (item === undefined || !suffix.startsWith(EFFECT_PREFIX)) return false;
-  return end.kind === 'returned' || (item.runner === runner && attemptOf(item) === attempt);
+  const isForAll = end.kind === 'returned' || (end.kind === 'returnedWithDetails' && !end.hasWritten);
+  return isForAll || (item.runner === runner && attemptOf(item) === attempt);
 }

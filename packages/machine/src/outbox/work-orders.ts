@@ -1,7 +1,7 @@
-// What an operator can do with one effect or message.
+// What an operator can do with one effect or message, or with the record of a failure.
 import { badArgument } from '@flotilla/errors/internal';
 import type { Call } from '@flotilla/protocol/internal';
-import { encodeChecked, FAILED_PREFIX, type Failure } from '@flotilla/machine-format/internal';
+import { encodeChecked, FAILED_PREFIX, type Failure, workOfTimer } from '@flotilla/machine-format/internal';
 import { argumentsOf } from '../instance/arguments.js';
 import { NO_RUNNER, withOutcome } from './effect-item.js';
 import { EFFECT_PREFIX, itemName, queueOf } from './outgoing.js';
@@ -28,16 +28,23 @@ export function workOrderOf(call: Call): (parts: OrderParts) => boolean {
   return (parts) => {
     const found = parts.outbox.find(id);
     if (found !== undefined) (call.name === 'retry' ? retry : drop)(parts, found);
-    return found !== undefined;
+    const isWaiting = found !== undefined && !found.suffix.startsWith(FAILED_PREFIX);
+    return (call.name === 'drop' && !isWaiting && dropRecords(parts.outbox, id)) || found !== undefined;
   };
 }
 
+/** The timer of a `done` or `failed` is also found by the id of its work. */
+function dropRecords(outbox: ProposedOutbox, id: string): boolean {
+  return outbox.reviseRecords((record) => (record.id === id || workOfTimer(record.id)?.id === id ? undefined : record));
+}
+
 function retry({ outbox, nowMs, newId }: OrderParts, { suffix, item }: StoredItem): void {
+  if (item.isCommand === true) return outbox.retryCommand({ suffix, item });
   // Its crashes stay on record, so an effect that is not mended runs alone, and is parked again after one more.
   const due = { ...item, parked: false, retryAtMs: undefined };
   if (!suffix.startsWith(FAILED_PREFIX)) return outbox.rewrite(suffix, due);
   const { puts, deletes } = outbox.changes;
-  const again = { ...due, retriedAfter: item.failures };
+  const again = { ...due, retriedAfter: item.failures, failedAtMs: undefined };
   deletes.push(suffix);
   if (item.to === undefined) {
     puts.push({

@@ -23,7 +23,9 @@ const CACHE_BYTES_MAX = 4 * STATE_BYTES_MAX;
 /** Decodes the instances in a node's stores, and keeps the large ones. A kept state is committed, but may be behind. */
 export class CommittedStates {
   readonly #legacyStateOf: LegacyStateOf;
-  readonly #kept = new BoundedCache<string, InstanceState>(CACHE_BYTES_MAX, (_, { current }) => current.size);
+  readonly #kept = new BoundedCache<string, InstanceState>(CACHE_BYTES_MAX, (_, { current }) =>
+    Math.max(current.size, SMALL_BYTES_MAX),
+  );
 
   constructor(legacyStateOf: LegacyStateOf) {
     this.#legacyStateOf = legacyStateOf;
@@ -38,7 +40,7 @@ export class CommittedStates {
   }
 
   keep(user: User, { stored }: InstanceAddress, state: InstanceState): void {
-    if (state.current.size > SMALL_BYTES_MAX) this.#kept.set(user + stored, state);
+    if (state.head.parts > 0 || state.current.size > SMALL_BYTES_MAX) this.#kept.set(user + stored, state);
   }
 
   /** The copy of the commands, if none is running and it has this head. It must be read at once. */

@@ -1,12 +1,12 @@
-import { crc32c } from '@flotilla/bytes';
 import { notReady } from '@flotilla/errors/internal';
 import type { QueryRequest } from '@flotilla/kv/internal/endpoint';
 import { type Batch, type Call, toOneByteString } from '@flotilla/protocol/internal';
-import { checkSize, encodeReply, isReturned, LONG_POLL_MS, type Steps } from '@flotilla/machine-format/internal';
+import { checkSize, LONG_POLL_MS, type Steps } from '@flotilla/machine-format/internal';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import { BoundedCache } from '@flotilla/runtime/internal';
 import { type InstanceAddress, storedKeyOf } from '../instance/instance-address.js';
 import type { Leadership } from '../leader/leadership.js';
+import { digestOf, FollowedResults, type Run } from './followed-results.js';
 import type { MemberCode } from './member-code.js';
 import { isStillFound, type Queries } from './queries.js';
 
@@ -20,7 +20,6 @@ const ANSWER_MS = 0.05;
 const SENT_BYTES_PER_MS = 200_000;
 /** The results that a round keeps for further followers. */
 const SHARED_BYTES_MAX = 16 * 1_048_576;
-const NO_OUTCOME = new Uint8Array(0);
 
 interface FollowedParts {
   readonly runtime: Runtime;
@@ -51,14 +50,6 @@ interface Followed {
   pause: Timer | undefined;
 }
 
-interface Run {
-  readonly stamp: string;
-  readonly reply: Uint8Array;
-  readonly digest: string;
-  /** The query has not looked at its caller. */
-  readonly isForAll: boolean;
-}
-
 /**
  * Keeps the long polls of those who follow a query, until its result differs. The queries of an instance run again in
  * rounds, each of which covers all changes since the last one.
@@ -67,8 +58,11 @@ export class FollowedQueries {
   readonly #parts: FollowedParts;
   /** By the stored key of the instance. */
   readonly #instances = new Map<string, Followed>();
+  readonly #results = new FollowedResults();
   /** No stamp of another process is taken for one of this, whose code or data may differ. */
   #process: string | undefined;
+  /** When the last poll came. */
+  #askedAt = 0;
 
   constructor(parts: FollowedParts) {
     this.#parts = parts;
@@ -78,6 +72,7 @@ export class FollowedQueries {
   answer(request: QueryRequest, address: InstanceAddress, batch: Batch): void {
     const { name, args } = batch.calls[0] as Call;
     checkSize('the arguments of a followed query', args.length, ARGUMENT_BYTES_MAX);
+    this.#askedAt = this.#parts.runtime.now();
     // A poll for an instance outside the search would tell its token when that changes.
     if (batch.seen === undefined || (batch.within !== undefined && !isStillFound(request.store(), address, batch)))
       return this.#parts.queries.enqueue(address, this.#answerNow(request, address, batch), request.fail);
@@ -101,6 +96,7 @@ export class FollowedQueries {
   tick(): void {
     const { runtime, leadership } = this.#parts;
     const now = runtime.now();
+    if (now > this.#askedAt + 2 * LONG_POLL_MS) this.#results.clear();
     const leads = new Map<number, boolean>();
     for (const [key, followed] of this.#instances) {
       for (const poll of followed.polls) {
@@ -160,9 +156,8 @@ export class FollowedQueries {
         const run = shared.get(question) ?? (yield* this.#run(request, address, batch));
         if (run.isForAll) shared.set(question, run);
         poll.stamp = run.stamp;
-        const isSame = run.digest === poll.digest;
-        if ((!isSame || poll.endsAt <= begun) && polls.delete(poll)) {
-          const reply = replyOf(run, isSame);
+        if ((run.digest !== poll.digest || poll.endsAt <= begun) && polls.delete(poll)) {
+          const reply = this.#results.replyOf(address, batch, run, poll.digest);
           request.answer(reply);
           costMs += ANSWER_MS + reply.length / SENT_BYTES_PER_MS;
         }
@@ -185,7 +180,8 @@ export class FollowedQueries {
   }
 
   *#answerNow(request: QueryRequest, address: InstanceAddress, batch: Batch): Steps {
-    request.answer(replyOf(yield* this.#run(request, address, batch), false));
+    const run = yield* this.#run(request, address, batch);
+    request.answer(this.#results.replyOf(address, batch, run, undefined));
   }
 
   *#run(request: QueryRequest, address: InstanceAddress, { version, within, calls, caller }: Batch): Steps<Run> {
@@ -200,7 +196,7 @@ export class FollowedQueries {
         return caller;
       },
     });
-    return { stamp, reply, digest: digestOf(reply), isForAll };
+    return { stamp, reply, digest: digestOf(reply), isForAll, deltas: new Map() };
   }
 
   /** A query may use the time, so it also runs at the end of a poll. @throws {FlotillaError} as `request.store` */
@@ -214,17 +210,4 @@ export class FollowedQueries {
     this.#process ??= runtime.random().toString(36).slice(2);
     return `${this.#process}.${request.store().latest(stored)?.mod ?? 0}.${members.choice(machine).version}`;
   }
-}
-
-/** A failure is answered as that of any query. */
-function replyOf({ stamp, reply, digest }: Run, isSame: boolean): Uint8Array {
-  if (!isReturned(reply)) return reply;
-  return encodeReply({ kind: 'change', seen: `${stamp} ${digest}`, outcome: isSame ? NO_OUTCOME : reply });
-}
-
-/** CRC-32C and FNV-1a. With only one of them, one change in four billion would be missed. */
-function digestOf(bytes: Uint8Array): string {
-  let hash = 0x811c_9dc5;
-  for (let at = 0; at < bytes.length; at++) hash = Math.imul(hash ^ (bytes[at] as number), 0x100_0193);
-  return `${crc32c(bytes).toString(36)}.${(hash >>> 0).toString(36)}`;
 }

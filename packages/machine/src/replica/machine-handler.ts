@@ -1,4 +1,3 @@
-import type { OpenTelemetry } from '@flotilla/client';
 import type { ClusterNode } from '@flotilla/cluster';
 import type { Peers } from '@flotilla/cluster/internal';
 import { isFlotillaError } from '@flotilla/errors';
@@ -39,6 +38,7 @@ import { MemberCode } from './member-code.js';
 import { Queries } from './queries.js';
 import { RunMeter } from './run-meter.js';
 import { headsOnly } from './stored-keys.js';
+import { TextAppends } from './text-appends.js';
 import { Tracing } from './tracing.js';
 
 /** How long a leader waits for the end of a migration before it reports the progress (ms). */
@@ -49,8 +49,8 @@ export interface TimerOptions extends OutboxOptions {
   readonly onTimerFailed?: ((failure: TimerFailure) => void) | undefined;
   /** False for replicas whose writes are not kept (default true). They run no effects and messages either. */
   readonly runsTimers?: boolean;
-  /** The module `@opentelemetry/api`. Without it, no span is made and no trace context is stored. */
-  readonly openTelemetry?: OpenTelemetry | undefined;
+  /** False where a caller with the code of release 0.7 may read the states, as another tab does (default true). */
+  readonly appendsText?: boolean;
   /** Starts each piece of the user's code (default: it just calls). */
   readonly inOwnContext?: InOwnContext | undefined;
 }
@@ -114,6 +114,7 @@ export class MachineHandler {
       meter: new RunMeter(machines.keys(), runtime),
       tracing: new Tracing(options.openTelemetry),
       level: new OutboxLevel(node, peers),
+      appends: new TextAppends(node, runtime, options.appendsText ?? true),
       lists: new EntryLists(member),
       indexFailures: new IndexFailurePrinter(),
     };
@@ -129,6 +130,7 @@ export class MachineHandler {
     this.timers = new TimerKeeper({
       ...parts,
       run: (group, ...rest) => this.#proposerFor(group).runTimers(group, ...rest),
+      onFailedWork: (address, failed) => this.outbox.monitor.failed(address, failed),
       onTimerFailed: (failure) => inOwnContext(() => onTimerFailed(failure)),
     });
     this.#queries = new Queries({
@@ -162,6 +164,7 @@ export class MachineHandler {
       this.timers.check();
       this.outbox.keeper.check();
       this.outbox.attempts.review();
+      this.outbox.expiry.check();
       this.#indexes.build();
     }
     this.#migrations.refuseRemovedVersions();

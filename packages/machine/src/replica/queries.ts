@@ -21,6 +21,7 @@ import {
   type Head,
   type InstanceState,
   isReturned,
+  keyWithSuffix,
   returned,
   type Steps,
   throwIfRefused,
@@ -33,6 +34,7 @@ import type { MachineCode } from '../instance/machine-code.js';
 import { headIn } from '../instance/stored-instance.js';
 import type { Leadership } from '../leader/leadership.js';
 import type { ReceivedBatch } from '../instance/received-batch.js';
+import { checkAttempt } from '../outbox/attempt-fence.js';
 import type { CheckedClock } from './checked-clock.js';
 import type { CodeChoice } from './code-choice.js';
 import type { CommittedStates } from './committed-states.js';
@@ -40,6 +42,7 @@ import type { JobQueues } from './job-queues.js';
 import type { MachineTable } from './machine-table.js';
 import type { MemberCode } from './member-code.js';
 import type { RunMeter } from './run-meter.js';
+import type { TextAppends } from './text-appends.js';
 
 /** The reply about an instance that its listing no longer finds. */
 const NOT_FOUND = /* @__PURE__ */ encodeReply({ kind: 'outcomes', outcomes: [] });
@@ -54,6 +57,7 @@ export interface QueryParts {
   readonly members: MemberCode;
   readonly committed: CommittedStates;
   readonly jobs: JobQueues;
+  readonly appends: TextAppends;
   /** Stores an instance in the shape of a version. */
   readonly migrate: (group: number, store: KvStore, address: InstanceAddress, version: number) => Promise<unknown>;
 }
@@ -135,9 +139,19 @@ export class Queries {
     const { machines, members, leadership } = this.#parts;
     const [store, call] = [request.store(), calls[0] as Call];
     const head = headIn(store, address.stored);
+    try {
+      const read = (suffix: string): Uint8Array | undefined =>
+        store.latest(keyWithSuffix(address.stored, suffix))?.value;
+      if (batch.attempt !== undefined) checkAttempt(batch.attempt, head, read);
+    } catch (error) {
+      return failureOutcome(error);
+    }
+    const cannotAppend = question === 'state' && head.hasAppends === true && argumentsOf(call, undefined)[2] !== true;
+    if (cannotAppend) this.#parts.appends.pause(address);
     // What is stored can be shown even if no member has the code any more.
     if (
       question === 'state' &&
+      !cannotAppend &&
       head.id !== 0 &&
       head.legacy === undefined &&
       members.runnersOf(address.machine).length === 0
@@ -151,7 +165,7 @@ export class Queries {
     const version = Math.max(choice.version, head.version);
     if (question === undefined)
       return yield* this.#withState(request, address, (state) => this.#run(code, address, state, version, batch));
-    if (needsConversion(head, version, call)) {
+    if (cannotAppend || needsConversion(head, version, call)) {
       const outcome = yield* this.#withState(request, address, (state) =>
         state.head.id === head.id ? convertedState(code, state, version, batch.caller) : 'changed',
       );

@@ -1,6 +1,6 @@
 import { limitExceeded } from '@flotilla/errors/internal';
 import type { Call } from '@flotilla/protocol/internal';
-import { checkSize, encodeTimer, type Head, timerIdOf } from '@flotilla/machine-format/internal';
+import { checkSize, encodeTimer, type EndedWork, type Head, timerIdOf } from '@flotilla/machine-format/internal';
 
 /** With the parts of its state, an instance stays within the keys that one command may delete. */
 const TIMERS_MAX = 90_000;
@@ -49,14 +49,14 @@ export class TimerChanges implements Timers {
    * @param version That of the machine which wrote the arguments
    * @throws {FlotillaError} LimitExceeded
    */
-  set(atMs: number, call: Call, version: number | undefined): string {
+  set(atMs: number, call: Call, version: number | undefined, work?: EndedWork): string {
     if (this.timers >= TIMERS_MAX) {
       const message = `an instance can have ${TIMERS_MAX} timers; nothing was changed`;
       throw limitExceeded('timers of one instance', TIMERS_MAX, this.timers + 1, message);
     }
     const timer = encodeTimer(call);
-    this.#count(ENTRY_BYTES + timer.length);
-    const id = timerIdOf(atMs, this.timersSet++, version);
+    this.#count(ENTRY_BYTES + (work?.id.length ?? 0) + timer.length);
+    const id = timerIdOf(atMs, this.timersSet++, version, work);
     this.timers++;
     this.growth += STORED_BYTES + timer.length;
     this.#changed.set(id, timer);

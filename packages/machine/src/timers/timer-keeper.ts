@@ -3,6 +3,7 @@ import type { KvGroups, KvStore } from '@flotilla/kv';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import { addressOfStored, type InstanceAddress } from '../instance/instance-address.js';
 import type { Leadership } from '../leader/leadership.js';
+import type { FailedItem } from '../outbox/proposed-outbox.js';
 import type { CheckedClock } from '../replica/checked-clock.js';
 import type { KeyWalks } from '../replica/key-walks.js';
 import { StoreIndexes } from '../replica/store-indexes.js';
@@ -24,6 +25,8 @@ const ALARM_MS_MAX = 1_000;
 /** What became of the due timers of one instance. */
 export interface TimersRun {
   readonly failures: readonly TimerFailure[];
+  /** Set if the last of them was a `done` or `failed`, which is kept for an operator. */
+  readonly failedWork?: FailedItem | undefined;
   /** What the next timer waits for, if it is due and could not run. */
   readonly wait: Wait | undefined;
 }
@@ -38,6 +41,7 @@ interface KeeperParts {
   /** Runs the first timers of an instance that are due at a time. Resolves once that is applied. */
   readonly run: (group: number, store: KvStore, address: InstanceAddress, untilMs: number) => Promise<TimersRun>;
   readonly onTimerFailed: (failure: TimerFailure) => void;
+  readonly onFailedWork: (address: InstanceAddress, failed: FailedItem) => void;
 }
 
 /**
@@ -126,10 +130,12 @@ export class TimerKeeper {
   }
 
   async #run(group: number, index: TimerIndex, untilMs: number): Promise<void> {
-    const { run, runtime, onTimerFailed } = this.#parts;
+    const { run, runtime, onTimerFailed, onFailedWork } = this.#parts;
     const key = index.take();
     try {
-      const { failures, wait } = await run(group, index.store, addressOfStored(key), untilMs);
+      const address = addressOfStored(key);
+      const { failures, failedWork, wait } = await run(group, index.store, address, untilMs);
+      if (failedWork !== undefined) onFailedWork(address, failedWork);
       for (const failure of failures) runtime.nextTurn(() => onTimerFailed(failure));
       if (wait === undefined) index.putBack(key);
       else index.wait(key, wait, runtime.now());

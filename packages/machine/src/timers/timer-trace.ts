@@ -18,7 +18,7 @@ export function traceWith(
   return encodeTrace([...recordsIn(stored), ...added]);
 }
 
-function recordsIn(stored: Uint8Array | undefined): readonly TraceRecord[] {
+export function recordsIn(stored: Uint8Array | undefined): readonly TraceRecord[] {
   try {
     return stored === undefined ? [] : decodeTrace(stored);
   } catch {

@@ -112,3 +112,40 @@ test('the options of several machines are checked by their names', async () => {
   );
   await expect(simulateMachine({ machines: { stock }, calls: {} })).rejects.toThrow('at least one command');
 });
+
+test('a stand-in streams into its instance, and each piece is stored once, through crashes, cancels and removals', async () => {
+  const WHOLE = Array.from({ length: 12 }, (_, at) => `piece ${at} of the answer, `);
+  let answers = 0;
+  const chat = defineMachine({
+    keyed: true,
+    initial: () => ({ asking: '', pieces: 0, text: '' }),
+    commands: {
+      ask(state) {
+        this.cancel(state.asking);
+        Object.assign(state, { pieces: 0, text: '', asking: this.effect('model', [], { done: 'answered' }) });
+      },
+      piece(state, text: string) {
+        state.pieces++;
+        state.text += text;
+      },
+      answered: () => void answers++,
+      leave() {
+        this.remove();
+      },
+    },
+    queries: { pieces: (state) => state.pieces },
+    effects: { async model(): Promise<void> {} },
+  });
+  await simulateMachine({
+    machine: chat,
+    calls: { ask: () => [], leave: () => [], pieces: () => [] },
+    effects: {
+      async model() {
+        for (const piece of WHOLE.slice(await this.instance.pieces())) void this.instance.piece(piece);
+      },
+    },
+    invariants: { 'pieces are in order': ({ pieces, text }) => text === WHOLE.slice(0, pieces).join('') },
+    seeds: 3,
+  });
+  expect(answers).toBeGreaterThan(0);
+});

@@ -1,19 +1,20 @@
 // Runs typed machines without a cluster: from their initial states, and from states of each earlier version.
+import { aborted } from '@flotilla/errors/internal';
 import type { AnyMachine, Failure } from '@flotilla/machine';
 import { checkState, decodeValue, encodeValue } from '@flotilla/machine-format/internal';
 import { AddedFields, checkName, failureOf, runContext, versionsOf } from '@flotilla/machine/internal';
 import type { Prng } from '@flotilla/runtime/virtual';
 import { InvariantViolation, violated } from '../invariants/invariant.js';
 import { ApplicationModel, type ApplicationTest } from './application-model.js';
-import type { DrawnCall } from './call-outcome.js';
+import { type DrawnCall, type Outcome, returned } from './call-outcome.js';
 import { CallTally } from './call-tally.js';
 import type { MachineModel } from './machine-model.js';
 import { withSeededOutside } from './outside-reads.js';
 import type { TimerModel } from './timer-model.js';
 import { REHEARSED_CALLS } from './trial.js';
 import { messageOf, valueText } from './value-text.js';
-import { FIXED_OUTSIDE, type Run, runCommand, runOrError, type WatchedMachine } from './watched-machine.js';
-import { attempt, deliveryOf, reportOf, type Sent, steeringOf } from './watched-outbox.js';
+import { FIXED_OUTSIDE, type Run, runCommand, runOrError, runQuery, type WatchedMachine } from './watched-machine.js';
+import { attempt, type CallInstance, deliveryOf, reportOf, type Sent, steeringOf } from './watched-outbox.js';
 
 /** The time between two commands is below one of these, so that short and long deadlines pass (ms). */
 const GAPS_MS = [1, 100, 1_000, 1_000, 60_000, 86_400_000];
@@ -39,7 +40,7 @@ export class TypedRehearsal {
   #now = FIXED_OUTSIDE.now;
   #timersSet = 0;
   /** The effects and messages on their way by their ids, the oldest first. */
-  readonly #sent = new Map<string, Sent>();
+  readonly #sent = new Map<string, Sent & { readonly isOrphan?: true }>();
 
   constructor(test: ApplicationTest, prng: Prng) {
     this.#test = test;
@@ -83,13 +84,20 @@ export class TypedRehearsal {
     const sender = application.of(oldest.from.machine);
     const { failure, result } =
       oldest.to === undefined
-        ? await runEffect(sender.watched, id, oldest)
+        ? await runEffect(sender.watched, id, oldest, async (call) => this.#callOfEffect(sender, id, call))
         : this.#deliver(application.of(oldest.to.machine), oldest);
-    // The message may have removed its own sender.
-    const sent = this.#sent.get(id) as Sent;
+    // The work may have removed its own sender, or cancelled itself.
+    const sent = this.#sent.get(id);
     this.#sent.delete(id);
-    const command = failure === undefined ? sent.done : sent.failed;
-    if (command !== undefined) this.#apply(sender, reportOf(sent, command, failure ?? result));
+    const command = failure === undefined ? sent?.done : sent?.failed;
+    if (sent !== undefined && command !== undefined) this.#apply(sender, reportOf(sent, command, failure ?? result));
+  }
+
+  #callOfEffect(model: MachineModel, id: string, call: DrawnCall): Outcome {
+    if (this.#sent.get(id)?.isOrphan !== undefined || !this.#sent.has(id))
+      throw Object.assign(aborted('the effect was cancelled, or its instance was removed'), { retry: false });
+    if (call.isCommand) return this.#apply(model, call).outcome;
+    return model.answer(call) ?? returned(runQuery(model.watched.original, model.state(call.key), call));
   }
 
   #deliver(receiver: MachineModel, message: Sent): Ending {
@@ -106,7 +114,8 @@ export class TypedRehearsal {
     for (const [id, sent] of outbox.sent) this.#sent.set(id, sent);
     for (const id of outbox.cancelled) this.#sent.delete(id);
     for (const [id, sent] of removesInstance ? this.#sent : []) {
-      if (isFrom(sent, watched, call)) this.#sent.set(id, { ...sent, done: undefined, failed: undefined });
+      if (isFrom(sent, watched, call))
+        this.#sent.set(id, { ...sent, done: undefined, failed: undefined, isOrphan: true });
     }
     return run as Run;
   }
@@ -220,12 +229,12 @@ function withAddedFields(machine: AnyMachine, old: object): object {
     : old;
 }
 
-async function runEffect({ standIns }: WatchedMachine, id: string, sent: Sent): Promise<Ending> {
+async function runEffect(watched: WatchedMachine, id: string, sent: Sent, callInstance: CallInstance): Promise<Ending> {
   const context = { id, key: sent.from.key, signal: new AbortController().signal };
   let mayHaveWorked = false;
   for (let number = 1; ; number++) {
     try {
-      return { result: await attempt(standIns, { ...context, attempt: number }, sent) };
+      return { result: await attempt(watched, { ...context, attempt: number }, sent, callInstance) };
     } catch (error) {
       const { retry, outcome } = steeringOf(error);
       mayHaveWorked ||= outcome === 'unknown';

@@ -1,4 +1,4 @@
-import { isFlotillaError } from '@flotilla/errors';
+import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import {
   type AnyMachine,
   type CommandContext,
@@ -52,6 +52,16 @@ export interface RunMark {
   /** The number of the call. */
   readonly call: number;
 }
+
+/** Checks calls against a model. */
+interface CallObserver {
+  begin(call: DrawnCall): void;
+  commandAnswered(call: DrawnCall, mark: RunMark): void;
+  queryAnswered(call: DrawnCall, outcome: Outcome): void;
+  failed(call: DrawnCall, error: FlotillaError): void;
+}
+
+type Methods = Readonly<Record<string, (call: DrawnCall) => Promise<unknown>>>;
 
 /** What a user gives for the effects and messages of a machine. */
 export interface OutboxTest {
@@ -180,6 +190,8 @@ export class WatchedMachine implements Surroundings {
   readonly runsOfTimers: Map<number, readonly (Run | Error)[]> = new Map();
   /** The calls that messages have made, by their numbers. */
   readonly deliveries: Map<number, DrawnCall> = new Map();
+  /** Hears of the calls that effects make to their instances. */
+  observer: CallObserver | undefined;
   isEnding: boolean = false;
   /** Whether an effect or a message was left out, so that the cluster comes to rest. */
   wasCut: boolean = false;
@@ -218,10 +230,34 @@ export class WatchedMachine implements Surroundings {
   }
 }
 
-function attempting(watched: WatchedMachine): (this: EffectContext, sent: Sent) => Promise<unknown> {
+async function callInstance({ observer, runs }: WatchedMachine, instance: Methods, call: DrawnCall): Promise<Outcome> {
+  observer?.begin(call);
+  let [answer, outcomeOf]: [unknown, typeof returned] = [undefined, returned];
+  try {
+    answer = await instance[call.name]?.(call);
+  } catch (error) {
+    if (isFlotillaError(error)) {
+      observer?.failed(call, error);
+      throw error;
+    }
+    [answer, outcomeOf] = [error, thrown];
+  }
+  if (!call.isCommand) {
+    observer?.queryAnswered(call, outcomeOf(answer));
+    return outcomeOf(answer);
+  }
+  observer?.commandAnswered(call, answer as RunMark);
+  const run = runs.get((answer as RunMark).run) as Run | Error;
+  if (run instanceof Error) throw run;
+  return run.outcome;
+}
+
+function attempting(
+  watched: WatchedMachine,
+): (this: EffectContext & { readonly instance: Methods }, sent: Sent) => Promise<unknown> {
   return async function attempted(sent) {
     try {
-      return await attempt(watched.standIns, this, sent);
+      return await attempt(watched, this, sent, (call) => callInstance(watched, this.instance, call));
     } catch (error) {
       const { outcome } = steeringOf(error);
       // Long pauses would keep the cluster from coming to rest.

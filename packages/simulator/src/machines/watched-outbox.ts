@@ -1,9 +1,9 @@
 // The effects and messages of a watched machine. Each has a `Sent` as its only argument.
-import type { CommandContext, EffectContext, Failure } from '@flotilla/machine';
+import type { AnyMachine, CommandContext, EffectContext, Failure } from '@flotilla/machine';
 import { decodeValue, encodeValue } from '@flotilla/machine-format/internal';
 import { type Effects, messageOf } from '@flotilla/machine/internal';
 import { Prng } from '@flotilla/runtime/virtual';
-import type { DrawnCall, InstanceName } from './call-outcome.js';
+import type { DrawnCall, InstanceName, Outcome } from './call-outcome.js';
 
 /** An effect, or a message with its receiver. */
 export interface Sent {
@@ -45,6 +45,12 @@ export interface Surroundings {
   readonly isEnding: boolean;
   /** Called when an endless chain of effects and messages is ended. */
   readonly onCut?: () => void;
+}
+
+/** A user's machine, and what runs in place of its effects. */
+interface StandInTest {
+  readonly original: AnyMachine;
+  readonly standIns: Effects;
 }
 
 const DEPTH_MAX = 20;
@@ -93,20 +99,50 @@ export function reportOf({ number, args, from, depth }: Sent, name: string, endi
   return { number, isCommand: true, isTimer: true, key: from.key, name, args: [ending, ...args], depth };
 }
 
+/** Makes a call of an effect to its instance. Resolves to what the user's function returned or threw. */
+export type CallInstance = (call: DrawnCall) => Promise<Outcome>;
+
+/** `this.instance` for a stand-in. */
+function instanceFor({ original }: StandInTest, { from, depth }: Sent, numbers: Prng, send: CallInstance): object {
+  const methodOf =
+    (name: string, isCommand: boolean) =>
+    (...given: unknown[]): Promise<unknown> => {
+      const args = decodeValue(encodeValue(given, 'arguments')) as unknown[];
+      const number = Math.floor(numbers.float() * 2 ** 52);
+      const result = send({ number, isCommand, key: from.key, name, args, depth }).then(({ bytes, isThrown }) => {
+        const value = decodeValue(bytes);
+        if (!isThrown) return value;
+        throw typeof value === 'string' ? new Error(value) : value;
+      });
+      // The stand-in need not wait for it.
+      result.catch(() => undefined);
+      return result;
+    };
+  return Object.fromEntries([
+    ...Object.keys(original.commands).map((name) => [name, methodOf(name, true)]),
+    ...Object.keys(original.queries).map((name) => [name, methodOf(name, false)]),
+  ]) as object;
+}
+
 /** One attempt of an effect. By its id, it may fail before its stand-in runs, or afterwards, and so be repeated. */
 export async function attempt(
-  standIns: Effects,
+  test: StandInTest,
   context: EffectContext,
-  { name, args, version }: Sent,
+  sent: Sent,
+  callInstance: CallInstance,
 ): Promise<unknown> {
+  const { name, args, version } = sent;
+  const { id, key, signal } = context;
   const chance = new Prng(`${context.id}/${context.attempt}`);
   const isDoomed = new Prng(context.id).chance(DOOMED);
   const fail = (outcome?: 'unknown'): never => {
     throw Object.assign(new Error('the simulator has failed this effect'), { retry: !isDoomed, outcome });
   };
   if (chance.chance(FAILS_BEFORE)) fail();
-  const standIn = standIns[name] as (this: EffectContext, ...given: unknown[]) => unknown;
-  const result = await standIn.call({ ...context, argumentsVersion: version }, ...args);
+  const standIn = test.standIns[name] as (this: object, ...given: unknown[]) => unknown;
+  const instance = instanceFor(test, sent, chance.fork('calls'), callInstance);
+  const own = { id, key, attempt: context.attempt, signal, argumentsVersion: version, instance };
+  const result = await standIn.call(own, ...args);
   return isDoomed || chance.chance(FAILS_AFTER) ? fail('unknown') : result;
 }
 

@@ -42,7 +42,7 @@ export function machineSubject(test: ApplicationTest, options: SubjectOptions = 
     application: {
       open(life) {
         const machines = new Map(test.machines.map(({ watched }) => [watched.name, editionOf(watched, life)]));
-        return kvApplicationWith(() => storesOfMachines(machines, quiet).groups).open(life);
+        return kvApplicationWith((client) => storesOfMachines(machines, { ...quiet, client }).groups).open(life);
       },
     },
     workload: (context) => new MachineWorkload(context, test, options),
@@ -91,6 +91,7 @@ class MachineWorkload implements Workload {
     this.#oracles = new Map(
       this.#application.machines.map((model) => [model, new MachineOracle(model, () => this.#clocks())]),
     );
+    for (const [{ watched }, oracle] of this.#oracles) watched.observer = oracle;
     this.#access = access;
     this.#deploys = deploys;
   }

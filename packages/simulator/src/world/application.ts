@@ -45,10 +45,11 @@ export interface ApplicationInstance {
 export const kvApplication: Application = /* @__PURE__ */ kvApplicationWith(groupsWithSessions);
 
 /** The same with other stores, such as those that run a typed machine. */
-export function kvApplicationWith(createGroups: () => KvGroups): Application {
+export function kvApplicationWith(createGroups: (client: Gateway['client']) => KvGroups): Application {
   return {
     open({ runtime, relays = false }) {
-      const groups = createGroups();
+      let start: (() => Gateway) | undefined;
+      const groups = createGroups((call) => (gateway ??= (start as () => Gateway)()).client(call));
       let endpoint: KvEndpoint | undefined;
       let gateway: Gateway | undefined;
       return {
@@ -56,7 +57,8 @@ export function kvApplicationWith(createGroups: () => KvGroups): Application {
         startNode: async (options) => {
           const started = await startKvNode({ ...options, groups });
           endpoint = started.endpoint;
-          if (relays) gateway = startGateway({ node: started.node, endpoint, runtime, transports: options.transports });
+          start = () => startGateway({ ...started, runtime, transports: options.transports });
+          if (relays) gateway = start();
           return started.node;
         },
         // An application that wraps this one may start the node itself.

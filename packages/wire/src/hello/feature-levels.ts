@@ -104,6 +104,10 @@ export const FeatureLevel = {
   listings: 8,
   /** Groups hold a file for each tenant, and their logs have joint envelopes. */
   tenants: 8,
+  /** A patch may append to a string, and a string may have half of a surrogate pair. */
+  streamedText: 8,
+  /** An effect may call its own instance, and a `done` or `failed` that throws is kept as failed work. */
+  callsOfEffects: 8,
 } as const;
 
 /** For the client, so that a page need not download the whole table. */

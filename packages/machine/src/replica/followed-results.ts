@@ -1,0 +1,62 @@
+import { crc32c } from '@flotilla/bytes';
+import type { Batch } from '@flotilla/protocol/internal';
+import { deltaBetween, encodeReply, isReturned, TAKES_DELTAS } from '@flotilla/machine-format/internal';
+import { BoundedCache } from '@flotilla/runtime/internal';
+import type { InstanceAddress } from '../instance/instance-address.js';
+
+/** The results that a member keeps, for all instances. A follower whose last one has left gets the next one whole. */
+const KEPT_BYTES_MAX = 16 * 1_048_576;
+/** What a kept result takes beside its bytes and its key, roughly. */
+const ENTRY_BYTES = 200;
+/** A shorter result is sent whole. */
+const DELTA_FROM_BYTES = 64;
+const NO_OUTCOME = new Uint8Array(0);
+
+/** A run of a followed query. */
+export interface Run {
+  readonly stamp: string;
+  readonly reply: Uint8Array;
+  readonly digest: string;
+  /** The query has not looked at its caller. */
+  readonly isForAll: boolean;
+  /** From earlier results to this one, by their digests. Most followers have the same. */
+  readonly deltas: Map<string, Uint8Array>;
+}
+
+/** Keeps the results that followers have got, so that each gets only what differs from its last one. */
+export class FollowedResults {
+  readonly #kept = new BoundedCache<string, Uint8Array>(
+    KEPT_BYTES_MAX,
+    (key, result) => ENTRY_BYTES + key.length + result.length,
+  );
+
+  /** @param last The digest of the follower's result */
+  replyOf({ stored }: InstanceAddress, batch: Batch, run: Run, last: string | undefined): Uint8Array {
+    const { stamp, reply, digest, isForAll, deltas } = run;
+    // A failure is answered as that of any query.
+    if (!isReturned(reply)) return reply;
+    const seen = `${stamp} ${digest}`;
+    // A delta would tell a token's holder about a result that was not meant for it.
+    const owner = JSON.stringify([stored, batch.calls[0]?.name, isForAll ? undefined : batch.caller]);
+    const earlier = batch.seen?.endsWith(TAKES_DELTAS) ? this.#kept.get(owner + last) : undefined;
+    if (reply.length >= DELTA_FROM_BYTES) this.#kept.set(owner + digest, reply);
+    if (last === digest) return encodeReply({ kind: 'change', seen, outcome: NO_OUTCOME });
+    if (earlier !== undefined && last !== undefined) {
+      const delta = deltas.get(last) ?? deltaBetween(earlier, reply);
+      deltas.set(last, delta);
+      if (delta.length < reply.length) return encodeReply({ kind: 'delta', seen, delta });
+    }
+    return encodeReply({ kind: 'change', seen, outcome: reply });
+  }
+
+  clear(): void {
+    this.#kept.clear();
+  }
+}
+
+/** CRC-32C and FNV-1a. With only one of them, one change in four billion would be missed. */
+export function digestOf(bytes: Uint8Array): string {
+  let hash = 0x811c_9dc5;
+  for (let at = 0; at < bytes.length; at++) hash = Math.imul(hash ^ (bytes[at] as number), 0x100_0193);
+  return `${crc32c(bytes).toString(36)}.${(hash >>> 0).toString(36)}`;
+}

@@ -1,0 +1,223 @@
+import { defineMachine, type EffectContext } from '@flotilla/machine';
+import { expect, test, vi } from 'vitest';
+import { allOf, withCluster } from '../test/machine-scene.js';
+
+const chat = defineMachine({
+  keyed: true,
+  initial: () => ({ text: '', id: '', heard: [] as unknown[] }),
+  commands: {
+    ask(state) {
+      state.id = this.effect('model', [], { done: 'answered', failed: 'gaveUp', attempts: 2 });
+    },
+    tell(_state) {
+      this.effect('model', []);
+    },
+    piece(state, text: string) {
+      if (text === 'bad') throw new RangeError('a bad piece');
+      state.text += text;
+    },
+    stop(state) {
+      this.cancel(state.id);
+    },
+    answered(state, result: unknown) {
+      state.heard.push([result, state.text, this.resultLost]);
+    },
+    gaveUp: (state, failure: Error) => void state.heard.push([failure.name, state.text]),
+  },
+  queries: { text: (state) => state.text, heard: (state) => state.heard },
+  effects: { model: async (): Promise<unknown> => undefined },
+});
+
+type Attempt = EffectContext & {
+  readonly instance: { piece(text: string): Promise<void>; text(): Promise<string>; stop(): Promise<void> };
+  readonly resolve: (result?: unknown) => void;
+  readonly reject: (error: unknown) => void;
+};
+
+/** Each attempt waits for the test. */
+function held(): { attempts: Attempt[]; options: { effects: { model: never }; nodes?: number } } {
+  vi.spyOn(console, 'error').mockImplementation(() => undefined);
+  const attempts: Attempt[] = [];
+  function model(this: Attempt): Promise<unknown> {
+    return new Promise((resolve, reject) => void attempts.push({ ...this, resolve, reject }));
+  }
+  return { attempts, options: { effects: { model: model as never } } };
+}
+
+const ABORTED = { code: 'Aborted', outcome: 'definite' };
+
+test('pieces need not wait, keep their order through changes of the leader, and come before done', () => {
+  const { attempts, options } = held();
+  return withCluster(
+    chat,
+    async ({ cluster, wait, lead }) => {
+      await lead('n1');
+      await cluster.of('a').ask();
+      await wait(50);
+      const pieces = Array.from({ length: 900 }, (_, at) => `${at} `);
+      for (const [at, piece] of pieces.entries()) {
+        void attempts[0]!.instance.piece(piece);
+        if (at % 300 === 100) await lead(at === 400 ? 'n3' : 'n2');
+      }
+      const read = attempts[0]!.instance.text();
+      attempts[0]!.resolve('r');
+      await cluster.idle();
+      expect(await read).toBe(pieces.join(''));
+      expect(await cluster.of('a').heard()).toEqual([['r', pieces.join(''), false]]);
+      await expect(attempts[0]!.instance.piece('late')).rejects.toMatchObject(ABORTED);
+    },
+    options,
+  );
+});
+
+test('a replaced attempt changes nothing, also by its result, and the next one reads where it ended', () => {
+  const { attempts, options } = held();
+  return withCluster(
+    chat,
+    async ({ cluster, wait, lead }) => {
+      await lead('n1');
+      await cluster.of('a').ask();
+      await wait(50);
+      await attempts[0]!.instance.piece('one ');
+      cluster.network.isolate('n1');
+      attempts[0]!.resolve('first');
+      await cluster.until('a second attempt', () => attempts.length === 2);
+      expect(await attempts[1]!.instance.text()).toBe('one ');
+      cluster.network.rejoin('n1');
+      await wait(5_000);
+      await attempts[1]!.instance.piece('two');
+      attempts[1]!.resolve('second');
+      await cluster.idle();
+      expect(await cluster.of('a').heard()).toEqual([['second', 'one two', false]]);
+    },
+    options,
+  );
+});
+
+test('a piece that was on its way when its attempt was replaced is refused', () => {
+  const { attempts, options } = held();
+  return withCluster(
+    chat,
+    async ({ cluster, wait, lead }) => {
+      await lead('n1');
+      await cluster.of('a').ask();
+      await wait(50);
+      await attempts[0]!.instance.piece('one');
+      cluster.network.isolate('n1');
+      const late = attempts[0]!.instance.piece(' late').catch((error: unknown) => error);
+      await cluster.until('a second attempt', () => attempts.length === 2);
+      cluster.network.rejoin('n1');
+      expect(await late).toMatchObject({ code: 'Aborted' });
+      await wait(5_000);
+      expect(await cluster.of('a').text()).toBe('one');
+    },
+    options,
+  );
+});
+
+test('the pieces after a cancel are refused, also in the same batch', () => {
+  const { attempts, options } = held();
+  return withCluster(
+    chat,
+    async ({ cluster, wait }) => {
+      await cluster.of('a').ask();
+      await wait(50);
+      const { instance } = attempts[0]!;
+      const calls = [instance.piece('a'), instance.piece('b'), instance.stop(), instance.piece('c')];
+      expect((await Promise.allSettled(calls)).at(-1)).toMatchObject({ reason: { code: 'Aborted' } });
+      expect(await cluster.of('a').text()).toBe('ab');
+    },
+    { ...options, nodes: 1 },
+  );
+});
+
+test.each(['ask', 'tell'] as const)(
+  'after %s and a removal, an effect reaches no successor, and leaves no work',
+  (name) => {
+    const { attempts, options } = held();
+    return withCluster(
+      chat,
+      async ({ cluster, wait }) => {
+        await cluster.of('a')[name]();
+        await wait(50);
+        const { instance, reject } = attempts[0]!;
+        await cluster.remove('a');
+        await expect(instance.piece('old')).rejects.toMatchObject(ABORTED);
+        expect(await cluster.machine().show('a')).toBeUndefined();
+        await cluster.of('a').piece('new');
+        await expect(instance.text()).rejects.toMatchObject(ABORTED);
+        await instance.piece('old').catch(reject);
+        await wait(5_000);
+        expect([attempts.length, await cluster.of('a').text()]).toEqual([1, 'new']);
+        expect((await cluster.client.range({ prefix: '_machine/' })).kvs).toHaveLength(1);
+      },
+      { ...options, nodes: 1 },
+    );
+  },
+);
+
+test('a piece that fails unseen ends its attempt before the next one is stored, and one that is caught does not', () => {
+  const { attempts, options } = held();
+  return withCluster(
+    chat,
+    async ({ cluster, wait }) => {
+      await cluster.of('a').ask();
+      await wait(50);
+      await expect(attempts[0]!.instance.piece('bad')).rejects.toThrow(RangeError);
+      for (const piece of ['a', 'b', 'bad', 'c']) void attempts[0]!.instance.piece(piece);
+      await cluster.until('a second attempt', () => attempts.length === 2);
+      expect(attempts[0]!.signal.reason).toMatchObject({ name: 'RangeError' });
+      for (const piece of [Symbol('unstorable') as never, 'd']) void attempts[1]!.instance.piece(piece);
+      attempts[1]!.resolve();
+      await cluster.idle();
+      expect(await cluster.of('a').heard()).toEqual([['FlotillaError', 'ab']]);
+    },
+    { ...options, nodes: 1 },
+  );
+});
+
+test('done can tell a lost result from undefined', () => {
+  const { attempts, options } = held();
+  return withCluster(
+    chat,
+    async ({ cluster, wait }) => {
+      for (const result of [undefined, 'x'.repeat(140_000)]) {
+        await cluster.of('a').ask();
+        await wait(50);
+        attempts.at(-1)!.resolve(result);
+        await cluster.idle();
+      }
+      expect(await cluster.of('a').heard()).toEqual([
+        [undefined, '', false],
+        [undefined, '', true],
+      ]);
+      expect(vi.mocked(console.error).mock.calls.filter(([text]) => `${text}`.includes('is lost'))).toHaveLength(1);
+    },
+    { ...options, nodes: 1 },
+  );
+});
+
+test('below cluster level 8 a call of an effect is refused, and fails its attempt', () => {
+  const { attempts, options } = held();
+  return withCluster(
+    chat,
+    async ({ cluster, wait }) => {
+      await cluster.of('a').ask();
+      await wait(50);
+      await expect(attempts[0]!.instance.piece('a')).rejects.toMatchObject({ code: 'IncompatibleVersion' });
+      await wait(100);
+      expect(await allOf(cluster.machine().listWork())).toMatchObject([{ failures: 1 }]);
+    },
+    { ...options, nodes: 1, config: { numGroups: 1, maxClusterLevel: 7 } },
+  );
+});
+
+test('a keyed machine refuses calls without a key', () =>
+  withCluster(
+    chat,
+    async ({ cluster }) => {
+      for (const call of [() => cluster.of().piece('a'), () => cluster.of().text()])
+        await expect(call()).rejects.toMatchObject({ code: 'InvalidArgument', details: { argument: 'key' } });
+    },
+    { nodes: 1 },
+  ));

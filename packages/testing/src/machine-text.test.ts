@@ -1,0 +1,102 @@
+import { callerPartsOf, ClientCaller } from '@flotilla/client/internal/machine';
+import { defineMachine } from '@flotilla/machine';
+import { callOf, decodeHead, settle } from '@flotilla/machine-format/internal';
+import { expect, test } from 'vitest';
+import { allOf, firstOf, withCluster } from '../test/machine-scene.js';
+import type { LocalCluster } from './index.js';
+
+const START = 'An answer that is long enough to be appended to. '.repeat(8);
+const HEAD = '_machine/{a}';
+
+const chat = defineMachine({
+  initial: () => ({ recent: Array.from({ length: 10 }, (_, at) => `message ${at} `.repeat(20)), text: '', file: '' }),
+  commands: {
+    piece: (state, text: string) => void (state.text += text),
+    cut: (state) => void (state.text = '😀'.slice(0, 1)),
+    attach: (state, length: number) => void (state.file = 'x'.repeat(length)),
+  },
+  queries: { view: ({ recent, text }) => ({ recent, text }) },
+  indexes: { byStart: (state) => state.text.slice(0, 1) },
+});
+
+type Cluster = LocalCluster<typeof chat>;
+
+async function hasAppends(cluster: Cluster): Promise<boolean> {
+  return decodeHead((await cluster.client.get(HEAD))!.value, 0).hasAppends === true;
+}
+
+test('a piece costs its size between members, and to the followers of a state and of a query', () =>
+  withCluster(chat, async ({ cluster, wait }) => {
+    const total = (names: readonly string[], field: 'bytesSent' | 'bytesReceived'): number =>
+      names.flatMap((name) => cluster.network.transportsOf(name)).reduce((sum, each) => sum + each.metrics[field], 0);
+    const seen = ['', ''];
+    const pages = [
+      cluster.client.machine<typeof chat>().follow('a'),
+      cluster.client.machine<typeof chat>().follow('a', { query: 'view' }),
+    ];
+    const ends = pages.map((page, at) => page.subscribe(() => void (seen[at] = page.getSnapshot().value?.text ?? '')));
+    await cluster.of('a').piece(START);
+    await wait(500);
+    const before = [total(cluster.names, 'bytesSent'), total(['client'], 'bytesReceived')];
+    // Some pieces end within an emoji.
+    const pieces = Array.from({ length: 400 }, (_, at) => `${at}😀`)
+      .join('')
+      .match(/[^]{1,4}/g)!;
+    for (const piece of pieces) await Promise.all([cluster.of('a').piece(piece), wait(20)]);
+    await wait(100);
+    const toPages = total(['client'], 'bytesReceived') - before[1]!;
+    expect(seen).toEqual([START + pieces.join(''), START + pieces.join('')]);
+    expect((total(cluster.names, 'bytesSent') - before[0]! - toPages) / pieces.length).toBeLessThan(1_100);
+    expect(toPages / pieces.length).toBeLessThan(2 * 250);
+    for (const end of ends) end();
+    for (const name of cluster.names) await cluster.crash(name);
+    await Promise.all(cluster.names.map((name) => cluster.restart(name)));
+    expect((await cluster.of('a').view()).text).toBe(seen[0]);
+  }));
+
+test.each([
+  { size: 'small', length: 0 },
+  { size: 'large', length: 3_000_000 },
+])('a client of release 0.7 gets a $size state with appended text, and no further appends', ({ length }) =>
+  withCluster(
+    chat,
+    async ({ cluster }) => {
+      await cluster.of('a').attach(length);
+      for (const piece of [START, 'a', 'b']) await cluster.of('a').piece(piece);
+      expect(await hasAppends(cluster)).toBe(true);
+      const caller = new ClientCaller(callerPartsOf(cluster.client));
+      const answer = settle(await caller.query(HEAD, callOf('follow', [1]), {}, 'state'));
+      // It reads a large one from the keys.
+      if (length === 0) expect(answer).toMatchObject({ state: { text: `${START}ab` } });
+      else expect(await hasAppends(cluster)).toBe(false);
+      await cluster.of('a').piece('c');
+      expect(await hasAppends(cluster)).toBe(false);
+      expect((await firstOf(cluster.follow('a'))).text).toBe(`${START}abc`);
+    },
+    { nodes: 1 },
+  ),
+);
+
+test('half an emoji is stored and found', () =>
+  withCluster(
+    chat,
+    async ({ cluster }) => {
+      await cluster.of('a').cut();
+      await cluster.of('b').piece('😀');
+      await cluster.of('c').piece('\ud83e');
+      expect((await cluster.of('a').view()).text).toBe('\ud83d');
+      expect(await allOf(cluster.machine().find('byStart', { equals: '\ud83d' }))).toEqual(['a', 'b']);
+    },
+    { nodes: 1 },
+  ));
+
+test('below cluster level 8, nothing is stored that release 0.7 would misread', () =>
+  withCluster(
+    chat,
+    async ({ cluster }) => {
+      for (const piece of [START, 'a', 'b']) await cluster.of('a').piece(piece);
+      expect(await hasAppends(cluster)).toBe(false);
+      await expect(cluster.of('a').cut()).rejects.toMatchObject({ code: 'InvalidArgument' });
+    },
+    { nodes: 1, config: { numGroups: 1, maxClusterLevel: 7 } },
+  ));

@@ -6,4 +6,5 @@ declare const Deno: {
     handler: (request: Request) => Promise<Response>,
   ): { readonly finished: Promise<void>; shutdown(): Promise<void> };
   addSignalListener(signal: 'SIGINT' | 'SIGTERM', listener: () => void): void;
+  exit(): never;
 };

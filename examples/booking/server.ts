@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import process from 'node:process';
-import { replicate } from 'flotilla';
+import { type FlotillaError, replicate } from 'flotilla';
 import { signToken } from 'flotilla/tokens';
 import { hallWith } from './hall.ts';
 
@@ -9,9 +9,10 @@ const hall = hallWith(Deno.args[2] ?? `http://127.0.0.1:${base + id + 6}/charge`
 const address = (offset: number): string => `ws://127.0.0.1:${base + offset}`;
 const forPages = { listenPages: address(id + 3), allowedOrigins: ['http://127.0.0.1:*'] };
 const seeds = [1, 2, 3].map(address);
-const onFailed = (error: Error): void => {
+const onFailed = (error: FlotillaError): void => {
   console.error(error);
-  process.exit(1);
+  // A stopped replica heals by itself.
+  if (error.code !== 'GroupStopped') process.exit(1);
 };
 const place = { folder: `data/${id}`, listen: address(id), seeds };
 const member = await replicate({ machines: { hall }, ...place, ...forPages, onFailed });

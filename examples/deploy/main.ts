@@ -25,8 +25,8 @@ const member = await replicate({
   startWaitMs: 30_000,
   onFailed(error) {
     console.error(error);
-    // The supervisor starts the program again.
-    process.exit(1);
+    // A stopped replica heals by itself. After any other failure, the supervisor starts the program again.
+    if (error.code !== 'GroupStopped') process.exit(1);
   },
 });
 

@@ -144,7 +144,7 @@ describe.skipIf(lacksDeno)('the first pages on Deno, with only the permissions t
   });
 });
 
-test('the tutorial prints what its page shows', async () => {
+test('the tutorial prints what its page shows, and its poll is restored from a backup', async () => {
   const page = read('docs/guide/tutorial.md');
   // Members listen on 7300 + id for each other, and on 8300 + id for HTTP.
   const [first] = await freePorts(10);
@@ -158,9 +158,11 @@ test('the tutorial prints what its page shows', async () => {
   // The page does not show the tables of the command, which depend on elections.
   const script = steps.map(({ code, output }) => (output === undefined ? `{\n${code}} >/dev/null\n` : code)).join('');
   const firstEvent = 'head -1 < <(curl --silent --no-buffer http://127.0.0.1:8303/votes)';
-  const printed = await type(withFreePorts(script + firstEvent), { cwd, env });
+  const restore = commands(read('docs/guide/backup.md'), 'Restore an application').map(({ code }) => code);
+  const restored = `\nalias flotilla='npx flotilla'\n{\n${restore.join('')}} >/dev/null 2>&1\n${firstEvent}`;
+  const printed = await type(withFreePorts(script + firstEvent + restored), { cwd, env });
   const shown = steps.map(({ output = '' }) => output).join('');
-  expect(printed).toBe(`${shown}data: {"pizza":6,"sushi":0,"salad":0}\n`);
+  expect(printed).toBe(shown + 'data: {"pizza":6,"sushi":0,"salad":0}\n'.repeat(2));
 });
 
 test('require() loads all three entries, and they share their classes', async () => {

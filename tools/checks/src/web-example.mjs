@@ -82,5 +82,6 @@ export async function newPage(executablePath) {
   const args = ['--no-sandbox', '--disable-background-networking', '--no-first-run'];
   const browser = await chromium.launch({ executablePath, args });
   onTestFinished(() => browser.close());
-  return await browser.newPage();
+  // Only a context that was made explicitly can open further tabs.
+  return await (await browser.newContext()).newPage();
 }

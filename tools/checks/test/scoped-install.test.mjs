@@ -37,7 +37,7 @@ test("npm installs them without asking a registry, and the guide's cluster runs 
   expect(await runInPage(await bundleForWeb(code, project.cwd), chromium)).toBe(cluster.output);
 });
 
-test('the demo of three workers counts without one of them, and after a reload', async (context) => {
+test('the demo of three workers counts without one of them, after a reload, and in a second tab', async (context) => {
   const executablePath = findChromium();
   context.skip(executablePath === undefined, 'Chromium is not installed');
   const guide = read('docs/guide/browser-demo.md');
@@ -76,6 +76,12 @@ test('the demo of three workers counts without one of them, and after a reload',
   await shows(3).click();
   await shows(4).waitFor();
   expect(await page.getByRole('checkbox', { checked: true }).count()).toBe(3);
+
+  const second = await page.context().newPage();
+  await second.goto(page.url());
+  await second.getByRole('button', { name: 'Close the other tab' }).waitFor();
+  await page.goto('about:blank');
+  await second.getByRole('button', { name: '4 clicks' }).waitFor();
 });
 
 if (process.env.FLOTILLA_FULL === '1') {

@@ -12,7 +12,7 @@ const { values: flags } = parseArgs({
   },
 });
 const { folder, listen, seeds = listen } = flags;
-await using member = await replicate({ machine: show, folder, listen, seeds: seeds.split(',') });
+const member = await replicate({ machine: show, folder, listen, seeds: seeds.split(',') });
 
 async function answer(request: Request): Promise<Response> {
   const { pathname, searchParams } = new URL(request.url);
@@ -62,11 +62,11 @@ function onError(error: unknown): Response {
 }
 
 const server = Deno.serve({ hostname: '127.0.0.1', port: Number(flags.port), onError }, answer);
-for (const signal of ['SIGINT', 'SIGTERM'] as const) {
-  Deno.addSignalListener(signal, () => {
-    stopping.abort();
-    void server.shutdown();
-  });
-}
-// At the end of this module, `await using` stops the member, which hands over its leadership first.
-await server.finished;
+await new Promise<void>((resolve) => {
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) Deno.addSignalListener(signal, resolve);
+});
+stopping.abort();
+// A page that has stopped reading would hold up the server for ever.
+await Promise.race([server.shutdown(), new Promise((resolve) => setTimeout(resolve, 10_000))]);
+await member.stop();
+Deno.exit();

@@ -86,6 +86,7 @@ const LOADERS: ReadonlyMap<string, Loader> = new Map<string, Loader>([
   ['status', async () => (await import('./commands/status.js')).statusCommand()],
   ['top', async () => (await import('./commands/top.js')).topCommand()],
   ['health', async () => (await import('./commands/health.js')).healthCommand()],
+  ['erase', async () => (await import('./commands/erase.js')).eraseCommand()],
   ['may-stop', async () => (await import('./commands/may-stop.js')).mayStopCommand()],
   ['groups', async () => (await import('./commands/groups.js')).groupsCommand()],
   ['vshards', async () => (await import('./commands/vshards.js')).vshardsCommand()],

@@ -80,6 +80,7 @@ export type {
   MigrationReport,
   PublicTokenKey,
   RebalanceReport,
+  ErasureReport,
   RepairReport,
   SplitReport,
   StoreReport,

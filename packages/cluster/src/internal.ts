@@ -61,5 +61,5 @@ export { encodeJointEnvelope } from './host/session/joint-envelope.js';
 export { okResult } from './host/session/session-result.js';
 export type { RunningAhead } from './host/running-ahead.js';
 export { resultKnownTo } from './host/session/session-state-machine.js';
-export type { Erasable } from './host/erasable.js';
+export type { Erasable, ErasureTarget, MissedReplica } from './host/erasable.js';
 export type { RecoveryFolders } from './control-plane/recovery/state-on-disk.js';

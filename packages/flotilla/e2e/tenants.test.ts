@@ -1,4 +1,4 @@
-import { globSync, readFileSync } from 'node:fs';
+import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { until } from '@flotilla/fleet';
 import { expect, test } from 'vitest';
@@ -84,6 +84,8 @@ test.for(['node', 'deno'] as const)(
     void Promise.allSettled(slow);
     for (const key of KEYS.slice(6)) expect(await tenants.of(key, PATIENT).addByRun('x')).toBe(1);
     expect(await tenants.of('t7').names()).toEqual(['x']);
+    // An attempt that was given up and repeated would outlast the timeout.
+    await tenants.of('t8', { timeoutMs: 8_000 }).slow(4_500);
     await until(
       'they are reported',
       async () => (await output('status --json')).match(/"tenant_slow"/g)?.length === 6,
@@ -168,4 +170,18 @@ test('the last of three members gives a stale backup, and recovers all that it h
   await start(0, { folder: at('new'), existingCluster: true });
   for (const key of KEYS) expect(await tenants.of(key, PATIENT).names()).toEqual(['0', '1', '2']);
   expect(await tenants.of('large', PATIENT).add('next')).toBe(5_001);
+});
+
+test('a thread that imports a changed module runs no call', async () => {
+  const { start, connect, at, running } = await tenantMembers(1, 1);
+  const code = readFileSync(`${import.meta.dirname}/tenant-code.mjs`, 'utf8');
+  writeFileSync(at('code.mjs'), code);
+  await start(0, { module: at('code.mjs') });
+  writeFileSync(at('code.mjs'), 'export const commands = { add: () => -1 }, queries = {};');
+  const { tenants } = await connect();
+  const slow = Promise.all(KEYS.slice(0, 6).map((key) => tenants.of(key, PATIENT).slow(1_000)));
+  const added = await Promise.all(KEYS.slice(6).map((key) => tenants.of(key, PATIENT).add('x')));
+  await slow;
+  expect(new Set(added)).toEqual(new Set([1]));
+  expect(running[0]!.stderr).toContain('has changed');
 });

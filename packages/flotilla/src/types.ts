@@ -81,6 +81,7 @@ export type {
   MemberReport,
   MigrationReport,
   RebalanceReport,
+  ErasureReport,
   RepairReport,
   SortOrder,
   SortTarget,

@@ -16,6 +16,7 @@ import {
 import type { Operation } from './admin-row.js';
 import type {
   AddedMemberReport,
+  ErasureReport,
   MemberReport,
   MigrationReport,
   RebalanceReport,
@@ -310,6 +311,16 @@ export class AdminOperations {
     role: 'admin',
     effect: 'idempotent',
     decidedBy: group0,
+  };
+
+  /** Removes deleted data from all disks. Since 0.8.0. */
+  readonly erase: Operation<object, ErasureReport> = {
+    action: 'erasing deleted data',
+    role: 'admin',
+    effect: 'idempotent',
+    result: { missed: [{ node: 'number', groups: 'list', reason: 'text' }] },
+    isDestructive: true,
+    isSlow: true,
   };
 
   /** Splits vShards off into a new group, by default half of them. Answered when the split has ended. */

@@ -86,6 +86,12 @@ export interface MigrationReport {
   readonly remark?: string;
 }
 
+/** What an erasure has left. */
+export interface ErasureReport {
+  /** The nodes that may still have deleted data, with the groups concerned. Empty if it has left them all. */
+  readonly missed: readonly { readonly node: number; readonly groups: readonly number[]; readonly reason: string }[];
+}
+
 /** The result or the plan of a repair. Both lists are empty if every group has a majority. */
 export interface RepairReport {
   /** The nodes that it takes out of the cluster for good. */

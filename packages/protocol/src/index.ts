@@ -4,6 +4,7 @@ export type {
   MemberReport,
   MigrationReport,
   RebalanceReport,
+  ErasureReport,
   RepairReport,
   SplitReport,
   StoreReport,

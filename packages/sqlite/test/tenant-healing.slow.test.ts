@@ -42,6 +42,45 @@ test.for([
   },
 );
 
+test('neither an earlier file nor a flipped bit on the leader reaches the other copies', async () => {
+  const { members, filesOf } = await tenantCluster(3, { numGroups: 1 });
+  const tenant = members[0]!.of('a', PATIENT);
+  await tenant.fill(2_000);
+  await tenant.add('balance=1000');
+  await until('all have it', () => areEqual(filesOf('a')));
+  const own = filesOf('a')[members.findIndex(({ node }) => node.groupStatus(1).role === 'leader')]!;
+  const pair = [own, own.replace(/sqlite$/, 'sums')].map((path) => [path, readFileSync(path)] as const);
+  // This change is so large that the next call opens the file anew.
+  await tenant.run('UPDATE notes SET text = randomblob(900) WHERE id <= 2000');
+  await tenant.count();
+  await until('all have it', () => areEqual(filesOf('a')));
+  for (const [path, bytes] of pair) writeFileSync(path, bytes);
+  await tenant.run('UPDATE notes SET text = randomblob(900) WHERE id <= 2000');
+  await tenant.count();
+  await until('it is mended', () => areEqual(filesOf('a')));
+  for (let at = 0; (at = readFileSync(own).indexOf('balance=1000', at + 1)) >= 0;) flip(own, at + 8);
+  await tenant.run('CREATE TABLE copied AS SELECT text FROM notes NOT INDEXED');
+  expect(await tenant.read("SELECT text FROM copied WHERE typeof(text) = 'text'")).toEqual([{ text: 'balance=1000' }]);
+  await until('it is mended again', () => areEqual(filesOf('a')));
+});
+
+test('a snapshot from a damaged copy does not replace the last good one', async () => {
+  const { members, start, filesOf } = await tenantCluster(3, { numGroups: 1 });
+  await members[0]!.of('idle', PATIENT).add('precious');
+  await until('all have it', () => areEqual(filesOf('idle')));
+  await members[2]!.stop();
+  await members[0]!.of('other', PATIENT).add('x');
+  // The entries that the third lacks leave the log.
+  expect(await (await members[0]!.client()).admin.erase()).toMatchObject({ missed: [{ groups: [1] }] });
+  await Promise.all([members[0]!.stop(), members[1]!.stop()]);
+  for (const path of filesOf('idle').slice(0, 2)) flip(path, 5_000);
+  await Promise.all([start(0), start(2)]);
+  await members[0]!.of('other', PATIENT).add('y');
+  await until('it is mended', async () => (await members[0]!.of('idle').texts())[0] === 'precious', {
+    retryErrors: true,
+  });
+});
+
 test('if all copies are damaged, none replaces another, only that tenant stops, and a file can replace it', async () => {
   const { members, start, filesOf, reports, at } = await tenantCluster(3);
   await members[0]!.of('a', PATIENT).add('x');

@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { gzipSync } from 'node:zlib';
 import { until } from '@flotilla/fleet';
@@ -153,6 +153,10 @@ describe('a migration', () => {
     expect(await reports()).toMatchObject([{ unmigrated: 1 }]);
     const old = await start(0);
     expect([await old.of('bad').texts(), await old.of('idle').add('b')]).toEqual([['a', 'A'], 2]);
+    const edited = `-- flotilla: edited\nDELETE FROM notes WHERE text = 'A'; ${migrations[1]}`;
+    const mended = await start(0, { migrations: migrations.with(1, edited) });
+    expect([await mended.of('bad').texts(), await mended.of('used').texts()]).toEqual([['a'], ['a']]);
+    expect(await (await start(0, { migrations })).of('bad').texts()).toEqual(['a']);
   });
 
   test('that fails on an empty database keeps its member from starting', async () => {
@@ -174,7 +178,7 @@ describe('a copy', () => {
     await tenant.fill(3_000);
     const load = { isOn: true };
     const changing = (async () => {
-      while (load.isOn) await tenant.run('UPDATE notes SET text = randomblob(900) WHERE id % 500 = 0');
+      while (load.isOn) await tenant.run('UPDATE notes SET text = randomblob(900) WHERE id % 5 = 0');
     })();
     await members[1]!.copyTo(at('a.sqlite'), { key: 'a' }).finally(() => (load.isOn = false));
     await changing;
@@ -206,6 +210,12 @@ describe('a copy', () => {
       writeFileSync(at('bad.db'), bytes);
       await expect(member!.copyFrom(at('bad.db'), { key: 'a' })).rejects.toMatchObject(refused('InvalidArgument'));
     }
+    // Without its baseline, the first migration fails.
+    await expect(member!.copyFrom(at('own.db'), { key: 'a' })).rejects.toMatchObject(refused('InvalidArgument'));
+    writeFileSync(at('own.db-wal'), 'the last commits');
+    symlinkSync(at('own.db'), at('link.db'));
+    const throughLink = member!.copyFrom(at('link.db'), { key: 'a', baseline: 1 });
+    await expect(throughLink).rejects.toMatchObject(refused('InvalidArgument'));
     expect(await member!.of('a').read('SELECT * FROM notes')).toEqual([{ id: 7, text: 'old', seen: null }]);
   });
 });

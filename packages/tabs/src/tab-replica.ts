@@ -89,7 +89,8 @@ export async function runReplica(options: ReplicaOptions, lost: AbortSignal): Pr
   node.watchLifecycle(checkHealth);
   checkHealth();
   nodes?.add(node);
-  if (discardsWrites !== true) void snapshotWhenShrunk(replica, runtime, lost);
+  if (discardsWrites === true) internalsOf(replica.endpoint).stopErasing();
+  else void snapshotWhenShrunk(replica, runtime, lost);
   if (activity !== undefined) void wakeForTimers(activity, firstTimerMs, lost);
   const error = await Promise.race([lock.lost, failure.promise]);
   nodes?.delete(node);

@@ -18,3 +18,4 @@ export { factsOfTenant, type TenantFacts, tenantPage } from './orders/tenant-fac
 export { restoredTenants } from './backup/restored-tenants.js';
 export { writeTenants } from './backup/write-tenants.js';
 export { groupsToRecover } from './tenant-groups.js';
+export { readPages } from './files/read-pages.js';

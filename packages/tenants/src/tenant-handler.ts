@@ -125,7 +125,7 @@ export class TenantHandler implements CallHandler {
 
 /** Resolves when the member stops. */
 async function keepUp(member: TenantMember, parts: RequestParts): Promise<void> {
-  const { node, runtime, replicas, disk, signal } = member;
+  const { node, runtime, replicas, signal } = member;
   const round = async (): Promise<void> => {
     // A new cluster would otherwise wait for its absent seeds.
     if (!node.mayUse(FeatureLevel.tenants)) raiseLevelNow(node, FeatureLevel.tenants);
@@ -137,7 +137,7 @@ async function keepUp(member: TenantMember, parts: RequestParts): Promise<void> 
     parts.copies.forgetIdle();
     parts.walks.forgetAbandoned();
     parts.uploads.forgetIdle();
-    parts.runs.freeBytes = (await disk.freeBytes()) ?? Infinity;
+    await parts.runs.room.keepCurrent();
   };
   while (!signal.aborted) {
     const pauseMs = node.mayUse(FeatureLevel.tenants) ? UPKEEP_MS.usual : UPKEEP_MS.starting;

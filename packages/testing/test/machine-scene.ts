@@ -24,6 +24,7 @@ export function withCluster<M extends AnyMachine>(
     LocalClusterOptions<NoInfer<M>>,
     'nodes' | 'config' | 'machines' | 'onTimerFailed' | 'effects' | 'onEvent'
   > = {},
+  deadlineMs: number = 600_000,
 ): Promise<void> {
   const world = new VirtualWorld({ seed: 1 });
   const runtime = world.createRuntime();
@@ -45,7 +46,7 @@ export function withCluster<M extends AnyMachine>(
       (await cluster.client.admin.nodeStatus(cluster.node('n1').status().addresses[0]!))['machines'];
     await steps({ cluster, stopped, lead, report, runtime, wait: (ms) => delay(runtime, ms) });
   };
-  return world.settle(run(), { deadlineMs: 600_000 });
+  return world.settle(run(), { deadlineMs });
 }
 
 /** The first state that a follower sees. */

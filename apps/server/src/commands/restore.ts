@@ -144,6 +144,8 @@ function report(restored: Restored, dataFolder: string, options: RestoreOptions)
   }
   if (expiredKeys > 0)
     line(`Left out: ${expiredKeys} ${expiredKeys === 1 ? 'key that has' : 'keys that have'} expired.`);
+  if (tenants === undefined)
+    line('If the cluster ran state machines, its servers are your program: flotilla serve cannot run them.');
   if (options.servers === undefined) {
     line(
       `Start the first server of cluster ${clusterId} with it, then others with empty folders, existingCluster (--existing-cluster), and this one as seed.`,

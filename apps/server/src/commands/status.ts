@@ -57,7 +57,8 @@ export function statusCommand(): Command {
       const trailing = trailingReplicas(groups);
       if (trailing.length > 0) process.stdout.write(`${trailingTable(trailing, names)}\n`);
       if (replicationFactor !== undefined) line(`replication factor ${replicationFactor}`);
-      if (tenants !== undefined) line(tenantsText(tenants));
+      if (tenants !== undefined)
+        line(`${leaderless.length > 0 ? 'in the groups with a leader: ' : ''}${tenantsText(tenants)}`);
       for (const problem of health.problems) line(problemText(problem));
       for (const step of healingSteps(answers)) line(step);
       line(`${reachText(nodes)}; ${leadersText(groups, leaderless, health)}`);

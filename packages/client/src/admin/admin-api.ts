@@ -1,6 +1,7 @@
 import type { FlotillaError } from '@flotilla/errors';
 import type {
   AddedMemberReport,
+  ErasureReport,
   MemberReport,
   MigrationReport,
   PublicTokenKey,
@@ -130,6 +131,11 @@ export interface AdminClient {
   rebalance(options?: CallOptions & { readonly dryRun?: boolean }): Promise<RebalanceReport>;
   /** The last sweeps of the rebalancer, oldest first, as the leader of group 0 remembers them. */
   rebalanceLog(options?: CallOptions): Promise<readonly RebalanceReport[]>;
+  /**
+   * Resolves once all that was deleted or overwritten before the call has left the history, the log and the snapshots
+   * of every replica, except those that it names. It compacts the whole history, and each replica writes a snapshot.
+   */
+  erase(options?: CallOptions): Promise<ErasureReport>;
   /** Keeps the rebalancer from starting moves and splits, also repairs, until `resumeMoves`. Those under way go on. */
   pauseMoves(options?: CallOptions): Promise<void>;
   /** Ends the pause of moves, if there is one. */

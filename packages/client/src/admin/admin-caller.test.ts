@@ -43,6 +43,7 @@ test.each<[string, (admin: FlotillaAdmin) => Promise<unknown>]>([
   ['{"op":"membersKeep","node":2}', (admin) => admin.members.keep(2)],
   ['{"op":"membersCordon","node":2}', (admin) => admin.members.cordon(2)],
   ['{"op":"membersCordonFor","node":2,"durationMs":5000}', (admin) => admin.members.cordon(2, { durationMs: 5_000 })],
+  ['{"op":"erase"}', (admin) => admin.erase()],
   ['{"op":"pauseMoves"}', (admin) => admin.pauseMoves()],
   ['{"op":"resumeMoves"}', (admin) => admin.resumeMoves()],
   ['{"op":"membersUncordon","node":2}', (admin) => admin.members.uncordon(2)],

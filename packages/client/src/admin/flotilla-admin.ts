@@ -9,6 +9,7 @@ import {
   WHOLE,
 } from '@flotilla/errors/internal';
 import type {
+  ErasureReport,
   MigrationReport,
   PublicTokenKey,
   RebalanceReport,
@@ -26,13 +27,13 @@ import { callRules, checkCall } from '../data/option-rules.js';
 import type { CallOptions } from '../data/requests.js';
 import type {
   AdminClient,
+  CertificatesAdmin,
   GroupSummary,
   MembersAdmin,
-  CertificatesAdmin,
-  TokensAdmin,
   NodeAnswer,
   NodeReport,
   RepairOptions,
+  TokensAdmin,
 } from './admin-api.js';
 import { AdminCaller, type AdminParts } from './admin-caller.js';
 import { groupsOf } from './group-summaries.js';
@@ -156,6 +157,10 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
 
   rebalanceLog(options?: CallOptions): Promise<readonly RebalanceReport[]> {
     return this.#caller.call('rebalanceLog', {}, options);
+  }
+
+  erase(options?: CallOptions): Promise<ErasureReport> {
+    return this.#caller.call('erase', {}, options);
   }
 
   pauseMoves(options?: CallOptions): Promise<void> {

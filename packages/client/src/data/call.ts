@@ -122,7 +122,7 @@ export class Caller {
       };
       return gate.lacksName(command.keyspace) ? gate.lookUpNames().then(sendAdmitted) : sendAdmitted();
     }
-    const { vshard, group, near = 0, splits, hasFallback = false, waitMs, merged } = to;
+    const { vshard, group, near = 0, splits, hasFallback = false, waitMs, runsCode, merged } = to;
     const bytes = encodeCommand(splits === undefined ? command : { ...command, splits });
     checkCommand(command, bytes.length);
     const timeoutMs = options?.timeoutMs ?? this.#parts.timeoutMs;
@@ -139,6 +139,7 @@ export class Caller {
         splits,
         hasFallback,
         waitMs,
+        runsCode,
         merged,
         shared,
         expects: command.operation.kind,

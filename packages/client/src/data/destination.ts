@@ -21,6 +21,8 @@ export interface Destination {
    * with its first lost attempt, so that the follower learns of an outage.
    */
   readonly waitMs?: number | undefined;
+  /** Where a read runs the user's code, which may take long. Another attempt would only run it again. */
+  readonly runsCode?: 'leader' | 'anywhere' | undefined;
   /** For a merged read. It is only repeated while its server is busy. */
   readonly merged?: MergedRoute;
 }

@@ -31,12 +31,15 @@ export async function sendCalls(
   options: InstanceOptions,
 ): Promise<Reply> {
   const key = utf8Encode(headKey);
-  const to = { vshard: keyDestination(0, key).vshard, group: 0, near, waitMs };
+  const { consistency } = readOptionsOf(options);
+  const place = consistency === 'stale' ? ('anywhere' as const) : ('leader' as const);
+  const runsCode = kind === 'query' && waitMs === undefined ? place : undefined;
+  const to = { vshard: keyDestination(0, key).vshard, group: 0, near, waitMs, runsCode };
   const command = { keyspace: 0, operation: { kind, key, body } };
   try {
     return await (kind === 'call'
       ? caller.write(name, command, to, options, replyOf)
-      : caller.send({ mode: readOptionsOf(options).consistency, name, command, to, options }, replyOf));
+      : caller.send({ mode: consistency, name, command, to, options }, replyOf));
   } catch (error) {
     if (isStaleRun(error)) return STALE_REPLY;
     throw isUnreadable(error) ? needsUpgrade(error) : error;

@@ -12,8 +12,9 @@ export function extensionMs(request: PendingRequest, view: ClusterView): number 
   if (link?.isOpen !== true) return 0;
   const leftMs = attemptLimitMs + 2 * link.roundTripMs - link.unhinderedMs;
   if (leftMs >= 1) return leftMs;
-  if (spec.kind === 'read' || !request.isSent) return 0;
-  // A leader answers each write when it commits or steps down. Until then it is replicating, unless it was replaced.
+  if (!request.isSent || (spec.kind === 'read' && spec.runsCode === undefined)) return 0;
+  if (spec.kind === 'read' && spec.runsCode === 'anywhere') return attemptLimitMs;
+  // A leader answers each write when it commits or steps down. Until then it is at work, unless it was replaced.
   if (request.isLate && view.reportedLeader(group) !== (request.meantLeader || request.targetNode)) return 0;
   request.isLate = true;
   view.refresh();

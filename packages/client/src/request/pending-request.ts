@@ -67,6 +67,8 @@ export interface RequestSpec {
   readonly hasFallback?: boolean;
   /** See `Destination.waitMs`. */
   readonly waitMs?: number | undefined;
+  /** See `Destination.runsCode`. */
+  readonly runsCode?: 'leader' | 'anywhere' | undefined;
   /** See `Destination.merged`. */
   readonly merged?: MergedRoute | undefined;
   /** Replaces the client's own session. */

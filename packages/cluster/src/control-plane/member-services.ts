@@ -1,3 +1,4 @@
+import type { ErasureTarget, MissedReplica } from '../host/erasable.js';
 import { groupNotFound } from '../host/errors.js';
 import type { RequestHandler, RequestKind } from '../host/peers/peer-requests.js';
 import type { ClusterNode } from './cluster-node.js';
@@ -17,6 +18,11 @@ export interface MemberServices {
   holdProposals(group: number): ProposalHold;
   /** Resolves when a replica has applied all that was committed before the call. It never trusts a read lease. */
   readWithQuorum(group: number, signal: AbortSignal): Promise<void>;
+  /**
+   * Removes from this node's disk the entries and snapshots that the targets name, once its replicas have applied them,
+   * and all entries that it has dropped before. Resolves to the replicas for which it could not.
+   */
+  eraseFiles(targets: readonly ErasureTarget[], signal: AbortSignal): Promise<readonly MissedReplica[]>;
 }
 
 /** A leader that keeps new proposals out of its log. */
@@ -63,6 +69,10 @@ class NodeServices implements MemberServices {
       drained: (signal) => replica.watermark.wait(lastIndex, signal),
       release: () => replica.requests.releaseProposals(),
     };
+  }
+
+  eraseFiles(targets: readonly ErasureTarget[], signal: AbortSignal): Promise<readonly MissedReplica[]> {
+    return this.#node.requireMember().data.erasure.erase(targets, signal);
   }
 
   async readWithQuorum(group: number, signal: AbortSignal): Promise<void> {

@@ -2,7 +2,7 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { FlotillaError } from '@flotilla/errors';
 import { rangeOperation } from '@flotilla/protocol';
-import { deleteRangeOperation, prefixRange, RESERVED_PREFIX } from '@flotilla/protocol/internal';
+import { deleteRangeOperation, headKeyOf, prefixRange, RESERVED_PREFIX } from '@flotilla/protocol/internal';
 import * as v from 'valibot';
 import { type EventStream, jsonReply, type Reply, reply } from '../exchange.js';
 import { Refusal } from '../refusals.js';
@@ -12,6 +12,8 @@ import { described, integer, NOT_EMPTY, optional } from './fields.js';
 import { NAMES_MAX, NEXT_PAGE, PAGING } from './name-pages.js';
 
 const KEY = optional(NOT_EMPTY, 'The key of the tenant, if it has one.');
+
+const headOf = ({ key }: { readonly key?: string | undefined }): string => headKeyOf(key);
 
 const list = route({
   id: 'listTenants',
@@ -63,6 +65,8 @@ const replace = route({
   }),
   body: BYTES,
   takesFile: true,
+  writes: 'in steps',
+  keys: headOf,
   answer: v.object({}),
   async run(call) {
     const [tenants, { key, baseline = 0 }] = [tenantsFor(call, 'write'), call.input];
@@ -77,6 +81,8 @@ const remove = route({
   path: '/v1/tenant',
   summary: 'Removes a tenant.',
   input: v.strictObject({ key: KEY }),
+  writes: 'in steps',
+  keys: headOf,
   answer: v.object({ removed: described(v.boolean(), 'Whether it existed.') }),
   async run(call) {
     return jsonReply({ removed: await tenantsFor(call, 'write').remove(call.input.key) });

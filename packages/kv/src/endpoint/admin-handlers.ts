@@ -16,6 +16,7 @@ import { VSHARD_COUNT } from '@flotilla/routing';
 import { type Runtime, turn } from '@flotilla/runtime';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import type { MomentCoordinator } from '../backup/moment-coordinator.js';
+import type { Erasure } from '../erasure/erasure.js';
 import { vshardSizes } from '../split/vshard-sizes.js';
 import { type KvGroups, machineStatus } from '../state-machine/kv-groups.js';
 import {
@@ -36,6 +37,7 @@ export interface AdminServices {
   readonly groups: KvGroups;
   readonly watches: Watches;
   readonly moments: MomentCoordinator;
+  readonly erasure: Erasure;
   readonly runtime: Runtime;
   /** Fields that the host adds to the answer of `nodeStatus`, such as its process id. */
   readonly hostStatus: () => Readonly<Record<string, unknown>>;
@@ -72,6 +74,10 @@ const HANDLERS: { readonly [Name in OperationName]: Handler<Name> } = {
   backupKeep: ({ moments }, { id, groups }) => moments.keep({ id, groups }),
   backupRecord: async ({ node, runtime }, wait) => {
     if (node.mayUse(FeatureLevel.exactBackups)) await recordBackup(node, Math.floor(runtime.wallClock()), wait);
+  },
+  erase: ({ adminOnly, erasure }, { signal }) => {
+    if (adminOnly === true) throw noKeys();
+    return erasure.eraseEverywhere(signal);
   },
   certificatesList: ({ node }) => ({ revoked: [...knownAccess(node).certificates] }),
   certificatesRevoke: ({ node }, { pins, ...wait }) => changeAccess(node, revocationOf(pins), wait),

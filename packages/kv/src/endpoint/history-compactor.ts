@@ -1,10 +1,10 @@
-import { type Command, encodeCommand, putOperation } from '@flotilla/protocol';
-import { deleteRangeOperation, upkeepKeyspace } from '@flotilla/protocol/internal';
+import { type Command, encodeCommand } from '@flotilla/protocol';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import { machinesOf } from '../state-machine/kv-groups.js';
 import type { KvStateMachine } from '../state-machine/kv-state-machine.js';
 import { DeletedData } from '../store/deleted-data.js';
 import type { KvStore } from '../store/kv-store.js';
+import { ownRevisions } from '../store/own-revisions.js';
 import { VERSION_BYTES } from '../store/version.js';
 import type { EndpointContext } from './endpoint-context.js';
 import type { Watches } from './watches.js';
@@ -220,16 +220,6 @@ function isExcessive({ stats }: KvStore, { versions, bytes }: HistoryPolicy, del
 
 function deletedBytesAllowed({ liveBytes }: KvStore, { bytes }: HistoryPolicy): number {
   return Math.min(Math.max(bytes, DELETED_BYTES_MIN), Math.max(DELETED_BYTES, liveBytes * DELETED_SHARE));
-}
-
-/** Two revisions that leave nothing behind. The last revision cannot be compacted until there is a later one. */
-function ownRevisions(group: number): Command[] {
-  const keyspace = upkeepKeyspace(group);
-  const key = Uint8Array.of(0);
-  return [
-    { keyspace, operation: putOperation(key, new Uint8Array(0)) },
-    { keyspace, operation: deleteRangeOperation({ key, end: undefined }) },
-  ];
 }
 
 /** The revision to compact to so that the history meets the policy. */

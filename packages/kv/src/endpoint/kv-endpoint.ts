@@ -12,6 +12,7 @@ import { type AccessSources, EndpointAccess } from '../access/endpoint-access.js
 import { MomentCoordinator } from '../backup/moment-coordinator.js';
 import { MomentParticipant } from '../backup/moment-participant.js';
 import { MomentPins } from '../backup/moment-pins.js';
+import { Erasure } from '../erasure/erasure.js';
 import type { KvGroups } from '../state-machine/kv-groups.js';
 import { ClientConnection, type ClientServices } from './client-connection.js';
 import { clientKindOf, ClientLimit } from './client-limit.js';
@@ -104,6 +105,7 @@ export class KvEndpoint implements AsyncDisposable {
   readonly #exports: GroupExports;
   readonly #participant: MomentParticipant;
   readonly #compactor: HistoryCompactor;
+  readonly #erasure: Erasure;
   readonly #memory: MemoryMonitor;
   readonly #unobserve: () => void;
   readonly #stopCalls: (() => void) | undefined;
@@ -139,6 +141,7 @@ export class KvEndpoint implements AsyncDisposable {
     const pins = new MomentPins(groups, runtime);
     this.#exports = new GroupExports(context, reads, this.#expiry, pins);
     this.#participant = new MomentParticipant(context, pins);
+    this.#erasure = new Erasure(context);
     const sessions = new SessionTrimmer(context);
     groups.quota.visitors.limit = options.visitorQuotaBytes || Infinity;
     this.#memory = new MemoryMonitor(context, {
@@ -158,6 +161,7 @@ export class KvEndpoint implements AsyncDisposable {
       watches,
       callOnce: () => this.#gateway.callOnce,
       exports: this.#exports,
+      erasure: this.#erasure,
       moments: new MomentCoordinator(context, this.#participant),
       hostStatus: options.hostStatus ?? (() => ({})),
     };
@@ -241,6 +245,11 @@ export class KvEndpoint implements AsyncDisposable {
     for (const connection of this.#connections) connection.announceRelay();
   }
 
+  /** @internal For a replica whose writes are not kept, so that it must take no snapshot. */
+  stopErasing(): void {
+    this.#erasure.stop();
+  }
+
   /** @internal */
   get access(): EndpointAccess {
     return this.#services.access;
@@ -289,6 +298,7 @@ export class KvEndpoint implements AsyncDisposable {
     this.#unobserve();
     this.#stopCalls?.();
     this.#compactor.stop();
+    this.#erasure.stop();
     this.#expiry.stop();
     const leasesStopped = this.#leases.stop();
     this.#exports.stop();
@@ -311,6 +321,7 @@ export function internalsOf(endpoint: KvEndpoint): EndpointInternals {
 interface EndpointInternals {
   readonly access: EndpointAccess;
   attach(parts: GatewayParts): void;
+  stopErasing(): void;
   accept(connection: Connection): void;
   drain(signal: AbortSignal): Promise<void>;
 }

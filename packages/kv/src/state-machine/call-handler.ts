@@ -127,6 +127,8 @@ export interface CallHandler {
   isFollowed?(): boolean;
   /** Whether it has indexes, and the cluster is about to reach the level from which puts keep them whole. */
   awaitsLevel?(): boolean;
+  /** Rewrites the keys of a led group that still have data which a call has deleted. */
+  dropOverwritten?(group: number, signal: AbortSignal): Promise<void>;
   /** Sees each write of a client. What it throws refuses the write. */
   checkWrite?(command: Command): void;
   /** Takes the call of a client. What it throws refuses the call. */

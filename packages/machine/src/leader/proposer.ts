@@ -287,6 +287,17 @@ export class Proposer {
     });
   }
 
+  /** Replaces the save and the patches of a state with a new save. It needs no code. */
+  saveWhole(group: number, store: KvStore, address: InstanceAddress): Promise<void> {
+    const outboxOf = this.#outboxOf;
+    return this.#change(group, store, address, function* (pipeline) {
+      const { changes } = outboxOf(pipeline);
+      changes.patches = undefined;
+      yield;
+      return [pipeline.state.head.parts > 0 ? changes : undefined, undefined];
+    });
+  }
+
   /**
    * Stores an instance in the shape of a version, as its next command would. Resolves to its index entries.
    *

@@ -69,6 +69,10 @@ export class Level3Handler implements CallHandler {
     return this.next?.followed.isInUse === true;
   }
 
+  async dropOverwritten(group: number, signal: AbortSignal): Promise<void> {
+    await this.next?.dropOverwritten(group, signal);
+  }
+
   awaitsLevel(): boolean {
     return (
       this.next?.awaitsLevel() ??

@@ -35,6 +35,7 @@ import { KeyWalks } from './key-walks.js';
 import { MachineMonitor } from './machine-monitor.js';
 import { MachineTable } from './machine-table.js';
 import { MemberCode } from './member-code.js';
+import { dropOverwritten } from './overwritten-parts.js';
 import { Queries } from './queries.js';
 import { RunMeter } from './run-meter.js';
 import { headsOnly } from './stored-keys.js';
@@ -86,6 +87,7 @@ export class MachineHandler {
   readonly #member: MemberNode;
   readonly #earlier: EarlierLevel;
   readonly #runsTimers: boolean;
+  readonly #jobs: JobQueues;
   readonly #walks: KeyWalks;
   readonly #queries: Queries;
   readonly #instanceWalks: InstanceWalks;
@@ -100,7 +102,7 @@ export class MachineHandler {
     const { onTimerFailed = printTimerFailure, runsTimers = true, inOwnContext = IN_ANY_CONTEXT } = options;
     const members = (this.members = new MemberCode(machines, peers, () => earlier.memberStarted()));
     const leadership = new Leadership(node, runtime, members);
-    const jobs = new JobQueues(runtime, inOwnContext);
+    const jobs = (this.#jobs = new JobQueues(runtime, inOwnContext));
     const shared = {
       ...member,
       members,
@@ -212,6 +214,18 @@ export class MachineHandler {
       default:
         return this.#queries.answer(request, address, batch);
     }
+  }
+
+  /** See `CallHandler.dropOverwritten`. */
+  async dropOverwritten(group: number, signal: AbortSignal): Promise<void> {
+    const store = this.#member.groups.machine(group)?.store;
+    if (store === undefined) return;
+    await dropOverwritten(
+      this.#jobs,
+      store,
+      (address) => this.#proposerFor(group).saveWhole(group, store, address),
+      signal,
+    );
   }
 
   awaitsLevel(): boolean {

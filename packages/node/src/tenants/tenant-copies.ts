@@ -1,5 +1,5 @@
 // Copies tenants to and from ordinary SQLite files, for a member and for the command.
-import { type FileHandle, link, lstat, open, rename, rm, stat } from 'node:fs/promises';
+import { type FileHandle, link, lstat, open, realpath, rename, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { toHex } from '@flotilla/bytes';
 import type { InstanceOptions } from '@flotilla/client';
@@ -77,7 +77,7 @@ export async function copyFileToTenant(
           'path',
           `${path} is not a SQLite database. Unpack it if it is compressed, or load a dump with sqlite3`,
         );
-      await checkWhole(path);
+      await checkWhole(await realpath(path));
       await replaceTenant(parts, key, { file: { size: first.size, read }, baseline }, options);
       return first.size;
     }),

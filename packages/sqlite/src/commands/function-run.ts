@@ -14,6 +14,7 @@ import {
 } from '../sql/parameters.js';
 import { refused } from '../sql/refusals.js';
 import { pragmaOf } from '../sql/statement-kind.js';
+import type { SqlValue } from '../sqlite-api.js';
 import { checkFinished } from './synchronous.js';
 
 /** What a statement has returned and changed. */
@@ -27,6 +28,8 @@ export interface Executed {
 export interface RunTarget {
   readonly connection: PlainConnection;
   readonly reader: Pick<SqlReader, 'read' | 'statementOfItsOwn'>;
+  /** In place of the statement's `all`. */
+  readonly allRows?: (statement: NativeStatement, values: readonly SqlValue[]) => readonly unknown[];
   /** Only where replicas repeat the writes. */
   readonly writer?: Pick<SqlWriter, 'counters'>;
 }
@@ -196,7 +199,10 @@ export class FunctionRun {
     return this.#database.reader.read(compiled, (statement) => {
       configure(statement, options, method === 'run' ? UNREAD_ROWS : options);
       if (method === 'run') return { rows: [], ...statement.run(...values) };
-      const rows = method === 'get' ? [statement.get(...values)] : statement.all(...values);
+      const rows =
+        method === 'get'
+          ? [statement.get(...values)]
+          : (this.#database.allRows?.(statement, values) ?? statement.all(...values));
       return { rows, changes: 0, lastInsertRowid: 0 };
     });
   }

@@ -28,13 +28,24 @@ export interface Pending {
   readonly migrations: readonly Migration[];
 }
 
+/** Which edits of a migration are accepted after it has run. */
+export interface EditRule {
+  allows(migration: Migration, stored: string): boolean;
+  readonly advice: string;
+}
+
+const NO_EDITS: EditRule = { allows: () => false, advice: 'Put its text back, and add a new one' };
+
 /** Compares the migrations of a program with those that its database has run. */
 export class MigrationHistory {
   readonly #migrations: readonly Migration[];
   /** How many rows of the history are known to be unedited, and how many of the migrations they cover. */
   #checked = { rows: 0, migrations: 0 };
 
-  constructor(migrations: readonly Migration[]) {
+  readonly #rule: EditRule;
+
+  constructor(migrations: readonly Migration[], rule: EditRule = NO_EDITS) {
+    this.#rule = rule;
     this.#migrations = migrations;
   }
 
@@ -45,7 +56,7 @@ export class MigrationHistory {
     if (count < this.#checked.rows) this.#checked = { rows: 0, migrations: 0 };
     const sql = 'SELECT sql FROM flotilla_migrations ORDER BY number LIMIT -1 OFFSET ?';
     const texts = connection.own<{ sql: string }>(sql, BigInt(this.#checked.rows)).map((row) => row.sql);
-    const covered = countCovered(texts, this.#migrations.slice(this.#checked.migrations));
+    const covered = countCovered(texts, this.#migrations.slice(this.#checked.migrations), this.#rule);
     this.#checked = { rows: count, migrations: this.#checked.migrations + covered };
     return { number: count, migrations: this.#migrations.slice(this.#checked.migrations) };
   }
@@ -65,18 +76,20 @@ function countRows(connection: PlainConnection): number {
  *
  * @throws {FlotillaError} InvalidConfig if one has run with another text
  */
-function countCovered(texts: readonly string[], migrations: readonly Migration[]): number {
+function countCovered(texts: readonly string[], migrations: readonly Migration[], rule: EditRule): number {
   const undoFiles = migrations.filter(({ role }) => role === 'undo');
   let closest: { readonly at: number; readonly label: string } | undefined;
   for (let undone = 0; undone <= undoFiles.length; undone++) {
     const ran = new Set(undoFiles.slice(0, undone));
     const expected = migrations.filter((each) => each.role === 'migration' || ran.has(each)).slice(0, texts.length);
-    const at = expected.findIndex((migration, place) => !isSame(migration, texts[place] ?? ''));
+    const at = expected.findIndex(
+      (migration, place) => !isSame(migration, texts[place] ?? '') && !rule.allows(migration, texts[place] ?? ''),
+    );
     const [edited, last] = [expected[at], expected.at(-1)];
     if (edited === undefined) return last === undefined ? 0 : migrations.indexOf(last) + 1;
     if (at > (closest?.at ?? -1)) closest = { at, label: edited.label };
   }
-  const reason = 'differs from the migration that has run. Put its text back, and add a new one';
+  const reason = `differs from the migration that has run. ${rule.advice}`;
   throw invalidConfig(closest?.label ?? 'migrations', reason);
 }
 

@@ -31,7 +31,7 @@ export function checkText(sql: string, tokens: readonly string[]): void {
 /** For a runtime that cuts a text at its first NUL character. @throws {FlotillaError} InvalidArgument */
 export function checkNoNul(sql: string, { values, named }: Bindings): void {
   if ([...values, ...(named?.values() ?? [])].some((value) => typeof value === 'string' && value.includes('\0')))
-    throw refused(sql, 'this runtime would read a text only up to its NUL character; store it as a Uint8Array');
+    throw refused(sql, 'Deno and Node 22 read a text only up to its NUL character; store it as a Uint8Array');
 }
 
 export function isOwnName(name: string): boolean {

@@ -29,7 +29,6 @@ import { DEFAULT_MACHINE, FeatureLevel } from '@flotilla/protocol/internal';
 import { nodeDisk } from '@flotilla/storage-node/internal';
 import { checkTenantKey, PAGE_BYTES, TENANT_HISTORY, tenantGroups } from '@flotilla/tenants/internal';
 import type { SqlFunctions } from '../sqlite-api.js';
-import { checkGuard } from './files/guard-check.js';
 import { SyncThreads } from './files/sync-threads.js';
 import { SqliteRunner } from './sqlite-runner.js';
 import { type TenantDefinition, tenantDefinitionOf } from './tenant-definition.js';
@@ -150,7 +149,6 @@ function partsOf({ definition, folder, module, threadSource, tenantBytesMax }: S
   const open = async (): Promise<Disposable> => {
     await disk.removeFolder(scratch);
     await mkdir(scratch, { recursive: true, mode: 0o700 });
-    checkGuard(scratch);
     await runner.start().catch((error: unknown) => {
       stop();
       throw error;

@@ -1,7 +1,8 @@
-import { invalidConfig, shown } from '@flotilla/errors/internal';
+import { invalidConfig, notReady, shown } from '@flotilla/errors/internal';
 import type { Timer } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { LoadOrder, Run, RunOrder, TenantCode, TenantRunner } from '@flotilla/tenants/internal';
+import { checkGuard } from './files/guard-check.js';
 import { EventLoopRunner } from './running/event-loop-runner.js';
 import type { TenantFunctions } from './running/tenant-calls.js';
 import { type EngineSettings, TenantEngine } from './running/tenant-engine.js';
@@ -28,23 +29,28 @@ export class SqliteRunner implements TenantRunner {
   readonly #eventLoop = new EventLoopRunner();
   /** Without a module, it only loads files. */
   readonly #pool: ThreadPool | undefined;
+  readonly #scratch: string;
+  /** A member starts on a full disk too, since its groups may need its vote. Then the first run tests the guard. */
+  #isGuarded = false;
   #timer: Timer | undefined;
 
   constructor({ functions, threadSource, ...settings }: RunnerSettings) {
     this.#engine = new TenantEngine({ ...settings, openMax: OPEN_MAX }, functions);
     this.#pool = threadSource === undefined ? undefined : new ThreadPool(threadSource, settings);
+    this.#scratch = settings.scratch.slice(0, -1);
     this.blocks = settings.module === undefined;
     const { commands, queries } = functions;
     this.code = { commands: Object.keys(commands), queries: Object.keys(queries), ...this.#engine.migrations.code };
   }
 
-  /** Rejects with InvalidConfig if the module cannot be imported, or has other functions. */
+  /** Rejects with InvalidConfig if the guard does not hold, or the module cannot be imported or has other functions. */
   async start(): Promise<void> {
+    this.#isGuarded = checkGuard(this.#scratch);
     this.#timer?.cancel();
     this.#closeUnused();
     if (this.blocks) return;
     if (this.#pool === undefined) throw invalidConfig('module', 'threads need a built package of Flotilla');
-    const found = await this.#pool.startThread();
+    const found = await this.#pool.start();
     for (const kind of ['commands', 'queries'] as const) {
       const missing = this.code[kind].find((name) => !found[kind].includes(name));
       if (missing !== undefined)
@@ -52,7 +58,8 @@ export class SqliteRunner implements TenantRunner {
     }
   }
 
-  run(order: RunOrder): Promise<Run> {
+  async run(order: RunOrder): Promise<Run> {
+    if (!(this.#isGuarded ||= checkGuard(this.#scratch))) throw notReady('the disk of this member is full');
     if (this.blocks || this.#pool === undefined) return this.#eventLoop.run(() => this.#engine.run(order));
     // Arguments are views of whole frames, which would be copied to the thread with them.
     const requests = order.requests.map(({ caller, calls }) => ({

@@ -1,4 +1,5 @@
 import { invalidConfig } from '@flotilla/errors/internal';
+import { tenantName } from '@flotilla/tenants/internal';
 import { addExactMath } from '../connection/exact-math.js';
 import { openNative } from '../connection/node-sqlite.js';
 import { IN_MEMORY } from '../connection/open-database.js';
@@ -44,7 +45,7 @@ export function migratedInMemory(migrations: TenantMigrations, key: string | und
   const connection = new PlainConnection(IN_MEMORY, openNative(IN_MEMORY));
   try {
     addExactMath(connection.native);
-    migrations.run(connection, key);
+    migrations.run(connection, key === undefined ? 'an empty database' : tenantName(key));
     return connection;
   } catch (error) {
     connection.close();

@@ -23,6 +23,12 @@ test('each key has a database of its own, with the rules of a member', async () 
   await b.run(
     "CREATE TEMP TABLE t AS SELECT date('now', 'localtime') AS a; INSERT INTO notes (text) SELECT length(a) FROM t",
   );
+  await b.run(
+    'CREATE TEMP TABLE p (id PRIMARY KEY); CREATE TEMP TABLE c (id REFERENCES p); INSERT INTO p VALUES (1); INSERT INTO c VALUES (1)',
+  );
+  await expect(b.add('cut\0off')).rejects.toMatchObject({ code: 'InvalidArgument' });
+  const endless = 'WITH RECURSIVE n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n) SELECT zeroblob(1e6) FROM n';
+  await expect(b.read(endless)).rejects.toMatchObject({ code: 'LimitExceeded' });
   await expect(b.read('SELECT * FROM t')).rejects.toThrow('no such table');
   expect([await a.texts(), await b.texts(), await b.who()]).toEqual([['x'], [10], ['b', undefined]]);
 });

@@ -7,6 +7,7 @@ import { type PageWrite, writePages } from './write-pages.js';
 export class TenantFiles {
   readonly disk: TenantDisk;
   readonly folder: string;
+  readonly #groupFolder: string;
   #unsynced = new Set<string>();
   /** The pages that had a wrong checksum after their last change. That is normal during a replay. */
   readonly #wrongPages = new Map<string, Set<number>>();
@@ -16,6 +17,7 @@ export class TenantFiles {
   /** @param groupFolder That of the replica */
   constructor(disk: TenantDisk, groupFolder: string, doubted: Iterable<string>) {
     this.disk = disk;
+    this.#groupFolder = groupFolder;
     this.folder = `${groupFolder}/tenants`;
     this.#doubted = new Set(doubted);
   }
@@ -47,6 +49,18 @@ export class TenantFiles {
     this.disk.remove(paths.checksums);
     this.#renamed(paths);
     this.trust(key);
+    for (const kept of this.#foldersSetAside()) {
+      const { file, checksums } = pathsOf(`${kept}/tenants`, key);
+      for (const path of [file, checksums]) this.disk.remove(path);
+    }
+  }
+
+  /** Those that the host has kept of earlier replicas of this group, such as `group-1.kept-1`. */
+  #foldersSetAside(): string[] {
+    const parentEnd = this.#groupFolder.lastIndexOf('/');
+    const parent = this.#groupFolder.slice(0, parentEnd);
+    const paths = this.disk.list(parent).map((name) => `${parent}/${name}`);
+    return paths.filter((path) => path.startsWith(`${this.#groupFolder}.kept-`));
   }
 
   /** The files of a tenant were written in another way than by `write`. */

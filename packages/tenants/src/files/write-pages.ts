@@ -1,7 +1,8 @@
 import { crc32c } from '@flotilla/bytes';
-import { readOrZeros, type TenantDisk } from '@flotilla/storage/internal';
+import type { TenantDisk } from '@flotilla/storage/internal';
 import { changedPagesOf } from '../format/page-changes.js';
 import { CHECKSUM_BYTES, PAGE_BYTES, SMALL_PAGES_MAX } from '../format/page-sums.js';
+import { readPages } from './read-pages.js';
 import type { TenantPaths } from './tenant-paths.js';
 
 /** Changes of pages, for a file that keeps some of its pages and gets a size. */
@@ -34,7 +35,7 @@ export function writePages(
   }
   for (const { page, checksum, patch } of changedPagesOf(changes)) {
     const position = (page - 1) * PAGE_BYTES;
-    patch(readOrZeros(page > keptPages ? undefined : file, position, PAGE));
+    patch(readPages(page > keptPages ? undefined : file, page, PAGE));
     checked(page, crc32c(PAGE) === checksum);
     file.write(position, PAGE);
     CHECKSUM.setUint32(0, checksum, true);

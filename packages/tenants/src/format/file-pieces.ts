@@ -1,4 +1,4 @@
-// A copy of a file that changes while it is read.
+// A copy of a file as of one moment, which is read while the file changes.
 import { blob, type Codec, list, optional, struct, union, utf8, varint } from '@flotilla/bytes/internal';
 import { RECORD, type TenantRecord } from './tenant-record.js';
 

@@ -19,6 +19,7 @@ interface Copy {
 export class CopySource {
   readonly #runtime: Runtime;
   readonly #copies = new Map<string, Copy>();
+  #begun = 0;
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
@@ -30,12 +31,16 @@ export class CopySource {
     if (known?.key === key && known.last?.step === step) return known.last.answer;
     if ((known?.key ?? key) !== key || step !== (known?.last?.step ?? -1) + 1) return { kind: 'forgotten' };
     if (known === undefined && this.#copies.size >= COPIES_MAX) throw overloaded('copies of tenants', COPIES_MAX);
-    const copy = known ?? { key, reading: new FileReading(replica, key), last: undefined };
+    const copy = known ?? {
+      key,
+      reading: new FileReading(replica, key, `${replica.folder}/copying/${this.#begun++}`),
+      last: undefined,
+    };
     this.#copies.set(id, copy);
     try {
       const answer = copy.reading.step();
       copy.last = { step, answer, at: this.#runtime.now() };
-      if (answer.kind === 'missing' || answer.record !== undefined) this.#forget(id);
+      if (answer.kind !== 'pieces' || answer.record !== undefined) this.#forget(id);
       return answer;
     } catch (error) {
       this.#forget(id);

@@ -1,74 +1,114 @@
-import { readOrZeros } from '@flotilla/storage/internal';
-import { noteChecksums } from '../files/received-file.js';
-import type { CopyStep, Piece } from '../format/file-pieces.js';
+import { crc32c } from '@flotilla/bytes';
+import type { DiskFile } from '@flotilla/storage/internal';
+import { readPages } from '../files/read-pages.js';
+import type { PageWrite } from '../files/write-pages.js';
+import type { CopyStep } from '../format/file-pieces.js';
 import { changedPagesOf } from '../format/page-changes.js';
 import { PAGE_BYTES, PageChecksums } from '../format/page-sums.js';
 import { damagedTenant } from '../format/tenant-errors.js';
+import type { TenantRecord } from '../format/tenant-record.js';
 import { checkOpen } from '../replica/replicas.js';
 import type { TenantReplica } from '../replica/tenant-replica.js';
 
 export const STEP_PAGES = 128;
 
+const PAGE = new Uint8Array(PAGE_BYTES);
+
 /**
- * Reads the file of a tenant in steps, while it changes. A page that changes after it was read is read again, so the
- * result is the file as of the last step. It is checked against the tenant's record, and so needs no exact replica.
+ * Reads the file of a tenant in steps, as of its first step. A page that is about to change before its turn is read
+ * first, so no writer can outrun it. The result is checked against the tenant's record, and so needs no exact replica.
  */
 export class FileReading implements Disposable {
-  readonly checksums: PageChecksums = new PageChecksums();
   readonly #replica: TenantReplica;
   readonly #key: string;
   readonly #watch: Disposable;
-  readonly #changed = new Set<number>();
+  readonly #asidePath: string | undefined;
+  readonly #checksums = new PageChecksums();
+  /** The present checksum of each page that has changed since the first step. */
+  readonly #changed = new Map<number, number>();
+  /** Has the old content of those pages, each in its place. */
+  #aside: DiskFile | undefined;
+  #record: TenantRecord | undefined;
   #next = 1;
+  /** The file was removed or replaced, or a page could not be set aside. */
+  #isLost = false;
 
-  constructor(replica: TenantReplica, key: string) {
+  /** @param asidePath A free path on the same disk. Without it, only the checksums are right, and not the pieces */
+  constructor(replica: TenantReplica, key: string, asidePath?: string) {
     this.#replica = replica;
     this.#key = key;
+    this.#asidePath = asidePath;
     this.#watch = replica.watch(key, (write) => {
-      for (const { page } of write === undefined ? [] : changedPagesOf(write.changes))
-        if (page < this.#next) this.#changed.add(page);
+      if (this.#record === undefined || this.#isLost) return;
+      try {
+        if (write === undefined || write.keptPages === 0) this.#isLost = true;
+        else this.#setAside(write, this.#record.pages);
+      } catch {
+        // The write itself meets the same disk, and reports what is wrong with it.
+        this.#isLost = true;
+      }
     });
   }
 
   /**
-   * A step without pieces waits for a large change to be finished.
+   * A step without pieces waits for a large change to be finished. After `forgotten`, a new reading must begin.
    *
    * @throws {FlotillaError} StorageCorrupt, and the replica then doubts the file; NotReady
    */
-  step(): Exclude<CopyStep, { kind: 'forgotten' }> {
+  step(): CopyStep {
     const [replica, key] = [this.#replica, this.#key];
     checkOpen(replica);
-    const record = replica.directory.get(key);
-    if (record === undefined) return { kind: 'missing' };
-    if (replica.large.isUnfinished(key)) return { kind: 'pieces', pieces: [], record: undefined };
+    if (this.#isLost) return { kind: 'forgotten' };
     const { file: path } = replica.files.pathsOf(key);
     using file = replica.files.disk.open(path);
-    const pieces = this.#rangesToRead(record.pages).map(([page, count]): Piece => {
-      const piece = { page, bytes: readOrZeros(file, (page - 1) * PAGE_BYTES, new Uint8Array(count * PAGE_BYTES)) };
-      noteChecksums(this.checksums, piece);
-      return piece;
-    });
-    if (this.#next <= record.pages || this.#changed.size > 0) return { kind: 'pieces', pieces, record: undefined };
-    if (file?.size === record.pages * PAGE_BYTES && this.checksums.sum(record.pages) === record.sum)
-      return { kind: 'pieces', pieces, record };
-    replica.files.doubt(key);
-    throw damagedTenant(key, path, file === undefined ? 'it is missing' : 'its checksum is wrong');
+    const isFirst = this.#record === undefined;
+    if (isFirst && replica.large.isUnfinished(key)) return { kind: 'pieces', pieces: [], record: undefined };
+    const record = (this.#record ??= replica.directory.get(key));
+    if (record === undefined) return { kind: 'missing' };
+    const damaged = (reason: string): Error => (replica.files.doubt(key), damagedTenant(key, path, reason));
+    if (file === undefined) throw damaged('it is missing');
+    if (isFirst && file.size !== record.pages * PAGE_BYTES) throw damaged('its size is wrong');
+    const pieces = [{ page: this.#next, bytes: this.#read(file, Math.min(STEP_PAGES, record.pages + 1 - this.#next)) }];
+    if (this.#next <= record.pages) return { kind: 'pieces', pieces, record: undefined };
+    if (this.#checksums.sum(record.pages) !== record.sum) throw damaged('its checksum is wrong');
+    return { kind: 'pieces', pieces, record };
   }
 
-  #rangesToRead(pages: number): (readonly [page: number, count: number])[] {
-    const count = Math.max(0, Math.min(STEP_PAGES, pages + 1 - this.#next));
-    const ranges: (readonly [number, number])[] = count === 0 ? [] : [[this.#next, count]];
-    this.#next += count;
-    let left = STEP_PAGES - count;
-    for (const page of this.#changed) {
-      if (page <= pages && left-- === 0) break;
-      this.#changed.delete(page);
-      if (page <= pages) ranges.push([page, 1]);
+  /** After the last step: the checksums that the pages must have now. */
+  presentChecksums(): PageChecksums {
+    for (const [page, checksum] of this.#changed) this.#checksums.set(page, checksum);
+    return this.#checksums;
+  }
+
+  #read(file: DiskFile, count: number): Uint8Array {
+    const bytes = readPages(file, this.#next, new Uint8Array(count * PAGE_BYTES));
+    for (let at = 0; at < bytes.length; at += PAGE_BYTES, this.#next++) {
+      const page = bytes.subarray(at, at + PAGE_BYTES);
+      const hasChanged = this.#changed.has(this.#next);
+      if (hasChanged && this.#aside !== undefined) readPages(this.#aside, this.#next, page);
+      if (!hasChanged || this.#aside !== undefined) this.#checksums.set(this.#next, crc32c(page));
     }
-    return ranges;
+    return bytes;
+  }
+
+  #setAside({ changes, pages }: PageWrite, pagesToRead: number): void {
+    const { files } = this.#replica;
+    using file = files.disk.open(files.pathsOf(this.#key).file);
+    const change = (page: number, checksum: number): void => {
+      if (page >= this.#next && page <= pagesToRead && !this.#changed.has(page)) {
+        this.#checksums.set(page, crc32c(readPages(file, page, PAGE)));
+        if (this.#asidePath !== undefined)
+          (this.#aside ??= files.disk.create(this.#asidePath)).write((page - 1) * PAGE_BYTES, PAGE);
+      }
+      this.#changed.set(page, checksum);
+    };
+    for (const { page, checksum } of changedPagesOf(changes)) change(page, checksum);
+    for (let cut = pages + 1; cut <= pagesToRead; cut++) change(cut, 0);
   }
 
   [Symbol.dispose](): void {
     this.#watch[Symbol.dispose]();
+    this.#aside?.[Symbol.dispose]();
+    if (this.#aside !== undefined) this.#replica.files.disk.remove(this.#asidePath as string);
   }
 }

@@ -19,11 +19,11 @@ export const COPY_TENANT: RequestKind<CopyQuestion, CopyStep> = {
   answer: COPY_STEP,
 };
 
-/** The changes that are kept while the copy is being synced take at most this. */
+/** The changes that are kept while the copy is being made take at most this. */
 const KEPT_BYTES_MAX = 64 * 1_048_576;
 const STEP_TIMEOUT_MS = 30_000;
 
-/** The writes since the last question. Undefined stands for a removal, or for one that there was no room for. */
+/** The writes since the copy began. Undefined stands for a removal, or for one that there was no room for. */
 type Writes = (AppliedWrite | undefined)[];
 
 /**
@@ -49,7 +49,7 @@ export async function replaceFile(
   });
   const ask = (question: CopyQuestion): Promise<CopyStep> => {
     checkOpen(replica);
-    [writes, keptBytes] = [[], 0];
+    if (question.step === 0) [writes, keptBytes] = [[], 0];
     return source.peers.call(source.node, COPY_TENANT, question, { group, timeoutMs: STEP_TIMEOUT_MS });
   };
   try {

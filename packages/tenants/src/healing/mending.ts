@@ -4,7 +4,7 @@ import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { notReady, toFlotillaError } from '@flotilla/errors/internal';
 import { delay, turn } from '@flotilla/runtime';
 import { backoffMs } from '@flotilla/runtime/internal';
-import { readOrZeros } from '@flotilla/storage/internal';
+import { readPages } from '../files/read-pages.js';
 import { writeChecksums } from '../files/received-file.js';
 import { type PageChecksums, SMALL_PAGES_MAX } from '../format/page-sums.js';
 import { damagedTenant } from '../format/tenant-errors.js';
@@ -115,24 +115,32 @@ export class Mending {
     key: string,
     pace: (bytes: number) => Promise<void>,
   ): Promise<Damage | undefined> {
-    const { runtime, signal } = this.#member;
-    using reading = new FileReading(replica, key);
     try {
-      for (let step = reading.step(); step.kind === 'pieces'; step = reading.step()) {
-        const { pieces, record } = step;
-        if (record !== undefined) {
-          renewChecksums(replica, key, reading.checksums, record.pages);
-          break;
-        }
-        if (pieces.length === 0) await delay(runtime, UNFINISHED_PAUSE_MS, signal);
-        else await pace(pieces.reduce((sum, { bytes }) => sum + bytes.length, 0));
-      }
+      while (!(await this.#readWhole(replica, key, pace))) this.#member.signal.throwIfAborted();
     } catch (error) {
       if (isFlotillaError(error, 'StorageCorrupt')) return error;
       throw error;
     }
-    replica.files.trust(key);
     return undefined;
+  }
+
+  /** Resolves to false if the file was replaced meanwhile. */
+  async #readWhole(replica: TenantReplica, key: string, pace: (bytes: number) => Promise<void>): Promise<boolean> {
+    const { runtime, signal } = this.#member;
+    const pause = (): Promise<void> => delay(runtime, UNFINISHED_PAUSE_MS, signal);
+    using reading = new FileReading(replica, key);
+    let step = reading.step();
+    for (; step.kind === 'pieces' && step.record === undefined; step = reading.step())
+      await (step.pieces[0] === undefined ? pause() : pace(step.pieces[0].bytes.length));
+    while (replica.isOpen && !signal.aborted && replica.large.isUnfinished(key)) await pause();
+    const record = replica.directory.get(key);
+    if (record !== undefined) {
+      const checksums = reading.presentChecksums();
+      if (step.kind !== 'pieces' || !replica.isOpen || checksums.sum(record.pages) !== record.sum) return false;
+      renewChecksums(replica, key, checksums, record.pages);
+    }
+    replica.files.trust(key);
+    return true;
   }
 
   async #fetch(replica: TenantReplica, key: string, { details: { path, reason } }: Damage): Promise<void> {
@@ -159,7 +167,7 @@ function renewChecksums(replica: TenantReplica, key: string, checksums: PageChec
   const { files } = replica;
   const [paths, right] = [files.pathsOf(key), checksums.bytes(pages)];
   using file = files.disk.open(paths.checksums);
-  if (equals(readOrZeros(file, 0, new Uint8Array(right.length)), right)) return;
+  if (equals(readPages(file, 1, new Uint8Array(right.length)), right)) return;
   writeChecksums(files.disk, paths, checksums, pages);
   files.rewritten(key);
 }

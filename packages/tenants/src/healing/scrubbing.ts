@@ -9,8 +9,6 @@ const PAUSE_MS = 600_000;
 const BYTES_PER_SECOND = 1_048_576;
 /** Opening a file costs about as much as reading this. */
 const FILE_BYTES = 65_536;
-/** A tenant that changes as fast as it is read would never be finished. So beyond twice its size, the pace ends. */
-const PACED_READINGS = 2;
 
 /** Rereads all tenants again and again, so that damage is found while other copies are good. Resolves at the stop. */
 export async function scrubTenants(member: TenantMember, mending: Mending): Promise<void> {
@@ -20,8 +18,7 @@ export async function scrubTenants(member: TenantMember, mending: Mending): Prom
     if (replicas.find(group)?.directory.pages === 0) return;
     const replica = await replicas.exact(node, group, signal);
     for (const [key, { pages }] of replica.directory.all()) {
-      let left = PACED_READINGS * pages * PAGE_BYTES;
-      await mending.check(replica, key, (bytes) => pace((left -= bytes) > 0 ? bytes : 0));
+      await mending.check(replica, key, pace);
       await pace(FILE_BYTES + Math.min(pages, STEP_PAGES) * PAGE_BYTES);
     }
   };

@@ -11,6 +11,7 @@ import { noRoom } from '../format/tenant-errors.js';
 import { checkOpen } from '../replica/replicas.js';
 import type { TenantReplica } from '../replica/tenant-replica.js';
 import type { TenantMember } from '../tenant-member.js';
+import type { MemberRoom } from './member-room.js';
 import type { Run } from './runner.js';
 
 /** So many chunks of a large change are finished at a time. Other tenants wait behind them. */
@@ -31,8 +32,10 @@ export interface PlannedChange {
 /** Logs the entries of tenants. Its errors say whether the requests that an entry holds may be applied. */
 export class ChangeProposer {
   readonly #member: TenantMember;
+  readonly #room: MemberRoom;
 
-  constructor(member: TenantMember) {
+  constructor(member: TenantMember, room: MemberRoom) {
+    this.#room = room;
     this.#member = member;
   }
 
@@ -43,14 +46,16 @@ export class ChangeProposer {
 
   /** Logs a change in as many entries as it needs. A large one leaves its tenant unfinished. */
   async commit(change: PlannedChange, first: Chunk, run: Run, requests: readonly SessionCommand[]): Promise<boolean> {
+    this.#room.logged(first.changes.length);
     if (first.after !== undefined)
       return await this.propose(
         change.group,
         { kind: 'change', ...change.with(first.after), changes: first.changes },
         requests,
       );
-    // Each replica holds the change twice for a while, and the others' disks are likely to be as full as this one.
-    const [needed, free] = [2 * run.writtenPages * PAGE_BYTES, (await this.#member.disk.freeBytes()) ?? Infinity];
+    await this.#room.measure();
+    // Each replica holds the change twice for a while.
+    const [needed, free] = [2 * run.writtenPages * PAGE_BYTES, this.#room.freeBytes(change.group)];
     if (needed > free) throw noRoom('disk', needed, free);
     const { chunks, after } = await this.#stage(change, first, run).catch((error: unknown) => {
       throw withOutcome(toFlotillaError(error), 'definite');

@@ -5,8 +5,13 @@ import { runQueries, runWrites } from './batches.js';
 import type { Place, ReadJob, WriteJob } from './jobs.js';
 import type { TenantRuns } from './tenant-runs.js';
 
-/** The requests that wait for one tenant, and those of them that one batch takes. */
-const WAITING_MAX = 4_096;
+/**
+ * The requests that wait for one tenant, and those behind a batch that is slow. They count for the limit of their
+ * connection, which other tenants need too. A refused one waits in its client.
+ */
+const WAITING_MAX = { usual: 1_024, slow: 32 };
+const SLOW_MS = 500;
+/** Those that one batch takes. */
 const BATCH_REQUESTS_MAX = 256;
 /** After this many batches in a row that have done no job, their callers try again. */
 const FUTILE_BATCHES_MAX = 4;
@@ -63,9 +68,11 @@ export class Lanes {
       microtask(() => void this.#work(lane));
       return lane;
     }
-    if (known.reads.length + known.writes.length >= WAITING_MAX) known.reads = withoutUnwanted(known.reads);
-    if (known.reads.length + known.writes.length < WAITING_MAX) return known;
-    throw overloaded('requests that wait for one tenant', WAITING_MAX);
+    const isSlow = known.running !== undefined && known.running.since + SLOW_MS < this.#member.runtime.now();
+    const limit = isSlow ? WAITING_MAX.slow : WAITING_MAX.usual;
+    if (known.reads.length + known.writes.length >= limit) known.reads = withoutUnwanted(known.reads);
+    if (known.reads.length + known.writes.length < limit) return known;
+    throw overloaded('requests that wait for one tenant', limit);
   }
 
   /** Never rejects. Queries and commands take turns. */

@@ -3,9 +3,10 @@ import { regainLeadership } from '@flotilla/cluster/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
 import { notLeader } from '@flotilla/kv/internal/endpoint';
+import { turn } from '@flotilla/runtime';
 import type { SessionCommand } from '@flotilla/wire';
 import type { FileShape } from '../format/change-encoder.js';
-import { PAGE_BYTES } from '../format/page-sums.js';
+import { PAGE_BYTES, SMALL_PAGES_MAX } from '../format/page-sums.js';
 import type { Change } from '../format/tenant-entry.js';
 import type { TenantRecord } from '../format/tenant-record.js';
 import type { Mending } from '../healing/mending.js';
@@ -15,12 +16,13 @@ import type { TenantMember } from '../tenant-member.js';
 import { ChangeProposer } from './change-proposer.js';
 import { FailedMigrations } from './failed-migrations.js';
 import type { Place } from './jobs.js';
+import { MemberRoom } from './member-room.js';
 import type { CallsOfRequest, LoadOrder, Run, RunOrder, SizeLimit } from './runner.js';
 
 /** A run that blocks the event loop for longer may have caused an election (ms). */
 const LONG_RUN_MS = 200;
-/** With less free space than this, no tenant grows. The log and the deletes need the rest. */
-const DISK_RESERVE_BYTES = 64 * 1_048_576;
+/** The first call of a tenant waits until its file is checked, if that takes about a second or less. */
+const AWAITED_CHECK_PAGES_MAX = 65_536;
 
 /** A tenant as a run has found it. */
 export interface Visit extends Place {
@@ -46,19 +48,21 @@ interface Next extends Pick<TenantRecord, 'stamp' | 'migrations' | 'schema'> {
 export class TenantRuns {
   readonly proposer: ChangeProposer;
   readonly failedMigrations: FailedMigrations;
-  /** As last measured. */
-  freeBytes: number = Infinity;
+  readonly room: MemberRoom;
   readonly #member: TenantMember;
   readonly #mending: Mending;
   readonly #pagesMax: number;
   /** The last term in which each replica has applied all entries of the earlier ones. */
   readonly #caughtUp = new WeakMap<TenantReplica, number>();
+  /** The large tenants that this member has used. The runner checks a small one whenever it opens it. */
+  readonly #used = new WeakMap<TenantReplica, Set<string>>();
 
   constructor(member: TenantMember, mending: Mending, tenantBytesMax: number) {
     this.#member = member;
     this.#mending = mending;
     this.#pagesMax = Math.floor(tenantBytesMax / PAGE_BYTES);
-    this.proposer = new ChangeProposer(member);
+    this.room = new MemberRoom(member);
+    this.proposer = new ChangeProposer(member, this.room);
     this.failedMigrations = new FailedMigrations(member.runtime);
   }
 
@@ -109,7 +113,7 @@ export class TenantRuns {
     const order = { kind, key, paths: replica.files.pathsOf(key), record, mustMigrate, stamp, requests };
     const begunAt = runtime.now();
     try {
-      const run = await this.#onSoundFile(visit, () => runner.run({ ...order, limit: this.#limitFor(record) }));
+      const run = await this.#onSoundFile(visit, () => runner.run({ ...order, limit: this.#limitFor(visit) }));
       const hasBlocked = runner.blocks && runtime.now() - begunAt > LONG_RUN_MS;
       if (hasBlocked && (kind === 'commands' || isMigration)) await regainLeadership(node, runtime, group);
       const { migrations, schema } = mustMigrate || record === undefined ? runner.code : record;
@@ -122,13 +126,14 @@ export class TenantRuns {
 
   /** Reads a file that is to replace the tenant. Its first use checks its migrations. */
   async load(visit: Visit, order: Omit<LoadOrder, 'limit'>): Promise<Ran> {
-    const run = await this.#member.runner.load({ ...order, limit: this.#limitFor(visit.record) });
+    const run = await this.#member.runner.load({ ...order, limit: this.#limitFor(visit) });
     return this.#ran(visit, run, { stamp: this.#newStamp(), migrations: 0, schema: 0, keptPages: 0 });
   }
 
   /** If the runner finds damage, the file is checked and mended, and it runs once more. */
   async #onSoundFile(visit: Visit, run: () => Promise<Run>): Promise<Run> {
     const { key, replica } = visit;
+    this.#checkAtFirstUse(visit);
     for (let mayRepeat = true; ; mayRepeat = false) {
       if (replica.files.isDoubted(key)) await this.#mending.mend(replica, key);
       if (!this.isUnchanged(visit)) throw changedMeanwhile();
@@ -136,10 +141,22 @@ export class TenantRuns {
         return await run();
       } catch (error) {
         if (!this.isUnchanged(visit)) throw changedMeanwhile();
-        if (!isFlotillaError(error, 'StorageCorrupt') || !mayRepeat) throw error;
+        const isOfFile = isFlotillaError(error, 'StorageCorrupt') || isFlotillaError(error, 'StorageFailed');
+        if (!isOfFile || !mayRepeat) throw error;
         replica.files.doubt(key);
       }
     }
+  }
+
+  /** What a command reads of a damaged page would reach all copies. A file has had most time to rot before this. */
+  #checkAtFirstUse({ replica, key, record }: Visit): void {
+    if (record === undefined || record.pages <= SMALL_PAGES_MAX) return;
+    const used = this.#used.get(replica) ?? new Set();
+    if (used.has(key)) return;
+    this.#used.set(replica, used.add(key));
+    if (record.pages <= AWAITED_CHECK_PAGES_MAX) replica.files.doubt(key);
+    // After a failure, the next pass over all files does it.
+    else void Promise.allSettled([this.#mending.check(replica, key, () => turn(this.#member.runtime))]);
   }
 
   #ran({ group, key, replica, record }: Visit, run: Run, { keptPages, ...next }: Next): Ran {
@@ -172,9 +189,9 @@ export class TenantRuns {
     };
   }
 
-  #limitFor(record: TenantRecord | undefined): SizeLimit {
+  #limitFor({ group, record }: Visit): SizeLimit {
     const pages = record?.pages ?? 0;
-    const isFull = this.freeBytes < DISK_RESERVE_BYTES && pages < this.#pagesMax;
+    const isFull = pages < this.#pagesMax && this.room.isFull(group);
     return isFull ? { pages, quota: 'disk' } : { pages: this.#pagesMax, quota: 'tenant' };
   }
 

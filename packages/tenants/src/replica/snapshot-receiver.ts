@@ -1,11 +1,13 @@
 import { malformedFrame } from '@flotilla/errors/internal';
 import type { KvStateMachine } from '@flotilla/kv';
 import type { TenantDisk } from '@flotilla/storage/internal';
-import { ReceivedFile } from '../files/received-file.js';
+import { readPages } from '../files/read-pages.js';
+import { noteChecksums, ReceivedFile, writeChecksums } from '../files/received-file.js';
+import type { TenantFiles } from '../files/tenant-files.js';
 import { pathsOf } from '../files/tenant-paths.js';
 import type { FileShape } from '../format/change-encoder.js';
 import type { LargeChange } from '../format/large-change.js';
-import { SMALL_PAGES_MAX } from '../format/page-sums.js';
+import { PAGE_BYTES, PageChecksums, SMALL_PAGES_MAX } from '../format/page-sums.js';
 import { FrameReader } from '../format/snapshot-frames.js';
 import { Directory, NO_TENANTS } from './directory.js';
 import { stagedFolderOf } from './large-changes.js';
@@ -20,6 +22,7 @@ export interface Received {
 
 /** Syncs run beside the reading, so that the disk never has much to write at once. */
 const PATHS_PER_SYNC = 512;
+const PAGES_PER_STEP = 2_048;
 
 /** Writes the files of a snapshot beside those of a replica, and then puts them in their place. */
 export class SnapshotReceiver {
@@ -38,14 +41,14 @@ export class SnapshotReceiver {
   }
 
   /**
-   * If it throws, the replica has its old files and its old store.
+   * If it throws before `adopt`, the replica has its old files and its old store.
    *
    * @param adopt Called in the step in which the files change places
    */
   async receive(
     chunks: AsyncIterable<Uint8Array>,
     keys: KvStateMachine,
-    adopt: (received: Received) => void,
+    adopt: (received: Received) => TenantFiles,
   ): Promise<void> {
     const [disk, tenants, outgoing] = [this.#disk, `${this.#folder}/tenants`, `${this.#folder}/outgoing`];
     await removeLeftovers(disk, this.#folder);
@@ -56,10 +59,34 @@ export class SnapshotReceiver {
       await keys.restore(reader.store());
       if (disk.list(tenants).length > 0) disk.rename(tenants, outgoing);
       if (this.#shapes.size > 0) disk.rename(this.#incoming, tenants);
-      adopt({ largeChanges, ...this.#compareWith(new Directory(keys, NO_TENANTS)) });
+      const received = { largeChanges, ...this.#compareWith(new Directory(keys, NO_TENANTS)) };
+      const files = adopt(received);
+      for (const key of received.doubted)
+        await this.#keepOwnIfRight(files, key, received.directory.get(key) as FileShape, outgoing);
     } finally {
       await removeLeftovers(disk, this.#folder);
     }
+  }
+
+  /** The sender's copy may be damaged, and this one the last that is not. */
+  async #keepOwnIfRight(files: TenantFiles, key: string, { pages, sum }: FileShape, outgoing: string): Promise<void> {
+    const [disk, own, paths] = [this.#disk, pathsOf(outgoing, key), files.pathsOf(key)];
+    const checksums = new PageChecksums();
+    {
+      using file = disk.open(own.file);
+      if (file?.size !== pages * PAGE_BYTES) return;
+      for (let page = 1; page <= pages; page += PAGES_PER_STEP) {
+        const bytes = new Uint8Array(Math.min(PAGES_PER_STEP, pages + 1 - page) * PAGE_BYTES);
+        noteChecksums(checksums, { page, bytes: readPages(file, page, bytes) });
+        // It is needed before the move, and lets other work run.
+        await disk.sync([own.file]);
+      }
+    }
+    if (checksums.sum(pages) !== sum) return;
+    disk.rename(own.file, paths.file);
+    writeChecksums(disk, paths, checksums, pages);
+    files.rewritten(key);
+    files.trust(key);
   }
 
   async #readFiles(reader: FrameReader): Promise<readonly LargeChange[]> {
@@ -104,7 +131,7 @@ export class SnapshotReceiver {
 
 /** Removes what a snapshot or a repair has left in the folder of a replica. */
 export async function removeLeftovers(disk: TenantDisk, folder: string): Promise<void> {
-  for (const name of ['incoming', 'outgoing', 'mending']) await disk.removeFolder(`${folder}/${name}`);
+  for (const name of ['incoming', 'outgoing', 'mending', 'copying']) await disk.removeFolder(`${folder}/${name}`);
 }
 
 function misplaced(kind: string): Error {

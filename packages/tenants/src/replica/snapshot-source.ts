@@ -1,6 +1,7 @@
 import type { PinnedSnapshot } from '@flotilla/cluster';
 import type { KvStateMachine, StoreContents } from '@flotilla/kv';
 import { readOrZeros, type TenantDisk } from '@flotilla/storage/internal';
+import { readPages } from '../files/read-pages.js';
 import type { TenantFiles } from '../files/tenant-files.js';
 import type { LargeChange } from '../format/large-change.js';
 import { PAGE_BYTES } from '../format/page-sums.js';
@@ -56,7 +57,7 @@ function* framesOfTenant(files: TenantFiles, key: string): Generator<SnapshotFra
   yield { kind: 'tenant', key };
   for (let page = 1; page <= pages; page += PIECE_PAGES) {
     const bytes = new Uint8Array(Math.min(PIECE_PAGES, pages + 1 - page) * PAGE_BYTES);
-    yield { kind: 'piece', page, bytes: readOrZeros(file, (page - 1) * PAGE_BYTES, bytes) };
+    yield { kind: 'piece', page, bytes: readPages(file, page, bytes) };
   }
   yield { kind: 'tenantEnd', pages };
 }

@@ -82,11 +82,12 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
   #adopt(
     { group, folder, removedAt }: Pick<TenantReplica, 'group' | 'folder' | 'removedAt'>,
     { directory, largeChanges, doubted }: Received,
-  ): void {
+  ): TenantFiles {
     this.#closeReplica();
     const files = new TenantFiles(this.#disk, folder, doubted);
     const large = new LargeChanges(this.#disk, folder, largeChanges);
     this.#replica = new TenantReplica({ group, folder, removedAt, directory, files, large, released: this.#released });
+    return files;
   }
 
   refusal(command: Uint8Array): FlotillaError | undefined {

@@ -9,7 +9,7 @@ export interface AppliedWrite extends PageWrite {
   readonly base: number | undefined;
 }
 
-/** Hears of each write to a file, and of its removal. It must not throw. */
+/** Hears of each write to a file before it happens, and of its removal. It must not throw. */
 export type FileWatcher = (write: AppliedWrite | undefined) => void;
 
 interface ReplicaParts {
@@ -72,11 +72,11 @@ export class TenantReplica {
         return true;
       case 'commit':
         if (!large.commit(key, entry.record.stamp, entry.chunks, entry.keptPages)) return false;
-        this.#note(entry);
+        this.#note(entry, index);
         return true;
       case 'change':
         large.end(key);
-        this.#note(entry);
+        this.#note(entry, index);
         this.#write(key, {
           base: entry.base,
           keptPages: entry.keptPages,
@@ -87,10 +87,12 @@ export class TenantReplica {
     }
   }
 
-  #note({ key, record, keptPages }: Change): void {
+  #note({ key, base, record, keptPages }: Change, index: number): void {
     this.directory.set(key, record);
     // All pages will be written anew.
     if (keptPages === 0) this.files.trust(key);
+    // What it replaces must leave the disks too.
+    if (keptPages === 0 && base !== 0) this.removedAt = index;
   }
 
   #finish(key: string): boolean {
@@ -108,8 +110,8 @@ export class TenantReplica {
   }
 
   #write(key: string, write: AppliedWrite): void {
-    this.files.write(key, write);
     this.#tell(key, write);
+    this.files.write(key, write);
   }
 
   #remove(key: string, index: number): void {

@@ -108,6 +108,8 @@ export const FeatureLevel = {
   streamedText: 8,
   /** An effect may call its own instance, and a `done` or `failed` that throws is kept as failed work. */
   callsOfEffects: 8,
+  /** Servers ask each other to erase deleted data. Each one's own level counts. */
+  erasure: 8,
 } as const;
 
 /** For the client, so that a page need not download the whole table. */

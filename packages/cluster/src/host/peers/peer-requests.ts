@@ -75,6 +75,9 @@ export const RequestId = {
   IndexValues: 102,
   TenantCode: 110,
   TenantCopy: 111,
+  TenantRoom: 112,
+  EraseHistory: 120,
+  EraseFiles: 121,
 } as const;
 
 export interface RequestSender {

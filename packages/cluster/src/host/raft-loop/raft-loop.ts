@@ -7,7 +7,7 @@ import type { HostedGroups } from '../group-set/hosted-groups.js';
 import { DEFAULT_TICK_MS } from '../group/group-options.js';
 import type { Group } from '../group/group.js';
 import { ReplicaHealing } from '../healing/replica-healing.js';
-import { eraseLogs } from '../healing/log-erasure.js';
+import { LogErasure } from '../healing/log-erasure.js';
 import { StorageScrubbing } from '../healing/storage-scrubbing.js';
 import { type AppendBatch, AppendQueue } from '../log/append-queue.js';
 import { LogWriter } from '../log/log-writer.js';
@@ -46,6 +46,7 @@ export class RaftLoop implements AsyncDisposable {
   /** Starts further groups from snapshots. */
   readonly firstSnapshots: FirstSnapshots;
   readonly healing: ReplicaHealing;
+  readonly erasure: LogErasure;
   readonly #log: LogEngine;
   readonly #snapshots: Snapshots;
   readonly #peers: PeerNetwork;
@@ -138,6 +139,7 @@ export class RaftLoop implements AsyncDisposable {
       snapshots: this.#snapshots,
     });
     this.firstSnapshots = new FirstSnapshots(this.#snapshots);
+    this.erasure = new LogErasure(this.#snapshots, this.#log);
     this.healing = new ReplicaHealing(this.#snapshots, options.rebuildPeers);
     groups.set.driver = driver;
     groups.observe({ groupStopped: () => this.#count('group_stopped') });
@@ -199,7 +201,7 @@ export class RaftLoop implements AsyncDisposable {
       this.metrics.up = 1;
       this.#attachPeers();
       void new StorageScrubbing(this.#snapshots, this.#log).run();
-      void eraseLogs(this.#snapshots, this.#log);
+      void this.erasure.run();
       this.#turns.wake();
     } catch (error) {
       if (this.#state === 'starting') this.#state = 'stopped';

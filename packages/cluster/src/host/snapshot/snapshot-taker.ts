@@ -25,6 +25,8 @@ const CHECKPOINT_BYTES = 8 * 1_048_576;
  */
 export class SnapshotTaker {
   readonly shrunk: ShrunkStates;
+  /** Hears that the log of a state that has shrunk was dropped. */
+  onReleased: (() => void) | undefined;
   readonly #context: SnapshotContext;
   readonly #files: SnapshotFiles;
   readonly #sender: SnapshotSender;
@@ -220,6 +222,7 @@ export class SnapshotTaker {
       const cut = this.#compactionIndex(group, mark.index, { ...this.#policy, keepBytes: RELEASED_LOG_BYTES });
       if (cut >= group.log.firstIndex()) await this.#compactLog(group, mark, cut);
     });
+    this.onReleased?.();
   }
 
   #inTurn<T>(group: Group, take: () => Promise<T>): Promise<T> {

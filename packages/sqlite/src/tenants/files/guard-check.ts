@@ -3,32 +3,38 @@ import { equals } from '@flotilla/bytes';
 import { isFlotillaError } from '@flotilla/errors';
 import { invalidConfig, toFlotillaError } from '@flotilla/errors/internal';
 import { removeFile } from '@flotilla/storage-node/internal';
-import { openNative } from '../../connection/node-sqlite.js';
+import { openNative, resultCodeOf } from '../../connection/node-sqlite.js';
+import { SQLITE_FULL } from '../running/size-limit.js';
 import { ScratchConnection } from './scratch-connection.js';
 
 /**
  * Tries whether this SQLite and this file system keep uncommitted data out of a tenant's file. SQLite does not promise
- * that.
+ * that. Returns false if the disk has no room for the test.
  *
- * @throws {FlotillaError} InvalidConfig, StorageFull
+ * @throws {FlotillaError} InvalidConfig
  */
-export function checkGuard(scratch: string): void {
+export function checkGuard(scratch: string): boolean {
   const path = `${scratch}/guard.sqlite`;
   let fault: string | undefined;
   let cause: unknown;
   try {
     fault = faultOf(path);
   } catch (error) {
-    if (isFlotillaError(error, 'StorageFull')) throw error;
+    if (isFlotillaError(error, 'StorageFull') || isFull(error) || (isFlotillaError(error) && isFull(error.cause)))
+      return false;
     [fault, cause] = [toFlotillaError(error).message, error];
   } finally {
-    removeFile(path);
+    for (const each of [path, `${path}-wal`, `${path}-journal`]) removeFile(each);
   }
-  if (fault === undefined) return;
+  if (fault === undefined) return true;
   const reason =
     'tenants need a local file system with hard links, on which an open file can be removed, as on Linux or macOS. ' +
     `A test in ${scratch} has failed: ${fault}`;
   throw invalidConfig('folder', reason, { cause });
+}
+
+function isFull(error: unknown): boolean {
+  return resultCodeOf(error) === SQLITE_FULL;
 }
 
 function faultOf(path: string): string | undefined {

@@ -14,7 +14,7 @@ const JOURNAL_MODE = { from: 18, to: 20, wal: 2 };
 
 /**
  * Checks an uploaded database, and makes of it a change from nothing: with pages of the right size, without free ones,
- * and with a history of migrations.
+ * and with all migrations.
  *
  * @throws {FlotillaError} InvalidArgument, InvalidConfig, QuotaExceeded, StorageFailed
  */
@@ -22,7 +22,10 @@ export function loadFile({ path, baseline, limit }: LoadOrder, migrations: Tenan
   const target = `${path}-loaded`;
   let file: DiskFile;
   try {
-    rewrite(path, target, (connection) => migrations.adopt(connection, baseline));
+    rewrite(path, target, (connection) => {
+      migrations.adopt(connection, baseline);
+      migrate(connection, migrations);
+    });
     file = openToRead(target) as DiskFile;
   } finally {
     for (const each of [target, `${path}-wal`, `${path}-journal`]) removeFile(each);
@@ -48,12 +51,26 @@ export function loadFile({ path, baseline, limit }: LoadOrder, migrations: Tenan
   };
 }
 
+/** A file that cannot be migrated must not take the place of one that works. */
+function migrate(connection: PlainConnection, migrations: TenantMigrations): void {
+  try {
+    connection.ownScript('PRAGMA ignore_check_constraints = OFF');
+    migrations.run(connection, 'the file');
+    connection.ownScript('PRAGMA foreign_keys = OFF; PRAGMA ignore_check_constraints = ON');
+  } catch (error) {
+    if (!isFlotillaError(error, 'InvalidConfig')) throw error;
+    throw unusable(
+      `${error.details.key} ${error.details.reason}. If the file has some migrations already, say how many with baseline`,
+    );
+  }
+}
+
 function rewrite(path: string, target: string, prepare: (connection: PlainConnection) => void): void {
   const connection = new PlainConnection('the file', openNative(path));
   try {
     addExactMath(connection.native);
     connection.ownScript(
-      'PRAGMA locking_mode = EXCLUSIVE; PRAGMA synchronous = OFF; PRAGMA journal_mode = OFF; PRAGMA ignore_check_constraints = ON',
+      'PRAGMA locking_mode = EXCLUSIVE; PRAGMA synchronous = OFF; PRAGMA journal_mode = DELETE; PRAGMA ignore_check_constraints = ON',
     );
     const finding = connection.own<{ quick_check: string }>('PRAGMA quick_check(1)')[0]?.quick_check;
     if (finding !== 'ok') throw unusable(`it is damaged: ${finding}`);

@@ -10,6 +10,7 @@ import {
   noteChecksums,
   PAGE_BYTES,
   PageChecksums,
+  readPages,
   type RunOrder,
   SMALL_PAGES_MAX,
 } from '@flotilla/tenants/internal';
@@ -21,6 +22,8 @@ import { hardPagesMax } from './size-limit.js';
 const WAL_BYTES_MAX = 4 * 1_048_576;
 /** SQLite's default cache has this many pages, and the rest of a connection takes about as much as that many. */
 const PAGES = { cache: 500, connection: 50 };
+/** SQLite takes at least about this long to read a page and go through its rows (ms). */
+const PAGE_READ_MS = 0.002;
 
 const SMALL_FILE = new Uint8Array(SMALL_PAGES_MAX * PAGE_BYTES);
 const CHECKSUM = new Uint8Array(CHECKSUM_BYTES);
@@ -74,7 +77,7 @@ export class OpenTenant implements Disposable {
     return {
       ...committed,
       before,
-      readOld: (page, target) => void readOrZeros(file, (page - 1) * PAGE_BYTES, target),
+      readOld: (page, target) => void readPages(file, page, target),
       checksumOf: (page) => (before.pages > SMALL_PAGES_MAX ? checksumIn(second, page) : this.#checksums.get(page)),
       changed: (page, checksum) => page <= SMALL_PAGES_MAX && this.#checksums.set(page, checksum),
       damaged: (page) => this.#damaged(`the checksum of page ${page} is wrong`),
@@ -95,16 +98,39 @@ export class OpenTenant implements Disposable {
     this.#scratch[Symbol.dispose]();
   }
 
-  /** A small file is checked whole. The first page of a large one says that SQLite must use a WAL. */
+  /**
+   * Checks the file whole if a command has run for long enough to read it all. Only the pages that it changes are
+   * checked otherwise, and what it has made of a damaged one, such as an index, would reach all copies.
+   *
+   * @throws {FlotillaError} StorageCorrupt
+   */
+  checkAfterRun(runMs: number): void {
+    const { pages, sum } = this.#shape;
+    if (pages <= SMALL_PAGES_MAX || runMs < Math.max(1, pages * PAGE_READ_MS)) return;
+    using file = openToRead(this.#tenant.paths.file);
+    const checksums = new PageChecksums();
+    for (let page = 1; page <= pages; page += SMALL_PAGES_MAX) {
+      const bytes = SMALL_FILE.subarray(0, Math.min(SMALL_PAGES_MAX, pages + 1 - page) * PAGE_BYTES);
+      noteChecksums(checksums, { page, bytes: readPages(file, page, bytes) });
+    }
+    if (checksums.sum(pages) !== sum) throw this.#damaged('its checksum is wrong');
+  }
+
+  /**
+   * A small file is checked whole. Of a large one, the second file is, and the first page, which says that SQLite must
+   * use a WAL.
+   */
   #checkFile(): void {
     const [{ paths }, { pages, sum }] = [this.#tenant, this.#shape];
     using file = openToRead(paths.file);
     if (file?.size !== pages * PAGE_BYTES)
       throw this.#damaged(file === undefined ? 'it is missing' : 'its size is wrong');
-    const bytes = readOrZeros(file, 0, SMALL_FILE.subarray(0, (pages > SMALL_PAGES_MAX ? 1 : pages) * PAGE_BYTES));
+    const bytes = readPages(file, 1, SMALL_FILE.subarray(0, (pages > SMALL_PAGES_MAX ? 1 : pages) * PAGE_BYTES));
     if (pages > SMALL_PAGES_MAX) {
       using second = openToRead(paths.checksums);
-      if (crc32c(bytes) === checksumIn(second, 1)) return;
+      const stored = new PageChecksums();
+      readPages(second, 1, stored.bytes(pages));
+      if (crc32c(bytes) === stored.get(1) && stored.sum(pages) === sum) return;
     } else {
       noteChecksums(this.#checksums, { page: 1, bytes });
       if (this.#checksums.sum(pages) === sum) return;

@@ -3,12 +3,11 @@ import { noRoom, PAGE_BYTES, type SizeLimit } from '@flotilla/tenants/internal';
 import { resultCodeOf } from '../../connection/node-sqlite.js';
 import type { PlainConnection } from '../../connection/plain-connection.js';
 
-/** SQLITE_FULL */
-const FULL = 13;
+export const SQLITE_FULL = 13;
 
 /** Whether a connection has failed at its `max_page_count`, or because the disk has no room for its WAL. */
 export function isFull(failure: FlotillaError): boolean {
-  return resultCodeOf(failure.cause) === FULL;
+  return resultCodeOf(failure.cause) === SQLITE_FULL;
 }
 
 /** The size at which SQLite itself ends a statement. Rebuilding a table needs room for a second one. */

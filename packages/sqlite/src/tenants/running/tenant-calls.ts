@@ -1,6 +1,6 @@
 // Runs the functions of a program on the database of one tenant.
 import { FlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { invalidArgument, shown } from '@flotilla/errors/internal';
 import { decodeValue, failureOutcome, returned } from '@flotilla/machine-format/internal';
 import type { Call } from '@flotilla/protocol/internal';
 import { NO_KEY, PAGE_BYTES, type SizeLimit } from '@flotilla/tenants/internal';
@@ -9,6 +9,7 @@ import { runFunction } from '../../commands/run-function.js';
 import type { NativeStatement } from '../../connection/node-sqlite.js';
 import type { PlainConnection } from '../../connection/plain-connection.js';
 import type { SqlFunctions } from '../../sqlite-api.js';
+import { boundedRows } from './bounded-rows.js';
 import { aboveLimit, isFull, pagesNearLimit } from './size-limit.js';
 import { TenantWrites } from './tenant-writes.js';
 
@@ -72,9 +73,11 @@ export function runFunctionOf(
   const args = decodeValue(call.args);
   if (!Array.isArray(args)) throw invalidArgument('args', 'the arguments of a call must be a list');
   const about = { key: key === NO_KEY ? undefined : key, caller };
+  const run = Object.hasOwn(functions, call.name) ? functions[call.name] : undefined;
+  if (run === undefined) throw invalidArgument('name', `this member has no function ${shown(call.name)}`);
   return runFunction(
     targetOf(connection),
-    (db) => functions[call.name]?.(Object.assign(db, about), ...(args as never[])),
+    (db) => run.call(functions, Object.assign(db, about), ...(args as never[])),
     writes,
   );
 }
@@ -82,6 +85,7 @@ export function runFunctionOf(
 function targetOf(connection: PlainConnection): RunTarget {
   return {
     connection,
+    allRows: boundedRows,
     reader: {
       read: ({ statement }, read) => connection.watched(() => read(statement as NativeStatement)),
       statementOfItsOwn: ({ sql }) => connection.watched(() => connection.native.prepare(sql)),
@@ -92,6 +96,6 @@ function targetOf(connection: PlainConnection): RunTarget {
 function outOfRoom({ pages, quota }: SizeLimit): Error {
   const details = { quota, used: 2 * pages * PAGE_BYTES, limit: pages * PAGE_BYTES };
   const message =
-    "the command would make the tenant far larger than tenantBytesMax, or fill its leader's disk; nothing was changed";
+    "the command would make the tenant far larger than tenantBytesMax, fill its leader's disk, or exhaust an AUTOINCREMENT; nothing was changed";
   return new FlotillaError('QuotaExceeded', { message, details });
 }

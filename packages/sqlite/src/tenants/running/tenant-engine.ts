@@ -8,6 +8,7 @@ import {
   type LoadOrder,
   type Run,
   type RunOrder,
+  tenantName,
 } from '@flotilla/tenants/internal';
 import type { Migration } from '../../migrations/migration-files.js';
 import { loadFile } from './loaded-file.js';
@@ -72,8 +73,10 @@ export class TenantEngine {
     };
     this.#running.add(path);
     try {
-      if (mustMigrate) this.migrations.run(tenant.connection, key);
+      const begun = systemRuntime.now();
+      if (mustMigrate) this.migrations.run(tenant.connection, tenantName(key));
       const outcomes = this.#runCalls(tenant, order);
+      const runMs = systemRuntime.now() - begun;
       // Only a command that has not thrown creates a tenant.
       const isLogged =
         record === undefined
@@ -82,6 +85,13 @@ export class TenantEngine {
       const changed = isLogged ? tenant.takeChange() : undefined;
       isSettled = changed === undefined;
       if (changed === undefined) return { ...NO_CHANGE, outcomes, [Symbol.dispose]: end };
+      try {
+        // Many short commands have not read much.
+        tenant.checkAfterRun(runMs > 2 * BATCH.ms ? runMs : runMs / Math.max(1, outcomes.flat().length));
+      } catch (error) {
+        changed[Symbol.dispose]();
+        throw error;
+      }
       const encoded = (after: FileShape | undefined): void => {
         if (after !== undefined) tenant.adopt(stamp, after);
         isSettled = true;

@@ -1,18 +1,29 @@
 import { crc32c, utf8Encode } from '@flotilla/bytes';
 import { isFlotillaError } from '@flotilla/errors';
 import { invalidConfig } from '@flotilla/errors/internal';
-import { tenantName } from '@flotilla/tenants/internal';
 import { checkHistory } from '../../commands/write-checks.js';
 import type { PlainConnection } from '../../connection/plain-connection.js';
 import { brokenReferences, checkDrop, checkNoWorse } from '../../migrations/foreign-keys.js';
 import type { Migration } from '../../migrations/migration-files.js';
-import { countRunElsewhere, MigrationHistory } from '../../migrations/migration-history.js';
+import { countRunElsewhere, type EditRule, MigrationHistory } from '../../migrations/migration-history.js';
 import { actionOf, type Step, stepsOf, switchesKeysOff } from '../../migrations/migration-script.js';
 import { baselineTooHigh } from '../../migrations/migrator.js';
 import { CREATE_HISTORY, NOTE_MIGRATION } from '../../sql/refusals.js';
 import { isOn, kindOf, pragmaOf, tableOf } from '../../sql/statement-kind.js';
 import { isFull } from './size-limit.js';
 import { dropTemporaryObjects } from './tenant-writes.js';
+
+const EDIT_MARK = /^\s*--\s*flotilla:\s*edited\b/im;
+
+/**
+ * A migration that has failed for some tenants can only be mended by an edit, although it has run for the others. The
+ * mark in a stored text is for the members that still have the earlier one.
+ */
+const MARKED_EDITS: EditRule = {
+  allows: ({ text }, stored) => EDIT_MARK.test(text) || EDIT_MARK.test(stored),
+  advice:
+    'Put its text back, and add a new one. If you have edited it for the tenants where it failed, add the line "-- flotilla: edited"',
+};
 
 /** Brings the database of a tenant up to date. Each has its own history. */
 export class TenantMigrations {
@@ -33,15 +44,14 @@ export class TenantMigrations {
   /**
    * Runs those that a database lacks, each as one transaction.
    *
-   * @param key Undefined for a database that belongs to no tenant
+   * @param subject Names the database in messages
    * @throws {FlotillaError} InvalidConfig, after which the connection must be closed; the failure of the connection
    */
-  run(connection: PlainConnection, key: string | undefined): void {
-    const subject = key === undefined ? 'an empty database' : tenantName(key);
+  run(connection: PlainConnection, subject: string): void {
     let label = 'migrations';
     try {
       connection.ownScript(CREATE_HISTORY);
-      const { number, migrations } = new MigrationHistory(this.#all).pendingIn(connection);
+      const { number, migrations } = new MigrationHistory(this.#all, MARKED_EDITS).pendingIn(connection);
       for (const [at, migration] of migrations.filter(({ role }) => role === 'migration').entries()) {
         ({ label } = migration);
         this.#runOne(connection, number + at, migration);

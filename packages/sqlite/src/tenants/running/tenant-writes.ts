@@ -9,11 +9,10 @@ import { temporaryObjects } from '../../connection/temporary-objects.js';
 import { argumentsOf, type RowFormat, UNREAD_ROWS } from '../../sql/parameters.js';
 import { checkNoNul, HISTORY_TABLE, refused } from '../../sql/refusals.js';
 import { nameOf } from '../../sql/tokens.js';
+import { boundedRows } from './bounded-rows.js';
 
 const NOTHING: Executed = { rows: [], changes: 0, lastInsertRowid: 0 };
 const DELETING: ReadonlySet<string | undefined> = new Set(['delete', 'drop']);
-
-let cutsTextAtNul: boolean | undefined;
 
 /** Runs the writes of one command of a tenant, within its transaction. Nothing has to repeat them. */
 export class TenantWrites implements CommandWrites {
@@ -39,7 +38,7 @@ export class TenantWrites implements CommandWrites {
     this.hasTried = true;
     if (this.#isShared && kind !== 'rows')
       throw (this.refusal = new Error('the command needs a transaction of its own'));
-    checkWrite(connection, compiled, write);
+    checkWrite(compiled, write);
     this.mayHaveAdded ||= (kind === 'rows' || kind === 'schema') && !DELETING.has(tokens[0]);
     this.hasChangedSchema ||= kind === 'schema';
     try {
@@ -47,7 +46,7 @@ export class TenantWrites implements CommandWrites {
         if (statement === undefined) return (connection.native.exec(write.sql), NOTHING);
         configure(statement, write, format);
         if (format === UNREAD_ROWS) return { rows: [], ...statement.run(...argumentsOf(write)) };
-        return { ...NOTHING, rows: statement.all(...argumentsOf(write)) };
+        return { ...NOTHING, rows: boundedRows(statement, argumentsOf(write)) };
       });
     } catch (error) {
       // After OR ROLLBACK, each further write would be committed by itself.
@@ -70,12 +69,15 @@ export class TenantWrites implements CommandWrites {
 }
 
 export function dropTemporaryObjects(connection: PlainConnection): void {
-  for (const sql of temporaryObjects(connection)) connection.ownScript(sql);
+  const drops = temporaryObjects(connection);
+  // They may refer to each other. The pragma ends with the transaction.
+  if (drops.length > 0)
+    connection.watched(() => connection.native.exec(['PRAGMA defer_foreign_keys = ON', ...drops].join(';')));
   connection.forgetSchema();
 }
 
 /** @throws {FlotillaError} InvalidArgument */
-function checkWrite(connection: PlainConnection, compiled: Compiled, write: Write): void {
+function checkWrite(compiled: Compiled, write: Write): void {
   const { sql, tokens } = compiled;
   if (/flotilla_/i.test(sql)) {
     const mayWriteHistory = tokens[0] === 'with' && tokens.some((token) => nameOf(token) === HISTORY_TABLE);
@@ -85,6 +87,6 @@ function checkWrite(connection: PlainConnection, compiled: Compiled, write: Writ
   const [first = null] = write.values;
   if (typeof first === 'object' && first !== null && !isBytes(first))
     throw refused(sql, 'a parameter must be null, a number, a bigint, a string or bytes');
-  cutsTextAtNul ??= connection.own<{ text: string }>('SELECT char(0) AS text')[0]?.text === '';
-  if (cutsTextAtNul) checkNoNul(sql, write);
+  // On any runtime, since another may lead tomorrow.
+  checkNoNul(sql, write);
 }

@@ -1,6 +1,6 @@
 import { Worker } from 'node:worker_threads';
 import { decodeError } from '@flotilla/errors';
-import { internalError } from '@flotilla/errors/internal';
+import { internalError, shown } from '@flotilla/errors/internal';
 import type { Answer, Names, Notice, Question, ThreadSettings } from './thread-messages.js';
 
 /** One thread for tenants, as its member sees it. */
@@ -19,7 +19,11 @@ export class TenantThread {
       if ('error' in answer) this.#waiting?.reject(decodeError(answer.error));
       else this.#waiting?.resolve(answer.value);
     });
-    this.#worker.on('error', (cause: Error) => this.#ended(cause.message, cause));
+    this.#worker.on('error', (cause: Error) => {
+      // No call may be waiting, as after an unhandled rejection.
+      process.emitWarning(`a thread for tenants has ended: ${cause?.stack ?? shown(cause)}`);
+      this.#ended(cause?.message, cause);
+    });
     this.#worker.on('exit', (code: number) => this.#ended(`its exit code is ${code}`));
   }
 

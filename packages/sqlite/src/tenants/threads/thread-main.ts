@@ -1,26 +1,14 @@
 // What runs in a thread for tenants. It only returns bytes, and writes no tenant's file.
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
 import { encodeError } from '@flotilla/errors';
-import { invalidConfig, toFlotillaError } from '@flotilla/errors/internal';
-import type { TenantFunctions } from '../running/tenant-calls.js';
+import { toFlotillaError } from '@flotilla/errors/internal';
 import { type EngineRun, TenantEngine } from '../running/tenant-engine.js';
+import { digestOf, functionsIn } from './imported-module.js';
 import { type Answer, hasMoreChunks, type Notice, type Question, type ThreadSettings } from './thread-messages.js';
 
 const port = parentPort as MessagePort;
 const answer = (given: Answer): void => port.postMessage(given, []);
 const fail = (error: unknown): void => answer({ error: encodeError(toFlotillaError(error)) });
-
-async function functionsIn(module: string | undefined): Promise<TenantFunctions> {
-  try {
-    const exported = (module === undefined ? {} : await import(module)) as Partial<TenantFunctions> & {
-      default?: Partial<TenantFunctions>;
-    };
-    const { commands = {}, queries = {} } = exported.commands === undefined ? (exported.default ?? {}) : exported;
-    return { commands, queries };
-  } catch (cause) {
-    throw invalidConfig('module', `a thread cannot import ${module}: ${(cause as Error).message}`);
-  }
-}
 
 async function serve(settings: ThreadSettings): Promise<void> {
   const functions = await functionsIn(settings.module);
@@ -42,7 +30,13 @@ async function serve(settings: ThreadSettings): Promise<void> {
       fail(error);
     }
   });
-  answer({ value: { commands: Object.keys(functions.commands), queries: Object.keys(functions.queries) } });
+  answer({
+    value: {
+      commands: Object.keys(functions.commands),
+      queries: Object.keys(functions.queries),
+      digest: digestOf(settings.module, functions),
+    },
+  });
 }
 
 serve(workerData as ThreadSettings).catch(fail);

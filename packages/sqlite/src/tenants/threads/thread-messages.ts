@@ -19,6 +19,8 @@ export type Notice = { readonly kind: 'end' } | { readonly kind: 'release'; read
 export interface Names {
   readonly commands: readonly string[];
   readonly queries: readonly string[];
+  /** Of the code that it has imported. */
+  readonly digest: string;
 }
 
 export type RunAnswer = Pick<Run, 'outcomes' | 'first' | 'writtenPages'>;

@@ -1,5 +1,5 @@
 import { availableParallelism } from 'node:os';
-import { shutdown } from '@flotilla/errors/internal';
+import { invalidConfig, shutdown } from '@flotilla/errors/internal';
 import type { Timer } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { Run } from '@flotilla/tenants/internal';
@@ -8,6 +8,8 @@ import { hasMoreChunks, type Names, type Question, type RunAnswer, type ThreadSe
 
 /** A thread that is busy for longer no longer counts, and another takes its place (ms). */
 const SLOW_MS = 100;
+/** After a thread has failed to start, no other is tried for this long while any runs (ms). */
+const RETRY_MS = 10_000;
 const THREADS = { usualMax: 4, most: 64 };
 
 interface Slot {
@@ -35,6 +37,9 @@ export class ThreadPool {
   readonly #waiting: Waiting[] = [];
   #timer: Timer | undefined;
   #started = 0;
+  /** That of the first thread. */
+  #digest: string | undefined;
+  #failedAt = -Infinity;
   #isStopped = false;
 
   constructor(source: string, settings: Omit<ThreadSettings, 'openMax'>) {
@@ -42,21 +47,40 @@ export class ThreadPool {
     this.#settings = { ...settings, openMax: 1 };
   }
 
-  /** Starts a thread, and resolves to the functions that it has found. */
-  startThread(): Promise<Names> {
+  /**
+   * Starts the threads that stay, and resolves to the functions that they have found. Later ones may not find the
+   * module any more.
+   */
+  async start(): Promise<Names> {
+    const [names] = await Promise.all(Array.from({ length: this.#usual }, () => this.#startThread()));
+    return names as Names;
+  }
+
+  async #startThread(): Promise<Names> {
     const scratch = `${this.#settings.scratch}thread-${this.#started++}-`;
     const thread = new TenantThread(this.#source, { ...this.#settings, scratch });
     const slot: Slot = { thread, path: undefined, isBusy: true, since: Infinity };
     this.#slots.add(slot);
-    thread.started.then(
-      () => this.#free(slot),
-      (error: unknown) => {
-        this.#end(slot);
-        // The module may have been moved by a deploy. The threads that have it go on.
-        if (this.#slots.size === 0) for (const { reject } of this.#waiting.splice(0)) reject(error);
-      },
-    );
-    return thread.started;
+    try {
+      const names = await thread.started;
+      // Newer functions would run on the schema of this member's migrations.
+      if (names.digest !== (this.#digest ??= names.digest))
+        throw invalidConfig('module', 'it has changed since this member started');
+      this.#free(slot);
+      return names;
+    } catch (error) {
+      this.#end(slot);
+      if (this.#slots.size === 0) for (const { reject } of this.#waiting.splice(0)) reject(error);
+      throw error;
+    }
+  }
+
+  #notStarted(error: Error): void {
+    if (this.#failedAt === -Infinity && !this.#isStopped)
+      process.emitWarning(
+        `no further thread for tenants can start until this member restarts, so slow calls may hold up other tenants: ${error.message}`,
+      );
+    this.#failedAt = systemRuntime.now();
   }
 
   /** @param path The file that the run opens */
@@ -88,12 +112,14 @@ export class ThreadPool {
       if (slot.path?.startsWith(path) === true) slot.thread.tell({ kind: 'release', path });
   }
 
-  /** Ends the threads that were last used before that time. One stays for a module, and closes its tenant. */
+  /**
+   * Ends the threads that were last used before that time. The usual ones stay for a module, and close their tenants.
+   */
   endUnusedSince(time: number): void {
     for (const slot of this.#slots) {
       if (slot.isBusy || slot.since >= time) continue;
       if (slot.path !== undefined) this.release(slot.path);
-      if (this.#slots.size > 1 || this.#settings.module === undefined) this.#end(slot);
+      if (this.#slots.size > this.#usual || this.#settings.module === undefined) this.#end(slot);
     }
   }
 
@@ -130,8 +156,9 @@ export class ThreadPool {
   #grow(): void {
     const now = systemRuntime.now();
     const quick = [...this.#slots].filter(({ since }) => now - since < SLOW_MS).length;
-    // The pool deals with a failure to start.
-    if (quick < this.#usual && this.#slots.size < THREADS.most) void Promise.allSettled([this.startThread()]);
+    const mayStart = this.#slots.size === 0 || (this.#slots.size < THREADS.most && now >= this.#failedAt + RETRY_MS);
+    if (quick < this.#usual && mayStart)
+      this.#startThread().catch((error: unknown) => this.#notStarted(error as Error));
     this.#timer ??= systemRuntime.setTimer(SLOW_MS, () => {
       this.#timer = undefined;
       this.#assign();

@@ -99,8 +99,8 @@ export class NodeMessageSocket implements MessageSocket {
     const [ofLibrary, ...others] = stream.listeners('data') as ((chunk: Buffer) => void)[];
     // The library reports an invalid frame only a tick later, and nothing behind one may be read (RFC 6455, 7.1.7).
     const { _receiver: receiver } = this.#socket as { readonly _receiver?: Pick<Writable, 'errored'> };
-    // Deno's sockets are not those of Node, and another listener could be anybody's.
-    if ('Deno' in globalThis || ofLibrary === undefined || others.length > 0 || receiver?.errored !== null) return;
+    // Another listener could be anybody's.
+    if (ofLibrary === undefined || others.length > 0 || receiver?.errored !== null) return;
     const frames = new WholeFrames(mask === 'none', {
       message: (bytes) => this.#message(bytes, true),
       library: (chunk) => (ofLibrary.call(stream, chunk), receiver.errored === null),

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { freePorts, temporaryFolder } from '@flotilla/fleet';
+import { freePorts, type RuntimeName, temporaryFolder } from '@flotilla/fleet';
 import { median } from '../figures/load.js';
 import type { Flags, Measurement } from '../figures/measurement.js';
 import type { Row, Table } from '../figures/table.js';
@@ -10,9 +10,10 @@ import type { MachineMember, Write } from './machine-member.js';
 export const MACHINES: Measurement = {
   name: 'machines',
   description: `Measures commands of a typed state machine per second, in turns with puts to as many keys of the same three members.
-Each member makes a third of the calls.`,
+Each member makes a third of the calls. Three members on Deno take their turns too.`,
   flags: { instances: '1,100000', callers: '48,768', seconds: '3', runs: '3' },
-  measure: (flags) => withMembers((members) => measure(members, flags)),
+  measure: (flags) =>
+    withMembers((members) => withMembers((onDeno) => measure(members, onDeno, flags), MEMBER, 'deno')),
 };
 
 export const MEMBER: string = fileURLToPath(new URL('./machines/machine-member.js', import.meta.url));
@@ -26,10 +27,11 @@ export type Members = readonly Remote<MachineMember>[];
 export async function withMembers<T>(
   use: (members: Members, endpoints: readonly string[]) => Promise<T>,
   program: string = MEMBER,
+  runtime: RuntimeName = 'node',
 ): Promise<T> {
   await using folder = await temporaryFolder();
   const seeds = (await freePorts(MEMBERS)).map((port) => `ws://127.0.0.1:${port}`);
-  const members = seeds.map(() => Remote.start<MachineMember>([program]));
+  const members = seeds.map(() => Remote.start<MachineMember>([program], runtime));
   try {
     await Promise.all(
       members.map((member, at) => member.call('start', join(folder.path, `${at}`), seeds[at] as string, seeds)),
@@ -51,25 +53,45 @@ export async function rateOf(
   return loads.reduce((sum, { perSecond }) => sum + perSecond, 0);
 }
 
-async function measure(members: Members, flags: Flags): Promise<Table> {
+async function measure(members: Members, onDeno: Members, flags: Flags): Promise<Table> {
   const rows: Row[] = [];
   let filled = 0;
   for (const instances of flags.numbers('instances').toSorted((a, b) => a - b)) {
     for (const write of WRITES) await members[0]?.call('fill', write, filled, instances);
+    await onDeno[0]?.call('fill', 'command', filled, instances);
     filled = instances;
-    for (const callers of flags.numbers('callers')) rows.push(await compare(members, flags, instances, callers));
+    for (const callers of flags.numbers('callers'))
+      rows.push(await compare(members, onDeno, flags, instances, callers));
   }
   return { rows, notes: [] };
 }
 
-async function compare(members: Members, flags: Flags, instances: number, callers: number): Promise<Row> {
-  const rate = (write: Write, seconds: number): Promise<number> =>
-    rateOf(members, { write, keys: instances, callers }, seconds);
-  for (const write of WRITES) await rate(write, WARM_UP_SECONDS);
-  const rates: Record<Write, number[]> = { command: [], put: [] };
+async function compare(
+  members: Members,
+  onDeno: Members,
+  flags: Flags,
+  instances: number,
+  callers: number,
+): Promise<Row> {
+  const sides = [
+    [members, 'command'],
+    [members, 'put'],
+    [onDeno, 'command'],
+  ] as const;
+  const rates = sides.map((): number[] => []);
+  for (const [side, write] of sides) await rateOf(side, { write, keys: instances, callers }, WARM_UP_SECONDS);
   for (let run = 0; run < flags.number('runs'); run++) {
-    for (const write of WRITES) rates[write].push(await rate(write, flags.number('seconds')));
+    for (const [at, [side, write]] of sides.entries())
+      rates[at]?.push(await rateOf(side, { write, keys: instances, callers }, flags.number('seconds')));
   }
-  const [commands, puts] = [median(rates.command), median(rates.put)];
-  return { instances, callers, 'commands per s': commands, 'puts per s': puts, ratio: commands / puts };
+  const [commands = 0, puts = 0, deno = 0] = rates.map(median);
+  return {
+    instances,
+    callers,
+    'commands per s': commands,
+    'puts per s': puts,
+    ratio: commands / puts,
+    'Deno commands per s': deno,
+    'Deno / Node': deno / commands,
+  };
 }

@@ -1,5 +1,12 @@
 import { type ClientOptions, FlotillaClient } from '@flotilla/client';
-import { Fleet, type Server, type ServerStatus, type Settings, temporaryFolder } from '@flotilla/fleet';
+import {
+  Fleet,
+  type RuntimeName,
+  type Server,
+  type ServerStatus,
+  type Settings,
+  temporaryFolder,
+} from '@flotilla/fleet';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { webSocketTransport } from '@flotilla/transport-ws';
 import type { Probe } from './probe.js';
@@ -15,19 +22,20 @@ export type Leaders = 'spread' | 'together';
  *
  * @param program The `flotilla` command of another build.
  * @param settings Those of all servers, or of each by its number (≥ 1).
+ * @param runtime Only servers on Node answer a `Probe`.
  */
 export async function startServers(
   groups?: number,
   program?: string,
   settings: Settings | ((number: number) => Settings) = {},
   leaders: Leaders = 'spread',
+  runtime: RuntimeName = 'node',
 ): Promise<Fleet> {
   const servers = await Fleet.start((await temporaryFolder()).path, {
     groups,
     program,
-    runtimes: ['node'],
-    nodeFlags: ['--import', PROBE],
-    ipc: true,
+    runtimes: [runtime],
+    ...(runtime === 'node' && { nodeFlags: ['--import', PROBE], ipc: true }),
     settings: { logLevel: 'error' },
     perServer: (number) => ({
       ...(typeof settings === 'function' ? settings(number) : settings),

@@ -1,4 +1,4 @@
-import { Subprocess } from '@flotilla/fleet';
+import { commandLine, type RuntimeName, Subprocess } from '@flotilla/fleet';
 
 type Methods<T> = Record<keyof T, (...args: never[]) => unknown>;
 type Call<T> = readonly [id: number, name: keyof T, args: never[]];
@@ -18,7 +18,7 @@ export function answerCalls<T extends Methods<T>>(methods: T): void {
   process.once('disconnect', () => process.exit());
 }
 
-/** A Node process that calls `answerCalls`. */
+/** A process that calls `answerCalls`. */
 export class Remote<T extends Methods<T>> {
   readonly #process: Subprocess;
   readonly #waiting = new Map<number, { resolve(result: unknown): void; reject(error: Error): void }>();
@@ -37,8 +37,9 @@ export class Remote<T extends Methods<T>> {
     });
   }
 
-  static start<T extends Methods<T>>(args: readonly string[]): Remote<T> {
-    return new Remote(new Subprocess(process.execPath, args, { ipc: true }));
+  static start<T extends Methods<T>>([path, ...rest]: readonly string[], runtime: RuntimeName = 'node'): Remote<T> {
+    const { command, args } = commandLine(runtime, undefined, path);
+    return new Remote(new Subprocess(command, [...args, ...rest], { ipc: true }));
   }
 
   call<Name extends keyof T>(name: Name, ...args: Parameters<T[Name]>): Promise<Awaited<ReturnType<T[Name]>>> {

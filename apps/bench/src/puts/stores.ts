@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { FlotillaClient } from '@flotilla/client';
+import type { RuntimeName } from '@flotilla/fleet';
 import { EtcdCluster } from '../peers/etcd-cluster.js';
 import { elapsedMs, type Load, runLoad } from '../figures/load.js';
 import type { Unmeasured } from '../peers/go-program.js';
@@ -64,8 +65,9 @@ export async function startFlotilla(
   groups: number,
   leaders: Leaders,
   program?: string,
+  runtime: RuntimeName = 'node',
 ): Promise<Store> {
-  const servers = await startServers(groups, program, {}, leaders);
+  const servers = await startServers(groups, program, {}, leaders, runtime);
   const client = await connect(servers.endpoints);
   const value = new Uint8Array(valueBytes).fill(7);
   let keys = KEYS;
@@ -84,7 +86,7 @@ export async function startFlotilla(
       return elapsedMs(() => server.ready(READY_MS));
     },
     pids: () => servers.list.map(({ process }) => process.pid),
-    cpuSeconds: cpuMeter(servers.list),
+    cpuSeconds: runtime === 'node' ? cpuMeter(servers.list) : async () => Number.NaN,
     [Symbol.asyncDispose]: async () => {
       await client.close();
       await servers[Symbol.asyncDispose]();

@@ -32,7 +32,10 @@ function withoutDetails(row: Row): Row {
 function headlineOf(figures: Figures): Table {
   const rate = (where: Row): string =>
     rowsOf(figures, 'puts', where)
-      .map((row) => `${cellText(row['per s'])} (${numberIn(row, 'ratio').toFixed(1)} × etcd)`)
+      .map(
+        (row) =>
+          `${cellText(row['per s'])} (${numberIn(row, 'ratio').toFixed(1)} × etcd; runs: ${cellText(row['ratios of the runs'])})`,
+      )
       .join();
   const rows = rowsOf(figures, 'puts', { operation: 'put' }).map(({ clients = null }) => ({
     clients,

@@ -2,7 +2,7 @@ import type { FlotillaClient } from '@flotilla/client';
 import { record } from '@flotilla/errors/internal';
 import { basicRuntime } from '@flotilla/runtime/system';
 import type { PeerProof } from '@flotilla/transport';
-import { webSocketClientTransport } from '@flotilla/transport-ws/browser';
+import { defaultClientTransport } from '@flotilla/transport-ws/internal/browser';
 import { connectBy, type ConnectedClientOptions } from './connect-by.js';
 
 /** Options for `connect` in pages, workers and on edge platforms. */
@@ -22,6 +22,5 @@ export async function connect(
   record('options', given);
   const { proof, ...options } = given;
   const { runtime = basicRuntime } = options;
-  const newTransports = () => [webSocketClientTransport({ runtime, ...(proof === undefined ? {} : { proof }) })];
-  return connectBy(newTransports, endpoints, options, ['proof']);
+  return connectBy(() => [defaultClientTransport(runtime, proof)], endpoints, options, ['proof']);
 }

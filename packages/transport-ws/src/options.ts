@@ -1,6 +1,7 @@
 import { checkUnknownOptions } from '@flotilla/errors/internal';
+import type { Runtime } from '@flotilla/runtime';
 import type { PeerProof, ProofVerifier, TlsIdentity, Transport, TransportMetrics } from '@flotilla/transport';
-import type { TlsCredentials } from '@flotilla/transport/internal';
+import { defaultTransportLimits, type TlsCredentials, transportMetrics } from '@flotilla/transport/internal';
 import type { CarrierOptions, KeepAlive, MultiplexOptions } from '@flotilla/transport/multiplex';
 import { invalidOption, multiplexOptions } from '@flotilla/transport/internal/multiplex';
 
@@ -135,6 +136,24 @@ export function checkedOptions(options: WebSocketTransportOptions): CheckedOptio
     proofs: options.proofs,
     resolve: options.resolve,
     warn: options.warn ?? warnOnce(),
+  };
+}
+
+/** What `checkedOptions` returns for a runtime alone. */
+export function defaultOptions(runtime: Runtime): CheckedOptions {
+  return {
+    runtime,
+    limits: defaultTransportLimits,
+    keepAlive: KEEP_ALIVE_DEFAULT,
+    metrics: transportMetrics(),
+    observe: (): void => {},
+    plainAllowed: false,
+    authority: undefined,
+    proof: undefined,
+    proofs: undefined,
+    resolve: undefined,
+    // Only a connection that `plainAllowed` permits is warned of.
+    warn: (): void => {},
   };
 }
 

@@ -36,6 +36,12 @@ export function queryCall({ query, args }: DetailChoice): Call | undefined {
   return callOf(query, args ?? []);
 }
 
+/** An item of a listing, and the bytes in which its details came. */
+export interface DetailedItem {
+  readonly item: unknown;
+  readonly bytes: number;
+}
+
 /** Resolves to undefined if the listing no longer finds the instance. */
 export async function withDetails(
   { parts, caller }: DetailParts,
@@ -43,16 +49,18 @@ export async function withDetails(
   proof: Proof,
   call: Call,
   options: InstanceOptions,
-): Promise<object | undefined> {
+): Promise<DetailedItem | undefined> {
   const { headKey, key } = found;
   const batch = { version: caller.version, question: 'found', ...proof, calls: [call] } as const;
   const outcome = await askMember(parts, headKey, batch, options);
   if (outcome === undefined) return undefined;
   const item = itemOf(found, call, outcome);
-  if (item !== undefined) return item;
+  if (item !== undefined) return { item, bytes: outcome.length };
   for (const reader = caller.readerOf(headKey); ;) {
-    const state = await reader.stateOf(await fetchPairs(parts.client, reader.range, options), options);
-    if (state !== undefined) return { key, state };
+    const pairs = await fetchPairs(parts.client, reader.range, options);
+    const state = await reader.stateOf(pairs, options);
+    const bytes = [...pairs.values()].reduce((sum, { value }) => sum + value.length, 0);
+    if (state !== undefined) return { item: { key, state }, bytes };
   }
 }
 

@@ -1,9 +1,14 @@
 // `list` and `find`: which instances they yield, and where the next page begins.
 import { badArgument } from '@flotilla/errors/internal';
-import { sizeOf } from '@flotilla/machine-format/internal';
 import type { Call, Listing as ListedRange } from '@flotilla/protocol/internal';
 import type { IndexParts } from './built-index.js';
-import { type DetailChoice, type DetailParts, detailsCall, withDetails } from './instance-details.js';
+import {
+  type DetailChoice,
+  type DetailedItem,
+  type DetailParts,
+  detailsCall,
+  withDetails,
+} from './instance-details.js';
 import type { InstanceOptions } from './instances-api.js';
 import type { Found, KeyScan, KeySource } from './key-source.js';
 import type { Listing, Page, PageOptions } from './listing-api.js';
@@ -77,7 +82,7 @@ export class InstancePages<Parts extends ListingParts> implements Listing<unknow
     const { limit = Infinity } = this.#order;
     const [parts, source] = await this.#open();
     for await (const { items } of this.#chunks(parts, source, source.found(scanOf(this.#order, limit)), limit))
-      yield* items;
+      for (const { item } of items) yield item;
   }
 
   async page(): Promise<Page<unknown>> {
@@ -99,9 +104,11 @@ export class InstancePages<Parts extends ListingParts> implements Listing<unknow
       inOrder(source.found({ ...scanOf(this.#order, limit), skipsLate: true })),
       limit,
     )) {
-      all.push(...items);
+      for (const each of items) {
+        all.push(each.item);
+        bytes += each.bytes;
+      }
       last = moreAfter;
-      bytes += sizeOf(items);
       if (bytes >= PAGE_BYTES) break;
     }
     return {
@@ -136,7 +143,7 @@ export class InstancePages<Parts extends ListingParts> implements Listing<unknow
     source: KeySource,
     all: AsyncIterable<Found>,
     limit: number,
-  ): AsyncGenerator<{ items: unknown[]; moreAfter: Uint8Array | undefined }, void, undefined> {
+  ): AsyncGenerator<{ items: DetailedItem[]; moreAfter: Uint8Array | undefined }, void, undefined> {
     let chunk: Found[] = [];
     let left = limit;
     for await (const found of all) {
@@ -152,10 +159,10 @@ export class InstancePages<Parts extends ListingParts> implements Listing<unknow
     yield { items: await this.#itemsOf(parts, source, chunk), moreAfter: undefined };
   }
 
-  async #itemsOf(parts: Parts, source: KeySource, chunk: readonly Found[]): Promise<unknown[]> {
+  async #itemsOf(parts: Parts, source: KeySource, chunk: readonly Found[]): Promise<DetailedItem[]> {
     const { details, options } = this.#order;
-    if (details === undefined) return chunk.map(({ key }) => key);
-    const ask = (found: Found): Promise<object | undefined> =>
+    if (details === undefined) return chunk.map(({ key }) => ({ item: key, bytes: 0 }));
+    const ask = (found: Found): Promise<DetailedItem | undefined> =>
       withDetails(parts, found, source.proofOf(found), details, options);
     let items = await Promise.all(chunk.map(ask));
     // An instance also lacks its entries while its part of the index is being built again.

@@ -68,8 +68,8 @@ test('a token calls only what it was granted, from a page or over HTTP, and only
   await using page = await connectTo(pages, { token: user });
   const mine = page.machine().of('a');
   expect(await mine['add']!('from a page')).toBe(1);
-  for (const call of [mine['fill']!(1), page.machine().of('b')['add']!('x'), page.machine().remove('a')])
-    await expect(call).rejects.toMatchObject({ code: 'PermissionDenied' });
+  const refused = [mine['fill']!(1), page.machine().of('b')['add']!('x'), page.machine().remove('a')];
+  await Promise.all(refused.map((call) => expect(call).rejects.toMatchObject({ code: 'PermissionDenied' })));
   for (let repeat = 0; repeat < 2; repeat++) {
     const answer = await send(user, 'POST command', '{"key":"a","name":"add","args":["over HTTP"]}', {
       'idempotency-key': 'one',

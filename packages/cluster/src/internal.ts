@@ -63,3 +63,4 @@ export type { RunningAhead } from './host/running-ahead.js';
 export { resultKnownTo } from './host/session/session-state-machine.js';
 export type { Erasable, ErasureTarget, MissedReplica } from './host/erasable.js';
 export type { RecoveryFolders } from './control-plane/recovery/state-on-disk.js';
+export { decodeResultErasure, encodeResultErasure } from './host/session/result-erasure.js';

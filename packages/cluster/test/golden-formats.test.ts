@@ -5,14 +5,9 @@ import { initialRoutingTable } from '@flotilla/routing';
 import { EMPTY_ROUTING_TABLE, EMPTY_TOPOLOGY } from '@flotilla/routing/internal';
 import type { Catalog } from '@flotilla/storage';
 import { expect, test } from 'vitest';
-import { decodeSplitCommand, encodeSplitCommand } from '../src/host/split/split-command.js';
-import { PROPOSE_TO_GROUP } from '../src/standalone/leader-requests.js';
-import { EXCHANGE_ROSTERS } from '../src/standalone/member-probe.js';
-import { CHANGE_MEMBERS } from '../src/standalone/member-steps.js';
-import { CALL_GROUP } from '../src/control-plane/node/vshard-requests.js';
 import { FORWARDED_JOIN, JOIN } from '../src/control-plane/bootstrap/join-request.js';
 import { NodeCatalog } from '../src/control-plane/bootstrap/node-catalog.js';
-import * as requests from '../src/control-plane/control/member-requests.js';
+import { SESSION_GENERATIONS } from '../src/control-plane/leaders/known-generations.js';
 import { QUOTA_REPORT } from '../src/control-plane/members/full-members.js';
 import { type AccessChange, EMPTY_ACCESS } from '../src/control-plane/metadata/access-state.js';
 import type { TopologyChange } from '../src/control-plane/metadata/cluster-change.js';
@@ -23,22 +18,28 @@ import {
   EMPTY_METADATA,
   encodeMetadataState,
 } from '../src/control-plane/metadata/metadata-state.js';
-import { SESSION_GENERATIONS } from '../src/control-plane/leaders/known-generations.js';
-import {
-  decodeNextGeneration,
-  encodeNextGeneration,
-  type NextGeneration,
-} from '../src/host/session/session-generations.js';
+import { CALL_GROUP } from '../src/control-plane/node/vshard-requests.js';
 import {
   NODE_LOAD,
   NODE_LOAD_WITH_COPIES,
   NODE_LOAD_WITH_HEALTH,
   NODE_LOAD_WITH_MEMORY,
 } from '../src/control-plane/rebalancer/node-load.js';
-import { SNAPSHOT_FOR_REBUILD } from '../src/host/healing/peer-snapshots.js';
 import { REBALANCE } from '../src/control-plane/rebalancer/sweep-report.js';
 import { VSHARD_SIZES } from '../src/control-plane/rebalancer/vshard-sizes.js';
 import { REPLICA_SURVEY } from '../src/control-plane/repair/replica-survey.js';
+import { SNAPSHOT_FOR_REBUILD } from '../src/host/healing/peer-snapshots.js';
+import { decodeResultErasure, encodeResultErasure } from '../src/host/session/result-erasure.js';
+import {
+  decodeNextGeneration,
+  encodeNextGeneration,
+  type NextGeneration,
+} from '../src/host/session/session-generations.js';
+import { decodeSplitCommand, encodeSplitCommand } from '../src/host/split/split-command.js';
+import { PROPOSE_TO_GROUP } from '../src/standalone/leader-requests.js';
+import { EXCHANGE_ROSTERS } from '../src/standalone/member-probe.js';
+import { CHANGE_MEMBERS } from '../src/standalone/member-steps.js';
+import * as requests from '../src/control-plane/control/member-requests.js';
 
 function format<T>(write: (value: T) => Uint8Array, read: (bytes: Uint8Array) => T | undefined) {
   return (name: string, value: NoInfer<T>, hex: string) => ({ name, value, hex, write: () => write(value), read });
@@ -86,6 +87,11 @@ const GOLDEN = [
     'next generation of sessions',
     { kind: 'next', from: 5, to: 300 },
     '8205ac02',
+  ),
+  format(encodeResultErasure, decodeResultErasure)(
+    'erasure of results',
+    [{ clientId: new Uint8Array(16).fill(7), vshard: 2, sequence: 300 }],
+    `8401${'07'.repeat(16)}02ac02`,
   ),
   message('generations of sessions', SESSION_GENERATIONS.question, [{ group: 2, generation: 300 }], '0102ac02'),
   nodeChange(

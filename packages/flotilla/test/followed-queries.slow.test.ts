@@ -158,6 +158,18 @@ async function overHttp(query: string, token: Promise<string> = tokenOf('ada')):
   return await httpApi(operator)(new Request(`http://localhost/v1/follow?${query}`, { headers }));
 }
 
+test('over HTTP, deltas carry only what has changed', async () => {
+  const long = 'x'.repeat(100);
+  await dealer.of('deltas').deal('ada', long);
+  const { body } = await overHttp('key=deltas&name=hand&deltas=true');
+  const next = readerOf(body!.pipeThrough(new TextDecoderStream()));
+  expect(await next()).toBe(`event: result\ndata: {"result":"${long}"}\n\n`);
+  await dealer.of('deltas').deal('ada', `${long}!`);
+  expect(await next()).toBe('event: delta\ndata: {"start":111,"end":111,"text":"!"}\n\n');
+  await dealer.of('deltas').deal('ada', 'ace');
+  expect(await next()).toBe('event: result\ndata: {"result":"ace"}\n\n');
+});
+
 test('over HTTP, results are server-sent events, and a first failure is a status', async () => {
   const next = readerOf((await overHttp('key=http&name=hand')).body!.pipeThrough(new TextDecoderStream()));
   expect(await next()).toBe('event: result\ndata: {"result":"none"}\n\n');

@@ -11,18 +11,18 @@ export interface QueryContext {
    * `failed`.
    */
   readonly caller: string | undefined;
+  /**
+   * In a timer, a message, `done`, `failed` and a call of an effect: the version of the machine that wrote the
+   * arguments, which `migrate` does not convert. For a message, it is a version of the sender's machine. Undefined in
+   * any other call, and for work that release 0.5 stored.
+   */
+  readonly argumentsVersion?: number | undefined;
 }
 
 /** `this` in a command. Its time and random numbers are those of the member's runtime, so tests can control them. */
 export interface CommandContext extends QueryContext {
   /** The instance whose message runs this command; otherwise undefined. */
   readonly sender: Pick<Receiver, 'machine' | 'key'> | undefined;
-  /**
-   * In a timer, a message, `done` and `failed`: the version of the machine that wrote the arguments, which `migrate`
-   * does not convert. For a message, it is a version of the sender's machine. Undefined in the command of a caller, and
-   * for work that release 0.5 stored.
-   */
-  readonly argumentsVersion?: number | undefined;
   /**
    * True in a `done` that gets undefined in place of its effect's result, because that was above 128 KiB or could not
    * be read. The effect has done its work.

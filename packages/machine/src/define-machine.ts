@@ -41,7 +41,9 @@ export type StandIns<M extends AnyMachine> = {
     ...args: infer Args
   ) => infer Result
     ? (
-        this: OwnEffectContext<M['commands'], M['queries']> & OwnKey<M['keyed']>,
+        this: AnyMachine extends M
+          ? OwnEffectContext<unknown, unknown>
+          : OwnEffectContext<M['commands'], M['queries']> & OwnKey<M['keyed']>,
         ...args: Args
       ) => Result | Awaited<Result>
     : never;

@@ -70,3 +70,18 @@ test('without a call, a deleted key and a deleted line leave after a week, also 
     { nodes: 1, config: RARE_TICKS },
     4 * HOUR_MS,
   ));
+
+test('an erasure neither ends a session nor a watch that is up to date', () =>
+  withCluster(room, async ({ cluster, wait }) => {
+    const db = await cluster.connect();
+    const events = db.watch('a')[Symbol.asyncIterator]();
+    const first = events.next();
+    await wait(500);
+    await db.put('a', 'first');
+    await first;
+    await cluster.client.admin.erase();
+    for (const name of cluster.names) cluster.network.breakConnections('client', name);
+    await wait(3_000);
+    await db.put('a', 'second');
+    expect((await events.next()).done).toBe(false);
+  }));

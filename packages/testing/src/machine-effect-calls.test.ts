@@ -176,6 +176,75 @@ test('a piece that fails unseen ends its attempt before the next one is stored, 
   );
 });
 
+test.each([
+  ['throws', 'bad', 'RangeError'],
+  ['cannot be stored', Symbol('unstorable'), 'FlotillaError'],
+])('a piece that %s takes with it those made before the effect saw that', (_, bad, name) => {
+  const { attempts, options } = held();
+  return withCluster(
+    chat,
+    async ({ cluster, wait }) => {
+      await cluster.of('a').ask();
+      await wait(50);
+      const { instance, signal } = attempts[0]!;
+      const calls = ['a', 'b', bad, 'c', 'd'].map((piece) => instance.piece(piece as string).then(() => 'stored'));
+      await expect(Promise.all(calls)).rejects.toMatchObject({ name });
+      await instance.piece('!');
+      await expect(calls[4]).rejects.toMatchObject(ABORTED);
+      expect([await instance.text(), signal.aborted]).toEqual(['ab!', false]);
+    },
+    { ...options, nodes: 1 },
+  );
+});
+
+test('of too many pieces at once, those within the limit are stored', () => {
+  const { attempts, options } = held();
+  return withCluster(
+    chat,
+    async ({ cluster, wait }) => {
+      await cluster.of('a').ask();
+      await wait(50);
+      for (let at = 0; at < 10_100; at++) void attempts[0]!.instance.piece('x');
+      await cluster.until('a second attempt', () => attempts.length === 2);
+      expect(attempts[0]!.signal.reason).toMatchObject({ code: 'Overloaded' });
+      expect(await cluster.of('a').text()).toHaveLength(10_000);
+    },
+    { ...options, nodes: 1 },
+  );
+});
+
+test('the calls of an effect name the version that ordered it', () => {
+  const { attempts, options } = held();
+  const next = defineMachine({
+    previous: chat,
+    keyed: true,
+    migrate: ({ text }) => ({ text }),
+    initial: () => ({ text: '' }),
+    commands: {
+      piece(state) {
+        state.text += `${this.argumentsVersion} `;
+      },
+    },
+    queries: {
+      text(state) {
+        return state.text + this.argumentsVersion;
+      },
+    },
+  });
+  return withCluster(
+    chat,
+    async ({ cluster, wait }) => {
+      await cluster.of('a').ask();
+      await wait(50);
+      await cluster.restart('n1', { machines: { default: next } });
+      await cluster.until('a second attempt', () => attempts.length === 2);
+      await attempts[1]!.instance.piece('');
+      expect(await attempts[1]!.instance.text()).toBe('1 1');
+    },
+    { ...options, nodes: 1 },
+  );
+});
+
 test('done can tell a lost result from undefined', () => {
   const { attempts, options } = held();
   return withCluster(

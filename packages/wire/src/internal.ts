@@ -18,4 +18,4 @@ export { CLUSTER_LEVEL_MAX, levelCapabilities, understoodLevel } from './hello/h
 export { RAFT_BATCH_VERSION } from './raft-batch/raft-batch-encoder.js';
 export { decodeSnapshotStreamAnswer, decodeSnapshotStreamHeader } from './snapshot-stream/snapshot-stream.js';
 export { CallerSession, type SharedSessionName } from './session-envelope/caller-session.js';
-export { ANY_VSHARD, SESSION_GENERATION_MS } from './session-envelope/session-envelope.js';
+export { ANY_VSHARD, EXPIRED_SESSIONS, SESSION_GENERATION_MS } from './session-envelope/session-envelope.js';

@@ -1,5 +1,5 @@
 import { utf8Decode } from '@flotilla/bytes/internal';
-import { decodeNextGeneration, decodeSplitCommand } from '@flotilla/cluster/internal';
+import { decodeNextGeneration, decodeResultErasure, decodeSplitCommand } from '@flotilla/cluster/internal';
 import type { EntryKind, LoggedEntry } from '@flotilla/console/run/run-event';
 import { decodeCommand } from '@flotilla/protocol/internal';
 import {
@@ -26,6 +26,7 @@ function meaningOf(entry: Entry, nameOf: (nodeId: number) => string): readonly [
   const split = decodeSplitCommand(entry.data);
   if (split !== undefined) return ['split', split.kind === 'fork' ? 'split' : 'split done'];
   if (decodeNextGeneration(entry.data) !== undefined) return ['session', 'ready for clients'];
+  if (decodeResultErasure(entry.data) !== undefined) return ['session', 'results erased'];
   const envelope = decodeSessionEnvelope(entry.data);
   if (envelope.kind === 'register') return ['session', 'a client joins'];
   if (envelope.kind === 'expire') return ['session', 'a client left'];

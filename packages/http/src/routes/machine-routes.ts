@@ -7,8 +7,9 @@ import { callOf, isError, isReturned, isThrown, jsonFormOf, settle } from '@flot
 import * as v from 'valibot';
 import { jsonLine, jsonReply, type Reply } from '../exchange.js';
 import { jsonIn, type Route, route } from '../route.js';
-import { type Field, JSON_ARGUMENTS, type Optional, optional } from './fields.js';
+import { type Field, flag, JSON_ARGUMENTS, type Optional, optional } from './fields.js';
 import { DURATION, type Events, streamReply } from './server-events.js';
+import { textDelta } from './text-delta.js';
 
 export const MACHINE: Field<string> = v.pipe(
   v.string(),
@@ -75,9 +76,10 @@ export const MACHINE_ROUTES: readonly Route[] = [
       ...CALL,
       args: JSON_ARGUMENTS,
       durationMs: DURATION,
+      deltas: flag('Sends the event delta, with only what has changed, where that is shorter than the result.'),
     }),
     answer: 'events',
-    async run({ visitor, input: { machine, key, name, args = '[]', durationMs } }) {
+    async run({ visitor, input: { machine, key, name, args = '[]', durationMs, deltas = false } }) {
       const parts = callerPartsOf(visitor.client);
       const call = callOf(name, jsonIn(v.array(v.unknown()), args, 'args'));
       return await streamReply(visitor, durationMs, async ({ signal, onConnection }) => {
@@ -86,7 +88,7 @@ export const MACHINE_ROUTES: readonly Route[] = [
         const outcomes = followQuery(parts, new ClientCaller(parts), headKeyOf(key, machine), call, options);
         const { value: first } = await outcomes.next();
         if (first === undefined) throw shutdown('this server is stopping');
-        return isReturned(first) ? resultEvents(first, outcomes, end, signal) : replyOf(first);
+        return isReturned(first) ? resultEvents(first, outcomes, end, signal, deltas) : replyOf(first);
       });
     },
   }),
@@ -98,10 +100,16 @@ function resultEvents(
   outcomes: AsyncIterator<Uint8Array, void>,
   end: AbortController,
   failed: AbortSignal,
+  sendsDeltas: boolean,
 ): Events {
+  let last: string | undefined;
   const eventOf = (outcome: Uint8Array): string => {
     if (!isReturned(outcome)) end.abort();
-    return `event: ${isReturned(outcome) ? 'result' : 'error'}\ndata: ${jsonLine(answerOf(outcome))}\n\n`;
+    const whole = jsonLine(answerOf(outcome));
+    if (!isReturned(outcome)) return `event: error\ndata: ${whole}\n\n`;
+    const delta = last === undefined ? whole : jsonLine(textDelta(last, whole));
+    if (sendsDeltas) last = whole;
+    return delta.length < whole.length ? `event: delta\ndata: ${delta}\n\n` : `event: result\ndata: ${whole}\n\n`;
   };
   return {
     first: eventOf(first),

@@ -12,14 +12,17 @@ import { offspringOf, routedGroups } from '@flotilla/routing/internal';
 import { delay } from '@flotilla/runtime';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import type { EndpointContext } from '../endpoint/endpoint-context.js';
-import { ERASE_FILES, ERASE_HISTORY } from './erasure-requests.js';
+import { ERASE_FILES, ERASE_HISTORY, type ErasedHistory } from './erasure-requests.js';
 import { HistoryErasure } from './history-erasure.js';
 
 /** A group is given up after its leader could not be reached for this long, and is tried this often (ms). */
 const LEADER = { patienceMs: 15_000, pauseMs: 200 };
 /** Only the caller's own timeout, or a lost connection, ends the wait for a server that is at work (ms). */
 const REQUEST_MS = 86_400_000;
-const GROUPS_AT_ONCE = 64;
+/** Each mostly waits for its clients. */
+const GROUPS_AT_ONCE = 256;
+const WITHOUT_MACHINES =
+  'the leader runs no machines, so what commands took out of states may remain; erase again while your application leads';
 /** How often a server expires history, and after how many of those rounds it erases its files again. */
 const ROUNDS = { ms: 3_600_000, forFiles: 24 };
 
@@ -69,16 +72,19 @@ export class Erasure {
     const [targets, missed, begun] = [[] as ErasureTarget[], [] as Missed[], new Set<number>()];
     // A split may bring new groups meanwhile.
     const nextGroup = (): number | undefined => routedGroups(node.routing()).find((group) => !begun.has(group));
+    const miss = (group: number, reason: string): void => {
+      for (const voter of node.routing().groups.get(group)?.voters ?? []) missed.push({ node: voter, group, reason });
+    };
     const work = async (): Promise<void> => {
       for (let group; (group = nextGroup()) !== undefined;) {
         begun.add(group);
         try {
-          targets.push({ group, index: await this.#eraseHistory(peers, group, signal) });
+          const { index, lacksMachines } = await this.#eraseHistory(peers, group, signal);
+          targets.push({ group, index });
+          if (lacksMachines) miss(group, WITHOUT_MACHINES);
         } catch (error) {
           signal.throwIfAborted();
-          const reason = `the history was not erased: ${toFlotillaError(error).message}`;
-          for (const voter of node.routing().groups.get(group)?.voters ?? [])
-            missed.push({ node: voter, group, reason });
+          miss(group, `the history was not erased: ${toFlotillaError(error).message}`);
         }
       }
     };
@@ -86,7 +92,7 @@ export class Erasure {
     return { targets, missed };
   }
 
-  async #eraseHistory(peers: Peers, group: number, signal: AbortSignal): Promise<number> {
+  async #eraseHistory(peers: Peers, group: number, signal: AbortSignal): Promise<ErasedHistory> {
     const { node, runtime } = this.#context;
     for (let until = Infinity; ; await delay(runtime, LEADER.pauseMs, signal)) {
       try {

@@ -1,23 +1,26 @@
 import { ByteReader } from '@flotilla/bytes';
 import { encode, varint } from '@flotilla/bytes/internal';
+import { encodeResultErasure } from '@flotilla/cluster/internal';
 import { notReady } from '@flotilla/errors/internal';
 import { type Command, encodeCommand } from '@flotilla/protocol';
-import { keyspacePrefix, toOneByteString, upkeepKeyspace } from '@flotilla/protocol/internal';
+import { keyspacePrefix, RESERVED_PREFIX, toOneByteString, upkeepKeyspace } from '@flotilla/protocol/internal';
 import { delay } from '@flotilla/runtime';
 import { encodeSessionEnvelope, type ExpiredSession } from '@flotilla/wire';
+import { FeatureLevel } from '@flotilla/wire/internal';
 import type { RoutedGroup } from '../backup/moment-requests.js';
 import type { EndpointContext } from '../endpoint/endpoint-context.js';
 import { groupNotFound } from '../endpoint/refusals.js';
 import type { KvStore } from '../store/kv-store.js';
 import { ownRevisions } from '../store/own-revisions.js';
 import type { Version } from '../store/version.js';
+import type { ErasedHistory } from './erasure-requests.js';
 
 const DAY_MS = 86_400_000;
 /** The history keeps a version for at most about this long, however little is written (ms). */
 const HISTORY_MS = 7 * DAY_MS;
-/** A client gets this long to fetch a result that was lost on its way, before its session ends (ms). */
-const RESULTS_MS = 2_000;
-const ENDED_AT_ONCE_MAX = 10_000;
+/** How much later than its interval the progress of a watch may reach its client (ms). */
+const PROGRESS_DELAY_MS = 1_000;
+const SESSIONS_AT_ONCE_MAX = 10_000;
 /** Each of its values is the time of its revision. It is deleted at once, so only the history has them. */
 const TIME_KEY = Uint8Array.of(1);
 
@@ -31,17 +34,22 @@ export class HistoryErasure {
     this.#context = context;
   }
 
-  /** Resolves to an index at which the state has nothing that was deleted before the call. */
-  async erase({ group, splits }: RoutedGroup, signal: AbortSignal): Promise<number> {
-    const { calls } = this.#context;
+  async erase({ group, splits }: RoutedGroup, signal: AbortSignal): Promise<ErasedHistory> {
+    const { calls, runtime, limits } = this.#context;
     // That also proves that this node leads, and has all earlier entries.
     await this.#log(group, ownRevisions(group));
-    await Promise.all([calls?.dropOverwritten?.(group, signal), this.#endSessions(group, signal)]);
+    const sessions = this.#sessionsWithResults(group);
+    await calls?.dropOverwritten?.(group, signal);
     await this.#log(group, ownRevisions(group));
-    const index = await this.#log(group, [compaction(this.#storeOf(group).revision)]);
+    const { revision } = this.#storeOf(group);
+    // Meanwhile clients fetch results that were lost on their way, and idle watches learn of this revision.
+    await delay(runtime, limits.progressIntervalMs + PROGRESS_DELAY_MS, signal);
+    await this.#eraseResults(group, sessions);
+    const index = await this.#log(group, [compaction(revision)]);
+    const store = this.#storeOf(group);
     // A child has a copy of the history from before.
-    if (this.#storeOf(group).splits.splits.length !== splits) throw notReady(`group ${group} is being split`);
-    return index;
+    if (store.splits.splits.length !== splits) throw notReady(`group ${group} is being split`);
+    return { index, lacksMachines: calls?.dropOverwritten === undefined && hasInstances(store) };
   }
 
   /** Compacts what is older than `HISTORY_MS`. Call it about once an hour. */
@@ -63,22 +71,23 @@ export class HistoryErasure {
       await this.#log(group, ownRevisions(group, TIME_KEY, encode(varint, nowMs)));
   }
 
-  /**
-   * A result may have deleted data. A session that has gone on meanwhile has dropped its earlier ones. Those of
-   * idempotency keys, which have a stamp, must last as promised.
-   */
-  async #endSessions(group: number, signal: AbortSignal): Promise<void> {
-    const { groups, runtime } = this.#context;
-    const [, table] = [...groups.sessionTables()].find(([each]) => each === group) ?? [];
-    const ended = [...(table?.all() ?? [])].flatMap(({ clientId, vshard, highest, bytes, stamp }): ExpiredSession[] =>
+  /** A result may have deleted data. Those of idempotency keys, which have a stamp, must last as promised. */
+  #sessionsWithResults(group: number): ExpiredSession[] {
+    const [, table] = [...this.#context.groups.sessionTables()].find(([each]) => each === group) ?? [];
+    return [...(table?.all() ?? [])].flatMap(({ clientId, vshard, highest, bytes, stamp }) =>
       bytes > 0 && stamp === 0 ? [{ clientId, vshard, sequence: highest }] : [],
     );
-    if (ended.length > 0) await delay(runtime, RESULTS_MS, signal);
-    while (ended.length > 0)
-      await this.#submit(
-        group,
-        encodeSessionEnvelope({ kind: 'expire', sessions: ended.splice(0, ENDED_AT_ONCE_MAX) }),
-      );
+  }
+
+  /** Beside older members, it can only end the sessions that have not gone on. */
+  async #eraseResults(group: number, all: readonly ExpiredSession[]): Promise<void> {
+    for (let at = 0; at < all.length; at += SESSIONS_AT_ONCE_MAX) {
+      const sessions = all.slice(at, at + SESSIONS_AT_ONCE_MAX);
+      const entry = this.#context.node.mayUse(FeatureLevel.erasure)
+        ? encodeResultErasure(sessions)
+        : encodeSessionEnvelope({ kind: 'expire', sessions });
+      await this.#submit(group, entry);
+    }
   }
 
   #storeOf(group: number): KvStore {
@@ -105,6 +114,12 @@ export class HistoryErasure {
       );
     });
   }
+}
+
+function hasInstances(store: KvStore): boolean {
+  const prefix = keyspacePrefix(0) + RESERVED_PREFIX.machine;
+  for (const [key] of store.ascending(prefix, 'all')) return key.startsWith(prefix);
+  return false;
 }
 
 function compaction(revision: number): Command {

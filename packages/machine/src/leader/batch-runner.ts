@@ -159,11 +159,11 @@ export class BatchRunner {
   #outcome(plan: Plan, batch: ReceivedBatch, call: Call): Uint8Array | Error {
     const { address, changes, version, choice } = plan;
     const span = this.#tracing.start('command', address, call);
-    const circumstances = this.#circumstances(plan, { caller: batch.caller }, span.trace);
     const begun = this.#runtime.now();
     let outcome: Uint8Array;
     try {
-      if (batch.attempt !== undefined) plan.outbox.requireAttempt(batch.attempt);
+      const argumentsVersion = batch.attempt && plan.outbox.requireAttempt(batch.attempt);
+      const circumstances = this.#circumstances(plan, { caller: batch.caller, argumentsVersion }, span.trace);
       choice.checkCommand(version, call.name);
       const run = span.run(() => runCommand(plan, call, circumstances));
       if (run.indexFailure !== undefined) throwFailure(run.indexFailure);

@@ -12,18 +12,23 @@ import type { AttemptName } from '@flotilla/protocol/internal';
 import { attemptOf } from './effect-item.js';
 import { EFFECT_PREFIX } from './outgoing.js';
 
-/**
- * The suffixes of the keys that must exist when the attempt's commands apply. That the item has not been rewritten
- * meanwhile follows from the head, which changes with it.
- *
- * @throws {FlotillaError} Aborted if the attempt may no longer call
- */
-export function checkAttempt({ suffix, runner, number }: AttemptName, head: Head, read: ReadKey): readonly string[] {
+interface PresentAttempt {
+  /**
+   * The suffixes of the keys that must exist when the attempt's commands apply. That the item has not been rewritten
+   * meanwhile follows from the head, which changes with it.
+   */
+  readonly required: readonly string[];
+  /** The version that ordered the effect, and whose code writes the arguments of its calls. */
+  readonly version: number | undefined;
+}
+
+/** @throws {FlotillaError} Aborted if the attempt may no longer call */
+export function checkAttempt({ suffix, runner, number }: AttemptName, head: Head, read: ReadKey): PresentAttempt {
   const item = suffix.startsWith(EFFECT_PREFIX) ? intactOutboxItem(read(suffix)) : undefined;
   if (item === undefined) throw refusal('the effect was cancelled or dropped, or has ended');
   if (item.runner !== runner || attemptOf(item) !== number) throw refusal('another attempt has replaced this one');
   if (isOrphan(item, head, read)) throw refusal('the instance of the effect was removed');
-  return hasMark(item) ? [suffix, AWAITED_PREFIX + item.id] : [suffix];
+  return { required: hasMark(item) ? [suffix, AWAITED_PREFIX + item.id] : [suffix], version: item.version };
 }
 
 /** Whether the instance that ordered an effect is gone. Another may have its key. */

@@ -1,17 +1,21 @@
 import type { FlotillaClient, InstanceOptions, OpenTelemetry } from '@flotilla/client';
 import { callerPartsOf, CallOrder, type Send, sendCalls } from '@flotilla/client/internal/machine';
 import { isFlotillaError } from '@flotilla/errors';
-import { aborted } from '@flotilla/errors/internal';
+import { aborted, overloaded } from '@flotilla/errors/internal';
 import { callOf, isRefusal, isReturned, settle } from '@flotilla/machine-format/internal';
 import { ANY_VERSION, type AttemptName, type Call, encodeBatch, FeatureLevel } from '@flotilla/protocol/internal';
 import { delay, type Runtime, turn } from '@flotilla/runtime';
 import { type AnyMachine, versionsOf } from '../define-machine.js';
 import type { OutboxLevel } from './outbox-level.js';
+import { watched } from './watched-promise.js';
 
 /** The calls of one attempt that may wait for their outcome. */
-const LIMITS = { pendingRequestsMax: 10_000, pendingBytesMax: 16 * 1_048_576 };
+const PENDING_CALLS_MAX = 10_000;
+const PENDING_BYTES_MAX = 16 * 1_048_576;
 /** How often a call looks whether the cluster has reached its level (ms). */
 const LEVEL_POLL_MS = 100;
+
+type Kind = 'call' | 'query';
 
 export type Methods = Readonly<Record<string, (...args: unknown[]) => Promise<unknown>>>;
 
@@ -34,23 +38,16 @@ interface Caller {
   readonly fail: (error: unknown) => void;
 }
 
-/** Knows whether anyone waits for it. `await` calls `then` for each promise that is not a plain one. */
-class WatchedPromise<T> extends Promise<T> {
-  isAwaited = false;
-
-  // oxlint-disable-next-line unicorn/no-thenable -- It is a promise.
-  override then<A = T, B = never>(
-    resolved?: ((value: T) => A | PromiseLike<A>) | null,
-    rejected?: ((error: unknown) => B | PromiseLike<B>) | null,
-  ): Promise<A | B> {
-    this.isAwaited = true;
-    return super.then(resolved, rejected);
-  }
+/** Calls that the effect has made while it knew of the same failures. */
+interface Run {
+  readonly number: number;
+  readonly call: Send;
+  readonly query: Send;
 }
 
 /**
- * The calls of one attempt to its own instance. They take effect in their order, and without holes: if one fails and
- * the effect does not wait for it, the attempt ends before the next one is sent.
+ * The calls of one attempt to its own instance. They take effect in their order, and without holes: a command that
+ * fails takes with it all calls that were made before the effect saw the failure. If it never does, the attempt fails.
  */
 export class OwnInstance {
   readonly methods: Methods;
@@ -62,22 +59,29 @@ export class OwnInstance {
   readonly #caller: Caller;
   readonly #order: CallOrder;
   readonly #ended = new AbortController();
+  readonly #afterFailure = aborted('an earlier command of the effect has failed', { outcome: 'definite' });
+  readonly #pending = { calls: 0, bytes: 0 };
   /** Resolves once all calls so far have an outcome, and their failures have been looked at. */
   #settled: Promise<unknown> = Promise.resolve();
-  #hasNewFailure = false;
+  #run: Run;
+  /** What this run and the earlier ones have not sent yet is refused. */
+  #lastBrokenRun = 0;
+  #unseenFailures = 0;
 
   constructor(parts: OwnInstanceParts, caller: Caller) {
     const { runtime, openTelemetry } = (this.#parts = parts);
     this.#caller = caller;
-    this.#order = new CallOrder(runtime, { requestTimeoutMs: caller.timeoutMs, openTelemetry, limits: LIMITS });
+    // Its own refusals would come too late to stop the next call.
+    const limits = { pendingRequestsMax: Infinity, pendingBytesMax: Infinity };
+    this.#order = new CallOrder(runtime, { requestTimeoutMs: caller.timeoutMs, openTelemetry, limits });
     this.#order.mayBatch = true;
-    const methodsOf = (functions: object, send: Send): [string, Methods[string]][] =>
-      Object.keys(functions).map((name) => [name, (...args) => this.#call(name, args, send)]);
-    const [command, query] = [this.#sender('call'), this.#sender('query')];
+    this.#run = this.#newRun(1);
+    const methodsOf = (functions: object, kind: Kind): [string, Methods[string]][] =>
+      Object.keys(functions).map((name) => [name, (...args) => this.#call(kind, name, args)]);
     this.methods = Object.fromEntries(
       versionsOf(caller.machine).flatMap((each) => [
-        ...methodsOf(each.commands, command),
-        ...methodsOf(each.queries, query),
+        ...methodsOf(each.commands, 'call'),
+        ...methodsOf(each.queries, 'query'),
       ]),
     );
   }
@@ -91,50 +95,92 @@ export class OwnInstance {
     this.#ended.abort(aborted('the attempt of the effect has ended', { outcome: 'definite' }));
   }
 
-  #call(name: string, args: unknown[], send: Send): Promise<unknown> {
-    const outcome = this.#outcomeOf(name, args, send);
-    const result = new WatchedPromise((resolve) => resolve(outcome));
-    const checked = Promise.prototype.then.call(result, undefined, async (error: unknown) => {
-      this.#hasNewFailure = true;
-      await turn(this.#parts.runtime);
-      if (!result.isAwaited) this.#fail(error);
+  #call(kind: Kind, name: string, args: unknown[]): Promise<unknown> {
+    let [isSeen, holdsBackCalls] = [false, false];
+    const outcome = this.#outcomeOf(kind, name, args, () => {
+      holdsBackCalls = true;
+      this.#unseenFailures++;
     });
-    this.#settled = this.#settled.then(() => checked);
+    const result = watched(outcome, () => {
+      if (holdsBackCalls && !isSeen && --this.#unseenFailures === 0) this.#run = this.#newRun(this.#run.number + 1);
+      isSeen = true;
+    });
+    this.#settled = this.#settled
+      .then(() => outcome)
+      .then(
+        () => undefined,
+        async (error: unknown) => {
+          if (!isSeen && !this.#ended.signal.aborted) await turn(this.#parts.runtime);
+          if (!isSeen) this.#fail(error);
+        },
+      );
     return result;
   }
 
-  async #outcomeOf(name: string, args: unknown[], send: Send): Promise<unknown> {
+  async #outcomeOf(kind: Kind, name: string, args: unknown[], commandFailed: () => void): Promise<unknown> {
     const { signal } = this.#ended;
-    let call: Call;
+    const pending = this.#pending;
+    signal.throwIfAborted();
+    if (this.#unseenFailures > 0) throw this.#afterFailure;
+    let queued: Call | undefined;
     try {
-      signal.throwIfAborted();
-      call = callOf(name, args);
+      queued = this.#admitted(callOf(name, args));
+      return settle(await this.#order.add(this.#caller.headKey, queued, { signal }, this.#run[kind]));
     } catch (error) {
-      this.#hasNewFailure = true;
+      if (kind === 'call' && error !== this.#afterFailure) {
+        // Before a call that has left the queue, none waits. Before one that never entered it, some may.
+        if (queued !== undefined) this.#lastBrokenRun = this.#run.number;
+        commandFailed();
+      }
       throw error;
+    } finally {
+      if (queued !== undefined) {
+        pending.calls--;
+        pending.bytes -= queued.args.length;
+      }
     }
-    return settle(await this.#order.add(this.#caller.headKey, call, { signal }, send));
   }
 
-  #sender(kind: 'call' | 'query'): Send {
-    return async (headKey, waiting, options) => {
-      try {
-        const { sender } = callerPartsOf(await this.#parts.client(options));
-        await this.#untilSendable();
-        const calls = kind === 'call' ? waiting : waiting.slice(0, 1);
-        const body = encodeBatch({ version: ANY_VERSION, attempt: this.#caller.name, calls });
-        this.hasWritten ||= kind === 'call';
-        const reply = await sendCalls(sender, { kind, headKey, name: calls[0]?.name ?? '', body, near: 0 }, options);
-        const outcomes = reply.kind === 'bare' ? [reply.outcome] : reply.kind === 'outcomes' ? reply.outcomes : [];
-        this.#hasNewFailure ||= !outcomes.every(isReturned);
-        this.isCutOff ||= outcomes.some(isEndOfAttempt);
+  #admitted(call: Call): Call {
+    const pending = this.#pending;
+    if (pending.calls >= PENDING_CALLS_MAX) throw overloaded('calls of an effect that wait', PENDING_CALLS_MAX);
+    if (pending.bytes + call.args.length > PENDING_BYTES_MAX)
+      throw overloaded('bytes in the calls of an effect that wait', PENDING_BYTES_MAX);
+    pending.calls++;
+    pending.bytes += call.args.length;
+    return call;
+  }
+
+  #newRun(number: number): Run {
+    // An earlier call may yet turn out to have failed unseen.
+    const earlier = this.#settled;
+    const senderOf =
+      (kind: Kind): Send =>
+      async (headKey, waiting, options) => {
+        await earlier;
+        if (number <= this.#lastBrokenRun) throw this.#afterFailure;
+        const outcomes = await this.#send(kind, headKey, kind === 'call' ? waiting : waiting.slice(0, 1), options);
+        if (kind === 'call' && !outcomes.every(isReturned)) this.#lastBrokenRun = number;
         return outcomes;
-      } catch (error) {
-        // The request may still be applied, so no later one could keep the order.
-        this.#fail(error);
-        throw error;
-      }
-    };
+      };
+    return { number, call: senderOf('call'), query: senderOf('query') };
+  }
+
+  async #send(kind: Kind, ...[headKey, calls, options]: Parameters<Send>): ReturnType<Send> {
+    try {
+      const { sender } = callerPartsOf(await this.#parts.client(options));
+      await this.#untilSendable();
+      const body = encodeBatch({ version: ANY_VERSION, attempt: this.#caller.name, calls });
+      this.hasWritten ||= kind === 'call';
+      const reply = await sendCalls(sender, { kind, headKey, name: calls[0]?.name ?? '', body, near: 0 }, options);
+      const outcomes = reply.kind === 'bare' ? [reply.outcome] : reply.kind === 'outcomes' ? reply.outcomes : [];
+      this.isCutOff ||= outcomes.some(isEndOfAttempt);
+      return outcomes;
+    } catch (error) {
+      // The request may still be applied, so no later one could keep the order.
+      this.#fail(error);
+      throw error;
+    }
   }
 
   async #untilSendable(): Promise<void> {
@@ -143,10 +189,6 @@ export class OwnInstance {
     for (let early; (early = level.demand(FeatureLevel.callsOfEffects)) !== undefined && !signal.aborted;) {
       if (early.code !== 'NotReady') throw early;
       await delay(runtime, LEVEL_POLL_MS, signal);
-    }
-    while (this.#hasNewFailure) {
-      this.#hasNewFailure = false;
-      await turn(runtime);
     }
     signal.throwIfAborted();
   }

@@ -121,15 +121,11 @@ export class ProposedOutbox {
   /** Ends items that wait, and returns those that have failed. */
   end(endings: readonly Ending[], nowMs: number): readonly FailedItem[] {
     const failures = endings.flatMap((ending) => this.#end(ending, nowMs) ?? []);
-    if (failures.length > 0 && this.changes.state.head.id !== 0) {
-      this.changes.puts.push({
-        suffix: FAILURES_SUFFIX,
-        value: failuresWith(
-          this.read(FAILURES_SUFFIX),
-          failures.map(({ item }) => item),
-        ),
-      });
-    }
+    // What an operator has dropped, and no command hears of, leaves no record.
+    const unrecorded = endings.filter(({ item }) => item.dropped === true && item.failed === undefined);
+    const records = failures.map(({ item }) => item).filter(({ id }) => !unrecorded.some(({ item }) => item.id === id));
+    if (records.length > 0 && this.changes.state.head.id !== 0)
+      this.changes.puts.push({ suffix: FAILURES_SUFFIX, value: failuresWith(this.read(FAILURES_SUFFIX), records) });
     return failures;
   }
 
@@ -209,11 +205,17 @@ export class ProposedOutbox {
     return changed.length > 0;
   }
 
-  /** Lets the entry depend on an attempt. @throws {FlotillaError} Aborted unless it is the present one */
-  requireAttempt(attempt: AttemptName): void {
+  /**
+   * Lets the entry depend on an attempt, and returns the version that ordered its effect.
+   *
+   * @throws {FlotillaError} Aborted unless it is the present one
+   */
+  requireAttempt(attempt: AttemptName): number | undefined {
     const { state, deletes, required } = this.changes;
     const read = (suffix: string): Uint8Array | undefined => (deletes.includes(suffix) ? undefined : this.read(suffix));
-    required.push(...checkAttempt(attempt, state.head, read).filter((suffix) => !required.includes(suffix)));
+    const present = checkAttempt(attempt, state.head, read);
+    required.push(...present.required.filter((suffix) => !required.includes(suffix)));
+    return present.version;
   }
 
   isOrphan(item: StoredOutboxItem): boolean {

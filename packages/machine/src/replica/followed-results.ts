@@ -6,6 +6,8 @@ import type { InstanceAddress } from '../instance/instance-address.js';
 
 /** The results that a member keeps, for all instances. A follower whose last one has left gets the next one whole. */
 const KEPT_BYTES_MAX = 16 * 1_048_576;
+/** Results that some follower has left behind. Kept apart, those of busy instances do not push out the others. */
+const SUPERSEDED_BYTES_MAX = 4 * 1_048_576;
 /** What a kept result takes beside its bytes and its key, roughly. */
 const ENTRY_BYTES = 200;
 /** A shorter result is sent whole. */
@@ -25,10 +27,8 @@ export interface Run {
 
 /** Keeps the results that followers have got, so that each gets only what differs from its last one. */
 export class FollowedResults {
-  readonly #kept = new BoundedCache<string, Uint8Array>(
-    KEPT_BYTES_MAX,
-    (key, result) => ENTRY_BYTES + key.length + result.length,
-  );
+  readonly #kept = new BoundedCache(KEPT_BYTES_MAX, bytesOf);
+  readonly #superseded = new BoundedCache(SUPERSEDED_BYTES_MAX, bytesOf);
 
   /** @param last The digest of the follower's result */
   replyOf({ stored }: InstanceAddress, batch: Batch, run: Run, last: string | undefined): Uint8Array {
@@ -38,7 +38,7 @@ export class FollowedResults {
     const seen = `${stamp} ${digest}`;
     // A delta would tell a token's holder about a result that was not meant for it.
     const owner = JSON.stringify([stored, batch.calls[0]?.name, isForAll ? undefined : batch.caller]);
-    const earlier = batch.seen?.endsWith(TAKES_DELTAS) ? this.#kept.get(owner + last) : undefined;
+    const earlier = last !== digest && batch.seen?.endsWith(TAKES_DELTAS) ? this.#supersede(owner + last) : undefined;
     if (reply.length >= DELTA_FROM_BYTES) this.#kept.set(owner + digest, reply);
     if (last === digest) return encodeReply({ kind: 'change', seen, outcome: NO_OUTCOME });
     if (earlier !== undefined && last !== undefined) {
@@ -51,7 +51,20 @@ export class FollowedResults {
 
   clear(): void {
     this.#kept.clear();
+    this.#superseded.clear();
   }
+
+  #supersede(key: string): Uint8Array | undefined {
+    const result = this.#kept.get(key);
+    if (result === undefined) return this.#superseded.get(key);
+    this.#kept.delete(key);
+    this.#superseded.set(key, result);
+    return result;
+  }
+}
+
+function bytesOf(key: string, result: Uint8Array): number {
+  return ENTRY_BYTES + key.length + result.length;
 }
 
 /** CRC-32C and FNV-1a. With only one of them, one change in four billion would be missed. */

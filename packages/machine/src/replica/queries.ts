@@ -139,10 +139,11 @@ export class Queries {
     const { machines, members, leadership } = this.#parts;
     const [store, call] = [request.store(), calls[0] as Call];
     const head = headIn(store, address.stored);
+    let argumentsVersion: number | undefined;
     try {
       const read = (suffix: string): Uint8Array | undefined =>
         store.latest(keyWithSuffix(address.stored, suffix))?.value;
-      if (batch.attempt !== undefined) checkAttempt(batch.attempt, head, read);
+      argumentsVersion = batch.attempt && checkAttempt(batch.attempt, head, read).version;
     } catch (error) {
       return failureOutcome(error);
     }
@@ -163,8 +164,11 @@ export class Queries {
     if (!choice.isFit) leadership.handOverTo(request.group, choice.fitMembers);
     if (question === 'kind') return returned(kindOfName(code, choice, address, call.name));
     const version = Math.max(choice.version, head.version);
-    if (question === undefined)
-      return yield* this.#withState(request, address, (state) => this.#run(code, address, state, version, batch));
+    if (question === undefined) {
+      return yield* this.#withState(request, address, (state) =>
+        this.#run(code, address, state, version, batch, argumentsVersion),
+      );
+    }
     if (cannotAppend || needsConversion(head, version, call)) {
       const outcome = yield* this.#withState(request, address, (state) =>
         state.head.id === head.id ? convertedState(code, state, version, batch.caller) : 'changed',
@@ -181,12 +185,14 @@ export class Queries {
     state: InstanceState,
     version: number,
     batch: Pick<Batch, 'calls' | 'caller'>,
+    argumentsVersion?: number,
   ): Uint8Array {
     const { runtime, clock, meter } = this.#parts;
     const begun = runtime.now();
     const context = {
       key: address.userKey,
       now: timeAfter(state.head.timeMs, clock.nowMs()),
+      argumentsVersion,
       get caller() {
         return batch.caller;
       },

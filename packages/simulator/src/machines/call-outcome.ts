@@ -24,7 +24,7 @@ export interface DrawnCall {
   readonly isTimer?: boolean;
   /** Set if a message makes it. */
   readonly sender?: InstanceName;
-  /** The version of a message's sender. */
+  /** The version of a message's sender, or of the effect that makes it. */
   readonly senderVersion?: number;
   /** See `Sent`. */
   readonly depth?: number;

@@ -90,9 +90,8 @@ function invoke({ commands, queries, schemas }: Code, context: object, state: un
 }
 
 export function runQuery(code: Code, state: unknown, call: DrawnCall): unknown {
-  return withSeededOutside(FIXED_OUTSIDE, () =>
-    invoke(code, { key: call.key, now: FIXED_OUTSIDE.now, caller: call.caller }, state, call),
-  );
+  const context = { key: call.key, now: FIXED_OUTSIDE.now, caller: call.caller, argumentsVersion: call.senderVersion };
+  return withSeededOutside(FIXED_OUTSIDE, () => invoke(code, context, state, call));
 }
 
 /**

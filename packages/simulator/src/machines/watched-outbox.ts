@@ -103,13 +103,15 @@ export function reportOf({ number, args, from, depth }: Sent, name: string, endi
 export type CallInstance = (call: DrawnCall) => Promise<Outcome>;
 
 /** `this.instance` for a stand-in. */
-function instanceFor({ original }: StandInTest, { from, depth }: Sent, numbers: Prng, send: CallInstance): object {
+function instanceFor({ original }: StandInTest, sent: Sent, numbers: Prng, send: CallInstance): object {
+  const { from, depth, version: senderVersion } = sent;
   const methodOf =
     (name: string, isCommand: boolean) =>
     (...given: unknown[]): Promise<unknown> => {
       const args = decodeValue(encodeValue(given, 'arguments')) as unknown[];
       const number = Math.floor(numbers.float() * 2 ** 52);
-      const result = send({ number, isCommand, key: from.key, name, args, depth }).then(({ bytes, isThrown }) => {
+      const call = { number, isCommand, key: from.key, name, args, senderVersion, depth };
+      const result = send(call).then(({ bytes, isThrown }) => {
         const value = decodeValue(bytes);
         if (!isThrown) return value;
         throw typeof value === 'string' ? new Error(value) : value;

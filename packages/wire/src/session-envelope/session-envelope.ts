@@ -13,8 +13,8 @@ const EXPIRE_V1 = 3;
 const OPENING_COMMAND_V1 = 4;
 const STAMPED_REGISTER_V1 = 5;
 const STAMPED_COMMAND_V1 = 6;
-// 128 and 129 are the entries of a split, 130 begins a generation of sessions, and 131 is a joint envelope. They are
-// not decoded here, so a client cannot propose them.
+// 128 and 129 are the entries of a split, 130 begins a generation of sessions, 131 is a joint envelope, and 132 erases
+// results. They are not decoded here, so a client cannot propose them.
 
 /** Stands for the vShard of a session that a command has opened. Such a session serves all vShards of its group. */
 export const ANY_VSHARD = 0xffff;
@@ -88,11 +88,15 @@ export interface ExpiredSession {
 
 const CLIENT_ID: Codec<Uint8Array> = { write: writeClientId, read: (reader) => reader.raw(CLIENT_ID_BYTES) };
 
+export const EXPIRED_SESSIONS: Codec<readonly ExpiredSession[]> = list(
+  struct({ clientId: CLIENT_ID, vshard: varint, sequence: varint }),
+);
+
 /** The forms that open and end sessions. Commands are on the hot path, and written by hand. */
 const SESSION_CHANGE = union('session envelope form', {
   register: [REGISTER_V1, { clientId: CLIENT_ID, vshard: varint, ttlMs: varint }],
   stamped: [STAMPED_REGISTER_V1, { clientId: CLIENT_ID, vshard: varint, ttlMs: varint, stamp: varint }],
-  expire: [EXPIRE_V1, { sessions: list(struct({ clientId: CLIENT_ID, vshard: varint, sequence: varint })) }],
+  expire: [EXPIRE_V1, { sessions: EXPIRED_SESSIONS }],
 });
 
 /** Encodes an envelope: the byte of the form, then its fields. A bare command is the byte 0 and the command. */

@@ -1,9 +1,7 @@
 // Whether a command of a session is to be applied (thesis, section 6.3).
-import { toHex } from '@flotilla/bytes';
-import { FlotillaError } from '@flotilla/errors';
 import type { SessionCommand } from '@flotilla/wire';
 import { ANY_VSHARD } from '@flotilla/wire/internal';
-import { failedResult, okResult } from './session-result.js';
+import { expiredResult, okResult } from './session-result.js';
 import { type Session, type SessionTable, textOf } from './session-table.js';
 
 /** The vShard under which the table has the session of a command. */
@@ -60,11 +58,8 @@ export function applyTogether(
 }
 
 function expired({ clientId, sequence }: SessionCommand, why: string): Uint8Array {
-  return failedResult(
-    new FlotillaError('SessionExpired', {
-      message: `sequence ${sequence} was not applied: ${why}; open a new session. An earlier attempt may have been applied`,
-      details: { session: toHex(clientId) },
-      outcome: 'definite',
-    }),
+  return expiredResult(
+    clientId,
+    `sequence ${sequence} was not applied: ${why}; open a new session. An earlier attempt may have been applied`,
   );
 }

@@ -1,5 +1,5 @@
-import { concat } from '@flotilla/bytes';
-import { decodeError, encodeError, type FlotillaError } from '@flotilla/errors';
+import { concat, toHex } from '@flotilla/bytes';
+import { decodeError, encodeError, FlotillaError } from '@flotilla/errors';
 import { unexpectedResponse } from '@flotilla/errors/internal';
 
 const OK = 0;
@@ -19,6 +19,12 @@ export const EMPTY_RESULT: Uint8Array = new Uint8Array([OK]);
 /** The bytes of a refusal: a leading 1, then the error in its wire form. */
 export function failedResult(error: FlotillaError): Uint8Array {
   return concat([Uint8Array.of(FAILED), encodeError(error)]);
+}
+
+/** The refusal of an attempt of which a session cannot tell any more. It says nothing about earlier attempts. */
+export function expiredResult(clientId: Uint8Array, message: string): Uint8Array {
+  const details = { session: toHex(clientId) };
+  return failedResult(new FlotillaError('SessionExpired', { message, details, outcome: 'definite' }));
 }
 
 /**

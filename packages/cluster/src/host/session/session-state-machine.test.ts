@@ -4,6 +4,7 @@ import { encodeSessionEnvelope, type SessionCommand, type SessionEnvelope } from
 import { describe, expect, test } from 'vitest';
 import type { Command, StateMachine } from '../state-machine.js';
 import { encodeJointEnvelope } from './joint-envelope.js';
+import { encodeResultErasure } from './result-erasure.js';
 import { decodeSessionResult } from './session-result.js';
 import { SessionStateMachine } from './session-state-machine.js';
 import type { SessionLimits } from './session-table.js';
@@ -103,6 +104,17 @@ describe('exactly once (thesis, section 6.3)', () => {
     expect(log.apply(register(1), command(1, 1, 'a'), command(1, 2, 'b'))).toEqual(['', 'a=1', 'b=2']);
     expect(log.apply(command(1, 1, 'a'), command(1, 2, 'b'))).toEqual(['a=1', 'b=2']);
     expect(log.inner.applied).toEqual(['a', 'b']);
+  });
+
+  test('an erased result is refused, and its session goes on, also with a lower sequence', () => {
+    const log = new Log();
+    log.apply(register(1), command(1, 2, 'secret'), command(1, 3, 'later'));
+    const data = encodeResultErasure([1, 9].map((each) => ({ clientId: clientId(each), vshard: 7, sequence: 2 })));
+    expect(log.machine.refusal(data)).toBeUndefined();
+    log.machine.apply([{ index: ++log.index, term: 1, data }]);
+    const again = log.apply(command(1, 2, 'secret'), command(1, 3, 'later'), command(1, 1, 'late'));
+    expect(again).toEqual(['SessionExpired', 'later=2', 'late=3']);
+    expect(log.apply(command(1, 4, 'next', 3))).toEqual(['next=4']);
   });
 
   test('a retry in the same batch as its first attempt is applied once', () => {

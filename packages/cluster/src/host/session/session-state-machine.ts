@@ -10,6 +10,7 @@ import { GroupSplits, type HeldFork, NEVER_SPLIT } from '../split/group-splits.j
 import { decodeSplitCommand } from '../split/split-command.js';
 import type { Command, ForkedState, PinnedSnapshot, StateMachine } from '../state-machine.js';
 import { decodeJointEnvelope, type JointEnvelope, NOT_NEW } from './joint-envelope.js';
+import { decodeResultErasure, eraseResults } from './result-erasure.js';
 import { checkpointWithSessions, readCheckpoint } from './session-checkpoint.js';
 import { decodeNextGeneration, SessionGenerations } from './session-generations.js';
 import { applyTogether, enterSession, knownResultIn, knownResultOf, sessionVshard } from './session-requests.js';
@@ -159,7 +160,7 @@ export class SessionStateMachine implements StateMachine {
   refusal(command: Uint8Array): FlotillaError | undefined {
     try {
       if (decodeSplitCommand(command) !== undefined) return this.#splits.refusal();
-      if (decodeNextGeneration(command) !== undefined) return undefined;
+      if ((decodeNextGeneration(command) ?? decodeResultErasure(command)) !== undefined) return undefined;
       if (this.runningAhead !== undefined && decodeJointEnvelope(command) !== undefined) return undefined;
       const envelope = decodeSessionEnvelope(command);
       if (envelope.kind === 'bare') return this.inner.refusal?.(envelope.command);
@@ -235,6 +236,11 @@ export class SessionStateMachine implements StateMachine {
   #enqueue(command: Command, at: number, results: Uint8Array[]): void {
     const next = decodeNextGeneration(command.data);
     if (next !== undefined) return this.#table.generations.replace(next.from, next.to);
+    const erased = decodeResultErasure(command.data);
+    if (erased !== undefined) {
+      this.#flush(results);
+      return eraseResults(this.#table, erased);
+    }
     const envelope = decode(command);
     if (envelope.kind === 'malformed') {
       results[at] = failedResult(envelope.error);

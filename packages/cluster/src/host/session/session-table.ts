@@ -231,6 +231,19 @@ export class SessionTable {
     if (this.#byUse.has(session)) this.#bytes += result.length;
   }
 
+  /** @internal Replaces the results up to `sequence`. Call it after all results are stored. */
+  replaceResults(clientId: Uint8Array, vshard: number, sequence: number, result: Uint8Array): void {
+    const session = this.find(clientId, vshard);
+    if (session === undefined) return;
+    for (const [stored, before] of session.results) {
+      if (stored > sequence) continue;
+      session.results.set(stored, result);
+      session.bytes += result.length - before.length;
+      this.#bytes += result.length - before.length;
+    }
+    if (session.bytes > this.limits.sessionBytesMax) this.#large.add(session);
+  }
+
   /**
    * Evicts results until their bytes are within the limits. Call it at points that the log decides, after all results
    * are stored.

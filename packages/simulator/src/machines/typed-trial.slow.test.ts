@@ -32,7 +32,7 @@ test('a correct machine passes, also if it throws or if a query reads the clock'
     machine: counter,
     calls: { add: (random) => [random.integer(0, 3)], sum: () => [], age: () => [] },
     invariants: { positive: (state) => expectTypeOf(state.sum).toBeNumber() && state.sum >= 0 },
-    seeds: 1,
+    seeds: 3,
   });
   expect(calls).toBeGreaterThan(50);
   expect(Object.keys(faults)).toEqual(expect.arrayContaining(['kill', 'snapshot-now', 'split']));

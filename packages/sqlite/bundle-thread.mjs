@@ -33,5 +33,6 @@ export async function threadSource() {
     conditions: ['@flotilla/source'],
     plugins: [builtins, licences],
   });
-  return outputFiles[0].text;
+  // The script is only text in the package. With the space, the CommonJS build does not make `require` of its imports.
+  return outputFiles[0].text.replaceAll('await import(', 'await import (');
 }

@@ -89,6 +89,18 @@ test("under Vitest's jsdom, a client gets the events of its WebSocket, whose cla
   expect(output).toMatch(/^2$/m);
 });
 
+test('the threads of the CommonJS build import the module of the tenants', async () => {
+  await using folder = await temporaryFolder();
+  const module = new URL('tenant-code.mjs', import.meta.url).href;
+  const output = await node(`
+    const { replicateSqlite } = await import('${built('sqlite.cjs')}');
+    const options = { folder: ${JSON.stringify(folder.path)}, listen: 'ws://127.0.0.1:${await freePort()}' };
+    await using member = await replicateSqlite({ ...(await import('${module}')), numGroups: 1, module: '${module}', ...options });
+    console.log(await member.of('a').add('x'));
+  `);
+  expect(output).toMatch(/^1$/m);
+});
+
 const codeOf = (pattern: string): string =>
   globSync(`${fileURLToPath(built(''))}**/${pattern}`)
     .map((path) => readFileSync(path, 'utf8'))

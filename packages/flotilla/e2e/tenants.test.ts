@@ -1,7 +1,7 @@
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { until } from '@flotilla/fleet';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { PATIENT, tenantMembers } from './tenant-members.js';
 
 const KEYS = Array.from({ length: 40 }, (_, at) => `t${at}`);
@@ -173,6 +173,7 @@ test('the last of three members gives a stale backup, and recovers all that it h
 });
 
 test('a thread that imports a changed module runs no call', async () => {
+  vi.stubEnv('NODE_NO_WARNINGS', '0');
   const { start, connect, at, running } = await tenantMembers(1, 1);
   const code = readFileSync(`${import.meta.dirname}/tenant-code.mjs`, 'utf8');
   writeFileSync(at('code.mjs'), code);
@@ -183,5 +184,5 @@ test('a thread that imports a changed module runs no call', async () => {
   const added = await Promise.all(KEYS.slice(6).map((key) => tenants.of(key, PATIENT).add('x')));
   await slow;
   expect(new Set(added)).toEqual(new Set([1]));
-  expect(running[0]!.stderr).toContain('has changed');
+  await until('the warning of the thread that was started', () => running[0]!.stderr.includes('has changed'));
 });

@@ -165,7 +165,7 @@ test('over HTTP, deltas carry only what has changed', async () => {
   const next = readerOf(body!.pipeThrough(new TextDecoderStream()));
   expect(await next()).toBe(`event: result\ndata: {"result":"${long}"}\n\n`);
   await dealer.of('deltas').deal('ada', `${long}!`);
-  expect(await next()).toBe('event: delta\ndata: {"start":111,"end":111,"text":"!"}\n\n');
+  expect(await next()).toBe('event: delta\ndata: [[0,111],"!\\"}"]\n\n');
   await dealer.of('deltas').deal('ada', 'ace');
   expect(await next()).toBe('event: result\ndata: {"result":"ace"}\n\n');
 });

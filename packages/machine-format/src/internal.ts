@@ -53,7 +53,7 @@ export {
 } from './stored/timer-format.js';
 export { decodeTrace, encodeTrace, failedTimerOf, type TraceRecord } from './stored/trace-format.js';
 export { copyOf, copyInSteps } from './values/copy.js';
-export { applyDelta, deltaBetween } from './values/delta.js';
+export { applyDelta, deltaBetween, matchesBetween } from './values/delta.js';
 export { type Entries, entriesOf } from './values/entries.js';
 export { isEqual } from './values/equality.js';
 export { jsonFormOf } from './values/json-form.js';

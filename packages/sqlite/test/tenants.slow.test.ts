@@ -1,4 +1,4 @@
-import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { globSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { gzipSync } from 'node:zlib';
 import { until } from '@flotilla/fleet';
@@ -218,4 +218,23 @@ describe('a copy', () => {
     await expect(throughLink).rejects.toMatchObject(refused('InvalidArgument'));
     expect(await member!.of('a').read('SELECT * FROM notes')).toEqual([{ id: 7, text: 'old', seen: null }]);
   });
+});
+
+test('an erasure leaves no deleted row in any file, also of a copy that had auto_vacuum', async () => {
+  const { members, client, at } = await tenantCluster(1, { numGroups: 1 });
+  const rows = 'WITH RECURSIVE n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n WHERE i < 3000)';
+  const fill = `${rows} INSERT INTO notes SELECT i, (i * 7919 % 3001) || iif(i % 2, ' secret ', ' public ') FROM n;
+                UPDATE notes SET text = text || hex(zeroblob(id * 31 % 97))`;
+  const source = new DatabaseSync(at('source'));
+  source.exec(`PRAGMA auto_vacuum = FULL; ${NOTES.migrations[0]}; ${fill}`);
+  source.close();
+  await members[0]!.copyFrom(at('source'), { key: 'copied', baseline: 1 });
+  await members[0]!.of('written', PATIENT).run(fill);
+  for (const key of ['copied', 'written']) {
+    await members[0]!.of(key, PATIENT).run('DELETE FROM notes WHERE id % 2');
+    expect(await members[0]!.of(key).read('SELECT * FROM pragma_integrity_check')).toEqual([{ integrity_check: 'ok' }]);
+  }
+  expect(await client.admin.erase()).toEqual({ missed: [] });
+  const files = globSync(at('0/**')).filter((path) => statSync(path).isFile());
+  expect(files.filter((path) => readFileSync(path).includes(' secret '))).toEqual([]);
 });

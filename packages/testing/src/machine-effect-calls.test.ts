@@ -164,7 +164,7 @@ test('a piece that fails unseen ends its attempt before the next one is stored, 
       await cluster.of('a').ask();
       await wait(50);
       await expect(attempts[0]!.instance.piece('bad')).rejects.toThrow(RangeError);
-      for (const piece of ['a', 'b', 'bad', 'c']) void attempts[0]!.instance.piece(piece);
+      for (const piece of ['a', 'b', 'bad', 'c']) void attempts[0]!.instance.piece(piece).then(String).finally(String);
       await cluster.until('a second attempt', () => attempts.length === 2);
       expect(attempts[0]!.signal.reason).toMatchObject({ name: 'RangeError' });
       for (const piece of [Symbol('unstorable') as never, 'd']) void attempts[1]!.instance.piece(piece);
@@ -194,6 +194,27 @@ test.each([
       expect([await instance.text(), signal.aborted]).toEqual(['ab!', false]);
     },
     { ...options, nodes: 1 },
+  );
+});
+
+test('an effect that has thrown stores no later piece, and its error counts', () => {
+  const { attempts, options } = held();
+  return withCluster(
+    chat,
+    async ({ cluster, wait }) => {
+      await cluster.of('a').ask();
+      await wait(50);
+      cluster.network.setLatency(10);
+      const { instance, reject } = attempts[0]!;
+      for (let at = 0; at < 100; at++) {
+        void instance.piece('x');
+        if (at === 2) reject(Object.assign(new RangeError('forbidden'), { retry: false }));
+        await wait(5);
+      }
+      await cluster.idle();
+      expect(await cluster.of('a').heard()).toEqual([['RangeError', 'xxx']]);
+    },
+    options,
   );
 });
 

@@ -70,6 +70,16 @@ test('the done of a removed instance is not retried on its successor', () =>
     expect([await cluster.of('a').answers(), await keysWith(cluster, 'why')]).toEqual([[], 0]);
   }));
 
+test('work that succeeds when it is retried leaves no record with its arguments', () =>
+  withRoom(async ({ cluster }) => {
+    const id = await cluster.of('a').ask('why');
+    await cluster.idle();
+    await cluster.of('a').mend();
+    await cluster.machine().retryWork('a', id);
+    await cluster.idle();
+    expect(await cluster.machine().show('a')).toMatchObject({ outboxFailures: [], failedTimers: [] });
+  }));
+
 test('dropWork deletes each kind of record, with its arguments', () =>
   withRoom(async ({ cluster }) => {
     const rooms = cluster.machine();

@@ -9,6 +9,8 @@ import { integer, optional, type Optional } from './fields.js';
 
 /** Below the idle timeouts of common proxies, in ms. */
 const KEEP_ALIVE_MS = 15_000;
+/** How soon a quiet stream passes on what `idle` has, in ms. An erasure compacts soon after a watch's progress. */
+const IDLE_MS = 1_000;
 const START_MS = 10_000;
 /** A stream ends when one of its groups was out of reach for this long, in ms. An election takes less. */
 const CUT_OFF_MS = 5_000;
@@ -27,7 +29,7 @@ export interface Events {
   read(): Promise<string | undefined>;
   /** Makes `read` come to its end. */
   end(): void;
-  /** Text to send with a keep-alive. */
+  /** Text to send while there are no events, with a keep-alive. */
   idle?(): string;
 }
 
@@ -128,17 +130,17 @@ class ServerEvents implements EventStream {
       this.#hasRead = true;
       this.#wake?.();
     }));
-    if (!this.#hasRead) {
+    const pauseMs = this.#events.idle === undefined ? KEEP_ALIVE_MS : IDLE_MS;
+    for (let quietMs = 0; !this.#hasRead; quietMs += pauseMs) {
+      const idle = quietMs === 0 ? '' : (this.#events.idle?.() ?? '');
+      if (idle !== '' || quietMs >= KEEP_ALIVE_MS) return `: keep-alive\n\n${idle}`;
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
-        this.#timer = this.#runtime.setTimer(KEEP_ALIVE_MS, resolve);
+        this.#timer = this.#runtime.setTimer(pauseMs, resolve);
       });
     }
-    if (this.#hasRead) {
-      [this.#pending, this.#hasRead] = [undefined, false];
-      return pending;
-    }
-    return `: keep-alive\n\n${this.#events.idle?.() ?? ''}`;
+    [this.#pending, this.#hasRead] = [undefined, false];
+    return pending;
   }
 
   async #read(): Promise<string | undefined> {

@@ -1,19 +1,27 @@
-/** The later text is `earlier.slice(0, start) + text + earlier.slice(end)`. */
-export interface TextDelta {
-  readonly start: number;
-  readonly end: number;
-  readonly text: string;
+import { matchesBetween } from '@flotilla/machine-format/internal';
+
+/** The pieces of the later text. Each is new text, or the start and the end of a part of the earlier one. */
+export type TextDelta = readonly (string | readonly [start: number, end: number])[];
+
+/** It parts no surrogate pair. */
+export function textDelta(earlier: string, later: string): TextDelta {
+  const pieces: TextDelta[number][] = [];
+  let done = 0;
+  for (const { at, from, length } of matchesBetween(unitsOf(earlier), unitsOf(later))) {
+    const start = at + Number(isSecondHalf(later, at));
+    const end = at + length - Number(isSecondHalf(later, at + length));
+    if (start > done) pieces.push(later.slice(done, start));
+    pieces.push([from + start - at, from + end - at]);
+    done = end;
+  }
+  if (done < later.length) pieces.push(later.slice(done));
+  return pieces;
 }
 
-/** Replaces what lies between the common beginning and the common end. It parts no surrogate pair. */
-export function textDelta(earlier: string, later: string): TextDelta {
-  const shorter = Math.min(earlier.length, later.length);
-  let [start, tail] = [0, 0];
-  while (start < shorter && earlier.charCodeAt(start) === later.charCodeAt(start)) start++;
-  if (isSecondHalf(later, start)) start--;
-  while (start + tail < shorter && earlier.at(-1 - tail) === later.at(-1 - tail)) tail++;
-  if (isSecondHalf(later, later.length - tail)) tail--;
-  return { start, end: earlier.length - tail, text: later.slice(start, later.length - tail) };
+function unitsOf(text: string): Uint16Array {
+  const units = new Uint16Array(text.length);
+  for (let at = 0; at < text.length; at++) units[at] = text.charCodeAt(at);
+  return units;
 }
 
 function isSecondHalf(text: string, at: number): boolean {

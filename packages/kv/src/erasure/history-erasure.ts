@@ -18,8 +18,8 @@ import type { ErasedHistory } from './erasure-requests.js';
 const DAY_MS = 86_400_000;
 /** The history keeps a version for at most about this long, however little is written (ms). */
 const HISTORY_MS = 7 * DAY_MS;
-/** How much later than its interval the progress of a watch may reach its client (ms). */
-const PROGRESS_DELAY_MS = 1_000;
+/** How much later than its interval the progress of a watch may reach its reader, also over HTTP (ms). */
+const PROGRESS_DELAY_MS = 2_000;
 const SESSIONS_AT_ONCE_MAX = 10_000;
 /** Each of its values is the time of its revision. It is deleted at once, so only the history has them. */
 const TIME_KEY = Uint8Array.of(1);
@@ -49,7 +49,7 @@ export class HistoryErasure {
     const store = this.#storeOf(group);
     // A child has a copy of the history from before.
     if (store.splits.splits.length !== splits) throw notReady(`group ${group} is being split`);
-    return { index, lacksMachines: calls?.dropOverwritten === undefined && hasInstances(store) };
+    return { index, lacksMachines: calls === undefined && hasInstances(store) };
   }
 
   /** Compacts what is older than `HISTORY_MS`. Call it about once an hour. */

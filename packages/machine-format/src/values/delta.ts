@@ -12,9 +12,31 @@ const HASH_FACTOR = 0x9e37_79b1;
 const RESULT_BYTES_MAX = COMMAND_ANSWER_BYTES_MAX + 1;
 const NOT_A_DELTA = /* @__PURE__ */ malformed('a delta');
 
+/** Bytes, or the code units of a text. */
+type Units = Uint8Array | Uint16Array;
+
+/** So many units of the later sequence, from `at` on, equal those of the earlier one from `from` on. */
+export interface Match {
+  readonly at: number;
+  readonly from: number;
+  readonly length: number;
+}
+
 /** A sequence of steps. Each has bytes to insert, and then the offset and the length of a copy. */
 export function deltaBetween(earlier: Uint8Array, later: Uint8Array): Uint8Array {
   const writer = new ByteWriter();
+  let done = 0;
+  for (const { at, from, length } of matchesBetween(earlier, later)) {
+    writeStep(writer, later.subarray(done, at), from, length);
+    done = at + length;
+  }
+  if (done < later.length) writeStep(writer, later.subarray(done), 0, 0);
+  return writer.take();
+}
+
+/** In the order of the later sequence, and without overlaps there. */
+export function matchesBetween(earlier: Units, later: Units): Match[] {
+  const matches = [];
   const findBlock = blockFinder(earlier);
   /** Where the last copy ended, in each. */
   let [copied, done] = [0, 0];
@@ -29,12 +51,11 @@ export function deltaBetween(earlier: Uint8Array, later: Uint8Array): Uint8Array
     while (at > done && from > 0 && earlier[from - 1] === later[at - 1]) [from, at] = [from - 1, at - 1];
     let length = BLOCK_BYTES;
     while (at + length < later.length && earlier[from + length] === later[at + length]) length++;
-    writeStep(writer, later.subarray(done, at), from, length);
+    matches.push({ at, from, length });
     copied = from + length;
     at = done = at + length;
   }
-  if (done < later.length) writeStep(writer, later.subarray(done), 0, 0);
-  return writer.take();
+  return matches;
 }
 
 function writeStep(writer: ByteWriter, inserted: Uint8Array, from: number, length: number): void {
@@ -46,11 +67,11 @@ function writeStep(writer: ByteWriter, inserted: Uint8Array, from: number, lengt
 /**
  * Makes the function that gives the offset of an equal block. Of several, it knows the first, which matches longest.
  */
-function blockFinder(earlier: Uint8Array): (later: Uint8Array, at: number) => number | undefined {
+function blockFinder(earlier: Units): (later: Units, at: number) => number | undefined {
   const blocks = Math.floor(earlier.length / BLOCK_BYTES);
   const bits = 33 - Math.clz32(blocks);
   const offsets = new Uint32Array(2 ** bits);
-  const slotOf = (bytes: Uint8Array, at: number): number => {
+  const slotOf = (bytes: Units, at: number): number => {
     let hash = 0;
     for (let each = at; each < at + BLOCK_BYTES; each++) hash = Math.imul(hash + (bytes[each] as number), HASH_FACTOR);
     return hash >>> (32 - bits);
@@ -62,7 +83,7 @@ function blockFinder(earlier: Uint8Array): (later: Uint8Array, at: number) => nu
   };
 }
 
-function isSameBlock(earlier: Uint8Array, from: number, later: Uint8Array, at: number): boolean {
+function isSameBlock(earlier: Units, from: number, later: Units, at: number): boolean {
   for (let each = 0; each < BLOCK_BYTES; each++) if (earlier[from + each] !== later[at + each]) return false;
   return true;
 }

@@ -94,14 +94,15 @@ export class EffectCode {
         argumentsVersion: version,
         signal: cutOff,
         get instance() {
-          if (isOver) ownInstance().end();
+          if (isOver) void ownInstance().close();
           return ownInstance().methods;
         },
       };
       try {
         return await inOwnContext(() => span.run(() => effect.call(context, ...copyOf(args))));
       } finally {
-        if (own !== undefined) await own.settled();
+        isOver = true;
+        if (own !== undefined) await own.close();
       }
     };
     const expired = (): Error =>

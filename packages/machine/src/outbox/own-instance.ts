@@ -67,6 +67,7 @@ export class OwnInstance {
   /** What this run and the earlier ones have not sent yet is refused. */
   #lastBrokenRun = 0;
   #unseenFailures = 0;
+  #isClosed = false;
 
   constructor(parts: OwnInstanceParts, caller: Caller) {
     const { runtime, openTelemetry } = (this.#parts = parts);
@@ -86,16 +87,19 @@ export class OwnInstance {
     );
   }
 
-  async settled(): Promise<void> {
-    for (let last; last !== this.#settled;) await (last = this.#settled);
+  /** Refuses further calls, and resolves once the earlier ones have their outcome. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#settled;
   }
 
   /** Later calls, and those that wait, are rejected. */
   end(): void {
-    this.#ended.abort(aborted('the attempt of the effect has ended', { outcome: 'definite' }));
+    this.#ended.abort(attemptEnded());
   }
 
   #call(kind: Kind, name: string, args: unknown[]): Promise<unknown> {
+    if (this.#isClosed) return watched(Promise.reject(attemptEnded()), () => undefined);
     let [isSeen, holdsBackCalls] = [false, false];
     const outcome = this.#outcomeOf(kind, name, args, () => {
       holdsBackCalls = true;
@@ -197,6 +201,10 @@ export class OwnInstance {
     if (!this.#ended.signal.aborted) this.#caller.fail(error);
     this.end();
   }
+}
+
+function attemptEnded(): Error {
+  return aborted('the attempt of the effect has ended', { outcome: 'definite' });
 }
 
 /** The leader refuses nothing else with this code. */

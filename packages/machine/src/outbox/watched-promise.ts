@@ -1,24 +1,42 @@
+interface Watch {
+  readonly outcome: Promise<unknown>;
+  readonly onSeen: () => void;
+}
+
 /** `await` calls `then` for each promise that is not a plain one. */
 class WatchedPromise<T> extends Promise<T> {
-  onSeen: (() => void) | undefined;
+  watch: Watch | undefined;
 
   // oxlint-disable-next-line unicorn/no-thenable -- It is a promise.
   override then<A = T, B = never>(
     resolved?: ((value: T) => A | PromiseLike<A>) | null,
     rejected?: ((error: unknown) => B | PromiseLike<B>) | null,
   ): Promise<A | B> {
-    const { onSeen } = this;
-    if (typeof rejected !== 'function') return Object.assign(super.then<A, B>(resolved), { onSeen });
+    const { watch } = this;
+    if (typeof rejected !== 'function') return withWatch(super.then<A, B>(resolved), watch);
     return super.then(resolved, (error: unknown) => {
-      onSeen?.();
+      watch?.onSeen();
       return rejected(error);
     });
   }
+
+  /** Its handler passes the rejection on, and so has not seen it. */
+  override finally(ended?: (() => void) | null): Promise<T> {
+    const { watch } = this;
+    this.watch = undefined;
+    const derived = super.finally(ended);
+    this.watch = watch;
+    return withWatch(derived, watch);
+  }
+}
+
+/** What a handler of the caller throws still counts as unhandled. The rejection of the outcome does not. */
+function withWatch<T>(promise: Promise<T>, watch: Watch | undefined): Promise<T> {
+  watch?.outcome.catch(() => Promise.prototype.then.call(promise, undefined, () => undefined));
+  return Object.assign(promise, { watch });
 }
 
 /** A promise like `outcome` that tells when its rejection reaches a handler. Without one, it is not unhandled. */
 export function watched<T>(outcome: Promise<T>, onSeen: () => void): Promise<T> {
-  const result = new WatchedPromise<T>((resolve) => resolve(outcome));
-  void Promise.prototype.then.call(result, undefined, () => undefined);
-  return Object.assign(result, { onSeen });
+  return withWatch(new WatchedPromise<T>((resolve) => resolve(outcome)), { outcome, onSeen });
 }

@@ -29,7 +29,9 @@ export function workOrderOf(call: Call): (parts: OrderParts) => boolean {
     const found = parts.outbox.find(id);
     if (found !== undefined) (call.name === 'retry' ? retry : drop)(parts, found);
     const isWaiting = found !== undefined && !found.suffix.startsWith(FAILED_PREFIX);
-    return (call.name === 'drop' && !isWaiting && dropRecords(parts.outbox, id)) || found !== undefined;
+    // No listing shows the record of work that was retried, so nobody would drop its arguments.
+    const endsRecord = !isWaiting && (call.name === 'drop' || found !== undefined);
+    return (endsRecord && dropRecords(parts.outbox, id)) || found !== undefined;
   };
 }
 

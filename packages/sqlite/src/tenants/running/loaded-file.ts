@@ -6,6 +6,7 @@ import { type ChangedFile, type LoadOrder, NO_FILE, PAGE_BYTES } from '@flotilla
 import { addExactMath } from '../../connection/exact-math.js';
 import { isDamage, openNative, resultCodeOf } from '../../connection/node-sqlite.js';
 import { PlainConnection } from '../../connection/plain-connection.js';
+import { clearUnusedSpace } from '../files/unused-space.js';
 import { aboveLimit } from './size-limit.js';
 import type { TenantMigrations } from './tenant-migrations.js';
 
@@ -42,6 +43,7 @@ export function loadFile({ path, baseline, limit }: LoadOrder, migrations: Tenan
     readWritten(at, page) {
       readOrZeros(file, at * PAGE_BYTES, page);
       if (at === 0) page.fill(JOURNAL_MODE.wal, JOURNAL_MODE.from, JOURNAL_MODE.to);
+      clearUnusedSpace(page, at + 1);
     },
     readOld: () => undefined,
     checksumOf: () => 0,
@@ -75,7 +77,7 @@ function rewrite(path: string, target: string, prepare: (connection: PlainConnec
     const finding = connection.own<{ quick_check: string }>('PRAGMA quick_check(1)')[0]?.quick_check;
     if (finding !== 'ok') throw unusable(`it is damaged: ${finding}`);
     prepare(connection);
-    connection.ownScript(`PRAGMA page_size = ${PAGE_BYTES}`);
+    connection.ownScript(`PRAGMA page_size = ${PAGE_BYTES}; PRAGMA auto_vacuum = NONE`);
     connection.own('VACUUM INTO ?', target);
   } catch (error) {
     const cause = isFlotillaError(error) ? error.cause : undefined;

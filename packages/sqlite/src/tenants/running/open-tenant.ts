@@ -16,6 +16,7 @@ import {
 } from '@flotilla/tenants/internal';
 import type { PlainConnection } from '../../connection/plain-connection.js';
 import { ScratchConnection } from '../files/scratch-connection.js';
+import { clearUnusedSpace } from '../files/unused-space.js';
 import { hardPagesMax } from './size-limit.js';
 
 /** A WAL never begins anew, so its connection is replaced when it has this size. */
@@ -77,6 +78,10 @@ export class OpenTenant implements Disposable {
     return {
       ...committed,
       before,
+      readWritten(at, target) {
+        committed.readWritten(at, target);
+        clearUnusedSpace(target, committed.written[at] as number);
+      },
       readOld: (page, target) => void readPages(file, page, target),
       checksumOf: (page) => (before.pages > SMALL_PAGES_MAX ? checksumIn(second, page) : this.#checksums.get(page)),
       changed: (page, checksum) => page <= SMALL_PAGES_MAX && this.#checksums.set(page, checksum),

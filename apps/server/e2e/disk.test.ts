@@ -1,7 +1,6 @@
-import { execFileSync } from 'node:child_process';
-import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
+import { rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { Fleet, type TemporaryFolder, temporaryFolder, until } from '@flotilla/fleet';
+import { Fleet, smallDisk, type TemporaryFolder, temporaryFolder, until } from '@flotilla/fleet';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { connect, type TestClient } from './harness/client.js';
 import { CountingLoad } from './harness/counters.js';
@@ -115,15 +114,3 @@ test('a server reports its full disk while the others go on, and catches up once
   await using fresh = await connect(servers.endpoints);
   expect(await load.problems(fresh.client)).toEqual([]);
 });
-
-/** Mounts a small tmpfs. Returns undefined if this user may not mount one. */
-async function smallDisk(path: string, size: string): Promise<(Disposable & { readonly path: string }) | undefined> {
-  await mkdir(path);
-  try {
-    execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${size}`, 'tmpfs', path], { stdio: 'ignore' });
-    return { path, [Symbol.dispose]: () => void execFileSync('umount', [path]) };
-  } catch {
-    // Not root, or not Linux: the full disk is then tested by the Files fault alone.
-    return undefined;
-  }
-}

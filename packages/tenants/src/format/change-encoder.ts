@@ -39,7 +39,7 @@ export interface ChunkLimits {
   readonly pages: number;
 }
 
-const CHUNK_LIMITS: ChunkLimits = { bytes: 1_048_576 - 2 * PAGE_BYTES, pages: 256 };
+export const CHUNK_LIMITS: ChunkLimits = { bytes: 1_048_576 - 2 * PAGE_BYTES, pages: 256 };
 
 const [OLD, NEW] = [new Uint8Array(PAGE_BYTES), new Uint8Array(PAGE_BYTES)];
 

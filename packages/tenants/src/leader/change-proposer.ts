@@ -7,17 +7,19 @@ import type { SessionCommand } from '@flotilla/wire';
 import type { Chunk, FileShape } from '../format/change-encoder.js';
 import { PAGE_BYTES } from '../format/page-sums.js';
 import { type Change, encodeEntry, type TenantEntry } from '../format/tenant-entry.js';
-import { noRoom } from '../format/tenant-errors.js';
 import { checkOpen } from '../replica/replicas.js';
 import type { TenantReplica } from '../replica/tenant-replica.js';
 import type { TenantMember } from '../tenant-member.js';
 import type { MemberRoom } from './member-room.js';
+import { RoomReservation } from './room-reservation.js';
 import type { Run } from './runner.js';
 
 /** So many chunks of a large change are finished at a time. Other tenants wait behind them. */
 const WINDOW = 2;
 /** A follower may be this many chunks behind. For one that is further, the next chunk waits a while (ms). */
 const LAG = { chunks: 8, waitMs: 500, pollMs: 20 };
+/** The free space is measured again after this many chunks. */
+const CHUNKS_PER_MEASURING = 8;
 /** The pause after a group has refused an entry because it is busy (ms). */
 const BUSY_PAUSE_MS = 50;
 
@@ -53,11 +55,8 @@ export class ChangeProposer {
         { kind: 'change', ...change.with(first.after), changes: first.changes },
         requests,
       );
-    await this.#room.measure();
-    // Each replica holds the change twice for a while.
-    const [needed, free] = [2 * run.writtenPages * PAGE_BYTES, this.#room.freeBytes(change.group)];
-    if (needed > free) throw noRoom('disk', needed, free);
-    const { chunks, after } = await this.#stage(change, first, run).catch((error: unknown) => {
+    using room = new RoomReservation(this.#room, change.group, run.writtenPages * PAGE_BYTES);
+    const { chunks, after } = await this.#stage(change, first, run, room).catch((error: unknown) => {
       throw withOutcome(toFlotillaError(error), 'definite');
     });
     return await this.propose(change.group, { kind: 'commit', ...change.with(after), chunks }, requests);
@@ -76,8 +75,11 @@ export class ChangeProposer {
     { group, key, stamp }: PlannedChange,
     first: Chunk,
     run: Run,
+    room: RoomReservation,
   ): Promise<{ chunks: number; after: FileShape }> {
+    await room.take(this.#member);
     const indexes: number[] = [];
+    let stagedBytes = 0;
     for (let [chunk, next] = [0, first]; ; chunk++) {
       const { changes, after } = next;
       // The next chunk is computed while this one is on its way.
@@ -87,6 +89,8 @@ export class ChangeProposer {
       const index = await staging;
       next = await computing;
       if (index === undefined) throw notReady('another leader has taken over a large change');
+      stagedBytes += changes.length;
+      if ((chunk + 1) % CHUNKS_PER_MEASURING === 0) await room.confirm(stagedBytes);
       if (after !== undefined) return { chunks: chunk + 1, after };
       if (indexes.push(index) > LAG.chunks) await this.#awaitFollowers(group, indexes.shift() as number);
     }

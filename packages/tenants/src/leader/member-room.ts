@@ -1,12 +1,32 @@
-import { nothing, optional, varint } from '@flotilla/bytes/internal';
+import { flag, list, nothing, optional, struct, varint } from '@flotilla/bytes/internal';
 import { type MemberServices, peersOf, RequestId, type RequestKind, servicesOf } from '@flotilla/cluster/internal';
-import type { TenantMember } from '../tenant-member.js';
+import { CHUNK_LIMITS } from '../format/change-encoder.js';
+import { PAGE_BYTES } from '../format/page-sums.js';
+import { leads, type TenantMember } from '../tenant-member.js';
 
-const ASK_ROOM: RequestKind<undefined, number | undefined> = {
+/** What a large change may still write on each of some members. */
+export interface Claim {
+  readonly members: readonly number[];
+  bytes: number;
+  /** False while its leader looks whether it fits. */
+  isGranted: boolean;
+}
+
+interface Room {
+  /** Undefined if the member may not measure its disk. */
+  readonly freeBytes: number | undefined;
+  /** Those of the large changes that it leads. */
+  readonly claims: readonly Claim[];
+}
+
+const ASK_ROOM: RequestKind<undefined, Room> = {
   id: RequestId.TenantRoom,
   name: 'ask for the free space beside tenants',
   question: nothing,
-  answer: optional(varint),
+  answer: struct<Room>({
+    freeBytes: optional(varint),
+    claims: list(struct<Claim>({ members: list(varint), bytes: varint, isGranted: flag })),
+  }),
 };
 
 const ASK_MS = 1_000;
@@ -17,29 +37,53 @@ const IDLE_MS = 30_000;
 
 /** Knows the free space of this member and the others. A change reaches all replicas, so it must fit on each. */
 export class MemberRoom {
+  /** Those of the large changes that this member leads, and has not committed yet. */
+  readonly claims: Set<Claim> = new Set();
   readonly #member: TenantMember;
   /** By member, as last measured. */
   #freeBytes: ReadonlyMap<number, number> = new Map();
   /** What this member has logged since that measuring began. */
   #writtenBytes = 0;
+  /** Measured each second, since a call is refused by it without another look. */
+  #ownFreeBytes = Infinity;
   #measuredAt = -Infinity;
 
   constructor(member: TenantMember) {
     this.#member = member;
-    (servicesOf(member.node) as MemberServices).serveRequests(ASK_ROOM, () => member.disk.freeBytes());
+    (servicesOf(member.node) as MemberServices).serveRequests(ASK_ROOM, () => this.#ownRoom());
   }
 
-  /** The least free space among the replicas of a group that answer. */
-  freeBytes(group: number): number {
+  /**
+   * By how many pages a run may let a tenant grow. A leader holds them three times, so more would be refused anyway,
+   * but perhaps only after its WAL has filled the disk.
+   */
+  get growthPagesMax(): number {
+    return Math.floor(Math.max(this.#ownFreeBytes, RESERVE_BYTES) / 3 / PAGE_BYTES);
+  }
+
+  /** Whether each of these members has room for its share of the claims. */
+  fits(members: readonly number[], claims: readonly Claim[]): boolean {
+    return members.every((member) => {
+      const bytes = claims.reduce((sum, claim) => sum + (claim.members.includes(member) ? claim.bytes : 0), 0);
+      return bytes <= this.leastFreeBytes([member]);
+    });
+  }
+
+  holdersOf(group: number): number[] {
     const { members, learners } = this.#member.node.groupStatus(group);
-    const least = Math.min(...[...members, ...learners].map((each) => this.#freeBytes.get(each) ?? Infinity));
+    return [...members, ...learners];
+  }
+
+  /** The least free space among those of the members that answer. */
+  leastFreeBytes(members: readonly number[]): number {
+    const least = Math.min(...members.map((each) => this.#freeBytes.get(each) ?? Infinity));
     // Once in the log, and once in the file.
     return Math.max(0, least - 2 * this.#writtenBytes);
   }
 
   isFull(group: number): boolean {
     const isAnyLow = [...this.#freeBytes.values()].some((bytes) => bytes - 2 * this.#writtenBytes < RESERVE_BYTES);
-    return isAnyLow && this.freeBytes(group) < RESERVE_BYTES;
+    return isAnyLow && this.leastFreeBytes(this.holdersOf(group)) < RESERVE_BYTES;
   }
 
   logged(bytes: number): void {
@@ -48,24 +92,41 @@ export class MemberRoom {
 
   /** Call it once a second. */
   async keepCurrent(): Promise<void> {
+    this.#ownFreeBytes = (await this.#member.disk.freeBytes()) ?? Infinity;
     const isLow = Math.min(...this.#freeBytes.values()) < 2 * RESERVE_BYTES;
     const isNew = this.#freeBytes.size !== 1 + (peersOf(this.#member.node)?.connected().length ?? 0);
     if (isLow || isNew || this.#writtenBytes > 0 || this.#member.runtime.now() >= this.#measuredAt + IDLE_MS)
       await this.measure();
   }
 
-  async measure(): Promise<void> {
-    const { node, disk, runtime } = this.#member;
+  /** Resolves to the claims of all members that answer. Never rejects. */
+  async measure(): Promise<Claim[]> {
+    const { node, runtime } = this.#member;
     const peers = peersOf(node);
     const written = this.#writtenBytes;
-    const ask = async (other: number): Promise<readonly [number, number]> => {
-      const answer =
-        other === node.nodeId ? disk.freeBytes() : peers?.call(other, ASK_ROOM, undefined, { timeoutMs: ASK_MS });
-      return [other, (await answer) ?? Infinity];
+    const ask = async (member: number): Promise<Room & { readonly member: number }> => {
+      const isOwn = peers === undefined || member === node.nodeId;
+      const room = await (isOwn ? this.#ownRoom() : peers.call(member, ASK_ROOM, undefined, { timeoutMs: ASK_MS }));
+      return { ...room, member };
     };
     const answers = await Promise.allSettled([node.nodeId, ...(peers?.connected() ?? [])].map(ask));
-    this.#freeBytes = new Map(answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : [])));
+    const rooms = answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []));
+    this.#freeBytes = new Map(rooms.map(({ member, freeBytes = Infinity }) => [member, freeBytes]));
     this.#writtenBytes = Math.max(0, this.#writtenBytes - written);
     this.#measuredAt = runtime.now();
+    return rooms.flatMap(({ claims }) => claims);
+  }
+
+  async #ownRoom(): Promise<Room> {
+    const { node, disk, replicas } = this.#member;
+    const claims = Array.from(this.claims, (claim) => ({ ...claim }));
+    for (const { group, large } of replicas.all()) {
+      for (const { ends, progress } of large.all) {
+        if (progress === undefined || !leads(node, group)) continue;
+        const bytes = (ends.length - progress.done) * CHUNK_LIMITS.pages * PAGE_BYTES;
+        claims.push({ members: this.holdersOf(group), bytes, isGranted: true });
+      }
+    }
+    return { claims, freeBytes: await disk.freeBytes() };
   }
 }

@@ -39,6 +39,8 @@ export interface RunOrder {
   /** The stamp that the tenant gets with this run's change. */
   readonly stamp: number;
   readonly limit: SizeLimit;
+  /** A statement is ended once it has added more pages than this, since the disk has no room for them. */
+  readonly growthPagesMax: number;
   readonly requests: readonly CallsOfRequest[];
 }
 

@@ -113,7 +113,9 @@ export class TenantRuns {
     const order = { kind, key, paths: replica.files.pathsOf(key), record, mustMigrate, stamp, requests };
     const begunAt = runtime.now();
     try {
-      const run = await this.#onSoundFile(visit, () => runner.run({ ...order, limit: this.#limitFor(visit) }));
+      const run = await this.#onSoundFile(visit, () =>
+        runner.run({ ...order, limit: this.#limitFor(visit), growthPagesMax: this.room.growthPagesMax }),
+      );
       const hasBlocked = runner.blocks && runtime.now() - begunAt > LONG_RUN_MS;
       if (hasBlocked && (kind === 'commands' || isMigration)) await regainLeadership(node, runtime, group);
       const { migrations, schema } = mustMigrate || record === undefined ? runner.code : record;

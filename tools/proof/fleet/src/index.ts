@@ -16,6 +16,7 @@ export {
   serverPermissions,
 } from './runtimes.js';
 export { Server, type ServerOptions, type Settings } from './server.js';
+export { smallDisk } from './small-disk.js';
 export { leaderOf, type ServerStatus, statusAt, statusesAt, whyBehind, whyUnsettled } from './status.js';
 export { killOnExit, type ProcessResult, sendSignal, Subprocess, type SubprocessOptions } from './subprocess.js';
 export { Direction, OPEN, type Traffic, type TrafficTally, trafficTally } from './tcp-proxy/direction.js';

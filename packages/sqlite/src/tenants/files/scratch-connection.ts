@@ -27,6 +27,7 @@ export class ScratchConnection implements Disposable {
   readonly connection: PlainConnection;
   readonly #wal: DiskFile;
   #walEnd = WAL_HEADER_BYTES;
+  #pagesMax: number;
 
   /**
    * @param path The tenant's file, which must be in WAL mode. Undefined begins an empty database
@@ -34,6 +35,7 @@ export class ScratchConnection implements Disposable {
    * @throws {FlotillaError} StorageCorrupt, StorageFailed, StorageFull
    */
   constructor(path: string | undefined, link: string, pagesMax: number) {
+    this.#pagesMax = pagesMax;
     let connection: PlainConnection | undefined;
     try {
       if (path !== undefined) onDisk('link', path, () => linkSync(path, link));
@@ -56,6 +58,11 @@ export class ScratchConnection implements Disposable {
       removeFile(link);
       removeFile(`${link}-wal`);
     }
+  }
+
+  limitSize(pagesMax: number): void {
+    if (pagesMax !== this.#pagesMax) this.connection.ownScript(`PRAGMA max_page_count = ${pagesMax}`);
+    this.#pagesMax = pagesMax;
   }
 
   get walBytes(): number {

@@ -41,6 +41,7 @@ export class OpenTenant implements Disposable {
   /** While it is small. A large one has them in its second file. */
   readonly #checksums = new PageChecksums();
   #hasCrossed = false;
+  readonly #hardPagesMax: number;
 
   /** @throws {FlotillaError} StorageCorrupt, StorageFailed, StorageFull */
   constructor({ key, paths, record }: Tenant, link: string, pagesMax: number) {
@@ -48,7 +49,12 @@ export class OpenTenant implements Disposable {
     this.stamp = record?.stamp ?? 0;
     this.#shape = record ?? NO_FILE;
     if (record !== undefined) this.#checkFile();
-    this.#scratch = new ScratchConnection(record && paths.file, link, hardPagesMax(this.#shape.pages, pagesMax));
+    this.#hardPagesMax = hardPagesMax(this.#shape.pages, pagesMax);
+    this.#scratch = new ScratchConnection(record && paths.file, link, this.#hardPagesMax);
+  }
+
+  limitGrowth(pages: number): void {
+    this.#scratch.limitSize(Math.min(this.#hardPagesMax, this.#shape.pages + pages));
   }
 
   get connection(): PlainConnection {

@@ -73,6 +73,7 @@ export class TenantEngine {
     };
     this.#running.add(path);
     try {
+      tenant.limitGrowth(order.growthPagesMax);
       const begun = systemRuntime.now();
       if (mustMigrate) this.migrations.run(tenant.connection, tenantName(key));
       const outcomes = this.#runCalls(tenant, order);

@@ -42,7 +42,7 @@ function dump(db: Database): unknown[] {
   const schema = db
     .prepare<{ type: string; name: string }>(
       `SELECT type, name, sql FROM sqlite_schema WHERE tbl_name NOT GLOB 'flotilla_*' AND name NOT GLOB 'words_*'
-       AND name != 'sqlite_stat1' ORDER BY name`,
+       AND name NOT GLOB 'sqlite_stat*' ORDER BY name`,
     )
     .all();
   const tables = schema.filter(({ type }) => type === 'table');

@@ -178,6 +178,8 @@ export class FunctionRun {
     if (this.#isInTransaction) throw refused('BEGIN', 'its transaction has no COMMIT');
     const { failure } = this.#database.connection;
     if (failure !== undefined) throw failure;
+    // A table that is still being read cannot be dropped.
+    this.end();
     this.#writes?.finish();
     if (this.#writes !== undefined && this.#unsettled > 0)
       throw this.#unsettledBy ?? invalidArgument('function', 'a nested transaction could not be undone');
@@ -230,8 +232,9 @@ export class FunctionRun {
   }
 
   #readAhead(cursor: Cursor): void {
-    this.#cursors.delete(cursor);
     cursor.rows = this.#database.connection.watched(() => [...cursor.rows]).values();
+    // Not before: after an error, the statement may still be running, and must be closed.
+    this.#cursors.delete(cursor);
   }
 
   *#rowsOf(cursor: Cursor): Generator<unknown, void, undefined> {

@@ -4,6 +4,8 @@ import { FlotillaError } from '@flotilla/errors';
 import { isError } from '@flotilla/errors/internal';
 import type { NameRules, RowFormat } from '../sql/parameters.js';
 import type { SqlColumn, SqlValue } from '../sqlite-api.js';
+import { checkIterations, type IterationErrors, iterationErrorsOf } from './checked-iteration.js';
+import { addCodesToScripts } from './result-codes.js';
 
 export interface NativeStatement extends StatementSync {
   iterate(...values: SqlValue[]): IterableIterator<unknown>;
@@ -20,8 +22,18 @@ export interface NativeDatabase extends DatabaseSync {
   enableDefensive?(isOn: boolean): void;
 }
 
+let iterationErrors: IterationErrors | undefined;
+
 export function openNative(location: string): NativeDatabase {
-  return new DatabaseSync(location) as NativeDatabase;
+  if (iterationErrors === undefined) {
+    const empty = new DatabaseSync(':memory:') as NativeDatabase;
+    iterationErrors = iterationErrorsOf(empty);
+    empty.close();
+  }
+  const database = new DatabaseSync(location) as NativeDatabase;
+  checkIterations(database, iterationErrors);
+  addCodesToScripts(database);
+  return database;
 }
 
 /** Statements are cached, so each run sets all options. */

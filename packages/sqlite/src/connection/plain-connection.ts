@@ -46,6 +46,8 @@ export class PlainConnection {
   /** Such an error may have rolled back all commands since the last checkpoint. */
   failure: FlotillaError | undefined;
   readonly native: NativeDatabase;
+  /** For a tenant: whether a statement or a savepoint may have been rolled back since its last change was taken. */
+  hasUndoneWrites: boolean = false;
   /** Hears that a virtual table has called itself corrupt, where the program may be the cause. */
   onIndexError: (() => void) | undefined;
   readonly #path: string;

@@ -17,6 +17,9 @@ export const THIS_COMPUTER: Surroundings = {
   mayBeRefused: true,
 };
 
+/** The runtime ends a statement with an error if a function returns this. */
+const NOT_A_VALUE = {} as SqlValue;
+
 /** The connection on which a replica of the single database runs its statements, with its own time and chance. */
 export class SqlConnection extends PlainConnection {
   /** Whether this runtime reads a text only up to its first NUL character, as Deno does. */
@@ -25,6 +28,8 @@ export class SqlConnection extends PlainConnection {
   readonly #builtIns = new Map<string, NativeStatement>();
   readonly #kept = new KeptValues();
   #surroundings = THIS_COMPUTER;
+  /** What a replaced function has thrown in the running statement. */
+  #thrown: unknown;
 
   /** @param location The path, or a URI for it */
   constructor(path: string, location: string) {
@@ -32,7 +37,7 @@ export class SqlConnection extends PlainConnection {
     try {
       addExactMath(this.native);
       replaceFunctions(
-        this.native,
+        { function: (...definition) => this.#define(...definition) },
         () => this.#surroundings,
         (name, args) => this.#builtIn(name, args),
         this.#kept,
@@ -48,8 +53,15 @@ export class SqlConnection extends PlainConnection {
   override watched<T>(call: () => T, surroundings: Surroundings = THIS_COMPUTER): T {
     this.#surroundings = surroundings;
     this.#kept.beginStatement();
+    this.#thrown = undefined;
     try {
-      return super.watched(call);
+      return super.watched(() => {
+        try {
+          return call();
+        } catch (error) {
+          throw this.#thrown ?? error;
+        }
+      });
     } finally {
       this.#surroundings = THIS_COMPUTER;
     }
@@ -58,6 +70,19 @@ export class SqlConnection extends PlainConnection {
   override close(): void {
     this.#unchanged.close();
     super.close();
+  }
+
+  /** If a function throws on Deno 2.9, `all` runs its statement again without end. So it fails by its result. */
+  #define(name: string, options: object, compute: (...args: SqlValue[]) => SqlValue): void {
+    const guarded = (...args: SqlValue[]): SqlValue => {
+      try {
+        return compute(...args);
+      } catch (error) {
+        this.#thrown ??= error;
+        return NOT_A_VALUE;
+      }
+    };
+    this.native.function(name, options, Object.defineProperty(guarded, 'length', { value: compute.length }));
   }
 
   #builtIn(name: string, args: readonly SqlValue[]): SqlValue {

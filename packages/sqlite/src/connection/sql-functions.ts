@@ -36,7 +36,7 @@ type BuiltIn = (name: string, args: readonly SqlValue[]) => SqlValue;
 
 /** Replaces SQLite's functions of chance and time, also in defaults, triggers and views. */
 export function replaceFunctions(
-  database: NativeDatabase,
+  database: Pick<NativeDatabase, 'function'>,
   surroundings: () => Surroundings,
   builtIn: BuiltIn,
   kept: KeptValues,

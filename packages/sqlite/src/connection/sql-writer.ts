@@ -173,10 +173,12 @@ export class SqlWriter {
     }
     if (hasReturning) {
       configure(statement, write, format);
-      const read = (): unknown[] =>
-        format === UNREAD_ROWS
-          ? dropRows(statement.iterate(...argumentsOf(write)))
-          : statement.all(...argumentsOf(write));
+      const read = (): unknown[] => {
+        if (format !== UNREAD_ROWS) return statement.all(...argumentsOf(write));
+        // SQLite makes all changes before the first row (sqlite.org/lang_returning.html, section 2.1).
+        statement.run(...argumentsOf(write));
+        return [];
+      };
       return { rows: connection.watched(read, surroundings), ...this.counters.read() };
     }
     configure(statement, write, UNREAD_ROWS);
@@ -254,10 +256,4 @@ export class SqlWriter {
   #reloadSchema(): void {
     this.#connection.setWritableSchema(false);
   }
-}
-
-/** A replica does not keep the rows of RETURNING in memory. */
-function dropRows(rows: Iterator<unknown>): [] {
-  while (rows.next().done !== true);
-  return [];
 }

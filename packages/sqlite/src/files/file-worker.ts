@@ -46,7 +46,10 @@ const jobs = {
     const check = (what) => {
       try {
         const statement = database.prepare('PRAGMA quick_check(' + what + ')');
+        const before = findings.length;
         for (const row of statement.iterate()) findings.push(row.quick_check);
+        // On Deno, only this call throws the error that has ended the rows.
+        if (findings[before] !== 'ok') statement.all();
         return statement !== undefined;
       } catch (error) {
         if (![1, 18].includes(error.errcode & 0xff) && error.errcode !== 267) throw error;
@@ -61,9 +64,10 @@ const jobs = {
     const tables = database.prepare("SELECT name, quote(name) AS text, sql FROM sqlite_schema WHERE type = 'table'").all();
     const isComplete = check(10000);
     if (!isComplete) for (const { text } of tables) check(text);
-    const errorOf = (sql) => {
+    const errorOf = (...statements) => {
       try {
-        database.exec(sql);
+        // On Deno, the errors of exec have no code.
+        for (const sql of statements) database.prepare(sql).all();
       } catch (error) {
         if ((error.errcode & 0xff) !== 1 && error.errcode !== 267) throw error;
         return { errcode: error.errcode, message: error.message };
@@ -72,10 +76,10 @@ const jobs = {
     const errors = [];
     for (const { name, text, sql } of isComplete && findings.join() === 'ok' ? [] : tables) {
       if (!/^CREATE VIRTUAL TABLE/i.test(sql)) continue;
-      const words = 'DROP TABLE IF EXISTS temp.flotilla_words; CREATE VIRTUAL TABLE temp.flotilla_words USING fts5vocab(main, ' + text + ', row);';
+      const words = ['DROP TABLE IF EXISTS temp.flotilla_words', 'CREATE VIRTUAL TABLE temp.flotilla_words USING fts5vocab(main, ' + text + ', row)'];
       const error =
         errorOf('SELECT 1 FROM main."' + name.replaceAll('"', '""') + '" LIMIT 1') ??
-        (/\\bUSING\\W+fts5\\b/i.test(sql) ? errorOf(words + 'SELECT count(*) FROM temp.flotilla_words') : undefined);
+        (/\\bUSING\\W+fts5\\b/i.test(sql) ? errorOf(...words, 'SELECT count(*) FROM temp.flotilla_words') : undefined);
       if (error !== undefined) errors.push({ table: name, ...error });
     }
     return { findings, tables, errors };

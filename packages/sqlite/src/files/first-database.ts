@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
 import { createReadStream, statSync } from 'node:fs';
-import { DatabaseSync } from 'node:sqlite';
+import type { DatabaseSync } from 'node:sqlite';
 import { invalidConfig } from '@flotilla/errors/internal';
+import { openNative } from '../connection/node-sqlite.js';
 import { checkText, CREATE_HISTORY } from '../sql/refusals.js';
 import { tokensOf } from '../sql/tokens.js';
 import { writeDurably } from './durable-files.js';
@@ -44,7 +45,7 @@ async function copyWithHash(from: string, to: string): Promise<string> {
 }
 
 function prepareFile(path: string, origin: string): void {
-  const database = new DatabaseSync(path);
+  const database = openNative(path);
   try {
     const schema = database.prepare(
       "SELECT sql FROM sqlite_schema WHERE sql NOT NULL AND name != 'flotilla_state' AND name NOT GLOB 'sqlite_*'",

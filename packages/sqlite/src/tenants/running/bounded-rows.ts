@@ -17,14 +17,20 @@ export function boundedRows(
 ): unknown[] {
   const rows = [];
   let bytes = 0;
-  for (const row of statement.iterate(...values)) {
-    for (const value of Object.values(row as object) as unknown[])
-      bytes += OVERHEAD_BYTES + (typeof value === 'string' || isBytes(value) ? value.length : 0);
-    if (bytes > bytesMax) {
-      const message = `the rows of one statement take more than ${bytesMax} bytes; read them with LIMIT, or with iterate`;
-      throw limitExceeded('the rows of one statement', bytesMax, bytes, message);
+  const iterator = statement.iterate(...values);
+  try {
+    for (const row of iterator) {
+      for (const value of Object.values(row as object) as unknown[])
+        bytes += OVERHEAD_BYTES + (typeof value === 'string' || isBytes(value) ? value.length : 0);
+      if (bytes > bytesMax) {
+        const message = `the rows of one statement take more than ${bytesMax} bytes; read them with LIMIT, or with iterate`;
+        throw limitExceeded('the rows of one statement', bytesMax, bytes, message);
+      }
+      rows.push(row);
     }
-    rows.push(row);
+  } finally {
+    // After a value that cannot be read, the statement would go on running, and keep its transaction from ending.
+    iterator.return?.();
   }
   return rows;
 }

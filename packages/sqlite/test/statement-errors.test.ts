@@ -1,0 +1,69 @@
+// The runtimes report errors in different ways, so this file runs on Deno too.
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { type Database, sqliteInMemory } from '../src/index.js';
+
+const METHODS = ['run', 'get', 'all', 'iterate'] as const;
+const TOO_LARGE = '9007199254740999';
+
+function call(db: Database, method: (typeof METHODS)[number], sql: string): unknown {
+  return method === 'iterate' ? [...db.prepare(sql).iterate()] : db.prepare(sql)[method]();
+}
+
+const code = {
+  migrations: [
+    `CREATE TABLE seats (seat PRIMARY KEY, price CHECK (price > 0), next REFERENCES seats);
+     INSERT INTO seats VALUES ('A1', 1, NULL)`,
+  ],
+  commands: {
+    call,
+    codeOf(db: Database, method: (typeof METHODS)[number], sql: string) {
+      try {
+        return void call(db, method, sql);
+      } catch (error) {
+        return (error as { errcode?: number }).errcode ?? (error as { code: string }).code;
+      }
+    },
+    leaveCursor(db: Database) {
+      db.exec('CREATE TEMP TABLE copy AS VALUES (1), (2)');
+      return db.prepare('SELECT * FROM copy').iterate().next().value;
+    },
+  },
+};
+
+async function open(form: string) {
+  const member = await sqliteInMemory(code);
+  onTestFinished(() => member.stop());
+  return form === 'a tenant' ? member.of('a') : member.commands;
+}
+
+describe.each(['a tenant', 'the single database'])('in %s', (form) => {
+  test.each(METHODS)('a write that fails throws from %s', async (method) => {
+    const db = await open(form);
+    const writes = [
+      "INSERT INTO seats (seat) VALUES ('A1')",
+      'UPDATE seats SET price = 0',
+      "UPDATE seats SET next = 'Z9'",
+    ];
+    for (const end of ['', ' RETURNING seat'])
+      expect(await Promise.all(writes.map((sql) => db.codeOf(method, sql + end)))).toEqual([1_555, 275, 787]);
+  });
+
+  test.each(['all', 'iterate'] as const)('%s throws at a later row that fails, and otherwise ends', async (method) => {
+    const db = await open(form);
+    expect(await db.codeOf(method, "SELECT json(column1) FROM (VALUES ('1'), ('{'))")).toBe(1);
+    expect(await db.codeOf(method, `VALUES (1), (${TOO_LARGE})`)).toBe('ERR_OUT_OF_RANGE');
+    expect(await db.call(method, "SELECT price, length(date('now')) AS day FROM seats")).toEqual([
+      { price: 1, day: 10 },
+    ]);
+  });
+
+  test('a row that cannot be read fails only its own command', async () => {
+    const db = await open(form);
+    await expect(db.call('all', `UPDATE seats SET price = ${TOO_LARGE} RETURNING price`)).rejects.toThrow(/too large/);
+    expect(await db.call('get', 'UPDATE seats SET price = price + 1 RETURNING price')).toEqual({ price: 2 });
+  });
+});
+
+test('a command of a tenant may leave the rows of a temporary table unread', async () => {
+  expect(await (await open('a tenant')).leaveCursor()).toEqual({ column1: 1 });
+});

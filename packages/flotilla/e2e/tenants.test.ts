@@ -94,6 +94,16 @@ test.for(['node', 'deno'] as const)(
   },
 );
 
+test('another member serves a tenant whose query never ends', async () => {
+  const { start, connect, healthy } = await tenantMembers(3, 3, { numGroups: 1 });
+  await Promise.all([0, 1, 2].map((place) => start(place)));
+  await healthy();
+  const { tenants } = await connect();
+  await tenants.of('a', PATIENT).add('first');
+  await expect(tenants.of('a', { timeoutMs: 3_000 }).slow(600_000)).rejects.toMatchObject({ code: 'Timeout' });
+  expect(await tenants.of('a', PATIENT).add('second')).toBe(2);
+});
+
 test('an operator lists, copies, replaces and removes tenants, and restores a backup of them', async () => {
   const { start, stop, connect, output, flotilla, at } = await tenantMembers(1, 1);
   await start(0);

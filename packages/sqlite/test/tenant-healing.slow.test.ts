@@ -64,6 +64,20 @@ test('neither an earlier file nor a flipped bit on the leader reaches the other 
   await until('it is mended again', () => areEqual(filesOf('a')));
 });
 
+test('a small tenant that stays open is checked again', async () => {
+  const { members, start, filesOf } = await tenantCluster(1);
+  await members[0]!.of('a').add('balance=1000');
+  const tenant = (await start(0)).of('a');
+  await tenant.who();
+  flip(filesOf('a')[0]!, readFileSync(filesOf('a')[0]!).indexOf('balance=1000') + 8);
+  const isFound = (): Promise<boolean> =>
+    tenant.who().then(
+      () => false,
+      ({ code }) => code === 'StorageCorrupt',
+    );
+  await until('the damage is found', isFound);
+});
+
 test('a snapshot from a damaged copy does not replace the last good one', async () => {
   const { members, start, filesOf } = await tenantCluster(3, { numGroups: 1 });
   await members[0]!.of('idle', PATIENT).add('precious');

@@ -159,6 +159,14 @@ describe('a migration', () => {
     expect(await (await start(0, { migrations })).of('bad').texts()).toEqual(['a']);
   });
 
+  test('in a shorter list that is not the beginning of the history is refused', async () => {
+    const { members, start } = await tenantCluster(1, { migrations });
+    await members[0]!.of('a').add('a');
+    const member = await start(0, { migrations: [migrations.join(';')] });
+    await expect(member.migrateAll()).rejects.toMatchObject({ code: 'InvalidConfig' });
+    await expect(member.of('a').add('b')).rejects.toMatchObject(refused('InvalidConfig'));
+  });
+
   test('that fails on an empty database keeps its member from starting', async () => {
     const options = {
       ...NOTES,
@@ -196,13 +204,24 @@ describe('a copy', () => {
       );
   });
 
+  test('of a tenant above its limit can take its place again', async () => {
+    const { members, start, at } = await tenantCluster(1);
+    await members[0]!.of().fill(100);
+    const member = await start(0, { tenantBytesMax: 163_840 });
+    await member.copyTo(at('copy'));
+    await member.copyFrom(at('copy'));
+    await expect(member.copyFrom(at('copy'), { key: 'other' })).rejects.toMatchObject(refused('QuotaExceeded'));
+  });
+
   test('from a file of another program gets the migrations that it lacks, and a bad file changes nothing', async () => {
     const {
       members: [member],
       at,
     } = await tenantCluster(1, { migrations: [...NOTES.migrations, 'ALTER TABLE notes ADD seen'] });
     const file = new DatabaseSync(at('own.db'));
-    file.exec(`PRAGMA page_size = 1024; ${NOTES.migrations[0]}; INSERT INTO notes VALUES (7, 'old')`);
+    file.exec(
+      `PRAGMA page_size = 1024; PRAGMA journal_mode = PERSIST; ${NOTES.migrations[0]}; INSERT INTO notes VALUES (7, 'old')`,
+    );
     file.close();
     await member!.copyFrom(at('own.db'), { key: 'a', baseline: 1 });
     const whole = readFileSync(at('own.db'));
@@ -220,7 +239,7 @@ describe('a copy', () => {
   });
 });
 
-test('an erasure leaves no deleted row in any file, also of a copy that had auto_vacuum', async () => {
+test('an erasure leaves no deleted row in any file, also after auto_vacuum or a partial rollback', async () => {
   const { members, client, at } = await tenantCluster(1, { numGroups: 1 });
   const rows = 'WITH RECURSIVE n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n WHERE i < 3000)';
   const fill = `${rows} INSERT INTO notes SELECT i, (i * 7919 % 3001) || iif(i % 2, ' secret ', ' public ') FROM n;
@@ -230,7 +249,10 @@ test('an erasure leaves no deleted row in any file, also of a copy that had auto
   source.close();
   await members[0]!.copyFrom(at('source'), { key: 'copied', baseline: 1 });
   await members[0]!.of('written', PATIENT).run(fill);
-  for (const key of ['copied', 'written']) {
+  const undone = 'SAVEPOINT s; UPDATE notes SET text = text || hex(zeroblob(200)); ROLLBACK TO s';
+  for (const sql of [fill, 'CREATE TABLE old AS SELECT zeroblob(200000)', 'DROP TABLE old', undone])
+    await members[0]!.of('undone', PATIENT).run(sql);
+  for (const key of ['copied', 'written', 'undone']) {
     await members[0]!.of(key, PATIENT).run('DELETE FROM notes WHERE id % 2');
     expect(await members[0]!.of(key).read('SELECT * FROM pragma_integrity_check')).toEqual([{ integrity_check: 'ok' }]);
   }

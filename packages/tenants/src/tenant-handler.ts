@@ -26,6 +26,7 @@ import { Lanes } from './leader/lanes.js';
 import { MemberCode } from './leader/member-code.js';
 import { MigrationWalks } from './leader/migration-walks.js';
 import type { TenantRunner } from './leader/runner.js';
+import { SlowRuns } from './leader/slow-runs.js';
 import { TenantRuns } from './leader/tenant-runs.js';
 import { Uploads } from './leader/uploads.js';
 import type { Replicas } from './replica/replicas.js';
@@ -44,9 +45,6 @@ export interface TenantOptions {
 
 /** The pause between two rounds of upkeep, and the one until the cluster has its level (ms). */
 const UPKEEP_MS = { usual: 1_000, starting: 100 };
-
-/** A leader whose run has taken this long keeps its group, unless it must give it up (ms). */
-const LONG_RUN_MS = 1_000;
 
 /** Serves the tenants of one member, and keeps them in order. */
 export class TenantHandler implements CallHandler {
@@ -126,13 +124,13 @@ export class TenantHandler implements CallHandler {
 /** Resolves when the member stops. */
 async function keepUp(member: TenantMember, parts: RequestParts): Promise<void> {
   const { node, runtime, replicas, signal } = member;
+  const slowRuns = new SlowRuns(member, parts.lanes);
   const round = async (): Promise<void> => {
     // A new cluster would otherwise wait for its absent seeds.
     if (!node.mayUse(FeatureLevel.tenants)) raiseLevelNow(node, FeatureLevel.tenants);
     for (const { group, large } of replicas.all())
       for (const { key } of large.all) if (leads(node, group)) parts.lanes.tidy({ group, key });
-    const busy = new Set(parts.lanes.runningSince(runtime.now() - LONG_RUN_MS).map(({ group }) => group));
-    for (const replica of replicas.all()) replica.hasLongRun = busy.has(replica.group);
+    slowRuns.check();
     parts.mending.sweep();
     parts.copies.forgetIdle();
     parts.walks.forgetAbandoned();

@@ -93,17 +93,23 @@ export class TenantRequests {
     const { name } = call as Call;
     if (!this.#member.runner.code.queries.includes(name))
       return void this.#refuseUnknown(place.group, 'queries', name).catch(request.fail);
+    const { answer, fail } = endingOnce({ ...request, session: undefined });
     const isWanted = (): boolean => {
       try {
         request.store();
         return true;
       } catch (error) {
-        request.fail(error);
+        fail(error);
         return false;
       }
     };
-    const answer = (outcome: Uint8Array | undefined): void => request.answer(outcome as Uint8Array);
-    this.#parts.lanes.read(place, { caller, calls: [call as Call], isWanted, answer, fail: request.fail });
+    this.#parts.lanes.read(place, {
+      caller,
+      calls: [call as Call],
+      isWanted,
+      answer: (outcome) => answer(outcome as Uint8Array),
+      fail,
+    });
   }
 
   /** A leader with other code may have applied the command. */

@@ -1,5 +1,5 @@
 // Copies tenants to and from ordinary SQLite files, for a member and for the command.
-import { type FileHandle, link, lstat, open, realpath, rename, rm, stat } from 'node:fs/promises';
+import { type FileHandle, link, lstat, open, realpath, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { toHex } from '@flotilla/bytes';
 import type { InstanceOptions } from '@flotilla/client';
@@ -14,6 +14,7 @@ import { copyOfTenant, PAGE_BYTES, replaceTenant, tenantName } from '@flotilla/t
  */
 const MAGIC = 'SQLite format 3\0';
 const NO_WAL = { position: 18, bytes: Uint8Array.of(1, 1) };
+const JOURNAL_HEADER_BYTES = 28;
 
 /**
  * Resolves to the size. The file gets its name only when it is whole. Rejects with InvalidArgument if that is taken.
@@ -87,8 +88,14 @@ export async function copyFileToTenant(
 /** The last commits of a database may lie beside it. */
 async function checkWhole(path: string): Promise<void> {
   for (const beside of [`${path}-wal`, `${path}-journal`])
-    if ((await exists(beside)) && (await stat(beside)).size > 0)
+    if ((await exists(beside)) && (await withFile(beside, 'r', hasHeader)))
       throw inUse(path, `${beside} may have a part of its data`);
+}
+
+/** With `journal_mode = PERSIST`, a commit leaves its journal in place, and zeroes the header. */
+async function hasHeader(file: FileHandle): Promise<boolean> {
+  const { buffer } = await file.read(new Uint8Array(JOURNAL_HEADER_BYTES), 0, JOURNAL_HEADER_BYTES, 0);
+  return buffer.some((byte) => byte !== 0);
 }
 
 function inUse(path: string, reason: string): Error {

@@ -23,7 +23,7 @@ export async function runQueries(
   const queries = jobs.filter(({ calls }) => calls.length > 0);
   let outcomes: Ran['outcomes'] = [];
   try {
-    if (queries.length > 0 || (visit.record !== undefined && runs.mustMigrate(visit.record))) {
+    if (queries.length > 0 || runs.hasOtherSchema(visit.record)) {
       using ran = await runs.run(visit, 'queries', callsOf(queries));
       // A migration must be committed before anyone sees its result.
       if (!(ran.hasChange ? await ran.log([]) : runs.isUnchanged(visit))) throw changedMeanwhile();

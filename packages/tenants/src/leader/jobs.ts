@@ -29,7 +29,7 @@ export interface Place {
 }
 
 /** A request that ignores whatever comes after its first answer or failure. */
-export function endingOnce({ session, answer, fail }: CallRequest, ended?: () => void): WriteJob['request'] {
+export function endingOnce({ session, answer, fail }: WriteJob['request'], ended?: () => void): WriteJob['request'] {
   let hasEnded = false;
   const once =
     <T>(end: (value: T) => void) =>

@@ -11,8 +11,9 @@ import type { TenantRuns } from './tenant-runs.js';
  */
 const WAITING_MAX = { usual: 1_024, slow: 32 };
 const SLOW_MS = 500;
-/** Those that one batch takes. */
+/** Those that one batch takes. Queries share no entry, and one that is slow holds the others of its batch. */
 const BATCH_REQUESTS_MAX = 256;
+const BATCH_QUERIES_MAX = 32;
 /** After this many batches in a row that have done no job, their callers try again. */
 const FUTILE_BATCHES_MAX = 4;
 
@@ -21,6 +22,8 @@ interface Lane extends Place {
   readonly writes: WriteJob[];
   /** The first call of the batch that is under way. */
   running: { readonly name: string; readonly since: number } | undefined;
+  /** The queries of that batch, as far as anyone may still wait for them. Undefined for commands and migrations. */
+  asked?: readonly ReadJob[] | undefined;
 }
 
 /**
@@ -59,6 +62,35 @@ export class Lanes {
     );
   }
 
+  /** Refuses the requests that came before their lane turned slow, and are too many now. Call it once a second. */
+  shorten(): void {
+    for (const lane of this.#lanes.values()) {
+      if (!this.#isSlow(lane)) continue;
+      lane.reads = withoutUnwanted(lane.reads);
+      refuseBeyond(lane, WAITING_MAX.slow, overloaded('requests that wait for one tenant', WAITING_MAX.slow));
+    }
+  }
+
+  /** Whether a tenant runs queries that all their callers have given up. */
+  isAbandoned({ key }: Place): boolean {
+    const lane = this.#lanes.get(key);
+    if (lane?.asked === undefined) return false;
+    lane.asked = withoutUnwanted(lane.asked);
+    return lane.asked.length === 0;
+  }
+
+  /** Has the callers that wait for a tenant try again. Returns whether there were any. */
+  turnAway({ key }: Place): boolean {
+    const lane = this.#lanes.get(key);
+    if (lane === undefined || lane.reads.length + lane.writes.length === 0) return false;
+    refuseBeyond(lane, 0, notReady('an earlier query of the tenant has not ended on this member'));
+    return true;
+  }
+
+  #isSlow({ running }: Lane): boolean {
+    return running !== undefined && running.since + SLOW_MS < this.#member.runtime.now();
+  }
+
   #laneOf({ group, key }: Place): Lane {
     const known = this.#lanes.get(key);
     if (known === undefined) {
@@ -68,8 +100,7 @@ export class Lanes {
       microtask(() => void this.#work(lane));
       return lane;
     }
-    const isSlow = known.running !== undefined && known.running.since + SLOW_MS < this.#member.runtime.now();
-    const limit = isSlow ? WAITING_MAX.slow : WAITING_MAX.usual;
+    const limit = this.#isSlow(known) ? WAITING_MAX.slow : WAITING_MAX.usual;
     if (known.reads.length + known.writes.length >= limit) known.reads = withoutUnwanted(known.reads);
     if (known.reads.length + known.writes.length < limit) return known;
     throw overloaded('requests that wait for one tenant', limit);
@@ -89,16 +120,18 @@ export class Lanes {
   }
 
   async #readBatch(lane: Lane): Promise<void> {
-    const jobs = withoutUnwanted(lane.reads.splice(0, BATCH_REQUESTS_MAX));
+    const jobs = withoutUnwanted(lane.reads.splice(0, BATCH_QUERIES_MAX));
     if (jobs.length === 0) return;
     lane.running = { name: jobs[0]?.calls[0]?.name ?? 'migrateAll', since: this.#member.runtime.now() };
+    const record = this.#member.replicas.find(lane.group)?.directory.get(lane.key);
+    if (record === undefined || !this.#runs.mustMigrate(record)) lane.asked = jobs;
     try {
       const left = await runQueries(this.#runs, lane, jobs);
       lane.reads.unshift(...left);
     } catch (error) {
       for (const job of jobs) job.fail(error);
     }
-    lane.running = undefined;
+    lane.running = lane.asked = undefined;
   }
 
   async #writeBatch(lane: Lane): Promise<void> {
@@ -125,6 +158,11 @@ export class Lanes {
     const stamp = replica.large.of(key)?.stamp;
     if (stamp !== undefined) await this.#runs.proposer.propose(group, { kind: 'drop', key, stamp });
   }
+}
+
+function refuseBeyond({ reads, writes }: Lane, kept: number, error: Error): void {
+  for (const { request } of writes.splice(kept)) request.fail(error);
+  for (const job of reads.splice(kept - writes.length)) job.fail(error);
 }
 
 function withoutUnwanted(jobs: readonly ReadJob[]): ReadJob[] {

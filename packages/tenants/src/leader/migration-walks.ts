@@ -83,9 +83,9 @@ export class MigrationWalks {
     for (const [key, record] of replica.directory.all()) {
       if (this.#isAbandoned(progress)) throw notReady('nobody has asked about the migration for a while');
       if (++progress.checked % CHECKS_PER_TURN === 0) await turn(runtime);
-      if (!this.#parts.runs.mustMigrate(record)) continue;
+      if (!this.#parts.runs.hasOtherSchema(record)) continue;
       const refusal = await this.#inSlot(() => this.#migrate(group, key));
-      if (refusal === undefined) progress.migrated++;
+      if (refusal === undefined) progress.migrated += Number(this.#parts.runs.mustMigrate(record));
       else if (progress.failed++ === 0) progress.firstFailure = messageOf(refusal);
     }
   }

@@ -97,6 +97,11 @@ export class TenantRuns {
     return replica.isOpen && replica.directory.get(key)?.stamp === record?.stamp;
   }
 
+  /** Whether it has other migrations than this member: fewer, more, or edited ones. */
+  hasOtherSchema(record: TenantRecord | undefined): boolean {
+    return record !== undefined && record.schema !== this.#member.runner.code.schema;
+  }
+
   mustMigrate(record: TenantRecord | undefined): boolean {
     const { migrations, schema } = this.#member.runner.code;
     return record === undefined || (record.schema !== schema && record.migrations <= migrations);
@@ -128,7 +133,10 @@ export class TenantRuns {
 
   /** Reads a file that is to replace the tenant. Its first use checks its migrations. */
   async load(visit: Visit, order: Omit<LoadOrder, 'limit'>): Promise<Ran> {
-    const run = await this.#member.runner.load({ ...order, limit: this.#limitFor(visit) });
+    const { pages, quota } = this.#limitFor(visit);
+    // A migration, or a lowered limit, may have left the tenant above its limit. Its corrected copy must still fit.
+    const limit = { quota, pages: Math.max(pages, visit.record?.pages ?? 0) };
+    const run = await this.#member.runner.load({ ...order, limit });
     return this.#ran(visit, run, { stamp: this.#newStamp(), migrations: 0, schema: 0, keptPages: 0 });
   }
 

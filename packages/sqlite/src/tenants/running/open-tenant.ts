@@ -1,4 +1,5 @@
 import { crc32c } from '@flotilla/bytes';
+import { systemRuntime } from '@flotilla/runtime/system';
 import { openToRead } from '@flotilla/storage-node/internal';
 import { type DiskFile, readOrZeros } from '@flotilla/storage/internal';
 import {
@@ -15,6 +16,7 @@ import {
   SMALL_PAGES_MAX,
 } from '@flotilla/tenants/internal';
 import type { PlainConnection } from '../../connection/plain-connection.js';
+import { freePagesAmong } from '../files/free-pages.js';
 import { ScratchConnection } from '../files/scratch-connection.js';
 import { clearUnusedSpace } from '../files/unused-space.js';
 import { hardPagesMax } from './size-limit.js';
@@ -26,6 +28,10 @@ const PAGES = { cache: 500, connection: 50 };
 /** SQLite takes at least about this long to read a page and go through its rows (ms). */
 const PAGE_READ_MS = 0.002;
 
+/** A small file that is in use is checked this often (ms). */
+const RECHECK_MS = 100;
+
+const NO_PAGES: ReadonlySet<number> = new Set();
 const SMALL_FILE = new Uint8Array(SMALL_PAGES_MAX * PAGE_BYTES);
 const CHECKSUM = new Uint8Array(CHECKSUM_BYTES);
 const CHECKSUM_VIEW = new DataView(CHECKSUM.buffer);
@@ -35,12 +41,15 @@ type Tenant = Pick<RunOrder, 'key' | 'paths' | 'record'>;
 /** A tenant that a leader has open. Its connection shows the content that `stamp` names, whatever the file has. */
 export class OpenTenant implements Disposable {
   stamp: number;
+  /** Whether its migrations have been compared with those of this member. */
+  isHistoryChecked: boolean = false;
   #shape: FileShape;
   readonly #tenant: Tenant;
   readonly #scratch: ScratchConnection;
   /** While it is small. A large one has them in its second file. */
   readonly #checksums = new PageChecksums();
-  #hasCrossed = false;
+  #mustReopen = false;
+  #checkedAt = systemRuntime.now();
   readonly #hardPagesMax: number;
 
   /** @throws {FlotillaError} StorageCorrupt, StorageFailed, StorageFull */
@@ -67,7 +76,7 @@ export class OpenTenant implements Disposable {
   }
 
   get isSpent(): boolean {
-    return this.stamp === 0 || this.#hasCrossed || this.#scratch.walBytes > WAL_BYTES_MAX;
+    return this.stamp === 0 || this.#mustReopen || this.#scratch.walBytes > WAL_BYTES_MAX;
   }
 
   /**
@@ -81,10 +90,16 @@ export class OpenTenant implements Disposable {
     const before = this.#shape;
     const file = before.pages === 0 ? undefined : openToRead(paths.file);
     const second = before.pages > SMALL_PAGES_MAX ? openToRead(paths.checksums) : undefined;
-    return {
+    let free = this.connection.hasUndoneWrites ? undefined : NO_PAGES;
+    this.connection.hasUndoneWrites = false;
+    const changed: ChangedFile & Disposable = {
       ...committed,
       before,
-      readWritten(at, target) {
+      readWritten: (at, target) => {
+        free ??= freePagesAmong({ ...changed, ...committed });
+        // Its cache still has what is cleared here, and could write it again.
+        this.#mustReopen ||= free.size > 0;
+        if (free.has(at)) return void target.fill(0);
         committed.readWritten(at, target);
         clearUnusedSpace(target, committed.written[at] as number);
       },
@@ -97,16 +112,24 @@ export class OpenTenant implements Disposable {
         second?.[Symbol.dispose]();
       },
     };
+    return changed;
   }
 
   adopt(stamp: number, shape: FileShape): void {
-    this.#hasCrossed = this.#shape.pages > SMALL_PAGES_MAX && shape.pages <= SMALL_PAGES_MAX;
+    this.#mustReopen ||= this.#shape.pages > SMALL_PAGES_MAX && shape.pages <= SMALL_PAGES_MAX;
     this.stamp = stamp;
     this.#shape = shape;
   }
 
   [Symbol.dispose](): void {
     this.#scratch[Symbol.dispose]();
+  }
+
+  /** SQLite may read a page long after the opening. @throws {FlotillaError} StorageCorrupt */
+  checkBeforeRun(nowMs: number): void {
+    if (this.stamp === 0 || this.#shape.pages > SMALL_PAGES_MAX || nowMs - this.#checkedAt < RECHECK_MS) return;
+    this.#checkFile();
+    this.#checkedAt = nowMs;
   }
 
   /**

@@ -75,7 +75,11 @@ export class TenantEngine {
     try {
       tenant.limitGrowth(order.growthPagesMax);
       const begun = systemRuntime.now();
-      if (mustMigrate) this.migrations.run(tenant.connection, tenantName(key));
+      tenant.checkBeforeRun(begun);
+      // Older code has nothing to run. But a shorter list may also be another one, as after a squash.
+      const mustCompare = record?.schema !== this.migrations.code.schema && !tenant.isHistoryChecked;
+      if (mustMigrate || mustCompare) this.migrations.run(tenant.connection, tenantName(key));
+      tenant.isHistoryChecked = true;
       const outcomes = this.#runCalls(tenant, order);
       const runMs = systemRuntime.now() - begun;
       // Only a command that has not thrown creates a tenant.

@@ -11,7 +11,7 @@ import { baselineTooHigh } from '../../migrations/migrator.js';
 import { CREATE_HISTORY, NOTE_MIGRATION } from '../../sql/refusals.js';
 import { isOn, kindOf, pragmaOf, tableOf } from '../../sql/statement-kind.js';
 import { isFull } from './size-limit.js';
-import { dropTemporaryObjects } from './tenant-writes.js';
+import { dropSamples, dropTemporaryObjects } from './tenant-writes.js';
 
 const EDIT_MARK = /^\s*--\s*flotilla:\s*edited\b/im;
 
@@ -72,6 +72,7 @@ export class TenantMigrations {
   adopt(connection: PlainConnection, baseline: number): void {
     if (baseline > this.#toRun.length) throw baselineTooHigh(baseline, this.#toRun.length);
     connection.ownScript(`DROP TABLE IF EXISTS flotilla_state; ${CREATE_HISTORY}`);
+    dropSamples(connection);
     const noted = Number(
       connection.own<{ count: bigint }>('SELECT count(*) AS count FROM flotilla_migrations')[0]?.count,
     );
@@ -102,6 +103,7 @@ export class TenantMigrations {
 
 function runStep(connection: PlainConnection, { sql, tokens }: Step, hasKeysOff: boolean): void {
   const kind = kindOf(tokens);
+  connection.hasUndoneWrites ||= tokens[0] === 'rollback';
   const dropped = tokens[0] === 'drop' && !hasKeysOff ? tableOf(tokens) : undefined;
   if (dropped !== undefined) checkDrop(connection, sql, dropped);
   if (kind !== 'read') checkHistory({ sql, kind, tokens }, { tables: [] });

@@ -41,14 +41,17 @@ export class TenantWrites implements CommandWrites {
     checkWrite(compiled, write);
     this.mayHaveAdded ||= (kind === 'rows' || kind === 'schema') && !DELETING.has(tokens[0]);
     this.hasChangedSchema ||= kind === 'schema';
+    connection.hasUndoneWrites ||= tokens[0] === 'rollback';
     try {
       return connection.watched(() => {
         if (statement === undefined) return (connection.native.exec(write.sql), NOTHING);
         configure(statement, write, format);
         if (format === UNREAD_ROWS) return { rows: [], ...statement.run(...argumentsOf(write)) };
-        return { ...NOTHING, rows: boundedRows(statement, argumentsOf(write)) };
+        const values = argumentsOf(write);
+        return { ...NOTHING, rows: hasFewRows(compiled) ? statement.all(...values) : boundedRows(statement, values) };
       });
     } catch (error) {
+      connection.hasUndoneWrites = true;
       // After OR ROLLBACK, each further write would be committed by itself.
       if (!connection.native.isTransaction) this.refusal = error as Error;
       throw error;
@@ -68,12 +71,24 @@ export class TenantWrites implements CommandWrites {
   }
 }
 
+/** Such a write needs no iterator, which on Deno is slow and blurs the codes of errors. */
+function hasFewRows({ hasReturning, tokens }: Compiled): boolean {
+  return !hasReturning || (tokens[0] === 'insert' && !tokens.includes('select'));
+}
+
+/** Drops what must not outlast a command or a migration that has changed the schema. */
 export function dropTemporaryObjects(connection: PlainConnection): void {
+  dropSamples(connection);
   const drops = temporaryObjects(connection);
   // They may refer to each other. The pragma ends with the transaction.
   if (drops.length > 0)
     connection.watched(() => connection.native.exec(['PRAGMA defer_foreign_keys = ON', ...drops].join(';')));
   connection.forgetSchema();
+}
+
+/** On Deno, ANALYZE keeps samples of indexed values, which would outlast their rows. */
+export function dropSamples(connection: PlainConnection): void {
+  connection.ownScript('DROP TABLE IF EXISTS sqlite_stat4');
 }
 
 /** @throws {FlotillaError} InvalidArgument */

@@ -64,3 +64,4 @@ export { resultKnownTo } from './host/session/session-state-machine.js';
 export type { Erasable, ErasureTarget, MissedReplica } from './host/erasable.js';
 export type { RecoveryFolders } from './control-plane/recovery/state-on-disk.js';
 export { decodeResultErasure, encodeResultErasure } from './host/session/result-erasure.js';
+export { Semaphore } from './host/async/task-queues.js';

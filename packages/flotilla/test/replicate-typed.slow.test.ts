@@ -127,6 +127,19 @@ test('at a full quota, a command that adds data is refused, and one that frees s
   await expect.poll(() => member.of().push(), { timeout: 60_000 }).toBe(1);
 });
 
+test('an erasure does not fill a quota that is nearly full, and names a state for which it has no room', async () => {
+  const list = defineMachine({
+    initial: () => [] as string[],
+    commands: { push: (items, length: number) => items.push('x'.repeat(length)) },
+  });
+  await using member = await replicate({ ...QUICK, ...(await newPlace()), machine: list, quotaBytes: 8_000_000 });
+  for (const length of [800_000, 1]) await member.of('large').push(length);
+  for (let key = 0; key < 65; key++) for (const length of [100_000, 1]) await member.of(`${key}`).push(length);
+  const { missed } = await (await member.client()).admin.erase();
+  expect(await member.of('0').push(1)).toBe(3);
+  expect(missed).toMatchObject([{ reason: expect.stringContaining('{large}') }]);
+});
+
 const jar = defineMachine({
   initial: () => ({ text: '' }),
   commands: {

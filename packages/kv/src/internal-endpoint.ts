@@ -20,6 +20,7 @@ export type {
   LoggedCall,
   MachinesReport,
   QueryRequest,
+  RewritingRoom,
   TenantsReport,
 } from './state-machine/call-handler.js';
 export { machineStatus } from './state-machine/kv-groups.js';

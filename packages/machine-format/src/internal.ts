@@ -32,6 +32,7 @@ export {
   AWAITED_PREFIX,
   END_SUFFIX,
   FAILURES_SUFFIX,
+  PART_PREFIX,
   partSuffix,
   type ReadKey,
   REPLY_PREFIX,

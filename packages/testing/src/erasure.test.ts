@@ -1,3 +1,4 @@
+import type { FlotillaClient } from '@flotilla/client';
 import { defineMachine } from '@flotilla/machine';
 import { expect, test } from 'vitest';
 import { withCluster } from '../test/machine-scene.js';
@@ -85,3 +86,71 @@ test('an erasure neither ends a session nor a watch that is up to date', () =>
     await db.put('a', 'second');
     expect((await events.next()).done).toBe(false);
   }));
+
+const user = defineMachine({
+  initial: () => ({ address: '', file: '' }),
+  commands: {
+    set: (state, field: 'address' | 'file', text: string) => void (state[field] = text),
+    tell() {
+      this.send('default', 'office', 'set', 'file', '');
+    },
+    plan(_state, text: string) {
+      for (let count = 0; count < 300; count++) this.schedule(this.now + HOUR_MS, 'set', 'file', text);
+    },
+  },
+});
+
+/** The keys of machines that have the word "secret", as of the oldest revision that can be read. */
+async function secretKeys(db: FlotillaClient): Promise<string[]> {
+  const prefix = '_machine/';
+  const { kvs } = await db
+    .range({ prefix }, { revision: 1 })
+    .catch(({ details }) => db.range({ prefix }, { revision: details.compactRevision }));
+  const text = new TextDecoder();
+  return kvs.filter(({ value }) => text.decode(value).includes('secret')).map(({ key }) => text.decode(key));
+}
+
+test('an erasure removes what an interrupted change has staged', () =>
+  withCluster(user, async ({ cluster, wait, lead }) => {
+    await lead('n1');
+    await cluster.of('ada').set('address', 'secret');
+    const page = await cluster.connect();
+    cluster.network.setLatency(20);
+    void Promise.allSettled([page.machine<typeof user>().of('ada').set('file', 'x'.repeat(900_000))]);
+    const { appliedIndex } = cluster.node('n1').groupStatus(1);
+    while (cluster.node('n1').groupStatus(1).appliedIndex < appliedIndex + 2) await wait(1);
+    await cluster.crash('n1');
+    await page.close();
+    await cluster.restart('n1');
+    await wait(20_000);
+    await cluster.of('ada').set('address', '');
+    expect((await cluster.client.range({ prefix: '_machine/{ada}/part/' })).kvs).not.toEqual([]);
+    expect([await cluster.client.admin.erase(), await secretKeys(cluster.client)]).toEqual([{ missed: [] }, []]);
+    expect((await cluster.machine().show('ada'))?.state).toEqual({ address: '', file: '' });
+  }));
+
+test.each(['timers', 'receipts'])('an erasure waits for the %s that outlast a removal', (kind) =>
+  withCluster(user, async ({ cluster, wait }) => {
+    if (kind === 'timers') for (let count = 0; count < 7; count++) await cluster.of('secret').plan('secret');
+    else for (const key of ['other', 'secret']) await Promise.all([cluster.of(key).tell(), wait(200)]);
+    await cluster.remove('secret');
+    expect([await cluster.client.admin.erase(), await secretKeys(cluster.client)]).toEqual([{ missed: [] }, []]);
+  }),
+);
+
+test('an erasure names a damaged instance, and goes on with the others', () =>
+  withCluster(
+    room,
+    async ({ cluster }) => {
+      const db = cluster.client;
+      for (const key of ['broken', 'broken', 'lobby']) await cluster.of(key).post('first');
+      await cluster.of('lobby').post('secret');
+      await cluster.of('lobby').forget();
+      await db.delete({ prefix: '_machine/{broken}/part/' });
+      await cluster.crash('n1');
+      await cluster.restart('n1');
+      expect((await db.admin.erase()).missed).toMatchObject([{ reason: expect.stringContaining('broken') }]);
+      expect(await secretKeys(db)).toEqual([]);
+    },
+    { nodes: 1 },
+  ));

@@ -156,6 +156,25 @@ test.each(['ask', 'tell'] as const)(
   },
 );
 
+test('an effect that never had its instance goes on, and an error of its own gets another attempt', () => {
+  const { attempts, options } = held();
+  return withCluster(
+    chat,
+    async ({ cluster, wait }) => {
+      await cluster.of('a').tell();
+      await cluster.remove('a');
+      await wait(50);
+      for (const piece of ['a', 'b']) void attempts[0]!.instance.piece(piece);
+      await wait(500);
+      expect(attempts[0]!.signal.aborted).toBe(false);
+      attempts[0]!.reject(new Error('the mail service is busy'));
+      await wait(5_000);
+      expect(attempts).toHaveLength(2);
+    },
+    { ...options, nodes: 1 },
+  );
+});
+
 test('a piece that fails unseen ends its attempt before the next one is stored, and one that is caught does not', () => {
   const { attempts, options } = held();
   return withCluster(

@@ -13,6 +13,7 @@ const chat = defineMachine({
   commands: {
     piece: (state, text: string) => void (state.text += text),
     cut: (state) => void (state.text = '😀'.slice(0, 1)),
+    reword: ({ recent }, text: string) => void recent.push(recent.pop() + text),
     attach: (state, length: number) => void (state.file = 'x'.repeat(length)),
   },
   queries: { view: ({ recent, text }) => ({ recent, text }) },
@@ -100,3 +101,10 @@ test('below cluster level 8, nothing is stored that release 0.7 would misread', 
     },
     { nodes: 1, config: { numGroups: 1, maxClusterLevel: 7 } },
   ));
+
+test('text that is added to a popped item, which is pushed again, is stored as what was added', () =>
+  withCluster(chat, async ({ cluster }) => {
+    for (const text of ['x'.repeat(10_000), 'y']) await cluster.of('a').reword(text);
+    expect(await hasAppends(cluster)).toBe(true);
+    expect((await cluster.of('a').view()).recent[9]).toMatch(/^message.*xy$/);
+  }));

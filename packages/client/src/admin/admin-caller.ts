@@ -134,7 +134,7 @@ export class AdminCaller {
     const { runtime, requestTimeoutMs } = this.#parts;
     const { action, effect, removes } = call.operation;
     const deadline = runtime.now() + call.timeoutMs;
-    const acceptedBy = runtime.now() + requestTimeoutMs;
+    let acceptedBy = runtime.now() + requestTimeoutMs;
     return this.#withDeadline(call, async (signal) => {
       for (let round = 1; ; round++) {
         for (const link of this.#nodes(except)) {
@@ -150,6 +150,8 @@ export class AdminCaller {
             }
             if (isUnknown && effect === 'once') throw failure;
             call.isInFlight = false;
+            // The node that was lost may have worked for long, and the next one needs time to accept the change too.
+            if (isUnknown && call.uncertain === undefined) acceptedBy = runtime.now() + requestTimeoutMs;
             if (isUnknown) call.uncertain ??= failure;
             if (call.reason?.code !== 'QuorumLost' || failure.code === 'QuorumLost') {
               call.reason = afterUncertain(failure, call);

@@ -21,8 +21,6 @@ const LEADER = { patienceMs: 15_000, pauseMs: 200 };
 const REQUEST_MS = 86_400_000;
 /** Each mostly waits for its clients. */
 const GROUPS_AT_ONCE = 256;
-const WITHOUT_MACHINES =
-  'the leader runs no machines, so what commands took out of states may remain; erase again while your application leads';
 /** How often a server expires history, and after how many of those rounds it erases its files again. */
 const ROUNDS = { ms: 3_600_000, forFiles: 24 };
 
@@ -79,9 +77,9 @@ export class Erasure {
       for (let group; (group = nextGroup()) !== undefined;) {
         begun.add(group);
         try {
-          const { index, lacksMachines } = await this.#eraseHistory(peers, group, signal);
+          const { index, remains } = await this.#eraseHistory(peers, group, signal);
           targets.push({ group, index });
-          if (lacksMachines) miss(group, WITHOUT_MACHINES);
+          if (remains !== undefined) miss(group, remains);
         } catch (error) {
           signal.throwIfAborted();
           miss(group, `the history was not erased: ${toFlotillaError(error).message}`);

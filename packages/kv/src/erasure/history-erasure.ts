@@ -14,12 +14,17 @@ import type { KvStore } from '../store/kv-store.js';
 import { ownRevisions } from '../store/own-revisions.js';
 import type { Version } from '../store/version.js';
 import type { ErasedHistory } from './erasure-requests.js';
+import { RewritingRooms } from './rewriting-rooms.js';
 
 const DAY_MS = 86_400_000;
 /** The history keeps a version for at most about this long, however little is written (ms). */
 const HISTORY_MS = 7 * DAY_MS;
 /** How much later than its interval the progress of a watch may reach its reader, also over HTTP (ms). */
 const PROGRESS_DELAY_MS = 2_000;
+const WITHOUT_MACHINES =
+  'the leader runs no machines, so what commands took out of states may remain; erase again while your application leads';
+/** How long compacted versions are waited for, which a snapshot may hold, and how often they are looked at (ms). */
+const DROPPING = { patienceMs: 10_000, pollMs: 5 };
 const SESSIONS_AT_ONCE_MAX = 10_000;
 /** Each of its values is the time of its revision. It is deleted at once, so only the history has them. */
 const TIME_KEY = Uint8Array.of(1);
@@ -27,11 +32,13 @@ const TIME_KEY = Uint8Array.of(1);
 /** Removes deleted and overwritten data from the state of the groups that this node leads. */
 export class HistoryErasure {
   readonly #context: EndpointContext;
+  readonly #rooms: RewritingRooms;
   /** When each store last had its instances rewritten, in ms since 1970. */
   readonly #rewrittenAt = new WeakMap<KvStore, number>();
 
   constructor(context: EndpointContext) {
     this.#context = context;
+    this.#rooms = new RewritingRooms(context.groups.quota);
   }
 
   async erase({ group, splits }: RoutedGroup, signal: AbortSignal): Promise<ErasedHistory> {
@@ -39,7 +46,7 @@ export class HistoryErasure {
     // That also proves that this node leads, and has all earlier entries.
     await this.#log(group, ownRevisions(group));
     const sessions = this.#sessionsWithResults(group);
-    await calls?.dropOverwritten?.(group, signal);
+    const remains = await this.#dropOverwritten(group, signal);
     await this.#log(group, ownRevisions(group));
     const { revision } = this.#storeOf(group);
     // Meanwhile clients fetch results that were lost on their way, and idle watches learn of this revision.
@@ -49,15 +56,15 @@ export class HistoryErasure {
     const store = this.#storeOf(group);
     // A child has a copy of the history from before.
     if (store.splits.splits.length !== splits) throw notReady(`group ${group} is being split`);
-    return { index, lacksMachines: calls === undefined && hasInstances(store) };
+    return { index, remains: calls === undefined && hasInstances(store) ? WITHOUT_MACHINES : remains };
   }
 
   /** Compacts what is older than `HISTORY_MS`. Call it about once an hour. */
   async expire(group: number, signal: AbortSignal): Promise<void> {
-    const { calls, runtime } = this.#context;
+    const { runtime } = this.#context;
     const [store, nowMs] = [this.#storeOf(group), Math.floor(runtime.wallClock())];
     if (Math.abs(nowMs - (this.#rewrittenAt.get(store) ?? 0)) >= DAY_MS) {
-      await calls?.dropOverwritten?.(group, signal);
+      await this.#dropOverwritten(group, signal);
       this.#rewrittenAt.set(store, nowMs);
     }
     const times = timesIn(store, group);
@@ -69,6 +76,18 @@ export class HistoryErasure {
     const hasWrites = store.revision > Math.max(1, store.compactRevision, (newest?.revision ?? 0) + 1);
     if (hasWrites && Math.abs(nowMs - (newest?.atMs ?? 0)) >= DAY_MS)
       await this.#log(group, ownRevisions(group, TIME_KEY, encode(varint, nowMs)));
+  }
+
+  async #dropOverwritten(group: number, signal: AbortSignal): Promise<string | undefined> {
+    const { calls, runtime } = this.#context;
+    const compact = async (): Promise<void> => {
+      await this.#log(group, ownRevisions(group));
+      await this.#log(group, [compaction(this.#storeOf(group).revision)]);
+      const until = runtime.now() + DROPPING.patienceMs;
+      while (this.#storeOf(group).compactionPending && runtime.now() < until)
+        await delay(runtime, DROPPING.pollMs, signal);
+    };
+    return await calls?.dropOverwritten?.(group, this.#rooms.of(group, compact), signal);
   }
 
   /** A result may have deleted data. Those of idempotency keys, which have a stamp, must last as promised. */

@@ -26,7 +26,7 @@ const LOW_UNTIL = 0.75;
 const EXCEEDED_UNTIL = 0.9;
 
 /** The part of a limit that may be used beyond it, by what programs need to free space. */
-const RESERVE_SHARE = 1 / 16;
+export const RESERVE_SHARE: number = 1 / 16;
 /** Enough for about 400 holders and waiters of locks. */
 const GROUP_RESERVE_BYTES_MIN = 262_144;
 

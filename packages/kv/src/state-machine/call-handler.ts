@@ -127,8 +127,8 @@ export interface CallHandler {
   isFollowed?(): boolean;
   /** Whether it has indexes, and the cluster is about to reach the level from which puts keep them whole. */
   awaitsLevel?(): boolean;
-  /** Rewrites the keys of a led group that still have data which a call has deleted. */
-  dropOverwritten?(group: number, signal: AbortSignal): Promise<void>;
+  /** Rewrites the keys of a led group that still have data which a call has deleted. Resolves to what is left. */
+  dropOverwritten?(group: number, room: RewritingRoom, signal: AbortSignal): Promise<string | undefined>;
   /** Sees each write of a client. What it throws refuses the write. */
   checkWrite?(command: Command): void;
   /** Takes the call of a client. What it throws refuses the call. */
@@ -145,4 +145,12 @@ export interface CallHandler {
 export function noMachine(): FlotillaError<'InvalidArgument'> {
   const reason = 'this server runs no state machine; start all members with replicate({ machine })';
   return invalidArgument('operation', reason, { message: `${reason}; nothing was done` });
+}
+
+/** Keeps the rewriting of keys within the quota, for which their old values count until they are compacted. */
+export interface RewritingRoom {
+  /** About as much should be rewritten at a time. */
+  readonly stepBytes: number;
+  /** Resolves to false, without calling `rewrite`, if so many bytes would fill the quota. */
+  use(bytes: number, rewrite: () => Promise<unknown>): Promise<boolean>;
 }

@@ -6,9 +6,12 @@ export type ReadKey = (suffix: string) => Uint8Array | undefined;
 /** Begins the suffixes of a long reply while it is staged. */
 export const REPLY_PREFIX = '/reply/';
 
+/** Begins the suffixes of all parts of a state. */
+export const PART_PREFIX = '/part/';
+
 /** Begins the suffixes of the parts of one save, and of the patches that follow it. */
 export function savePrefix(saveId: number): string {
-  return `/part/${saveId.toString(36)}/`;
+  return `${PART_PREFIX}${saveId.toString(36)}/`;
 }
 
 export function partSuffix(saveId: number, part: number): string {

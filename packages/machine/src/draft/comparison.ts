@@ -148,7 +148,9 @@ export class Comparison {
         for (let cell = from; cell < to; cell++) inserted.push(cells.get(cell));
         continue;
       }
-      if (from > next || inserted.length > 0) splices.push(this.#splice(at, base.slice(next, from), inserted));
+      // An item that was popped, changed and pushed again keeps most of its content.
+      if (from === next + 1 && inserted.length === 1) edits.push(...this.#itemEdits(base, [[next, inserted[0]]]));
+      else if (from > next || inserted.length > 0) splices.push(this.#splice(at, base.slice(next, from), inserted));
       [at, next, inserted] = [at + inserted.length + to - from, to, []];
     }
     return itemsPatch(edits, splices);

@@ -52,7 +52,11 @@ function described(thrown: unknown): Failure {
   try {
     if (isError(thrown)) return { name: `${thrown.name}`, message: `${thrown.message}` };
     const name = fieldOf(thrown, 'name');
-    const message = typeof thrown === 'string' ? thrown : fieldOf(thrown, 'message');
+    // The clients of some services throw the body of a response, which has a field `error`.
+    const message =
+      typeof thrown === 'string'
+        ? thrown
+        : (fieldOf(thrown, 'message') ?? fieldOf(fieldOf(thrown, 'error'), 'message'));
     return {
       name: typeof name === 'string' ? name : 'Error',
       message: typeof message === 'string' ? message : `${shown(thrown)} was thrown`,

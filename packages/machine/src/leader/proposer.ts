@@ -11,6 +11,7 @@ import {
   REMOVAL,
   type Reply,
   returned,
+  savePrefix,
   staleRun,
   type Steps,
   TIMER_PREFIX,
@@ -295,6 +296,19 @@ export class Proposer {
       changes.patches = undefined;
       yield;
       return [pipeline.state.head.parts > 0 ? changes : undefined, undefined];
+    });
+  }
+
+  /** Deletes the keys that an interrupted change has staged, and the timers of a removed instance. */
+  dropLeftovers(group: number, store: KvStore, address: InstanceAddress): Promise<void> {
+    const log = (entry: ChangeEntry): Promise<void> =>
+      this.#log(group, operationOf(address, entry, 0)).then((isApplied) =>
+        isApplied ? undefined : Promise.reject(staleRun()),
+      );
+    return this.#change(group, store, address, function* ({ state: { head } }) {
+      // A legacy head still needs its other keys.
+      if (head.legacy === undefined) yield log({ ...emptyEntry(head.id), keepOnly: savePrefix(head.saveId) });
+      return [undefined, undefined];
     });
   }
 

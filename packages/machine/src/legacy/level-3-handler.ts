@@ -8,6 +8,7 @@ import type {
   LoggedCall,
   MachinesReport,
   QueryRequest,
+  RewritingRoom,
 } from '@flotilla/kv/internal/endpoint';
 import { type Batch, type Call, DEFAULT_MACHINE, FeatureLevel, groupOfKeyspace } from '@flotilla/protocol/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
@@ -69,8 +70,8 @@ export class Level3Handler implements CallHandler {
     return this.next?.followed.isInUse === true;
   }
 
-  async dropOverwritten(group: number, signal: AbortSignal): Promise<void> {
-    await this.next?.dropOverwritten(group, signal);
+  async dropOverwritten(group: number, room: RewritingRoom, signal: AbortSignal): Promise<string | undefined> {
+    return await this.next?.dropOverwritten(group, room, signal);
   }
 
   awaitsLevel(): boolean {

@@ -112,7 +112,8 @@ export class EffectCode {
     try {
       returned = await withDeadline(runtime, { ms: timeoutMs, signal: ended.signal, expired }, run);
     } catch (thrown) {
-      if (signal.aborted || own?.isCutOff === true) {
+      if (signal.aborted || own?.isCutOffBy(thrown) === true) {
+        if (!signal.aborted && own?.hasReached === false) this.#reportCutOff(address, item, thrown);
         span.abort();
         return { kind: signal.aborted ? 'stopped' : 'cutOff' };
       }
@@ -160,7 +161,8 @@ export class EffectCode {
     const fields = { ...eventFieldsOf(address, item), attempt: attemptOf(item), final, error: stack };
     reportEvent(this.#parts.node, { name: 'effect.failed', ...fields });
     // A final failure that no command hears of is printed when it is recorded.
-    if (!final || item.failed !== undefined) this.#parts.printer?.failed(address, item.name, stack, final);
+    if (!final || item.failed !== undefined)
+      this.#parts.printer?.failed(address, item.name, stack, final ? 'told' : 'retried');
     const timedOut = error.name === 'TimeoutError' || fieldOf(thrown, 'outcome') === 'unknown';
     return {
       kind: 'threw',
@@ -169,6 +171,13 @@ export class EffectCode {
       timedOut,
       pauseMs: final ? undefined : Math.ceil(this.#pauseMs(thrown, failures)),
     };
+  }
+
+  /** An effect whose first call is refused may have had other work, such as a last mail. */
+  #reportCutOff(address: InstanceAddress, item: StoredOutboxItem, thrown: unknown): void {
+    const fields = { ...eventFieldsOf(address, item), attempt: attemptOf(item), final: true, error: stackOf(thrown) };
+    reportEvent(this.#parts.node, { name: 'effect.failed', ...fields });
+    this.#parts.printer?.failed(address, item.name, fields.error, 'cutOff');
   }
 
   #pauseMs(thrown: unknown, failures: number): number {

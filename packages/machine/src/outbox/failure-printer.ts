@@ -7,6 +7,12 @@ declare const console: { error(...parts: unknown[]): void };
 /** Repeats are summed up for this long (ms). */
 const SUM_MS = 60_000;
 
+const NEXT = {
+  retried: 'will be tried again',
+  told: 'its failed command is told',
+  cutOff: 'this attempt cannot reach its instance',
+} as const;
+
 interface Repeats {
   count: number;
   last: string;
@@ -23,14 +29,14 @@ export class FailurePrinter {
   }
 
   /** @param stack Begins with the error's name and message */
-  failed({ machine, userKey }: InstanceAddress, effect: string, stack: string, isFinal: boolean): void {
+  failed({ machine, userKey }: InstanceAddress, effect: string, stack: string, next: keyof typeof NEXT): void {
     const subject = `${shown(effect)} of ${shown(machine)}`;
     const repeats = this.#repeats.get(subject);
     if (repeats !== undefined) return void Object.assign(repeats, { count: repeats.count + 1, last: stack });
     this.#sumUpLater(subject);
     // The first argument is a format, so the key must not be in it.
     console.error(
-      `flotilla: an effect has thrown, and ${isFinal ? 'its failed command is told' : 'will be tried again'}:`,
+      `flotilla: an effect has thrown, and ${NEXT[next]}:`,
       `${shown(effect)} of ${shown(userKey)} of ${shown(machine)}:`,
       stack,
     );

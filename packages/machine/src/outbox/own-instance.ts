@@ -2,10 +2,11 @@ import type { FlotillaClient, InstanceOptions, OpenTelemetry } from '@flotilla/c
 import { callerPartsOf, CallOrder, type Send, sendCalls } from '@flotilla/client/internal/machine';
 import { isFlotillaError } from '@flotilla/errors';
 import { aborted, overloaded } from '@flotilla/errors/internal';
-import { callOf, isRefusal, isReturned, settle } from '@flotilla/machine-format/internal';
+import { callOf, type Failure, isRefusal, isReturned, settle } from '@flotilla/machine-format/internal';
 import { ANY_VERSION, type AttemptName, type Call, encodeBatch, FeatureLevel } from '@flotilla/protocol/internal';
 import { delay, type Runtime, turn } from '@flotilla/runtime';
 import { type AnyMachine, versionsOf } from '../define-machine.js';
+import { failureOf } from '../instance/failure.js';
 import type { OutboxLevel } from './outbox-level.js';
 import { watched } from './watched-promise.js';
 
@@ -53,8 +54,8 @@ export class OwnInstance {
   readonly methods: Methods;
   /** Whether a command was sent. Then the attempt's result belongs with what it has stored. */
   hasWritten = false;
-  /** Whether the leader has refused a call, because the instance or the attempt has ended. */
-  isCutOff = false;
+  /** Whether any call has reached the instance. */
+  hasReached = false;
   readonly #parts: OwnInstanceParts;
   readonly #caller: Caller;
   readonly #order: CallOrder;
@@ -68,6 +69,8 @@ export class OwnInstance {
   #lastBrokenRun = 0;
   #unseenFailures = 0;
   #isClosed = false;
+  /** Whether the leader has refused a call, because the instance or the attempt has ended. */
+  #isCutOff = false;
 
   constructor(parts: OwnInstanceParts, caller: Caller) {
     const { runtime, openTelemetry } = (this.#parts = parts);
@@ -93,6 +96,17 @@ export class OwnInstance {
     await this.#settled;
   }
 
+  /** Whether the effect has thrown because it was cut off. Any other error deserves another attempt. */
+  isCutOffBy(thrown: unknown): boolean {
+    for (
+      let each: Failure | undefined = failureOf(thrown);
+      each !== undefined;
+      each = each.cause as Failure | undefined
+    )
+      if (each.code === 'Aborted') return this.#isCutOff;
+    return false;
+  }
+
   /** Later calls, and those that wait, are rejected. */
   end(): void {
     this.#ended.abort(attemptEnded());
@@ -115,7 +129,8 @@ export class OwnInstance {
         () => undefined,
         async (error: unknown) => {
           if (!isSeen && !this.#ended.signal.aborted) await turn(this.#parts.runtime);
-          if (!isSeen) this.#fail(error);
+          // An effect that never had its instance, such as a last mail, does not need it.
+          if (!isSeen && (this.hasReached || !this.#isCutOff)) this.#fail(error);
         },
       );
     return result;
@@ -178,7 +193,8 @@ export class OwnInstance {
       this.hasWritten ||= kind === 'call';
       const reply = await sendCalls(sender, { kind, headKey, name: calls[0]?.name ?? '', body, near: 0 }, options);
       const outcomes = reply.kind === 'bare' ? [reply.outcome] : reply.kind === 'outcomes' ? reply.outcomes : [];
-      this.isCutOff ||= outcomes.some(isEndOfAttempt);
+      this.#isCutOff ||= outcomes.some(isEndOfAttempt);
+      this.hasReached ||= !outcomes.every(isEndOfAttempt);
       return outcomes;
     } catch (error) {
       // The request may still be applied, so no later one could keep the order.

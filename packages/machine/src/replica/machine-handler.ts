@@ -3,7 +3,7 @@ import type { Peers } from '@flotilla/cluster/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
-import type { CallRequest, MachinesReport, QueryRequest } from '@flotilla/kv/internal/endpoint';
+import type { CallRequest, MachinesReport, QueryRequest, RewritingRoom } from '@flotilla/kv/internal/endpoint';
 import { type Call, type CallOperation, FeatureLevel } from '@flotilla/protocol/internal';
 import { decodeHead, failureOutcome, type Head, returned } from '@flotilla/machine-format/internal';
 import { vshardOfKey } from '@flotilla/routing';
@@ -217,15 +217,11 @@ export class MachineHandler {
   }
 
   /** See `CallHandler.dropOverwritten`. */
-  async dropOverwritten(group: number, signal: AbortSignal): Promise<void> {
-    const store = this.#member.groups.machine(group)?.store;
-    if (store === undefined) return;
-    await dropOverwritten(
-      this.#jobs,
-      store,
-      (address) => this.#proposerFor(group).saveWhole(group, store, address),
-      signal,
-    );
+  async dropOverwritten(group: number, room: RewritingRoom, signal: AbortSignal): Promise<string | undefined> {
+    const { groups, runtime } = this.#member;
+    const store = groups.machine(group)?.store;
+    const proposer = (): Proposer => this.#proposerFor(group);
+    return store && (await dropOverwritten({ jobs: this.#jobs, runtime, group, store, proposer, room, signal }));
   }
 
   awaitsLevel(): boolean {

@@ -1,40 +1,76 @@
+import { isFlotillaError } from '@flotilla/errors';
+import { shown } from '@flotilla/errors/internal';
 import type { KvStore } from '@flotilla/kv';
+import type { RewritingRoom } from '@flotilla/kv/internal/endpoint';
 import type { Steps } from '@flotilla/machine-format/internal';
-import { addressOfStored, type InstanceAddress } from '../instance/instance-address.js';
+import { keyspacePrefix } from '@flotilla/protocol/internal';
+import { delay, type Runtime } from '@flotilla/runtime';
+import { addressOfStored } from '../instance/instance-address.js';
+import type { Proposer } from '../leader/proposer.js';
+import { type DeletedDataSurvey, surveyDeletedData } from './deleted-data-survey.js';
 import type { JobQueues } from './job-queues.js';
-import { headsOnly, visitKeys } from './stored-keys.js';
 
 /** Small states are saved quickly, so several share a commit. */
-const AT_ONCE = { instances: 16, bytes: 1_048_576 };
+const INSTANCES_AT_ONCE = 16;
+/** Within this time, receipts are dropped, and an import has written the head that names its parts (ms). */
+const SETTLING = { ms: 10_000, pollMs: 250 };
 
-/**
- * Saves each state anew that has changed since its last save. Its keys have that save and all patches since, and so
- * all that its commands have deleted meanwhile.
- */
-export async function dropOverwritten(
-  jobs: JobQueues,
-  store: KvStore,
-  save: (address: InstanceAddress) => Promise<void>,
-  signal: AbortSignal,
-): Promise<void> {
-  const patched: { readonly key: string; readonly size: number }[] = [];
-  const visit = headsOnly(({ parts, id, saveId, size }, key) => {
-    if (parts > 0 && id !== saveId) patched.push({ key, size });
-  });
-  await new Promise<void>((resolve, reject) => {
+interface Erasing {
+  readonly jobs: JobQueues;
+  readonly runtime: Runtime;
+  readonly group: number;
+  readonly store: KvStore;
+  readonly proposer: () => Proposer;
+  readonly room: RewritingRoom;
+  readonly signal: AbortSignal;
+}
+
+/** Removes deleted data from the live keys of a group's instances. Resolves to why some may be left. */
+export async function dropOverwritten(erasing: Erasing): Promise<string | undefined> {
+  const { jobs, runtime, group, store, proposer, room, signal } = erasing;
+  const { patched, withLeftovers, receipts } = await new Promise<DeletedDataSurvey>((resolve, reject) => {
     function* walk(): Steps {
-      yield* visitKeys(store, visit);
-      resolve();
+      resolve(yield* surveyDeletedData(store));
     }
     jobs.add('walks', walk(), reject);
   });
-  let [saving, bytes] = [[] as Promise<void>[], 0];
-  for (const { key, size } of patched) {
-    saving.push(save(addressOfStored(key)));
-    if (saving.length < AT_ONCE.instances && (bytes += size) < AT_ONCE.bytes) continue;
-    await Promise.all(saving);
+  const settledAt = runtime.now() + SETTLING.ms;
+  const missed = new Map<string, string>();
+  const attempt = async (change: 'saveWhole' | 'dropLeftovers', key: string): Promise<void> => {
     signal.throwIfAborted();
-    [saving, bytes] = [[], 0];
+    try {
+      await proposer()[change](group, store, addressOfStored(key));
+    } catch (error) {
+      // One damaged instance must not keep the others from their turn.
+      if (!isFlotillaError(error, 'InvalidArgument')) throw error;
+      missed.set(key, error.message);
+    }
+  };
+  for (const { keys, bytes } of stepsOf(patched, room.stepBytes)) {
+    const hadRoom = await room.use(bytes, () => Promise.all(keys.map((key) => attempt('saveWhole', key))));
+    if (!hadRoom) for (const key of keys) missed.set(key, 'the quota has no room to store it anew');
   }
-  await Promise.all(saving);
+  const mustWait = (): boolean => withLeftovers.size > 0 || receipts.some((key) => store.latest(key) !== undefined);
+  while (runtime.now() < settledAt && mustWait()) await delay(runtime, SETTLING.pollMs, signal);
+  for (const key of withLeftovers) await attempt('dropLeftovers', key);
+  const [first] = missed;
+  const name = first && shown(first[0].slice(keyspacePrefix(0).length));
+  return first && `deleted data may remain in ${missed.size} of its instances, such as ${name}: ${first[1]}`;
+}
+
+/** A state that is larger than a step has one of its own. */
+function* stepsOf(
+  patched: DeletedDataSurvey['patched'],
+  bytesMax: number,
+): Generator<{ readonly keys: string[]; readonly bytes: number }, void, undefined> {
+  let step = { keys: [] as string[], bytes: 0 };
+  for (const { key, size } of patched) {
+    if (step.keys.length === INSTANCES_AT_ONCE || (step.keys.length > 0 && step.bytes + size > bytesMax)) {
+      yield step;
+      step = { keys: [], bytes: 0 };
+    }
+    step.keys.push(key);
+    step.bytes += size;
+  }
+  if (step.keys.length > 0) yield step;
 }

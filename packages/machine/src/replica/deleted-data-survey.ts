@@ -1,0 +1,53 @@
+import type { KvStore } from '@flotilla/kv';
+import type { Version } from '@flotilla/kv/internal';
+import {
+  type Head,
+  MAILBOX,
+  NO_HEAD,
+  PART_PREFIX,
+  RECEIPT_PREFIX,
+  REPLY_PREFIX,
+  savePrefix,
+  type Steps,
+  TIMER_PREFIX,
+} from '@flotilla/machine-format/internal';
+import { machineOfStored } from '../instance/instance-address.js';
+import { headsOnly, isHeadKey, visitKeys } from './stored-keys.js';
+
+/** The live keys of a store that may have deleted data. Instances are named by the keys of their heads. */
+export interface DeletedDataSurvey {
+  /** A state with patches still has all that its commands have deleted since its last save. */
+  readonly patched: { readonly key: string; readonly size: number }[];
+  /** The instances with keys that an interrupted change has staged, or with timers that their removal has left. */
+  readonly withLeftovers: Set<string>;
+  /** The keys of receipts, which name their senders. */
+  readonly receipts: string[];
+}
+
+export function* surveyDeletedData(store: KvStore): Steps<DeletedDataSurvey> {
+  const survey: DeletedDataSurvey = { patched: [], withLeftovers: new Set(), receipts: [] };
+  /** A head comes right before the other keys of its instance. A damaged one is undefined. */
+  let last: { readonly key: string; head?: Head } = { key: '' };
+  const visitHead = headsOnly((head, key) => {
+    last.head = head;
+    if (head.parts > 0 && head.id !== head.saveId) survey.patched.push({ key, size: head.size });
+  });
+  yield* visitKeys(store, (key: string, version: Version) => {
+    if (isHeadKey(key)) {
+      last = { key };
+      return visitHead(key, version);
+    }
+    const owner = key.slice(0, key.indexOf('}') + 1);
+    const suffix = key.slice(owner.length);
+    const head = owner === last.key ? last.head : NO_HEAD;
+    if ((MAILBOX + suffix).startsWith(RECEIPT_PREFIX)) survey.receipts.push(key);
+    else if (head !== undefined && isLeftover(suffix, head) && machineOfStored(owner) !== undefined)
+      survey.withLeftovers.add(owner);
+  });
+  return survey;
+}
+
+function isLeftover(suffix: string, { id, saveId }: Head): boolean {
+  if (suffix.startsWith(PART_PREFIX)) return !suffix.startsWith(savePrefix(saveId));
+  return suffix.startsWith(REPLY_PREFIX) || (id === 0 && suffix >= TIMER_PREFIX && suffix.startsWith('/'));
+}

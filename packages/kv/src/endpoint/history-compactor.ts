@@ -126,11 +126,9 @@ export class HistoryCompactor {
 
   /** Whether the history exceeds the policy, and readers do not need all of it. */
   #mayTrim(group: number, store: KvStore, allowed: HistoryPolicy): boolean {
-    const { history, compactRevision } = store;
     if (!isExcessive(store, allowed, this.#deletedIn(store))) return false;
     // Compacted versions count until they are dropped. While a snapshot pins them, another compaction frees nothing.
-    const isDropping = history.first < history.end && history.at(history.first).mod < compactRevision;
-    return !isDropping && this.#heldFrom(group) > compactRevision;
+    return !hasCompactedVersions(store) && this.#heldFrom(group) > store.compactRevision;
   }
 
   /** The revision from which readers keep history beyond the policy. They may while the quota has room. */
@@ -208,6 +206,11 @@ export class HistoryCompactor {
     this.#stopped = true;
     for (const end of this.#ends) end();
   }
+}
+
+/** Whether versions that were compacted still take memory. */
+export function hasCompactedVersions({ history, compactRevision }: KvStore): boolean {
+  return history.first < history.end && history.at(history.first).mod < compactRevision;
 }
 
 /** Deletes do not count, so that watches can follow a large one. Each has freed more than it takes. */

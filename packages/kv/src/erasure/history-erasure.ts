@@ -9,6 +9,7 @@ import { encodeSessionEnvelope, type ExpiredSession } from '@flotilla/wire';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import type { RoutedGroup } from '../backup/moment-requests.js';
 import type { EndpointContext } from '../endpoint/endpoint-context.js';
+import { hasCompactedVersions } from '../endpoint/history-compactor.js';
 import { groupNotFound } from '../endpoint/refusals.js';
 import type { KvStore } from '../store/kv-store.js';
 import { ownRevisions } from '../store/own-revisions.js';
@@ -84,7 +85,7 @@ export class HistoryErasure {
       await this.#log(group, ownRevisions(group));
       await this.#log(group, [compaction(this.#storeOf(group).revision)]);
       const until = runtime.now() + DROPPING.patienceMs;
-      while (this.#storeOf(group).compactionPending && runtime.now() < until)
+      while (hasCompactedVersions(this.#storeOf(group)) && runtime.now() < until)
         await delay(runtime, DROPPING.pollMs, signal);
     };
     return await calls?.dropOverwritten?.(group, this.#rooms.of(group, compact), signal);

@@ -117,8 +117,9 @@ export class ClientCaller implements MachineCaller {
     try {
       return await this.#send('call', headKey, { question: 'kind', calls: [call] }, { ...options, signal: end.signal });
     } catch (error) {
-      const isQuery = end.signal.reason === DONE;
-      if (!isQuery && isFlotillaError(error) && error.outcome === 'unknown') throw error;
+      // The trial of a query has changed nothing, however it has ended. If the name stays unknown, the error counts.
+      if (isFlotillaError(error) && error.outcome === 'unknown' && (await learned.catch(() => '')) !== 'query')
+        throw error;
       return learned.then(() => []);
     } finally {
       end.abort(DONE);

@@ -23,6 +23,16 @@ const code = {
         return (error as { errcode?: number }).errcode ?? (error as { code: string }).code;
       }
     },
+    readBesideSavepoints(db: Database) {
+      const seen: unknown[] = [];
+      try {
+        for (const { a } of db.prepare("SELECT json(column1) AS a FROM (VALUES ('1'), ('2'), ('{'))").iterate())
+          db.transactionSync(() => seen.push(a));
+      } catch (error) {
+        seen.push((error as { errcode: number }).errcode);
+      }
+      return seen;
+    },
     leaveCursor(db: Database) {
       db.exec('CREATE TEMP TABLE copy AS VALUES (1), (2)');
       return db.prepare('SELECT * FROM copy').iterate().next().value;
@@ -55,6 +65,10 @@ describe.each(['a tenant', 'the single database'])('in %s', (form) => {
     expect(await db.call(method, "SELECT price, length(date('now')) AS day FROM seats")).toEqual([
       { price: 1, day: 10 },
     ]);
+  });
+
+  test('rows that were read ahead come before their error', async () => {
+    expect(await (await open(form)).readBesideSavepoints()).toEqual(['1', '2', 1]);
   });
 
   test('a row that cannot be read fails only its own command', async () => {

@@ -51,6 +51,8 @@ export type RunOptions = NameRules & RowFormat;
 /** Rows that are still being read from the database. */
 interface Cursor {
   rows: IterableIterator<unknown>;
+  /** What has ended the rows when they were read ahead. */
+  error?: Error;
   /** Node 22 would otherwise collect it while its rows are read. */
   readonly statement: NativeStatement;
   readonly readsVirtualTable: boolean;
@@ -232,9 +234,17 @@ export class FunctionRun {
   }
 
   #readAhead(cursor: Cursor): void {
-    cursor.rows = this.#database.connection.watched(() => [...cursor.rows]).values();
-    // Not before: after an error, the statement may still be running, and must be closed.
-    this.#cursors.delete(cursor);
+    const rows: unknown[] = [];
+    try {
+      this.#database.connection.watched(() => {
+        for (const row of cursor.rows) rows.push(row);
+      });
+    } catch (error) {
+      // The write that needs this is not at fault, and its caller may catch the error and read on.
+      cursor.error = error as Error;
+    }
+    this.#close(cursor);
+    cursor.rows = rows.values();
   }
 
   *#rowsOf(cursor: Cursor): Generator<unknown, void, undefined> {
@@ -243,6 +253,7 @@ export class FunctionRun {
         this.#checkRunning();
         if (cursor.readsVirtualTable) this.#database.writer?.counters.remember();
         const next = this.#database.connection.watched(() => cursor.rows.next());
+        if (next.done === true && cursor.error !== undefined) throw cursor.error;
         if (next.done === true) return;
         yield next.value;
       }

@@ -1,7 +1,7 @@
 // On Deno 2.9, `iterate` takes any error for the end of the rows. A result would be cut short in silence, and a command
 // would go on after a write that has failed.
 import type { SqlValue } from '../sqlite-api.js';
-import type { NativeDatabase, NativeStatement } from './node-sqlite.js';
+import type { NativeDatabase, NativeStatement } from './native-types.js';
 import { withResultCode } from './result-codes.js';
 
 const FAILING_QUERY = "SELECT json('{')";

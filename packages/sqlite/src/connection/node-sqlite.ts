@@ -1,26 +1,13 @@
-// What `node:sqlite` has from Node 22.16 on. The types of this repository are those of an older Node.
-import { DatabaseSync, type StatementSync } from 'node:sqlite';
+// Opens connections that behave alike on all runtimes, and reads their errors.
+import { DatabaseSync } from 'node:sqlite';
 import { FlotillaError } from '@flotilla/errors';
 import { isError } from '@flotilla/errors/internal';
 import type { NameRules, RowFormat } from '../sql/parameters.js';
-import type { SqlColumn, SqlValue } from '../sqlite-api.js';
 import { checkIterations, type IterationErrors, iterationErrorsOf } from './checked-iteration.js';
+import type { NativeDatabase, NativeStatement } from './native-types.js';
 import { addCodesToScripts } from './result-codes.js';
 
-export interface NativeStatement extends StatementSync {
-  iterate(...values: SqlValue[]): IterableIterator<unknown>;
-  columns(): SqlColumn[];
-  setReturnArrays(isOn: boolean): void;
-  setAllowUnknownNamedParameters(isOn: boolean): void;
-}
-
-export interface NativeDatabase extends DatabaseSync {
-  readonly isTransaction: boolean;
-  prepare(sql: string): NativeStatement;
-  function(name: string, options: object, compute: (...args: SqlValue[]) => SqlValue): void;
-  /** Only runtimes that have it are defensive. */
-  enableDefensive?(isOn: boolean): void;
-}
+export type { NativeDatabase, NativeStatement };
 
 let iterationErrors: IterationErrors | undefined;
 

@@ -1,5 +1,5 @@
 // On Deno 2.9, some errors of SQLite have only a message. Their codes tell damage and a full disk from a bad statement.
-import type { NativeDatabase } from './node-sqlite.js';
+import type { NativeDatabase } from './native-types.js';
 
 /** Any other message has the code 1 (sqlite.org/rescode.html). */
 const RESULT_CODES: readonly (readonly [RegExp, number])[] = [
@@ -18,6 +18,7 @@ const RESULT_CODES: readonly (readonly [RegExp, number])[] = [
   [/^FOREIGN KEY constraint failed/, 787],
   [/^NOT NULL constraint failed/, 1_299],
   [/^UNIQUE constraint failed/, 2_067],
+  [/^cannot store \w+ value in \w+ column /, 3_091],
   [/^datatype mismatch$/, 20],
   [/^file is not a database$/, 26],
 ];

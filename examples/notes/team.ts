@@ -12,6 +12,7 @@ export const commands = {
   add(db: Database, note: string): void {
     // The argument comes from a page, whatever its type says.
     if (typeof note !== 'string' || note.trim() === '') throw new Error('A note needs some text.');
+    if (note.length > 2_000) throw new Error('A note may have 2,000 characters.');
     drizzle(db)
       .insert(notes)
       .values({ author: db.caller ?? 'the server', text: note })

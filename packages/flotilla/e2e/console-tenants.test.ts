@@ -91,4 +91,7 @@ test('a token calls only what it was granted, from a page or over HTTP, and only
   expect(await statuses(reader)).toEqual([200, 200, 403, 403, 403]);
   expect(await statuses(writer)).toEqual([200, 200, 200, 200, 403]);
   expect((await send(reader, 'GET tenant?key=b')).status).toBe(404);
+  const put = async (body: Blob): Promise<number> =>
+    (await send(writer, 'PUT tenant?key=b', body, { 'idempotency-key': 'file' })).status;
+  expect([await put(file), await put(file), await put(new Blob(['?', file.slice(1)]))]).toEqual([200, 200, 422]);
 });

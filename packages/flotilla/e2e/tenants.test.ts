@@ -94,13 +94,15 @@ test.for(['node', 'deno'] as const)(
   },
 );
 
-test('another member serves a tenant whose query never ends', async () => {
-  const { start, connect, healthy } = await tenantMembers(3, 3, { numGroups: 1 });
+test('another member serves a tenant whose query never ends, also if that was its first use after a deploy', async () => {
+  const { start, stop, connect, healthy } = await tenantMembers(3, 3, { numGroups: 1 });
   await Promise.all([0, 1, 2].map((place) => start(place)));
   await healthy();
   const { tenants } = await connect();
   await tenants.of('a', PATIENT).add('first');
-  await expect(tenants.of('a', { timeoutMs: 3_000 }).slow(600_000)).rejects.toMatchObject({ code: 'Timeout' });
+  await Promise.all([0, 1, 2].map((place) => stop(place).then(() => start(place, { migrations: 2 }))));
+  await healthy();
+  await expect(tenants.of('a', { timeoutMs: 5_000 }).slow(600_000)).rejects.toMatchObject({ code: 'Timeout' });
   expect(await tenants.of('a', PATIENT).add('second')).toBe(2);
 });
 

@@ -185,7 +185,7 @@ export class Api {
     );
     try {
       if (route.writes === 'once') return await once.runOnce(run, usesLocks);
-      return await once.runSteps(run, (first) => route.confirm?.(visitor, first));
+      return await once.runSteps(run, (first) => route.confirm?.(visitor, first, request));
     } finally {
       earlier.mayBeApplied = once.mayBeApplied;
     }

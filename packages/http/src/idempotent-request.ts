@@ -131,7 +131,7 @@ export class IdempotentRequest {
   }
 }
 
-function reused(): Refusal {
+export function reused(): Refusal {
   return new Refusal(422, 'KeyReused', 'this Idempotency-Key was used for another request; nothing was done');
 }
 

@@ -52,7 +52,7 @@ export interface Route<Input extends Fields = Fields, Body extends v.GenericSche
   /** For the command of a typed machine: see `KeyRecord.call`. */
   digestOfCall?(body: v.InferOutput<Body>): string;
   /** Runs before a repeat gets the first answer. Rejects with a Refusal if that answer is no longer true. */
-  confirm?(visitor: Visitor, first: Reply): Promise<void>;
+  confirm?(visitor: Visitor, first: Reply, repeat: ApiRequest): Promise<void>;
   run(call: Call<v.InferOutput<Input>, v.InferOutput<Body>>): Promise<Reply>;
 }
 

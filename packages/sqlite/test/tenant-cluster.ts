@@ -39,7 +39,7 @@ const startMember = (options: Options & { folder: string; listen: string }) =>
   replicateSqlite({ ...NOTES, numGroups: 2, ...options });
 
 /** Members with tenants in this process, which end with the test. */
-export async function tenantCluster(size: number, common: Options = {}) {
+export async function tenantCluster(size: number, common: Options = {}, folders: string[] = []) {
   const folder = await temporaryFolder();
   const seeds = (await freePorts(size)).map((port) => `ws://127.0.0.1:${port}`);
   const members: Member[] = [];
@@ -50,7 +50,7 @@ export async function tenantCluster(size: number, common: Options = {}) {
   const at = (name: string): string => join(folder.path, name);
   const start = async (place: number, options: Options = {}): Promise<Member> => {
     await members[place]?.stop();
-    const own = { seeds, listen: seeds[place]!, folder: at(`${place}`) };
+    const own = { seeds, listen: seeds[place]!, folder: folders[place] ?? at(`${place}`) };
     return (members[place] = await startMember({ ...common, ...options, ...own }));
   };
   await Promise.all(seeds.map((_, place) => start(place)));

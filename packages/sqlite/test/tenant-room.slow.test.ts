@@ -1,13 +1,21 @@
-import { freePort, smallDisk, temporaryFolder } from '@flotilla/fleet';
+import { writeFileSync } from 'node:fs';
+import { DatabaseSync } from 'node:sqlite';
+import { freePort, smallDisk, temporaryFolder, until } from '@flotilla/fleet';
 import { expect, test, type TestContext } from 'vitest';
 import { type Database, replicateSqlite } from '../src/index.js';
+import { tenantCluster } from './tenant-cluster.js';
 
-async function onSmallDisk(context: TestContext) {
+async function mounted(context: TestContext) {
   const stack = new AsyncDisposableStack();
   context.onTestFinished(() => stack.disposeAsync());
   const { path } = stack.use(await temporaryFolder());
   const disk = stack.use(await smallDisk(`${path}/disk`, '256m'));
   if (disk === undefined) return context.skip('this user may not mount a file system');
+  return { stack, path, disk };
+}
+
+async function onSmallDisk(context: TestContext) {
+  const { stack, path, disk } = await mounted(context);
   const seen = { failures: [] as unknown[], mostMebibytes: 0 };
   const member = await replicateSqlite({
     migrations: ['CREATE TABLE files (content)'],
@@ -33,7 +41,7 @@ async function onSmallDisk(context: TestContext) {
         () => 'done',
         ({ code }) => code,
       );
-  return { seen, fill };
+  return { seen, fill, member, path };
 }
 
 test('large changes that fit only one at a time stop no replica', async (context) => {
@@ -47,4 +55,24 @@ test('a command that never stops adding is ended before the disk is full', async
   const { seen, fill } = await onSmallDisk(context);
   expect([await fill('a', Infinity), await fill('a', 1)]).toEqual(['QuotaExceeded', 'done']);
   expect(seen.mostMebibytes).toBeLessThan(256 / 2);
+});
+
+test('a file that cannot fit is refused while it is sent', async (context) => {
+  const { seen, member, path } = await onSmallDisk(context);
+  const file = new DatabaseSync(`${path}/large`);
+  file.exec('CREATE TABLE other AS SELECT zeroblob(150000000)');
+  file.close();
+  const refusal = await member.copyFrom(`${path}/large`, { timeoutMs: 100_000 }).catch((error) => error);
+  expect([refusal.code, refusal.details.limit > 0, seen.failures]).toEqual(['QuotaExceeded', true, []]);
+});
+
+test('a member whose disk is full gives up its groups, and keeps no tenant from growing', async (context) => {
+  const { disk } = await mounted(context);
+  const { members } = await tenantCluster(3, { numGroups: 1, onFailed: () => undefined }, [`${disk.path}/data`]);
+  const [{ node }, tenant] = [members[0]!, members[1]!.of('a', { timeoutMs: 100_000 })];
+  await tenant.add('first');
+  await node.transfer(1, node.nodeId);
+  expect(() => writeFileSync(`${disk.path}/other`, Buffer.alloc(256 * 1_048_576))).toThrow('ENOSPC');
+  await until('it grows', () => tenant.fill(20).then(() => true), { retryErrors: true });
+  expect(node.groupStatus(1).role).not.toBe('leader');
 });

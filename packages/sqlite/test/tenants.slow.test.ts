@@ -225,9 +225,11 @@ describe('a copy', () => {
     file.close();
     await member!.copyFrom(at('own.db'), { key: 'a', baseline: 1 });
     const whole = readFileSync(at('own.db'));
-    for (const bytes of [gzipSync(whole), whole.subarray(0, 1_500), Buffer.alloc(0)]) {
+    for (const bytes of [gzipSync(whole), whole.subarray(0, 1_500), whole.subarray(0, -1), Buffer.alloc(0)]) {
       writeFileSync(at('bad.db'), bytes);
-      await expect(member!.copyFrom(at('bad.db'), { key: 'a' })).rejects.toMatchObject(refused('InvalidArgument'));
+      await expect(member!.copyFrom(at('bad.db'), { key: 'a', baseline: 1 })).rejects.toMatchObject(
+        refused('InvalidArgument'),
+      );
     }
     // Without its baseline, the first migration fails.
     await expect(member!.copyFrom(at('own.db'), { key: 'a' })).rejects.toMatchObject(refused('InvalidArgument'));

@@ -23,10 +23,10 @@ import { COPY_TENANT } from './healing/file-replacement.js';
 import { Mending } from './healing/mending.js';
 import { scrubTenants } from './healing/scrubbing.js';
 import { Lanes } from './leader/lanes.js';
+import { LeaderFitness } from './leader/leader-fitness.js';
 import { MemberCode } from './leader/member-code.js';
 import { MigrationWalks } from './leader/migration-walks.js';
 import type { TenantRunner } from './leader/runner.js';
-import { SlowRuns } from './leader/slow-runs.js';
 import { TenantRuns } from './leader/tenant-runs.js';
 import { Uploads } from './leader/uploads.js';
 import type { Replicas } from './replica/replicas.js';
@@ -70,7 +70,7 @@ export class TenantHandler implements CallHandler {
       ...leading,
       mending,
       walks: new MigrationWalks(member, leading),
-      uploads: new Uploads(member, scratch, tenantBytesMax),
+      uploads: new Uploads(member, runs.room, scratch, tenantBytesMax),
       copies: new CopySource(runtime),
     };
     this.#started = { member, parts, requests: new TenantRequests(member, parts) };
@@ -124,13 +124,14 @@ export class TenantHandler implements CallHandler {
 /** Resolves when the member stops. */
 async function keepUp(member: TenantMember, parts: RequestParts): Promise<void> {
   const { node, runtime, replicas, signal } = member;
-  const slowRuns = new SlowRuns(member, parts.lanes);
+  const fitness = new LeaderFitness(member, parts.lanes, parts.runs.room);
   const round = async (): Promise<void> => {
     // A new cluster would otherwise wait for its absent seeds.
     if (!node.mayUse(FeatureLevel.tenants)) raiseLevelNow(node, FeatureLevel.tenants);
     for (const { group, large } of replicas.all())
       for (const { key } of large.all) if (leads(node, group)) parts.lanes.tidy({ group, key });
-    slowRuns.check();
+    parts.lanes.shorten();
+    fitness.check();
     parts.mending.sweep();
     parts.copies.forgetIdle();
     parts.walks.forgetAbandoned();

@@ -11,6 +11,8 @@ export interface RunningAhead {
   readonly wantsCheckpoint: boolean;
   /** True while its leader does work that another one would have to begin anew. */
   readonly hasLongWork: boolean;
+  /** The nodes that could not serve all of the group now. */
+  readonly unfitLeaders: readonly number[];
   /** The most entries that it should get in one turn, since a short one may stand for much work. */
   readonly entriesPerTurn: number;
 }

@@ -5,10 +5,12 @@ import { rangeOperation } from '@flotilla/protocol';
 import { deleteRangeOperation, headKeyOf, prefixRange, RESERVED_PREFIX } from '@flotilla/protocol/internal';
 import * as v from 'valibot';
 import { type EventStream, jsonReply, type Reply, reply } from '../exchange.js';
+import { reused } from '../idempotent-request.js';
 import { Refusal } from '../refusals.js';
 import { BYTES, type Call, type Route, route } from '../route.js';
 import type { ServedTenants } from '../served-tenants.js';
 import { described, integer, NOT_EMPTY, optional } from './fields.js';
+import { FileTag } from './file-tag.js';
 import { NAMES_MAX, NEXT_PAGE, PAGING } from './name-pages.js';
 
 const KEY = optional(NOT_EMPTY, 'The key of the tenant, if it has one.');
@@ -67,11 +69,17 @@ const replace = route({
   takesFile: true,
   writes: 'in steps',
   keys: headOf,
-  answer: v.object({}),
+  answer: v.object({ received: described(v.string(), 'The size and the CRC-32C of the file.') }),
   async run(call) {
     const [tenants, { key, baseline = 0 }] = [tenantsFor(call, 'write'), call.input];
-    await tenants.replace(key, call.request.chunks?.(tenants.fileBytesMax) as AsyncIterable<Uint8Array>, baseline);
-    return jsonReply({});
+    const tag = new FileTag();
+    await tenants.replace(key, tag.passing(call.request.chunks?.(tenants.fileBytesMax) ?? []), baseline);
+    return jsonReply({ received: tag.text });
+  },
+  // The digest of a request does not cover a file, which is read only after that is recorded.
+  async confirm(_visitor, first, repeat) {
+    const { received } = JSON.parse(first.body as string) as { readonly received: string };
+    if (!(await FileTag.matches(received, repeat.chunks?.(Number.MAX_SAFE_INTEGER) ?? []))) throw reused();
   },
 });
 

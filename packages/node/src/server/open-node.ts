@@ -7,6 +7,7 @@ import { DEFAULT_HISTORY_POLICY, groupsWithSessions } from '@flotilla/kv/interna
 import type { HostMemory } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { NodeStorage, SnapshotStore } from '@flotilla/storage';
+import { RESERVE_BYTES } from '@flotilla/tenants/internal';
 import { parseAddress } from '@flotilla/transport/internal/multiplex';
 import type { PageHttp } from '@flotilla/transport-ws/internal';
 import type { CertificateReloader, CertificateStatus } from '../certificates/certificate-reloader.js';
@@ -206,11 +207,15 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
   };
 }
 
-/** Measuring the folders would cost a look at the file of each tenant. */
+/** Measuring the folders would cost a look at the file of each tenant. No move may use the tenants' reserve. */
 function withKnownSizes(storage: NodeStorage, bytesOf: (group: number) => number | undefined): NodeStorage {
   const { machineFolders: folders } = storage;
   if (folders === undefined) return storage;
-  return { ...storage, machineFolders: { ...folders, usage: async () => folders.usage?.(bytesOf) } };
+  const usage: typeof folders.usage = async () => {
+    const measured = await folders.usage?.(bytesOf);
+    return measured && { ...measured, freeBytes: Math.max(0, measured.freeBytes - RESERVE_BYTES) };
+  };
+  return { ...storage, machineFolders: { ...folders, usage } };
 }
 
 /** The memory from which the quota follows. */

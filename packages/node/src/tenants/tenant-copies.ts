@@ -78,6 +78,10 @@ export async function copyFileToTenant(
           'path',
           `${path} is not a SQLite database. Unpack it if it is compressed, or load a dump with sqlite3`,
         );
+      // SQLite would fill a short last page with zeros. The size of a page is at byte 16, where 1 stands for 65,536.
+      const [high = 0, low = 0] = await read(MAGIC.length, 2);
+      if (first.size % (256 * high + 65_536 * low) !== 0)
+        throw invalidArgument('path', `${path} ends within a page, so it was cut off. Copy it again`);
       await checkWhole(await realpath(path));
       await replaceTenant(parts, key, { file: { size: first.size, read }, baseline }, options);
       return first.size;

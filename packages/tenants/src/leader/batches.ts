@@ -23,10 +23,10 @@ export async function runQueries(
   const queries = jobs.filter(({ calls }) => calls.length > 0);
   let outcomes: Ran['outcomes'] = [];
   try {
-    if (queries.length > 0 || runs.hasOtherSchema(visit.record)) {
+    if (runs.isOutdated(visit.record)) await runs.migrate(visit);
+    else if (queries.length > 0 || runs.hasOtherSchema(visit.record)) {
       using ran = await runs.run(visit, 'queries', callsOf(queries));
-      // A migration must be committed before anyone sees its result.
-      if (!(ran.hasChange ? await ran.log([]) : runs.isUnchanged(visit))) throw changedMeanwhile();
+      if (!runs.isUnchanged(visit)) throw changedMeanwhile();
       ({ outcomes } = ran);
     }
   } catch (error) {
@@ -64,6 +64,10 @@ export async function runWrites(
     return [...fresh.slice(results.length), ...repeats];
   };
   try {
+    if (fresh[0]?.task.kind === 'calls' && runs.isOutdated(visit.record)) {
+      await runs.migrate(visit);
+      return [...fresh, ...repeats];
+    }
     using ran = await runTasks(runs, visit, fresh);
     return await log(ran);
   } catch (error) {
@@ -97,7 +101,6 @@ function entryAlone(
 ): Ran {
   return {
     outcomes,
-    hasChange: kind === 'remove',
     log: (requests) => proposer.propose(group, { kind, key, base: record?.stamp ?? 0 }, requests),
     [Symbol.dispose]: () => undefined,
   };

@@ -5,7 +5,7 @@ test('a burst that came before its tenant turned slow is refused, so that its co
   let nowMs = 0;
   const member = { runtime: { now: () => nowMs }, replicas: { find: () => undefined } };
   const { promise: begun, resolve: begin } = Promise.withResolvers<void>();
-  const endless = { visit: () => new Promise(() => begin()) };
+  const endless = { isOutdated: () => false, visit: () => new Promise(() => begin()) };
   const lanes = new Lanes(member as never, endless as never);
   const errors: unknown[] = [];
   const job = { caller: undefined, calls: [], isWanted: () => true, answer: () => undefined };

@@ -79,12 +79,11 @@ export class Lanes {
     return lane.asked.length === 0;
   }
 
-  /** Has the callers that wait for a tenant try again. Returns whether there were any. */
-  turnAway({ key }: Place): boolean {
+  /** Has the callers that wait for a tenant try again, and so find its next leader. */
+  turnAway({ key }: Place): void {
     const lane = this.#lanes.get(key);
-    if (lane === undefined || lane.reads.length + lane.writes.length === 0) return false;
-    refuseBeyond(lane, 0, notReady('an earlier query of the tenant has not ended on this member'));
-    return true;
+    if (lane !== undefined)
+      refuseBeyond(lane, 0, notReady('an earlier query of the tenant has not ended on this member'));
   }
 
   #isSlow({ running }: Lane): boolean {
@@ -124,7 +123,7 @@ export class Lanes {
     if (jobs.length === 0) return;
     lane.running = { name: jobs[0]?.calls[0]?.name ?? 'migrateAll', since: this.#member.runtime.now() };
     const record = this.#member.replicas.find(lane.group)?.directory.get(lane.key);
-    if (record === undefined || !this.#runs.mustMigrate(record)) lane.asked = jobs;
+    if (!this.#runs.isOutdated(record)) lane.asked = jobs;
     try {
       const left = await runQueries(this.#runs, lane, jobs);
       lane.reads.unshift(...left);

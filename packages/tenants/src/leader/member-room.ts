@@ -31,7 +31,9 @@ const ASK_ROOM: RequestKind<undefined, Room> = {
 
 const ASK_MS = 1_000;
 /** With less free space than this on any replica's disk, no tenant grows. The log and the deletes need the rest. */
-const RESERVE_BYTES = 64 * 1_048_576;
+export const RESERVE_BYTES: number = 64 * 1_048_576;
+/** With less than this, something else has filled a disk. */
+const EXHAUSTED_BYTES = 8 * 1_048_576;
 /** A member that writes nothing asks the others this rarely (ms). */
 const IDLE_MS = 30_000;
 
@@ -61,6 +63,11 @@ export class MemberRoom {
     return Math.floor(Math.max(this.#ownFreeBytes, RESERVE_BYTES) / 3 / PAGE_BYTES);
   }
 
+  /** A leader holds an upload four times: as it came, rewritten, staged, and in its tenant. */
+  get uploadBytesMax(): number {
+    return Math.floor(this.#ownFreeBytes / 4);
+  }
+
   /** Whether each of these members has room for its share of the claims. */
   fits(members: readonly number[], claims: readonly Claim[]): boolean {
     return members.every((member) => {
@@ -69,9 +76,20 @@ export class MemberRoom {
     });
   }
 
+  /** Whether this member's own disk is full. */
+  get isExhausted(): boolean {
+    return this.#ownFreeBytes < EXHAUSTED_BYTES;
+  }
+
+  /** The members on which a change must fit. A minority with full disks holds up no more than if it were down. */
   holdersOf(group: number): number[] {
-    const { members, learners } = this.#member.node.groupStatus(group);
-    return [...members, ...learners];
+    const { node } = this.#member;
+    const { members, learners } = node.groupStatus(group);
+    const counts = (id: number): boolean =>
+      id === node.nodeId || (this.#freeBytes.get(id) ?? Infinity) >= EXHAUSTED_BYTES;
+    const working = members.filter((id) => this.#freeBytes.has(id) && counts(id));
+    const all = [...members, ...learners];
+    return 2 * working.length > members.length ? all.filter(counts) : all;
   }
 
   /** The least free space among those of the members that answer. */

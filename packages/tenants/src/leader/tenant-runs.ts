@@ -1,13 +1,14 @@
 import { ByteReader } from '@flotilla/bytes';
 import { regainLeadership } from '@flotilla/cluster/internal';
 import { isFlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
+import { invalidConfig, notReady } from '@flotilla/errors/internal';
 import { notLeader } from '@flotilla/kv/internal/endpoint';
 import { turn } from '@flotilla/runtime';
 import type { SessionCommand } from '@flotilla/wire';
 import type { FileShape } from '../format/change-encoder.js';
 import { PAGE_BYTES, SMALL_PAGES_MAX } from '../format/page-sums.js';
 import type { Change } from '../format/tenant-entry.js';
+import { tenantName } from '../format/tenant-errors.js';
 import type { TenantRecord } from '../format/tenant-record.js';
 import type { Mending } from '../healing/mending.js';
 import { checkOpen } from '../replica/replicas.js';
@@ -33,8 +34,6 @@ export interface Visit extends Place {
 /** A run whose change is not logged yet. */
 export interface Ran extends Disposable {
   readonly outcomes: Run['outcomes'];
-  /** Whether its outcomes count only with an entry. */
-  readonly hasChange: boolean;
   /** Resolves to false if the tenant has changed meanwhile, or one of the requests was not new. */
   log(requests: readonly SessionCommand[]): Promise<boolean>;
 }
@@ -131,6 +130,26 @@ export class TenantRuns {
     }
   }
 
+  /** Migrates an existing tenant, without any call. Rejects as `run` does. */
+  async migrate(visit: Visit): Promise<void> {
+    const begunAt = this.#member.runtime.now();
+    using ran = await this.run(visit, 'queries', []);
+    try {
+      if (!(await ran.log([]))) throw changedMeanwhile();
+    } catch (cause) {
+      if (!isFlotillaError(cause, 'QuotaExceeded')) throw cause;
+      const reason = `the disk of a member has no room to migrate ${tenantName(visit.key)}. Free some space, or add members`;
+      const error = invalidConfig('migrations', reason, { cause });
+      this.failedMigrations.note(visit.key, visit.record?.stamp ?? 0, error, begunAt);
+      throw error;
+    }
+  }
+
+  /** Whether it exists, and needs `migrate` before its calls. A new tenant is migrated with its first command. */
+  isOutdated(record: TenantRecord | undefined): boolean {
+    return record !== undefined && this.mustMigrate(record);
+  }
+
   /** Reads a file that is to replace the tenant. Its first use checks its migrations. */
   async load(visit: Visit, order: Omit<LoadOrder, 'limit'>): Promise<Ran> {
     const { pages, quota } = this.#limitFor(visit);
@@ -193,7 +212,6 @@ export class TenantRuns {
     };
     return {
       outcomes: run.outcomes,
-      hasChange: first !== undefined,
       log,
       [Symbol.dispose]: () => run[Symbol.dispose](),
     };

@@ -1,6 +1,7 @@
 import { overloaded } from '@flotilla/errors/internal';
 import { noRoom } from '../format/tenant-errors.js';
 import type { TenantMember } from '../tenant-member.js';
+import type { MemberRoom } from './member-room.js';
 
 const UPLOADS_MAX = 8;
 /** An upload is forgotten if nothing is added to it for this long (ms). */
@@ -11,6 +12,8 @@ export const UPLOAD_BYTES_PER_LIMIT = 2;
 interface Upload {
   readonly path: string;
   size: number;
+  /** What all uploads may take together, by the free space when this one began. */
+  readonly roomBytes: number;
   /** Infinity while it is being loaded. */
   usedAt: number;
 }
@@ -18,14 +21,16 @@ interface Upload {
 /** The files that callers send to a leader, to replace a tenant. They are not in the log yet. */
 export class Uploads {
   readonly #member: TenantMember;
+  readonly #room: MemberRoom;
   readonly #folder: string;
   readonly #bytesMax: number;
   readonly #uploads = new Map<string, Upload>();
   #count = 0;
 
   /** @param folder It is emptied at each start */
-  constructor(member: TenantMember, folder: string, tenantBytesMax: number) {
+  constructor(member: TenantMember, room: MemberRoom, folder: string, tenantBytesMax: number) {
     this.#member = member;
+    this.#room = room;
     this.#folder = folder;
     this.#bytesMax = tenantBytesMax;
   }
@@ -35,11 +40,18 @@ export class Uploads {
     const known = this.#uploads.get(id);
     if (offset > (known?.size ?? 0) || known?.usedAt === Infinity) return false;
     if (known === undefined && this.#uploads.size >= UPLOADS_MAX) throw overloaded('uploads of tenants', UPLOADS_MAX);
-    const upload = known ?? { path: `${this.#folder}/upload-${this.#count++}`, size: 0, usedAt: 0 };
+    const upload = known ?? {
+      path: `${this.#folder}/upload-${this.#count++}`,
+      size: 0,
+      roomBytes: this.#room.uploadBytesMax,
+      usedAt: 0,
+    };
     this.#uploads.set(id, upload);
     try {
       const end = offset + bytes.length;
       if (end > UPLOAD_BYTES_PER_LIMIT * this.#bytesMax) throw noRoom('tenant', end, this.#bytesMax);
+      const total = [...this.#uploads.values()].reduce((sum, { size }) => sum + size, end - upload.size);
+      if (total > upload.roomBytes) throw noRoom('disk', total, upload.roomBytes);
       using file = this.#member.disk.create(upload.path);
       file.write(offset, bytes);
       upload.size = Math.max(upload.size, end);

@@ -67,7 +67,9 @@ export async function replaceTenant(
     }
     if (isKnown && (await order({ kind: 'replace', id, size, baseline }, { timeoutMs, ...options }))) return;
   }
-  throw notReady(`the leader of ${tenantName(key)} has changed during ${UPLOADS_MAX} uploads; nothing was changed`);
+  throw notReady(
+    `the leader of ${tenantName(key)} has changed, or its disk has failed, during ${UPLOADS_MAX} uploads; nothing was changed`,
+  );
 }
 
 async function send(

@@ -60,6 +60,10 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
     return this.replica?.hasLongRun === true;
   }
 
+  get unfitLeaders(): readonly number[] {
+    return this.replica?.unfitLeaders ?? [];
+  }
+
   get eraseThrough(): number {
     return this.replica?.removedAt ?? 0;
   }

@@ -39,6 +39,8 @@ export class TenantReplica {
   isExact: boolean = false;
   /** Whether the calls of a tenant have been running for a while, as last seen. */
   hasLongRun: boolean = false;
+  /** The other members that decline to lead its group. */
+  unfitLeaders: readonly number[] = [];
   readonly #released: (path: string) => void;
   readonly #watchers = new Map<string, Set<FileWatcher>>();
 

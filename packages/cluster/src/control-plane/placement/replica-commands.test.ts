@@ -15,15 +15,18 @@ test('a transfer that a third node wins is not reported as done', async () => {
   });
 });
 
-test('a leader with long work refuses only a transfer that is optional', async () => {
-  const set = new Map([[1, { machine: { runningAhead: { hasLongWork: true } } }]]);
-  const groups = {
-    set,
-    transferLeadership: async () => undefined,
-    status: () => ({ leader: 2 }),
-  } as unknown as HostedGroups;
-  await expect(transferTo(groups, { group: 1, to: 2, isOptional: true }, {})).rejects.toMatchObject({
-    code: 'NotReady',
-  });
-  await expect(transferTo(groups, { group: 1, to: 2 }, {})).resolves.toBeUndefined();
-});
+test.each([{ hasLongWork: true }, { unfitLeaders: [2] }])(
+  'a leader with %j refuses only a transfer that is optional',
+  async (runningAhead) => {
+    const set = new Map([[1, { machine: { runningAhead } }]]);
+    const groups = {
+      set,
+      transferLeadership: async () => undefined,
+      status: () => ({ leader: 2 }),
+    } as unknown as HostedGroups;
+    await expect(transferTo(groups, { group: 1, to: 2, isOptional: true }, {})).rejects.toMatchObject({
+      code: 'NotReady',
+    });
+    await expect(transferTo(groups, { group: 1, to: 2 }, {})).resolves.toBeUndefined();
+  },
+);

@@ -28,8 +28,9 @@ export async function transferTo(
   { group, to, isOptional }: TransferCommand,
   wait: WaitOptions,
 ): Promise<void> {
-  if (isOptional === true && groups.set.get(group)?.machine.runningAhead?.hasLongWork === true)
-    throw notReady(`the leader of group ${group} would lose long work`);
+  const wishes = isOptional === true ? groups.set.get(group)?.machine.runningAhead : undefined;
+  if (wishes?.hasLongWork === true) throw notReady(`the leader of group ${group} would lose long work`);
+  if (wishes?.unfitLeaders.includes(to) === true) throw notReady(`node ${to} declines to lead group ${group}`);
   await groups.transferLeadership(group, to, wait);
   const { leader } = groups.status(group);
   if (leader === undefined || leader === to) return;

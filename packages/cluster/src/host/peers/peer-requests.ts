@@ -76,6 +76,7 @@ export const RequestId = {
   TenantCode: 110,
   TenantCopy: 111,
   TenantRoom: 112,
+  TenantDecline: 113,
   EraseHistory: 120,
   EraseFiles: 121,
 } as const;

@@ -2,12 +2,12 @@ import { isFlotillaError } from '@flotilla/errors';
 import { invalidArgument } from '@flotilla/errors/internal';
 import { openToRead, removeFile } from '@flotilla/storage-node/internal';
 import { type DiskFile, readOrZeros } from '@flotilla/storage/internal';
-import { type ChangedFile, type LoadOrder, NO_FILE, PAGE_BYTES } from '@flotilla/tenants/internal';
+import { type ChangedFile, type LoadOrder, NO_FILE, noRoom, PAGE_BYTES } from '@flotilla/tenants/internal';
 import { addExactMath } from '../../connection/exact-math.js';
 import { isDamage, openNative, resultCodeOf } from '../../connection/node-sqlite.js';
 import { PlainConnection } from '../../connection/plain-connection.js';
 import { clearUnusedSpace } from '../files/unused-space.js';
-import { aboveLimit } from './size-limit.js';
+import { aboveLimit, SQLITE_FULL } from './size-limit.js';
 import type { TenantMigrations } from './tenant-migrations.js';
 
 /** These two bytes of the first page are 2 in WAL mode (sqlite.org/fileformat2.html, section 1.3.3). */
@@ -81,6 +81,7 @@ function rewrite(path: string, target: string, prepare: (connection: PlainConnec
     connection.own('VACUUM INTO ?', target);
   } catch (error) {
     const cause = isFlotillaError(error) ? error.cause : undefined;
+    if (resultCodeOf(cause) === SQLITE_FULL) throw noRoom('disk', 0, 0);
     // SQLITE_ERROR, as for a collation or a function that this runtime lacks.
     throw isDamage(cause) || resultCodeOf(cause) === 1 ? unusable((cause as Error).message) : error;
   } finally {

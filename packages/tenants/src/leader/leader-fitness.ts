@@ -1,0 +1,87 @@
+import { list, nothing, struct, varint } from '@flotilla/bytes/internal';
+import { type MemberServices, peersOf, RequestId, type RequestKind, servicesOf } from '@flotilla/cluster/internal';
+import type { TenantReplica } from '../replica/tenant-replica.js';
+import { leads, type TenantMember } from '../tenant-member.js';
+import type { Lanes } from './lanes.js';
+import type { MemberRoom } from './member-room.js';
+
+interface Declined {
+  readonly member: number;
+  readonly groups: readonly number[];
+}
+
+const DECLINE: RequestKind<Declined, undefined> = {
+  id: RequestId.TenantDecline,
+  name: 'decline to lead groups of tenants',
+  question: struct<Declined>({ member: varint, groups: list(varint) }),
+  answer: nothing,
+};
+
+/** A leader whose run has taken this long keeps its group, unless it must give it up (ms). */
+const LONG_RUN_MS = 1_000;
+/** A query that nobody waits for may block its tenant until it has run for this long (ms). */
+const ABANDONED_MS = 10_000;
+/** A member declines again each second. The others believe it for this long (ms). */
+const DECLINED_MS = 5_000;
+
+/**
+ * Keeps groups on the leaders that can serve them. A member cannot if its disk has no room for a WAL, or while it runs
+ * a query that nobody wants: a statement cannot be interrupted, and holds its file.
+ */
+export class LeaderFitness {
+  readonly #member: TenantMember;
+  readonly #lanes: Lanes;
+  readonly #room: MemberRoom;
+  readonly #declined = new Map<number, Declined & { readonly until: number }>();
+
+  constructor(member: TenantMember, lanes: Lanes, room: MemberRoom) {
+    this.#member = member;
+    this.#lanes = lanes;
+    this.#room = room;
+    (servicesOf(member.node) as MemberServices).serveRequests(DECLINE, async (declined) => {
+      this.#declined.set(declined.member, { ...declined, until: member.runtime.now() + DECLINED_MS });
+      this.#noteUnfitLeaders();
+      return undefined;
+    });
+  }
+
+  /** Call it once a second. */
+  check(): void {
+    const { runtime, replicas } = this.#member;
+    const [lanes, now] = [this.#lanes, runtime.now()];
+    const long = lanes.runningSince(now - LONG_RUN_MS);
+    const abandoned = long.filter((run) => run.since < now - ABANDONED_MS && lanes.isAbandoned(run));
+    for (const run of abandoned) lanes.turnAway(run);
+    const busy = new Set(long.flatMap((run) => (abandoned.includes(run) ? [] : run.group)));
+    const all = replicas.all();
+    for (const replica of all) replica.hasLongRun = busy.has(replica.group);
+    if (this.#declined.size > 0) this.#noteUnfitLeaders();
+    const unfit = all.filter(({ group }) => this.#room.isExhausted || abandoned.some((run) => run.group === group));
+    if (unfit.length > 0) this.#decline(unfit);
+  }
+
+  #noteUnfitLeaders(): void {
+    const { runtime, replicas } = this.#member;
+    for (const [member, { until }] of this.#declined) if (until <= runtime.now()) this.#declined.delete(member);
+    const all = [...this.#declined.values()];
+    for (const replica of replicas.all())
+      replica.unfitLeaders = all.flatMap(({ member, groups }) => (groups.includes(replica.group) ? member : []));
+  }
+
+  /** What fails is repeated by the next check. */
+  #decline(unfit: readonly TenantReplica[]): void {
+    const { node, runtime } = this.#member;
+    const peers = peersOf(node);
+    if (peers === undefined) return;
+    const declined = { member: node.nodeId, groups: unfit.map(({ group }) => group) };
+    for (const other of peers.connected())
+      void Promise.allSettled([peers.call(other, DECLINE, declined, { timeoutMs: DECLINED_MS })]);
+    for (const { group, hasLongRun, unfitLeaders } of unfit) {
+      if (hasLongRun || !leads(node, group)) continue;
+      const { members } = node.groupStatus(group);
+      const fit = members.filter((id) => id !== node.nodeId && peers.isReachable(id) && !unfitLeaders.includes(id));
+      const next = fit[Math.floor(runtime.random() * fit.length)];
+      if (next !== undefined) void Promise.allSettled([node.transfer(group, next)]);
+    }
+  }
+}

@@ -2,7 +2,7 @@ import { utf8Encode } from '@flotilla/bytes';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { MemoryLogEngine } from '@flotilla/storage/memory';
 import { encodeSessionEnvelope } from '@flotilla/wire';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { copyOfSessionStateMachine } from '../../../test/second-copy.js';
 import { MemorySnapshots } from '../../../test/world/disk.js';
 import { RecordingMachine } from '../../../test/world/recording-machine.js';
@@ -10,7 +10,7 @@ import { HostedGroups } from '../group-set/hosted-groups.js';
 import { RaftLoop } from '../raft-loop/raft-loop.js';
 import { SessionExpiry } from './session-expiry.js';
 
-test('the leader expires sessions that were idle for their TTL, and keeps those in use', async () => {
+test('the leader expires sessions that were idle for their TTL, and keeps those in use, and all during long work', async () => {
   const SessionStateMachine = await copyOfSessionStateMachine();
   const world = new VirtualWorld();
   const runtime = world.createRuntime();
@@ -49,7 +49,11 @@ test('the leader expires sessions that were idle for their TTL, and keeps those 
   expect(open()).toEqual([1, 3]);
   await world.advance(3_000);
   expect(open()).toEqual([3]);
+  const work = vi.spyOn(machine, 'runningAhead', 'get').mockReturnValue({ hasLongWork: true } as never);
   await world.advance(60_000);
+  expect(open()).toEqual([3]);
+  work.mockRestore();
+  await world.advance(2_000);
   expect(open()).toEqual([]);
   await loop.stop();
 });

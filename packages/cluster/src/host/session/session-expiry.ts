@@ -76,6 +76,9 @@ export class SessionExpiry implements Disposable {
     if (samples[samples.length - 1]?.changes !== sessions.changes) {
       samples.push({ changes: sessions.changes, atMs: now });
     }
+    // Such work uses its session only at its end. Without the session it would be refused, and begin anew for ever.
+    if (machine.runningAhead?.hasLongWork === true)
+      return void this.#samples.set(group, pruneSamples(samples, -Infinity));
     const expired: ExpiredSession[] = [];
     let longestMs = 0;
     let at = 0;

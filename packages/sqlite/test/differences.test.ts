@@ -147,6 +147,15 @@ test.for([
   stopAt(other, data);
 });
 
+test.for(['fts5', 'fts4'])('a replica notices other digits in a table of %s', async (module) => {
+  const schema = `CREATE VIRTUAL TABLE t USING ${module}(a)`;
+  const alike = await withOtherDigits(schema, '0.3', '0.3');
+  alike.other.apply(alike.data);
+  expect(alike.other.rows('SELECT a FROM t WHERE rowid = 1')).toEqual([{ a: '0.3' }]);
+  const { other, data } = await withOtherDigits(schema, '0.3', '0.30000000000000004');
+  stopAt(other, data);
+});
+
 test('entries have no texts while a member may run release 0.7', () => {
   const runtimes = new Map<number, SqliteRuntime | undefined>([[2, OLDER]]);
   expect([otherRuntimesOf(runtimes), otherRuntimesOf(runtimes.set(3, undefined))]).toMatchObject([

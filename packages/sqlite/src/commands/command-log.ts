@@ -8,6 +8,7 @@ import type { Surroundings } from '../connection/sql-functions.js';
 import type { Write, Written } from '../connection/sql-writer.js';
 import { type Circumstances, PARAMETERS, type RecordedCommand } from '../replica/entry.js';
 import { type FloatText, FloatTextCollector, FloatTextCorrections } from '../runtimes/float-texts.js';
+import { withFullTextDigest } from '../runtimes/full-text-digest.js';
 
 /** The most that the statements and parameters of one command may take. */
 const COMMAND_BYTES_MAX = 2 * 1_048_576;
@@ -91,7 +92,8 @@ export class DigestLog extends NewCircumstances implements CommandLog<RecordedCo
     checkCommandBytes((this.#writtenBytes += parameters.length + WRITE_BYTES));
     const texts: FloatText[] = [];
     const written = run(writeOf(sql, parameters), this.#floatTexts?.listenerFor(texts));
-    this.#writes.push({ statement, parameters, digest: written.digest, texts: texts.length > 0 ? texts : undefined });
+    const { digest, fullTextDigest } = written;
+    this.#writes.push({ statement, parameters, digest, fullTextDigest, texts: texts.length > 0 ? texts : undefined });
     return written;
   }
 }
@@ -112,10 +114,12 @@ export function repeatCommand(
   differs: (sql: string, written: Written, expected: number) => void,
 ): void {
   const surroundings = surroundingsOf(command);
-  for (const { statement, parameters, digest, texts } of command.writes) {
+  for (const { statement, parameters, digest, texts, fullTextDigest } of command.writes) {
     const sql = command.statements[statement] ?? '';
     const corrections = texts && new FloatTextCorrections(texts);
-    const written = database.writer.repeat(writeOf(sql, parameters), surroundings, corrections?.listener);
-    if (corrections?.store(database) === false || written.digest !== digest) differs(sql, written, digest);
+    const repeat = (): Written => database.writer.repeat(writeOf(sql, parameters), surroundings, corrections?.listener);
+    const written = fullTextDigest === undefined ? repeat() : withFullTextDigest(database, repeat);
+    const isEqual = written.digest === digest && written.fullTextDigest === fullTextDigest;
+    if (corrections?.store(database) === false || !isEqual) differs(sql, written, digest);
   }
 }

@@ -35,6 +35,8 @@ interface RecordedWrite {
   readonly digest: number;
   /** Only while some member writes floats with other digits. */
   readonly texts?: readonly FloatText[] | undefined;
+  /** Likewise. See `withFullTextDigest`. */
+  readonly fullTextDigest?: number | undefined;
 }
 
 /** A command as it ran, with all that a replica needs to get the same. */
@@ -107,7 +109,10 @@ const ENTRY = versioned(
       migration: [1, { ...CIRCUMSTANCES, number: varint, script: blob(), digest: u32 }],
       upgrade: [2, {}],
       // Release 0.7 cannot read it.
-      commandsWithTexts: [3, commandsOf(struct<RecordedWrite>({ ...WRITE, texts: FLOAT_TEXTS }))],
+      commandsWithTexts: [
+        3,
+        commandsOf(struct<RecordedWrite>({ ...WRITE, texts: FLOAT_TEXTS, fullTextDigest: optional(u32) })),
+      ],
     }),
   }),
 );
@@ -115,7 +120,10 @@ const ENTRY = versioned(
 export function encodeEntry({ change, ...head }: Entry): Uint8Array {
   if (change.kind === 'legacy') return encode(LEGACY_ENTRY, { ...head, commands: change.commands });
   const hasTexts =
-    change.kind === 'commands' && change.commands.some(({ writes }) => writes.some(({ texts }) => texts !== undefined));
+    change.kind === 'commands' &&
+    change.commands.some(({ writes }) =>
+      writes.some(({ texts, fullTextDigest }) => (texts ?? fullTextDigest) !== undefined),
+    );
   return encode(ENTRY, { ...head, change: hasTexts ? { ...change, kind: 'commandsWithTexts' } : change });
 }
 

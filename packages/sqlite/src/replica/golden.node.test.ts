@@ -66,7 +66,7 @@ test('an entry with texts, and the requests between members, keep their bytes', 
     toHex(encode(SQLITE_RUNTIME, { name: 'n', floatText: '0.3', functions: ['f'] })),
   ]).toMatchInlineSnapshot(`
     [
-      "02016f030600000002070301050108010153010001090400000001010103302e33",
+      "02016f030600000002070301050108010153010001090400000001010103302e3300",
       "0400000000000100010506000000010105010301660172",
       "00010102017001",
       "016e03302e33010166",

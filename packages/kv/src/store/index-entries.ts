@@ -96,6 +96,29 @@ export function mayHaveEntryWithin(store: KvStore, head: string, range: Composit
   return (build?.mod ?? Infinity) > since;
 }
 
+/**
+ * False only if `mayHaveEntryWithin` is false for the instance of each entry that a range has lost since a revision.
+ * It looks at the builds, and at no more than `keysMax` entries.
+ */
+export function mayHaveMovedWithin(store: KvStore, range: CompositeRange, since: number, keysMax: number): boolean {
+  const [, , machine = ''] = range.low.slice(KEYSPACE.length).split('/', 3);
+  const builds = KEYSPACE + buildsPrefix(machine);
+  for (const [key, { newest }] of store.ascending(builds, 'all')) {
+    if (!key.startsWith(builds)) break;
+    if (newest.mod > since) return true;
+  }
+  // Among the entries of one value, an instance has only one place.
+  const [[first] = ['']] = store.ascending(range.low, 'all');
+  const [[last] = ['']] = store.descending(range.high, 'all');
+  if (first.split('{', 1)[0] === last.split('{', 1)[0]) return false;
+  let left = keysMax;
+  for (const [key, { newest }] of store.ascending(range.low, 'live')) {
+    if (key >= range.high) break;
+    if (left-- === 0 || (newest.create > since && hasEntryWithin(store, storedHeadOf(key), range, since))) return true;
+  }
+  return false;
+}
+
 /** Whether an instance's list names an entry that is not stored, as after an import into release 0.7. */
 export function lacksEntries(store: KvStore, head: string): boolean {
   const prefix = KEYSPACE + entriesPrefix(machineOf(head));

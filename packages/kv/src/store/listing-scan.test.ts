@@ -2,18 +2,23 @@ import { compare, utf8Encode } from '@flotilla/bytes';
 import { rangeOperation } from '@flotilla/protocol';
 import {
   behind,
+  buildsPrefix,
+  entriesPrefix,
   fromOneByteString,
   headKeyOf,
   headOfListedForm,
   instanceOfHead,
   instancesPrefix,
+  keyInVshard,
   keyspacePrefix,
   listedFormOf,
   prefixEnd,
   toOneByteString,
 } from '@flotilla/protocol/internal';
+import { vshardOfKey } from '@flotilla/routing';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { replaceEntries } from './index-entries.js';
 import { KvStore } from './kv-store.js';
 import { ListingScan } from './listing-scan.js';
 
@@ -81,4 +86,44 @@ test('a listing ends, whatever keys a client has written among the instances', (
     }),
     { numRuns: 500 },
   );
+});
+
+/** 1,000 instances with an entry each. After the first page, all but the first and the last leave the search. */
+function afterFirstPage(valueOf: (at: number) => string) {
+  const heads = Array.from({ length: 1_000 }, (_, at) => headKeyOf(`${1_000 + at}`, 'm'));
+  const buildOf = (head: string) => keyInVshard(buildsPrefix('m'), vshardOfKey(utf8Encode(head)));
+  const store = storeWith([...heads, ...new Set(heads.map(buildOf))]);
+  const index = (at: number, list: string) => replaceEntries(store, keyspacePrefix(0) + heads[at], utf8Encode(list));
+  for (const at of heads.keys()) index(at, `i/${valueOf(at)}`);
+  const revision = store.commit();
+  for (let at = 1; at < 999; at++) index(at, '');
+  const within = rangeOf(`${entriesPrefix('m')}i/`);
+  const page = (sortOrder: 'ascend' | 'descend') => {
+    store.commit();
+    const scan = new ListingScan(
+      store,
+      rangeOperation(within, { sortOrder }),
+      { of: 'entries', within },
+      revision,
+      Infinity,
+    );
+    let steps = 1;
+    while (!scan.advance(200)) steps++;
+    return { steps, found: scan.answer().kvs.map(({ key }) => Number(toOneByteString(key).slice(-5, -2))) };
+  };
+  return { index, page, loseMarkOf: (at: number) => store.delete(keyspacePrefix(0) + buildOf(heads[at]!)) };
+}
+
+test.each([
+  ['one value', () => 'open'],
+  ['many values', (at: number) => `open${1_000 + at}`],
+])('a later page skips the entries of %s that have gone, unless an instance may still match', (_, valueOf) => {
+  const { index, page } = afterFirstPage(valueOf);
+  expect(page('ascend')).toEqual({ steps: 1, found: [0, 999] });
+  expect(page('descend')).toEqual({ steps: 1, found: [999, 0] });
+  index(500, 'i/a');
+  expect(page('ascend').found).toEqual([0, 500, 999]);
+  const unmarked = afterFirstPage(valueOf);
+  unmarked.loseMarkOf(500);
+  expect(unmarked.page('ascend').found).toContain(500);
 });

@@ -1,17 +1,20 @@
 import type { KeyValue, RangeAnswer, RangeOperation } from '@flotilla/protocol';
 import { fromOneByteString, keyspacePrefix, listedFormOf, type Listing } from '@flotilla/protocol/internal';
-import { hasEntryWithin, mayHaveEntryWithin, storedHeadOf } from './index-entries.js';
+import { hasEntryWithin, mayHaveEntryWithin, mayHaveMovedWithin, storedHeadOf } from './index-entries.js';
 import { InstanceOrder } from './instance-order.js';
 import { type CompositeRange, compositeRange } from './key-index.js';
 import { KeysAtRevision } from './keys-at-revision.js';
 import type { KvStore } from './kv-store.js';
 import type { Scan } from './range-scan.js';
+import { versionAt } from './version.js';
 
 /** Yields the keys that it has looked at, each with whether the listing has it. See `KeysAtRevision.from`. */
 type Walk = (position: string) => Iterable<readonly [key: string, isListed: boolean]>;
 
 const KEYSPACE = /* @__PURE__ */ keyspacePrefix(0);
 const NO_VALUE = { value: new Uint8Array(0), createRevision: 0, modRevision: 0, version: 0, lease: 0 };
+/** After this many entries that have gone, a walk looks at up to that many live ones, to see if it may skip the rest. */
+const SHORTCUT = { afterGone: 128, liveKeysMax: 4_096 };
 
 /** Serves a range that is a `Listing` of instances. Like `RangeScan`, it can run in several steps. */
 export class ListingScan implements Scan {
@@ -39,7 +42,9 @@ export class ListingScan implements Scan {
     else {
       const keys = new KeysAtRevision(store, range, revision, isDescending);
       this.#walk =
-        listing.of === 'entries' ? entries(store, keys, within, revision) : movedEntries(keys, store, moment);
+        listing.of === 'entries'
+          ? entries(store, keys, within, revision, isDescending)
+          : movedEntries(keys, store, moment);
     }
   }
 
@@ -89,13 +94,36 @@ function instances(store: KvStore, within: CompositeRange, moment: number, isDes
   };
 }
 
-function entries(store: KvStore, keys: KeysAtRevision, within: CompositeRange, revision: number): Walk {
+function entries(
+  store: KvStore,
+  keys: KeysAtRevision,
+  within: CompositeRange,
+  revision: number,
+  isDescending: boolean,
+): Walk {
+  const isListed = (key: string, was: boolean, is: boolean): boolean => {
+    if (was === is) return is;
+    const head = storedHeadOf(key);
+    return was ? mayHaveEntryWithin(store, head, within, revision) : !hasEntryWithin(store, head, within, revision);
+  };
+  const liveFrom: Walk = function* (position) {
+    for (const [key, { newest }] of isDescending
+      ? store.descending(position, 'live')
+      : store.ascending(position, 'live'))
+      yield [key, isListed(key, versionAt(newest, revision) !== undefined, !newest.deleted)];
+  };
+  let mayHaveMoved = false;
   return function* (position) {
+    let gone = 0;
     for (const [key, before] of keys.from(position)) {
-      const [was, is] = [before !== undefined, store.latest(key) !== undefined];
-      if (was === is) yield [key, is];
-      else if (was) yield [key, mayHaveEntryWithin(store, storedHeadOf(key), within, revision)];
-      else yield [key, !hasEntryWithin(store, storedHeadOf(key), within, revision)];
+      const is = store.latest(key) !== undefined;
+      // An entry that has gone matters only as the old place of an instance that has moved. Any write may move one, so
+      // each step asks anew.
+      if (!is && ++gone === SHORTCUT.afterGone) {
+        mayHaveMoved ||= mayHaveMovedWithin(store, within, revision, SHORTCUT.liveKeysMax);
+        if (!mayHaveMoved) return yield* liveFrom(key);
+      }
+      yield [key, isListed(key, before !== undefined, is)];
     }
   };
 }

@@ -4,8 +4,11 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { connect, pipelined } from './harness/client.js';
 
 const LEASES = 16;
-/** Only the keys of leases are on the heap: long ones fill a small heap with few of them. */
-const longKey = (place: number): string => `filled/{${place % LEASES}}${String(place).padStart(4_000, '.')}`;
+/**
+ * Only the keys of leases are on the heap: long ones fill a small heap with few of them. They differ early, or each
+ * comparison would read them whole, and a delete of all would block the server for many seconds.
+ */
+const longKey = (place: number): string => `filled/{${place % LEASES}}${String(place).padEnd(4_000, '.')}`;
 const heapOf = (mebibytes: number): readonly string[] => [`--max-old-space-size=${mebibytes}`];
 
 describe('a server with a heap of 64 MiB', () => {

@@ -1,6 +1,6 @@
 import type { FlotillaClient } from '@flotilla/client';
 import { defineMachine } from '@flotilla/machine';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { withCluster } from '../test/machine-scene.js';
 
 const HOUR_MS = 3_600_000;
@@ -149,7 +149,9 @@ test('an erasure names a damaged instance, and goes on with the others', () =>
       await db.delete({ prefix: '_machine/{broken}/part/' });
       await cluster.crash('n1');
       await cluster.restart('n1');
+      using printed = vi.spyOn(console, 'error').mockReturnValue();
       expect((await db.admin.erase()).missed).toMatchObject([{ reason: expect.stringContaining('broken') }]);
+      expect(printed).toHaveBeenCalledWith(expect.any(String), expect.stringContaining('broken'));
       expect(await secretKeys(db)).toEqual([]);
     },
     { nodes: 1 },

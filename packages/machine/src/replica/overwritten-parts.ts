@@ -10,6 +10,8 @@ import type { Proposer } from '../leader/proposer.js';
 import { type DeletedDataSurvey, surveyDeletedData } from './deleted-data-survey.js';
 import type { JobQueues } from './job-queues.js';
 
+declare const console: { error(...parts: unknown[]): void };
+
 /** Small states are saved quickly, so several share a commit. */
 const INSTANCES_AT_ONCE = 16;
 /** Within this time, receipts are dropped, and an import has written the head that names its parts (ms). */
@@ -54,8 +56,12 @@ export async function dropOverwritten(erasing: Erasing): Promise<string | undefi
   while (runtime.now() < settledAt && mustWait()) await delay(runtime, SETTLING.pollMs, signal);
   for (const key of withLeftovers) await attempt('dropLeftovers', key);
   const [first] = missed;
-  const name = first && shown(first[0].slice(keyspacePrefix(0).length));
-  return first && `deleted data may remain in ${missed.size} of its instances, such as ${name}: ${first[1]}`;
+  if (first === undefined) return undefined;
+  const name = shown(first[0].slice(keyspacePrefix(0).length));
+  const remains = `deleted data may remain in ${missed.size} of its instances, such as ${name}: ${first[1]}`;
+  // The daily erasure has no caller that could hear of it.
+  console.error(`flotilla: the erasure of group ${group} is incomplete:`, remains);
+  return remains;
 }
 
 /** A state that is larger than a step has one of its own. */

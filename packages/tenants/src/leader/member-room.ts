@@ -81,7 +81,7 @@ export class MemberRoom {
     return this.#ownFreeBytes < EXHAUSTED_BYTES;
   }
 
-  /** The members on which a change must fit. A minority with full disks holds up no more than if it were down. */
+  /** The members on which a change must fit. A minority with full disks is left out, as if it were down. */
   holdersOf(group: number): number[] {
     const { node } = this.#member;
     const { members, learners } = node.groupStatus(group);

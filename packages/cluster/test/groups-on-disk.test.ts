@@ -52,6 +52,17 @@ describe('MultiRaft with machines on disk', () => {
     expect([await disk.list(), disk.kept, paths]).toEqual([[1], [saved], ['kept-1']]);
   });
 
+  test('a start finishes the removal of a folder that a crash has interrupted', async () => {
+    const { fleet, node, disk } = await twoGroups();
+    disk.remove = () => new Promise(() => undefined);
+    void node.removeGroup(2);
+    await fleet.virtual.advance(1_000);
+    fleet.node(1).crash();
+    expect(await disk.list()).toEqual([1, 2]);
+    await fleet.start(1);
+    expect([await disk.list(), disk.kept]).toEqual([[1], []]);
+  });
+
   test('the state of another replica is not removed with the one in whose folder it is', async () => {
     const { fleet, disk } = await twoGroups();
     await fleet.stopAll();

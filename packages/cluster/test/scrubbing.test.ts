@@ -153,8 +153,10 @@ test('damage that a compaction meets is renewed at once, and stops nothing', asy
   expect(await survivors()).toEqual([15 + count, 3]);
 });
 
-test('a stopped replica never gives up the entries that are only in its log, also if they cannot be read', async () => {
-  const { world, node, files, machines, failures, survivors, bug } = await alone(LARGE_STATES);
+/** Group 1 has stopped at its 56th command, and most of those since its snapshot are only on the disk. */
+async function stoppedWithEvicted() {
+  const parts = await alone(LARGE_STATES);
+  const { world, node, machines, bug } = parts;
   machines.get(1)!.ballast = 100_000;
   for (let at = 0; at < 40; at++) {
     await world.settle(node.propose(1, utf8Encode('command')));
@@ -162,9 +164,75 @@ test('a stopped replica never gives up the entries that are only in its log, als
   }
   bug.poison = machines.get(1)!.poison = 'bad';
   await world.settle(Promise.allSettled([node.propose(1, utf8Encode('bad'))]));
+  return parts;
+}
+
+test('a replica is reopened with the entries that are only on the disk', async () => {
+  const { world, machines, bug, write } = await stoppedWithEvicted();
+  bug.poison = undefined;
+  await world.virtual.advance(5_000);
+  await write(1, 1);
+  expect(machines.get(1)!.texts).toHaveLength(57);
+});
+
+test('such entries of a stopped replica are copied out of a damaged segment', async () => {
+  const { world, files, failures, survivors, bug } = await stoppedWithEvicted();
+  damage(files, 'segment-', 540);
+  await world.virtual.advance(PASS_MS);
+  expect(new Set(failures)).toEqual(new Set([undefined]));
+  bug.poison = undefined;
+  expect(await survivors()).toEqual([56, 3]);
+});
+
+test.each(['goes on', 'restarts'])('a stopped voter gives up damaged entries, %s, and is rebuilt', async (then) => {
+  const world = new StaticCluster<MultiRaft>();
+  const machines = new Map<number, RecordingMachine>();
+  const code: Partial<RecordingMachine> = { poison: 'bad', ballast: 100_000 };
+  const failures: (Error | undefined)[] = [];
+  const start = (id: number) =>
+    world.run(
+      id,
+      ({ runtime, storage, transport }) =>
+        new MultiRaft({
+          id,
+          members: membersOf(1, 2),
+          storage,
+          transports: [transport],
+          runtime,
+          ...LARGE_STATES,
+          stateMachine: () => machines.set(id, Object.assign(new RecordingMachine(), code)).get(id)!,
+          observer: { damageFound: (_, failure) => failures.push(failure), groupStopped: () => undefined },
+        }),
+    );
+  const nodes = [await start(1), await start(2)];
+  for (const node of nodes) await world.settle(node.addGroup(1, [1, 2]));
+  await world.virtual.advance(10_000);
+  const leader = nodes.find((node) => node.status(1).role === 'leader')!;
+  for (const text of [...Array.from({ length: 55 }, (_, at) => `command ${at}`), 'bad']) {
+    await world.settle(Promise.allSettled([leader.propose(1, utf8Encode(text))]));
+    await world.virtual.advance(50);
+  }
+  const { files } = world.node(leader.id);
+  for (const path of files.paths().filter((each) => each.includes('segment-'))) {
+    const at = new TextDecoder('latin1').decode(files.peek(path)).indexOf('command 40');
+    if (at > 0) damage(files, path, at);
+  }
+  await world.virtual.advance(PASS_MS + 90_000);
+  expect(failures.map((failure) => failure === undefined)).toEqual([false, false, false, true]);
+  if (then === 'restarts') {
+    world.node(leader.id).crash('none');
+    await start(leader.id);
+  }
+  code.poison = undefined;
+  await world.virtual.advance(120_000);
+  expect([...machines.values()].map(({ texts }) => texts.length)).toEqual([56, 56]);
+});
+
+test('the only voter never gives up the entries that are only in its log, also if they cannot be read', async () => {
+  const { world, files, failures, survivors, bug } = await stoppedWithEvicted();
   files.onCall = ({ operation, path }) =>
     operation === 'readAt' && path.includes('segment-') ? { kind: 'fail' } : undefined;
-  await world.virtual.advance(PASS_MS);
+  await world.virtual.advance(2 * PASS_MS);
   expect(failures).not.toContain(undefined);
   files.onCall = bug.poison = undefined;
   expect(await survivors()).toEqual([56, 3]);

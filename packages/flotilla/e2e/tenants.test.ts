@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { until } from '@flotilla/fleet';
@@ -55,9 +56,16 @@ test(
 
     for (const [key, names] of acknowledged) expect(await tenants.of(key, PATIENT).names()).toEqual(names);
     const copiesOf = (key: string): string[] => globSync(at(`[1-4]/machines/group-*/tenants/*/${key}.sqlite`));
-    const isEqual = (key: string): boolean =>
-      copiesOf(key).length === 3 && new Set(copiesOf(key).map((path) => readFileSync(path, 'hex'))).size === 1;
-    await until('each tenant has three equal copies', () => [...KEYS, 'large'].every(isEqual), { retryErrors: true });
+    const digestOf = (path: string): string => hash('sha1', readFileSync(path));
+    const unequal = (): string[][] =>
+      [...KEYS, 'large'].map(copiesOf).filter((paths) => paths.length !== 3 || new Set(paths.map(digestOf)).size > 1);
+    await until('each tenant has three equal copies', () => unequal().length === 0, {
+      retryErrors: true,
+      explain: () =>
+        unequal()
+          .flatMap((paths) => paths.map((path) => `${digestOf(path)} ${path}`))
+          .join('\n'),
+    });
     await Promise.all([1, 2, 3, 4].map(stop));
     for (const key of [...KEYS, 'large']) {
       const file = new DatabaseSync(copiesOf(key)[0]!);

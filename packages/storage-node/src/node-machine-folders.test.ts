@@ -44,3 +44,15 @@ test('a file named machines disturbs only a machine on disk', async () => {
   expect(await folders.list()).toEqual([]);
   await expect(folders.open(1)).rejects.toMatchObject({ code: 'StorageFailed' });
 });
+
+test('a folder that was about to be removed is not kept, unless it was opened since', async () => {
+  const { machines, folders } = await opened();
+  for (const group of [1, 2, 3]) {
+    await writeFile(join(await folders.open(group), 'rows'), 'rows');
+    await folders.markLeaving?.(group);
+  }
+  await folders.open(2);
+  await rm(join(machines, 'group-3'), { recursive: true });
+  for (const group of await folders.list()) await folders.setAside?.(group);
+  expect(await readdir(machines)).toEqual(['group-2.kept-1']);
+});

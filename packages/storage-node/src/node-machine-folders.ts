@@ -5,29 +5,39 @@ import { codeOf, storageError } from './node-error.js';
 import { mayCallStatfs } from './statfs-permission.js';
 
 const MACHINES = 'machines';
-const NAME = /^group-(\d+)$/;
+const NAME = /^group-(\d+)(?:\.leaving)?$/;
 
 /** Folders such as `machines/group-1`. A node without a machine on disk has none. @param files Those of `folder` */
 export function nodeMachineFolders(folder: string, files: Files): MachineFolders {
   const nameOf = (group: number): string => `${MACHINES}/group-${group}`;
+  const markOf = (group: number): string => `${nameOf(group)}.leaving`;
+  const removeDurably = async (name: string): Promise<void> => {
+    const path = join(folder, name);
+    try {
+      await rm(path, { recursive: true });
+    } catch (error) {
+      if (isAbsent(error)) return;
+      throw storageError('remove', path, error);
+    }
+    await files.syncFolder(MACHINES);
+  };
   const folders: MachineFolders = {
     async open(group) {
+      await removeDurably(markOf(group));
       await files.makeFolder(nameOf(group));
       return join(folder, nameOf(group));
     },
     async remove(group) {
-      const path = join(folder, nameOf(group));
-      try {
-        await rm(path, { recursive: true });
-      } catch (error) {
-        if (isAbsent(error)) return;
-        throw storageError('remove', path, error);
-      }
+      await removeDurably(nameOf(group));
+      await removeDurably(markOf(group));
+    },
+    async markLeaving(group) {
+      await (await files.open(markOf(group), { create: true })).close();
       await files.syncFolder(MACHINES);
     },
     async setAside(group) {
       const path = join(folder, nameOf(group));
-      const aside = await renameAside(path).catch((error: unknown) => {
+      const aside = await renameAside(path, join(folder, markOf(group))).catch((error: unknown) => {
         throw storageError('rename', path, error);
       });
       await (aside === undefined ? folders.remove(group) : files.syncFolder(MACHINES));
@@ -36,7 +46,7 @@ export function nodeMachineFolders(folder: string, files: Files): MachineFolders
     async list() {
       const path = join(folder, MACHINES);
       try {
-        return (await readdir(path)).flatMap((name) => NAME.exec(name)?.[1] ?? []).map(Number);
+        return [...new Set((await readdir(path)).flatMap((name) => NAME.exec(name)?.[1] ?? []))].map(Number);
       } catch (error) {
         if (isAbsent(error)) return [];
         throw storageError('list', path, error);
@@ -55,9 +65,10 @@ export function nodeMachineFolders(folder: string, files: Files): MachineFolders
 }
 
 /**
- * Renames a folder to the first free name such as `group-1.kept-1`. Resolves to undefined if it is missing or empty.
+ * Renames a folder to the first free name such as `group-1.kept-1`. Resolves to undefined if it is missing or empty,
+ * or if the mark of its removal lies beside it.
  */
-async function renameAside(path: string): Promise<string | undefined> {
+async function renameAside(path: string, mark: string): Promise<string | undefined> {
   try {
     if ((await stat(path)).isDirectory() && (await readdir(path)).length === 0) return undefined;
   } catch (error) {
@@ -65,6 +76,7 @@ async function renameAside(path: string): Promise<string | undefined> {
     throw error;
   }
   const taken = await readdir(dirname(path));
+  if (taken.includes(basename(mark))) return undefined;
   let number = 1;
   while (taken.includes(`${basename(path)}.kept-${number}`)) number++;
   await rename(path, `${path}.kept-${number}`);

@@ -86,6 +86,12 @@ export interface LogEngine extends AsyncDisposable {
    * on. Make one call at a time. It rejects if some are left, and the engine keeps working. Optional.
    */
   erase?(): Promise<void>;
+  /**
+   * Reads committed entries back, from `first` up to and including `last`, while appends go on. Optional.
+   *
+   * @throws StorageCorrupt or StorageFailed if one is missing or cannot be read. The engine keeps working
+   */
+  readEntries?(group: number, first: number, last: number): Promise<readonly Entry[]>;
   /** Statistics for monitoring. */
   stats(): LogEngineStats;
   /** Waits for appends in flight, then releases the lock. */

@@ -10,6 +10,11 @@ export interface MachineFolders {
    * removed even if its files may not be the replica's own.
    */
   setAside?(group: number): Promise<string | undefined>;
+  /**
+   * Notes durably that the folder of a group is about to be removed. If a stop comes first, `setAside` finishes the
+   * removal, and `open` forgets the note. Optional: without it, such a folder is set aside.
+   */
+  markLeaving?(group: number): Promise<void>;
   /** The groups that have a folder. */
   list(): Promise<readonly number[]>;
   /**

@@ -50,6 +50,7 @@ function recoveredLog(log: LogEngine, groups: RecoveredGroup[]): LogEngine {
     append: (batch) => log.append(batch),
     scrub: async (scrubber) => log.scrub?.(scrubber),
     watchDamage: (listener) => log.watchDamage?.(listener),
+    ...(log.readEntries && { readEntries: log.readEntries.bind(log) }),
     stats: () => log.stats(),
     close: () => log.close(),
     [Symbol.asyncDispose]: () => log.close(),

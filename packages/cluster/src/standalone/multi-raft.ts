@@ -142,7 +142,11 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
    */
   async removeGroup(group: number): Promise<void> {
     const { groups, setup } = this.runningParts();
-    await setup.replicas.remove(group, () => groups.removeGroup(group));
+    await setup.replicas.remove(
+      group,
+      () => groups.removeGroup(group),
+      () => groups.prepareRemoval(group),
+    );
   }
 
   /**

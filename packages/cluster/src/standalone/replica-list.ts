@@ -5,6 +5,8 @@ interface Change {
   readonly group: number;
   /** Computes the group's new record from the current one. It returns the same record if nothing changes. */
   readonly next: (held: HeldGroup | undefined) => HeldGroup | undefined;
+  /** Runs before the save. */
+  readonly prepare: (() => Promise<void>) | undefined;
   /** Runs once the change is durable. */
   readonly saved: () => void | Promise<void>;
   readonly resolve: (done?: Promise<void>) => void;
@@ -43,8 +45,8 @@ export class ReplicaList {
   }
 
   /** Removes a group if it is held; `drop` then deletes its data. */
-  remove(group: number, drop: () => Promise<void>): Promise<void> {
-    return this.#change(group, () => undefined, drop);
+  remove(group: number, drop: () => Promise<void>, prepare?: Change['prepare']): Promise<void> {
+    return this.#change(group, () => undefined, drop, prepare);
   }
 
   /** Marks a group whose log holds a record. If the log is ever found empty, it was lost. */
@@ -53,9 +55,14 @@ export class ReplicaList {
     return this.#change(group, (held) => (held?.established === false ? { ...held, established: true } : held));
   }
 
-  #change(group: number, next: Change['next'], saved: Change['saved'] = () => undefined): Promise<void> {
+  #change(
+    group: number,
+    next: Change['next'],
+    saved: Change['saved'] = () => undefined,
+    prepare?: Change['prepare'],
+  ): Promise<void> {
     return new Promise((resolve) => {
-      this.#waiting.push({ group, next, saved, resolve });
+      this.#waiting.push({ group, next, prepare, saved, resolve });
       if (!this.#isSaving) void this.#saveAll();
     });
   }
@@ -84,7 +91,7 @@ export class ReplicaList {
       }
     }
     if (changes.size === 0) return;
-    const durable = this.#replace(next);
+    const durable = this.#replace(next, changes.values());
     await Promise.allSettled(
       [...changes.values()].map(({ saved, resolve }) => {
         const done = durable.then(saved);
@@ -94,7 +101,8 @@ export class ReplicaList {
     );
   }
 
-  async #replace(held: Map<number, HeldGroup>): Promise<void> {
+  async #replace(held: Map<number, HeldGroup>, changes: Iterable<Change>): Promise<void> {
+    for (const { prepare } of changes) if (prepare !== undefined) await prepare();
     await this.#save(ascending(held));
     this.#held = held;
   }

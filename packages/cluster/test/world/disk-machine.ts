@@ -14,6 +14,7 @@ export class MachineDisk implements MachineFolders {
   readonly folders = new Map<number, SavedState | undefined>();
   /** The contents of the folders that were set aside. */
   readonly kept: SavedState[] = [];
+  readonly #leaving = new Set<number>();
   /** The latest machine that was opened for each group. */
   readonly machines = new Map<number, DiskMachine>();
   /** Runs before each slow step, and may delay or fail it. */
@@ -22,16 +23,22 @@ export class MachineDisk implements MachineFolders {
   applying: (commands: readonly Command[], group: number) => void = () => undefined;
 
   async open(group: number): Promise<string> {
+    this.#leaving.delete(group);
     this.folders.set(group, this.folders.get(group));
     return `group-${group}`;
   }
 
   async remove(group: number): Promise<void> {
     this.folders.delete(group);
+    this.#leaving.delete(group);
+  }
+
+  async markLeaving(group: number): Promise<void> {
+    this.#leaving.add(group);
   }
 
   async setAside(group: number): Promise<string | undefined> {
-    const saved = this.folders.get(group);
+    const saved = this.#leaving.delete(group) ? undefined : this.folders.get(group);
     this.folders.delete(group);
     return saved && `kept-${this.kept.push(saved)}`;
   }

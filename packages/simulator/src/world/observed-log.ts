@@ -3,6 +3,7 @@ import type { Observer } from '../observation/observation.js';
 
 /** The log of one process. It reports each append, and when it becomes durable, to an observer. */
 export class ObservedLog implements LogEngine {
+  readonly readEntries?: NonNullable<LogEngine['readEntries']>;
   readonly #engine: LogEngine;
   readonly #observer: Observer;
   readonly #node: string;
@@ -13,6 +14,7 @@ export class ObservedLog implements LogEngine {
     this.#observer = observer;
     this.#node = node;
     this.#life = life;
+    if (engine.readEntries !== undefined) this.readEntries = engine.readEntries.bind(engine);
   }
 
   get durability(): Durability {

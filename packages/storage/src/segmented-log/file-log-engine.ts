@@ -1,5 +1,6 @@
 import { ByteWriter, toHex } from '@flotilla/bytes';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
+import type { Entry } from '@flotilla/raft-core';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { type Durability, type FolderLock, SECTOR_BYTES } from '../files.js';
 import { LogShape } from '../log/log-shape.js';
@@ -12,6 +13,7 @@ import { eraseDeadRecords } from './log-erasure.js';
 import { type ScrubbedEngine, scrubLog } from './log-scrub.js';
 import { LogUpkeep } from './log-upkeep.js';
 import { PendingWrite } from './pending-write.js';
+import { readEntries } from './read-entries.js';
 import { findLog, type FoundLog } from './recovery.js';
 import { assembleLog, needsNextSegment, type OpenLog, restoreLog } from './open-log.js';
 import { wholeSectors } from './sectors.js';
@@ -130,6 +132,10 @@ export class FileLogEngine implements LogEngine {
 
   async erase(): Promise<void> {
     await eraseDeadRecords(this.#forUpkeep());
+  }
+
+  async readEntries(group: number, first: number, last: number): Promise<readonly Entry[]> {
+    return await readEntries(this.#forUpkeep(), { group, first, last });
   }
 
   #forUpkeep(): ScrubbedEngine {

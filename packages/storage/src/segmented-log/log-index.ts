@@ -27,6 +27,8 @@ export class GroupIndex {
   markSegment: Segment | undefined;
   markSequence: number = 0;
   markIndex: number = 0;
+  /** The sequence of the last record whose entries did not continue earlier ones, and so may have replaced some. */
+  replacedSequence: number = 0;
   /** Sorted by index. After recovery there are no gaps, and at most one extent per segment. */
   readonly extents: Extent[] = [];
 
@@ -69,6 +71,7 @@ export class LogIndex {
     const { entries } = write;
     if (entries !== undefined && entries.length > 0) {
       const first = 'first' in entries ? entries.first : (entries[0]?.index ?? 0);
+      if (index.extents.at(-1)?.last !== first - 1) index.replacedSequence = sequence;
       append(index, segment, first, first + entries.length - 1, bytes);
     }
     if (write.compactTo !== undefined) dropUpTo(index, write.compactTo);

@@ -154,3 +154,38 @@ test('after an erasure, no file has a dropped entry, and a start finds all other
   expect(holders()).toEqual([]);
   await expectWhole();
 });
+
+test('entries are read back while compactions move them', async () => {
+  const { engine, append, work } = await usedLog();
+  const entries = entriesOf(1, 30, 1, 200);
+  for (const entry of entries) await append([{ group: 4, entries: [entry] }]);
+  const load = { isOn: true };
+  const moving = (async () => {
+    for (let round = 0; round < 20; round++) await work().then(() => engine.erase());
+    load.isOn = false;
+  })();
+  while (load.isOn) expect(await engine.readEntries(4, 3, 28)).toEqual(entries.slice(2, 28));
+  await moving;
+  await expect(engine.readEntries(4, 3, 31)).rejects.toMatchObject({ code: 'StorageCorrupt' });
+});
+
+test.each([10, 40])('a read passes over damage at byte %i of a batch, but never gives a replaced entry', async (at) => {
+  const outcomes = [];
+  for (const damaged of [1, 2, 3, 4]) {
+    const files = new MemoryFiles();
+    const engine = await open(files);
+    await engine.recover();
+    for (const [group, first, term] of [
+      [1, 1, 1],
+      [1, 1, 2],
+      [2, 1, 1],
+      [1, 2, 2],
+    ] as const)
+      await engine.append([{ group, entries: entriesOf(first, 1, term, 20) }]);
+    const path = files.paths().find((each) => (files.peek(each)![SECTOR_BYTES] ?? 0) > 0)!;
+    files.tamper(path, damaged * SECTOR_BYTES + at, Uint8Array.of(0xee));
+    const terms = engine.readEntries(1, 1, 2).then((entries) => entries.map(({ term }) => term).join());
+    outcomes.push(await terms.catch(({ code }) => code));
+  }
+  expect(outcomes).toEqual(['2,2', 'StorageCorrupt', '2,2', 'StorageCorrupt']);
+});

@@ -14,6 +14,7 @@ function restarted({ isStarted = true, openedAt = 0 } = {}) {
   const host = {
     addGroupAsLearner,
     nodeId: 2,
+    prepareRemoval: async () => undefined,
     removeGroup,
   };
   const keeper = new ReplicaKeeper({

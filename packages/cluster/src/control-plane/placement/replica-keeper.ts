@@ -135,6 +135,7 @@ export class ReplicaKeeper {
   }
 
   async #drop(group: number): Promise<void> {
+    await this.#options.host.prepareRemoval(group);
     await this.#change(group, undefined);
     this.#openedAt.delete(group);
     await this.#options.host.removeGroup(group);

@@ -31,6 +31,8 @@ export interface GroupDriver {
   persistCommit(group: number): void;
   /** A replica was opened with an empty log and a new state machine. */
   added?(group: Group): void;
+  /** A replica is about to leave the catalog. Never rejects. */
+  leaving?(group: number): Promise<void>;
   /** Deletes the group's log and snapshots; resolves when that is durable. */
   drop(group: Group): Promise<void>;
 }

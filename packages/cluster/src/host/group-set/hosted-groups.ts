@@ -188,6 +188,11 @@ export class HostedGroups {
     return true;
   }
 
+  /** Call it before a replica leaves the catalog, so that a start after that leaves none of its files behind. */
+  async prepareRemoval(group: number): Promise<void> {
+    await this.set.driver?.leaving?.(group);
+  }
+
   /**
    * Drops a group with its log and snapshots: watchers close with `gone`, waiting calls fail. Resolves when the removal
    * is durable. Does nothing when the group is not held.

@@ -114,7 +114,7 @@ export class GroupLog implements Storage {
 
   /** The log in the form in which a start finds it. After `evict`, it names a snapshot that may not exist. */
   asRecovered(group: number): RecoveredGroup {
-    const confState = this.#snapshot?.confState ?? EMPTY_CONFIGURATION;
+    const confState = this.#confState;
     const snapshotMark = this.hasEvicted ? { index: this.#baseIndex, term: this.#baseTerm, confState } : this.#snapshot;
     return { group, hardState: this.#hardState, snapshotMark, entries: this.#entries.slice() };
   }

@@ -1,6 +1,7 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { delay } from '@flotilla/runtime';
 import { backoffMs } from '@flotilla/runtime/internal';
+import type { LogEngine } from '@flotilla/storage';
 import type { Group } from '../group/group.js';
 import { isForeignState } from '../snapshot/disk-recovery.js';
 import type { Snapshots } from '../snapshot/snapshots.js';
@@ -54,13 +55,15 @@ interface Trouble {
  */
 export class ReplicaHealing {
   readonly #snapshots: Snapshots;
+  readonly #log: LogEngine;
   readonly #peers: PeerSnapshots | undefined;
   readonly #guide: HealingGuide | undefined;
   readonly #troubles = new Map<number, Trouble>();
 
   /** @param peers Without them, replicas are only reopened */
-  constructor(snapshots: Snapshots, peers: RebuildPeers | undefined) {
+  constructor(snapshots: Snapshots, log: LogEngine, peers: RebuildPeers | undefined) {
     this.#snapshots = snapshots;
+    this.#log = log;
     this.#peers = peers && new PeerSnapshots(snapshots, peers);
     this.#guide = peers?.guide;
     snapshots.context.groups.observe({
@@ -137,7 +140,7 @@ export class ReplicaHealing {
       trouble.isRebuilding = isFetched;
       if (isFetched) this.#guide?.fetched();
       else if (!plan.mayReopen) throw cause;
-      await reopenReplica(this.#snapshots, stopped, isFetched ? 'peer' : 'own');
+      await reopenReplica(this.#snapshots, this.#log, stopped, isFetched ? 'peer' : 'own');
     } finally {
       trouble.isRebuilding = false;
     }

@@ -1,7 +1,7 @@
 import { invariant, isFlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
 import { EntryType } from '@flotilla/raft-core';
-import type { RecoveredGroup, SnapshotMark, StoredSnapshot } from '@flotilla/storage';
+import type { LogEngine, RecoveredGroup, SnapshotMark, StoredSnapshot } from '@flotilla/storage';
 import { storageCorrupt } from '../errors.js';
 import { GroupLog } from '../group/group-log.js';
 import type { Group } from '../group/group.js';
@@ -10,6 +10,7 @@ import { planRecovery, type RecoveryPlan } from '../log/recovery.js';
 import { checkReplaceable, recoverOnDisk } from '../snapshot/disk-recovery.js';
 import type { Snapshots } from '../snapshot/snapshots.js';
 import type { StateMachine } from '../state-machine.js';
+import { withEvictedEntries } from './evicted-entries.js';
 
 const NO_DATA = new Uint8Array(0);
 /** Entries that one step of a replay applies. */
@@ -31,7 +32,12 @@ export function indexToReach({ appliedIndex, delivery, log }: Group): number {
  * @param source `peer`: a peer's snapshot has just been stored, and replaces the state whatever that is
  * @throws any error of the state machine or of the storage; the replica then stays stopped
  */
-export async function reopenReplica(snapshots: Snapshots, stopped: Group, source: 'own' | 'peer'): Promise<void> {
+export async function reopenReplica(
+  snapshots: Snapshots,
+  engine: LogEngine,
+  stopped: Group,
+  source: 'own' | 'peer',
+): Promise<void> {
   const { context, files, installer } = snapshots;
   const { groups, appends, loop } = context;
   const { id } = stopped;
@@ -52,8 +58,10 @@ export async function reopenReplica(snapshots: Snapshots, stopped: Group, source
   // A removal of the replica waits for this turn, and then deletes all that it has stored.
   await files.exclusive.run(id, async () => {
     checkWanted();
+    const readsBack = engine.readEntries !== undefined && needsEvicted(snapshots, stopped);
+    const found = readsBack ? await withEvictedEntries(engine, stopped) : stopped.log.asRecovered(id);
     const machine = groups.newStateMachine(id);
-    const plan = await restoreState(snapshots, stopped, machine, source);
+    const plan = await restoreState(snapshots, found, machine, source);
     const log = new GroupLog(plan.log);
     const restored = plan.log.snapshot?.index ?? 0;
     const reached = Math.max(restored, indexToReach(stopped));
@@ -78,14 +86,18 @@ export async function reopenReplica(snapshots: Snapshots, stopped: Group, source
   });
 }
 
+function needsEvicted({ files }: Snapshots, { id, log }: Group): boolean {
+  return log.hasEvicted && (files.newest.get(id)?.index ?? 0) < log.firstIndex() - 1;
+}
+
 async function restoreState(
   snapshots: Snapshots,
-  { id, log }: Group,
+  found: RecoveredGroup,
   machine: StateMachine,
   source: 'own' | 'peer',
 ): Promise<RecoveryPlan<SnapshotMark>> {
   const { files, disk } = snapshots;
-  const found = log.asRecovered(id);
+  const { group: id } = found;
   const stored = files.newest.get(id);
   if (isOnDisk(machine)) {
     if (source === 'peer' && stored !== undefined) return replaceOnDisk(snapshots, machine, found, stored);

@@ -1,15 +1,20 @@
+import { isFlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
 import { delay } from '@flotilla/runtime';
 import { backoffMs } from '@flotilla/runtime/internal';
-import type { LogEngine, StoredSnapshot } from '@flotilla/storage';
+import type { LogEngine, RecoveredGroup, StoredSnapshot } from '@flotilla/storage';
 import { asError } from '../errors.js';
+import type { Group } from '../group/group.js';
 import { isOnDisk } from '../group/machine-checks.js';
 import type { Snapshots } from '../snapshot/snapshots.js';
+import { withEvictedEntries } from './evicted-entries.js';
 
 /** The pause before each pass, in ms. A start has just read everything. */
 const PAUSE_MS = 600_000;
 /** The pauses after the log could not be renewed, in ms. It grows meanwhile. */
 const RETRY_PAUSES = { firstMs: 10_000, maxMs: PAUSE_MS };
+/** A stopped replica gives up unreadable entries after this many renewals have failed, since the error may pass. */
+const FAILURES_BEFORE_LOSS = 3;
 /** The pace of a pass. */
 const BYTES_PER_SECOND = 1_048_576;
 /** Opening a file costs about as much as reading this, so many small snapshots are not read in one burst. */
@@ -98,24 +103,42 @@ export class StorageScrubbing {
     this.#report(damages, failure);
   }
 
-  /** Appends all that this node holds of a group, from memory. */
+  /** Appends all that this node holds of a group. */
   async #rewrite(id: number): Promise<void> {
     const { context, files, taker, room } = this.#snapshots;
     const group = context.groups.set.get(id);
     // Entries that were evicted from memory exist only in the log, so a snapshot must take their place.
-    if (group?.log.hasEvicted === true) await taker.provide(group, group.appliedIndex);
+    if (group?.state === 'running' && group.log.hasEvicted) await taker.provide(group, group.appliedIndex);
+    const stopped = group?.hasFailedState === true && group.log.hasEvicted ? await this.#readableLog(group) : undefined;
     // The old records are freed only after all groups have been written anew.
-    const bytes = group?.log.bytes ?? 0;
+    const bytes = stopped?.entries.reduce((sum, { data }) => sum + data.length, 0) ?? group?.log.bytes ?? 0;
     await room.take(id, bytes, bytes);
     // A replica is not reopened during this turn.
     await files.exclusive.run(id, async () => {
       context.signal.throwIfAborted();
-      this.#queueRewrite(id);
+      const isStillStopped =
+        stopped !== undefined && group?.hasFailedState === true && context.groups.set.get(id) === group;
+      if (isStillStopped) context.appends.addRewrite(stopped);
+      else this.#queueRewrite(id);
       const durable = context.appends.untilDurable();
       context.loop.wake();
       await durable;
       if (!context.groups.hasGroup(id)) context.appends.forget(id);
     });
+  }
+
+  /** Without its evicted entries, the log names a snapshot that the replica lacks, and so a peer rebuilds it. */
+  async #readableLog(stopped: Group): Promise<RecoveredGroup> {
+    const { nodeId } = this.#snapshots.context.groups;
+    try {
+      return await withEvictedEntries(this.#log, stopped);
+    } catch (error) {
+      const isUnreadable = isFlotillaError(error, 'StorageCorrupt') || isFlotillaError(error, 'StorageFailed');
+      // They were committed, so a majority has them.
+      const hasOtherCopy = stopped.confState.voters.some((voter) => voter !== nodeId);
+      if (!isUnreadable || !hasOtherCopy || this.#failures < FAILURES_BEFORE_LOSS) throw error;
+      return stopped.log.asRecovered(stopped.id);
+    }
   }
 
   #queueRewrite(id: number): void {

@@ -110,6 +110,7 @@ export class RaftLoop implements AsyncDisposable {
       proposalRefusal: () => this.#writer.noRoom,
       persistCommit: (group) => this.#appends.addCommit(group),
       added: (group) => this.#snapshots.disk.added(group),
+      leaving: (group) => this.#snapshots.disk.markLeaving(group),
       drop: (group) => this.#drop(group),
     };
     this.#snapshots = new Snapshots({
@@ -140,7 +141,7 @@ export class RaftLoop implements AsyncDisposable {
     });
     this.firstSnapshots = new FirstSnapshots(this.#snapshots);
     this.erasure = new LogErasure(this.#snapshots, this.#log);
-    this.healing = new ReplicaHealing(this.#snapshots, options.rebuildPeers);
+    this.healing = new ReplicaHealing(this.#snapshots, this.#log, options.rebuildPeers);
     groups.set.driver = driver;
     groups.observe({ groupStopped: () => this.#count('group_stopped') });
   }

@@ -181,6 +181,13 @@ export class DiskStates {
     return this.#turns.run(group, async () => void this.#machineOf(group));
   }
 
+  /** Lets the next start finish the removal of a replica's own folder, which it could not tell from any other. */
+  async markLeaving(group: number): Promise<void> {
+    const { machineFolders, failed } = this.#context;
+    // A full disk must not keep a replica from leaving it.
+    if (this.#owned.has(group)) await machineFolders?.markLeaving?.(group).catch(failed);
+  }
+
   /** Closes the machine of a replica that has left this node, and frees its folder. */
   remove(group: number): Promise<void> {
     return this.#turns.run(group, () => this.#clear(group));

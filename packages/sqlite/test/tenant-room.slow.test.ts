@@ -3,7 +3,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { freePort, smallDisk, temporaryFolder, until } from '@flotilla/fleet';
 import { expect, test, type TestContext } from 'vitest';
 import { type Database, replicateSqlite } from '../src/index.js';
-import { tenantCluster } from './tenant-cluster.js';
+import { NOTES, tenantCluster } from './tenant-cluster.js';
 
 async function mounted(context: TestContext) {
   const stack = new AsyncDisposableStack();
@@ -75,4 +75,16 @@ test('a member whose disk is full gives up its groups, and keeps no tenant from 
   expect(() => writeFileSync(`${disk.path}/other`, Buffer.alloc(256 * 1_048_576))).toThrow('ENOSPC');
   await until('it grows', () => tenant.fill(20).then(() => true), { retryErrors: true });
   expect(node.groupStatus(1).role).not.toBe('leader');
+});
+
+test('a migration that has no room stops only its tenant, and leaves it as it was', async (context) => {
+  const { disk } = await mounted(context);
+  const { members, start } = await tenantCluster(1, {}, [`${disk.path}/data`]);
+  const of = (key: string) => members[0]!.of(key, { timeoutMs: 100_000 });
+  await Promise.all([of('large').add(70_000_000), of('small').add(10)]);
+  await start(0, { migrations: [...NOTES.migrations, 'CREATE TABLE files AS SELECT randomblob(text) FROM notes'] });
+  await expect(of('large').count()).rejects.toMatchObject({ code: 'InvalidConfig' });
+  expect(await of('small').add('next')).toBe(2);
+  await start(0);
+  expect(await of('large').count()).toBe(1);
 });

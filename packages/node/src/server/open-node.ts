@@ -6,8 +6,7 @@ import { type KvEndpoint, startKvNode } from '@flotilla/kv/endpoint';
 import { DEFAULT_HISTORY_POLICY, groupsWithSessions } from '@flotilla/kv/internal/endpoint';
 import type { HostMemory } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
-import type { NodeStorage, SnapshotStore } from '@flotilla/storage';
-import { RESERVE_BYTES } from '@flotilla/tenants/internal';
+import type { SnapshotStore } from '@flotilla/storage';
 import { parseAddress } from '@flotilla/transport/internal/multiplex';
 import type { PageHttp } from '@flotilla/transport-ws/internal';
 import type { CertificateReloader, CertificateStatus } from '../certificates/certificate-reloader.js';
@@ -15,6 +14,7 @@ import { CleanupStack } from '../cleanup-stack.js';
 import type { ServerLifecycle } from '../lifecycle/server-lifecycle.js';
 import { EventLog } from '../log/event-log.js';
 import { processName } from '../process-name.js';
+import { withKnownSizes } from '../tenants/known-sizes.js';
 import { VERSION } from '../version.js';
 import {
   givenMemory,
@@ -205,17 +205,6 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
     hostStatus,
     [Symbol.asyncDispose]: () => kept[Symbol.asyncDispose](),
   };
-}
-
-/** Measuring the folders would cost a look at the file of each tenant. No move may use the tenants' reserve. */
-function withKnownSizes(storage: NodeStorage, bytesOf: (group: number) => number | undefined): NodeStorage {
-  const { machineFolders: folders } = storage;
-  if (folders === undefined) return storage;
-  const usage: typeof folders.usage = async () => {
-    const measured = await folders.usage?.(bytesOf);
-    return measured && { ...measured, freeBytes: Math.max(0, measured.freeBytes - RESERVE_BYTES) };
-  };
-  return { ...storage, machineFolders: { ...folders, usage } };
 }
 
 /** The memory from which the quota follows. */

@@ -156,6 +156,22 @@ test.for(['fts5', 'fts4'])('a replica notices other digits in a table of %s', as
   stopAt(other, data);
 });
 
+test('comparing full-text tables changes no counter, and lets a command drop one', async () => {
+  const { author, other } = await openPair('CREATE VIRTUAL TABLE t USING fts4(a)', OLDER);
+  const others = { ...otherRuntimesOf(new Map([[2, OLDER]])), checkFunctions: () => undefined };
+  const seen: unknown[] = [];
+  const { data } = author.propose((db) => {
+    db.exec("INSERT INTO t VALUES ('a'), ('b'), ('c')");
+    seen.push(db.prepare('SELECT changes() AS count, last_insert_rowid() AS id').get());
+    db.exec('DROP TABLE t; CREATE TABLE t (a)');
+  }, others);
+  other.apply(data);
+  expect([seen, other.rows("SELECT name FROM sqlite_schema WHERE name GLOB 't*'")]).toEqual([
+    [{ count: 3, id: 3 }],
+    [{ name: 't' }],
+  ]);
+});
+
 test('entries have no texts while a member may run release 0.7', () => {
   const runtimes = new Map<number, SqliteRuntime | undefined>([[2, OLDER]]);
   expect([otherRuntimesOf(runtimes), otherRuntimesOf(runtimes.set(3, undefined))]).toMatchObject([

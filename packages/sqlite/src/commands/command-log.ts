@@ -8,7 +8,7 @@ import type { Surroundings } from '../connection/sql-functions.js';
 import type { Write, Written } from '../connection/sql-writer.js';
 import { type Circumstances, PARAMETERS, type RecordedCommand } from '../replica/entry.js';
 import { type FloatText, FloatTextCollector, FloatTextCorrections } from '../runtimes/float-texts.js';
-import { withFullTextDigest } from '../runtimes/full-text-digest.js';
+import { FullTextChanges } from '../runtimes/full-text-changes.js';
 
 /** The most that the statements and parameters of one command may take. */
 const COMMAND_BYTES_MAX = 2 * 1_048_576;
@@ -21,6 +21,8 @@ export interface CommandLog<Recorded> {
   /** The present time for all its statements, in ms since 1970. */
   readonly nowMs: number;
   readonly bytes: number;
+  /** See `RecordedCommand`. */
+  fullTextDigest?: number | undefined;
   /** Undefined if it has written nothing. */
   readonly recorded: Recorded | undefined;
   /** Runs a write as the replicas will decode it. One that throws is not recorded. */
@@ -62,6 +64,7 @@ export function surroundingsOf({ nowMs, seed }: Circumstances): Surroundings {
 
 /** Records each statement once, and each write with its parameters and its digest. */
 export class DigestLog extends NewCircumstances implements CommandLog<RecordedCommand> {
+  fullTextDigest: number | undefined;
   readonly #statements = new Map<string, number>();
   readonly #writes: RecordedCommand['writes'][number][] = [];
   readonly #floatTexts: FloatTextCollector | undefined;
@@ -78,7 +81,8 @@ export class DigestLog extends NewCircumstances implements CommandLog<RecordedCo
 
   get recorded(): RecordedCommand | undefined {
     if (this.#writes.length === 0) return undefined;
-    return { nowMs: this.nowMs, seed: this.seed, statements: [...this.#statements.keys()], writes: this.#writes };
+    const { nowMs, seed, fullTextDigest } = this;
+    return { nowMs, seed, statements: [...this.#statements.keys()], writes: this.#writes, fullTextDigest };
   }
 
   record(write: Write, run: (write: Write, listener?: RowListener) => Written): Written {
@@ -92,8 +96,7 @@ export class DigestLog extends NewCircumstances implements CommandLog<RecordedCo
     checkCommandBytes((this.#writtenBytes += parameters.length + WRITE_BYTES));
     const texts: FloatText[] = [];
     const written = run(writeOf(sql, parameters), this.#floatTexts?.listenerFor(texts));
-    const { digest, fullTextDigest } = written;
-    this.#writes.push({ statement, parameters, digest, fullTextDigest, texts: texts.length > 0 ? texts : undefined });
+    this.#writes.push({ statement, parameters, digest: written.digest, texts: texts.length > 0 ? texts : undefined });
     return written;
   }
 }
@@ -111,15 +114,18 @@ function writeOf(sql: string, parameters: Uint8Array): Write {
 export function repeatCommand(
   database: OpenDatabase,
   command: RecordedCommand,
-  differs: (sql: string, written: Written, expected: number) => void,
+  differs: (sql: string, written: Pick<Written, 'digest' | 'error'>, expected: number) => void,
 ): void {
   const surroundings = surroundingsOf(command);
-  for (const { statement, parameters, digest, texts, fullTextDigest } of command.writes) {
-    const sql = command.statements[statement] ?? '';
+  const { statements, fullTextDigest } = command;
+  using fullText = fullTextDigest === undefined ? undefined : new FullTextChanges(database.connection);
+  for (const { statement, parameters, digest, texts } of command.writes) {
+    const sql = statements[statement] ?? '';
     const corrections = texts && new FloatTextCorrections(texts);
-    const repeat = (): Written => database.writer.repeat(writeOf(sql, parameters), surroundings, corrections?.listener);
-    const written = fullTextDigest === undefined ? repeat() : withFullTextDigest(database, repeat);
-    const isEqual = written.digest === digest && written.fullTextDigest === fullTextDigest;
-    if (corrections?.store(database) === false || !isEqual) differs(sql, written, digest);
+    const written = database.writer.repeat(writeOf(sql, parameters), surroundings, corrections?.listener);
+    if (corrections?.store(database) === false || written.digest !== digest) differs(sql, written, digest);
   }
+  const digest = fullText?.digest() ?? 0;
+  if (fullTextDigest !== undefined && digest !== fullTextDigest)
+    differs(statements.join('; '), { digest }, fullTextDigest);
 }

@@ -2,6 +2,7 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import type { OpenDatabase } from '../connection/open-database.js';
 import { LegacyLog } from '../legacy/legacy-log.js';
 import type { Change } from '../replica/entry.js';
+import { FullTextChanges } from '../runtimes/full-text-changes.js';
 import { type OtherRuntimes, SAME_RUNTIMES } from '../runtimes/other-runtimes.js';
 import type { Database } from '../sqlite-api.js';
 import { type CommandLog, DigestLog } from './command-log.js';
@@ -68,7 +69,12 @@ function tryBatch<Call extends Runnable, Recorded>(
       const log = newLog();
       try {
         const recorder = new WriteRecorder(database, log, { isMigration: call.isMigration === true, others });
-        const value = writer.asCommand(() => runFunction(database, call.run, recorder));
+        const value = writer.asCommand(() => {
+          using fullText = others.needFloatTexts ? new FullTextChanges(database.connection) : undefined;
+          const returned = runFunction(database, call.run, recorder);
+          if (fullText?.areReadable === true) log.fullTextDigest = fullText.digest();
+          return returned;
+        });
         result.set(call, { status: 'fulfilled', value });
         const { recorded } = log;
         if (recorded !== undefined) {

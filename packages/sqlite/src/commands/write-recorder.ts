@@ -4,7 +4,6 @@ import type { RowListener } from '../connection/row-digest.js';
 import type { Surroundings } from '../connection/sql-functions.js';
 import { isBindingError, type Write, type Written } from '../connection/sql-writer.js';
 import { temporaryObjects } from '../connection/temporary-objects.js';
-import { withFullTextDigest } from '../runtimes/full-text-digest.js';
 import type { OtherRuntimes } from '../runtimes/other-runtimes.js';
 import type { RowFormat } from '../sql/parameters.js';
 import { checkNoNul, NOTE_MIGRATION, refused } from '../sql/refusals.js';
@@ -67,8 +66,8 @@ export class WriteRecorder implements CommandWrites {
     const { sql } = given;
     const compiled = connection.compile(sql);
     const checked = compiled.statement === undefined ? undefined : checkWrite(this.#database, compiled);
-    const { isMigration, others } = this.#setting;
     if (checked !== undefined) {
+      const { isMigration, others } = this.#setting;
       const { functions, pureFunctions, aggregates } = checked.bytecode;
       if (!isMigration || sql !== NOTE_MIGRATION) checkHistory(compiled, checked);
       for (const names of [functions, pureFunctions, aggregates]) others.checkFunctions(sql, names);
@@ -89,11 +88,9 @@ export class WriteRecorder implements CommandWrites {
     // Without a program it is a pragma, which may defer all keys.
     this.#mayDeferKeys ||= checked?.bytecode.defersKeys ?? true;
     this.#hasChangedSchema ||= compiled.kind === 'schema';
-    const comparesTexts = others.needFloatTexts && !isMigration && checked?.bytecode.writesVirtualTable === true;
     return this.#log.record(given, (write, ofLog) => {
       try {
-        const run = (): Written => writer.write(write, surroundings, format, both(presentTime?.listener, ofLog));
-        const written = comparesTexts ? withFullTextDigest(this.#database, run) : run();
+        const written = writer.write(write, surroundings, format, both(presentTime?.listener, ofLog));
         if (checked !== undefined) checkRowids(this.#database, sql, checked, written);
         return written;
       } catch (error) {

@@ -19,8 +19,6 @@ export interface Written extends Counts {
   readonly rows: unknown[];
   /** Of the changed rows, their count, the last rowid, and whether it failed. The same on every replica. */
   readonly digest: number;
-  /** See `withFullTextDigest`. */
-  readonly fullTextDigest?: number;
   /** Set if SQLite has refused it. With `OR FAIL`, it may still have changed rows. */
   readonly error?: Error;
 }

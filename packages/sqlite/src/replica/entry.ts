@@ -35,14 +35,14 @@ interface RecordedWrite {
   readonly digest: number;
   /** Only while some member writes floats with other digits. */
   readonly texts?: readonly FloatText[] | undefined;
-  /** Likewise. See `withFullTextDigest`. */
-  readonly fullTextDigest?: number | undefined;
 }
 
 /** A command as it ran, with all that a replica needs to get the same. */
 export interface RecordedCommand extends Circumstances {
   readonly statements: readonly string[];
   readonly writes: readonly RecordedWrite[];
+  /** Only while some member writes floats with other digits. See `FullTextChanges`. */
+  readonly fullTextDigest?: number | undefined;
 }
 
 export interface RecordedMigration extends Circumstances {
@@ -90,11 +90,13 @@ const CIRCUMSTANCES = { nowMs: varint, seed: blob() };
 const WRITE = { statement: varint, parameters: blob(), digest: u32 };
 const FLOAT_TEXTS = optional(list(struct<FloatText>({ place: varint, text: utf8() })));
 
-function commandsOf(write: Codec<RecordedWrite>): { readonly commands: Codec<readonly RecordedCommand[]> } {
-  return {
-    commands: list(struct<RecordedCommand>({ ...CIRCUMSTANCES, statements: list(utf8()), writes: list(write) })),
-  };
-}
+const COMMAND_HEAD = { ...CIRCUMSTANCES, statements: list(utf8()) };
+const COMMAND: Codec<RecordedCommand> = struct({ ...COMMAND_HEAD, writes: list(struct(WRITE)) });
+const COMMAND_WITH_TEXTS = struct<RecordedCommand>({
+  ...COMMAND_HEAD,
+  writes: list(struct<RecordedWrite>({ ...WRITE, texts: FLOAT_TEXTS })),
+  fullTextDigest: optional(u32),
+});
 
 const ENTRY = versioned(
   2,
@@ -105,14 +107,11 @@ const ENTRY = versioned(
     member: varint,
     patienceMs: varint,
     change: union('change', {
-      commands: [0, commandsOf(struct(WRITE))],
+      commands: [0, { commands: list(COMMAND) }],
       migration: [1, { ...CIRCUMSTANCES, number: varint, script: blob(), digest: u32 }],
       upgrade: [2, {}],
       // Release 0.7 cannot read it.
-      commandsWithTexts: [
-        3,
-        commandsOf(struct<RecordedWrite>({ ...WRITE, texts: FLOAT_TEXTS, fullTextDigest: optional(u32) })),
-      ],
+      commandsWithTexts: [3, { commands: list(COMMAND_WITH_TEXTS) }],
     }),
   }),
 );
@@ -121,8 +120,8 @@ export function encodeEntry({ change, ...head }: Entry): Uint8Array {
   if (change.kind === 'legacy') return encode(LEGACY_ENTRY, { ...head, commands: change.commands });
   const hasTexts =
     change.kind === 'commands' &&
-    change.commands.some(({ writes }) =>
-      writes.some(({ texts, fullTextDigest }) => (texts ?? fullTextDigest) !== undefined),
+    change.commands.some(
+      ({ writes, fullTextDigest }) => fullTextDigest !== undefined || writes.some(({ texts }) => texts !== undefined),
     );
   return encode(ENTRY, { ...head, change: hasTexts ? { ...change, kind: 'commandsWithTexts' } : change });
 }

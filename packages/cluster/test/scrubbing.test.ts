@@ -184,7 +184,8 @@ test('such entries of a stopped replica are copied out of a damaged segment', as
   expect(await survivors()).toEqual([56, 3]);
 });
 
-test.each(['goes on', 'restarts'])('a stopped voter gives up damaged entries, %s, and is rebuilt', async (then) => {
+/** The same with two voters. */
+async function stoppedPair() {
   const world = new StaticCluster<MultiRaft>();
   const machines = new Map<number, RecordingMachine>();
   const code: Partial<RecordingMachine> = { poison: 'bad', ballast: 100_000 };
@@ -212,6 +213,21 @@ test.each(['goes on', 'restarts'])('a stopped voter gives up damaged entries, %s
     await world.settle(Promise.allSettled([leader.propose(1, utf8Encode(text))]));
     await world.virtual.advance(50);
   }
+  return { world, machines, code, failures, start, leader };
+}
+
+test('stopped voters give up nothing for errors of their disks', async () => {
+  const { world, machines, code } = await stoppedPair();
+  for (const id of [1, 2])
+    world.node(id).files.onCall = ({ operation }) => (operation === 'readAt' ? { kind: 'fail' } : undefined);
+  await world.virtual.advance(PASS_MS + 200_000);
+  world.node(1).files.onCall = world.node(2).files.onCall = code.poison = undefined;
+  await world.virtual.advance(120_000);
+  expect([...machines.values()].map(({ texts }) => texts.length)).toEqual([56, 56]);
+});
+
+test.each(['goes on', 'restarts'])('a stopped voter gives up damaged entries, %s, and is rebuilt', async (then) => {
+  const { world, machines, code, failures, start, leader } = await stoppedPair();
   const { files } = world.node(leader.id);
   for (const path of files.paths().filter((each) => each.includes('segment-'))) {
     const at = new TextDecoder('latin1').decode(files.peek(path)).indexOf('command 40');
@@ -228,14 +244,12 @@ test.each(['goes on', 'restarts'])('a stopped voter gives up damaged entries, %s
   expect([...machines.values()].map(({ texts }) => texts.length)).toEqual([56, 56]);
 });
 
-test('the only voter never gives up the entries that are only in its log, also if they cannot be read', async () => {
-  const { world, files, failures, survivors, bug } = await stoppedWithEvicted();
-  files.onCall = ({ operation, path }) =>
-    operation === 'readAt' && path.includes('segment-') ? { kind: 'fail' } : undefined;
+test('the only voter never gives up the entries that are only in its log, also if they are damaged', async () => {
+  const { world, files, failures } = await stoppedWithEvicted();
+  for (const path of files.paths().filter((each) => each.includes('segment-')))
+    files.tamper(path, 512, new Uint8Array(100_000));
   await world.virtual.advance(2 * PASS_MS);
-  expect(failures).not.toContain(undefined);
-  files.onCall = bug.poison = undefined;
-  expect(await survivors()).toEqual([56, 3]);
+  expect(failures.at(-1)).toMatchObject({ code: 'StorageCorrupt' });
 });
 
 test('a pass over whole files writes nothing, and wakes no group', async () => {

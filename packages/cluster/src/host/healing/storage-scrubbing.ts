@@ -13,8 +13,8 @@ import { withEvictedEntries } from './evicted-entries.js';
 const PAUSE_MS = 600_000;
 /** The pauses after the log could not be renewed, in ms. It grows meanwhile. */
 const RETRY_PAUSES = { firstMs: 10_000, maxMs: PAUSE_MS };
-/** A stopped replica gives up unreadable entries after this many renewals have failed, since the error may pass. */
-const FAILURES_BEFORE_LOSS = 3;
+/** A stopped replica gives up entries that this many reads before have found damaged too. */
+const READS_BEFORE_LOSS = 3;
 /** The pace of a pass. */
 const BYTES_PER_SECOND = 1_048_576;
 /** Opening a file costs about as much as reading this, so many small snapshots are not read in one burst. */
@@ -33,6 +33,8 @@ export class StorageScrubbing {
   #urgency = new AbortController();
   /** How often in a row the log could not be renewed. */
   #failures = 0;
+  /** How often the evicted entries of each stopped replica were found damaged. */
+  readonly #damagedReads = new WeakMap<Group, number>();
 
   constructor(snapshots: Snapshots, log: LogEngine) {
     this.#snapshots = snapshots;
@@ -133,10 +135,13 @@ export class StorageScrubbing {
     try {
       return await withEvictedEntries(this.#log, stopped);
     } catch (error) {
-      const isUnreadable = isFlotillaError(error, 'StorageCorrupt') || isFlotillaError(error, 'StorageFailed');
+      // An error of the disk may pass, and may have struck all servers. Only wrong bytes prove that this copy is lost.
+      if (!isFlotillaError(error, 'StorageCorrupt')) throw error;
+      const reads = this.#damagedReads.get(stopped) ?? 0;
+      this.#damagedReads.set(stopped, reads + 1);
       // They were committed, so a majority has them.
       const hasOtherCopy = stopped.confState.voters.some((voter) => voter !== nodeId);
-      if (!isUnreadable || !hasOtherCopy || this.#failures < FAILURES_BEFORE_LOSS) throw error;
+      if (!hasOtherCopy || reads < READS_BEFORE_LOSS) throw error;
       return stopped.log.asRecovered(stopped.id);
     }
   }

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { freePort, temporaryFolder } from '@flotilla/fleet';
+import { freePort, temporaryFolder, until } from '@flotilla/fleet';
 import { expect, expectTypeOf, onTestFinished, test, vi } from 'vitest';
 import { connect, defineMachine, replicate } from '../src/index.js';
 import { createTokenKey, signToken } from '../src/tokens.js';
@@ -127,17 +127,27 @@ test('at a full quota, a command that adds data is refused, and one that frees s
   await expect.poll(() => member.of().push(), { timeout: 60_000 }).toBe(1);
 });
 
-test('an erasure does not fill a quota that is nearly full, and names a state for which it has no room', async () => {
+test('an erasure does not fill the quota of any replica, and names a state for which it has no room', async () => {
   const list = defineMachine({
     initial: () => [] as string[],
     commands: { push: (items, length: number) => items.push('x'.repeat(length)) },
   });
-  await using member = await replicate({ ...QUICK, ...(await newPlace()), machine: list, quotaBytes: 8_000_000 });
+  const places = [await newPlace(), await newPlace(), await newPlace()];
+  const seeds = places.map(({ listen }) => listen);
+  const start = (at: number, quotaBytes: number) =>
+    replicate({ machine: list, numGroups: 1, seeds, quotaBytes, ...places[at]! });
+  const [member, ...others] = await Promise.all([start(0, 40_000_000), start(1, 40_000_000), start(2, 8_000_000)]);
+  await using stack = new AsyncDisposableStack();
+  for (const each of [member, ...others]) await stack.use(each).ready();
+  await until('all vote', () => member.node.routing().groups.get(1)?.voters.length === 3);
+  await until('a large one leads', () => member.node.transfer(1, member.node.nodeId).then(() => true), {
+    retryErrors: true,
+  });
   for (const length of [800_000, 1]) await member.of('large').push(length);
   for (let key = 0; key < 65; key++) for (const length of [100_000, 1]) await member.of(`${key}`).push(length);
   const { missed } = await (await member.client()).admin.erase();
   expect(await member.of('0').push(1)).toBe(3);
-  expect(missed).toMatchObject([{ reason: expect.stringContaining('{large}') }]);
+  expect(missed).toMatchObject(places.map(() => ({ reason: expect.stringContaining('{large}') })));
 });
 
 const jar = defineMachine({

@@ -129,6 +129,16 @@ test('an erasure removes what an interrupted change has staged', () =>
     expect((await cluster.machine().show('ada'))?.state).toEqual({ address: '', file: '' });
   }));
 
+test('an erasure removes the changes that the import of an older export has undone', () =>
+  withCluster(user, async ({ cluster }) => {
+    const db = cluster.client;
+    await cluster.of('ada').set('file', 'x'.repeat(30_000));
+    const { kvs } = await db.range({ prefix: '_machine/{ada}' });
+    await cluster.of('ada').set('address', 'secret');
+    for (const { key, value } of kvs) await db.put(key, value);
+    expect([await db.admin.erase(), await secretKeys(db)]).toEqual([{ missed: [] }, []]);
+  }));
+
 test.each(['timers', 'receipts'])('an erasure waits for the %s that outlast a removal', (kind) =>
   withCluster(user, async ({ cluster, wait }) => {
     if (kind === 'timers') for (let count = 0; count < 7; count++) await cluster.of('secret').plan('secret');

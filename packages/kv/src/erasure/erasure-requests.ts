@@ -1,5 +1,5 @@
 // The requests between servers that erase deleted data. They need `FeatureLevel.erasure`.
-import { list, optional, struct, utf8, varint } from '@flotilla/bytes/internal';
+import { flag, list, optional, struct, utf8, varint } from '@flotilla/bytes/internal';
 import { type ErasureTarget, type MissedReplica, RequestId, type RequestKind } from '@flotilla/cluster/internal';
 import type { RoutedGroup } from '../backup/moment-requests.js';
 
@@ -23,4 +23,25 @@ export const ERASE_FILES: RequestKind<readonly ErasureTarget[], readonly MissedR
   name: 'erase old entries and snapshots',
   question: list(struct({ group: varint, index: varint })),
   answer: list(struct({ group: varint, reason: utf8() })),
+};
+
+/** A leader is about to store so many bytes of its group anew. With 0, it is done. */
+export interface RoomClaim {
+  readonly group: number;
+  readonly bytes: number;
+}
+
+export interface ClaimAnswer {
+  readonly fits: boolean;
+  /** Whether other groups have claims. */
+  readonly hasRivals: boolean;
+  /** Whether the replaced bytes must be freed at once. */
+  readonly isTight: boolean;
+}
+
+export const CLAIM_ROOM: RequestKind<RoomClaim, ClaimAnswer> = {
+  id: RequestId.EraseRoom,
+  name: 'claim room to store states anew',
+  question: struct({ group: varint, bytes: varint }),
+  answer: struct({ fits: flag, hasRivals: flag, isTight: flag }),
 };

@@ -38,9 +38,9 @@ export class Erasure {
 
   constructor(context: EndpointContext) {
     this.#context = context;
-    this.#history = new HistoryErasure(context);
     // No other member can ask a custom `EndpointNode`.
     const services = (this.#services = context.adminOnly === true ? undefined : servicesOf(context.node));
+    this.#history = new HistoryErasure(context, services);
     if (services === undefined) return;
     services.serveRequests(ERASE_HISTORY, (group, _from, signal) => this.#history.erase(group, signal));
     services.serveRequests(ERASE_FILES, (targets, _from, signal) => services.eraseFiles(targets, signal));

@@ -1,6 +1,6 @@
 import { ByteReader } from '@flotilla/bytes';
 import { encode, varint } from '@flotilla/bytes/internal';
-import { encodeResultErasure } from '@flotilla/cluster/internal';
+import { encodeResultErasure, type MemberServices } from '@flotilla/cluster/internal';
 import { notReady } from '@flotilla/errors/internal';
 import { type Command, encodeCommand } from '@flotilla/protocol';
 import { keyspacePrefix, RESERVED_PREFIX, toOneByteString, upkeepKeyspace } from '@flotilla/protocol/internal';
@@ -37,9 +37,9 @@ export class HistoryErasure {
   /** When each store last had its instances rewritten, in ms since 1970. */
   readonly #rewrittenAt = new WeakMap<KvStore, number>();
 
-  constructor(context: EndpointContext) {
+  constructor(context: EndpointContext, services: MemberServices | undefined) {
     this.#context = context;
-    this.#rooms = new RewritingRooms(context.groups.quota);
+    this.#rooms = new RewritingRooms(context, services);
   }
 
   async erase({ group, splits }: RoutedGroup, signal: AbortSignal): Promise<ErasedHistory> {
@@ -88,7 +88,7 @@ export class HistoryErasure {
       while (hasCompactedVersions(this.#storeOf(group)) && runtime.now() < until)
         await delay(runtime, DROPPING.pollMs, signal);
     };
-    return await calls?.dropOverwritten?.(group, this.#rooms.of(group, compact), signal);
+    return await calls?.dropOverwritten?.(group, this.#rooms.of(group, compact, signal), signal);
   }
 
   /** A result may have deleted data. Those of idempotency keys, which have a stamp, must last as promised. */

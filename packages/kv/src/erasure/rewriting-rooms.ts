@@ -1,43 +1,74 @@
-import { Semaphore } from '@flotilla/cluster/internal';
-import { RESERVE_SHARE, type StorageQuota } from '../quota/storage-quota.js';
+import { type MemberServices, Semaphore } from '@flotilla/cluster/internal';
+import { delay } from '@flotilla/runtime';
+import { FeatureLevel } from '@flotilla/wire/internal';
+import type { EndpointContext } from '../endpoint/endpoint-context.js';
 import type { RewritingRoom } from '../state-machine/call-handler.js';
+import { CLAIM_ROOM, type ClaimAnswer } from './erasure-requests.js';
+import { RoomClaims } from './room-claims.js';
 
-/** A step takes this part of the quota, and at most that many bytes. Other leaders take steps at the same time. */
+/** A step takes this part of the quota, and at most that many bytes. */
 const STEP = { share: 1 / 512, bytesMax: 1_048_576 };
-/** With less than this part of the quota left, the history is compacted after each step. */
-const TIGHT_SHARE = 1 / 8;
-/** What a value takes in the store, for each of its bytes, at most. */
-const OVERHEAD = 1.1;
+/** A member gets this long to answer a claim. One that does not is left out, as it is by any write (ms). */
+const ANSWER_MS = 5_000;
+/** The least pause before a claim is repeated. Meanwhile the followers free what was compacted (ms). */
+const PAUSE_MS = 200;
+/** A step is given up after this many refusals that no other leader has caused. */
+const REFUSALS_MAX = 3;
 
 /**
- * Lets the groups of a node take turns at rewriting. A quota that is filled for a moment refuses writes until a tenth
- * of it is free, which may be never.
+ * Lets the groups of a node take turns at rewriting, each with room on all its replicas. A quota that is filled for a
+ * moment refuses writes until a tenth of it is free, which may be never.
  */
 export class RewritingRooms {
-  readonly #quota: StorageQuota;
+  readonly #context: EndpointContext;
+  readonly #services: MemberServices | undefined;
+  readonly #claims: RoomClaims;
   readonly #oneAtATime = new Semaphore(1);
 
-  constructor(quota: StorageQuota) {
-    this.#quota = quota;
+  constructor(context: EndpointContext, services: MemberServices | undefined) {
+    this.#context = context;
+    this.#services = services;
+    this.#claims = new RoomClaims(context.groups.quota, context.runtime);
+    services?.serveRequests(CLAIM_ROOM, async (claim) => this.#claims.answer(claim));
   }
 
   /** @param compact Frees all history of the group */
-  of(group: number, compact: () => Promise<void>): RewritingRoom {
-    const quota = this.#quota;
-    const hasRoom = (bytes: number): boolean => quota.hasRoomFor({ heapBytes: 0, valueBytes: OVERHEAD * bytes });
-    // A full quota can get no worse, as long as the rewriting stays within its reserve.
-    const isHarmless = (bytes: number): boolean =>
-      quota.exceeded(group) !== undefined && bytes < RESERVE_SHARE * quota.lowestLimit;
-    return {
-      stepBytes: Math.min(STEP.bytesMax, STEP.share * quota.lowestLimit),
-      use: (bytes, rewrite) =>
-        this.#oneAtATime.run(async () => {
-          if (!hasRoom(bytes)) await compact();
-          if (!hasRoom(bytes) && !isHarmless(bytes)) return false;
-          await rewrite();
-          if (quota.uses.some(({ used, limit }) => limit - used < TIGHT_SHARE * limit)) await compact();
-          return true;
-        }),
+  of(group: number, compact: () => Promise<void>, signal: AbortSignal): RewritingRoom {
+    const { groups, runtime } = this.#context;
+    const use: RewritingRoom['use'] = async (bytes, rewrite) => {
+      for (let refusals = 0; ; await delay(runtime, PAUSE_MS * (1 + runtime.random()), signal)) {
+        const answers = await this.#claim(group, bytes);
+        try {
+          if (answers.every(({ fits }) => fits)) {
+            await rewrite();
+            if (answers.some(({ isTight }) => isTight)) await compact();
+            return true;
+          }
+        } finally {
+          await this.#claim(group, 0);
+        }
+        if (answers.every(({ fits, hasRivals }) => fits || hasRivals)) continue;
+        if (++refusals === REFUSALS_MAX) return false;
+        await compact();
+      }
     };
+    return {
+      stepBytes: Math.min(STEP.bytesMax, STEP.share * groups.quota.lowestLimit),
+      use: (bytes, rewrite) => this.#oneAtATime.run(() => use(bytes, rewrite)),
+    };
+  }
+
+  /** Resolves to the answers of this node, and of the other replicas that give one. */
+  async #claim(group: number, bytes: number): Promise<ClaimAnswer[]> {
+    const { node } = this.#context;
+    const peers = node.mayUse(FeatureLevel.erasure) ? this.#services?.peers : undefined;
+    const own = this.#claims.answer({ group, bytes });
+    if (peers === undefined) return [own];
+    const { voters = [], learners = [] } = node.routing().groups.get(group) ?? {};
+    const others = [...voters, ...learners].filter((id) => id !== node.nodeId && peers.isAlive(id));
+    const answers = await Promise.allSettled(
+      others.map((other) => peers.call(other, CLAIM_ROOM, { group, bytes }, { timeoutMs: ANSWER_MS })),
+    );
+    return [own, ...answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []))];
   }
 }

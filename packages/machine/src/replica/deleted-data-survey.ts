@@ -5,6 +5,7 @@ import {
   MAILBOX,
   NO_HEAD,
   PART_PREFIX,
+  partSuffix,
   RECEIPT_PREFIX,
   REPLY_PREFIX,
   savePrefix,
@@ -30,7 +31,9 @@ export function* surveyDeletedData(store: KvStore): Steps<DeletedDataSurvey> {
   let last: { readonly key: string; head?: Head } = { key: '' };
   const visitHead = headsOnly((head, key) => {
     last.head = head;
-    if (head.parts > 0 && head.id !== head.saveId) survey.patched.push({ key, size: head.size });
+    // The import of an older export leaves the patches that came after it.
+    const hasLaterPatches = (): boolean => store.latest(key + partSuffix(head.saveId, head.parts)) !== undefined;
+    if (head.parts > 0 && (head.id !== head.saveId || hasLaterPatches())) survey.patched.push({ key, size: head.size });
   });
   yield* visitKeys(store, (key: string, version: Version) => {
     if (isHeadKey(key)) {

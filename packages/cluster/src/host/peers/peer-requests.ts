@@ -79,6 +79,7 @@ export const RequestId = {
   TenantDecline: 113,
   EraseHistory: 120,
   EraseFiles: 121,
+  EraseRoom: 122,
 } as const;
 
 export interface RequestSender {

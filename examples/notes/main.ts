@@ -11,8 +11,13 @@ const client = await connect(servers, { token: async () => (await login()).token
 const team = client.machine<typeof Team>().of(key);
 show('h1', `Notes of ${key}`);
 
+let drawn = '';
 async function draw(): Promise<void> {
-  const items = (await team.latest()).map(({ id, author, text }) => {
+  const notes = await team.latest();
+  // A new list would take the focus from its buttons.
+  if (JSON.stringify(notes) === drawn) return;
+  drawn = JSON.stringify(notes);
+  const items = notes.map(({ id, author, text }) => {
     const item = Object.assign(document.createElement('li'), { textContent: `${author}: ${text} ` });
     item.append(
       Object.assign(document.createElement('button'), { textContent: 'Erase', onclick: () => act(team.erase(id)) }),
@@ -34,7 +39,12 @@ form.addEventListener('submit', (event) => {
   form.reset();
 });
 // A tenant cannot be followed, so the page asks again for the notes of others.
-for (;;) {
-  await draw().catch((error: Error) => show('output', error.message));
+for (let lastError = ''; ;) {
+  const error = await draw().then(
+    () => '',
+    ({ message }: Error) => message,
+  );
+  if (error !== lastError) show('output', error);
+  lastError = error;
   await new Promise((resolve) => setTimeout(resolve, 2_000));
 }

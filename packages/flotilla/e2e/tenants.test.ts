@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { globSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, globSync, readFileSync, writeFileSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { until } from '@flotilla/fleet';
 import { expect, test, vi } from 'vitest';
@@ -59,7 +59,13 @@ test(
     const digestOf = (path: string): string => hash('sha1', readFileSync(path));
     const unequal = (): string[][] =>
       [...KEYS, 'large'].map(copiesOf).filter((paths) => paths.length !== 3 || new Set(paths.map(digestOf)).size > 1);
-    await until('each tenant has three equal copies', () => unequal().length === 0, {
+    const saveIfEqual = (): boolean => {
+      if (unequal().length > 0) return false;
+      // A move may yet begin, so they are not opened in their place.
+      for (const key of [...KEYS, 'large']) copyFileSync(copiesOf(key)[0]!, at(key));
+      return true;
+    };
+    await until('each tenant has three equal copies', saveIfEqual, {
       retryErrors: true,
       explain: () =>
         unequal()
@@ -68,7 +74,7 @@ test(
     });
     await Promise.all([1, 2, 3, 4].map(stop));
     for (const key of [...KEYS, 'large']) {
-      const file = new DatabaseSync(copiesOf(key)[0]!);
+      const file = new DatabaseSync(at(key));
       expect(
         file
           .prepare(
@@ -110,8 +116,15 @@ test('another member serves a tenant whose query never ends, also if that was it
   await tenants.of('a', PATIENT).add('first');
   await Promise.all([0, 1, 2].map((place) => stop(place).then(() => start(place, { migrations: 2 }))));
   await healthy();
+  // Their slow queries overlap, and must not hold the group on its leader.
+  const load = { isOn: true };
+  const neighbours = [0, 2_500].map(async (laterMs) => {
+    for (let ms = 5_000 + laterMs; load.isOn; ms = 5_000) await tenants.of(`${laterMs}`, PATIENT).slow(ms);
+  });
   await expect(tenants.of('a', { timeoutMs: 5_000 }).slow(600_000)).rejects.toMatchObject({ code: 'Timeout' });
   expect(await tenants.of('a', PATIENT).add('second')).toBe(2);
+  load.isOn = false;
+  await Promise.all(neighbours);
 });
 
 test('an operator lists, copies, replaces and removes tenants, and restores a backup of them', async () => {

@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { statfsSync, writeFileSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { freePort, smallDisk, temporaryFolder, until } from '@flotilla/fleet';
 import { expect, test, type TestContext } from 'vitest';
@@ -87,4 +87,24 @@ test('a migration that has no room stops only its tenant, and leaves it as it wa
   expect(await of('small').add('next')).toBe(2);
   await start(0);
   expect(await of('large').count()).toBe(1);
+});
+
+test('the reserve is closed to new tenants, and its last half to migrations', async (context) => {
+  const { disk } = await mounted(context);
+  const { members, start, reports } = await tenantCluster(1, {}, [`${disk.path}/data`]);
+  const of = (key: string) => members[0]!.of(key, { timeoutMs: 100_000 });
+  const deployWithFree = async (mebibytes: number): Promise<void> => {
+    const { bavail, bsize } = statfsSync(disk.path);
+    writeFileSync(`${disk.path}/${mebibytes}`, Buffer.alloc(bavail * bsize - mebibytes * 1_048_576));
+    await start(0, { migrations: [...NOTES.migrations, 'CREATE TABLE more (a)'] });
+    await until('it reports its disk', async () => (await reports())[0]?.isDiskLow);
+  };
+  await Promise.all([of('a').add(1), of('b').add(1)]);
+  await deployWithFree(55);
+  expect(await of('a').count()).toBe(1);
+  await expect(of('new').add(1)).rejects.toMatchObject({ code: 'QuotaExceeded' });
+  await deployWithFree(25);
+  await of('a').run('DELETE FROM notes');
+  await expect(of('b').count()).rejects.toMatchObject({ code: 'InvalidConfig' });
+  expect(await members[0]!.remove('b')).toBe(true);
 });

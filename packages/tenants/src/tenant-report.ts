@@ -57,6 +57,7 @@ export function reportOf(
     failed: reasons(failed),
     damagedCount: damaged.length,
     damaged: reasons(damaged),
+    isDiskLow: runs.room.isLow,
     mended: mending.count,
     slow: slow.map(({ key, name, since }) => ({ key: shownKey(key), name, forMs: Math.round(now - since) })),
   };

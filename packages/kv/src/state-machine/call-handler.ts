@@ -113,6 +113,8 @@ export interface TenantsReport {
   readonly damaged: readonly { readonly key: string | null; readonly reason: string }[];
   /** How many damaged copies it has replaced since its start. */
   readonly mended: number;
+  /** Whether its disk has no room for tenants to grow. */
+  readonly isDiskLow: boolean;
   /** The tenants whose SQL has been running for more than ten seconds. */
   readonly slow: readonly { readonly key: string | null; readonly name: string; readonly forMs: number }[];
 }

@@ -1,5 +1,6 @@
 import type { GroupSummary, NodeAnswer, NodeReport, PeerReport } from '@flotilla/client';
 import { reasonOf } from '@flotilla/errors/internal';
+import type { MachinesReport } from '@flotilla/kv/internal/endpoint';
 import { METADATA_GROUP } from '@flotilla/routing';
 import { FILL } from '@flotilla/routing/internal';
 import type { CertificateStatus } from '../certificates/certificate-reloader.js';
@@ -147,7 +148,9 @@ function ownProblems(report: NodeReport, name: string): readonly Problem[] {
 }
 
 /** Undefined if the disk has room, or if the server does not measure it. */
-function lowDiskText({ diskBytes = 0, disk }: NodeReport): string | undefined {
+function lowDiskText({ diskBytes = 0, disk, machines }: NodeReport): string | undefined {
+  if ((machines as MachinesReport | undefined)?.tenants?.isDiskLow === true)
+    return 'its disk has no room for tenants to grow';
   const { freeBytes, sizeBytes } = (disk ?? {}) as Partial<DiskStatus>;
   if (freeBytes === undefined || sizeBytes === undefined) return undefined;
   const takesNoReplicas = diskBytes > FILL.required * (diskBytes + freeBytes);

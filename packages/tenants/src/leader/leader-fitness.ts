@@ -33,6 +33,8 @@ export class LeaderFitness {
   readonly #lanes: Lanes;
   readonly #room: MemberRoom;
   readonly #declined = new Map<number, Declined & { readonly until: number }>();
+  /** Since when this member declines each group. */
+  #unfitSince: ReadonlyMap<number, number> = new Map();
 
   constructor(member: TenantMember, lanes: Lanes, room: MemberRoom) {
     this.#member = member;
@@ -52,12 +54,15 @@ export class LeaderFitness {
     const long = lanes.runningSince(now - LONG_RUN_MS);
     const abandoned = long.filter((run) => run.since < now - ABANDONED_MS && lanes.isAbandoned(run));
     for (const run of abandoned) lanes.turnAway(run);
-    const busy = new Set(long.flatMap((run) => (abandoned.includes(run) ? [] : run.group)));
+    const wanted = long.filter((run) => !abandoned.includes(run));
     const all = replicas.all();
-    for (const replica of all) replica.hasLongRun = busy.has(replica.group);
+    for (const replica of all) replica.hasLongRun = wanted.some(({ group }) => group === replica.group);
     if (this.#declined.size > 0) this.#noteUnfitLeaders();
     const unfit = all.filter(({ group }) => this.#room.isExhausted || abandoned.some((run) => run.group === group));
-    if (unfit.length > 0) this.#decline(unfit);
+    this.#unfitSince = new Map(unfit.map(({ group }) => [group, this.#unfitSince.get(group) ?? now]));
+    // Later runs are not waited for, since they may overlap without end. The next leader repeats them.
+    const awaited = wanted.filter(({ group, since }) => since < (this.#unfitSince.get(group) ?? -Infinity));
+    if (unfit.length > 0) this.#decline(unfit, new Set(awaited.map(({ group }) => group)));
   }
 
   #noteUnfitLeaders(): void {
@@ -69,15 +74,15 @@ export class LeaderFitness {
   }
 
   /** What fails is repeated by the next check. */
-  #decline(unfit: readonly TenantReplica[]): void {
+  #decline(unfit: readonly TenantReplica[], busy: ReadonlySet<number>): void {
     const { node, runtime } = this.#member;
     const peers = peersOf(node);
     if (peers === undefined) return;
     const declined = { member: node.nodeId, groups: unfit.map(({ group }) => group) };
     for (const other of peers.connected())
       void Promise.allSettled([peers.call(other, DECLINE, declined, { timeoutMs: DECLINED_MS })]);
-    for (const { group, hasLongRun, unfitLeaders } of unfit) {
-      if (hasLongRun || !leads(node, group)) continue;
+    for (const { group, unfitLeaders } of unfit) {
+      if (busy.has(group) || !leads(node, group)) continue;
       const { members } = node.groupStatus(group);
       const fit = members.filter((id) => id !== node.nodeId && peers.isReachable(id) && !unfitLeaders.includes(id));
       const next = fit[Math.floor(runtime.random() * fit.length)];

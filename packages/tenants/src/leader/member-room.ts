@@ -76,6 +76,11 @@ export class MemberRoom {
     });
   }
 
+  /** Whether only the reserve is left on this member's own disk. */
+  get isLow(): boolean {
+    return this.#ownFreeBytes < RESERVE_BYTES;
+  }
+
   /** Whether this member's own disk is full. */
   get isExhausted(): boolean {
     return this.#ownFreeBytes < EXHAUSTED_BYTES;
@@ -99,9 +104,9 @@ export class MemberRoom {
     return Math.max(0, least - 2 * this.#writtenBytes);
   }
 
-  isFull(group: number): boolean {
-    const isAnyLow = [...this.#freeBytes.values()].some((bytes) => bytes - 2 * this.#writtenBytes < RESERVE_BYTES);
-    return isAnyLow && this.leastFreeBytes(this.holdersOf(group)) < RESERVE_BYTES;
+  isFull(group: number, reserveBytes: number = RESERVE_BYTES): boolean {
+    const isAnyLow = [...this.#freeBytes.values()].some((bytes) => bytes - 2 * this.#writtenBytes < reserveBytes);
+    return isAnyLow && this.leastFreeBytes(this.holdersOf(group)) < reserveBytes;
   }
 
   logged(bytes: number): void {

@@ -5,10 +5,10 @@ import { invalidConfig, notReady } from '@flotilla/errors/internal';
 import { notLeader } from '@flotilla/kv/internal/endpoint';
 import { turn } from '@flotilla/runtime';
 import type { SessionCommand } from '@flotilla/wire';
-import type { FileShape } from '../format/change-encoder.js';
+import { CHUNK_LIMITS, type FileShape } from '../format/change-encoder.js';
 import { PAGE_BYTES, SMALL_PAGES_MAX } from '../format/page-sums.js';
 import type { Change } from '../format/tenant-entry.js';
-import { tenantName } from '../format/tenant-errors.js';
+import { noRoom, tenantName } from '../format/tenant-errors.js';
 import type { TenantRecord } from '../format/tenant-record.js';
 import type { Mending } from '../healing/mending.js';
 import { checkOpen } from '../replica/replicas.js';
@@ -17,13 +17,15 @@ import type { TenantMember } from '../tenant-member.js';
 import { ChangeProposer } from './change-proposer.js';
 import { FailedMigrations } from './failed-migrations.js';
 import type { Place } from './jobs.js';
-import { MemberRoom } from './member-room.js';
+import { MemberRoom, RESERVE_BYTES } from './member-room.js';
 import type { CallsOfRequest, LoadOrder, Run, RunOrder, SizeLimit } from './runner.js';
 
 /** A run that blocks the event loop for longer may have caused an election (ms). */
 const LONG_RUN_MS = 200;
 /** The first call of a tenant waits until its file is checked, if that takes about a second or less. */
 const AWAITED_CHECK_PAGES_MAX = 65_536;
+/** Migrations may use half of the reserve, since a tenant cannot even delete before it has them. */
+const MIGRATION_RESERVE_BYTES = RESERVE_BYTES / 2;
 
 /** A tenant as a run has found it. */
 export interface Visit extends Place {
@@ -201,6 +203,11 @@ export class TenantRuns {
     const first = run.first ?? (isNoted ? undefined : { changes: new Uint8Array(0), after: record });
     const log = async (requests: readonly SessionCommand[]): Promise<boolean> => {
       if (first === undefined) return await this.proposer.propose(group, { kind: 'confirm', key, base }, requests);
+      // The runner limits what commands add, but not the schema of a new tenant, or a migration.
+      const addedBytes =
+        PAGE_BYTES * (first.after === undefined ? run.writtenPages : first.after.pages - (record?.pages ?? 0));
+      if (record === undefined) this.#takeRoom(group, addedBytes, RESERVE_BYTES);
+      else if (!isNoted && keptPages > 0) this.#takeRoom(group, addedBytes, MIGRATION_RESERVE_BYTES);
       try {
         return await this.proposer.commit({ group, key, stamp: next.stamp, with: changeWith }, first, run, requests);
       } catch (error) {
@@ -215,6 +222,14 @@ export class TenantRuns {
       log,
       [Symbol.dispose]: () => run[Symbol.dispose](),
     };
+  }
+
+  /** @throws {FlotillaError} QuotaExceeded */
+  #takeRoom(group: number, bytes: number, reserveBytes: number): void {
+    if (bytes <= 0) return;
+    if (this.room.isFull(group, reserveBytes)) throw noRoom('disk', bytes, 0);
+    // Empty pages take far more room in the file than in the log. A large change reserves its own room.
+    this.room.logged(Math.min(bytes, CHUNK_LIMITS.pages * PAGE_BYTES));
   }
 
   #limitFor({ group, record }: Visit): SizeLimit {

@@ -156,6 +156,13 @@ test.for(['fts5', 'fts4'])('a replica notices other digits in a table of %s', as
   stopAt(other, data);
 });
 
+test('a replica notices that it changes a full-text row which the author has left as it was', async () => {
+  const { author, other } = await openPair("CREATE VIRTUAL TABLE t USING fts5(a); INSERT INTO t VALUES ('0.3')", OLDER);
+  other.edit("UPDATE t SET a = '0.30000000000000004'");
+  const others = otherRuntimesOf(new Map([[2, OLDER]]));
+  stopAt(other, author.propose((db) => db.exec("UPDATE t SET a = '0.3'"), others).data);
+});
+
 test('comparing full-text tables changes no counter, and lets a command drop one', async () => {
   const { author, other } = await openPair('CREATE VIRTUAL TABLE t USING fts4(a)', OLDER);
   const others = { ...otherRuntimesOf(new Map([[2, OLDER]])), checkFunctions: () => undefined };

@@ -24,7 +24,7 @@ export class FullTextChanges implements Disposable {
   }
 
   /**
-   * Undefined if there are none. Call it only at the end of the command: it makes each index write its pending rows,
+   * Undefined if no table stores texts. Call it only at the end of the command: it makes each index write its pending rows,
    * which is slow, and changes what `changes()` returns.
    */
   digest(): number | undefined {
@@ -33,7 +33,7 @@ export class FullTextChanges implements Disposable {
       // The order of the rows is undefined (sqlite.org/session/sqlite3session_changeset.html).
       return [changes.length, changes.reduce((sum, byte) => sum + byte, 0)];
     });
-    return sums.some((sum) => sum > 0) ? digestOf(sums) : undefined;
+    return sums.length > 0 ? digestOf(sums) : undefined;
   }
 
   [Symbol.dispose](): void {

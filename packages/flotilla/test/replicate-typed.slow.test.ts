@@ -129,8 +129,12 @@ test('at a full quota, a command that adds data is refused, and one that frees s
 
 test('an erasure does not fill the quota of any replica, and names a state for which it has no room', async () => {
   const list = defineMachine({
-    initial: () => [] as string[],
-    commands: { push: (items, length: number) => items.push('x'.repeat(length)) },
+    initial: () => [] as unknown[],
+    commands: {
+      push: (items, length: number) => items.push('x'.repeat(length)),
+      // Each takes five bytes, and counts as three in the size of the state.
+      pushFloats: (items, length: number) => items.push(Array.from({ length }, () => Math.fround(0.1))),
+    },
   });
   const places = [await newPlace(), await newPlace(), await newPlace()];
   const seeds = places.map(({ listen }) => listen);
@@ -143,7 +147,7 @@ test('an erasure does not fill the quota of any replica, and names a state for w
   await until('a large one leads', () => member.node.transfer(1, member.node.nodeId).then(() => true), {
     retryErrors: true,
   });
-  for (const length of [800_000, 1]) await member.of('large').push(length);
+  for (const length of [160_000, 1]) await member.of('large').pushFloats(length);
   for (let key = 0; key < 65; key++) for (const length of [100_000, 1]) await member.of(`${key}`).push(length);
   const { missed } = await (await member.client()).admin.erase();
   expect(await member.of('0').push(1)).toBe(3);

@@ -33,7 +33,8 @@ export function* surveyDeletedData(store: KvStore): Steps<DeletedDataSurvey> {
     last.head = head;
     // The import of an older export leaves the patches that came after it.
     const hasLaterPatches = (): boolean => store.latest(key + partSuffix(head.saveId, head.parts)) !== undefined;
-    if (head.parts > 0 && (head.id !== head.saveId || hasLaterPatches())) survey.patched.push({ key, size: head.size });
+    if (head.parts > 0 && (head.id !== head.saveId || hasLaterPatches()))
+      survey.patched.push({ key, size: savedBytesOf(store, key, head) });
   });
   yield* visitKeys(store, (key: string, version: Version) => {
     if (isHeadKey(key)) {
@@ -48,6 +49,13 @@ export function* surveyDeletedData(store: KvStore): Steps<DeletedDataSurvey> {
       survey.withLeftovers.add(owner);
   });
   return survey;
+}
+
+/** About the most that a new save takes. The size in the head counts some values short, but not by half. */
+function savedBytesOf(store: KvStore, key: string, { saveId, parts, size }: Head): number {
+  let stored = 0;
+  for (let part = 0; part < parts; part++) stored += store.latest(key + partSuffix(saveId, part))?.valueLength ?? 0;
+  return Math.max(size, Math.min(stored, 2 * size));
 }
 
 function isLeftover(suffix: string, { id, saveId }: Head): boolean {

@@ -100,11 +100,38 @@ test('the reserve is closed to new tenants, and its last half to migrations', as
     await until('it reports its disk', async () => (await reports())[0]?.isDiskLow);
   };
   await Promise.all([of('a').add(1), of('b').add(1)]);
-  await deployWithFree(55);
+  await deployWithFree(110);
   expect(await of('a').count()).toBe(1);
   await expect(of('new').add(1)).rejects.toMatchObject({ code: 'QuotaExceeded' });
-  await deployWithFree(25);
+  await deployWithFree(50);
   await of('a').run('DELETE FROM notes');
   await expect(of('b').count()).rejects.toMatchObject({ code: 'InvalidConfig' });
   expect(await members[0]!.remove('b')).toBe(true);
+});
+
+test('updates that add nothing do not fill a low disk with their log', async (context) => {
+  const { disk } = await mounted(context);
+  const { members, reports } = await tenantCluster(1, { numGroups: 16 }, [`${disk.path}/data`]);
+  const tenants = Array.from({ length: 32 }, (_, at) => members[0]!.of(`${at}`, { timeoutMs: 100_000 }));
+  for (const tenant of tenants) await tenant.run('CREATE TABLE files AS SELECT randomblob(200000) AS content');
+  const { bavail, bsize } = statfsSync(disk.path);
+  writeFileSync(`${disk.path}/other`, Buffer.alloc(bavail * bsize - 120 * 1_048_576));
+  await until('it reports its disk', async () => (await reports())[0]?.isDiskLow);
+  for (let round = 0; round < 24; round++)
+    for (const tenant of tenants) await tenant.run('UPDATE files SET content = randomblob(200000)');
+  expect(members[0]!.node.groupStatuses().filter(({ stopped }) => stopped)).toEqual([]);
+});
+
+test('a small command does not get the refusal of a large one in its batch', async (context) => {
+  const { disk } = await mounted(context);
+  const { members } = await tenantCluster(1, {}, [`${disk.path}/data`]);
+  const tenant = members[0]!.of('a', { timeoutMs: 100_000 });
+  await tenant.run('CREATE TABLE files (content)');
+  const all = [
+    'INSERT INTO notes (text) VALUES (1)',
+    'DELETE FROM notes',
+    'INSERT INTO files VALUES (zeroblob(70000000))',
+  ];
+  const outcomes = await Promise.all(all.map((sql) => tenant.run(sql).catch(({ code }) => code)));
+  expect(outcomes).toEqual([undefined, undefined, 'QuotaExceeded']);
 });

@@ -234,6 +234,8 @@ describe('a copy', () => {
     // Without its baseline, the first migration fails.
     await expect(member!.copyFrom(at('own.db'), { key: 'a' })).rejects.toMatchObject(refused('InvalidArgument'));
     writeFileSync(at('own.db-wal'), 'the last commits');
+    writeFileSync(at('gone.db-wal'), 'the commits of another file');
+    await expect(member!.copyTo(at('gone.db'), { key: 'a' })).rejects.toMatchObject(refused('InvalidArgument'));
     symlinkSync(at('own.db'), at('link.db'));
     const throughLink = member!.copyFrom(at('link.db'), { key: 'a', baseline: 1 });
     await expect(throughLink).rejects.toMatchObject(refused('InvalidArgument'));

@@ -9,6 +9,8 @@ export interface RunningAhead {
   pinCheckpoint(): (record: Uint8Array) => Promise<void>;
   /** True while it keeps files that only a replay needs. */
   readonly wantsCheckpoint: boolean;
+  /** True while its disk has little room. The logs of many groups could otherwise fill that. */
+  readonly wantsShortLog: boolean;
   /** True while its leader does work that another one would have to begin anew. */
   readonly hasLongWork: boolean;
   /** The nodes that could not serve all of the group now. */

@@ -27,7 +27,9 @@ export async function copyTenantToFile(
 ): Promise<number> {
   const partial = `${path}.${toHex(parts.runtime.randomBytes(4))}.partial`;
   return await onFile('write', path, async () => {
-    if (await exists(path)) throw invalidArgument('path', `${path} exists already`);
+    // SQLite would apply the journal of an earlier file to the new one.
+    for (const each of [path, `${path}-wal`, `${path}-journal`])
+      if (await exists(each)) throw invalidArgument('path', `${each} exists already`);
     try {
       const size = await withFile(partial, 'wx', (file) => receive(parts, key, file, options));
       await link(partial, path).catch(async (error: unknown) => {

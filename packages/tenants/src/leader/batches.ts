@@ -68,12 +68,31 @@ export async function runWrites(
       await runs.migrate(visit);
       return [...fresh, ...repeats];
     }
-    using ran = await runTasks(runs, visit, fresh);
-    return await log(ran);
+    return await runAndLog(runs, visit, fresh, log);
   } catch (error) {
     // A refusal is logged too, or a late repeat could succeed. Each of the other calls then gets its own attempt.
     return await log(entryAlone(runs, visit, 'confirm', [[refusalOf(error)]]));
   }
+}
+
+/** If the change of several calls has no room, the first one runs again alone. It may be a delete. */
+async function runAndLog<T>(
+  runs: TenantRuns,
+  visit: Visit,
+  jobs: readonly WriteJob[],
+  log: (ran: Ran) => Promise<T>,
+): Promise<T> {
+  let callsRun = 0;
+  try {
+    using ran = await runTasks(runs, visit, jobs);
+    callsRun = ran.outcomes.reduce((sum, { length }) => sum + length, 0);
+    return await log(ran);
+  } catch (error) {
+    if (callsRun < 2 || !isFlotillaError(error, 'QuotaExceeded') || error.outcome === 'unknown') throw error;
+  }
+  const { caller, calls } = (jobs[0] as WriteJob).task as CallsOfRequest;
+  using alone = await runs.run(visit, 'commands', [{ caller, calls: calls.slice(0, 1) }]);
+  return await log(alone);
 }
 
 async function runTasks(runs: TenantRuns, visit: Visit, jobs: readonly WriteJob[]): Promise<Ran> {

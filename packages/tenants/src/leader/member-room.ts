@@ -30,8 +30,11 @@ const ASK_ROOM: RequestKind<undefined, Room> = {
 };
 
 const ASK_MS = 1_000;
-/** With less free space than this on any replica's disk, no tenant grows. The log and the deletes need the rest. */
-export const RESERVE_BYTES: number = 64 * 1_048_576;
+/**
+ * With less free space than this on any replica's disk, no tenant grows. Even a short log may add four segments of
+ * 16 MiB, and the deletes need the rest.
+ */
+export const RESERVE_BYTES: number = 128 * 1_048_576;
 /** With less than this, something else has filled a disk. */
 const EXHAUSTED_BYTES = 8 * 1_048_576;
 /** A member that writes nothing asks the others this rarely (ms). */
@@ -60,7 +63,7 @@ export class MemberRoom {
    * but perhaps only after its WAL has filled the disk.
    */
   get growthPagesMax(): number {
-    return Math.floor(Math.max(this.#ownFreeBytes, RESERVE_BYTES) / 3 / PAGE_BYTES);
+    return Math.floor(Math.max(this.#ownFreeBytes, RESERVE_BYTES / 2) / 3 / PAGE_BYTES);
   }
 
   /** A leader holds an upload four times: as it came, rewritten, staged, and in its tenant. */
@@ -104,9 +107,20 @@ export class MemberRoom {
     return Math.max(0, least - 2 * this.#writtenBytes);
   }
 
-  isFull(group: number, reserveBytes: number = RESERVE_BYTES): boolean {
-    const isAnyLow = [...this.#freeBytes.values()].some((bytes) => bytes - 2 * this.#writtenBytes < reserveBytes);
-    return isAnyLow && this.leastFreeBytes(this.holdersOf(group)) < reserveBytes;
+  isFull(group: number): boolean {
+    const isAnyLow = [...this.#freeBytes.values()].some((bytes) => bytes - 2 * this.#writtenBytes < RESERVE_BYTES);
+    return isAnyLow && this.leastFreeBytes(this.holdersOf(group)) < RESERVE_BYTES;
+  }
+
+  /**
+   * A tenant cannot even read or delete before it has its migrations. So they may use half of the reserve, and all the
+   * room of a minority.
+   */
+  mayMigrate(group: number): boolean {
+    const { members } = this.#member.node.groupStatus(group);
+    const hasRoom = (id: number): boolean => this.leastFreeBytes([id]) >= RESERVE_BYTES / 2;
+    const answering = members.filter((id) => this.#freeBytes.has(id));
+    return answering.every(hasRoom) || 2 * answering.filter(hasRoom).length > members.length;
   }
 
   logged(bytes: number): void {
@@ -116,6 +130,7 @@ export class MemberRoom {
   /** Call it once a second. */
   async keepCurrent(): Promise<void> {
     this.#ownFreeBytes = (await this.#member.disk.freeBytes()) ?? Infinity;
+    for (const replica of this.#member.replicas.all()) replica.wantsShortLog = this.#ownFreeBytes < 2 * RESERVE_BYTES;
     const isLow = Math.min(...this.#freeBytes.values()) < 2 * RESERVE_BYTES;
     const isNew = this.#freeBytes.size !== 1 + (peersOf(this.#member.node)?.connected().length ?? 0);
     if (isLow || isNew || this.#writtenBytes > 0 || this.#member.runtime.now() >= this.#measuredAt + IDLE_MS)

@@ -17,15 +17,13 @@ import type { TenantMember } from '../tenant-member.js';
 import { ChangeProposer } from './change-proposer.js';
 import { FailedMigrations } from './failed-migrations.js';
 import type { Place } from './jobs.js';
-import { MemberRoom, RESERVE_BYTES } from './member-room.js';
+import { MemberRoom } from './member-room.js';
 import type { CallsOfRequest, LoadOrder, Run, RunOrder, SizeLimit } from './runner.js';
 
 /** A run that blocks the event loop for longer may have caused an election (ms). */
 const LONG_RUN_MS = 200;
 /** The first call of a tenant waits until its file is checked, if that takes about a second or less. */
 const AWAITED_CHECK_PAGES_MAX = 65_536;
-/** Migrations may use half of the reserve, since a tenant cannot even delete before it has them. */
-const MIGRATION_RESERVE_BYTES = RESERVE_BYTES / 2;
 
 /** A tenant as a run has found it. */
 export interface Visit extends Place {
@@ -206,8 +204,8 @@ export class TenantRuns {
       // The runner limits what commands add, but not the schema of a new tenant, or a migration.
       const addedBytes =
         PAGE_BYTES * (first.after === undefined ? run.writtenPages : first.after.pages - (record?.pages ?? 0));
-      if (record === undefined) this.#takeRoom(group, addedBytes, RESERVE_BYTES);
-      else if (!isNoted && keptPages > 0) this.#takeRoom(group, addedBytes, MIGRATION_RESERVE_BYTES);
+      if (record === undefined) this.#takeRoom(addedBytes, !this.room.isFull(group));
+      else if (!isNoted && keptPages > 0) this.#takeRoom(addedBytes, this.room.mayMigrate(group));
       try {
         return await this.proposer.commit({ group, key, stamp: next.stamp, with: changeWith }, first, run, requests);
       } catch (error) {
@@ -225,9 +223,9 @@ export class TenantRuns {
   }
 
   /** @throws {FlotillaError} QuotaExceeded */
-  #takeRoom(group: number, bytes: number, reserveBytes: number): void {
+  #takeRoom(bytes: number, hasRoom: boolean): void {
     if (bytes <= 0) return;
-    if (this.room.isFull(group, reserveBytes)) throw noRoom('disk', bytes, 0);
+    if (!hasRoom) throw noRoom('disk', bytes, 0);
     // Empty pages take far more room in the file than in the log. A large change reserves its own room.
     this.room.logged(Math.min(bytes, CHUNK_LIMITS.pages * PAGE_BYTES));
   }

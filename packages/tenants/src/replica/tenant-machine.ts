@@ -56,6 +56,10 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
     return this.replica?.large.hasEndedFiles === true;
   }
 
+  get wantsShortLog(): boolean {
+    return this.replica?.wantsShortLog === true;
+  }
+
   get hasLongWork(): boolean {
     return this.replica?.hasLongRun === true;
   }

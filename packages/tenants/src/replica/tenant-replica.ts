@@ -39,6 +39,8 @@ export class TenantReplica {
   isExact: boolean = false;
   /** Whether the calls of a tenant have been running for a while, as last seen. */
   hasLongRun: boolean = false;
+  /** Whether its disk is near the reserve, as last seen. */
+  wantsShortLog: boolean = false;
   /** The other members that decline to lead its group. */
   unfitLeaders: readonly number[] = [];
   readonly #released: (path: string) => void;

@@ -17,6 +17,8 @@ import type { TransferRoom } from './transfer-room.js';
 const RELEASED_LOG_BYTES = 65_536;
 /** Commands wait during a checkpoint, so a machine on disk gets one after at most this many bytes of them. */
 const CHECKPOINT_BYTES = 8 * 1_048_576;
+/** The same for one that wants a short log. */
+const SHORT_LOG_BYTES = 131_072;
 
 /**
  * Takes snapshots of a group's own state, by policy or on demand. The order: pin the state, write it, record its mark
@@ -76,7 +78,8 @@ export class SnapshotTaker {
     const isDue = entries >= policy.entriesMax || bytes >= policy.bytesMax;
     if (isOnDisk(group.machine)) {
       this.#pace.applied(group, this.#sender.isSending(group.id));
-      const isWanted = group.machine.runningAhead?.wantsCheckpoint === true;
+      const { wantsCheckpoint = false, wantsShortLog = false } = group.machine.runningAhead ?? {};
+      const isWanted = wantsCheckpoint || (wantsShortLog && bytes >= SHORT_LOG_BYTES);
       if (isDue || isWanted || bytes >= CHECKPOINT_BYTES || group.log.firstIndex() === 1) this.request(group);
       return;
     }
@@ -270,7 +273,8 @@ export class SnapshotTaker {
   #recordInLog(group: Group, mark: SnapshotMark): Promise<void> {
     const newest = group.log.snapshotMark?.index ?? 0;
     if (group.state !== 'running' || mark.index <= newest) return Promise.resolve();
-    const policy = this.#policy;
+    const isShort = group.machine.runningAhead?.wantsShortLog === true;
+    const policy = isShort ? { ...this.#policy, keepBytes: RELEASED_LOG_BYTES } : this.#policy;
     group.log.snapshotTaken(mark);
     const kept = this.#keptForFollowersAfter(group, policy);
     // Checkpoints are frequent, so a follower may be several of them behind.

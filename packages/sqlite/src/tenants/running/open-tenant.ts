@@ -16,8 +16,8 @@ import {
   SMALL_PAGES_MAX,
 } from '@flotilla/tenants/internal';
 import type { PlainConnection } from '../../connection/plain-connection.js';
-import { freePagesAmong } from '../files/free-pages.js';
 import { ScratchConnection } from '../files/scratch-connection.js';
+import { remainsAmong } from '../files/undone-rows.js';
 import { clearUnusedSpace } from '../files/unused-space.js';
 import { hardPagesMax } from './size-limit.js';
 
@@ -31,7 +31,7 @@ const PAGE_READ_MS = 0.002;
 /** A small file that is in use is checked this often (ms). */
 const RECHECK_MS = 100;
 
-const NO_PAGES: ReadonlySet<number> = new Set();
+const NO_REMAINS: ReadonlyMap<number, number> = new Map();
 const SMALL_FILE = new Uint8Array(SMALL_PAGES_MAX * PAGE_BYTES);
 const CHECKSUM = new Uint8Array(CHECKSUM_BYTES);
 const CHECKSUM_VIEW = new DataView(CHECKSUM.buffer);
@@ -75,6 +75,10 @@ export class OpenTenant implements Disposable {
     return PAGES.connection + Math.min(this.#shape.pages, PAGES.cache);
   }
 
+  get walBytes(): number {
+    return this.#scratch.walBytes;
+  }
+
   get isSpent(): boolean {
     return this.stamp === 0 || this.#mustReopen || this.#scratch.walBytes > WAL_BYTES_MAX;
   }
@@ -90,17 +94,17 @@ export class OpenTenant implements Disposable {
     const before = this.#shape;
     const file = before.pages === 0 ? undefined : openToRead(paths.file);
     const second = before.pages > SMALL_PAGES_MAX ? openToRead(paths.checksums) : undefined;
-    let free = this.connection.hasUndoneWrites ? undefined : NO_PAGES;
+    let remains = this.connection.hasUndoneWrites ? undefined : NO_REMAINS;
     this.connection.hasUndoneWrites = false;
     const changed: ChangedFile & Disposable = {
       ...committed,
       before,
       readWritten: (at, target) => {
-        free ??= freePagesAmong({ ...changed, ...committed });
+        remains ??= remainsAmong({ ...changed, ...committed });
         // Its cache still has what is cleared here, and could write it again.
-        this.#mustReopen ||= free.size > 0;
-        if (free.has(at)) return void target.fill(0);
+        this.#mustReopen ||= remains.size > 0;
         committed.readWritten(at, target);
+        target.fill(0, remains.get(at) ?? PAGE_BYTES);
         clearUnusedSpace(target, committed.written[at] as number);
       },
       readOld: (page, target) => void readPages(file, page, target),

@@ -34,6 +34,8 @@ export interface EngineRun extends Omit<Run, 'nextChunk'> {
 
 /** The caches of the open tenants take at most 64 MiB together. */
 const WEIGHT_MAX = 16_384;
+/** Their WALs take at most this many bytes of the disk for each page that a run may add, which is a quarter. */
+const WAL_BYTES_PER_PAGE = 1_024;
 /** A batch takes no further call after this time, in ms, or once its outcomes have this size. */
 const BATCH = { ms: 20, outcomeBytes: 65_536 };
 
@@ -47,6 +49,8 @@ export class TenantEngine {
   /** The paths of the runs whose tenants may stay open afterwards. */
   readonly #running = new Set<string>();
   #weight = 0;
+  #walBytes = 0;
+  #walBytesMax = Infinity;
   #links = 0;
 
   constructor(settings: EngineSettings, functions: TenantFunctions) {
@@ -65,6 +69,7 @@ export class TenantEngine {
       stamp,
       paths: { file: path },
     } = order;
+    this.#walBytesMax = WAL_BYTES_PER_PAGE * order.growthPagesMax;
     const tenant = this.#take(order);
     let isSettled = false;
     const end = (): void => {
@@ -146,12 +151,13 @@ export class TenantEngine {
   #keep(path: string, tenant: OpenTenant): void {
     this.#open.set(path, { tenant, usedAt: systemRuntime.now() });
     this.#weight += tenant.weight;
+    this.#walBytes += tenant.walBytes;
     this.#evict(this.#settings.openMax);
   }
 
   #evict(countMax: number): void {
     for (const path of this.#open.keys()) {
-      if (this.#open.size <= countMax && this.#weight <= WEIGHT_MAX) return;
+      if (this.#open.size <= countMax && this.#weight <= WEIGHT_MAX && this.#walBytes <= this.#walBytesMax) return;
       this.#remove(path)?.[Symbol.dispose]();
     }
   }
@@ -160,6 +166,7 @@ export class TenantEngine {
     const { tenant } = this.#open.get(path) ?? {};
     this.#open.delete(path);
     this.#weight -= tenant?.weight ?? 0;
+    this.#walBytes -= tenant?.walBytes ?? 0;
     return tenant;
   }
 

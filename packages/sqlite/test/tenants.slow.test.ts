@@ -128,6 +128,15 @@ describe('a tenant at its limit', () => {
     await tenant.run('DELETE FROM notes WHERE id % 2 = 0');
     await tenant.fill(10);
   });
+
+  test('grows through the trigger of a delete, but only to twice its limit', async () => {
+    const { members } = await tenantCluster(1, { tenantBytesMax: 262_144 });
+    const tenant = members[0]!.of('a');
+    await tenant.run(`CREATE TABLE audit (note); INSERT INTO notes (id) VALUES (1), (2);
+      CREATE TRIGGER noted AFTER DELETE ON notes BEGIN INSERT INTO audit VALUES (zeroblob(300000)); END`);
+    await tenant.run('DELETE FROM notes WHERE id = 1');
+    await expect(tenant.run('DELETE FROM notes')).rejects.toMatchObject(refused('QuotaExceeded'));
+  });
 });
 
 describe('a migration', () => {

@@ -39,8 +39,10 @@ export function runCommand(
     const before = pagesNearLimit(connection, limit);
     // A result that cannot travel fails the command.
     const outcome = returned(runFunctionOf(connection, commands, given, writes));
-    const after = writes.mayHaveAdded ? pagesNearLimit(connection, limit) : 0;
-    if (after > Math.max(before, limit.pages)) throw aboveLimit(after, limit);
+    const after = pagesNearLimit(connection, limit);
+    // A delete may add pages too, through a trigger or a full-text index.
+    const allowed = writes.mayHaveAdded ? limit.pages : 2 * limit.pages;
+    if (after > Math.max(before, allowed)) throw aboveLimit(after, limit);
     connection.watched(() => connection.compile('COMMIT').statement?.run());
     return outcome;
   } catch (error) {

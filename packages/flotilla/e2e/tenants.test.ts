@@ -3,6 +3,7 @@ import { copyFileSync, globSync, readFileSync, writeFileSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { until } from '@flotilla/fleet';
 import { expect, test, vi } from 'vitest';
+import { backup } from '../src/index.js';
 import { PATIENT, tenantMembers } from './tenant-members.js';
 
 const KEYS = Array.from({ length: 40 }, (_, at) => `t${at}`);
@@ -177,6 +178,29 @@ test('an operator lists, copies, replaces and removes tenants, and restores a ba
     { key: 'second', result: 5_000 },
   ]);
   expect(await tenants.of('second').add('next')).toBe(5_001);
+});
+
+test('a command with an idempotency key that came during a backup does not run again after the restore', async () => {
+  const { start, stop, connect, output, at } = await tenantMembers(1, 1, { numGroups: 1 });
+  await start(0);
+  const { client, tenants } = await connect();
+  await Promise.all([
+    tenants.of('large', PATIENT).fill(8_000),
+    ...KEYS.map((key) => tenants.of(key, PATIENT).add('x')),
+  ]);
+  const pay = () => tenants.of('t9', { ...PATIENT, idempotencyKey: 'payment' }).add('paid');
+  const chunks = [];
+  // A long chunk is of the large tenant, which comes after the pairs, and long before the last tenant.
+  for await (const chunk of backup(client)) {
+    chunks.push(Buffer.from(chunk));
+    if (chunk.length > 100_000) await pay();
+  }
+  writeFileSync(at('saved'), Buffer.concat(chunks));
+  await stop(0);
+  await output('restore saved --data-folder restored --replaces-cluster');
+  await start(0, { folder: at('restored') });
+  expect(await tenants.of('t9', PATIENT).names()).toEqual(['x', 'paid']);
+  await expect(pay()).rejects.toMatchObject({ code: 'SessionExpired' });
 });
 
 test('the last of three members gives a stale backup, and recovers all that it has after a kill', async () => {

@@ -1,5 +1,6 @@
 import { concat, crc32c, utf8Encode } from '@flotilla/bytes';
 import {
+  blob,
   type Codec,
   encode,
   hex,
@@ -128,7 +129,9 @@ export type TenantBlock =
   /** `record` takes the place of the one among the pairs. `size` is in bytes. */
   | { readonly kind: 'end'; readonly size: number; readonly record: Uint8Array }
   /** No member had a good copy. */
-  | { readonly kind: 'damaged'; readonly key: string };
+  | { readonly kind: 'damaged'; readonly key: string }
+  /** The record of an idempotency key that came after the pairs. A file may have its command. See `StoredPair`. */
+  | { readonly kind: 'laterPair'; readonly key: Uint8Array; readonly expiresAt: number; readonly value: Uint8Array };
 
 /** The content of a block of kind `Tenant`. */
 export const TENANT_BLOCK: Codec<TenantBlock> = /* @__PURE__ */ union('block of a tenant', {
@@ -136,4 +139,5 @@ export const TENANT_BLOCK: Codec<TenantBlock> = /* @__PURE__ */ union('block of 
   pages: [1, { page: varint, bytes: rest }],
   end: [2, { size: varint, record: rest }],
   damaged: [3, { key: /* @__PURE__ */ utf8(TEXT_BYTES_MAX) }],
+  laterPair: [4, { key: /* @__PURE__ */ blob(), expiresAt: varint, value: rest }],
 });

@@ -46,6 +46,8 @@ export interface WriteBackupOptions extends BackupContext {
 export interface GroupWithTenants extends BackupContext {
   /** The stored keys of those pairs. */
   readonly keys: readonly Uint8Array[];
+  /** Reads its pairs again, as they are then. */
+  readonly pages: () => ReturnType<BackupSource['pages']>;
   /** For a stale backup: the node whose replica is the newest. */
   readonly node: number | undefined;
 }
@@ -197,7 +199,8 @@ async function writeGroups(
       options.written?.(keysBefore + summary.keys);
     }
     const files = new TenantTally();
-    for await (const block of tenantsOf?.({ ...options, keys, node: source.nodeOf?.(group) }) ?? []) {
+    const pages: GroupWithTenants['pages'] = () => source.pages(group);
+    for await (const block of tenantsOf?.({ ...options, keys, pages, node: source.nodeOf?.(group) }) ?? []) {
       await output.write(writer.tenant(block));
       files.add(block);
     }

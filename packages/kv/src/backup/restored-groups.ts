@@ -48,7 +48,8 @@ export async function* restoredGroups(
     if (next.value.kind === 'group' && kept.has(place++)) {
       const { group, revision } = next.value;
       const voters = votersOf(group);
-      const { needsLevel3 } = content;
+      // The blocks of tenants may have pairs that expire too.
+      const needsLevel3 = content.needsLevel3 || content.head.hasTenants === true;
       const time = {
         nowMs,
         needsLevel3,

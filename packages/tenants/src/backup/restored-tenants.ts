@@ -1,9 +1,12 @@
+import { compare } from '@flotilla/bytes';
 import type { StateMachine } from '@flotilla/cluster';
 import { internalError } from '@flotilla/errors/internal';
 import type { GroupParts } from '@flotilla/kv/internal/backup';
 import { type StoredPair, toOneByteString } from '@flotilla/protocol/internal';
 import { encodeFrames, type SnapshotFrame } from '../format/snapshot-frames.js';
 import { checkTenantKey, decodeRecord, RECORDS_PREFIX, storedKeyOfTenant } from '../format/tenant-record.js';
+
+const FIRST_VERSION = { createRevision: 1, modRevision: 1, version: 1, lease: 0 };
 
 /**
  * The state of a group with tenants, streamed from its part of a backup. It holds the group's pairs in memory, since a
@@ -25,6 +28,11 @@ export function restoredTenants(
         continue;
       }
       const { block } = part;
+      if (block.kind === 'laterPair') {
+        const { key, value, expiresAt } = block;
+        pairs.push({ ...FIRST_VERSION, key: new Uint8Array(key), value: new Uint8Array(value), expiresAt });
+        continue;
+      }
       if (block.kind === 'pages') {
         yield { ...block, kind: 'piece' };
         continue;
@@ -40,6 +48,7 @@ export function restoredTenants(
     yield { kind: 'end', largeChanges: [] };
   }
   async function* keptPairs(): AsyncGenerator<readonly StoredPair[], void, undefined> {
+    pairs.sort((one, other) => compare(one.key, other.key));
     yield pairs.flatMap((pair) => {
       const key = toOneByteString(pair.key);
       const value = key.startsWith(RECORDS_PREFIX) ? records.get(key) : pair.value;

@@ -1,7 +1,7 @@
 import type { GroupWithTenants } from '@flotilla/client/internal/backup';
 import { callerPartsOf } from '@flotilla/client/internal/machine';
 import { isFlotillaError } from '@flotilla/errors';
-import { type TenantBlock, toOneByteString } from '@flotilla/protocol/internal';
+import { readStoredPairs, type TenantBlock, toOneByteString } from '@flotilla/protocol/internal';
 import { PAGE_BYTES } from '../format/page-sums.js';
 import { encodeRecord, RECORDS_PREFIX, tenantOfStoredKey } from '../format/tenant-record.js';
 import { copyOfTenant } from '../orders/tenant-orders.js';
@@ -11,7 +11,8 @@ const AHEAD = 8;
 
 /** Copies the tenants that a group had when its records were read, each as of a moment of its own. */
 export async function* writeTenants(group: GroupWithTenants): AsyncGenerator<TenantBlock, void, undefined> {
-  const keys = group.keys.map((key) => toOneByteString(key)).filter((key) => key.startsWith(RECORDS_PREFIX));
+  const written = new Set(group.keys.map((key) => toOneByteString(key)));
+  const keys = [...written].filter((key) => key.startsWith(RECORDS_PREFIX));
   for (let at = 0; at < keys.length; at += AHEAD) {
     const copies = keys.slice(at, at + AHEAD).map((key) => blocksOf(group, tenantOfStoredKey(key)));
     const firsts = await Promise.all(copies.map((copy) => copy.next()));
@@ -19,6 +20,21 @@ export async function* writeTenants(group: GroupWithTenants): AsyncGenerator<Ten
       if (first.done === true) continue;
       yield first.value;
       yield* copies[place] ?? [];
+    }
+  }
+  if (keys.length > 0) yield* laterPairs(group, written);
+}
+
+/** Without the record of its idempotency key, a command that a file has would run again after a restore. */
+async function* laterPairs(
+  group: GroupWithTenants,
+  written: Set<string>,
+): AsyncGenerator<TenantBlock, void, undefined> {
+  for await (const { pairs } of group.pages()) {
+    for (const { key, value, expiresAt } of readStoredPairs(pairs)) {
+      if (expiresAt === undefined || written.has(toOneByteString(key))) continue;
+      written.add(toOneByteString(key));
+      yield { kind: 'laterPair', key, value, expiresAt };
     }
   }
 }

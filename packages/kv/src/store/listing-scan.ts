@@ -13,7 +13,7 @@ type Walk = (position: string) => Iterable<readonly [key: string, isListed: bool
 
 const KEYSPACE = /* @__PURE__ */ keyspacePrefix(0);
 const NO_VALUE = { value: new Uint8Array(0), createRevision: 0, modRevision: 0, version: 0, lease: 0 };
-/** After this many entries that have gone, a walk looks at up to that many live ones, to see if it may skip the rest. */
+/** After this many entries that have gone, a walk reads up to that many live ones to see if it may skip the rest. */
 const SHORTCUT = { afterGone: 128, liveKeysMax: 4_096 };
 
 /** Serves a range that is a `Listing` of instances. Like `RangeScan`, it can run in several steps. */

@@ -24,8 +24,8 @@ export class FullTextChanges implements Disposable {
   }
 
   /**
-   * Undefined if no table stores texts. Call it only at the end of the command: it makes each index write its pending rows,
-   * which is slow, and changes what `changes()` returns.
+   * Undefined if no table stores texts. Call it only at the end of the command: it makes each index write its pending
+   * rows, which is slow, and changes what `changes()` returns.
    */
   digest(): number | undefined {
     const sums = this.#sessions.flatMap((session) => {

@@ -98,7 +98,7 @@ export function mayHaveEntryWithin(store: KvStore, head: string, range: Composit
 
 /**
  * False only if `mayHaveEntryWithin` is false for the instance of each entry that a range has lost since a revision.
- * It looks at the builds, and at no more than `keysMax` entries.
+ * It reads the records of builds, and at most `keysMax` entries.
  */
 export function mayHaveMovedWithin(store: KvStore, range: CompositeRange, since: number, keysMax: number): boolean {
   const [, , machine = ''] = range.low.slice(KEYSPACE.length).split('/', 3);

@@ -19,13 +19,20 @@ const errors: string[] = [];
 /**
  * Runs in each page. The live view redraws its time line on every frame, and at full width that has thousands of
  * elements. Without a graphics card, that takes a whole core and leaves a few frames per second, and Playwright waits
- * several frames for each action. So the time line is made short, and the page draws ten times per second.
+ * several frames for each action. So the time line is made short, and the page draws at most ten times per second.
+ * Its pauses grow with the time that a frame takes, since on a busy computer its client would otherwise starve.
  */
 function drawLess(): void {
   const sheet = new CSSStyleSheet();
   sheet.replaceSync('.time-line { max-width: 160px }');
   document.adoptedStyleSheets.push(sheet);
-  window.requestAnimationFrame = (draw) => window.setTimeout(() => draw(performance.now()), 100);
+  let frameMs = 0;
+  const measured = (draw: FrameRequestCallback): void => {
+    const beganAt = performance.now();
+    draw(beganAt);
+    window.setTimeout(() => (frameMs = performance.now() - beganAt));
+  };
+  window.requestAnimationFrame = (draw) => window.setTimeout(measured, Math.min(100 + 8 * frameMs, 1_500), draw);
   window.cancelAnimationFrame = (id) => window.clearTimeout(id);
 }
 
@@ -187,11 +194,13 @@ describe.skipIf(findChromium() === undefined)('a live cluster in a page', () => 
     await context.addInitScript(recordPlaces);
     const other = await open();
     await showsState(other, EVERYTHING);
+    await hasThreeVoters(other);
     await put(other, 'mine', 'in the second tab');
     for (const node of ['n1', 'n2']) await act(other, node, 'Wipe its disk');
     await showsState(other, 'The data is lost');
     await other.getByRole('button', { name: 'Start over' }).click();
     await showsState(other, EVERYTHING);
+    await hasThreeVoters(other);
     await put(other, 'new', 'cluster');
     const seen = await other.evaluate(() => [...places]);
     expect(seen, seen.join(', ')).toHaveLength(2);

@@ -2,6 +2,9 @@ import { patternBytes, readText } from './bytes.js';
 import { ask, check, checkEqual, checkRejects, command, sleep, within } from './check.js';
 import type { SuiteTest } from './suite.js';
 
+/** A process that stands still for the timeout rightly loses its session. On a busy computer, one may for a second. */
+const SHORT_IDLE = { idleTimeoutMs: 2_000, keepAliveMs: 250 };
+
 /** Sessions end, and both sides learn how. */
 export function closingTests(test: SuiteTest): void {
   for (const [closeCode, reason] of [
@@ -78,23 +81,20 @@ export function closingTests(test: SuiteTest): void {
     await within(Promise.resolve(session[Symbol.asyncDispose]()), 'a second disposal');
   });
 
-  test(
-    'a lost peer is detected within the idle timeout',
-    { idleTimeoutMs: 1_000, keepAliveMs: 300 },
-    async (session, { kill }) => {
-      if (kill === undefined) return;
-      const { readable, writer } = await command(session, { do: 'hold', tag: 'held' });
-      const reading = readText(readable);
-      reading.catch(() => undefined); // checked below
-      await kill();
-      await checkRejects(session.closed, 'IdleTimeout', 'closed');
-      await checkRejects(reading, 'IdleTimeout', 'a read under way');
-      await checkRejects(writer.closed, 'IdleTimeout', 'a writer');
-    },
-  );
+  test('a lost peer is detected within the idle timeout', SHORT_IDLE, async (session, { kill }) => {
+    if (kill === undefined) return;
+    const { readable, writer } = await command(session, { do: 'hold', tag: 'held' });
+    const reading = readText(readable);
+    reading.catch(() => undefined); // checked below
+    await kill();
+    await checkRejects(session.closed, 'IdleTimeout', 'closed');
+    await checkRejects(reading, 'IdleTimeout', 'a read under way');
+    await checkRejects(writer.closed, 'IdleTimeout', 'a writer');
+  });
 
-  test('a quiet session stays open', { idleTimeoutMs: 400, keepAliveMs: 100 }, async (session) => {
-    await sleep(1_500);
+  test('a quiet session stays open', SHORT_IDLE, async (session) => {
+    // The QUIC stack has a timeout of its own, which is half as long again.
+    await sleep(2 * SHORT_IDLE.idleTimeoutMs);
     checkEqual(await ask(session, { do: 'sum' }), '0 bytes 811c9dc5', 'the session lives');
   });
 }

@@ -1,4 +1,5 @@
 // Members of one SQLite group on runtimes whose SQLite gives different results.
+import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { commandLine, freePorts, repository, Subprocess, temporaryFolder } from '@flotilla/fleet';
@@ -110,4 +111,23 @@ test('a statement whose calls of date() would fill the heap of Node is refused, 
     "INSERT INTO t SELECT count(datetime(i, 'unixepoch')) FROM n";
   expect(await run(1, countDates(5_000_000))).toBe('LimitExceeded');
   expect(await run(1, countDates(50_000))).toEqual(['50000']);
+});
+
+test.for(['older', 'current'])('a tenant binds numbered parameters by their place on the %s Node', (which) => {
+  const cases = [
+    ['SELECT ?2 || ?1', ['a', 'b'], 'ba'],
+    ['SELECT ?1 || ? || ?01', ['a', 'b'], 'aba'],
+    ['SELECT ? || ?1', ['a'], 'aa'],
+    ['SELECT :x || ?1 || ?3 || ? || :x', [{ x: 'x' }, 'a', 'b', 'c'], 'xxbcx'],
+    ["SELECT '?2' /* ?3 */ || ?1", [{ '?1': 'a' }], '?2a'],
+  ];
+  const program = `
+    const { sqliteInMemory } = await import(process.argv[1]);
+    const first = (db, sql, values) => Object.values(db.prepare(sql).get(...values))[0];
+    const tenants = await sqliteInMemory({ numGroups: 1, migrations: [], commands: { first } });
+    for (const [sql, values] of JSON.parse(process.argv[2])) console.log(await tenants.of('a').first(sql, values));`;
+  const words = [program, pathToFileURL(join(repository, 'dist/sqlite.js')).href, JSON.stringify(cases)];
+  const node = which === 'older' ? fetchNode(OLDER) : process.execPath;
+  const printed = execFileSync(node, ['--no-warnings', '--input-type=module', '-e', ...words], { encoding: 'utf8' });
+  expect(printed.trim().split('\n')).toEqual(cases.map((each) => each[2]));
 });

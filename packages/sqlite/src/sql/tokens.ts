@@ -43,6 +43,29 @@ export function* statementsOf(script: string): Generator<string, void, undefined
   if (tokens.length > 0) yield script.slice(start);
 }
 
+/**
+ * The parameters of a valid first statement, in the order of their numbers (sqlite.org/lang_expr.html#varparam). A
+ * plain `?` has no name, and neither has a number that was skipped.
+ */
+export function parameterNamesOf(sql: string): (string | undefined)[] {
+  const [statement = ''] = statementsOf(sql);
+  const names: (string | undefined)[] = [];
+  const known = new Set<string>();
+  const digits = /\d*/y;
+  for (const { 1: token = '', index } of statement.matchAll(TOKEN)) {
+    if (token === '?') {
+      digits.lastIndex = index + 1;
+      const [number = ''] = digits.exec(statement) ?? [];
+      if (number === '') names.push(undefined);
+      else names[Number(number) - 1] ??= `?${number}`;
+    } else if (/^[:@$]/.test(token) && !known.has(token)) {
+      known.add(token);
+      names.push(token);
+    }
+  }
+  return Array.from(names);
+}
+
 /** A comment with which a line begins. */
 export interface Comment {
   readonly text: string;

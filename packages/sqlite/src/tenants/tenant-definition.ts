@@ -1,7 +1,7 @@
 import { invalidConfig } from '@flotilla/errors/internal';
 import { tenantName } from '@flotilla/tenants/internal';
 import { addExactMath } from '../connection/exact-math.js';
-import { openNative } from '../connection/node-sqlite.js';
+import { openWithNumberedParameters } from '../connection/numbered-parameters.js';
 import { IN_MEMORY } from '../connection/open-database.js';
 import { PlainConnection } from '../connection/plain-connection.js';
 import { checkDistinctNames, migrationsOf } from '../definition.js';
@@ -42,7 +42,7 @@ export function checkTenantNames({ commands, queries }: TenantFunctions): void {
 
 /** A new database in memory. @throws {FlotillaError} InvalidConfig */
 export function migratedInMemory(migrations: TenantMigrations, key: string | undefined): PlainConnection {
-  const connection = new PlainConnection(IN_MEMORY, openNative(IN_MEMORY));
+  const connection = new PlainConnection(IN_MEMORY, openWithNumberedParameters(IN_MEMORY));
   try {
     addExactMath(connection.native);
     migrations.run(connection, key === undefined ? 'an empty database' : tenantName(key));

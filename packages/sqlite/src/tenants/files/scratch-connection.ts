@@ -4,7 +4,7 @@ import { onDisk, openToRead, removeFile } from '@flotilla/storage-node/internal'
 import type { DiskFile } from '@flotilla/storage/internal';
 import { PAGE_BYTES } from '@flotilla/tenants/internal';
 import { addExactMath } from '../../connection/exact-math.js';
-import { openNative } from '../../connection/node-sqlite.js';
+import { openWithNumberedParameters } from '../../connection/numbered-parameters.js';
 import { PlainConnection } from '../../connection/plain-connection.js';
 import { type Committed, committedSince, WAL_HEADER_BYTES } from './wal-frames.js';
 
@@ -41,7 +41,7 @@ export class ScratchConnection implements Disposable {
       if (path !== undefined) onDisk('link', path, () => linkSync(path, link));
       connection = this.connection = new PlainConnection(
         path ?? link,
-        onDisk('open', link, () => openNative(link)),
+        onDisk('open', link, () => openWithNumberedParameters(link)),
       );
       // Setting the limit reads the file, which opens the WAL.
       connection.ownScript(`${SETUP}; ${path === undefined ? NEW_FILE : ''}; PRAGMA max_page_count = ${pagesMax}`);

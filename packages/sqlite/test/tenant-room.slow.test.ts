@@ -14,6 +14,15 @@ async function mounted(context: TestContext) {
   return { stack, path, disk };
 }
 
+function freeMebibytes(disk: { path: string }): number {
+  const { bavail, bsize } = statfsSync(disk.path);
+  return (bavail * bsize) / 1_048_576;
+}
+
+function leaveFree(disk: { path: string }, mebibytes: number): void {
+  writeFileSync(`${disk.path}/${mebibytes}`, Buffer.alloc((freeMebibytes(disk) - mebibytes) * 1_048_576));
+}
+
 async function onSmallDisk(context: TestContext) {
   const { stack, path, disk } = await mounted(context);
   const seen = { failures: [] as unknown[], mostMebibytes: 0 };
@@ -94,8 +103,7 @@ test('the reserve is closed to new tenants, and its last half to migrations', as
   const { members, start, reports } = await tenantCluster(1, {}, [`${disk.path}/data`]);
   const of = (key: string) => members[0]!.of(key, { timeoutMs: 100_000 });
   const deployWithFree = async (mebibytes: number): Promise<void> => {
-    const { bavail, bsize } = statfsSync(disk.path);
-    writeFileSync(`${disk.path}/${mebibytes}`, Buffer.alloc(bavail * bsize - mebibytes * 1_048_576));
+    leaveFree(disk, mebibytes);
     await start(0, { migrations: [...NOTES.migrations, 'CREATE TABLE more (a)'] });
     await until('it reports its disk', async () => (await reports())[0]?.isDiskLow);
   };
@@ -109,13 +117,49 @@ test('the reserve is closed to new tenants, and its last half to migrations', as
   expect(await members[0]!.remove('b')).toBe(true);
 });
 
+test('one low disk of three keeps no tenant from its migration', async (context) => {
+  const { disk } = await mounted(context);
+  const { members, start } = await tenantCluster(3, { numGroups: 1 }, [`${disk.path}/data`]);
+  const of = (key: string) => members[1]!.of(key, { timeoutMs: 100_000 });
+  await of('a').add(1);
+  leaveFree(disk, 40);
+  for (const place of [0, 1, 2]) await start(place, { migrations: [...NOTES.migrations, 'CREATE TABLE more (a)'] });
+  const refusal = () =>
+    of(crypto.randomUUID())
+      .add(1)
+      .catch(({ code }) => code);
+  await until('the leader knows of the disk', async () => (await refusal()) === 'QuotaExceeded');
+  const read = () => of('a').read('SELECT * FROM more');
+  // The leader may not have heard from the member that started last.
+  expect(await until('it is migrated', read, { retryErrors: true })).toEqual([]);
+});
+
+test('the triggers of deletes get only the first half of the reserve', async (context) => {
+  const { disk } = await mounted(context);
+  const { members, start, reports } = await tenantCluster(1, {}, [`${disk.path}/data`]);
+  const run = (sql: string) =>
+    members[0]!
+      .of('a', { timeoutMs: 100_000 })
+      .run(sql)
+      .catch(({ code }) => code);
+  await run(`CREATE TABLE audit AS SELECT zeroblob(3000000); CREATE VIEW one AS SELECT 1;
+    CREATE TRIGGER noted INSTEAD OF DELETE ON one BEGIN INSERT INTO audit VALUES (zeroblob(2000000)); END`);
+  leaveFree(disk, 100);
+  await start(0);
+  await until('it reports its disk', async () => (await reports())[0]?.isDiskLow);
+  const outcomes = [];
+  for (let round = 0; round < 45; round++) outcomes.push(await run('DELETE FROM one'));
+  expect([...new Set(outcomes)]).toEqual([undefined, 'QuotaExceeded']);
+  expect(freeMebibytes(disk)).toBeGreaterThan(32);
+  expect(await run('DELETE FROM audit WHERE rowid = 2')).toBeUndefined();
+});
+
 test('updates that add nothing do not fill a low disk with their log', async (context) => {
   const { disk } = await mounted(context);
   const { members, reports } = await tenantCluster(1, { numGroups: 16 }, [`${disk.path}/data`]);
   const tenants = Array.from({ length: 32 }, (_, at) => members[0]!.of(`${at}`, { timeoutMs: 100_000 }));
   for (const tenant of tenants) await tenant.run('CREATE TABLE files AS SELECT randomblob(200000) AS content');
-  const { bavail, bsize } = statfsSync(disk.path);
-  writeFileSync(`${disk.path}/other`, Buffer.alloc(bavail * bsize - 120 * 1_048_576));
+  leaveFree(disk, 120);
   await until('it reports its disk', async () => (await reports())[0]?.isDiskLow);
   for (let round = 0; round < 24; round++)
     for (const tenant of tenants) await tenant.run('UPDATE files SET content = randomblob(200000)');

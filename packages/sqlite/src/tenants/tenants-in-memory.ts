@@ -1,5 +1,5 @@
 import { callOf, isReturned, settle } from '@flotilla/machine-format/internal';
-import { checkTenantKey, PAGE_BYTES } from '@flotilla/tenants/internal';
+import { checkTenantKey, PAGE_BYTES, type SizeLimit } from '@flotilla/tenants/internal';
 import type { PlainConnection } from '../connection/plain-connection.js';
 import type { Migration } from '../migrations/migration-files.js';
 import { runCommand, runQuery, type TenantFunctions } from './running/tenant-calls.js';
@@ -13,13 +13,14 @@ type InTurn = (call: () => unknown) => Promise<unknown>;
 export class TenantsInMemory {
   readonly #functions: TenantFunctions;
   readonly #migrations: TenantMigrations;
-  readonly #limit: { readonly pages: number; readonly quota: 'tenant' };
+  readonly #limit: SizeLimit;
   readonly #tenants = new Map<string, PlainConnection>();
 
   constructor(functions: TenantFunctions, migrations: readonly Migration[], tenantBytesMax: number) {
     this.#functions = functions;
     this.#migrations = new TenantMigrations(migrations);
-    this.#limit = { pages: Math.floor(tenantBytesMax / PAGE_BYTES), quota: 'tenant' };
+    const pages = Math.floor(tenantBytesMax / PAGE_BYTES);
+    this.#limit = { pages, quota: 'tenant', pagesAfterDelete: 2 * pages };
   }
 
   /** @throws {FlotillaError} InvalidArgument, InvalidConfig, LimitExceeded */

@@ -113,10 +113,10 @@ export class MemberRoom {
   }
 
   /**
-   * A tenant cannot even read or delete before it has its migrations. So they may use half of the reserve, and all the
-   * room of a minority.
+   * A tenant cannot even read before it has its migrations, and a delete may have to add pages. So both may use half of
+   * the reserve, and all the room of a minority.
    */
-  mayMigrate(group: number): boolean {
+  mayUseReserve(group: number): boolean {
     const { members } = this.#member.node.groupStatus(group);
     const hasRoom = (id: number): boolean => this.leastFreeBytes([id]) >= RESERVE_BYTES / 2;
     const answering = members.filter((id) => this.#freeBytes.has(id));

@@ -25,6 +25,8 @@ export interface SizeLimit {
   readonly pages: number;
   /** `disk`: it is lower than the tenant's own, since the disk is nearly full. */
   readonly quota: 'tenant' | 'disk';
+  /** The limit for a command that only deletes. It may add pages too, through a trigger or a full-text index. */
+  readonly pagesAfterDelete: number;
 }
 
 /** Calls to run on one tenant. Its file must not change meanwhile, or the run is worthless. */

@@ -24,6 +24,8 @@ import type { CallsOfRequest, LoadOrder, Run, RunOrder, SizeLimit } from './runn
 const LONG_RUN_MS = 200;
 /** The first call of a tenant waits until its file is checked, if that takes about a second or less. */
 const AWAITED_CHECK_PAGES_MAX = 65_536;
+/** What a delete may add when only the reserve of a disk is left: 4 MiB. */
+const DELETE_IN_RESERVE_PAGES = 1_024;
 
 /** A tenant as a run has found it. */
 export interface Visit extends Place {
@@ -152,9 +154,9 @@ export class TenantRuns {
 
   /** Reads a file that is to replace the tenant. Its first use checks its migrations. */
   async load(visit: Visit, order: Omit<LoadOrder, 'limit'>): Promise<Ran> {
-    const { pages, quota } = this.#limitFor(visit);
+    const usual = this.#limitFor(visit);
     // A migration, or a lowered limit, may have left the tenant above its limit. Its corrected copy must still fit.
-    const limit = { quota, pages: Math.max(pages, visit.record?.pages ?? 0) };
+    const limit = { ...usual, pages: Math.max(usual.pages, visit.record?.pages ?? 0) };
     const run = await this.#member.runner.load({ ...order, limit });
     return this.#ran(visit, run, { stamp: this.#newStamp(), migrations: 0, schema: 0, keptPages: 0 });
   }
@@ -205,7 +207,8 @@ export class TenantRuns {
       const addedBytes =
         PAGE_BYTES * (first.after === undefined ? run.writtenPages : first.after.pages - (record?.pages ?? 0));
       if (record === undefined) this.#takeRoom(addedBytes, !this.room.isFull(group));
-      else if (!isNoted && keptPages > 0) this.#takeRoom(addedBytes, this.room.mayMigrate(group));
+      else if (!isNoted && keptPages > 0) this.#takeRoom(addedBytes, this.room.mayUseReserve(group));
+      else if (addedBytes > first.changes.length) this.#takeRoom(addedBytes - first.changes.length, true);
       try {
         return await this.proposer.commit({ group, key, stamp: next.stamp, with: changeWith }, first, run, requests);
       } catch (error) {
@@ -232,8 +235,11 @@ export class TenantRuns {
 
   #limitFor({ group, record }: Visit): SizeLimit {
     const pages = record?.pages ?? 0;
-    const isFull = pages < this.#pagesMax && this.room.isFull(group);
-    return isFull ? { pages, quota: 'disk' } : { pages: this.#pagesMax, quota: 'tenant' };
+    const own: SizeLimit = { pages: this.#pagesMax, quota: 'tenant', pagesAfterDelete: 2 * this.#pagesMax };
+    if (!this.room.isFull(group)) return own;
+    const growth = this.room.mayUseReserve(group) ? DELETE_IN_RESERVE_PAGES : 0;
+    const pagesAfterDelete = Math.min(pages + growth, own.pagesAfterDelete);
+    return pages < own.pages ? { pages, quota: 'disk', pagesAfterDelete } : { ...own, pagesAfterDelete };
   }
 
   #newStamp(): number {

@@ -40,8 +40,7 @@ export function runCommand(
     // A result that cannot travel fails the command.
     const outcome = returned(runFunctionOf(connection, commands, given, writes));
     const after = pagesNearLimit(connection, limit);
-    // A delete may add pages too, through a trigger or a full-text index.
-    const allowed = writes.mayHaveAdded ? limit.pages : 2 * limit.pages;
+    const allowed = writes.mayHaveAdded ? limit.pages : limit.pagesAfterDelete;
     if (after > Math.max(before, allowed)) throw aboveLimit(after, limit);
     connection.watched(() => connection.compile('COMMIT').statement?.run());
     return outcome;

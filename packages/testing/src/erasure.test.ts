@@ -72,6 +72,26 @@ test('without a call, a deleted key and a deleted line leave after a week, also 
     4 * HOUR_MS,
   ));
 
+test('a delete up to which a client has compacted leaves after a week too, and then the group rests', () =>
+  withCluster(
+    room,
+    async ({ cluster, wait }) => {
+      const db = cluster.client;
+      await wait(30_000);
+      const revision = (await db.put('secret', '')).revision + 1;
+      await db.delete('secret');
+      await db.compact({ group: 1, revision });
+      await wait(HOUR_MS);
+      await cluster.advance(7 * 24 * HOUR_MS);
+      await wait(2 * HOUR_MS);
+      await expect(db.get('secret', { revision })).rejects.toMatchObject({ code: 'Compacted' });
+      // One note of the time takes two revisions.
+      expect((await db.put('next', '')).revision).toBe(revision + 3);
+    },
+    { nodes: 1, config: RARE_TICKS },
+    4 * HOUR_MS,
+  ));
+
 test('an erasure neither ends a session nor a watch that is up to date', () =>
   withCluster(room, async ({ cluster, wait }) => {
     const db = await cluster.connect();
@@ -139,6 +159,22 @@ test('an erasure removes the changes that the import of an older export has undo
     expect([await db.admin.erase(), await secretKeys(db)]).toEqual([{ missed: [] }, []]);
   }));
 
+test('an erasure spares the parts of a running import whose head is still to come', () =>
+  withCluster(user, async ({ cluster, wait }) => {
+    const db = cluster.client;
+    await cluster.of('ada').set('file', 'x'.repeat(30_000));
+    const [head, ...parts] = (await db.range({ prefix: '_machine/{ada}' })).kvs;
+    await cluster.remove('ada');
+    for (const { key, value } of parts) await db.put(key, value);
+    using _printed = vi.spyOn(console, 'error').mockReturnValue();
+    const erased = db.admin.erase();
+    await wait(5_000);
+    await db.put(parts[0]!.key, parts[0]!.value);
+    expect((await erased).missed).toHaveLength(cluster.names.length);
+    await db.put(head!.key, head!.value);
+    expect((await db.range({ prefix: '_machine/{ada}' })).kvs).toHaveLength(1 + parts.length);
+  }));
+
 test.each(['timers', 'receipts'])('an erasure waits for the %s that outlast a removal', (kind) =>
   withCluster(user, async ({ cluster, wait }) => {
     if (kind === 'timers') for (let count = 0; count < 7; count++) await cluster.of('secret').plan('secret');
@@ -148,7 +184,7 @@ test.each(['timers', 'receipts'])('an erasure waits for the %s that outlast a re
   }),
 );
 
-test('an erasure names a damaged instance, and goes on with the others', () =>
+test.each(['head', 'part'])('an erasure names an instance with a damaged %s, and goes on with the others', (kind) =>
   withCluster(
     room,
     async ({ cluster }) => {
@@ -156,7 +192,8 @@ test('an erasure names a damaged instance, and goes on with the others', () =>
       for (const key of ['broken', 'broken', 'lobby']) await cluster.of(key).post('first');
       await cluster.of('lobby').post('secret');
       await cluster.of('lobby').forget();
-      await db.delete({ prefix: '_machine/{broken}/part/' });
+      if (kind === 'head') await db.put('_machine/{broken}', 'no head');
+      else await db.delete({ prefix: '_machine/{broken}/part/' });
       await cluster.crash('n1');
       await cluster.restart('n1');
       using printed = vi.spyOn(console, 'error').mockReturnValue();
@@ -165,4 +202,5 @@ test('an erasure names a damaged instance, and goes on with the others', () =>
       expect(await secretKeys(db)).toEqual([]);
     },
     { nodes: 1 },
-  ));
+  ),
+);

@@ -110,3 +110,13 @@ test('failures expire after 30 days, and those of release 0.7 as long after they
     expect(await pass(29)).toEqual([0, 0]);
     expect((await cluster.client.range({ prefix: '_machine/' })).kvs).toHaveLength(2);
   }));
+
+test('a damaged instance does not keep the failures of the others from expiring', () =>
+  withRoom(async ({ cluster, wait }) => {
+    await Promise.all([cluster.of('a').fail('other'), cluster.of('b').fail('secret')]);
+    await cluster.idle();
+    await cluster.client.put('_machine/{a}', 'no head');
+    await cluster.advance(31 * DAY_MS);
+    await wait(2_000);
+    expect(await keysWith(cluster, 'secret')).toBe(0);
+  }));

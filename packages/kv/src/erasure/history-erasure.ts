@@ -74,7 +74,8 @@ export class HistoryErasure {
     if (old !== undefined && old.revision >= store.compactRevision)
       await this.#log(group, [compaction(old.revision + 1)]);
     const [newest] = times;
-    const hasWrites = store.revision > Math.max(1, store.compactRevision, (newest?.revision ?? 0) + 1);
+    // Also if a client has compacted up to its last write, since a compaction keeps what its own revision has deleted.
+    const hasWrites = store.revision > (lastNoteIn(store, group)?.mod ?? 1);
     if (hasWrites && Math.abs(nowMs - (newest?.atMs ?? 0)) >= DAY_MS)
       await this.#log(group, ownRevisions(group, TIME_KEY, encode(varint, nowMs)));
   }
@@ -148,13 +149,16 @@ function compaction(revision: number): Command {
 
 /** The revisions whose time is known, the newest first. */
 function timesIn(store: KvStore, group: number): { readonly revision: number; readonly atMs: number }[] {
-  const wanted = keyspacePrefix(upkeepKeyspace(group)) + toOneByteString(TIME_KEY);
   const times = [];
-  for (const [key, { newest }] of store.ascending(wanted, 'all')) {
-    for (let version: Version | undefined = newest; key === wanted && version !== undefined; version = version.prev)
-      if (!version.deleted && version.mod >= store.compactRevision)
-        times.push({ revision: version.mod, atMs: new ByteReader(version.value).varint() });
-    break;
-  }
+  for (let version = lastNoteIn(store, group); version !== undefined; version = version.prev)
+    if (!version.deleted && version.mod >= store.compactRevision)
+      times.push({ revision: version.mod, atMs: new ByteReader(version.value).varint() });
   return times;
+}
+
+/** The newest version of `TIME_KEY`, which is usually its delete. */
+function lastNoteIn(store: KvStore, group: number): Version | undefined {
+  const wanted = keyspacePrefix(upkeepKeyspace(group)) + toOneByteString(TIME_KEY);
+  for (const [key, { newest }] of store.ascending(wanted, 'all')) return key === wanted ? newest : undefined;
+  return undefined;
 }

@@ -1,3 +1,4 @@
+import { isFlotillaError } from '@flotilla/errors';
 import type { KvGroups, KvStore } from '@flotilla/kv';
 import { FAILED_PREFIX, intactOutboxItem, MAILBOX } from '@flotilla/machine-format/internal';
 import { addressOfStored } from '../instance/instance-address.js';
@@ -74,8 +75,13 @@ export class FailureExpiry {
   async #expire(group: number, store: KvStore, found: readonly Found[]): Promise<void> {
     const { proposerFor, clock } = this.#parts;
     for (const [head, suffix] of found) {
-      const place = { group, store, address: addressOfStored(head) };
-      await proposerFor(group).edit(place, (outbox) => expire(outbox, suffix, expiring(clock.nowMs())));
+      try {
+        const place = { group, store, address: addressOfStored(head) };
+        await proposerFor(group).edit(place, (outbox) => expire(outbox, suffix, expiring(clock.nowMs())));
+      } catch (error) {
+        // An instance that is damaged, or has no room for a time, must not keep the others from their turn.
+        if (!isFlotillaError(error, 'InvalidArgument') && !isFlotillaError(error, 'QuotaExceeded')) throw error;
+      }
     }
   }
 }

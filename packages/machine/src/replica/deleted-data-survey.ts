@@ -21,12 +21,14 @@ export interface DeletedDataSurvey {
   readonly patched: { readonly key: string; readonly size: number }[];
   /** The instances with keys that an interrupted change has staged, or with timers that their removal has left. */
   readonly withLeftovers: Set<string>;
+  /** The instances with parts whose head cannot be read. */
+  readonly damaged: Set<string>;
   /** The keys of receipts, which name their senders. */
   readonly receipts: string[];
 }
 
 export function* surveyDeletedData(store: KvStore): Steps<DeletedDataSurvey> {
-  const survey: DeletedDataSurvey = { patched: [], withLeftovers: new Set(), receipts: [] };
+  const survey: DeletedDataSurvey = { patched: [], withLeftovers: new Set(), damaged: new Set(), receipts: [] };
   /** A head comes right before the other keys of its instance. A damaged one is undefined. */
   let last: { readonly key: string; head?: Head } = { key: '' };
   const visitHead = headsOnly((head, key) => {
@@ -45,6 +47,7 @@ export function* surveyDeletedData(store: KvStore): Steps<DeletedDataSurvey> {
     const suffix = key.slice(owner.length);
     const head = owner === last.key ? last.head : NO_HEAD;
     if ((MAILBOX + suffix).startsWith(RECEIPT_PREFIX)) survey.receipts.push(key);
+    else if (head === undefined && suffix.startsWith(PART_PREFIX)) survey.damaged.add(owner);
     else if (head !== undefined && isLeftover(suffix, head) && machineOfStored(owner) !== undefined)
       survey.withLeftovers.add(owner);
   });

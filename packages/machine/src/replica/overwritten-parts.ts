@@ -1,6 +1,7 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { shown } from '@flotilla/errors/internal';
 import type { KvStore } from '@flotilla/kv';
+import { importedKeyCount } from '@flotilla/kv/internal';
 import type { RewritingRoom } from '@flotilla/kv/internal/endpoint';
 import type { Steps } from '@flotilla/machine-format/internal';
 import { keyspacePrefix } from '@flotilla/protocol/internal';
@@ -14,7 +15,7 @@ declare const console: { error(...parts: unknown[]): void };
 
 /** Small states are saved quickly, so several share a commit. */
 const INSTANCES_AT_ONCE = 16;
-/** Within this time, receipts are dropped, and an import has written the head that names its parts (ms). */
+/** Within this time, receipts are dropped, and an import that is under way writes another key (ms). */
 const SETTLING = { ms: 10_000, pollMs: 250 };
 
 interface Erasing {
@@ -30,14 +31,15 @@ interface Erasing {
 /** Removes deleted data from the live keys of a group's instances. Resolves to why some may be left. */
 export async function dropOverwritten(erasing: Erasing): Promise<string | undefined> {
   const { jobs, runtime, group, store, proposer, room, signal } = erasing;
-  const { patched, withLeftovers, receipts } = await new Promise<DeletedDataSurvey>((resolve, reject) => {
+  const importedBefore = importedKeyCount(store);
+  const { patched, withLeftovers, damaged, receipts } = await new Promise<DeletedDataSurvey>((resolve, reject) => {
     function* walk(): Steps {
       resolve(yield* surveyDeletedData(store));
     }
     jobs.add('walks', walk(), reject);
   });
   const settledAt = runtime.now() + SETTLING.ms;
-  const missed = new Map<string, string>();
+  const missed = new Map(Array.from(damaged, (key) => [key, 'its head is damaged']));
   const attempt = async (change: 'saveWhole' | 'dropLeftovers', key: string): Promise<void> => {
     signal.throwIfAborted();
     try {
@@ -52,9 +54,13 @@ export async function dropOverwritten(erasing: Erasing): Promise<string | undefi
     const hadRoom = await room.use(bytes, () => Promise.all(keys.map((key) => attempt('saveWhole', key))));
     if (!hadRoom) for (const key of keys) missed.set(key, 'the quota has no room to store it anew');
   }
-  const mustWait = (): boolean => withLeftovers.size > 0 || receipts.some((key) => store.latest(key) !== undefined);
+  const mustWait = (): boolean =>
+    withLeftovers.size + missed.size > 0 || receipts.some((key) => store.latest(key) !== undefined);
   while (runtime.now() < settledAt && mustWait()) await delay(runtime, SETTLING.pollMs, signal);
-  for (const key of withLeftovers) await attempt('dropLeftovers', key);
+  // The parts of an import may come long before their head, or after it.
+  const isImporting = importedKeyCount(store) > importedBefore;
+  if (isImporting) for (const key of [...missed.keys(), ...withLeftovers]) missed.set(key, 'an import is under way');
+  else for (const key of withLeftovers) await attempt('dropLeftovers', key);
   const [first] = missed;
   if (first === undefined) return undefined;
   const name = shown(first[0].slice(keyspacePrefix(0).length));

@@ -1,33 +1,39 @@
 import { utf8Decode } from '@flotilla/bytes/internal';
 import { FlotillaError } from '@flotilla/errors';
+import { shutdown } from '@flotilla/errors/internal';
 import { encodeErrorReply } from '@flotilla/protocol/internal';
+import { delay, type Runtime } from '@flotilla/runtime';
 import { basicRuntime } from '@flotilla/runtime/system';
+import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';
 import type { NodeLinks } from '../connection/node-links.js';
 import { FlotillaAdmin } from './flotilla-admin.js';
 
 const NODE = 'mem://n1:1';
 const PIN = 'ab'.repeat(32);
+const refusal = new FlotillaError('InvalidArgument', { message: 'no', details: { argument: 'op', reason: 'no' } });
 
-/** The JSON that a call sends to a node that refuses everything. */
-async function sentBy(call: (admin: FlotillaAdmin) => Promise<unknown>): Promise<string[]> {
-  const sent: string[] = [];
-  const refusal = new FlotillaError('InvalidArgument', { message: 'no', details: { argument: 'op', reason: 'no' } });
-  const request = async (bytes: Uint8Array): Promise<Uint8Array> => {
-    sent.push(utf8Decode(bytes.subarray(1)));
-    return encodeErrorReply(refusal);
-  };
+function adminOf(request: (bytes: Uint8Array) => Promise<Uint8Array>, runtime: Runtime): FlotillaAdmin {
   const link = { address: NODE, usable: true, forgetFailure: () => undefined, request };
   const links = { open: () => [], reaches: () => true, at: () => link } as unknown as NodeLinks;
   const timeouts = { requestTimeoutMs: 1_000, attemptTimeoutMs: 1_000 };
-  const admin = new FlotillaAdmin({
+  return new FlotillaAdmin({
     links,
-    runtime: basicRuntime,
+    runtime,
     endpoints: [NODE],
     addresses: () => [],
     ...timeouts,
   });
-  await expect(call(admin)).rejects.toMatchObject({ details: refusal.details });
+}
+
+/** The JSON that a call sends to a node that refuses everything. */
+async function sentBy(call: (admin: FlotillaAdmin) => Promise<unknown>): Promise<string[]> {
+  const sent: string[] = [];
+  const request = async (bytes: Uint8Array): Promise<Uint8Array> => {
+    sent.push(utf8Decode(bytes.subarray(1)));
+    return encodeErrorReply(refusal);
+  };
+  await expect(call(adminOf(request, basicRuntime))).rejects.toMatchObject({ details: refusal.details });
   return sent;
 }
 
@@ -61,4 +67,20 @@ test.each<[string, (admin: FlotillaAdmin) => Promise<unknown>]>([
   ],
 ])('an admin call sends exactly %s', async (json, call) => {
   expect(await sentBy(call)).toEqual([json]);
+});
+
+test('a slow call is sent again if its node is lost after the time in which one must accept it', async () => {
+  const world = new VirtualWorld();
+  const runtime = world.createRuntime();
+  let attempts = 0;
+  const request = async (): Promise<Uint8Array> => {
+    if (attempts++ > 0) return encodeErrorReply(refusal);
+    await delay(runtime, 5_000);
+    throw shutdown('the node stops', { outcome: 'unknown' });
+  };
+  const failure = adminOf(request, runtime)
+    .erase()
+    .catch(({ code }) => code);
+  await world.advance(10_000);
+  expect([await failure, attempts]).toEqual([refusal.code, 2]);
 });

@@ -65,8 +65,9 @@ export class HistoryErasure {
     const { runtime } = this.#context;
     const [store, nowMs] = [this.#storeOf(group), Math.floor(runtime.wallClock())];
     if (Math.abs(nowMs - (this.#rewrittenAt.get(store) ?? 0)) >= DAY_MS) {
-      await this.#dropOverwritten(group, signal);
-      this.#rewrittenAt.set(store, nowMs);
+      // The next round tries again. The history must expire even if that keeps failing.
+      const [{ status }] = await Promise.allSettled([this.#dropOverwritten(group, signal)]);
+      if (status === 'fulfilled') this.#rewrittenAt.set(store, nowMs);
     }
     const times = timesIn(store, group);
     const old = times.find(({ atMs }) => atMs <= nowMs - HISTORY_MS);

@@ -58,9 +58,7 @@ export interface TenantsMember<Commands extends SqlFunctions, Queries extends Sq
    * if the file exists, or the tenant does not.
    */
   copyTo(path: string, options?: CopyToOptions): Promise<void>;
-  /**
-   * Creates a tenant from a SQLite file, or replaces it in one step. Its first use runs the migrations that it lacks.
-   */
+  /** Creates a tenant from a SQLite file, or replaces it in one step. The migrations that it lacks run first. */
   copyFrom(path: string, options?: CopyFromOptions): Promise<void>;
   /** A client with all rights, for `admin`. The cluster has no keys and no locks. It needs no closing. */
   client(signal?: AbortSignal): Promise<FlotillaClient>;

@@ -1,3 +1,4 @@
+import { isFlotillaError } from '@flotilla/errors';
 import { delay } from '@flotilla/runtime';
 import { PAGE_BYTES } from '../format/page-sums.js';
 import type { TenantMember } from '../tenant-member.js';
@@ -18,7 +19,11 @@ export async function scrubTenants(member: TenantMember, mending: Mending): Prom
     if (replicas.find(group)?.directory.pages === 0) return;
     const replica = await replicas.exact(node, group, signal);
     for (const [key, { pages }] of replica.directory.all()) {
-      await mending.check(replica, key, pace);
+      await mending.check(replica, key, pace).catch((error: unknown) => {
+        // A file that cannot be opened must not keep the later ones from their check.
+        if (!isFlotillaError(error, 'StorageFailed')) throw error;
+        replica.files.doubt(key);
+      });
       await pace(FILE_BYTES + Math.min(pages, STEP_PAGES) * PAGE_BYTES);
     }
   };

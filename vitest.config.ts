@@ -133,10 +133,10 @@ const SMOKE = 'apps/server/e2e/smoke.test.ts';
 const smoke = processTests({ name: 'smoke', include: [SMOKE], testTimeout: 120_000 });
 
 /**
- * These tests wait about half of their time, so there are more workers than cores. Beside two browsers, a test can take
- * four times as long as alone.
+ * Each of these tests has several processes with real timeouts. A third worker saves time on two cores, but beside two
+ * browsers a test takes four times as long as alone, and its calls time out.
  */
-const E2E: ProjectOptions = { testTimeout: 480_000, hookTimeout: 240_000, maxWorkers: 3, sequence: { groupOrder: 1 } };
+const E2E: ProjectOptions = { testTimeout: 480_000, hookTimeout: 240_000, maxWorkers: 2, sequence: { groupOrder: 1 } };
 
 const e2e = processTests({
   ...E2E,

@@ -144,9 +144,9 @@ test('an operator lists, copies, replaces and removes tenants, and restores a ba
     leader: 1,
     nodes: [1],
   });
-  expect(JSON.parse(await output('status --json'))).toMatchObject({ tenants: { count: 3, unmigrated: 0 } });
   await output('tenant copy-to large.db large');
   await output('tenant copy-from large.db second');
+  expect(JSON.parse(await output('status --json'))).toMatchObject({ tenants: { count: 4, unmigrated: 0 } });
   const codes = [
     'tenant copy-from large.db',
     'tenant remove large',

@@ -11,7 +11,8 @@ export function contentText(
   { keys, bytes, tenants }: Pick<BackupSummary, 'keys' | 'bytes' | 'tenants'>,
   groups?: number,
 ): string {
-  const count = tenants === undefined ? `${keys} keys` : `${tenants.count} tenants`;
+  const count =
+    tenants === undefined ? `${keys} keys` : `${tenants.count} ${tenants.count === 1 ? 'tenant' : 'tenants'}`;
   return `${count}${groups === undefined ? '' : ` of ${groups} groups`}, ${byteSize(tenants?.bytes ?? bytes)}`;
 }
 

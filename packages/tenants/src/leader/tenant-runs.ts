@@ -152,13 +152,14 @@ export class TenantRuns {
     return record !== undefined && this.mustMigrate(record);
   }
 
-  /** Reads a file that is to replace the tenant. Its first use checks its migrations. */
+  /** Reads and migrates a file that is to replace the tenant. Its first use compares its history once more. */
   async load(visit: Visit, order: Omit<LoadOrder, 'limit'>): Promise<Ran> {
     const usual = this.#limitFor(visit);
     // A migration, or a lowered limit, may have left the tenant above its limit. Its corrected copy must still fit.
     const limit = { ...usual, pages: Math.max(usual.pages, visit.record?.pages ?? 0) };
     const run = await this.#member.runner.load({ ...order, limit });
-    return this.#ran(visit, run, { stamp: this.#newStamp(), migrations: 0, schema: 0, keptPages: 0 });
+    const { migrations } = this.#member.runner.code;
+    return this.#ran(visit, run, { stamp: this.#newStamp(), migrations, schema: 0, keptPages: 0 });
   }
 
   /** If the runner finds damage, the file is checked and mended, and it runs once more. */

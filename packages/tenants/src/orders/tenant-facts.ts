@@ -7,7 +7,7 @@ export interface TenantFacts {
   /** Null for the tenant without one. */
   readonly key: string | null;
   readonly bytes: number;
-  /** How many it is known to have. That is 0 for a file that was copied in, until its first use. */
+  /** How many it is known to have. */
   readonly migrations: number;
   /** In ms since 1970. */
   readonly changedAtMs: number;

@@ -133,8 +133,8 @@ const SMOKE = 'apps/server/e2e/smoke.test.ts';
 const smoke = processTests({ name: 'smoke', include: [SMOKE], testTimeout: 120_000 });
 
 /**
- * Each of these tests has several processes with real timeouts. A third worker saves time on two cores, but beside two
- * browsers a test takes four times as long as alone, and its calls time out.
+ * Each of these tests has several processes with real timeouts. On two cores, a third worker saves no time, and
+ * starves the others until their calls time out.
  */
 const E2E: ProjectOptions = { testTimeout: 480_000, hookTimeout: 240_000, maxWorkers: 2, sequence: { groupOrder: 1 } };
 

@@ -10,6 +10,13 @@ const TYPES = { ws: '@types/ws' };
 /** Files to import instead of a package's entry. That of mutative reads NODE_ENV, which needs a permission on Deno. */
 const FILES = { mutative: 'mutative/dist/mutative.cjs.development.js' };
 
+/** The threads of tenants run from one script, which the build makes. It takes the place of their sources. */
+const THREAD_SCRIPT = {
+  source: 'packages/sqlite/src/tenants/threads/thread-source.ts',
+  built: 'packages/sqlite/dist/tenants/threads/thread-source.js',
+  replaces: /\/threads\/(thread-main|imported-module)\.ts$/,
+};
+
 /**
  * Prepares all published packages in `packages/` as one Deno workspace in `target`. They find each other by name; `deno
  * publish` replaces these names by `jsr:` imports. Returns { name, folder, exports } for each.
@@ -32,7 +39,8 @@ function stage(target, { folder, name, manifest }) {
   for (const file of filesBelow(join(folder, 'src'), isPublished)) {
     const to = join(place, file.slice(folder.length + 1));
     mkdirSync(dirname(to), { recursive: true });
-    if (file.endsWith('.ts')) writeFileSync(to, withTrueNames(withLiteralImports(read(file))));
+    if (file === THREAD_SCRIPT.source) writeFileSync(to, read(THREAD_SCRIPT.built).replace(' = ', ': string = '));
+    else if (file.endsWith('.ts')) writeFileSync(to, withTrueNames(withLiteralImports(read(file))));
     else cpSync(join(root, file), to);
   }
   for (const file of ['README.md', 'LICENSE']) {
@@ -55,7 +63,7 @@ function stage(target, { folder, name, manifest }) {
 }
 
 function isPublished(file) {
-  return !/\.test\.ts$|\/testdata\//.test(file);
+  return !/\.test\.ts$|\/testdata\//.test(file) && !THREAD_SCRIPT.replaces.test(file);
 }
 
 /**

@@ -2,6 +2,7 @@
 // "deno publish" in .nx/jsr/packages.
 import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { freePort } from '@flotilla/fleet';
 import { beforeAll, describe, expect, inject, test } from 'vitest';
 import { withScopedImports } from '../src/examples.mjs';
 import { run, start } from '../src/processes.mjs';
@@ -53,6 +54,19 @@ export const error: Error = new FlotillaError('Timeout', { message: 'm', details
     writeFileSync(join(cwd, 'wrong.ts'), right.replace("client.get('key')", 'client.get(7)'));
     await run(deno, ['check', 'right.ts'], { cwd, env });
     await expect(run(deno, ['check', 'wrong.ts'], { cwd, env })).rejects.toThrow('TS2345');
+  });
+
+  test('run the commands of tenants in threads', async () => {
+    const program = `import { replicateSqlite } from '${jsrName('@flotilla/sqlite')}';
+import { commands } from './code.mjs';
+const place = { listen: 'ws://127.0.0.1:${await freePort()}', folder: 'data', numGroups: 1 };
+const member = await replicateSqlite({ ...place, migrations: [], commands, module: 'code.mjs' });
+console.log(await member.of('harbour', { timeoutMs: 60_000 }).name());
+await member.stop();
+`;
+    writeFileSync(join(cwd, 'code.mjs'), 'export const commands = { name: (db) => db.key };\n');
+    writeFileSync(join(cwd, 'tenants.mjs'), program);
+    expect(await run(deno, ['run', '--allow-all', 'tenants.mjs'], { cwd, env })).toBe('harbour\n');
   });
 
   test("run the README's cluster", async () => {

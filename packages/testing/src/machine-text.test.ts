@@ -13,6 +13,9 @@ const chat = defineMachine({
   commands: {
     piece: (state, text: string) => void (state.text += text),
     cut: (state) => void (state.text = '😀'.slice(0, 1)),
+    refuse(_state) {
+      throw new RangeError('😀'.slice(0, 1));
+    },
     reword: ({ recent }, text: string) => void recent.push(recent.pop() + text),
     attach: (state, length: number) => void (state.file = 'x'.repeat(length)),
   },
@@ -78,7 +81,7 @@ test.each([
   ),
 );
 
-test('half an emoji is stored and found', () =>
+test('half an emoji is stored, found and thrown', () =>
   withCluster(
     chat,
     async ({ cluster }) => {
@@ -87,6 +90,7 @@ test('half an emoji is stored and found', () =>
       await cluster.of('c').piece('\ud83e');
       expect((await cluster.of('a').view()).text).toBe('\ud83d');
       expect(await allOf(cluster.machine().find('byStart', { equals: '\ud83d' }))).toEqual(['a', 'b']);
+      await expect(cluster.of('a').refuse()).rejects.toMatchObject({ message: '\ud83d' });
     },
     { nodes: 1 },
   ));
@@ -98,6 +102,7 @@ test('below cluster level 8, nothing is stored that release 0.7 would misread', 
       for (const piece of [START, 'a', 'b']) await cluster.of('a').piece(piece);
       expect(await hasAppends(cluster)).toBe(false);
       await expect(cluster.of('a').cut()).rejects.toMatchObject({ code: 'InvalidArgument' });
+      await expect(cluster.of('a').refuse()).rejects.toThrow(RangeError);
     },
     { nodes: 1, config: { numGroups: 1, maxClusterLevel: 7 } },
   ));

@@ -175,6 +175,27 @@ test('an erasure spares the parts of a running import whose head is still to com
     expect((await db.range({ prefix: '_machine/{ada}' })).kvs).toHaveLength(1 + parts.length);
   }));
 
+test('the daily erasure waits for an import that pauses, but not for more than a day', () =>
+  withCluster(
+    user,
+    async ({ cluster, wait }) => {
+      const db = cluster.client;
+      await wait(30_000);
+      await cluster.of('ada').set('file', 'x'.repeat(30_000));
+      const [, part] = (await db.range({ prefix: '_machine/{ada}' })).kvs;
+      await cluster.remove('ada');
+      await db.put(part!.key, part!.value);
+      await wait(HOUR_MS);
+      expect(await db.get(part!.key)).toBeDefined();
+      await cluster.advance(24 * HOUR_MS);
+      await db.put(part!.key, part!.value);
+      await wait(HOUR_MS);
+      expect(await db.get(part!.key)).toBeUndefined();
+    },
+    { nodes: 1, config: RARE_TICKS },
+    3 * HOUR_MS,
+  ));
+
 test.each(['timers', 'receipts'])('an erasure waits for the %s that outlast a removal', (kind) =>
   withCluster(user, async ({ cluster, wait }) => {
     if (kind === 'timers') for (let count = 0; count < 7; count++) await cluster.of('secret').plan('secret');

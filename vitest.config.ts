@@ -56,6 +56,8 @@ function unitTests(runtime: 'node' | 'deno' | 'browser', { exclude = [], ...opti
   return {
     resolve: { conditions: runtime === 'browser' ? [...SOURCES, 'browser', 'module', 'import', 'default'] : SOURCES },
     ssr: { resolve: { conditions: SOURCES } },
+    // With the cache of a run of fewer tests, Vite finds the other dependencies late, and reloads a running test.
+    optimizeDeps: { force: runtime === 'browser' },
     test: {
       exclude: [...NOT_OURS, CHECKS, ...others, ...exclude],
       setupFiles: ['tools/vitest/seed-properties.ts', 'tools/vitest/restore-globals.ts'],

@@ -64,7 +64,7 @@ async function alone(options: Partial<MultiRaftOptions> = {}) {
     await world.virtual.advance(5_000);
     return restarted.statuses().map(({ group, stopped }) => stopped ?? machines.get(group)?.texts.length);
   };
-  return { world, node, files: world.node(1).files, machines, bug, failures, write, survivors, disk };
+  return { world, node, files: world.node(1).files, machines, bug, failures, write, survivors, disk, start };
 }
 
 test.each([
@@ -79,6 +79,23 @@ test.each([
   expect(new Set(failures)).toEqual(new Set([undefined]));
   await write(2, 1);
   expect(await survivors()).toEqual([15, 4]);
+});
+
+test.each([
+  [1, 0],
+  [3, 60_000],
+])('after %i failed reads of a snapshot at a start, its replica runs within %i ms', async (count, ms) => {
+  const { world, machines, start } = await alone();
+  world.node(1).crash('none');
+  let reads = 0;
+  world.node(1).files.onCall = ({ operation, path }) =>
+    operation === 'readAt' && path.endsWith('.snapshot') && ++reads <= count ? { kind: 'fail' } : undefined;
+  const node = await start();
+  await world.virtual.advance(ms);
+  expect(node.statuses().filter(({ stopped }) => stopped)).toEqual([]);
+  expect(reads).toBeGreaterThan(count);
+  await world.virtual.advance(5_000);
+  expect(machines.get(1)?.texts).toHaveLength(15);
 });
 
 test('a snapshot takes the place of damaged entries that are no longer in memory, while writes go on', async () => {

@@ -47,6 +47,11 @@ export interface SnapshotStore extends AsyncDisposable {
    */
   list(): Promise<readonly StoredSnapshot[]>;
   /**
+   * Looks again at a listed snapshot if it was taken for damaged, since a read may fail only once. Resolves to what is
+   * listed for it now. The snapshots of its group must not change meanwhile.
+   */
+  reload?(snapshot: StoredSnapshot): Promise<StoredSnapshot>;
+  /**
    * Starts a snapshot. With `resume`, continues the kept partial with the same group, index and term, if there is one.
    * Any other partial of the group is deleted.
    *

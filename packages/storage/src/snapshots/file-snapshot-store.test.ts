@@ -65,5 +65,8 @@ test.each([
   const listed = await store.list();
   expect(listed).toMatchObject([{ group: 1, index: 7, term: 2 }, second]);
   await expect(store.read(listed[0]!).next()).rejects.toMatchObject({ code: 'StorageCorrupt' });
+  await expect(store.read(await store.reload(listed[0]!)).next()).rejects.toMatchObject({ code: 'StorageCorrupt' });
   expect((await store.read(await write(store, 1)).next()).value).toEqual(Uint8Array.of(1));
+  // What was listed for the damaged file has the size 0, and must not read as an empty snapshot.
+  await expect(store.read(listed[0]!).next()).rejects.toMatchObject({ code: 'StorageCorrupt' });
 });

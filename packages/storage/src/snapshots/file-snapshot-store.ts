@@ -71,6 +71,7 @@ export class FileSnapshotStore implements SnapshotStore {
     const handle = await this.#files.open(`${this.#folder}/${name}`);
     try {
       this.#complete.set(name, await titleOf(await SnapshotFile.read(handle), name));
+      this.#damaged.delete(name);
     } catch (error) {
       // A bad sector fails the read.
       if (!isFlotillaError(error, 'StorageCorrupt') && !isFlotillaError(error, 'StorageFailed')) throw error;
@@ -90,6 +91,13 @@ export class FileSnapshotStore implements SnapshotStore {
       if (best === undefined || isNewer(snapshot, best)) newest.set(snapshot.group, snapshot);
     }
     return [...newest.values()].sort((a, b) => a.group - b.group);
+  }
+
+  async reload(snapshot: StoredSnapshot): Promise<StoredSnapshot> {
+    this.#checkOpen('reload');
+    const name = nameOf(snapshot, 'snapshot');
+    if (this.#damaged.has(name)) await this.#load(name);
+    return this.#complete.get(name) ?? snapshot;
   }
 
   async create(
@@ -135,7 +143,8 @@ export class FileSnapshotStore implements SnapshotStore {
       handle = await opening;
       const file = await SnapshotFile.read(handle);
       // A read finds all the damage that the next start would.
-      await titleOf(file, name);
+      const { size } = await titleOf(file, name);
+      if (size !== snapshot.size) throw corrupt(path, 0, `expected ${snapshot.size} bytes of content, found ${size}`);
       let checksum = 0;
       let at = 0;
       for await (const piece of file.content(snapshot.size, options.reuse === true)) {

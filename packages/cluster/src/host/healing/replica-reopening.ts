@@ -98,6 +98,7 @@ async function restoreState(
 ): Promise<RecoveryPlan<SnapshotMark>> {
   const { files, disk } = snapshots;
   const { group: id } = found;
+  await files.reload(id);
   const stored = files.newest.get(id);
   if (isOnDisk(machine)) {
     if (source === 'peer' && stored !== undefined) return replaceOnDisk(snapshots, machine, found, stored);

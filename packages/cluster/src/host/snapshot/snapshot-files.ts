@@ -70,7 +70,15 @@ export class SnapshotFiles {
     await store.sweepPartials(options.orphanPartialMaxAgeMs);
     signal.throwIfAborted();
     for (const stored of await store.list()) this.newest.set(stored.group, stored);
+    for (const group of this.newest.keys()) await this.reload(group);
     this.#scheduleSweep();
+  }
+
+  /** Gives a group's newest snapshot another chance, if the store has taken it for damaged. */
+  async reload(group: number): Promise<void> {
+    const known = this.newest.get(group);
+    const stored = known && (await this.#context.store.reload?.(known));
+    if (stored !== undefined && this.newest.get(group) === known) this.newest.set(group, stored);
   }
 
   #scheduleSweep(): void {

@@ -50,6 +50,20 @@ describe('restart', () => {
     expect(survivor.machine(1).texts).toEqual(['last']);
   });
 
+  test('after a kill, a replica tries the command at which it stopped again, also without a quorum', async () => {
+    const world = await RaftWorld.of(3, [1]);
+    const leader = await world.elect(1, 1);
+    const survivor = world.node(3);
+    survivor.machine(1).poison = 'last';
+    await proposeAll(world, leader, 1, ['last']);
+    await world.until(() => survivor.groups.set.get(1)!.hasFailedState);
+    await world.virtual.advance(100);
+    for (const node of world.running) node.crash();
+    await survivor.start();
+    await world.virtual.advance(100);
+    expect(survivor.machine(1).texts).toEqual(['last']);
+  });
+
   test('a stop stores no commit index for entries whose write fails', async () => {
     const world = await RaftWorld.of(3, [1]);
     const leader = await world.elect(1, 1);

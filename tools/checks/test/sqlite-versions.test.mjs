@@ -79,6 +79,9 @@ test('a log that only another SQLite is left to replay waits for the version tha
     () => IDS.find((id) => running.get(id).stdout.includes('- member 3')),
     PATIENCE_MS,
   );
+  // A supervisor may restart it first.
+  await start(stopped, 'node');
+  await vi.waitFor(() => expect(running.get(stopped).stdout).toContain('- member 3'), PATIENCE_MS);
   expect(running.get(stopped).stdout).toContain(OLDER);
   await start(stopped, 'older');
   await expectOnAll(['1', '2', '0.3']);

@@ -384,6 +384,8 @@ export class Group {
     this.#state = 'stopped';
     this.#failure = failure;
     this.#failedWhile = doing;
+    // If a majority stops at this command, nobody can tell this replica after a kill that it is committed.
+    if (this.hasFailedState) this.host.persistCommit(this.id);
     this.delivery.clear();
     this.requests.failAll(
       () => groupStopped(this.id, failure, doing),

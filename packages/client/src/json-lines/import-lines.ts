@@ -5,6 +5,7 @@ import { callRules, checkCall, PUT_REFUSES, RANGE_REFUSES, WRITE } from '../data
 import { checkKeyspaceName } from '../keyspace/keyspace-name.js';
 import { BatchWriter } from './batch-writer.js';
 import { EtcdDumpCheck } from './etcd-dump.js';
+import { HeadsFirst } from './heads-first.js';
 import { entryOf, type Entry } from './line-format.js';
 import type { ImportCounts, ImportLinesOptions, LinesContext } from './lines-api.js';
 import { badLine, type FoundObject, placeText } from './object-splitter.js';
@@ -21,8 +22,22 @@ export async function importLines(
   checkCall(options, RULES);
   const writer = new BatchWriter(context, options);
   const signal = AbortSignal.any(options.signal === undefined ? [writer.stopped] : [writer.stopped, options.signal]);
+  const order = new HeadsFirst();
+  const mayHaveMachines = (options.keyspace ?? context.keyspace ?? 0) === 0;
   function* entriesOf(objects: Iterable<FoundObject>, check: EtcdDumpCheck): Generator<Entry> {
-    for (const found of objects) yield* check.take(found, read(found, context, options));
+    for (const found of objects) {
+      for (const entry of check.take(found, read(found, context, options)))
+        yield* mayHaveMachines ? order.take(entry) : [entry];
+    }
+  }
+  async function write(entries: Iterable<Entry>): Promise<void> {
+    for (const entry of entries) {
+      const room = writer.add(entry);
+      if (room === undefined) continue;
+      await room;
+      if (signal.aborted) throw importAborted();
+    }
+    writer.send();
   }
   try {
     if (canBeReadTwice(source)) {
@@ -33,22 +48,15 @@ export async function importLines(
       check.end();
     }
     const check = new EtcdDumpCheck();
-    for await (const objects of objectsOf(source, signal)) {
-      for (const entry of entriesOf(objects, check)) {
-        const room = writer.add(entry);
-        if (room === undefined) continue;
-        await room;
-        if (signal.aborted) throw importAborted();
-      }
-      writer.send();
-    }
+    for await (const objects of objectsOf(source, signal)) await write(entriesOf(objects, check));
     check.end();
+    await write(order.takeWaiting());
     await writer.finish();
     writer.stopped.throwIfAborted();
     return writer.counts;
   } catch (error) {
     await writer.finish();
-    throw stoppedImport(writer.stopped.aborted ? writer.stopped.reason : error, writer);
+    throw stoppedImport(writer.stopped.aborted ? writer.stopped.reason : error, writer, order);
   }
 }
 
@@ -67,7 +75,11 @@ function read(found: FoundObject, { runtime, named }: LinesContext, options: Imp
 }
 
 /** The error, with how far the import came. */
-function stoppedImport(cause: unknown, { counts: { imported }, lastDone, failure }: BatchWriter): unknown {
+function stoppedImport(
+  cause: unknown,
+  { counts: { imported }, lastDone, failure }: BatchWriter,
+  { hasKeptOrder }: HeadsFirst,
+): unknown {
   const isApplied = imported > 0 || failure?.isPartlyApplied === true;
   if (!isApplied && !isFlotillaError(cause)) return cause;
   const error = toFlotillaError(cause);
@@ -75,15 +87,17 @@ function stoppedImport(cause: unknown, { counts: { imported }, lastDone, failure
   const reason = reasonOf(error).replace(/; nothing was \w+/, '');
   const sentences = [failure === undefined ? reason : `${placeText(failure.at)}: ${reason}`];
   if (!isApplied) sentences.push('Nothing was imported');
+  else if (!hasKeptOrder) sentences.push('Some keys may have been written, not in the order of their lines');
   else if (lastDone !== undefined) {
     sentences.push(
       `All up to and including ${placeText(lastDone)} was imported (${imported} ${imported === 1 ? 'key' : 'keys'})`,
     );
   }
-  if (failure?.isPartlyApplied === true) {
+  if (hasKeptOrder && failure?.isPartlyApplied === true) {
     sentences.push(`From ${placeText(failure.first)} to ${placeText(failure.last)}, some keys may have been written`);
   }
-  if (isApplied) sentences.push('Nothing after that was written. An import can be repeated');
+  if (isApplied && hasKeptOrder) sentences.push('Nothing after that was written');
+  if (isApplied) sentences.push('An import can be repeated');
   return new FlotillaError(error.code, {
     message: sentences.join('. '),
     details: Object.assign({ imported }, error.details),

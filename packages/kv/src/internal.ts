@@ -13,4 +13,3 @@ export {
   replaceEntries,
   storedHeadOf,
 } from './store/index-entries.js';
-export { importedKeyCount } from './store/imported-keys.js';

@@ -36,6 +36,8 @@ export {
   partSuffix,
   type ReadKey,
   REPLY_PREFIX,
+  replySuffix,
+  saveIdOfPart,
   SAVE_DELETES_UNTIL,
   savePrefix,
   TIMER_PREFIX,

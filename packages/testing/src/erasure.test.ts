@@ -1,7 +1,7 @@
 import type { FlotillaClient } from '@flotilla/client';
 import { defineMachine } from '@flotilla/machine';
 import { expect, test, vi } from 'vitest';
-import { withCluster } from '../test/machine-scene.js';
+import { allOf, withCluster } from '../test/machine-scene.js';
 
 const HOUR_MS = 3_600_000;
 /** So that hours pass quickly. */
@@ -130,24 +130,25 @@ async function secretKeys(db: FlotillaClient): Promise<string[]> {
   return kvs.filter(({ value }) => text.decode(value).includes('secret')).map(({ key }) => text.decode(key));
 }
 
-test('an erasure removes what an interrupted change has staged', () =>
+test.each(['before', 'after'])('an erasure removes what was staged in vain %s the last change', (when) =>
   withCluster(user, async ({ cluster, wait, lead }) => {
     await lead('n1');
-    await cluster.of('ada').set('address', 'secret');
+    await cluster.of('ada').set('address', when === 'before' ? 'secret' : '');
     const page = await cluster.connect();
     cluster.network.setLatency(20);
-    void Promise.allSettled([page.machine<typeof user>().of('ada').set('file', 'x'.repeat(900_000))]);
+    void Promise.allSettled([page.machine<typeof user>().of('ada').set('file', 'secret'.repeat(150_000))]);
     const { appliedIndex } = cluster.node('n1').groupStatus(1);
     while (cluster.node('n1').groupStatus(1).appliedIndex < appliedIndex + 2) await wait(1);
     await cluster.crash('n1');
     await page.close();
     await cluster.restart('n1');
     await wait(20_000);
-    await cluster.of('ada').set('address', '');
+    if (when === 'before') await cluster.of('ada').set('address', '');
     expect((await cluster.client.range({ prefix: '_machine/{ada}/part/' })).kvs).not.toEqual([]);
     expect([await cluster.client.admin.erase(), await secretKeys(cluster.client)]).toEqual([{ missed: [] }, []]);
     expect((await cluster.machine().show('ada'))?.state).toEqual({ address: '', file: '' });
-  }));
+  }),
+);
 
 test('an erasure removes the changes that the import of an older export has undone', () =>
   withCluster(user, async ({ cluster }) => {
@@ -159,42 +160,55 @@ test('an erasure removes the changes that the import of an older export has undo
     expect([await db.admin.erase(), await secretKeys(db)]).toEqual([{ missed: [] }, []]);
   }));
 
-test('an erasure spares the parts of a running import whose head is still to come', () =>
-  withCluster(user, async ({ cluster, wait }) => {
-    const db = cluster.client;
-    await cluster.of('ada').set('file', 'x'.repeat(30_000));
-    const [head, ...parts] = (await db.range({ prefix: '_machine/{ada}' })).kvs;
-    await cluster.remove('ada');
-    for (const { key, value } of parts) await db.put(key, value);
-    using _printed = vi.spyOn(console, 'error').mockReturnValue();
-    const erased = db.admin.erase();
-    await wait(5_000);
-    await db.put(parts[0]!.key, parts[0]!.value);
-    expect((await erased).missed).toHaveLength(cluster.names.length);
-    await db.put(head!.key, head!.value);
-    expect((await db.range({ prefix: '_machine/{ada}' })).kvs).toHaveLength(1 + parts.length);
-  }));
-
-test('the daily erasure waits for an import that pauses, but not for more than a day', () =>
+test.each(['a new', 'an existing'])('the imported parts of %s instance wait for their head, however long', (kind) =>
   withCluster(
     user,
     async ({ cluster, wait }) => {
       const db = cluster.client;
       await wait(30_000);
       await cluster.of('ada').set('file', 'x'.repeat(30_000));
-      const [, part] = (await db.range({ prefix: '_machine/{ada}' })).kvs;
+      const [head, ...parts] = (await db.range({ prefix: '_machine/{ada}' })).kvs;
       await cluster.remove('ada');
-      await db.put(part!.key, part!.value);
-      await wait(HOUR_MS);
-      expect(await db.get(part!.key)).toBeDefined();
-      await cluster.advance(24 * HOUR_MS);
-      await db.put(part!.key, part!.value);
-      await wait(HOUR_MS);
-      expect(await db.get(part!.key)).toBeUndefined();
+      if (kind === 'an existing')
+        for (const field of ['file', 'address'] as const) await cluster.of('ada').set(field, 'secret'.repeat(1_000));
+      for (const { key, value } of parts) await db.put(key, value);
+      await cluster.stopNode('n1');
+      await cluster.restart('n1');
+      using _printed = vi.spyOn(console, 'error').mockReturnValue();
+      await wait(HOUR_MS + 30_000);
+      expect((await db.admin.erase()).missed).toMatchObject([{ groups: [1] }]);
+      await db.put(head!.key, head!.value);
+      expect([await db.admin.erase(), await secretKeys(db)]).toEqual([{ missed: [] }, []]);
+      expect((await cluster.machine().show('ada'))?.state).toEqual({ address: '', file: 'x'.repeat(30_000) });
     },
     { nodes: 1, config: RARE_TICKS },
-    3 * HOUR_MS,
-  ));
+    2 * HOUR_MS,
+  ),
+);
+
+test('a removal takes the parts of an import that was given up', () =>
+  withCluster(user, async ({ cluster }) => {
+    await cluster.client.put('_machine/{ada}/part/1/0', 'secret');
+    await cluster.remove('ada');
+    expect([await cluster.client.admin.erase(), await secretKeys(cluster.client)]).toEqual([{ missed: [] }, []]);
+  }));
+
+test('an import in reverse that pauses for an erasure loses neither parts nor timers', () =>
+  withCluster(user, async ({ cluster }) => {
+    const db = cluster.client;
+    await cluster.of('ada').set('file', 'x'.repeat(30_000));
+    await cluster.of('ada').plan('later');
+    const exported = (): Promise<string[]> => allOf(db.exportLines({ prefix: '_machine/{ada}' }));
+    const [head, ...others] = await exported();
+    await cluster.remove('ada');
+    async function* reversed(): AsyncGenerator<string> {
+      yield* others.toReversed();
+      await db.admin.erase();
+      yield head!;
+    }
+    await db.importLines(reversed());
+    expect(await exported()).toEqual([head, ...others]);
+  }));
 
 test.each(['timers', 'receipts'])('an erasure waits for the %s that outlast a removal', (kind) =>
   withCluster(user, async ({ cluster, wait }) => {

@@ -15,7 +15,6 @@ import type { KvStore } from '../store/kv-store.js';
 import { ownRevisions } from '../store/own-revisions.js';
 import type { Version } from '../store/version.js';
 import type { ErasedHistory } from './erasure-requests.js';
-import { ImportWatch } from './import-watch.js';
 import { RewritingRooms } from './rewriting-rooms.js';
 
 const DAY_MS = 86_400_000;
@@ -35,7 +34,6 @@ const TIME_KEY = Uint8Array.of(1);
 export class HistoryErasure {
   readonly #context: EndpointContext;
   readonly #rooms: RewritingRooms;
-  readonly #imports = new ImportWatch();
   /** When each store last had its instances rewritten, in ms since 1970. */
   readonly #rewrittenAt = new WeakMap<KvStore, number>();
 
@@ -66,7 +64,7 @@ export class HistoryErasure {
   async expire(group: number, signal: AbortSignal): Promise<void> {
     const { runtime } = this.#context;
     const [store, nowMs] = [this.#storeOf(group), Math.floor(runtime.wallClock())];
-    if (!this.#imports.mustWait(store, nowMs) && Math.abs(nowMs - (this.#rewrittenAt.get(store) ?? 0)) >= DAY_MS) {
+    if (Math.abs(nowMs - (this.#rewrittenAt.get(store) ?? 0)) >= DAY_MS) {
       // The next round tries again. The history must expire even if that keeps failing.
       const [{ status }] = await Promise.allSettled([this.#dropOverwritten(group, signal)]);
       if (status === 'fulfilled') this.#rewrittenAt.set(store, nowMs);

@@ -19,7 +19,6 @@ import {
 } from '@flotilla/protocol/internal';
 import { vshardOfKey } from '@flotilla/routing';
 import type { CompositeRange } from './key-index.js';
-import { noteImportedKey } from './imported-keys.js';
 import type { KvStore } from './kv-store.js';
 import type { Version } from './version.js';
 
@@ -53,7 +52,6 @@ export function prepareForPut(store: KvStore, key: string, value: Uint8Array): b
   const headBytes = fromOneByteString(head, Math.min(head.length, KEYSPACE.length));
   const instance = instanceOfHead(headBytes);
   if (instance === undefined) return true;
-  noteImportedKey(store);
   if (key === head + ENTRIES_SUFFIX) changeEntries(store, head, value);
   forgetBuild(store, instance.machine, vshardOfKey(headBytes));
   return true;

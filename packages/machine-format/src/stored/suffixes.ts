@@ -6,6 +6,11 @@ export type ReadKey = (suffix: string) => Uint8Array | undefined;
 /** Begins the suffixes of a long reply while it is staged. */
 export const REPLY_PREFIX = '/reply/';
 
+/** @param id That of the new state */
+export function replySuffix(id: number, part: number): string {
+  return `${REPLY_PREFIX}${id}/${part}`;
+}
+
 /** Begins the suffixes of all parts of a state. */
 export const PART_PREFIX = '/part/';
 
@@ -16,6 +21,10 @@ export function savePrefix(saveId: number): string {
 
 export function partSuffix(saveId: number, part: number): string {
   return `${savePrefix(saveId)}${part}`;
+}
+
+export function saveIdOfPart(suffix: string): number {
+  return Number.parseInt(suffix.slice(PART_PREFIX.length), 36);
 }
 
 /**

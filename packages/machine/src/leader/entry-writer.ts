@@ -10,7 +10,7 @@ import {
   notePatch,
   partSuffix,
   piecesOf,
-  REPLY_PREFIX,
+  replySuffix,
   SAVE_DELETES_UNTIL,
   savePrefix,
   savingPatch,
@@ -65,7 +65,7 @@ export class EntryWriter {
   *write(wholeReply: Uint8Array, mayLeaveTimers: boolean): Steps<ChangeEntry> {
     let reply = wholeReply;
     for (; reply.length > PART_BYTES; reply = reply.subarray(PART_BYTES)) {
-      yield this.#stagePart(`${REPLY_PREFIX}${this.#id}/${this.#staged.length}`, reply.subarray(0, PART_BYTES));
+      yield this.#stagePart(replySuffix(this.#id, this.#staged.length), reply.subarray(0, PART_BYTES));
     }
     const { removesInstance, timerChanges, state, puts, required } = this.#changes;
     const changed = [...(timerChanges?.changed ?? [])];
@@ -187,11 +187,18 @@ export class EntryWriter {
     this.#puts.push({ suffix: HEAD_SUFFIX, value: encodeHead(state.head) });
   }
 
-  /** The first part also deletes what an interrupted change has left. A legacy head still needs its other keys. */
+  /**
+   * The first part also deletes what an interrupted change has left. A legacy head still needs its other keys.
+   *
+   * The first key is always a part of the reply, if only an empty one. That tells staged parts from imported ones.
+   */
   #stagePart(suffix: string, value: Uint8Array): Promise<unknown> {
     const { id, saveId, legacy } = this.#base;
-    const keepOnly = this.#staged.length === 0 && legacy === undefined ? savePrefix(saveId) : undefined;
-    this.#staged.push(suffix);
-    return this.#stage({ ...emptyEntry(id), keepOnly, puts: [{ suffix, value }] });
+    const isFirst = this.#staged.length === 0;
+    const keepOnly = isFirst && legacy === undefined ? savePrefix(saveId) : undefined;
+    const mark = { suffix: replySuffix(this.#id, 0), value: new Uint8Array(0) };
+    const puts = [...(isFirst && suffix !== mark.suffix ? [mark] : []), { suffix, value }];
+    this.#staged.push(...puts.map((put) => put.suffix));
+    return this.#stage({ ...emptyEntry(id), keepOnly, puts });
   }
 }

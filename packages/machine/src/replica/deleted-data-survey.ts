@@ -19,7 +19,7 @@ import { headsOnly, isHeadKey, visitKeys } from './stored-keys.js';
 export interface DeletedDataSurvey {
   /** A state with patches still has all that its commands have deleted since its last save. */
   readonly patched: { readonly key: string; readonly size: number }[];
-  /** The instances with keys that an interrupted change has staged, or with timers that their removal has left. */
+  /** The instances with parts that their head does not name, or with timers that their removal has left. */
   readonly withLeftovers: Set<string>;
   /** The instances with parts whose head cannot be read. */
   readonly damaged: Set<string>;

@@ -1,7 +1,6 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { shown } from '@flotilla/errors/internal';
 import type { KvStore } from '@flotilla/kv';
-import { importedKeyCount } from '@flotilla/kv/internal';
 import type { RewritingRoom } from '@flotilla/kv/internal/endpoint';
 import type { Steps } from '@flotilla/machine-format/internal';
 import { keyspacePrefix } from '@flotilla/protocol/internal';
@@ -9,14 +8,16 @@ import { delay, type Runtime } from '@flotilla/runtime';
 import { addressOfStored } from '../instance/instance-address.js';
 import type { Proposer } from '../leader/proposer.js';
 import { type DeletedDataSurvey, surveyDeletedData } from './deleted-data-survey.js';
+import { awaitsImportedHead } from './imported-parts.js';
 import type { JobQueues } from './job-queues.js';
 
 declare const console: { error(...parts: unknown[]): void };
 
 /** Small states are saved quickly, so several share a commit. */
 const INSTANCES_AT_ONCE = 16;
-/** Within this time, receipts are dropped, and an import that is under way writes another key (ms). */
+/** Within this time, receipts are dropped (ms). */
 const SETTLING = { ms: 10_000, pollMs: 250 };
+const UNFINISHED_IMPORT = 'it has parts of an unfinished import; finish that, or change or remove the instance';
 
 interface Erasing {
   readonly jobs: JobQueues;
@@ -31,7 +32,6 @@ interface Erasing {
 /** Removes deleted data from the live keys of a group's instances. Resolves to why some may be left. */
 export async function dropOverwritten(erasing: Erasing): Promise<string | undefined> {
   const { jobs, runtime, group, store, proposer, room, signal } = erasing;
-  const importedBefore = importedKeyCount(store);
   const { patched, withLeftovers, damaged, receipts } = await new Promise<DeletedDataSurvey>((resolve, reject) => {
     function* walk(): Steps {
       resolve(yield* surveyDeletedData(store));
@@ -43,7 +43,8 @@ export async function dropOverwritten(erasing: Erasing): Promise<string | undefi
   const attempt = async (change: 'saveWhole' | 'dropLeftovers', key: string): Promise<void> => {
     signal.throwIfAborted();
     try {
-      await proposer()[change](group, store, addressOfStored(key));
+      if (awaitsImportedHead(store, key)) missed.set(key, UNFINISHED_IMPORT);
+      else await proposer()[change](group, store, addressOfStored(key));
     } catch (error) {
       // One damaged instance must not keep the others from their turn.
       if (!isFlotillaError(error, 'InvalidArgument')) throw error;
@@ -54,13 +55,9 @@ export async function dropOverwritten(erasing: Erasing): Promise<string | undefi
     const hadRoom = await room.use(bytes, () => Promise.all(keys.map((key) => attempt('saveWhole', key))));
     if (!hadRoom) for (const key of keys) missed.set(key, 'the quota has no room to store it anew');
   }
-  const mustWait = (): boolean =>
-    withLeftovers.size + missed.size > 0 || receipts.some((key) => store.latest(key) !== undefined);
-  while (runtime.now() < settledAt && mustWait()) await delay(runtime, SETTLING.pollMs, signal);
-  // The parts of an import may come long before their head, or after it.
-  const isImporting = importedKeyCount(store) > importedBefore;
-  if (isImporting) for (const key of [...missed.keys(), ...withLeftovers]) missed.set(key, 'an import is under way');
-  else for (const key of withLeftovers) await attempt('dropLeftovers', key);
+  for (const key of withLeftovers) await attempt('dropLeftovers', key);
+  while (runtime.now() < settledAt && receipts.some((key) => store.latest(key) !== undefined))
+    await delay(runtime, SETTLING.pollMs, signal);
   const [first] = missed;
   if (first === undefined) return undefined;
   const name = shown(first[0].slice(keyspacePrefix(0).length));

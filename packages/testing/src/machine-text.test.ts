@@ -1,7 +1,7 @@
 import { callerPartsOf, ClientCaller } from '@flotilla/client/internal/machine';
 import { defineMachine } from '@flotilla/machine';
 import { callOf, decodeHead, settle } from '@flotilla/machine-format/internal';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { allOf, firstOf, withCluster } from '../test/machine-scene.js';
 import type { LocalCluster } from './index.js';
 
@@ -113,3 +113,36 @@ test('text that is added to a popped item, which is pushed again, is stored as w
     expect(await hasAppends(cluster)).toBe(true);
     expect((await cluster.of('a').view()).recent[9]).toMatch(/^message.*xy$/);
   }));
+
+const failing = defineMachine({
+  initial: () => ({ messages: [] as string[] }),
+  commands: {
+    start() {
+      this.effect('refuse', [], { attempts: 1, failed: 'note' });
+      this.effect('succeed', [], { done: 'refuse' });
+    },
+    note: ({ messages }, { message }: { message: string }) => void messages.push(message),
+    refuse() {
+      throw new Error('\ud83d');
+    },
+  },
+  effects: { refuse: () => Promise.reject(new Error('\ud83d')), succeed: async () => undefined },
+});
+
+test.each([
+  { maxClusterLevel: 8, message: '\ud83d', failedWork: 1 },
+  { maxClusterLevel: 7, message: '\ufffd', failedWork: 0 },
+])('a failure with half an emoji is stored at level $maxClusterLevel', ({ maxClusterLevel, message, failedWork }) =>
+  withCluster(
+    failing,
+    async ({ cluster, wait }) => {
+      using _printed = vi.spyOn(console, 'error').mockReturnValue();
+      await cluster.of('a').start();
+      await wait(2_000);
+      expect((await cluster.machine().show('a'))?.state).toEqual({ messages: [message] });
+      const work = await allOf(cluster.machine().listWork({ state: 'failed' }));
+      expect(work.map(({ error }) => error?.message)).toEqual(Array(failedWork).fill(message));
+    },
+    { nodes: 1, config: { numGroups: 1, maxClusterLevel } },
+  ),
+);

@@ -11,7 +11,7 @@ export interface FailedTimer extends Omit<ScheduledCommand, 'args'> {
   readonly args: readonly unknown[] | undefined;
   /** When it ran, in ms since 1970. */
   readonly failedAtMs: number;
-  /** Both texts are cut after 1,000 characters. */
+  /** Both texts are cut after 1,000 characters, and have U+FFFD for half of a surrogate pair. */
   readonly error: { readonly name: string; readonly message: string };
 }
 
@@ -38,6 +38,7 @@ const NOT_A_TRACE = /* @__PURE__ */ malformed('a trace of timers');
 
 /** Keeps only the last records, and cuts each to its limits. */
 export function encodeTrace(records: readonly TraceRecord[]): Uint8Array {
+  // Clients read this key, and those before release 0.8 refuse it unless it is UTF-8.
   const cut = (text: string): string => text.slice(0, TEXT_LENGTH_MAX).toWellFormed();
   const kept = records.slice(-RECORDS_MAX).map(({ args, error, ...rest }) => ({
     ...rest,

@@ -204,7 +204,7 @@ export class BatchRunner {
           failedWork = plan.outbox.keepFailedTimer(
             id,
             call,
-            failureOf(thrownBy(error)),
+            failureOf(thrownBy(error), plan.takesAnyText),
             Math.floor(this.#clock.nowMs()),
           );
       }
@@ -242,7 +242,7 @@ export class BatchRunner {
         if (wait !== undefined) return { refusals, thrown, wait };
       } catch (error) {
         thrown.set(item, thrownBy(error));
-        refusal = failureOf(thrownBy(error));
+        refusal = failureOf(thrownBy(error), plan.takesAnyText);
       }
       refusals.push(refusal);
       changes.puts.push(receipt(refusal));

@@ -154,7 +154,7 @@ export class EffectCode {
   }
 
   #threw(address: InstanceAddress, item: StoredOutboxItem, thrown: unknown): AttemptEnd {
-    const error = failureOf(thrown);
+    const error = failureOf(thrown, this.#parts.node.mayUse(FeatureLevel.streamedText));
     const stack = stackOf(thrown);
     const failures = item.failures + 1 - (item.retriedAfter ?? 0);
     const final = fieldOf(thrown, 'retry') === false || failures >= (item.attempts ?? 0);

@@ -64,7 +64,7 @@ function plainCopyOf(root: unknown, takesAnyText: boolean): unknown {
     if (Array.isArray(value)) return Array.from(value, copy);
     if (value instanceof Set) return new Set(Array.from(value, copy));
     if (value instanceof Map) return new Map(Array.from(value, ([key, each]) => [copy(key), copy(each)]));
-    if (isError(value)) return failureOf(value);
+    if (isError(value)) return failureOf(value, takesAnyText);
     const toJSON = fieldOf(value, 'toJSON');
     const json: unknown = typeof toJSON === 'function' ? toJSON.call(value) : value;
     if (json !== value) return copy(json);

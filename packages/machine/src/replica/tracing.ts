@@ -65,7 +65,7 @@ export class Tracing {
       trace: traceIn(api, context),
       run: <T>(code: () => T) => api.context.with(context, code) as T,
       fail(thrown) {
-        const { name: type, message } = failureOf(thrown);
+        const { name: type, message } = failureOf(thrown, false);
         span.recordException({ name: type, message, stack: stackOf(thrown) });
         span.setStatus({ code: api.SpanStatusCode.ERROR, message });
       },

@@ -13,3 +13,4 @@ export {
   replaceEntries,
   storedHeadOf,
 } from './store/index-entries.js';
+export { importStampOf } from './store/import-stamps.js';

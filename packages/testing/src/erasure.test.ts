@@ -1,7 +1,7 @@
 import type { FlotillaClient } from '@flotilla/client';
 import { defineMachine } from '@flotilla/machine';
 import { expect, test, vi } from 'vitest';
-import { allOf, withCluster } from '../test/machine-scene.js';
+import { allOf, firstOf, withCluster } from '../test/machine-scene.js';
 
 const HOUR_MS = 3_600_000;
 /** So that hours pass quickly. */
@@ -111,6 +111,7 @@ const user = defineMachine({
   initial: () => ({ address: '', file: '' }),
   commands: {
     set: (state, field: 'address' | 'file', text: string) => void (state[field] = text),
+    fill: (state, text: string) => void (state.file = text.repeat(400_000)),
     tell() {
       this.send('default', 'office', 'set', 'file', '');
     },
@@ -150,6 +151,21 @@ test.each(['before', 'after'])('an erasure removes what was staged in vain %s th
   }),
 );
 
+test('an erasure removes what was staged after a removal', () =>
+  withCluster(user, async ({ cluster, wait, lead }) => {
+    await lead('n1');
+    const [db, page] = [cluster.client, await cluster.connect()];
+    await db.put('a', '');
+    const staged = firstOf(db.watch({ prefix: '_machine/{ada}/part/' }));
+    await wait(500);
+    cluster.network.setLatency(20);
+    void Promise.allSettled([page.machine<typeof user>().of('ada').fill('secret')]);
+    await staged;
+    await Promise.all([cluster.remove('ada'), page.close(), wait(5_000)]);
+    expect((await db.range({ prefix: '_machine/{ada}/part/' })).kvs.length).toBeGreaterThan(0);
+    expect([await db.admin.erase(), await secretKeys(db)]).toEqual([{ missed: [] }, []]);
+  }));
+
 test('an erasure removes the changes that the import of an older export has undone', () =>
   withCluster(user, async ({ cluster }) => {
     const db = cluster.client;
@@ -186,6 +202,40 @@ test.each(['a new', 'an existing'])('the imported parts of %s instance wait for 
   ),
 );
 
+test.each(['after it', 'in a pause of its input', 'between its writes'])(
+  'an import that overwrites parts under their names outlasts an erasure %s',
+  (when) =>
+    withCluster(user, async ({ cluster, wait }) => {
+      const db = cluster.client;
+      const exported = (): Promise<string[]> => allOf(db.exportLines({ prefix: '_machine/{ada}' }));
+      await cluster.of('ada').set('file', 'x'.repeat(30_000));
+      const common = await exported();
+      await cluster.of('ada').set('address', 'imported');
+      const lines = await exported();
+      await db.importLines(common);
+      await cluster.of('ada').set('address', 'secret');
+      const page = db.machine<typeof user>().follow('ada');
+      const leave = page.subscribe(() => undefined);
+      await wait(500);
+      using _printed = vi.spyOn(console, 'error').mockReturnValue();
+      async function* input(): AsyncGenerator<string> {
+        yield lines[0]!;
+        if (when === 'in a pause of its input') await db.admin.erase();
+        yield* lines.slice(1);
+      }
+      if (when === 'between its writes') {
+        await db.importLines(lines[0]!);
+        await Promise.all([db.admin.erase(), wait(1_000).then(() => db.importLines(lines[1]!))]);
+        await db.importLines(lines.slice(2));
+      } else await db.importLines(input());
+      await wait(500);
+      if (when !== 'in a pause of its input') expect(page.getSnapshot().value?.address).toBe('imported');
+      leave();
+      expect([await db.admin.erase(), await secretKeys(db)]).toEqual([{ missed: [] }, []]);
+      expect((await cluster.machine().show('ada'))?.state).toMatchObject({ address: 'imported' });
+    }),
+);
+
 test('a removal takes the parts of an import that was given up', () =>
   withCluster(user, async ({ cluster }) => {
     await cluster.client.put('_machine/{ada}/part/1/0', 'secret');
@@ -201,6 +251,7 @@ test('an import in reverse that pauses for an erasure loses neither parts nor ti
     const exported = (): Promise<string[]> => allOf(db.exportLines({ prefix: '_machine/{ada}' }));
     const [head, ...others] = await exported();
     await cluster.remove('ada');
+    using _printed = vi.spyOn(console, 'error').mockReturnValue();
     async function* reversed(): AsyncGenerator<string> {
       yield* others.toReversed();
       await db.admin.erase();

@@ -5,7 +5,7 @@ import { callRules, checkCall, PUT_REFUSES, RANGE_REFUSES, WRITE } from '../data
 import { checkKeyspaceName } from '../keyspace/keyspace-name.js';
 import { BatchWriter } from './batch-writer.js';
 import { EtcdDumpCheck } from './etcd-dump.js';
-import { HeadsFirst } from './heads-first.js';
+import { InstanceOrder } from './instance-order.js';
 import { entryOf, type Entry } from './line-format.js';
 import type { ImportCounts, ImportLinesOptions, LinesContext } from './lines-api.js';
 import { badLine, type FoundObject, placeText } from './object-splitter.js';
@@ -22,7 +22,7 @@ export async function importLines(
   checkCall(options, RULES);
   const writer = new BatchWriter(context, options);
   const signal = AbortSignal.any(options.signal === undefined ? [writer.stopped] : [writer.stopped, options.signal]);
-  const order = new HeadsFirst();
+  const order = new InstanceOrder(context.runtime);
   const mayHaveMachines = (options.keyspace ?? context.keyspace ?? 0) === 0;
   function* entriesOf(objects: Iterable<FoundObject>, check: EtcdDumpCheck): Generator<Entry> {
     for (const found of objects) {
@@ -78,7 +78,7 @@ function read(found: FoundObject, { runtime, named }: LinesContext, options: Imp
 function stoppedImport(
   cause: unknown,
   { counts: { imported }, lastDone, failure }: BatchWriter,
-  { hasKeptOrder }: HeadsFirst,
+  { hasKeptOrder }: InstanceOrder,
 ): unknown {
   const isApplied = imported > 0 || failure?.isPartlyApplied === true;
   if (!isApplied && !isFlotillaError(cause)) return cause;

@@ -20,7 +20,7 @@ interface Feed {
   state?: object;
   /** The last comparison of a follower's state with that one, since most followers have the same. */
   compared?: { readonly with: object; readonly isEqual: boolean } | undefined;
-  /** The revision of that state's head; 0 if the instance does not exist. */
+  /** The revision of that state's last change; 0 if the instance does not exist. */
   revision?: number;
   isConnected?: boolean;
   end?: { readonly error?: unknown };
@@ -128,8 +128,10 @@ export class Followers {
     };
     try {
       for await (const pairs of this.#client.follow(reader.range, { signal, onConnection })) {
-        const revision = pairs.get(headKey)?.modRevision ?? 0;
-        // Staged parts change no state.
+        let revision = pairs.get(headKey)?.modRevision ?? 0;
+        // Staged parts change no state. Those that an import overwrites may.
+        for (const { version, modRevision } of pairs.values())
+          if (revision > 0 && version > 1) revision = Math.max(revision, modRevision);
         const state = revision === feed.revision ? undefined : await this.#stateOf(reader, pairs, signal);
         if (state === undefined) continue;
         feed.state = state;

@@ -6,6 +6,7 @@ import {
   loadState,
   NO_HEAD,
   type ReadKey,
+  savePrefix,
   type ShapedState,
 } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
@@ -63,7 +64,15 @@ export function stateDecoder(
   legacyState: (head: Uint8Array, read: ReadKey) => ShapedState,
 ): (pairs: Pairs) => Promise<InstanceState> {
   let last: InstanceState | undefined;
+  let seenRevision = 0;
   return async (pairs) => {
+    const { saveId, parts } = last?.head ?? NO_HEAD;
+    const [prefix, before] = [headKey + savePrefix(saveId), seenRevision];
+    for (const [key, { modRevision }] of pairs) {
+      // An import may give a part other contents under the same name.
+      if (modRevision > before && key.startsWith(prefix) && Number(key.slice(prefix.length)) < parts) last = undefined;
+      seenRevision = Math.max(seenRevision, modRevision);
+    }
     const head = headAmong(pairs, headKey);
     const read: ReadKey = (suffix) => pairs.get(headKey + suffix)?.value;
     const source = { head, read, legacyState: () => legacyState(head.legacy as Uint8Array, read) };

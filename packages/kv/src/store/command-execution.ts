@@ -26,6 +26,7 @@ import {
   invalidCommand,
   keyspacePrefix,
   NO_DEADLINE,
+  isStoredMachineKey,
   type NumberAnswer,
   type NumberOperation,
   OWNER_KEYS_READ_MAX,
@@ -37,6 +38,7 @@ import { applyKeyCheckpoint, deadlineOf, expireKeys, keyTimeOf, setClocks } from
 import { checkAttachable, checkGuard, expireLeases, grantLease, revokeLease } from '../lease/lease-commands.js';
 import { fits, type Growth, quotaExceeded, uncommittedGrowth } from '../quota/growth.js';
 import { calculate, compareNumbers } from './decimal.js';
+import { noteImportedKey } from './import-stamps.js';
 import { deleteWithEntries, prepareForPut } from './index-entries.js';
 import { compositeRange, type CompositeRange } from './key-index.js';
 import type { KvStore } from './kv-store.js';
@@ -181,6 +183,7 @@ class Execution {
       if (present === undefined) throw invalidCommand('key', 'key not found');
       value = present.value;
     }
+    if (isStoredMachineKey(key)) noteImportedKey(this.#store, put.key);
     const isStored = put.isOfMachine !== true || prepareForPut(this.#store, key, value);
     const before = isStored ? this.#write(key, value, put.lease, put) : undefined;
     return { kind: 'put', prevKv: put.prevKv && before !== undefined ? this.#keyValue(before) : undefined };

@@ -48,13 +48,11 @@ export function plainPartsOf(error: Error): ErrorParts {
 
 /** The plain parts, with the name of the error's class, its causes, and the place where it was thrown. */
 export function partsOf(error: Error, causes: number = 0): ErrorParts {
-  const [name, wellFormed, fields] = plainPartsOf(error);
-  // Below cluster level 8, half of a surrogate pair cannot be stored.
-  const message = isStorable(`${error.message}`) ? `${error.message}` : wellFormed;
+  const [name, , fields] = plainPartsOf(error);
   const builtIn = BUILT_IN_ERRORS.find((kind) => error instanceof kind)?.name;
   const isInherited = !Object.hasOwn(error, 'name') && name === (builtIn ?? 'Error');
   const origin = { builtIn, frames: userFramesOf(error), ...(causes < CAUSES_MAX && causeOf(error, causes)) };
-  return [(isInherited && error.constructor.name) || name, message, fields, origin];
+  return [(isInherited && error.constructor.name) || name, `${error.message}`, fields, origin];
 }
 
 /** What the holder of a token may see of an error. Its stack and its causes stay on the server. */

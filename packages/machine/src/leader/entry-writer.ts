@@ -64,8 +64,8 @@ export class EntryWriter {
    */
   *write(wholeReply: Uint8Array, mayLeaveTimers: boolean): Steps<ChangeEntry> {
     let reply = wholeReply;
-    for (; reply.length > PART_BYTES; reply = reply.subarray(PART_BYTES)) {
-      yield this.#stagePart(replySuffix(this.#id, this.#staged.length), reply.subarray(0, PART_BYTES));
+    for (let part = 1; reply.length > PART_BYTES; reply = reply.subarray(PART_BYTES)) {
+      yield this.#stagePart(replySuffix(this.#id, part++), reply.subarray(0, PART_BYTES));
     }
     const { removesInstance, timerChanges, state, puts, required } = this.#changes;
     const changed = [...(timerChanges?.changed ?? [])];
@@ -190,15 +190,16 @@ export class EntryWriter {
   /**
    * The first part also deletes what an interrupted change has left. A legacy head still needs its other keys.
    *
-   * The first key is always a part of the reply, if only an empty one. That tells staged parts from imported ones.
+   * An empty part 0 of the reply tells staged parts from imported ones. Each entry puts it, since a removal may come
+   * between two.
    */
   #stagePart(suffix: string, value: Uint8Array): Promise<unknown> {
     const { id, saveId, legacy } = this.#base;
     const isFirst = this.#staged.length === 0;
     const keepOnly = isFirst && legacy === undefined ? savePrefix(saveId) : undefined;
     const mark = { suffix: replySuffix(this.#id, 0), value: new Uint8Array(0) };
-    const puts = [...(isFirst && suffix !== mark.suffix ? [mark] : []), { suffix, value }];
-    this.#staged.push(...puts.map((put) => put.suffix));
-    return this.#stage({ ...emptyEntry(id), keepOnly, puts });
+    if (isFirst) this.#staged.push(mark.suffix);
+    this.#staged.push(suffix);
+    return this.#stage({ ...emptyEntry(id), keepOnly, puts: [mark, { suffix, value }] });
   }
 }

@@ -1,4 +1,5 @@
 import type { KvStore } from '@flotilla/kv';
+import { importStampOf } from '@flotilla/kv/internal';
 import {
   type Head,
   type InstanceState,
@@ -26,17 +27,24 @@ export class CommittedStates {
   readonly #kept = new BoundedCache<string, InstanceState>(CACHE_BYTES_MAX, (_, { current }) =>
     Math.max(current.size, SMALL_BYTES_MAX),
   );
+  /** The import stamp under which the parts of a state were read. */
+  readonly #stamps = new WeakMap<InstanceState, symbol>();
 
   constructor(legacyStateOf: LegacyStateOf) {
     this.#legacyStateOf = legacyStateOf;
   }
 
   /** The state with the present head. It belongs to the caller until `keep`. */
-  take(user: User, store: KvStore, { key, stored }: InstanceAddress, head: Head): Steps<InstanceState> {
+  *take(user: User, store: KvStore, { key, stored }: InstanceAddress, head: Head): Steps<InstanceState> {
     const known = this.#kept.get(user + stored);
     if (known !== undefined) this.#kept.delete(user + stored);
     const read = (suffix: string): Uint8Array | undefined => store.latest(stored + suffix)?.value;
-    return loadState({ head, read, legacyState: () => this.#legacyStateOf(store, key) }, known);
+    const source = { head, read, legacyState: () => this.#legacyStateOf(store, key) };
+    if (head.parts === 0) return yield* loadState(source, known);
+    const stamp = importStampOf(store, key);
+    const state = yield* loadState(source, known && this.#stamps.get(known) === stamp ? known : undefined);
+    this.#stamps.set(state, stamp);
+    return state;
   }
 
   keep(user: User, { stored }: InstanceAddress, state: InstanceState): void {
@@ -44,8 +52,8 @@ export class CommittedStates {
   }
 
   /** The copy of the commands, if none is running and it has this head. It must be read at once. */
-  idle({ stored }: InstanceAddress, { id }: Head): InstanceState | undefined {
+  idle(store: KvStore, { key, stored }: InstanceAddress, { id }: Head): InstanceState | undefined {
     const state = this.#kept.get(`commands${stored}`);
-    return state?.head.id === id ? state : undefined;
+    return state?.head.id === id && this.#stamps.get(state) === importStampOf(store, key) ? state : undefined;
   }
 }

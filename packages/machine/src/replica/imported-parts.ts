@@ -3,12 +3,15 @@ import { PART_PREFIX, replySuffix, saveIdOfPart } from '@flotilla/machine-format
 import { headIn } from '../instance/stored-instance.js';
 
 /**
- * Whether an instance has parts whose head an import may still bring: its present head is older and does not name them,
- * and no leader has staged them. A delete writes the head or removes all keys, so it comes after what it leaves behind.
+ * Whether an import may still need the parts of an instance as they are. That is so if one is newer than the head, and
+ *
+ * - the head does not name it, and no leader has staged it: its own head may still come. What a delete leaves behind is
+ *   older than the head;
+ * - or the head names it, and it was written after `quietRevision`: the other parts may still be the old ones.
  *
  * @throws {FlotillaError} InvalidArgument if the head is damaged
  */
-export function awaitsImportedHead(store: KvStore, key: string): boolean {
+export function isBeingImported(store: KvStore, key: string, quietRevision: number): boolean {
   const { saveId: named } = headIn(store, key);
   const headRevision = store.latest(key)?.mod ?? 0;
   const prefix = key + PART_PREFIX;
@@ -16,7 +19,8 @@ export function awaitsImportedHead(store: KvStore, key: string): boolean {
     if (!part.startsWith(prefix)) break;
     if (newest.mod <= headRevision) continue;
     const saveId = saveIdOfPart(part.slice(key.length));
-    if (saveId !== named && store.latest(key + replySuffix(saveId, 0)) === undefined) return true;
+    if (saveId === named ? newest.mod > quietRevision : store.latest(key + replySuffix(saveId, 0)) === undefined)
+      return true;
   }
   return false;
 }

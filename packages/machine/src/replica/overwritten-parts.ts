@@ -8,7 +8,7 @@ import { delay, type Runtime } from '@flotilla/runtime';
 import { addressOfStored } from '../instance/instance-address.js';
 import type { Proposer } from '../leader/proposer.js';
 import { type DeletedDataSurvey, surveyDeletedData } from './deleted-data-survey.js';
-import { awaitsImportedHead } from './imported-parts.js';
+import { isBeingImported } from './imported-parts.js';
 import type { JobQueues } from './job-queues.js';
 
 declare const console: { error(...parts: unknown[]): void };
@@ -17,7 +17,9 @@ declare const console: { error(...parts: unknown[]): void };
 const INSTANCES_AT_ONCE = 16;
 /** Within this time, receipts are dropped (ms). */
 const SETTLING = { ms: 10_000, pollMs: 250 };
-const UNFINISHED_IMPORT = 'it has parts of an unfinished import; finish that, or change or remove the instance';
+/** An import sends a state without a pause, so within this time it writes the next part (ms). */
+const NEXT_PART_MS = 5_000;
+const UNFINISHED_IMPORT = 'its import looks unfinished; finish or repeat that, or change or remove the instance';
 
 interface Erasing {
   readonly jobs: JobQueues;
@@ -32,6 +34,7 @@ interface Erasing {
 /** Removes deleted data from the live keys of a group's instances. Resolves to why some may be left. */
 export async function dropOverwritten(erasing: Erasing): Promise<string | undefined> {
   const { jobs, runtime, group, store, proposer, room, signal } = erasing;
+  const { revision } = store;
   const { patched, withLeftovers, damaged, receipts } = await new Promise<DeletedDataSurvey>((resolve, reject) => {
     function* walk(): Steps {
       resolve(yield* surveyDeletedData(store));
@@ -43,7 +46,7 @@ export async function dropOverwritten(erasing: Erasing): Promise<string | undefi
   const attempt = async (change: 'saveWhole' | 'dropLeftovers', key: string): Promise<void> => {
     signal.throwIfAborted();
     try {
-      if (awaitsImportedHead(store, key)) missed.set(key, UNFINISHED_IMPORT);
+      if (isBeingImported(store, key, revision)) missed.set(key, UNFINISHED_IMPORT);
       else await proposer()[change](group, store, addressOfStored(key));
     } catch (error) {
       // One damaged instance must not keep the others from their turn.
@@ -51,6 +54,7 @@ export async function dropOverwritten(erasing: Erasing): Promise<string | undefi
       missed.set(key, error.message);
     }
   };
+  if (patched.some(({ mayBeImported }) => mayBeImported)) await delay(runtime, NEXT_PART_MS, signal);
   for (const { keys, bytes } of stepsOf(patched, room.stepBytes)) {
     const hadRoom = await room.use(bytes, () => Promise.all(keys.map((key) => attempt('saveWhole', key))));
     if (!hadRoom) for (const key of keys) missed.set(key, 'the quota has no room to store it anew');

@@ -209,7 +209,7 @@ export class Queries {
     for (let mayStore = true; ; mayStore = false) {
       const store = request.store();
       const head = headIn(store, address.stored);
-      const idle = committed.idle(address, head);
+      const idle = committed.idle(store, address, head);
       const state = idle ?? (yield* committed.take('queries', store, address, head));
       const version = members.knownVersion(address.machine);
       const needsStoring = mayStore && machines.codeOf(address.machine)?.needsStoring(version, state) === true;

@@ -38,7 +38,12 @@ export function readAdminRequest(value: unknown): AdminRequest {
     // Clients recognise a server that is too old by these words.
     throw unknownOperation(op);
   }
-  const { args, options } = operationOf(op as OperationName);
+  return adminRequestOf(op as OperationName, given);
+}
+
+/** Like `readAdminRequest`, for a known operation. @throws {FlotillaError} InvalidArgument */
+export function adminRequestOf(op: OperationName, given: Readonly<Record<string, unknown>>): AdminRequest {
+  const { args, options } = operationOf(op);
   const request: Record<string, unknown> = { op };
   for (const [name, field] of Object.entries({ ...args, ...options })) {
     const read = field.read(given[name], name);

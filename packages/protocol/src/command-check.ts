@@ -31,6 +31,19 @@ import { NO_SUCH_LEASE } from './operation-codec.js';
  * @throws {FlotillaError} InvalidArgument or LimitExceeded
  */
 export function checkCommand(command: Command, encodedBytes: number = 0): void {
+  checkCallerInput(command, encodedBytes);
+  const { keyspace, operation } = command;
+  if (operation.kind === 'keyCheckpoint' && command.time?.keyTimeMs === undefined)
+    throw invalidCommand('operation', "the checkpoint lacks the leader's time");
+  if (operation.kind === 'range' && operation.listing && !isValidListing(keyspace, operation, operation.listing))
+    throw invalidCommand('operation', 'a listing needs the instances or the entries of one machine, by their keys');
+  const isAboutKeyspace = operation.kind === 'keyspaceCreate' || operation.kind === 'keyspaceDrop';
+  if (isAboutKeyspace && (!isNamedKeyspace(keyspace) || keyspace === DIRECTORY_KEYSPACE))
+    throw invalidCommand('keyspace', 'only named keyspaces are created and dropped');
+}
+
+/** The rules of `checkCommand` that the caller of a client can break. Pages need not download the others. */
+export function checkCallerInput(command: Command, encodedBytes: number): void {
   if (encodedBytes > REQUEST_BYTES_MAX) throw commandOverLimit('request bytes', REQUEST_BYTES_MAX, encodedBytes);
   checkKeyspace(command.keyspace);
   const { keyspace, operation } = command;
@@ -46,23 +59,16 @@ export function checkCommand(command: Command, encodedBytes: number = 0): void {
       if (operation.leases.length <= LEASES_AT_ONCE_MAX) return;
       throw commandOverLimit('leases in one command', LEASES_AT_ONCE_MAX, operation.leases.length);
     case 'leaseList':
-      return;
     case 'keyCheckpoint':
-      if (command.time?.keyTimeMs !== undefined) return;
-      throw invalidCommand('operation', "the checkpoint lacks the leader's time");
+    case 'keyspaceCreate':
+    case 'keyspaceDrop':
+      return;
     case 'call':
     case 'query':
       return checkKey(operation.key);
     case 'range':
       checkRange(operation);
-      if (operation.listing === undefined) return;
-      checkRange(operation.listing.within);
-      if (isValidListing(keyspace, operation, operation.listing)) return;
-      throw invalidCommand('operation', 'a listing needs the instances or the entries of one machine, by their keys');
-    case 'keyspaceCreate':
-    case 'keyspaceDrop':
-      if (isNamedKeyspace(keyspace) && keyspace !== DIRECTORY_KEYSPACE) return;
-      throw invalidCommand('keyspace', 'only named keyspaces are created and dropped');
+      return operation.listing && checkRange(operation.listing.within);
     default:
       checkOperation(operation, TXN_OPERATIONS_MAX);
       if (needsLeases(operation)) checkAttachments(keyspace, operation);

@@ -7,8 +7,8 @@ import {
   LEVEL_3_COMMAND_VERSION,
   LEVEL_4_COMMAND_VERSION,
   LEVEL_8_COMMAND_VERSION,
-  versionOfCommand,
-} from './command-version.js';
+} from './command-formats.js';
+import { versionOfCommand } from './command-version.js';
 import { FULL_QUOTA } from './full-quota.js';
 import { isNamedKeyspace, toOneByteString } from './keyspace.js';
 import { OWNER_LENGTH_MAX } from './lease-operation.js';
@@ -41,7 +41,7 @@ export function encodeCommand(command: Command): Uint8Array {
 
 /** Appends the bytes of a command. */
 export function writeCommand(writer: ByteWriter, command: Command): void {
-  const { operation, splits = 0, time, guard, owner, fullQuota } = command;
+  const { time, fullQuota } = command;
   writer.u8(versionOfCommand(command));
   if (fullQuota !== undefined) {
     writer.u8(FULL_QUOTA_TAG);
@@ -53,6 +53,21 @@ export function writeCommand(writer: ByteWriter, command: Command): void {
     writer.varint(time.timeMs);
     if (time.keyTimeMs !== undefined) writer.varint(time.keyTimeMs);
   }
+  writeClientParts(writer, command);
+}
+
+/** Like `encodeCommand`, for a command without the parts that a leader adds. Pages need not download those. */
+export function encodeClientCommand(command: Command): Uint8Array {
+  return encodeWith(writeClientCommand, command);
+}
+
+function writeClientCommand(writer: ByteWriter, command: Command): void {
+  writer.u8(versionOfCommand(command));
+  writeClientParts(writer, command);
+}
+
+function writeClientParts(writer: ByteWriter, command: Command): void {
+  const { operation, splits = 0, guard, owner } = command;
   if (guard !== undefined) {
     writer.u8(GUARD_TAG);
     writer.varint(guard.lease);

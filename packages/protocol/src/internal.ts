@@ -2,6 +2,7 @@
 export { FeatureLevel } from '@flotilla/wire/internal';
 export { checkShape } from './admin-fields.js';
 export {
+  adminRequestOf,
   type AnyOperation,
   type FieldsOf,
   type OperationName,
@@ -46,22 +47,23 @@ export {
 } from './call-batch.js';
 export { readClientFrame } from './client-frame.js';
 export { encodeClusterMap } from './cluster-map.js';
-export { checkCommand, checkRange, commandOverLimit, invalidCommand } from './command-check.js';
+export { checkCallerInput, checkCommand, checkRange, commandOverLimit, invalidCommand } from './command-check.js';
 export {
   commandVersion,
   decodeCommand,
+  encodeClientCommand,
   encodeWith,
   isKnownVersion,
   unknownCommandVersion,
   writeCommand,
 } from './command-codec.js';
 export {
-  belowLevelReason,
   COMMAND_VERSION,
   LEASE_COMMAND_VERSION,
   LEVEL_3_COMMAND_VERSION,
   LEVEL_4_COMMAND_VERSION,
-} from './command-version.js';
+} from './command-formats.js';
+export { belowLevelReason } from './command-version.js';
 export { type Cursor, cursorScope, decodeCursor, encodeCursor, encodeShortCursor } from './cursor.js';
 export type { FullQuota } from './full-quota.js';
 export { decodeGreeting, encodeGreeting, isGreeting, RELAY_ANNOUNCEMENT_ID } from './greeting.js';

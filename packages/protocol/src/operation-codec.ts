@@ -6,7 +6,7 @@ import {
   LEVEL_3_COMMAND_VERSION,
   LEVEL_4_COMMAND_VERSION,
   LEVEL_8_COMMAND_VERSION,
-} from './command-version.js';
+} from './command-formats.js';
 import { CLOCK_ORIGINS } from './key-checkpoint.js';
 import { REQUEST_BYTES_MAX, TXN_OPERATIONS_MAX } from './limits.js';
 import {
@@ -26,6 +26,7 @@ import {
   type SortTarget,
   type TxnOperation,
 } from './operation.js';
+import * as Flag from './operation-flags.js';
 
 /** Kinds of operation as they are in the log. Never renumbered. */
 const OperationKind = {
@@ -63,29 +64,6 @@ const COMPARE_TARGETS: readonly CompareTarget[] = ['version', 'create', 'mod', '
 const COMPARE_RELATIONS: readonly CompareRelation[] = ['equal', 'notEqual', 'greater', 'less', 'atLeast', 'atMost'];
 const LISTINGS: readonly Listing['of'][] = ['instances', 'entries', 'moved'];
 const NUMBER_ACTIONS: readonly NumberOperation['action'][] = ['add', 'min', 'max'];
-
-const PUT_PREV_KV = 1;
-const PUT_IGNORE_VALUE = 2;
-const PUT_OF_MACHINE = 16;
-const NUMBER_IS_BIGINT = 1;
-/** Flags of both puts and numbers. */
-const HAS_TTL = 4;
-const KEEP_TTL = 8;
-const DELETE_PREV_KV = 1;
-const DELETE_HAS_END = 2;
-const DELETE_SPARES_RESERVED = 4;
-const RANGE_HAS_END = 1;
-const RANGE_KEYS_ONLY = 2;
-const RANGE_COUNT_ONLY = 4;
-const RANGE_COUNT_RETURNED = 8;
-const RANGE_SORTED = 16;
-const RANGE_LIMITED = 32;
-const RANGE_AT_REVISION = 64;
-const RANGE_FILTERED = 128;
-const COMPARE_HAS_END = 1;
-const COMPARE_NUMERIC = 2;
-/** The first byte of a compare has two bits for its relation. This flag is the third. */
-const COMPARE_LATER_RELATION = 4;
 
 /** The operations that cannot be part of a transaction. */
 const GROUP_OPERATION = union('kind of operation', {
@@ -158,8 +136,8 @@ export function writeOperation(writer: ByteWriter, operation: Command['operation
 }
 
 function writePut(writer: ByteWriter, put: PutOperation): void {
-  const flags = (put.prevKv ? PUT_PREV_KV : 0) | (put.ignoreValue ? PUT_IGNORE_VALUE : 0);
-  writeFlagsAndExpiry(writer, flags | (put.isOfMachine === true ? PUT_OF_MACHINE : 0), put);
+  const flags = (put.prevKv ? Flag.PUT_PREV_KV : 0) | (put.ignoreValue ? Flag.PUT_IGNORE_VALUE : 0);
+  writeFlagsAndExpiry(writer, flags | (put.isOfMachine === true ? Flag.PUT_OF_MACHINE : 0), put);
   writer.varint(put.lease);
   writer.bytes(put.key);
   writer.bytes(put.value);
@@ -172,23 +150,23 @@ function writeListing(writer: ByteWriter, { of, within }: Listing): void {
 }
 
 function writeNumber(writer: ByteWriter, operation: NumberOperation): void {
-  writeFlagsAndExpiry(writer, operation.isBigInt ? NUMBER_IS_BIGINT : 0, operation);
+  writeFlagsAndExpiry(writer, operation.isBigInt ? Flag.NUMBER_IS_BIGINT : 0, operation);
   writer.u8(NUMBER_ACTIONS.indexOf(operation.action));
   writer.bytes(operation.key);
   writer.bytes(operation.operand);
 }
 
 function writeFlagsAndExpiry(writer: ByteWriter, flags: number, { ttlMs, keepTtl }: Expiry): void {
-  writer.u8(flags | (ttlMs === undefined ? 0 : HAS_TTL) | (keepTtl === true ? KEEP_TTL : 0));
+  writer.u8(flags | (ttlMs === undefined ? 0 : Flag.HAS_TTL) | (keepTtl === true ? Flag.KEEP_TTL : 0));
   if (ttlMs !== undefined) writer.varint(ttlMs);
 }
 
 function writeDeleteRange(writer: ByteWriter, operation: DeleteRangeOperation): void {
   const { key, end } = operation;
   writer.u8(
-    (operation.prevKv ? DELETE_PREV_KV : 0) |
-      (end === undefined ? 0 : DELETE_HAS_END) |
-      (operation.sparesReserved === true ? DELETE_SPARES_RESERVED : 0),
+    (operation.prevKv ? Flag.DELETE_PREV_KV : 0) |
+      (end === undefined ? 0 : Flag.DELETE_HAS_END) |
+      (operation.sparesReserved === true ? Flag.DELETE_SPARES_RESERVED : 0),
   );
   writer.bytes(key);
   if (end !== undefined) writer.bytes(end);
@@ -203,14 +181,14 @@ function writeRange(writer: ByteWriter, range: RangeOperation): void {
     range.minCreateRevision !== 0 ||
     range.maxCreateRevision !== 0;
   writer.u8(
-    (end === undefined ? 0 : RANGE_HAS_END) |
-      (range.keysOnly ? RANGE_KEYS_ONLY : 0) |
-      (range.countOnly ? RANGE_COUNT_ONLY : 0) |
-      (range.count === 'returned' ? RANGE_COUNT_RETURNED : 0) |
-      (sorted ? RANGE_SORTED : 0) |
-      (limit === 0 ? 0 : RANGE_LIMITED) |
-      (revision === 0 ? 0 : RANGE_AT_REVISION) |
-      (filtered ? RANGE_FILTERED : 0),
+    (end === undefined ? 0 : Flag.RANGE_HAS_END) |
+      (range.keysOnly ? Flag.RANGE_KEYS_ONLY : 0) |
+      (range.countOnly ? Flag.RANGE_COUNT_ONLY : 0) |
+      (range.count === 'returned' ? Flag.RANGE_COUNT_RETURNED : 0) |
+      (sorted ? Flag.RANGE_SORTED : 0) |
+      (limit === 0 ? 0 : Flag.RANGE_LIMITED) |
+      (revision === 0 ? 0 : Flag.RANGE_AT_REVISION) |
+      (filtered ? Flag.RANGE_FILTERED : 0),
   );
   writer.bytes(key);
   if (end !== undefined) writer.bytes(end);
@@ -244,9 +222,9 @@ function writeCompare(writer: ByteWriter, compare: Compare): void {
   const relation = COMPARE_RELATIONS.indexOf(compare.relation);
   writer.u8(COMPARE_TARGETS.indexOf(compare.target) * 4 + (relation & 3));
   writer.u8(
-    (compare.end === undefined ? 0 : COMPARE_HAS_END) |
-      (compare.isNumeric === true ? COMPARE_NUMERIC : 0) |
-      (relation & COMPARE_LATER_RELATION),
+    (compare.end === undefined ? 0 : Flag.COMPARE_HAS_END) |
+      (compare.isNumeric === true ? Flag.COMPARE_NUMERIC : 0) |
+      (relation & Flag.COMPARE_LATER_RELATION),
   );
   writer.bytes(compare.key);
   if (compare.end !== undefined) writer.bytes(compare.end);
@@ -309,9 +287,9 @@ export function readFlags(reader: ByteReader, known: number): number {
 }
 
 function readPut(reader: ByteReader, version: number): PutOperation {
-  const expiryFlags = version < LEVEL_3_COMMAND_VERSION ? 0 : HAS_TTL | KEEP_TTL;
-  const machineFlag = version < LEVEL_8_COMMAND_VERSION ? 0 : PUT_OF_MACHINE;
-  const flags = readFlags(reader, PUT_PREV_KV | PUT_IGNORE_VALUE | expiryFlags | machineFlag);
+  const expiryFlags = version < LEVEL_3_COMMAND_VERSION ? 0 : Flag.HAS_TTL | Flag.KEEP_TTL;
+  const machineFlag = version < LEVEL_8_COMMAND_VERSION ? 0 : Flag.PUT_OF_MACHINE;
+  const flags = readFlags(reader, Flag.PUT_PREV_KV | Flag.PUT_IGNORE_VALUE | expiryFlags | machineFlag);
   const expiry = readExpiry(reader, flags);
   const named = reader.varint();
   const lease = named === 0 || version >= LEASE_COMMAND_VERSION ? named : NO_SUCH_LEASE;
@@ -322,54 +300,57 @@ function readPut(reader: ByteReader, version: number): PutOperation {
     key,
     value,
     lease,
-    prevKv: (flags & PUT_PREV_KV) !== 0,
-    ignoreValue: (flags & PUT_IGNORE_VALUE) !== 0,
-    ...((flags & PUT_OF_MACHINE) !== 0 && { isOfMachine: true }),
+    prevKv: (flags & Flag.PUT_PREV_KV) !== 0,
+    ignoreValue: (flags & Flag.PUT_IGNORE_VALUE) !== 0,
+    ...((flags & Flag.PUT_OF_MACHINE) !== 0 && { isOfMachine: true }),
     ...expiry,
   };
 }
 
 function readNumber(reader: ByteReader): NumberOperation {
-  const flags = readFlags(reader, NUMBER_IS_BIGINT | HAS_TTL | KEEP_TTL);
+  const flags = readFlags(reader, Flag.NUMBER_IS_BIGINT | Flag.HAS_TTL | Flag.KEEP_TTL);
   const expiry = readExpiry(reader, flags);
   return {
     kind: 'number',
     action: NUMBER_ACTIONS[reader.u8()] ?? reader.fail('unknown action on a number'),
     key: reader.bytes(KEY_BYTES_READ_MAX),
     operand: reader.bytes(),
-    isBigInt: (flags & NUMBER_IS_BIGINT) !== 0,
+    isBigInt: (flags & Flag.NUMBER_IS_BIGINT) !== 0,
     ...expiry,
   };
 }
 
 function readExpiry(reader: ByteReader, flags: number): Expiry | undefined {
-  return expiryOf({ ttlMs: (flags & HAS_TTL) === 0 ? undefined : reader.varint(), keepTtl: (flags & KEEP_TTL) !== 0 });
+  return expiryOf({
+    ttlMs: (flags & Flag.HAS_TTL) === 0 ? undefined : reader.varint(),
+    keepTtl: (flags & Flag.KEEP_TTL) !== 0,
+  });
 }
 
 function readDeleteRange(reader: ByteReader, version: number): DeleteRangeOperation {
-  const laterFlags = version < LEVEL_4_COMMAND_VERSION ? 0 : DELETE_SPARES_RESERVED;
-  const flags = readFlags(reader, DELETE_PREV_KV | DELETE_HAS_END | laterFlags);
+  const laterFlags = version < LEVEL_4_COMMAND_VERSION ? 0 : Flag.DELETE_SPARES_RESERVED;
+  const flags = readFlags(reader, Flag.DELETE_PREV_KV | Flag.DELETE_HAS_END | laterFlags);
   const key = reader.bytes(KEY_BYTES_READ_MAX);
-  const end = (flags & DELETE_HAS_END) !== 0 ? reader.bytes(KEY_BYTES_READ_MAX) : undefined;
+  const end = (flags & Flag.DELETE_HAS_END) !== 0 ? reader.bytes(KEY_BYTES_READ_MAX) : undefined;
   return {
     kind: 'deleteRange',
     key,
     end,
-    prevKv: (flags & DELETE_PREV_KV) !== 0,
-    ...((flags & DELETE_SPARES_RESERVED) !== 0 && { sparesReserved: true }),
+    prevKv: (flags & Flag.DELETE_PREV_KV) !== 0,
+    ...((flags & Flag.DELETE_SPARES_RESERVED) !== 0 && { sparesReserved: true }),
   };
 }
 
 function readRange(reader: ByteReader): RangeOperation {
   const flags = readFlags(reader, 255);
   const key = reader.bytes(KEY_BYTES_READ_MAX);
-  const end = (flags & RANGE_HAS_END) !== 0 ? reader.bytes(KEY_BYTES_READ_MAX) : undefined;
-  const sort = (flags & RANGE_SORTED) !== 0 ? reader.u8() : 0;
+  const end = (flags & Flag.RANGE_HAS_END) !== 0 ? reader.bytes(KEY_BYTES_READ_MAX) : undefined;
+  const sort = (flags & Flag.RANGE_SORTED) !== 0 ? reader.u8() : 0;
   const sortTarget = SORT_TARGETS[sort >> 2] ?? reader.fail(`unknown sort ${sort}`);
   const sortOrder = SORT_ORDERS[sort & 3] ?? reader.fail(`unknown sort ${sort}`);
-  const limit = (flags & RANGE_LIMITED) !== 0 ? reader.varint() : 0;
-  const revision = (flags & RANGE_AT_REVISION) !== 0 ? reader.varint() : 0;
-  const filtered = (flags & RANGE_FILTERED) !== 0;
+  const limit = (flags & Flag.RANGE_LIMITED) !== 0 ? reader.varint() : 0;
+  const revision = (flags & Flag.RANGE_AT_REVISION) !== 0 ? reader.varint() : 0;
+  const filtered = (flags & Flag.RANGE_FILTERED) !== 0;
   return {
     kind: 'range',
     key,
@@ -378,9 +359,9 @@ function readRange(reader: ByteReader): RangeOperation {
     limit,
     sortTarget,
     sortOrder,
-    keysOnly: (flags & RANGE_KEYS_ONLY) !== 0,
-    countOnly: (flags & RANGE_COUNT_ONLY) !== 0,
-    count: (flags & RANGE_COUNT_RETURNED) !== 0 ? 'returned' : 'total',
+    keysOnly: (flags & Flag.RANGE_KEYS_ONLY) !== 0,
+    countOnly: (flags & Flag.RANGE_COUNT_ONLY) !== 0,
+    count: (flags & Flag.RANGE_COUNT_RETURNED) !== 0 ? 'returned' : 'total',
     minModRevision: filtered ? reader.varint() : 0,
     maxModRevision: filtered ? reader.varint() : 0,
     minCreateRevision: filtered ? reader.varint() : 0,
@@ -415,12 +396,12 @@ function readOperations(reader: ByteReader, depthLeft: number, version: number):
 function readCompare(reader: ByteReader, version: number): Compare {
   const code = reader.u8();
   const target = COMPARE_TARGETS[code >> 2] ?? reader.fail(`unknown compare ${code}`);
-  const laterFlags = version < LEVEL_3_COMMAND_VERSION ? 0 : COMPARE_NUMERIC | COMPARE_LATER_RELATION;
-  const flags = readFlags(reader, COMPARE_HAS_END | laterFlags);
+  const laterFlags = version < LEVEL_3_COMMAND_VERSION ? 0 : Flag.COMPARE_NUMERIC | Flag.COMPARE_LATER_RELATION;
+  const flags = readFlags(reader, Flag.COMPARE_HAS_END | laterFlags);
   const relation =
-    COMPARE_RELATIONS[(code & 3) | (flags & COMPARE_LATER_RELATION)] ?? reader.fail(`unknown compare ${code}`);
+    COMPARE_RELATIONS[(code & 3) | (flags & Flag.COMPARE_LATER_RELATION)] ?? reader.fail(`unknown compare ${code}`);
   const key = reader.bytes(KEY_BYTES_READ_MAX);
-  const end = (flags & COMPARE_HAS_END) !== 0 ? reader.bytes(KEY_BYTES_READ_MAX) : undefined;
+  const end = (flags & Flag.COMPARE_HAS_END) !== 0 ? reader.bytes(KEY_BYTES_READ_MAX) : undefined;
   const operand = target === 'value' ? reader.bytes() : reader.varint();
-  return { key, end, target, relation, operand, ...((flags & COMPARE_NUMERIC) !== 0 && { isNumeric: true }) };
+  return { key, end, target, relation, operand, ...((flags & Flag.COMPARE_NUMERIC) !== 0 && { isNumeric: true }) };
 }

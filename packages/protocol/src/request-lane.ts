@@ -10,36 +10,8 @@ import { unreadable } from './command-codec.js';
 import { EXPORT_REQUEST, type ExportRequest } from './group-export.js';
 import { KEY_BYTES_MAX, REQUEST_BYTES_MAX } from './limits.js';
 import { MAP_SUMMARY, type MapSummary, summaryOfMap } from './map-changes.js';
+import * as Code from './message-codes.js';
 
-/**
- * Requests with one reply, on the request lane of a connection. A request is a byte of kind: `map` or `ping`, with
- * nothing behind it, `admin`, with an {@link AdminRequest} as JSON, or `export` or `exportWithExpiry`, with an
- * {@link ExportRequest}. A reply is a byte 0 and the map (`decodeClusterMap`), the result as JSON, or nothing; or a
- * byte 1 and an encoded error.
- *
- * Three kinds are for tokens, and answered in JSON. `token` presents one for this connection, and gets the ms that it
- * has left. `verify` gets the claims of one. `keyspace` has a flag, whether to create it, and a name; it gets a
- * {@link KeyspaceEntry} or null.
- *
- * `callOnce` has an idempotency key, the key of an instance's head, and a batch of one command. It gets the outcome.
- *
- * `relay` has an export request behind it, which a server without a replica forwards. `mapChanges` has a
- * {@link MapSummary}, and gets the input of `applyMapChanges`.
- */
-const REQUEST_MAP = 1;
-const REQUEST_ADMIN = 2;
-const REQUEST_EXPORT = 3;
-const REQUEST_PING = 4;
-const REQUEST_EXPORT_WITH_EXPIRY = 5;
-const REQUEST_TOKEN = 6;
-const REQUEST_VERIFY = 7;
-const REQUEST_KEYSPACE = 8;
-const REQUEST_RELAY = 9;
-const REQUEST_CALL_ONCE = 12;
-const REQUEST_MAP_CHANGES = 10;
-
-const REPLY_OK = 0;
-const REPLY_ERROR = 1;
 const ADMIN_REQUEST_BYTES_MAX = 65_536;
 
 /** The longest token, in bytes. HTTP servers and proxies take headers of this size. */
@@ -82,43 +54,43 @@ export type LaneRequest =
 
 /** The bytes of a request for the cluster's map. */
 export function encodeMapRequest(): Uint8Array {
-  return Uint8Array.of(REQUEST_MAP);
+  return Uint8Array.of(Code.REQUEST_MAP);
 }
 
 export function encodeMapChangesRequest(known: ClusterMap): Uint8Array {
-  return tagged(REQUEST_MAP_CHANGES, encode(MAP_SUMMARY, summaryOfMap(known)));
+  return tagged(Code.REQUEST_MAP_CHANGES, encode(MAP_SUMMARY, summaryOfMap(known)));
 }
 
 /** The bytes of a ping. A node that does not know pings answers with an error, which also shows that it is alive. */
 export function encodePing(): Uint8Array {
-  return Uint8Array.of(REQUEST_PING);
+  return Uint8Array.of(Code.REQUEST_PING);
 }
 
 /** Whether a request is a ping, whose reply is empty. */
 export function isPing(bytes: Uint8Array): boolean {
-  return bytes.length === 1 && bytes[0] === REQUEST_PING;
+  return bytes.length === 1 && bytes[0] === Code.REQUEST_PING;
 }
 
 /** The bytes of a request that presents a token, or asks for its claims. */
 export function encodeTokenRequest(token: string, kind: 'token' | 'verify' = 'token'): Uint8Array {
-  return tagged(kind === 'token' ? REQUEST_TOKEN : REQUEST_VERIFY, encode(TOKEN, token));
+  return tagged(kind === 'token' ? Code.REQUEST_TOKEN : Code.REQUEST_VERIFY, encode(TOKEN, token));
 }
 
 export function encodeKeyspaceRequest(name: string, create: boolean): Uint8Array {
-  return tagged(REQUEST_KEYSPACE, encode(KEYSPACE_REQUEST, { create, name }));
+  return tagged(Code.REQUEST_KEYSPACE, encode(KEYSPACE_REQUEST, { create, name }));
 }
 
 /** Release 0.6 replies with MalformedFrame. */
 export function encodeCallOnceRequest({ call, ...names }: KeyedCall): Uint8Array {
   return tagged(
-    REQUEST_CALL_ONCE,
+    Code.REQUEST_CALL_ONCE,
     encode(CALL_ONCE, { ...names, batch: encodeBatch({ version: ANY_VERSION, calls: [call] }) }),
   );
 }
 
 /** The bytes of an operator's request. */
 export function encodeAdminRequest(request: AdminRequest): Uint8Array {
-  return tagged(REQUEST_ADMIN, utf8Encode(JSON.stringify(request)));
+  return tagged(Code.REQUEST_ADMIN, utf8Encode(JSON.stringify(request)));
 }
 
 /**
@@ -126,18 +98,18 @@ export function encodeAdminRequest(request: AdminRequest): Uint8Array {
  * MalformedFrame. So do those of release 0.2, if it has `withExpiry`.
  */
 export function encodeExportRequest(request: ExportRequest): Uint8Array {
-  const kind = request.withExpiry === true ? REQUEST_EXPORT_WITH_EXPIRY : REQUEST_EXPORT;
+  const kind = request.withExpiry === true ? Code.REQUEST_EXPORT_WITH_EXPIRY : Code.REQUEST_EXPORT;
   return tagged(kind, encode(EXPORT_REQUEST, request));
 }
 
 /** Wraps a request that the server may forward. Only for a server that announced a relay. */
 export function encodeRelayRequest(request: Uint8Array): Uint8Array {
-  return tagged(REQUEST_RELAY, request);
+  return tagged(Code.REQUEST_RELAY, request);
 }
 
 /** The request that `encodeRelayRequest` has wrapped; undefined for any other. */
 export function relayedRequestOf(bytes: Uint8Array): Uint8Array | undefined {
-  return bytes[0] === REQUEST_RELAY ? bytes.subarray(1) : undefined;
+  return bytes[0] === Code.REQUEST_RELAY ? bytes.subarray(1) : undefined;
 }
 
 /**
@@ -145,26 +117,26 @@ export function relayedRequestOf(bytes: Uint8Array): Uint8Array | undefined {
  * @throws {FlotillaError} MalformedFrame, LimitExceeded or InvalidArgument
  */
 export function decodeLaneRequest(bytes: Uint8Array): LaneRequest {
-  if (bytes[0] === REQUEST_MAP && bytes.length === 1) return { kind: 'map' };
-  if (bytes[0] === REQUEST_MAP_CHANGES)
+  if (bytes[0] === Code.REQUEST_MAP && bytes.length === 1) return { kind: 'map' };
+  if (bytes[0] === Code.REQUEST_MAP_CHANGES)
     return { kind: 'map', known: decode(MAP_SUMMARY, bytes.subarray(1), unreadable('request for the map')) };
-  const withExpiry = bytes[0] === REQUEST_EXPORT_WITH_EXPIRY;
-  if (bytes[0] === REQUEST_EXPORT || withExpiry) {
+  const withExpiry = bytes[0] === Code.REQUEST_EXPORT_WITH_EXPIRY;
+  if (bytes[0] === Code.REQUEST_EXPORT || withExpiry) {
     const request = decode(EXPORT_REQUEST, bytes.subarray(1), unreadable('request for a page of a group'));
     return { kind: 'export', request: { ...request, withExpiry } };
   }
-  if (bytes[0] === REQUEST_TOKEN || bytes[0] === REQUEST_VERIFY) {
+  if (bytes[0] === Code.REQUEST_TOKEN || bytes[0] === Code.REQUEST_VERIFY) {
     const token = decode(TOKEN, bytes.subarray(1), unreadable('token'));
-    return { kind: bytes[0] === REQUEST_TOKEN ? 'token' : 'verify', token };
+    return { kind: bytes[0] === Code.REQUEST_TOKEN ? 'token' : 'verify', token };
   }
-  if (bytes[0] === REQUEST_KEYSPACE) {
+  if (bytes[0] === Code.REQUEST_KEYSPACE) {
     return { kind: 'keyspace', ...decode(KEYSPACE_REQUEST, bytes.subarray(1), unreadable('request for a keyspace')) };
   }
-  if (bytes[0] === REQUEST_CALL_ONCE) {
+  if (bytes[0] === Code.REQUEST_CALL_ONCE) {
     const { batch, ...names } = decode(CALL_ONCE, bytes.subarray(1), unreadable('call with an idempotency key'));
     return { kind: 'callOnce', ...names, call: decodeBatch(batch).calls[0] as Call };
   }
-  if (bytes[0] !== REQUEST_ADMIN) throw malformedFrame(`unknown kind of request ${bytes[0]}`);
+  if (bytes[0] !== Code.REQUEST_ADMIN) throw malformedFrame(`unknown kind of request ${bytes[0]}`);
   if (bytes.length > ADMIN_REQUEST_BYTES_MAX) {
     const message = `request too large: ${bytes.length} bytes, limit ${ADMIN_REQUEST_BYTES_MAX}`;
     throw limitExceeded('admin request bytes', ADMIN_REQUEST_BYTES_MAX, bytes.length, message);
@@ -174,23 +146,23 @@ export function decodeLaneRequest(bytes: Uint8Array): LaneRequest {
 
 /** The reply that carries bytes. */
 export function encodeReply(result: Uint8Array): Uint8Array {
-  return tagged(REPLY_OK, result);
+  return tagged(Code.REPLY_OK, result);
 }
 
 /** The reply that carries a value as JSON. */
 export function encodeJsonReply(result: unknown): Uint8Array {
-  return tagged(REPLY_OK, utf8Encode(JSON.stringify(result ?? null)));
+  return tagged(Code.REPLY_OK, utf8Encode(JSON.stringify(result ?? null)));
 }
 
 /** The reply that carries an error. */
 export function encodeErrorReply(error: unknown): Uint8Array {
-  return tagged(REPLY_ERROR, encodeError(error));
+  return tagged(Code.REPLY_ERROR, encodeError(error));
 }
 
 /** The bytes of a reply. @throws {FlotillaError} the error that it carries, or MalformedFrame */
 export function decodeReply(bytes: Uint8Array): Uint8Array {
-  if (bytes[0] === REPLY_OK) return bytes.subarray(1);
-  if (bytes[0] === REPLY_ERROR) throw decodeError(bytes.subarray(1));
+  if (bytes[0] === Code.REPLY_OK) return bytes.subarray(1);
+  if (bytes[0] === Code.REPLY_ERROR) throw decodeError(bytes.subarray(1));
   throw malformedFrame('a reply must begin with 0 or 1');
 }
 

@@ -59,7 +59,7 @@ export function reservedKindOf(keyspace: number, key: Uint8Array | string): Rese
   )?.kind;
 }
 
-const STORED_MACHINES = /* @__PURE__ */ keyspacePrefix(SHARDED_KEYSPACE) + RESERVED_PREFIX.machine;
+const STORED_MACHINES = /* @__PURE__ */ (() => keyspacePrefix(SHARDED_KEYSPACE) + RESERVED_PREFIX.machine)();
 
 /** Whether a key of a store, which begins with its keyspace, belongs to a machine. */
 export function isStoredMachineKey(key: string): boolean {

@@ -6,17 +6,7 @@ import type { CommandAnswer } from './operation.js';
 import { readWatchEvent, WATCH_EVENT_BYTES_MIN, type WatchEvent } from './watch-event.js';
 import type { ServerMessage, WatchEventsMessage } from './messages.js';
 import { FrameWriter, readFrame, readMessage } from './message-frame.js';
-
-/** The kinds of message that a server sends. */
-const SERVER_ANSWER = 1;
-const SERVER_WATCH_STARTED = 2;
-const SERVER_WATCH_EVENTS = 3;
-const SERVER_WATCH_PROGRESS = 4;
-const SERVER_WATCH_ENDED = 5;
-
-/** The first byte of an answer's body. */
-const ANSWER_OK = 0;
-const ANSWER_ERROR = 1;
+import * as Code from './message-codes.js';
 
 /** One for all connections, or each would keep an array as long as its longest answer. */
 const ANSWER_BODY = /* @__PURE__ */ new ByteWriter(0);
@@ -24,7 +14,7 @@ const ANSWER_BODY = /* @__PURE__ */ new ByteWriter(0);
 export class ServerFrameWriter extends FrameWriter {
   /** An answer that is already encoded: the result of a session's state machine. */
   answer(id: number, body: Uint8Array): void {
-    this.begin(SERVER_ANSWER, id);
+    this.begin(Code.SERVER_ANSWER, id);
     this.writer.bytes(body);
   }
 
@@ -36,23 +26,23 @@ export class ServerFrameWriter extends FrameWriter {
   /** The body of a read's answer. It is valid until the next call on any writer. */
   bodyOf(answer: CommandAnswer): Uint8Array {
     ANSWER_BODY.reset();
-    ANSWER_BODY.u8(ANSWER_OK);
+    ANSWER_BODY.u8(Code.ANSWER_OK);
     writeAnswer(ANSWER_BODY, answer);
     return ANSWER_BODY.view();
   }
 
   error(id: number, error: unknown): void {
-    this.answer(id, tagged(ANSWER_ERROR, encodeError(error)));
+    this.answer(id, tagged(Code.ANSWER_ERROR, encodeError(error)));
   }
 
   watchStarted(id: number, nextRevision: number, group?: number): void {
-    this.begin(SERVER_WATCH_STARTED, id, group);
+    this.begin(Code.SERVER_WATCH_STARTED, id, group);
     this.writer.varint(nextRevision);
   }
 
   /** `events`: each encoded by `writeWatchEvent`. */
   watchEvents(id: number, through: number, partial: boolean, events: readonly Uint8Array[], group?: number): void {
-    this.begin(SERVER_WATCH_EVENTS, id, group);
+    this.begin(Code.SERVER_WATCH_EVENTS, id, group);
     this.writer.varint(through);
     this.writer.boolean(partial);
     this.writer.varint(events.length);
@@ -60,12 +50,12 @@ export class ServerFrameWriter extends FrameWriter {
   }
 
   watchProgress(id: number, through: number, group?: number): void {
-    this.begin(SERVER_WATCH_PROGRESS, id, group);
+    this.begin(Code.SERVER_WATCH_PROGRESS, id, group);
     this.writer.varint(through);
   }
 
   watchEnded(id: number, error: unknown, group?: number): void {
-    this.begin(SERVER_WATCH_ENDED, id, group);
+    this.begin(Code.SERVER_WATCH_ENDED, id, group);
     this.writer.bytes(encodeError(error));
   }
 }
@@ -77,15 +67,15 @@ export function readServerFrame(frame: Uint8Array, take: (message: ServerMessage
 
 function readServerMessage(reader: ByteReader, kind: number, id: number): ServerMessage {
   switch (kind) {
-    case SERVER_ANSWER:
+    case Code.SERVER_ANSWER:
       return { kind: 'answer', id, body: reader.bytes() };
-    case SERVER_WATCH_STARTED:
+    case Code.SERVER_WATCH_STARTED:
       return { kind: 'watchStarted', id, nextRevision: reader.varint() };
-    case SERVER_WATCH_EVENTS:
+    case Code.SERVER_WATCH_EVENTS:
       return readWatchEvents(reader, id);
-    case SERVER_WATCH_PROGRESS:
+    case Code.SERVER_WATCH_PROGRESS:
       return { kind: 'watchProgress', id, through: reader.varint() };
-    case SERVER_WATCH_ENDED:
+    case Code.SERVER_WATCH_ENDED:
       return { kind: 'watchEnded', id, error: decodeError(reader.bytes()) };
     default:
       return reader.fail(`unknown kind of message ${kind}`);
@@ -106,16 +96,16 @@ function readWatchEvents(reader: ByteReader, id: number): WatchEventsMessage {
  * @throws {FlotillaError} the error that the answer carries, or MalformedFrame.
  */
 export function answerOf(body: Uint8Array): Uint8Array {
-  if (body[0] === ANSWER_OK) return body.subarray(1);
+  if (body[0] === Code.ANSWER_OK) return body.subarray(1);
   throw refusalOf(body) ?? malformedAsFrame(new MalformedBytes('a body that begins with neither 0 nor 1', 0), 'answer');
 }
 
 /** The error in the body of an answer, if the request was refused before its command ran. */
 export function refusalOf(body: Uint8Array): FlotillaError | undefined {
-  return body[0] === ANSWER_ERROR ? decodeError(body.subarray(1)) : undefined;
+  return body[0] === Code.ANSWER_ERROR ? decodeError(body.subarray(1)) : undefined;
 }
 
 /** Whether the body of an answer carries an error: a refusal, or that of the command. */
 export function isErrorBody(body: Uint8Array): boolean {
-  return body[0] !== ANSWER_OK || body[1] === AnswerKind.error;
+  return body[0] !== Code.ANSWER_OK || body[1] === AnswerKind.error;
 }

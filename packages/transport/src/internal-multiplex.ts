@@ -19,7 +19,6 @@ export { canonicalOrigin, LOCAL_ORIGINS, originMatcher } from './multiplex/origi
 export { PageTransport } from './multiplex/page-transport.js';
 export {
   ABORT_TEXT_BYTES_MAX,
-  Failure,
   FORMAT_VERSION_MAX,
   FORMAT_VERSION_MIN,
   HELLO_BYTES_MAX,
@@ -27,7 +26,6 @@ export {
   MAGIC,
   MESSAGE_BYTES_MAX,
   PART_BYTES_MIN,
-  Piece,
   PIECE_BYTES_MAX,
   PIECE_HEADER_BYTES_MAX,
   PROOF_BYTES_MAX,
@@ -36,3 +34,4 @@ export {
   STREAMS_MAX,
   UNSENT_BYTES_MAX,
 } from './multiplex/pieces.js';
+export { Failure, Piece } from './multiplex/piece-tables.js';

@@ -1,12 +1,3 @@
-/** The wire versions that this build supports. */
-export const WIRE_VERSIONS: VersionRange = { min: 1, max: 1 };
-
-/** Versions from `min` to `max`, inclusive; integers from 1 to 65,535. */
-export interface VersionRange {
-  readonly min: number;
-  readonly max: number;
-}
-
 /** Maximum size of a frame: 8 MiB, the default of `TransportLimits.frameBytesMax`. */
 export const FRAME_BYTES_MAX: number = 8_388_608;
 
@@ -30,3 +21,12 @@ export const INCARNATION_BYTES = 8;
 
 /** Size of a session's client id, in bytes. */
 export const CLIENT_ID_BYTES = 16;
+
+/** The wire versions that this build supports. */
+export const WIRE_VERSIONS: VersionRange = { min: 1, max: 1 };
+
+/** Versions from `min` to `max`, inclusive; integers from 1 to 65,535. */
+export interface VersionRange {
+  readonly min: number;
+  readonly max: number;
+}

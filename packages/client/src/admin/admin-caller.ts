@@ -16,7 +16,7 @@ import {
   encodeAdminRequest,
   type OperationName,
   operationOf,
-  readAdminRequest,
+  adminRequestOf,
   type TypesOf,
 } from '@flotilla/protocol/internal';
 import { delay, type Runtime, withDeadline } from '@flotilla/runtime';
@@ -122,7 +122,7 @@ export class AdminCaller {
     const row = operationOf(op);
     const given = record('options', options);
     checkArguments(op, row, args, given);
-    const request = readAdminRequest({ op, ...pick(args, row.args), ...pick(given, row.options) });
+    const request = adminRequestOf(op, { ...pick(args, row.args), ...pick(given, row.options) });
     const isRead = row.dryRunAction !== undefined && given['dryRun'] === true;
     const operation: AnyOperation = isRead ? { ...row, action: row.dryRunAction, effect: 'read' } : row;
     const { signal, timeoutMs = row.isSlow && !isRead ? SLOW_TIMEOUT_MS : this.#parts.requestTimeoutMs } = options;

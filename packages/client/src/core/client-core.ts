@@ -1,5 +1,6 @@
 import { badArgument, check } from '@flotilla/errors/internal';
-import { encodeCommand, type Operation } from '@flotilla/protocol';
+import type { Operation } from '@flotilla/protocol';
+import { encodeClientCommand } from '@flotilla/protocol/internal';
 import { KEYSPACE } from '../data/arguments.js';
 import { type Caller, checkedCopy } from '../data/call.js';
 import { checkKeyspaceName, withKeyspaceName } from '../keyspace/keyspace-name.js';
@@ -53,7 +54,7 @@ export class ClientCore implements CallRunner {
     if (operation.kind === 'range') gate?.chargeRead(operation);
     else {
       gate?.authorizeIn(keyspace, operation);
-      gate?.chargeWrite(encodeCommand(command).length, operation);
+      gate?.chargeWrite(encodeClientCommand(command).length, operation);
     }
     return command.operation;
   }

@@ -1,6 +1,6 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { type Command, type Consistency, encodeCommand } from '@flotilla/protocol';
-import { checkCommand } from '@flotilla/protocol/internal';
+import type { Command, Consistency } from '@flotilla/protocol';
+import { checkCallerInput, encodeClientCommand } from '@flotilla/protocol/internal';
 import { copyOf } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { Lock } from '../lock/lock.js';
@@ -11,9 +11,9 @@ import type { Destination } from './destination.js';
 import type { Principal } from './principal.js';
 import { guardOf } from './write-guard.js';
 
-/** A command that shares no bytes with its caller's arguments. @throws {FlotillaError} as `checkCommand` */
+/** A command that shares no bytes with its caller's arguments. @throws {FlotillaError} as `checkCallerInput` */
 export function checkedCopy<C extends Command>(command: C): C {
-  checkCommand(command, encodeCommand(command).length);
+  checkCallerInput(command, encodeClientCommand(command).length);
   return copyOf(command);
 }
 
@@ -109,7 +109,7 @@ export class Caller {
   /**
    * Runs a write, or a read of some consistency. The answer must be of the command's kind.
    *
-   * @throws {FlotillaError} if `checkCommand` refuses the command
+   * @throws {FlotillaError} if `checkCallerInput` refuses the command
    */
   send<K extends AnswerKind, T>(sending: Sending<K>, read: AnswerReader<K, T>): Promise<T> {
     const { mode, name: operation, command, to, options, shared } = sending;
@@ -117,14 +117,14 @@ export class Caller {
     const gate = principal?.gate;
     if (gate !== undefined) {
       const sendAdmitted = (): Promise<T> => {
-        const admitted = gate.admitCommand(command, mode === 'write' ? encodeCommand(command).length : undefined);
+        const admitted = gate.admitCommand(command, mode === 'write' ? encodeClientCommand(command).length : undefined);
         return new Caller({ ...this.#parts, principal: undefined }).send({ ...sending, command: admitted }, read);
       };
       return gate.lacksName(command.keyspace) ? gate.lookUpNames().then(sendAdmitted) : sendAdmitted();
     }
     const { vshard, group, near = 0, splits, hasFallback = false, waitMs, runsCode, merged } = to;
-    const bytes = encodeCommand(splits === undefined ? command : { ...command, splits });
-    checkCommand(command, bytes.length);
+    const bytes = encodeClientCommand(splits === undefined ? command : { ...command, splits });
+    checkCallerInput(command, bytes.length);
     const timeoutMs = options?.timeoutMs ?? this.#parts.timeoutMs;
     return new Promise<T>((resolve, reject: (error: FlotillaError) => void) => {
       engine.submit({

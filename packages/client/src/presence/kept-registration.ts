@@ -1,7 +1,7 @@
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { keepFromProxies } from '@flotilla/errors/internal';
 import { type Compare, putOperation } from '@flotilla/protocol';
-import { checkCommand } from '@flotilla/protocol/internal';
+import { checkCallerInput } from '@flotilla/protocol/internal';
 import type { Coordination } from '../coordination.js';
 import type { ClientCore } from '../core/client-core.js';
 import { type BytesLike, copiedBytesOf } from '../data/arguments.js';
@@ -136,7 +136,7 @@ export class KeptRegistration implements Registration {
     const success = [putOperation(key, bytes, { lease: lease.id })];
     const operation = { kind: 'txn', compares: [], success, failure: [] } as const;
     // A value that is too large must not replace the one that is written again.
-    checkCommand({ keyspace, operation }, bytes.length);
+    checkCallerInput({ keyspace, operation }, bytes.length);
     this.#value = bytes;
     if (lease.isLost || lease.isReleased) return;
     try {

@@ -2,7 +2,8 @@ import type { ByteWriter } from '@flotilla/bytes';
 import type { TransportMetrics } from '../observe.js';
 import { Assembly } from './assembly.js';
 import type { LaneHost } from './lane-host.js';
-import { PART_BYTES_MIN, type Piece, PIECE_BYTES_MAX } from './pieces.js';
+import type * as Piece from './piece-kinds.js';
+import { PART_BYTES_MIN, PIECE_BYTES_MAX } from './pieces.js';
 import { Queue } from './queue.js';
 
 /** The kind of a frame's last piece. That of its parts is the next number. */

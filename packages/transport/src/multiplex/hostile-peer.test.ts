@@ -9,7 +9,9 @@ import type { MemoryTransport } from '../memory/memory-transport.js';
 import type { TransportEvent } from '../observe.js';
 import type { CloseReason, Connection, IncomingStream } from '../transport.js';
 import type { MessageSocket } from './message-socket.js';
-import { Failure, FORMAT_VERSION_MAX, MAGIC, MESSAGE_BYTES_MAX, Piece, STREAM_WINDOW_BYTES } from './pieces.js';
+import * as Failure from './failure-reasons.js';
+import * as Piece from './piece-kinds.js';
+import { FORMAT_VERSION_MAX, MAGIC, MESSAGE_BYTES_MAX, STREAM_WINDOW_BYTES } from './pieces.js';
 
 /** A victim that listens, an honest connection to it, and a peer that sends what it likes. */
 class Scene {

@@ -5,7 +5,8 @@ import { defaultTransportLimits } from '../limits.js';
 import { transportMetrics } from '../observe.js';
 import { FrameLane } from './frame-lane.js';
 import { Outlet } from './outlet.js';
-import { Piece, PIECE_BYTES_MAX } from './pieces.js';
+import * as Piece from './piece-kinds.js';
+import { PIECE_BYTES_MAX } from './pieces.js';
 
 const frame = (bytes: number, fill: number): Uint8Array => new Uint8Array(bytes).fill(fill);
 

@@ -1,12 +1,3 @@
-import * as reasons from './failure-reasons.js';
-import * as kinds from './piece-kinds.js';
-
-/** The kinds as one table, for other packages. The multiplexer imports the constants, which bundlers can inline. */
-export const Piece: typeof kinds = kinds;
-
-/** Why a request has no reply. */
-export const Failure: typeof reasons = reasons;
-
 /** The first bytes of a hello, "FLOT", which distinguish it from anything else. */
 export const MAGIC = 0x544f_4c46;
 /** The lowest version of this format that is supported. */

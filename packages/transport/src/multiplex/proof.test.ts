@@ -9,7 +9,8 @@ import type { CloseReason, Connection, RemoteIdentity, TlsIdentity } from '../tr
 import { ConnectionSet } from './connection-set.js';
 import type { MessageSocket, MessageSocketEvents } from './message-socket.js';
 import type { MultiplexOptions } from './options.js';
-import { MAGIC, Piece, PROOF_BYTES_MAX } from './pieces.js';
+import * as Piece from './piece-kinds.js';
+import { MAGIC, PROOF_BYTES_MAX } from './pieces.js';
 
 const IDENTITY: TlsIdentity = { spkiSha256: new Uint8Array(32).fill(7), names: ['node-4.node.flotilla'] };
 

@@ -6,7 +6,7 @@ import { TestHandshake } from '../conformance.js';
 import type { Connection } from '../transport.js';
 import { multiplexOptions } from './carrier-options.js';
 import { ConnectionSet } from './connection-set.js';
-import { Piece } from './pieces.js';
+import * as Piece from './piece-kinds.js';
 
 const BYTE = new Uint8Array(1);
 

@@ -3,18 +3,7 @@ import { type Codec, encode, list, struct, union, varint } from '@flotilla/bytes
 import { invariant } from '@flotilla/errors';
 import { decodeAll, protocolViolation } from '../decoding.js';
 import { CLIENT_ID_BYTES } from '../format-constants.js';
-
-// The first byte identifies both form and version: a new layout of a form gets a new number. The numbers are in the
-// log.
-const BARE = 0;
-const COMMAND_V1 = 1;
-const REGISTER_V1 = 2;
-const EXPIRE_V1 = 3;
-const OPENING_COMMAND_V1 = 4;
-const STAMPED_REGISTER_V1 = 5;
-const STAMPED_COMMAND_V1 = 6;
-// 128 and 129 are the entries of a split, 130 begins a generation of sessions, 131 is a joint envelope, and 132 erases
-// results. They are not decoded here, so a client cannot propose them.
+import * as Form from './envelope-forms.js';
 
 /** Stands for the vShard of a session that a command has opened. Such a session serves all vShards of its group. */
 export const ANY_VSHARD = 0xffff;
@@ -94,9 +83,9 @@ export const EXPIRED_SESSIONS: Codec<readonly ExpiredSession[]> = list(
 
 /** The forms that open and end sessions. Commands are on the hot path, and written by hand. */
 const SESSION_CHANGE = union('session envelope form', {
-  register: [REGISTER_V1, { clientId: CLIENT_ID, vshard: varint, ttlMs: varint }],
-  stamped: [STAMPED_REGISTER_V1, { clientId: CLIENT_ID, vshard: varint, ttlMs: varint, stamp: varint }],
-  expire: [EXPIRE_V1, { sessions: EXPIRED_SESSIONS }],
+  register: [Form.REGISTER_V1, { clientId: CLIENT_ID, vshard: varint, ttlMs: varint }],
+  stamped: [Form.STAMPED_REGISTER_V1, { clientId: CLIENT_ID, vshard: varint, ttlMs: varint, stamp: varint }],
+  expire: [Form.EXPIRE_V1, { sessions: EXPIRED_SESSIONS }],
 });
 
 /** Encodes an envelope: the byte of the form, then its fields. A bare command is the byte 0 and the command. */
@@ -104,14 +93,16 @@ export function encodeSessionEnvelope(envelope: SessionEnvelope): Uint8Array {
   switch (envelope.kind) {
     case 'bare': {
       const writer = new ByteWriter(1 + envelope.command.length);
-      writer.u8(BARE);
+      writer.u8(Form.BARE);
       writer.raw(envelope.command);
       return writer.take();
     }
     case 'command': {
       const { opens, stamp } = envelope;
       const writer = new ByteWriter(1 + CLIENT_ID_BYTES + 40 + envelope.command.length);
-      writer.u8(opens !== undefined ? OPENING_COMMAND_V1 : stamp !== undefined ? STAMPED_COMMAND_V1 : COMMAND_V1);
+      writer.u8(
+        opens !== undefined ? Form.OPENING_COMMAND_V1 : stamp !== undefined ? Form.STAMPED_COMMAND_V1 : Form.COMMAND_V1,
+      );
       writeClientId(writer, envelope.clientId);
       writer.varint(envelope.sequence);
       writer.varint(envelope.acknowledged);
@@ -141,15 +132,15 @@ export function encodeSessionEnvelope(envelope: SessionEnvelope): Uint8Array {
  * group and never be skipped.
  */
 export function decodeSessionEnvelope(bytes: Uint8Array): SessionEnvelope {
-  if (bytes[0] === BARE) return { kind: 'bare', command: bytes.subarray(1) };
+  if (bytes[0] === Form.BARE) return { kind: 'bare', command: bytes.subarray(1) };
   return decodeAll('session envelope', bytes, readEnvelope);
 }
 
 function readEnvelope(reader: ByteReader): SessionEnvelope {
   const form = reader.u8();
-  if (form === COMMAND_V1 || form === OPENING_COMMAND_V1 || form === STAMPED_COMMAND_V1)
+  if (form === Form.COMMAND_V1 || form === Form.OPENING_COMMAND_V1 || form === Form.STAMPED_COMMAND_V1)
     return readCommand(reader, form);
-  if (form !== REGISTER_V1 && form !== STAMPED_REGISTER_V1 && form !== EXPIRE_V1)
+  if (form !== Form.REGISTER_V1 && form !== Form.STAMPED_REGISTER_V1 && form !== Form.EXPIRE_V1)
     throw protocolViolation(`unknown session envelope form ${form}`);
   const change = SESSION_CHANGE.readFields(reader, form);
   return change.kind === 'stamped' ? { ...change, kind: 'register' } : change;
@@ -161,9 +152,9 @@ function readCommand(reader: ByteReader, form: number): SessionCommand {
   const acknowledged = reader.varint();
   if (acknowledged >= sequence) reader.fail(`acknowledged must be below the sequence ${sequence}, got ${acknowledged}`);
   const vshard = reader.varint();
-  if (form === COMMAND_V1)
+  if (form === Form.COMMAND_V1)
     return { kind: 'command', clientId, sequence, acknowledged, vshard, command: reader.raw(reader.remaining) };
-  if (form === STAMPED_COMMAND_V1) {
+  if (form === Form.STAMPED_COMMAND_V1) {
     const stamp = reader.varint();
     return { kind: 'command', clientId, sequence, acknowledged, vshard, stamp, command: reader.raw(reader.remaining) };
   }

@@ -13,4 +13,4 @@ export {
   replaceEntries,
   storedHeadOf,
 } from './store/index-entries.js';
-export { importStampOf } from './store/import-stamps.js';
+export { type ImportStamp, importStampOf } from './store/import-stamps.js';

@@ -127,6 +127,7 @@ export {
   instancesPrefix,
   MACHINE_NAME,
   MACHINE_NAME_PATTERN,
+  REPLACED_SUFFIX,
   STATE_END,
 } from './machine-keys.js';
 export { applyMapChanges, encodeMapChanges } from './map-changes.js';

@@ -18,6 +18,9 @@ export const MACHINE_NAME: Rule = {
 /** After the key of a head, it ends the keys that hold the state. Replies to other callers and timers come later. */
 export const STATE_END = '/q';
 
+/** An empty key, written together with a head that a client puts over that of an instance with parts. From level 8. */
+export const REPLACED_SUFFIX = '/replaced';
+
 /** The tag of the instance without a key. No escaped key looks like it. */
 const NO_KEY = '%';
 /** Escaped, such a key still fits into a key of the store. */

@@ -119,6 +119,7 @@ const user = defineMachine({
       for (let count = 0; count < 300; count++) this.schedule(this.now + HOUR_MS, 'set', 'file', text);
     },
   },
+  queries: { view: ({ address }) => ({ address }) },
 });
 
 /** The keys of machines that have the word "secret", as of the oldest revision that can be read. */
@@ -194,6 +195,8 @@ test.each(['a new', 'an existing'])('the imported parts of %s instance wait for 
       await wait(HOUR_MS + 30_000);
       expect((await db.admin.erase()).missed).toMatchObject([{ groups: [1] }]);
       await db.put(head!.key, head!.value);
+      // Until it changes, its parts could be those of the instance that it has replaced.
+      if (kind === 'an existing') await cluster.of('ada').plan('later');
       expect([await db.admin.erase(), await secretKeys(db)]).toEqual([{ missed: [] }, []]);
       expect((await cluster.machine().show('ada'))?.state).toEqual({ address: '', file: 'x'.repeat(30_000) });
     },
@@ -214,8 +217,9 @@ test.each(['after it', 'in a pause of its input', 'between its writes'])(
       const lines = await exported();
       await db.importLines(common);
       await cluster.of('ada').set('address', 'secret');
-      const page = db.machine<typeof user>().follow('ada');
-      const leave = page.subscribe(() => undefined);
+      const users = db.machine<typeof user>();
+      const pages = [users.follow('ada'), users.follow('ada', { query: 'view' })];
+      const ends = pages.map((page) => page.subscribe(() => undefined));
       await wait(500);
       using _printed = vi.spyOn(console, 'error').mockReturnValue();
       async function* input(): AsyncGenerator<string> {
@@ -225,12 +229,16 @@ test.each(['after it', 'in a pause of its input', 'between its writes'])(
       }
       if (when === 'between its writes') {
         await db.importLines(lines[0]!);
-        await Promise.all([db.admin.erase(), wait(1_000).then(() => db.importLines(lines[1]!))]);
-        await db.importLines(lines.slice(2));
+        for (const line of lines) {
+          expect((await db.admin.erase()).missed).not.toEqual([]);
+          await db.importLines(line);
+        }
       } else await db.importLines(input());
       await wait(500);
-      if (when !== 'in a pause of its input') expect(page.getSnapshot().value?.address).toBe('imported');
-      leave();
+      // The erasure in the pause has replaced the parts, so the pages may have met a head without them.
+      if (when !== 'in a pause of its input')
+        expect(pages.map((page) => page.getSnapshot().value?.address)).toEqual(['imported', 'imported']);
+      for (const end of ends) end();
       expect([await db.admin.erase(), await secretKeys(db)]).toEqual([{ missed: [] }, []]);
       expect((await cluster.machine().show('ada'))?.state).toMatchObject({ address: 'imported' });
     }),

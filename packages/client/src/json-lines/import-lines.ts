@@ -22,7 +22,7 @@ export async function importLines(
   checkCall(options, RULES);
   const writer = new BatchWriter(context, options);
   const signal = AbortSignal.any(options.signal === undefined ? [writer.stopped] : [writer.stopped, options.signal]);
-  const order = new InstanceOrder(context.runtime);
+  const order = new InstanceOrder();
   const mayHaveMachines = (options.keyspace ?? context.keyspace ?? 0) === 0;
   function* entriesOf(objects: Iterable<FoundObject>, check: EtcdDumpCheck): Generator<Entry> {
     for (const found of objects) {

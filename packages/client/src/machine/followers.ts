@@ -128,10 +128,7 @@ export class Followers {
     };
     try {
       for await (const pairs of this.#client.follow(reader.range, { signal, onConnection })) {
-        let revision = pairs.get(headKey)?.modRevision ?? 0;
-        // Staged parts change no state. Those that an import overwrites may.
-        for (const { version, modRevision } of pairs.values())
-          if (revision > 0 && version > 1) revision = Math.max(revision, modRevision);
+        const revision = revisionOf(pairs, headKey, feed.revision);
         const state = revision === feed.revision ? undefined : await this.#stateOf(reader, pairs, signal);
         if (state === undefined) continue;
         feed.state = state;
@@ -167,6 +164,14 @@ export class Followers {
     if (this.#feeds.get(headKey) === feed) this.#feeds.delete(headKey);
     feed.closed.abort();
   }
+}
+
+/** Staged parts change no state. Those that an import overwrites after its head may. */
+function revisionOf(pairs: Pairs, headKey: string, known: number = 0): number {
+  let revision = pairs.get(headKey)?.modRevision ?? 0;
+  if (revision === 0 || revision > known) return revision;
+  for (const { version, modRevision } of pairs.values()) if (version > 1) revision = Math.max(revision, modRevision);
+  return revision;
 }
 
 function isEqualToNewest(feed: Feed, state: object): boolean {

@@ -68,10 +68,12 @@ export function stateDecoder(
   return async (pairs) => {
     const { saveId, parts } = last?.head ?? NO_HEAD;
     const [prefix, before] = [headKey + savePrefix(saveId), seenRevision];
-    for (const [key, { modRevision }] of pairs) {
-      // An import may give a part other contents under the same name.
-      if (modRevision > before && key.startsWith(prefix) && Number(key.slice(prefix.length)) < parts) last = undefined;
-      seenRevision = Math.max(seenRevision, modRevision);
+    const revisionOf = (key: string): number => pairs.get(key)?.modRevision ?? 0;
+    seenRevision = revisionOf(headKey);
+    // An import may give a part other contents under the same name. A command writes the head, and leaves part 0 alone.
+    if (seenRevision <= before || revisionOf(`${prefix}0`) > before) {
+      for (let part = 0; part < parts; part++) seenRevision = Math.max(seenRevision, revisionOf(prefix + part));
+      if (seenRevision > before) last = undefined;
     }
     const head = headAmong(pairs, headKey);
     const read: ReadKey = (suffix) => pairs.get(headKey + suffix)?.value;

@@ -3,13 +3,18 @@
 import { vshardOfKey } from '@flotilla/routing';
 import type { KvStore } from './kv-store.js';
 
-const stamps = new WeakMap<KvStore, Map<number, symbol>>();
+/** Compared by its identity. Within one store, its revision does as well. */
+export interface ImportStamp {
+  readonly revision: number;
+}
+
+const stamps = new WeakMap<KvStore, Map<number, ImportStamp>>();
 
 /** It differs between stores, and changes when a client puts a key of a machine into the vShard of this key. */
-export function importStampOf(store: KvStore, key: Uint8Array): symbol {
-  const ofStore = stamps.get(store) ?? new Map<number, symbol>();
+export function importStampOf(store: KvStore, key: Uint8Array): ImportStamp {
+  const ofStore = stamps.get(store) ?? new Map<number, ImportStamp>();
   const vshard = vshardOfKey(key);
-  const stamp = ofStore.get(vshard) ?? Symbol('import stamp');
+  const stamp = ofStore.get(vshard) ?? { revision: store.revision };
   stamps.set(store, ofStore.set(vshard, stamp));
   return stamp;
 }

@@ -13,6 +13,7 @@ import {
   entryKeyOf,
   isStoredMachineKey,
   keyspacePrefix,
+  REPLACED_SUFFIX,
   RESERVED_PREFIX,
   SHARDED_KEYSPACE,
   toOneByteString,
@@ -20,6 +21,7 @@ import {
 import { vshardOfKey } from '@flotilla/routing';
 import type { CompositeRange } from './key-index.js';
 import type { KvStore } from './kv-store.js';
+import { markReplacedHead } from './replaced-heads.js';
 import type { Version } from './version.js';
 
 const KEYSPACE = /* @__PURE__ */ keyspacePrefix(SHARDED_KEYSPACE);
@@ -42,8 +44,8 @@ export function replaceEntries(store: KvStore, head: string, list: Uint8Array): 
 
 /**
  * A client, such as an import, is about to put a key of a machine. No code has indexed what it writes, so the vShard
- * loses its marks, and its leader builds again. Returns false for a key of an index, which must not be stored: it would
- * tell of another cluster's instances.
+ * loses its marks, and its leader builds again. Returns false for a key of an index and for the mark of a replaced
+ * head, which must not be stored: they would tell of another cluster's instances.
  */
 export function prepareForPut(store: KvStore, key: string, value: Uint8Array): boolean {
   if (!isStoredMachineKey(key)) return true;
@@ -52,6 +54,8 @@ export function prepareForPut(store: KvStore, key: string, value: Uint8Array): b
   const headBytes = fromOneByteString(head, Math.min(head.length, KEYSPACE.length));
   const instance = instanceOfHead(headBytes);
   if (instance === undefined) return true;
+  if (key === head + REPLACED_SUFFIX) return false;
+  if (key === head) markReplacedHead(store, head, value);
   if (key === head + ENTRIES_SUFFIX) changeEntries(store, head, value);
   forgetBuild(store, instance.machine, vshardOfKey(headBytes));
   return true;

@@ -232,27 +232,33 @@ export class Proposer {
     });
   }
 
-  /** Replaces the save and the patches of a state with a new save. It needs no code. */
-  saveWhole(group: number, store: KvStore, address: InstanceAddress): Promise<void> {
+  /**
+   * Replaces the save and the patches of a state with a new save. It needs no code.
+   *
+   * @param mayChange Asked once the state is read. Its answer is the result
+   */
+  saveWhole(group: number, store: KvStore, address: InstanceAddress, mayChange: () => boolean): Promise<boolean> {
     const outboxOf = this.#outboxOf;
     return this.#entries.change(group, store, address, function* (pipeline) {
       const { changes } = outboxOf(pipeline);
       changes.patches = undefined;
       yield;
-      return [pipeline.state.head.parts > 0 ? changes : undefined, undefined];
+      if (!mayChange()) return [undefined, false];
+      return [pipeline.state.head.parts > 0 ? changes : undefined, true];
     });
   }
 
-  /** Deletes the keys that an interrupted change has staged, and the timers of a removed instance. */
-  dropLeftovers(group: number, store: KvStore, address: InstanceAddress): Promise<void> {
+  /** Deletes the keys that an interrupted change has staged, and the timers of a removed instance. See `saveWhole`. */
+  dropLeftovers(group: number, store: KvStore, address: InstanceAddress, mayChange: () => boolean): Promise<boolean> {
     const log = (entry: ChangeEntry): Promise<void> =>
       this.#entries
         .log(group, operationOf(address, entry, 0))
         .then((isApplied) => (isApplied ? undefined : Promise.reject(staleRun())));
     return this.#entries.change(group, store, address, function* ({ state: { head } }) {
+      if (!mayChange()) return [undefined, false];
       // A legacy head still needs its other keys.
       if (head.legacy === undefined) yield log({ ...emptyEntry(head.id), keepOnly: savePrefix(head.saveId) });
-      return [undefined, undefined];
+      return [undefined, true];
     });
   }
 

@@ -1,5 +1,5 @@
 import type { KvStore } from '@flotilla/kv';
-import { importStampOf } from '@flotilla/kv/internal';
+import { type ImportStamp, importStampOf } from '@flotilla/kv/internal';
 import {
   type Head,
   type InstanceState,
@@ -28,7 +28,7 @@ export class CommittedStates {
     Math.max(current.size, SMALL_BYTES_MAX),
   );
   /** The import stamp under which the parts of a state were read. */
-  readonly #stamps = new WeakMap<InstanceState, symbol>();
+  readonly #stamps = new WeakMap<InstanceState, ImportStamp>();
 
   constructor(legacyStateOf: LegacyStateOf) {
     this.#legacyStateOf = legacyStateOf;

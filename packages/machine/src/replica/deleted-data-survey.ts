@@ -18,7 +18,7 @@ import { headsOnly, isHeadKey, visitKeys } from './stored-keys.js';
 /** The live keys of a store that may have deleted data. Instances are named by the keys of their heads. */
 export interface DeletedDataSurvey {
   /** A state with patches still has all that its commands have deleted since its last save. */
-  readonly patched: { readonly key: string; readonly size: number; readonly mayBeImported: boolean }[];
+  readonly patched: { readonly key: string; readonly size: number }[];
   /** The instances with parts that their head does not name, or with timers that their removal has left. */
   readonly withLeftovers: Set<string>;
   /** The instances with parts whose head cannot be read. */
@@ -35,10 +35,8 @@ export function* surveyDeletedData(store: KvStore): Steps<DeletedDataSurvey> {
     last.head = head;
     // The import of an older export leaves the patches that came after it.
     const hasLaterPatches = (): boolean => store.latest(key + partSuffix(head.saveId, head.parts)) !== undefined;
-    if (head.parts === 0 || (head.id === head.saveId && !hasLaterPatches())) return;
-    // A leader writes the last part together with the head.
-    const mayBeImported = store.latest(key + partSuffix(head.saveId, head.parts - 1))?.mod !== store.latest(key)?.mod;
-    survey.patched.push({ key, size: savedBytesOf(store, key, head), mayBeImported });
+    if (head.parts > 0 && (head.id !== head.saveId || hasLaterPatches()))
+      survey.patched.push({ key, size: savedBytesOf(store, key, head) });
   });
   yield* visitKeys(store, (key: string, version: Version) => {
     if (isHeadKey(key)) {

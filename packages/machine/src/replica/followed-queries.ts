@@ -1,6 +1,7 @@
 import { notReady } from '@flotilla/errors/internal';
 import type { QueryRequest } from '@flotilla/kv/internal/endpoint';
-import { type Batch, type Call, toOneByteString } from '@flotilla/protocol/internal';
+import { type Batch, type Call, REPLACED_SUFFIX, toOneByteString } from '@flotilla/protocol/internal';
+import { importStampOf } from '@flotilla/kv/internal';
 import { checkSize, LONG_POLL_MS, type Steps } from '@flotilla/machine-format/internal';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import { BoundedCache } from '@flotilla/runtime/internal';
@@ -205,9 +206,14 @@ export class FollowedQueries {
   }
 
   /** Differs after each change of the instance, and in another version of the machine. */
-  #stampOf(request: QueryRequest, { stored, machine }: InstanceAddress): string {
+  #stampOf(request: QueryRequest, { key, stored, machine }: InstanceAddress): string {
     const { runtime, members } = this.#parts;
     this.#process ??= runtime.random().toString(36).slice(2);
-    return `${this.#process}.${request.store().latest(stored)?.mod ?? 0}.${members.choice(machine).version}`;
+    const store = request.store();
+    const revision = store.latest(stored)?.mod ?? 0;
+    // The parts of an import follow its head.
+    const isReplaced = store.latest(stored + REPLACED_SUFFIX)?.mod === revision;
+    const state = isReplaced ? `${revision}-${importStampOf(store, key).revision}` : revision;
+    return `${this.#process}.${state}.${members.choice(machine).version}`;
   }
 }

@@ -1,6 +1,7 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { shown } from '@flotilla/errors/internal';
 import type { KvStore } from '@flotilla/kv';
+import { importStampOf } from '@flotilla/kv/internal';
 import type { RewritingRoom } from '@flotilla/kv/internal/endpoint';
 import type { Steps } from '@flotilla/machine-format/internal';
 import { keyspacePrefix } from '@flotilla/protocol/internal';
@@ -17,9 +18,8 @@ declare const console: { error(...parts: unknown[]): void };
 const INSTANCES_AT_ONCE = 16;
 /** Within this time, receipts are dropped (ms). */
 const SETTLING = { ms: 10_000, pollMs: 250 };
-/** An import sends a state without a pause, so within this time it writes the next part (ms). */
-const NEXT_PART_MS = 5_000;
-const UNFINISHED_IMPORT = 'its import looks unfinished; finish or repeat that, or change or remove the instance';
+const UNFINISHED_IMPORT =
+  'its import looks unfinished; finish it, repeat it in the order of its keys, or change or remove the instance';
 
 interface Erasing {
   readonly jobs: JobQueues;
@@ -34,7 +34,6 @@ interface Erasing {
 /** Removes deleted data from the live keys of a group's instances. Resolves to why some may be left. */
 export async function dropOverwritten(erasing: Erasing): Promise<string | undefined> {
   const { jobs, runtime, group, store, proposer, room, signal } = erasing;
-  const { revision } = store;
   const { patched, withLeftovers, damaged, receipts } = await new Promise<DeletedDataSurvey>((resolve, reject) => {
     function* walk(): Steps {
       resolve(yield* surveyDeletedData(store));
@@ -46,15 +45,18 @@ export async function dropOverwritten(erasing: Erasing): Promise<string | undefi
   const attempt = async (change: 'saveWhole' | 'dropLeftovers', key: string): Promise<void> => {
     signal.throwIfAborted();
     try {
-      if (isBeingImported(store, key, revision)) missed.set(key, UNFINISHED_IMPORT);
-      else await proposer()[change](group, store, addressOfStored(key));
+      const address = addressOfStored(key);
+      const stamp = importStampOf(store, address.key);
+      // An import may begin while the change waits for its turn.
+      const mayChange = (): boolean => importStampOf(store, address.key) === stamp;
+      const isDone = !isBeingImported(store, key) && (await proposer()[change](group, store, address, mayChange));
+      if (!isDone) missed.set(key, UNFINISHED_IMPORT);
     } catch (error) {
       // One damaged instance must not keep the others from their turn.
       if (!isFlotillaError(error, 'InvalidArgument')) throw error;
       missed.set(key, error.message);
     }
   };
-  if (patched.some(({ mayBeImported }) => mayBeImported)) await delay(runtime, NEXT_PART_MS, signal);
   for (const { keys, bytes } of stepsOf(patched, room.stepBytes)) {
     const hadRoom = await room.use(bytes, () => Promise.all(keys.map((key) => attempt('saveWhole', key))));
     if (!hadRoom) for (const key of keys) missed.set(key, 'the quota has no room to store it anew');

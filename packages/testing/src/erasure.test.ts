@@ -195,8 +195,12 @@ test.each(['a new', 'an existing'])('the imported parts of %s instance wait for 
       await wait(HOUR_MS + 30_000);
       expect((await db.admin.erase()).missed).toMatchObject([{ groups: [1] }]);
       await db.put(head!.key, head!.value);
-      // Until it changes, its parts could be those of the instance that it has replaced.
-      if (kind === 'an existing') await cluster.of('ada').plan('later');
+      if (kind === 'an existing') {
+        // Its parts could be those of the instance that it has replaced, also if a timer has just changed it.
+        for (const address of ['changed', '']) await cluster.of('ada').set('address', address);
+        expect((await db.admin.erase()).missed).toMatchObject([{ groups: [1] }]);
+        await cluster.advance(HOUR_MS);
+      }
       expect([await db.admin.erase(), await secretKeys(db)]).toEqual([{ missed: [] }, []]);
       expect((await cluster.machine().show('ada'))?.state).toEqual({ address: '', file: 'x'.repeat(30_000) });
     },

@@ -1,6 +1,7 @@
 import { toFlotillaError } from '@flotilla/errors/internal';
 import { toOneByteString } from '@flotilla/protocol/internal';
 import type { WriteOptions } from '../data/requests.js';
+import { turnsOf } from './instance-order.js';
 import type { Entry } from './line-format.js';
 import type { ImportCounts, ImportLinesOptions, KeyStore, LinesContext } from './lines-api.js';
 import type { Place } from './object-splitter.js';
@@ -107,13 +108,21 @@ export class BatchWriter {
       counts[fateOf(entry, now)]++;
       byKey.set(`${entry.keyspace ?? ''}\u0100${toOneByteString(entry.key)}`, entry);
     }
-    const entries = [...byKey.values()];
-    const results = await Promise.allSettled(
-      Array.from(byKey, ([id, entry]) =>
-        fateOf(entry, now) === 'imported' ? this.#put(id, entry, now) : this.#takeBack(id, entry),
-      ),
-    );
-    const failed = results.findIndex(({ status }) => status === 'rejected');
+    const turns = turnsOf([...byKey.values()]);
+    const entries: Entry[] = [];
+    const results: PromiseSettledResult<boolean>[] = [];
+    let failed = -1;
+    for (const turn of new Set(turns.toSorted((one, other) => one - other))) {
+      const writes = [...byKey]
+        .filter((_, at) => turns[at] === turn)
+        .map(([id, entry]) => {
+          entries.push(entry);
+          return fateOf(entry, now) === 'imported' ? this.#put(id, entry, now) : this.#takeBack(id, entry);
+        });
+      results.push(...(await Promise.allSettled(writes)));
+      failed = results.findIndex(({ status }) => status === 'rejected');
+      if (failed !== -1) break;
+    }
     const [first, last] = [batch[0] as Place, batch.at(-1) as Place];
     if (failed !== -1) {
       const error: unknown = (results[failed] as PromiseRejectedResult).reason;

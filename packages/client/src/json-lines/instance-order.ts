@@ -90,6 +90,21 @@ export class InstanceOrder {
   }
 }
 
+/**
+ * Puts that overlap may overtake each other. So a batch is written in three turns: the keys that precede their heads,
+ * the heads, and all else. Returns the turn of each entry.
+ */
+export function turnsOf(entries: readonly Entry[]): number[] {
+  const laterHeads = new Set<string>();
+  const turnOf = (entry: Entry): number => {
+    const [, head = '', suffix] = INSTANCE_KEY.exec(toOneByteString(entry.key)) ?? [];
+    if (suffix !== '') return laterHeads.has(head) ? 0 : 2;
+    laterHeads.add(head);
+    return 1;
+  };
+  return entries.toReversed().map(turnOf).reverse();
+}
+
 function savePrefixOf({ value }: Entry): string {
   try {
     return savePrefix(decodeHead(value, 0).saveId);

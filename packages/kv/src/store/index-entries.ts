@@ -55,7 +55,7 @@ export function prepareForPut(store: KvStore, key: string, value: Uint8Array): b
   const instance = instanceOfHead(headBytes);
   if (instance === undefined) return true;
   if (key === head + REPLACED_SUFFIX) return false;
-  if (key === head) markReplacedHead(store, head, value);
+  if (key === head) markReplacedHead(store, head);
   if (key === head + ENTRIES_SUFFIX) changeEntries(store, head, value);
   forgetBuild(store, instance.machine, vshardOfKey(headBytes));
   return true;

@@ -3,22 +3,27 @@ import { PART_PREFIX, partSuffix, replySuffix, saveIdOfPart } from '@flotilla/ma
 import { REPLACED_SUFFIX } from '@flotilla/protocol/internal';
 import { headIn } from '../instance/stored-instance.js';
 
+/** A timer may change an instance whose import stalls. This long after its last change, the import counts as ended (ms). */
+const PATIENCE_MS = 3_600_000;
+
 /**
  * Whether an import may have brought only some keys of an instance's state.
  *
  * @throws {FlotillaError} InvalidArgument if the head is damaged
  */
-export function isBeingImported(store: KvStore, key: string): boolean {
+export function isBeingImported(store: KvStore, key: string, nowMs: number): boolean {
   const headRevision = store.latest(key)?.mod ?? 0;
-  return awaitsParts(store, key, headRevision) || awaitsHead(store, key, headRevision);
+  return awaitsParts(store, key, headRevision, nowMs) || awaitsHead(store, key, headRevision);
 }
 
 /** An import has replaced the head, and a part that it names is still the old one. */
-function awaitsParts(store: KvStore, key: string, headRevision: number): boolean {
-  if (store.latest(key + REPLACED_SUFFIX)?.mod !== headRevision) return false;
-  const { saveId, parts } = headIn(store, key);
+function awaitsParts(store: KvStore, key: string, headRevision: number, nowMs: number): boolean {
+  const replacedAt = store.latest(key + REPLACED_SUFFIX)?.mod;
+  if (replacedAt === undefined) return false;
+  const { saveId, parts, timeMs } = headIn(store, key);
+  if (headRevision > replacedAt && Math.abs(nowMs - timeMs) >= PATIENCE_MS) return false;
   for (let part = 0; part < parts; part++)
-    if ((store.latest(key + partSuffix(saveId, part))?.mod ?? 0) < headRevision) return true;
+    if ((store.latest(key + partSuffix(saveId, part))?.mod ?? 0) < replacedAt) return true;
   return false;
 }
 

@@ -19,7 +19,7 @@ const INSTANCES_AT_ONCE = 16;
 /** Within this time, receipts are dropped (ms). */
 const SETTLING = { ms: 10_000, pollMs: 250 };
 const UNFINISHED_IMPORT =
-  'its import looks unfinished; finish it, repeat it in the order of its keys, or change or remove the instance';
+  'its import looks unfinished; repeat it in the order of its keys, remove the instance, or change it and wait an hour';
 
 interface Erasing {
   readonly jobs: JobQueues;
@@ -49,7 +49,9 @@ export async function dropOverwritten(erasing: Erasing): Promise<string | undefi
       const stamp = importStampOf(store, address.key);
       // An import may begin while the change waits for its turn.
       const mayChange = (): boolean => importStampOf(store, address.key) === stamp;
-      const isDone = !isBeingImported(store, key) && (await proposer()[change](group, store, address, mayChange));
+      const isDone =
+        !isBeingImported(store, key, runtime.wallClock()) &&
+        (await proposer()[change](group, store, address, mayChange));
       if (!isDone) missed.set(key, UNFINISHED_IMPORT);
     } catch (error) {
       // One damaged instance must not keep the others from their turn.

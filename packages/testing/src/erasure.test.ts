@@ -248,6 +248,25 @@ test.each(['after it', 'in a pause of its input', 'between its writes'])(
     }),
 );
 
+test('the parts of an equal copy that is imported during an erasure leave with the next one', () =>
+  withCluster(user, async ({ cluster, wait }) => {
+    const db = cluster.client;
+    const exported = (): Promise<string[]> => allOf(db.exportLines({ prefix: '_machine/{ada}' }));
+    await cluster.of('ada').fill('harmless');
+    for (const address of ['secret', '']) await cluster.of('ada').set('address', address);
+    const lines = await exported();
+    await db.importLines(lines);
+    expect(await exported()).toHaveLength(lines.length);
+    const staged = firstOf(db.watch({ prefix: '_machine/{ada}/reply/' }));
+    await wait(500);
+    cluster.network.setLatency(20);
+    using _printed = vi.spyOn(console, 'error').mockReturnValue();
+    const [{ missed }] = await Promise.all([db.admin.erase(), staged.then(() => db.importLines(lines[0]!))]);
+    expect(missed).not.toEqual([]);
+    await db.importLines(lines.slice(1));
+    expect([await db.admin.erase(), await secretKeys(db)]).toEqual([{ missed: [] }, []]);
+  }));
+
 test('a removal takes the parts of an import that was given up', () =>
   withCluster(user, async ({ cluster }) => {
     await cluster.client.put('_machine/{ada}/part/1/0', 'secret');

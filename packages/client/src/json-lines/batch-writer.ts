@@ -22,7 +22,7 @@ export interface FailedBatch {
 }
 
 /**
- * Writes entries in batches. The writes of a batch run together while the next batch fills. Batches take turns, and
+ * Writes entries in batches. The writes of a batch run together, as far as `turnsOf` allows, while the next batch fills. Batches take turns, and
  * each writes a key once, so the last entry for a key wins.
  */
 export class BatchWriter {
@@ -112,7 +112,7 @@ export class BatchWriter {
     const entries: Entry[] = [];
     const results: PromiseSettledResult<boolean>[] = [];
     let failed = -1;
-    for (const turn of new Set(turns.toSorted((one, other) => one - other))) {
+    for (const turn of [0, 1, 2]) {
       const writes = [...byKey]
         .filter((_, at) => turns[at] === turn)
         .map(([id, entry]) => {

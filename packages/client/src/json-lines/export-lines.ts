@@ -1,5 +1,6 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { FLAG, FUNCTION, invalidArgument, oneOf } from '@flotilla/errors/internal';
+import { toOneByteString } from '@flotilla/protocol/internal';
 import { KEY_CALL_RULES } from '../data/arguments.js';
 import { type KeySelector, rangeOf } from '../data/key-selector.js';
 import type { KeyValuePair } from '../data/key-value-pair.js';
@@ -21,6 +22,9 @@ const RULES = callRules(
   ...RANGE_REFUSES,
 );
 const KEYS_PER_PROGRESS = 1_000;
+
+/** It tells of an earlier import into this cluster, and no import stores it. */
+const REPLACED_MARK = /^_machine\/[^}]*\}\/replaced$/;
 
 type Lines = AsyncGenerator<string, void, undefined>;
 
@@ -46,8 +50,10 @@ async function* linesOf(
   const report = (): void => onProgress?.({ exported, leased, ...(machineKeys > 0 && { machineKeys }) });
   for (const keyspace of [undefined, ...names]) {
     const from = keyspace === undefined || named === undefined ? store : named.open(keyspace);
-    const reservedKindOf = unnamedReservedKeys(keyspace ?? bound ?? options.keyspace ?? 0, selector);
+    const source = keyspace ?? bound ?? options.keyspace ?? 0;
+    const reservedKindOf = unnamedReservedKeys(source, selector);
     for await (const pair of scanWithTtl(from, selector, scan)) {
+      if (source === 0 && REPLACED_MARK.test(toOneByteString(pair.key))) continue;
       const reserved = reservedKindOf(pair.key);
       if (pair.lease !== 0) leased++;
       else if (reserved === 'machine') machineKeys++;

@@ -7,6 +7,7 @@ import {
   REMOVAL,
   type Reply,
   returned,
+  replySuffix,
   savePrefix,
   staleRun,
   type Steps,
@@ -235,16 +236,23 @@ export class Proposer {
   /**
    * Replaces the save and the patches of a state with a new save. It needs no code.
    *
-   * @param mayChange Asked once the state is read. Its answer is the result
+   * @param mayChange False once an import may have touched the instance. Its last answer is the result
    */
-  saveWhole(group: number, store: KvStore, address: InstanceAddress, mayChange: () => boolean): Promise<boolean> {
-    const outboxOf = this.#outboxOf;
-    return this.#entries.change(group, store, address, function* (pipeline) {
+  async saveWhole(group: number, store: KvStore, address: InstanceAddress, mayChange: () => boolean): Promise<boolean> {
+    const [entries, outboxOf] = [this.#entries, this.#outboxOf];
+    const formerSave = await entries.change(group, store, address, function* (pipeline) {
       const { changes } = outboxOf(pipeline);
       changes.patches = undefined;
       yield;
-      if (!mayChange()) return [undefined, false];
-      return [pipeline.state.head.parts > 0 ? changes : undefined, true];
+      const { parts, saveId } = pipeline.state.head;
+      return parts > 0 && mayChange() ? [changes, saveId] : [undefined, 0];
+    });
+    if (formerSave === 0 || mayChange()) return mayChange();
+    // The import of an equal head does not stop a save. Its parts may follow, and must then count as leftovers.
+    const puts = [{ suffix: replySuffix(formerSave, 0), value: new Uint8Array(0) }];
+    return entries.change(group, store, address, function* ({ state: { head } }) {
+      yield entries.log(group, operationOf(address, { ...emptyEntry(head.id), puts }, 0));
+      return [undefined, false];
     });
   }
 

@@ -63,7 +63,7 @@ export async function dropOverwritten(erasing: Erasing): Promise<string | undefi
     const hadRoom = await room.use(bytes, () => Promise.all(keys.map((key) => attempt('saveWhole', key))));
     if (!hadRoom) for (const key of keys) missed.set(key, 'the quota has no room to store it anew');
   }
-  for (const key of withLeftovers) await attempt('dropLeftovers', key);
+  for (const key of withLeftovers) if (missed.get(key) !== UNFINISHED_IMPORT) await attempt('dropLeftovers', key);
   while (runtime.now() < settledAt && receipts.some((key) => store.latest(key) !== undefined))
     await delay(runtime, SETTLING.pollMs, signal);
   const [first] = missed;

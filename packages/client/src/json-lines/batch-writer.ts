@@ -22,8 +22,8 @@ export interface FailedBatch {
 }
 
 /**
- * Writes entries in batches. The writes of a batch run together, as far as `turnsOf` allows, while the next batch fills. Batches take turns, and
- * each writes a key once, so the last entry for a key wins.
+ * Writes entries in batches. The writes of a batch run together, as far as `turnsOf` allows, while the next batch
+ * fills. One batch follows another, and each writes a key once, so the last entry for a key wins.
  */
 export class BatchWriter {
   readonly #context: LinesContext;

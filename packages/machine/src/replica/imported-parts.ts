@@ -3,7 +3,7 @@ import { PART_PREFIX, partSuffix, replySuffix, saveIdOfPart } from '@flotilla/ma
 import { REPLACED_SUFFIX } from '@flotilla/protocol/internal';
 import { headIn } from '../instance/stored-instance.js';
 
-/** A timer may change an instance whose import stalls. This long after its last change, the import counts as ended (ms). */
+/** A timer may change an instance whose import stalls. The import counts as ended this long after that (ms). */
 const PATIENCE_MS = 3_600_000;
 
 /**

@@ -14,3 +14,4 @@ export {
   storedHeadOf,
 } from './store/index-entries.js';
 export { type ImportStamp, importStampOf } from './store/import-stamps.js';
+export { heldSince, importedSince } from './store/replaced-heads.js';

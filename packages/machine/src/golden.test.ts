@@ -65,6 +65,7 @@ const batch = {
   calls: [callOf('a', [1]), callOf('b', [])],
 } as const;
 const replying = { ...entry, repliesIfStale: true } as const;
+const yielding = { ...entry, yieldsToImport: true } as const;
 const trace = [{ id: 'i', command: 'c', args: byte, failedAtMs: 1, error: { name: 'n', message: 'm' } }];
 const timer = callOf('a', [1]);
 const facts = [{ name: 'm', code: [['a'], []], storedVersion: 2 }];
@@ -95,6 +96,7 @@ const FORMATS: Format[] = [
   ['head', head, encodeHead(head), (bytes) => decodeHead(bytes, 0)],
   ['entry', entry, encodeEntry(entry), decodeEntry],
   ['entry of level 5', replying, encodeEntry(replying), decodeEntry],
+  ['entry of level 8', yielding, encodeEntry(yielding), decodeEntry],
   ['trace', trace, encodeTrace(trace), decodeTrace],
   ['batch', batch, encodeBatch(batch), decodeBatch],
   ['reply', reply, encodeReply(reply), decodeReply],
@@ -136,6 +138,7 @@ test('heads, entries, batches, replies, timers and lists of machines keep their 
       "head 020100000000000000020304050607080a09",
       "entry 0100000000000000010a2f706172742f31302f3001016b01016401010001090109",
       "entry of level 5 0100000000000000010a2f706172742f31302f3001016b0101640101000109010901",
+      "entry of level 8 0100000000000000010a2f706172742f31302f3001016b0101640101000109010902",
       "trace 010169016301010901016e016d",
       "batch 020201020163016102810101620180",
       "reply 10010109",

@@ -9,5 +9,5 @@ export const LEASE_COMMAND_VERSION = 2;
 export const LEVEL_3_COMMAND_VERSION = 3;
 /** Version of commands that need cluster level 4. */
 export const LEVEL_4_COMMAND_VERSION = 4;
-/** Version of commands that need cluster level 8. There are no versions 5 to 7. */
+/** Version of commands that need cluster level 8. */
 export const LEVEL_8_COMMAND_VERSION = 8;

@@ -127,6 +127,10 @@ export {
   instancesPrefix,
   MACHINE_NAME,
   MACHINE_NAME_PATTERN,
+  HOLD_NAME,
+  holdKeyOf,
+  mailboxOf,
+  RECEIPTS_FOLDER,
   REPLACED_SUFFIX,
   STATE_END,
 } from './machine-keys.js';

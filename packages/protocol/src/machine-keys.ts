@@ -18,8 +18,21 @@ export const MACHINE_NAME: Rule = {
 /** After the key of a head, it ends the keys that hold the state. Replies to other callers and timers come later. */
 export const STATE_END = '/q';
 
-/** An empty key, written together with a head that a client puts over that of an instance with parts. From level 8. */
+/** Marks an instance with parts whose head a client has put. From level 8. */
 export const REPLACED_SUFFIX = '/replaced';
+
+/** After `mailboxOf`, they begin the keys of receipts, and end the key with which an import holds the instance. */
+export const RECEIPTS_FOLDER = '/got/';
+export const HOLD_NAME = '/import';
+
+/** Begins the keys that outlast the removal of the instance with this head. */
+export function mailboxOf(head: string): string {
+  return head.replace('{', '~{');
+}
+
+export function holdKeyOf(head: string): string {
+  return mailboxOf(head) + HOLD_NAME;
+}
 
 /** The tag of the instance without a key. No escaped key looks like it. */
 const NO_KEY = '%';

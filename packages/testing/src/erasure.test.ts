@@ -239,9 +239,7 @@ test.each(['after it', 'in a pause of its input', 'between its writes'])(
         }
       } else await db.importLines(input());
       await wait(500);
-      // The erasure in the pause has replaced the parts, so the pages may have met a head without them.
-      if (when !== 'in a pause of its input')
-        expect(pages.map((page) => page.getSnapshot().value?.address)).toEqual(['imported', 'imported']);
+      expect(pages.map((page) => page.getSnapshot().value?.address)).toEqual(['imported', 'imported']);
       for (const end of ends) end();
       expect([await db.admin.erase(), await secretKeys(db)]).toEqual([{ missed: [] }, []]);
       expect((await cluster.machine().show('ada'))?.state).toMatchObject({ address: 'imported' });

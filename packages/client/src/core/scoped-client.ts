@@ -246,7 +246,14 @@ export class ScopedClient implements KeyValueClient {
     };
     const { runtime, settings } = services.parts;
     const reachesAll = (scope.keyspace ?? 0) === 0 && scope.principal === undefined;
-    return { store, keyspace: scope.keyspace, runtime, limits: settings.limits, named: reachesAll ? named : undefined };
+    return {
+      store,
+      client: this,
+      keyspace: scope.keyspace,
+      runtime,
+      limits: settings.limits,
+      named: reachesAll ? named : undefined,
+    };
   }
 
   /**

@@ -1,7 +1,7 @@
 import { toFlotillaError } from '@flotilla/errors/internal';
 import { toOneByteString } from '@flotilla/protocol/internal';
 import type { WriteOptions } from '../data/requests.js';
-import { turnsOf } from './instance-order.js';
+import { ImportHolds } from './import-holds.js';
 import type { Entry } from './line-format.js';
 import type { ImportCounts, ImportLinesOptions, KeyStore, LinesContext } from './lines-api.js';
 import type { Place } from './object-splitter.js';
@@ -22,10 +22,12 @@ export interface FailedBatch {
 }
 
 /**
- * Writes entries in batches. The writes of a batch run together, as far as `turnsOf` allows, while the next batch
- * fills. One batch follows another, and each writes a key once, so the last entry for a key wins.
+ * Writes entries in batches. The writes of a batch run together while the next batch fills. Batches take turns, and
+ * each writes a key once, so the last entry for a key wins.
  */
 export class BatchWriter {
+  /** Undefined outside of keyspace 0, which has the machines. */
+  readonly holds: ImportHolds | undefined;
   readonly #context: LinesContext;
   readonly #call: WriteOptions;
   readonly #onProgress: ImportLinesOptions['onProgress'];
@@ -44,6 +46,7 @@ export class BatchWriter {
     const { onProgress, signal: _, ...call } = options;
     this.#context = context;
     this.#call = call;
+    if ((call.keyspace ?? context.keyspace ?? 0) === 0) this.holds = new ImportHolds(context.client, call);
     this.#onProgress = onProgress;
   }
 
@@ -101,6 +104,7 @@ export class BatchWriter {
   }
 
   async #write(batch: readonly Entry[]): Promise<void> {
+    await this.holds?.cover(batch);
     const now = this.#context.runtime.wallClock();
     const counts = { ...this.#counts };
     const byKey = new Map<string, Entry>();
@@ -108,21 +112,13 @@ export class BatchWriter {
       counts[fateOf(entry, now)]++;
       byKey.set(`${entry.keyspace ?? ''}\u0100${toOneByteString(entry.key)}`, entry);
     }
-    const turns = turnsOf([...byKey.values()]);
-    const entries: Entry[] = [];
-    const results: PromiseSettledResult<boolean>[] = [];
-    let failed = -1;
-    for (const turn of [0, 1, 2]) {
-      const writes = [...byKey]
-        .filter((_, at) => turns[at] === turn)
-        .map(([id, entry]) => {
-          entries.push(entry);
-          return fateOf(entry, now) === 'imported' ? this.#put(id, entry, now) : this.#takeBack(id, entry);
-        });
-      results.push(...(await Promise.allSettled(writes)));
-      failed = results.findIndex(({ status }) => status === 'rejected');
-      if (failed !== -1) break;
-    }
+    const entries = [...byKey.values()];
+    const results = await Promise.allSettled(
+      Array.from(byKey, ([id, entry]) =>
+        fateOf(entry, now) === 'imported' ? this.#put(id, entry, now) : this.#takeBack(id, entry),
+      ),
+    );
+    const failed = results.findIndex(({ status }) => status === 'rejected');
     const [first, last] = [batch[0] as Place, batch.at(-1) as Place];
     if (failed !== -1) {
       const error: unknown = (results[failed] as PromiseRejectedResult).reason;

@@ -45,13 +45,6 @@ test('the last line for a key wins, although writes overtake each other', async 
   expect(Object.fromEntries(context.data)).toEqual({ k0: '48', k1: '49', k2: '47' });
 });
 
-test('no key of an instance overtakes its head, or is overtaken by it', async () => {
-  const context = fakeStore();
-  const keys = ['_machine/{a}/part/2/0', '_machine/{a}', '_machine/{a}/part/1/0', 'other'];
-  await importLines(context, keys.map((key) => line(key)).join(''), {});
-  expect([...context.data.keys()].slice(0, 2)).toEqual(keys.slice(0, 2));
-});
-
 test('a stream is read no more than two batches ahead of the writes', async () => {
   const context = fakeStore();
   function* source(): Generator<string> {

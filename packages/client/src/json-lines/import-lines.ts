@@ -5,7 +5,6 @@ import { callRules, checkCall, PUT_REFUSES, RANGE_REFUSES, WRITE } from '../data
 import { checkKeyspaceName } from '../keyspace/keyspace-name.js';
 import { BatchWriter } from './batch-writer.js';
 import { EtcdDumpCheck } from './etcd-dump.js';
-import { InstanceOrder } from './instance-order.js';
 import { entryOf, type Entry } from './line-format.js';
 import type { ImportCounts, ImportLinesOptions, LinesContext } from './lines-api.js';
 import { badLine, type FoundObject, placeText } from './object-splitter.js';
@@ -22,22 +21,8 @@ export async function importLines(
   checkCall(options, RULES);
   const writer = new BatchWriter(context, options);
   const signal = AbortSignal.any(options.signal === undefined ? [writer.stopped] : [writer.stopped, options.signal]);
-  const order = new InstanceOrder();
-  const mayHaveMachines = (options.keyspace ?? context.keyspace ?? 0) === 0;
   function* entriesOf(objects: Iterable<FoundObject>, check: EtcdDumpCheck): Generator<Entry> {
-    for (const found of objects) {
-      for (const entry of check.take(found, read(found, context, options)))
-        yield* mayHaveMachines ? order.take(entry) : [entry];
-    }
-  }
-  async function write(entries: Iterable<Entry>): Promise<void> {
-    for (const entry of entries) {
-      const room = writer.add(entry);
-      if (room === undefined) continue;
-      await room;
-      if (signal.aborted) throw importAborted();
-    }
-    writer.send();
+    for (const found of objects) yield* check.take(found, read(found, context, options));
   }
   try {
     if (canBeReadTwice(source)) {
@@ -48,15 +33,25 @@ export async function importLines(
       check.end();
     }
     const check = new EtcdDumpCheck();
-    for await (const objects of objectsOf(source, signal)) await write(entriesOf(objects, check));
+    for await (const objects of objectsOf(source, signal)) {
+      for (const entry of entriesOf(objects, check)) {
+        const room = writer.add(entry);
+        if (room === undefined) continue;
+        await room;
+        if (signal.aborted) throw importAborted();
+      }
+      writer.send();
+    }
     check.end();
-    await write(order.takeWaiting());
     await writer.finish();
     writer.stopped.throwIfAborted();
+    await writer.holds?.check();
     return writer.counts;
   } catch (error) {
     await writer.finish();
-    throw stoppedImport(writer.stopped.aborted ? writer.stopped.reason : error, writer, order);
+    throw stoppedImport(writer.stopped.aborted ? writer.stopped.reason : error, writer);
+  } finally {
+    await writer.holds?.release();
   }
 }
 
@@ -75,11 +70,7 @@ function read(found: FoundObject, { runtime, named }: LinesContext, options: Imp
 }
 
 /** The error, with how far the import came. */
-function stoppedImport(
-  cause: unknown,
-  { counts: { imported }, lastDone, failure }: BatchWriter,
-  { hasKeptOrder }: InstanceOrder,
-): unknown {
+function stoppedImport(cause: unknown, { counts: { imported }, lastDone, failure }: BatchWriter): unknown {
   const isApplied = imported > 0 || failure?.isPartlyApplied === true;
   if (!isApplied && !isFlotillaError(cause)) return cause;
   const error = toFlotillaError(cause);
@@ -87,17 +78,15 @@ function stoppedImport(
   const reason = reasonOf(error).replace(/; nothing was \w+/, '');
   const sentences = [failure === undefined ? reason : `${placeText(failure.at)}: ${reason}`];
   if (!isApplied) sentences.push('Nothing was imported');
-  else if (!hasKeptOrder) sentences.push('Some keys may have been written, not in the order of their lines');
   else if (lastDone !== undefined) {
     sentences.push(
       `All up to and including ${placeText(lastDone)} was imported (${imported} ${imported === 1 ? 'key' : 'keys'})`,
     );
   }
-  if (hasKeptOrder && failure?.isPartlyApplied === true) {
+  if (failure?.isPartlyApplied === true) {
     sentences.push(`From ${placeText(failure.first)} to ${placeText(failure.last)}, some keys may have been written`);
   }
-  if (isApplied && hasKeptOrder) sentences.push('Nothing after that was written');
-  if (isApplied) sentences.push('An import can be repeated');
+  if (isApplied) sentences.push('Nothing after that was written. An import can be repeated');
   return new FlotillaError(error.code, {
     message: sentences.join('. '),
     details: Object.assign({ imported }, error.details),

@@ -16,12 +16,13 @@ import {
   REPLACED_SUFFIX,
   RESERVED_PREFIX,
   SHARDED_KEYSPACE,
+  STATE_END,
   toOneByteString,
 } from '@flotilla/protocol/internal';
 import { vshardOfKey } from '@flotilla/routing';
 import type { CompositeRange } from './key-index.js';
 import type { KvStore } from './kv-store.js';
-import { markReplacedHead } from './replaced-heads.js';
+import { prepareForHead, prepareForPart } from './replaced-heads.js';
 import type { Version } from './version.js';
 
 const KEYSPACE = /* @__PURE__ */ keyspacePrefix(SHARDED_KEYSPACE);
@@ -55,7 +56,8 @@ export function prepareForPut(store: KvStore, key: string, value: Uint8Array): b
   const instance = instanceOfHead(headBytes);
   if (instance === undefined) return true;
   if (key === head + REPLACED_SUFFIX) return false;
-  if (key === head) markReplacedHead(store, head);
+  if (key === head) prepareForHead(store, head, value);
+  else if (key < head + STATE_END) prepareForPart(store, head);
   if (key === head + ENTRIES_SUFFIX) changeEntries(store, head, value);
   forgetBuild(store, instance.machine, vshardOfKey(headBytes));
   return true;

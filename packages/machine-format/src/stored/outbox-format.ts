@@ -1,5 +1,6 @@
 // An effect or a message is one key in the outbox of its instance, from the commit of its command until it has ended.
 import { malformedFrame } from '@flotilla/errors/internal';
+import { mailboxOf, type RECEIPTS_FOLDER } from '@flotilla/protocol/internal';
 import { decodeValue } from '../values/value-codec.js';
 
 /** Why an effect failed, or a message was refused. The name and the message are cut after 1,000 characters. */
@@ -84,13 +85,13 @@ export interface StoredOutboxItem extends OutboxItem {
 export const MAILBOX = '~';
 export const OUTBOX_PREFIX = '~/out/';
 /** Begins the suffixes of receipts: the messages that have run here, and that their sender may still repeat. */
-export const RECEIPT_PREFIX = '~/got/';
+export const RECEIPT_PREFIX: `~${typeof RECEIPTS_FOLDER}` = '~/got/';
 /** Begins the suffixes of the items that have failed without a command to hear of it. An operator can retry them. */
 export const FAILED_PREFIX = '~/failed/';
 
 /** The key for a suffix, given that of the instance's head. */
 export function keyWithSuffix(head: string, suffix: string): string {
-  return suffix.startsWith(MAILBOX) ? head.replace('{', '~{') + suffix.slice(1) : head + suffix;
+  return suffix.startsWith(MAILBOX) ? mailboxOf(head) + suffix.slice(1) : head + suffix;
 }
 
 /** @throws {FlotillaError} MalformedFrame */

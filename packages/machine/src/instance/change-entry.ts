@@ -35,6 +35,8 @@ export interface ChangeEntry {
   readonly reply: Uint8Array;
   /** If the entry does not apply, its answer is `STALE_REPLY` and not an error. From cluster level 5. */
   readonly repliesIfStale?: true;
+  /** The entry does not apply while an import holds the instance. From cluster level 8. */
+  readonly yieldsToImport?: true;
   /** From cluster level 7. Without it, a new head means that code without indexes has changed the state. */
   readonly indexing?: Indexing | undefined;
 }
@@ -62,6 +64,18 @@ const INDEXING = /* @__PURE__ */ union('kind of indexing', {
   build: [3, { step: BUILD_STEP }],
 });
 
+const REPLIES_IF_STALE = 1;
+const YIELDS_TO_IMPORT = 2;
+
+function readFlags(reader: ByteReader): Pick<ChangeEntry, 'repliesIfStale' | 'yieldsToImport'> {
+  const flags = reader.u8();
+  if (flags > (REPLIES_IF_STALE | YIELDS_TO_IMPORT)) reader.fail('unknown flags');
+  return {
+    ...((flags & REPLIES_IF_STALE) !== 0 && { repliesIfStale: true }),
+    ...((flags & YIELDS_TO_IMPORT) !== 0 && { yieldsToImport: true }),
+  };
+}
+
 const ENTRY = {
   write: (writer: ByteWriter, entry: ChangeEntry): void => {
     writer.u64(entry.baseId);
@@ -71,7 +85,8 @@ const ENTRY = {
     writer.boolean(entry.removesInstance);
     PUTS.write(writer, entry.puts);
     writer.bytes(entry.reply);
-    if (entry.repliesIfStale || entry.indexing !== undefined) writer.boolean(entry.repliesIfStale === true);
+    const flags = (entry.repliesIfStale ? REPLIES_IF_STALE : 0) | (entry.yieldsToImport ? YIELDS_TO_IMPORT : 0);
+    if (flags !== 0 || entry.indexing !== undefined) writer.u8(flags);
     if (entry.indexing !== undefined) INDEXING.write(writer, entry.indexing);
   },
   read: (reader: ByteReader): ChangeEntry => ({
@@ -82,7 +97,7 @@ const ENTRY = {
     removesInstance: reader.boolean(),
     puts: PUTS.read(reader),
     reply: reader.bytes(),
-    ...(reader.remaining > 0 && reader.boolean() && { repliesIfStale: true }),
+    ...(reader.remaining > 0 && readFlags(reader)),
     ...(reader.remaining > 0 && { indexing: INDEXING.read(reader) }),
   }),
 };

@@ -18,6 +18,7 @@ import {
 } from '@flotilla/machine-format/internal';
 import { ENTRIES_SUFFIX } from '@flotilla/protocol/internal';
 import type { ChangeEntry } from './change-entry.js';
+import { heldByImport, isHeld } from './import-hold.js';
 
 /** The head of the instance with this key of the store. @throws {FlotillaError} InvalidArgument if it is damaged */
 export function headIn(store: KvStore, key: string): Head {
@@ -44,9 +45,11 @@ export function suffixesFromTimers(store: KvStore, key: string, countMax: number
 /**
  * Applies an entry on a replica, and returns its reply. The caller commits the writes.
  *
- * @throws {FlotillaError} `staleRun` if it was computed from another state, unless the entry `repliesIfStale`
+ * @throws {FlotillaError} `staleRun` if it was computed from another state, unless the entry `repliesIfStale`.
+ * NotReady if it yields to an import
  */
 export function applyEntry(store: KvStore, key: string, entry: ChangeEntry): Uint8Array {
+  if (entry.yieldsToImport && isHeld(store, key)) throw heldByImport();
   const isMissing = (suffix: string): boolean => store.latest(keyWithSuffix(key, suffix)) === undefined;
   if (headForEntry(store, key).id !== entry.baseId || entry.staged.some(isMissing) || entry.deletes.some(isMissing)) {
     if (entry.repliesIfStale) return encodeReply(STALE_REPLY);

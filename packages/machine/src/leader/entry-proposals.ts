@@ -10,9 +10,11 @@ import { encodeReply, type Reply, staleRun, type Steps } from '@flotilla/machine
 import type { Runtime } from '@flotilla/runtime';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import { type ChangeEntry, emptyEntry, encodeEntry } from '../instance/change-entry.js';
+import { heldByImport, isHeld } from '../instance/import-hold.js';
 import type { InstanceAddress } from '../instance/instance-address.js';
 import type { PendingChanges } from '../instance/pending-changes.js';
 import { suffixesFromTimers } from '../instance/stored-instance.js';
+import { queueBehindImported } from '../outbox/imported-queues.js';
 import type { CheckedClock } from '../replica/checked-clock.js';
 import type { CommittedStates } from '../replica/committed-states.js';
 import type { JobQueues } from '../replica/job-queues.js';
@@ -28,6 +30,13 @@ const LONG_RUN_MS = 150;
 export type Change<T> = (pipeline: Pipeline) => Steps<readonly [PendingChanges, T]>;
 /** A change that no caller waits for. Without `PendingChanges`, it needs no entry. */
 export type OwnChange<T> = (pipeline: Pipeline) => Steps<readonly [PendingChanges | undefined, T]>;
+
+interface OwnChangeOptions {
+  /** Ends right before the proposal. */
+  readonly beforeLog?: () => Steps;
+  /** Whether calls or searches need the change, so that it does not wait for the end of an import. */
+  readonly isForCallers?: boolean;
+}
 
 export interface ProposalParts extends IndexerParts {
   readonly runtime: Runtime;
@@ -93,9 +102,19 @@ export class EntryProposals {
       const deletes = suffixesFromTimers(store, address.stored, DELETES_PER_STEP);
       if (deletes.length === 0) break;
       // It follows a pending removal in the log. If that has deleted the timers itself, this entry does not apply.
-      const step = operationOf(address, { ...emptyEntry(0), deletes }, 0);
+      const step = operationOf(address, this.yielding(store, address, { ...emptyEntry(0), deletes }), 0);
       yield this.log(group, step).then((applied) => (isApplied = applied));
     }
+  }
+
+  /**
+   * Makes an entry yield to an import whose hold is logged but not yet applied.
+   *
+   * @throws {FlotillaError} NotReady if the instance is held already
+   */
+  yielding(store: KvStore, { stored }: InstanceAddress, entry: ChangeEntry): ChangeEntry {
+    if (isHeld(store, stored)) throw heldByImport();
+    return this.#parts.node.mayUse(FeatureLevel.erasure) ? { ...entry, yieldsToImport: true } : entry;
   }
 
   /** Makes a change that no caller has asked for, in turn with the commands. Resolves once it is applied. */
@@ -104,14 +123,10 @@ export class EntryProposals {
     store: KvStore,
     address: InstanceAddress,
     make: OwnChange<T>,
-    beforeLog?: () => Steps,
+    options: OwnChangeOptions = {},
   ): Promise<T> {
     return new Promise((resolve, reject) => {
-      this.#parts.jobs.add(
-        address.stored,
-        this.#proposeChange(group, store, address, make, beforeLog, resolve),
-        reject,
-      );
+      this.#parts.jobs.add(address.stored, this.#proposeChange(group, store, address, make, options, resolve), reject);
     });
   }
 
@@ -120,10 +135,12 @@ export class EntryProposals {
     store: KvStore,
     address: InstanceAddress,
     make: OwnChange<T>,
-    beforeLog: (() => Steps) | undefined,
+    { beforeLog, isForCallers = false }: OwnChangeOptions,
     proposed: (applied: T | Promise<T>) => void,
   ): Steps {
     const { leadership, runtime } = this.#parts;
+    if (!isForCallers && isHeld(store, address.stored)) throw heldByImport();
+    const forLog = (entry: ChangeEntry): ChangeEntry => (isForCallers ? entry : this.yielding(store, address, entry));
     yield* this.#prepare(group, store, address);
     const begun = runtime.now();
     const pipeline = yield* this.#pipelines.begin(store, address);
@@ -135,10 +152,10 @@ export class EntryProposals {
       }
       yield* index(this.#parts, group, pipeline, changes);
       if (runtime.now() - begun > LONG_RUN_MS) yield leadership.regain(group);
-      const entry = yield* this.#write(group, pipeline, changes, new Uint8Array(0));
+      const entry = yield* this.#write(group, pipeline, changes, new Uint8Array(0), forLog);
       if (beforeLog !== undefined) yield* beforeLog();
       const ended = (isCommitted: boolean): void => this.#pipelines.ended(pipeline, isCommitted);
-      const logged = this.log(group, operationOf(address, entry, netGrowthOf(changes)), ended);
+      const logged = this.log(group, operationOf(address, forLog(entry), netGrowthOf(changes)), ended);
       proposed(logged.then((isApplied) => (isApplied ? result : Promise.reject(staleRun()))));
     } catch (error) {
       this.#discard(group, pipeline, error);
@@ -147,13 +164,16 @@ export class EntryProposals {
 
   *#write(
     group: number,
-    { address, keyChanges }: Pipeline,
+    pipeline: Pipeline,
     changes: PendingChanges,
     reply: Uint8Array,
+    forStaging: (entry: ChangeEntry) => ChangeEntry = (entry) => entry,
   ): Steps<ChangeEntry> {
+    const { address, keyChanges } = pipeline;
+    queueBehindImported(pipeline, changes.puts);
     // If a part does not apply, neither does the last entry, whose answer says so.
     const stage = (entry: ChangeEntry): Promise<unknown> =>
-      this.log(group, operationOf(address, entry, netGrowthOf(changes)));
+      this.log(group, operationOf(address, forStaging(entry), netGrowthOf(changes)));
     const mayLeaveTimers = this.#parts.node.mayUse(FeatureLevel.removalsInSteps);
     const entry = yield* new EntryWriter(changes, ++this.#lastId, stage).write(reply, mayLeaveTimers);
     keyChanges.push(changedKeysOf(changes));

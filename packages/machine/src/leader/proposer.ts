@@ -197,13 +197,9 @@ export class Proposer {
     messages: readonly Message[],
     beforeLog: () => Steps,
   ): Promise<MessagesRun> {
-    return this.#entries.change(
-      group,
-      store,
-      address,
-      (pipeline) => this.#runMessages(group, pipeline, messages),
+    return this.#entries.change(group, store, address, (pipeline) => this.#runMessages(group, pipeline, messages), {
       beforeLog,
-    );
+    });
   }
 
   *#runMessages(group: number, pipeline: Pipeline, messages: readonly Message[]): ReturnType<OwnChange<MessagesRun>> {
@@ -227,10 +223,11 @@ export class Proposer {
   /** Stores an instance anew, in today's format. */
   save(group: number, store: KvStore, address: InstanceAddress): Promise<void> {
     const { leadership } = this.#parts;
-    return this.#entries.change(group, store, address, function* ({ state }) {
+    const unchanged: OwnChange<void> = function* ({ state }) {
       yield leadership.regain(group);
       return [new PendingChanges(state), undefined];
-    });
+    };
+    return this.#entries.change(group, store, address, unchanged, { isForCallers: true });
   }
 
   /**
@@ -260,7 +257,7 @@ export class Proposer {
   dropLeftovers(group: number, store: KvStore, address: InstanceAddress, mayChange: () => boolean): Promise<boolean> {
     const log = (entry: ChangeEntry): Promise<void> =>
       this.#entries
-        .log(group, operationOf(address, entry, 0))
+        .log(group, operationOf(address, this.#entries.yielding(store, address, entry), 0))
         .then((isApplied) => (isApplied ? undefined : Promise.reject(staleRun())));
     return this.#entries.change(group, store, address, function* ({ state: { head } }) {
       if (!mayChange()) return [undefined, false];
@@ -284,7 +281,7 @@ export class Proposer {
   ): Promise<Indexed> {
     const [parts, outboxOf] = [this.#parts, this.#outboxOf];
     const code = parts.machines.require(group, store, address);
-    return this.#entries.change(group, store, address, function* (pipeline) {
+    const migrated: OwnChange<Indexed> = function* (pipeline) {
       const { changes } = outboxOf(pipeline);
       const { state } = pipeline;
       // A build may run on the first member of a deploy, whose defaults must not outlast a rollback.
@@ -295,7 +292,8 @@ export class Proposer {
       yield* index(parts, group, pipeline, changes, ofBuild);
       yield;
       return [changes, changes.indexed ?? NOT_INDEXED];
-    });
+    };
+    return this.#entries.change(group, store, address, migrated, { isForCallers: true });
   }
 
   /** Logs the begin or the end of a build of indexes. Resolves once that is applied. @param address Any in the group */

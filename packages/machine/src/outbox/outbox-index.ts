@@ -9,6 +9,7 @@ import {
   RECEIPT_PREFIX,
 } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
+import { headOfHold } from '../instance/import-hold.js';
 import { machineOfStored, STORED_PREFIX } from '../instance/instance-address.js';
 import type { StoreIndex } from '../replica/store-indexes.js';
 import { FairQueue } from './fair-queue.js';
@@ -63,6 +64,8 @@ export class OutboxIndex implements StoreIndex {
   readonly #lanes = new Map<string, Lane>();
   /** The effects and messages of each instance that has any. */
   readonly #counts = new Map<string, number>();
+  /** The lanes that wait for the end of an import, by their owner. */
+  readonly #held = new Map<string, Set<Lane>>();
   /** Up to where the store's history has been read. */
   #position: number;
 
@@ -99,7 +102,18 @@ export class OutboxIndex implements StoreIndex {
     for (; this.#position < history.end; this.#position++) {
       const { key, deleted } = history.at(this.#position);
       this.#note(key, !deleted);
+      if (deleted && this.#held.size > 0) this.#endHold(headOfHold(key) ?? '');
     }
+  }
+
+  /** A taken lane counts as changed once an import lets go of its instance. */
+  awaitImport(lane: Lane): void {
+    this.#held.set(lane.owner, (this.#held.get(lane.owner) ?? new Set<Lane>()).add(lane));
+  }
+
+  #endHold(owner: string): void {
+    for (const lane of this.#held.get(owner) ?? []) this.changed.add(lane);
+    this.#held.delete(owner);
   }
 
   /** Ends the work on a lane that was taken out of `ready`. */

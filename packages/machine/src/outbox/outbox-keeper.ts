@@ -6,6 +6,7 @@ import type { KvGroups, KvStore } from '@flotilla/kv';
 import { keyWithSuffix } from '@flotilla/machine-format/internal';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import { type Backoff, backoffMs } from '@flotilla/runtime/internal';
+import { HELD_REASON, isHeld } from '../instance/import-hold.js';
 import { addressOfStored, type InstanceAddress } from '../instance/instance-address.js';
 import type { Leadership } from '../leader/leadership.js';
 import type { KeyWalks } from '../replica/key-walks.js';
@@ -21,6 +22,8 @@ const FAILED_BYTES_AT_FULL_QUOTA = 16 * 1_024;
 const BLOCKED: Backoff = { firstMs: 100, maxMs: 5_000 };
 /** Receipts are collected for this long, and then dropped together (ms). */
 const RECEIPTS_MS = 2_000;
+/** The end of the import cuts it short. */
+const HELD: Pause = { reason: HELD_REASON, ms: 3_600_000 };
 
 /** An instance, on the leader of its group. */
 export interface Place {
@@ -200,7 +203,9 @@ export class OutboxKeeper {
       invariant(!this.#taken.has(lane), () => `the lane ${lane.owner}${lane.prefix} runs twice at a time`);
       this.#taken.set(lane, taken);
       const { group, store } = index;
-      pause = await work[lane.kind]({ group, store, address: addressOfStored(lane.owner), lane, signal, troubled });
+      const turn = { group, store, address: addressOfStored(lane.owner), lane, signal, troubled };
+      pause = isHeld(store, lane.owner) ? HELD : await work[lane.kind](turn);
+      if (pause === HELD) index.awaitImport(lane);
       // A split takes keys without telling the index, and until the next check their lanes would spin.
       const [first] = lane.keys;
       if (first !== undefined && store.latest(first) === undefined) pause ??= { reason: 'the group was split' };

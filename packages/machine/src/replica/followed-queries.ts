@@ -212,7 +212,7 @@ export class FollowedQueries {
     const store = request.store();
     const revision = store.latest(stored)?.mod ?? 0;
     // The parts of an import follow its head.
-    const isReplaced = store.latest(stored + REPLACED_SUFFIX)?.mod === revision;
+    const isReplaced = (store.latest(stored + REPLACED_SUFFIX)?.mod ?? -1) >= revision;
     const state = isReplaced ? `${revision}-${importStampOf(store, key).revision}` : revision;
     return `${this.#process}.${state}.${members.choice(machine).version}`;
   }

@@ -1,5 +1,6 @@
 import type { KvStore } from '@flotilla/kv';
-import { PART_PREFIX, partSuffix, replySuffix, saveIdOfPart } from '@flotilla/machine-format/internal';
+import { heldSince, importedSince } from '@flotilla/kv/internal';
+import { type Head, PART_PREFIX, partSuffix, replySuffix, saveIdOfPart } from '@flotilla/machine-format/internal';
 import { REPLACED_SUFFIX } from '@flotilla/protocol/internal';
 import { headIn } from '../instance/stored-instance.js';
 
@@ -12,30 +13,57 @@ const PATIENCE_MS = 3_600_000;
  * @throws {FlotillaError} InvalidArgument if the head is damaged
  */
 export function isBeingImported(store: KvStore, key: string, nowMs: number): boolean {
-  const headRevision = store.latest(key)?.mod ?? 0;
-  return awaitsParts(store, key, headRevision, nowMs) || awaitsHead(store, key, headRevision);
+  const head = headIn(store, key);
+  return awaitsParts(store, key, head, nowMs) || awaitsHead(store, key, head);
+}
+
+/** Whether an import holds an instance, and has brought only some keys of its state. */
+export function isHeldInPart(store: KvStore, key: string, head: Head): boolean {
+  if (heldSince(store, key) === undefined) return false;
+  return lacksPart(store, key, head, importedSince(store, key) ?? 1) || awaitsHead(store, key, head);
 }
 
 /** An import has replaced the head, and a part that it names is still the old one. */
-function awaitsParts(store: KvStore, key: string, headRevision: number, nowMs: number): boolean {
-  const replacedAt = store.latest(key + REPLACED_SUFFIX)?.mod;
-  if (replacedAt === undefined) return false;
-  const { saveId, parts, timeMs } = headIn(store, key);
-  if (headRevision > replacedAt && Math.abs(nowMs - timeMs) >= PATIENCE_MS) return false;
+function awaitsParts(store: KvStore, key: string, head: Head, nowMs: number): boolean {
+  const since = importedSince(store, key);
+  if (since === undefined) return false;
+  const hasChanged = revisionOf(store, key) > revisionOf(store, key + REPLACED_SUFFIX);
+  if (hasChanged && Math.abs(nowMs - head.timeMs) >= PATIENCE_MS) return false;
+  return lacksPart(store, key, head, since);
+}
+
+function lacksPart(store: KvStore, key: string, { saveId, parts }: Head, sinceRevision: number): boolean {
   for (let part = 0; part < parts; part++)
-    if ((store.latest(key + partSuffix(saveId, part))?.mod ?? 0) < replacedAt) return true;
+    if (revisionOf(store, key + partSuffix(saveId, part)) < sinceRevision) return true;
   return false;
 }
 
-/** A part of another save is newer than the head, and no leader has staged it. What a delete leaves behind is older. */
-function awaitsHead(store: KvStore, key: string, headRevision: number): boolean {
-  const { saveId: named } = headIn(store, key);
+/**
+ * A part is newer than the head, although no leader has staged it and it did not come with that head. What a delete
+ * leaves behind is older.
+ */
+function awaitsHead(store: KvStore, key: string, head: Head): boolean {
+  const knownRevision = Math.max(revisionOf(store, key), revisionOf(store, key + REPLACED_SUFFIX));
+  const mayFollow = mayPartsFollow(store, key, head);
   const prefix = key + PART_PREFIX;
   for (const [part, { newest }] of store.ascending(prefix, 'live')) {
     if (!part.startsWith(prefix)) break;
-    if (newest.mod <= headRevision) continue;
+    if (newest.mod <= knownRevision) continue;
     const saveId = saveIdOfPart(part.slice(key.length));
-    if (saveId !== named && store.latest(key + replySuffix(saveId, 0)) === undefined) return true;
+    if (saveId === head.saveId ? !mayFollow : revisionOf(store, key + replySuffix(saveId, 0)) === 0) return true;
   }
   return false;
+}
+
+/** Whether the head was imported, and no other import has begun since. A leader writes no part after its head. */
+function mayPartsFollow(store: KvStore, key: string, { saveId }: Head): boolean {
+  const headRevision = revisionOf(store, key);
+  if (headRevision < (heldSince(store, key) ?? 0)) return false;
+  const firstPart = store.latest(key + partSuffix(saveId, 0));
+  return importedSince(store, key) !== undefined || (firstPart?.create ?? Infinity) > headRevision;
+}
+
+/** That of a key's last change; 0 if it is missing. */
+function revisionOf(store: KvStore, key: string): number {
+  return store.latest(key)?.mod ?? 0;
 }

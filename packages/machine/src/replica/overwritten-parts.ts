@@ -6,6 +6,7 @@ import type { RewritingRoom } from '@flotilla/kv/internal/endpoint';
 import type { Steps } from '@flotilla/machine-format/internal';
 import { keyspacePrefix } from '@flotilla/protocol/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
+import { HELD_REASON, isHeld, isHeldByImport } from '../instance/import-hold.js';
 import { addressOfStored } from '../instance/instance-address.js';
 import type { Proposer } from '../leader/proposer.js';
 import { type DeletedDataSurvey, surveyDeletedData } from './deleted-data-survey.js';
@@ -44,6 +45,7 @@ export async function dropOverwritten(erasing: Erasing): Promise<string | undefi
   const missed = new Map(Array.from(damaged, (key) => [key, 'its head is damaged']));
   const attempt = async (change: 'saveWhole' | 'dropLeftovers', key: string): Promise<void> => {
     signal.throwIfAborted();
+    if (isHeld(store, key)) return void missed.set(key, HELD_REASON);
     try {
       const address = addressOfStored(key);
       const stamp = importStampOf(store, address.key);
@@ -54,6 +56,7 @@ export async function dropOverwritten(erasing: Erasing): Promise<string | undefi
         (await proposer()[change](group, store, address, mayChange));
       if (!isDone) missed.set(key, UNFINISHED_IMPORT);
     } catch (error) {
+      if (isHeldByImport(error) || isHeld(store, key)) return void missed.set(key, HELD_REASON);
       // One damaged instance must not keep the others from their turn.
       if (!isFlotillaError(error, 'InvalidArgument')) throw error;
       missed.set(key, error.message);

@@ -2,6 +2,7 @@ import type { KvStore } from '@flotilla/kv';
 import { BATCH_CALLS_MAX, type Call } from '@flotilla/protocol/internal';
 import { decodeTimer, timeOfTimer, TIMER_PREFIX } from '@flotilla/machine-format/internal';
 import { Heap } from '@flotilla/runtime/internal';
+import { headOfHold } from '../instance/import-hold.js';
 import { STORED_PREFIX } from '../instance/instance-address.js';
 import type { StoreIndex } from '../replica/store-indexes.js';
 import { isHeadKey } from '../replica/stored-keys.js';
@@ -54,6 +55,7 @@ export class TimerIndex implements StoreIndex {
     room: new Map(),
     code: new Map(),
     fault: new Map(),
+    import: new Map(),
   };
   /** Up to where the store's history has been read. */
   #position: number;
@@ -83,7 +85,7 @@ export class TimerIndex implements StoreIndex {
     const { history } = this.store;
     for (let last = ''; this.#position < history.end; this.#position++) {
       const { key, deleted } = history.at(this.#position);
-      const head = deleted && isHeadKey(key) ? key : headOfTimer(key);
+      const head = deleted && isHeadKey(key) ? key : (headOfTimer(key) ?? (deleted ? headOfHold(key) : undefined));
       if (head !== undefined && head !== last) this.#refresh((last = head));
     }
   }
@@ -101,7 +103,11 @@ export class TimerIndex implements StoreIndex {
     this.#refresh(key);
   }
 
-  /** The instance is due again after `resume`, or when its timers change. @param now By the monotonic clock */
+  /**
+   * The instance is due again after `resume`, when its timers change, or when an import lets go of it.
+   *
+   * @param now By the monotonic clock
+   */
   wait(key: string, wait: Wait, now: number): void {
     this.#taken.delete(key);
     this.#waiting[wait.for].set(key, { reason: wait.reason, since: now });
@@ -127,8 +133,7 @@ export class TimerIndex implements StoreIndex {
 
   #refresh(key: string): void {
     if (this.#taken.has(key)) return;
-    const { room, code, fault } = this.#waiting;
-    for (const each of [room, code, fault]) each.delete(key);
+    for (const each of Object.values(this.#waiting)) each.delete(key);
     const known = this.#items.get(key);
     if (known !== undefined) this.#heap.remove(known);
     const [first] = storedTimers(this.store, key);

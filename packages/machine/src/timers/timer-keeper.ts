@@ -1,6 +1,7 @@
 import type { ClusterNode } from '@flotilla/cluster';
 import type { KvGroups, KvStore } from '@flotilla/kv';
 import type { Runtime, Timer } from '@flotilla/runtime';
+import { HELD_REASON, isHeld } from '../instance/import-hold.js';
 import { addressOfStored, type InstanceAddress } from '../instance/instance-address.js';
 import type { Leadership } from '../leader/leadership.js';
 import type { FailedItem } from '../outbox/proposed-outbox.js';
@@ -132,6 +133,7 @@ export class TimerKeeper {
   async #run(group: number, index: TimerIndex, untilMs: number): Promise<void> {
     const { run, runtime, onTimerFailed, onFailedWork } = this.#parts;
     const key = index.take();
+    if (isHeld(index.store, key)) return index.wait(key, { for: 'import', reason: HELD_REASON }, runtime.now());
     try {
       const address = addressOfStored(key);
       const { failures, failedWork, wait } = await run(group, index.store, address, untilMs);

@@ -3,8 +3,8 @@ import { toFlotillaError } from '@flotilla/errors/internal';
 
 /** Why the due timers of an instance cannot run now. They are kept, and tried again. */
 export interface Wait {
-  /** `room` in the quota, other `code` on the members, or the end of a passing `fault`. */
-  readonly for: 'room' | 'code' | 'fault';
+  /** `room` in the quota, other `code` on the members, or the end of a passing `fault` or of an `import`. */
+  readonly for: 'room' | 'code' | 'fault' | 'import';
   /** For operators. It has nothing of a state, since the health of a cluster is less secret than its data. */
   readonly reason: string;
 }

@@ -1,0 +1,175 @@
+import type { FlotillaClient } from '@flotilla/client';
+import { defineMachine } from '@flotilla/machine';
+import { expect, test, vi } from 'vitest';
+import { allOf, firstOf, withCluster } from '../test/machine-scene.js';
+
+const box = defineMachine({
+  initial: () => ({ file: '', lines: [] as string[] }),
+  commands: {
+    fill: (state, letter: string) => void (state.file = letter.repeat(30_000)),
+    post: (state, line: string) => void state.lines.push(line),
+    tell(_state, line: string) {
+      this.send('default', 'receiver', 'post', line);
+    },
+    tellIn(_state, ms: number, line: string) {
+      this.schedule(this.now + ms, 'tell', line);
+    },
+  },
+  queries: { lines: ({ lines }) => lines, view: ({ file }) => ({ file }) },
+});
+
+const ALL = { prefix: '_machine/' };
+const exported = (db: FlotillaClient): Promise<string[]> => allOf(db.exportLines(ALL));
+
+/** The lines for the moment at which a message had reached a folder: that of its sender, or that of receipts. */
+async function exportedAt(db: FlotillaClient, folder: '{sender}/out' | '{receiver}/got'): Promise<string[]> {
+  const watch = db.watch({ prefix: `_machine/~${folder}/` });
+  const seen = firstOf(watch);
+  await watch.started;
+  await db.machine<typeof box>().of('receiver').post('first');
+  await db.machine<typeof box>().of('sender').tell('old');
+  const { kvs } = await db.range(ALL, { revision: (await seen).events[0]!.kv.modRevision });
+  return kvs.map(
+    (pair) => `${JSON.stringify({ key: pair.keyText(), valueBase64: btoa(String.fromCharCode(...pair.value)) })}\n`,
+  );
+}
+
+async function* slowly(lines: readonly string[], pause: () => Promise<unknown>): AsyncGenerator<string> {
+  for (const line of lines) {
+    yield line;
+    await pause();
+  }
+}
+
+test.each([
+  ['{sender}/out', 'slice'],
+  ['{sender}/out', 'toReversed'],
+  ['{receiver}/got', 'slice'],
+  ['{receiver}/got', 'toReversed'],
+] as const)('a message that had reached %s runs once, however slow its import (%s)', (folder, order) =>
+  withCluster(box, async ({ cluster, wait, lead }) => {
+    const db = cluster.client;
+    const lines = await exportedAt(db, folder);
+    await wait(5_000);
+    await db.delete(ALL);
+    let turn = 0;
+    await db.importLines(slowly(lines[order](), () => wait(70_000).then(() => lead(cluster.names[turn++ % 3]!))));
+    await wait(1_000);
+    expect(await cluster.of('receiver').lines()).toEqual(['first', 'old']);
+    await wait(5_000);
+    expect([(await db.range({ prefix: '_machine/~{' })).kvs, await db.leases.list()]).toEqual([[], []]);
+  }),
+);
+
+test('an imported message runs although the replaced receiver had a receipt for it', () =>
+  withCluster(box, async ({ cluster, wait }) => {
+    const db = cluster.client;
+    // After this receipt, the next ones are collected for a while.
+    await cluster.of('other').tell('other');
+    await wait(200);
+    const lines = await exportedAt(db, '{sender}/out');
+    await wait(200);
+    expect((await db.range({ prefix: '_machine/~{receiver}/got/' })).kvs).toHaveLength(1);
+    await db.importLines(lines);
+    await wait(1_000);
+    expect(await cluster.of('receiver').lines()).toEqual(['other', 'first', 'old']);
+  }));
+
+test('new messages follow one that was imported from a cluster with higher revisions', () =>
+  withCluster(box, async ({ cluster, wait }) => {
+    const db = cluster.client;
+    const lines = (await exportedAt(db, '{sender}/out')).map((line) => line.replace('/000000', '/000001'));
+    await wait(5_000);
+    await db.importLines(lines.filter((line) => !line.includes('/out/')));
+    cluster.network.setLatency(20);
+    const later = Array.from({ length: 40 }, (_, at) => `new ${at}`);
+    const tellAll = (): Promise<unknown> =>
+      Promise.all(later.map((line, at) => wait(1_000 + 5 * at).then(() => cluster.of('sender').tell(line))));
+    await db.importLines(slowly(lines.slice(-1), tellAll));
+    await wait(5_000);
+    expect(await cluster.of('receiver').lines()).toEqual(['first', 'old', ...later]);
+  }));
+
+test('a due timer waits for its import, and those of other instances do not', () =>
+  withCluster(box, async ({ cluster, wait }) => {
+    const db = cluster.client;
+    await cluster.of('sender').tellIn(1_000, 'imported');
+    const lines = await exported(db);
+    await cluster.remove('sender');
+    await cluster.of('other').tellIn(8_000, 'other');
+    await db.importLines(slowly(lines.toReversed(), () => wait(5_000)));
+    await wait(500);
+    expect(await cluster.of('receiver').lines()).toEqual(['other', 'imported']);
+  }));
+
+test('the run of a timer does not apply once a hold has passed it in the log', () =>
+  withCluster(box, async ({ cluster, wait }) => {
+    const db = cluster.client;
+    cluster.network.setLatency(20);
+    for (let leadMs = 0; leadMs < 200; leadMs += 20) {
+      const key = `_machine/~{${leadMs}}/import`;
+      await using lease = await db.lease({ key });
+      await cluster.of(`${leadMs}`).tellIn(1_000, '');
+      await wait(1_000 - leadMs);
+      const { revision } = await db.put(key, '', { lease: lease.id });
+      await wait(1_000);
+      expect((await db.get(`_machine/{${leadMs}}`))?.modRevision).toBeLessThan(revision);
+    }
+  }));
+
+test('an import that has lost its hold fails', () =>
+  withCluster(box, async ({ cluster, wait }) => {
+    const db = cluster.client;
+    await cluster.of('sender').post('');
+    const revoke = async (): Promise<void> => {
+      await wait(1_000);
+      await db.leases.revoke((await db.leases.list())[0]!.id);
+      await wait(60_000);
+    };
+    const failure = { code: 'LeaseExpired', outcome: 'unknown' };
+    await expect(db.importLines(slowly(await exported(db), revoke))).rejects.toMatchObject(failure);
+  }));
+
+test('followers and calls wait for the parts of an imported head', () =>
+  withCluster(box, async ({ cluster, wait }) => {
+    const db = cluster.client;
+    await cluster.of('a').fill('x');
+    const lines = await exported(db);
+    await cluster.remove('a');
+    const boxes = db.machine<typeof box>();
+    const pages = [boxes.follow('a'), boxes.follow('a', { query: 'view' }), cluster.machine().follow('a')];
+    const ends = pages.map((page) => page.subscribe(() => undefined));
+    await wait(500);
+    let posted: Promise<void> | undefined;
+    await db.importLines(slowly(lines, () => wait(20_000).then(() => void (posted ??= boxes.of('a').post('kept')))));
+    await posted;
+    expect(pages.map((page) => page.getSnapshot().value?.file[0])).toEqual(['x', 'x', 'x']);
+    expect(await cluster.of('a').lines()).toEqual(['kept']);
+    for (const end of ends) end();
+  }));
+
+test.each(['an import', 'plain puts'])('erasures spare the parts that come before their head in %s', (way) =>
+  withCluster(box, async ({ cluster, wait }) => {
+    const db = cluster.client;
+    await cluster.of('a').fill('x');
+    await cluster.of('a').post('exported');
+    const [lines, { kvs }] = [await exported(db), await db.range(ALL)];
+    await cluster.of('a').post('later');
+    using _printed = vi.spyOn(console, 'error').mockReturnValue();
+    const erase = (): Promise<unknown> => wait(500).then(() => db.admin.erase());
+    if (way === 'an import') {
+      await db.importLines(slowly(lines.toReversed(), erase));
+      expect(await erase()).toEqual({ missed: [] });
+    } else for (const { key, value } of kvs.toReversed()) await db.put(key, value).then(erase);
+    expect(await cluster.of('a').lines()).toEqual(['exported']);
+  }),
+);
+
+test('an erasure removes an imported leftover that came after its head', () =>
+  withCluster(box, async ({ cluster }) => {
+    const db = cluster.client;
+    await cluster.of('a').post('');
+    const lines = await exported(db);
+    await db.importLines([...lines, '{"key":"_machine/{a}/part/1/0","value":"secret"}']);
+    expect([await db.admin.erase(), await exported(db)]).toEqual([{ missed: [] }, lines]);
+  }));

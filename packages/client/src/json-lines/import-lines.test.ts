@@ -35,7 +35,8 @@ function fakeStore(): LinesContext & { readonly data: Map<string, string> } {
     },
   };
   const limits = { ...DEFAULT_CLIENT_LIMITS, pendingRequestsMax: 8 };
-  return { data, store, limits, named: undefined, runtime: new VirtualWorld({ seed: 1 }).createRuntime() };
+  const client = { ...store, lease: () => Promise.reject(new Error('no line is of a machine')) };
+  return { data, store, client, limits, named: undefined, runtime: new VirtualWorld({ seed: 1 }).createRuntime() };
 }
 
 test('the last line for a key wins, although writes overtake each other', async () => {

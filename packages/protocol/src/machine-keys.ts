@@ -21,17 +21,18 @@ export const STATE_END = '/q';
 /** Marks an instance with parts whose head a client has put. From level 8. */
 export const REPLACED_SUFFIX = '/replaced';
 
-/** After `mailboxOf`, they begin the keys of receipts, and end the key with which an import holds the instance. */
+/** After `mailboxOf`, they begin the keys of receipts, and those with which imports hold the instance. */
 export const RECEIPTS_FOLDER = '/got/';
-export const HOLD_NAME = '/import';
+export const HOLDS_FOLDER = '/import/';
 
 /** Begins the keys that outlast the removal of the instance with this head. */
 export function mailboxOf(head: string): string {
   return head.replace('{', '~{');
 }
 
-export function holdKeyOf(head: string): string {
-  return mailboxOf(head) + HOLD_NAME;
+/** The id of the importer's lease follows. */
+export function holdsPrefix(head: string): string {
+  return mailboxOf(head) + HOLDS_FOLDER;
 }
 
 /** The tag of the instance without a key. No escaped key looks like it. */

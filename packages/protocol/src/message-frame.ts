@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter } from '@flotilla/bytes';
 import { SHARED_BYTES } from '@flotilla/bytes/internal';
-import { FrameKind } from '@flotilla/wire';
+import type { FrameKind } from '@flotilla/wire';
 import { malformedAsFrame } from './command-codec.js';
 
 /**
@@ -16,7 +16,10 @@ export const CLIENT_FRAME_BYTES_TARGET = 262_144;
 /** Added to the kind of a message about one group of a merged watch. The group follows the id. */
 const IN_GROUP = 32;
 
-const FRAME_HEADER = /* @__PURE__ */ Uint8Array.of(FrameKind.Opaque, CLIENT_FRAME_VERSION);
+/** By its number, so that pages do not download the kinds of frames between servers. */
+const OPAQUE: typeof FrameKind.Opaque = 4;
+
+const FRAME_HEADER = /* @__PURE__ */ Uint8Array.of(OPAQUE, CLIENT_FRAME_VERSION);
 
 /** Collects the messages of one direction in frames. `take` returns the frame and starts the next. */
 export class FrameWriter {
@@ -67,7 +70,7 @@ export class FrameWriter {
 export function readFrame(frame: Uint8Array, next: (reader: ByteReader) => void): void {
   const reader = new ByteReader(frame);
   try {
-    if (reader.u8() !== FrameKind.Opaque) reader.fail('not a frame of the key-value protocol');
+    if (reader.u8() !== OPAQUE) reader.fail('not a frame of the key-value protocol');
     const version = reader.u8();
     if (version !== CLIENT_FRAME_VERSION) reader.fail(`frame of version ${version}`);
     while (reader.remaining > 0) next(reader);

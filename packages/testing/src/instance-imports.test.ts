@@ -14,12 +14,21 @@ const box = defineMachine({
     tellIn(_state, ms: number, line: string) {
       this.schedule(this.now + ms, 'tell', line);
     },
+    stream() {
+      this.effect('count', [], { concurrency: 1 });
+    },
+  },
+  indexes: { byLetter: ({ file }) => file.slice(0, 1) },
+  effects: {
+    async count(): Promise<void> {
+      for (let at = (await this.instance.lines()).length; at < 10; at++) await this.instance.post(`${at}`);
+    },
   },
   queries: { lines: ({ lines }) => lines, view: ({ file }) => ({ file }) },
 });
 
-const ALL = { prefix: '_machine/' };
-const exported = (db: FlotillaClient): Promise<string[]> => allOf(db.exportLines(ALL));
+const INSTANCES = { key: '_machine/{', end: '_machine/~|' };
+const exported = (db: FlotillaClient): Promise<string[]> => allOf(db.exportLines(INSTANCES));
 
 /** The lines for the moment at which a message had reached a folder: that of its sender, or that of receipts. */
 async function exportedAt(db: FlotillaClient, folder: '{sender}/out' | '{receiver}/got'): Promise<string[]> {
@@ -28,7 +37,7 @@ async function exportedAt(db: FlotillaClient, folder: '{sender}/out' | '{receive
   await watch.started;
   await db.machine<typeof box>().of('receiver').post('first');
   await db.machine<typeof box>().of('sender').tell('old');
-  const { kvs } = await db.range(ALL, { revision: (await seen).events[0]!.kv.modRevision });
+  const { kvs } = await db.range(INSTANCES, { revision: (await seen).events[0]!.kv.modRevision });
   return kvs.map(
     (pair) => `${JSON.stringify({ key: pair.keyText(), valueBase64: btoa(String.fromCharCode(...pair.value)) })}\n`,
   );
@@ -51,7 +60,7 @@ test.each([
     const db = cluster.client;
     const lines = await exportedAt(db, folder);
     await wait(5_000);
-    await db.delete(ALL);
+    await db.delete(INSTANCES);
     let turn = 0;
     await db.importLines(slowly(lines[order](), () => wait(70_000).then(() => lead(cluster.names[turn++ % 3]!))));
     await wait(1_000);
@@ -61,18 +70,21 @@ test.each([
   }),
 );
 
-test('an imported message runs although the replaced receiver had a receipt for it', () =>
-  withCluster(box, async ({ cluster, wait }) => {
+test('the receipts of an instance go with the state that an import replaces', () =>
+  withCluster(box, async ({ cluster }) => {
     const db = cluster.client;
-    // After this receipt, the next ones are collected for a while.
-    await cluster.of('other').tell('other');
-    await wait(200);
-    const lines = await exportedAt(db, '{sender}/out');
-    await wait(200);
-    expect((await db.range({ prefix: '_machine/~{receiver}/got/' })).kvs).toHaveLength(1);
-    await db.importLines(lines);
-    await wait(1_000);
-    expect(await cluster.of('receiver').lines()).toEqual(['other', 'first', 'old']);
+    const exportedWith = (line: string): Promise<string[]> =>
+      cluster
+        .of('a')
+        .post(line)
+        .then(() => exported(db));
+    const [former, present] = [await exportedWith('first'), await exportedWith('second')];
+    const receipt = '_machine/~{a}/got/1';
+    await db.put(receipt, '');
+    await db.importLines(present);
+    expect(await db.get(receipt)).toBeDefined();
+    await db.importLines(former);
+    expect(await db.get(receipt)).toBeUndefined();
   }));
 
 test('new messages follow one that was imported from a cluster with higher revisions', () =>
@@ -107,7 +119,7 @@ test('the run of a timer does not apply once a hold has passed it in the log', (
     const db = cluster.client;
     cluster.network.setLatency(20);
     for (let leadMs = 0; leadMs < 200; leadMs += 20) {
-      const key = `_machine/~{${leadMs}}/import`;
+      const key = `_machine/~{${leadMs}}/import/1`;
       await using lease = await db.lease({ key });
       await cluster.of(`${leadMs}`).tellIn(1_000, '');
       await wait(1_000 - leadMs);
@@ -120,14 +132,13 @@ test('the run of a timer does not apply once a hold has passed it in the log', (
 test('an import that has lost its hold fails', () =>
   withCluster(box, async ({ cluster, wait }) => {
     const db = cluster.client;
-    await cluster.of('sender').post('');
+    await cluster.of('a').fill('x');
     const revoke = async (): Promise<void> => {
       await wait(1_000);
       await db.leases.revoke((await db.leases.list())[0]!.id);
-      await wait(60_000);
     };
     const failure = { code: 'LeaseExpired', outcome: 'unknown' };
-    await expect(db.importLines(slowly(await exported(db), revoke))).rejects.toMatchObject(failure);
+    await expect(db.importLines(slowly([(await exported(db)).join('')], revoke))).rejects.toMatchObject(failure);
   }));
 
 test('followers and calls wait for the parts of an imported head', () =>
@@ -153,7 +164,7 @@ test.each(['an import', 'plain puts'])('erasures spare the parts that come befor
     const db = cluster.client;
     await cluster.of('a').fill('x');
     await cluster.of('a').post('exported');
-    const [lines, { kvs }] = [await exported(db), await db.range(ALL)];
+    const [lines, { kvs }] = [await exported(db), await db.range(INSTANCES)];
     await cluster.of('a').post('later');
     using _printed = vi.spyOn(console, 'error').mockReturnValue();
     const erase = (): Promise<unknown> => wait(500).then(() => db.admin.erase());
@@ -173,3 +184,65 @@ test('an erasure removes an imported leftover that came after its head', () =>
     await db.importLines([...lines, '{"key":"_machine/{a}/part/1/0","value":"secret"}']);
     expect([await db.admin.erase(), await exported(db)]).toEqual([{ missed: [] }, lines]);
   }));
+
+test('a running effect frees its slot for a hold, and then goes on from the imported state', () =>
+  withCluster(box, async ({ cluster, wait }) => {
+    const db = cluster.client;
+    await db.put('warm', '');
+    cluster.network.setLatency(20);
+    await cluster.of('a').stream();
+    const lines = await exported(db);
+    const pieces = Array.from({ length: 10 }, (_, at) => `${at}`);
+    await db.importLines(
+      slowly([lines.join('')], async () => {
+        await Promise.all([cluster.of('other').stream(), wait(5_000)]);
+        expect(await cluster.of('other').lines()).toEqual(pieces);
+        expect((await cluster.of('a').lines()).length).toBeLessThan(10);
+      }),
+    );
+    await wait(5_000);
+    expect(await cluster.of('a').lines()).toEqual(pieces);
+  }));
+
+test('a follower that begins during an import waits, and learns of the damage if that is given up', () =>
+  withCluster(box, async ({ cluster, wait }) => {
+    const db = cluster.client;
+    await cluster.of('a').fill('x');
+    const [head] = await exported(db);
+    await cluster.remove('a');
+    const importing = db.importLines(slowly([head!], () => wait(30_000)));
+    await wait(500);
+    const first = firstOf(db.machine<typeof box>().follow('a'));
+    await Promise.race([importing, first]);
+    await expect(first).rejects.toMatchObject({ code: 'InvalidArgument' });
+  }));
+
+test('an index that is built during a hold has the instance', () =>
+  withCluster(box, async ({ cluster, wait }) => {
+    const db = cluster.client;
+    await cluster.of('a').fill('x');
+    await db.importLines(slowly((await exported(db)).slice(0, 1), () => wait(30_000)));
+    expect(await allOf(cluster.machine().find('byLetter', { equals: 'x' }))).toEqual(['a']);
+  }));
+
+test('holds outlast an outage and a second import', () =>
+  withCluster(
+    box,
+    async ({ cluster, wait }) => {
+      const db = await cluster.connect();
+      for (let at = 0; at < 40; at++) await cluster.of(`${at}`).tellIn(60_000, '');
+      const lines = (await exported(db)).join('');
+      await db.importLines(
+        slowly([lines], async () => {
+          await cluster.client.importLines(lines);
+          await wait(19_000).then(() => cluster.stopNode('n1'));
+          await wait(90_000).then(() => cluster.restart('n1'));
+          await wait(150_000);
+          expect(await cluster.of('receiver').lines()).toEqual([]);
+        }),
+      );
+      await wait(5_000);
+      expect(await cluster.of('receiver').lines()).toHaveLength(40);
+    },
+    { nodes: 1, config: { numGroups: 8 } },
+  ));

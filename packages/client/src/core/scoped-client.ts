@@ -248,7 +248,7 @@ export class ScopedClient implements KeyValueClient {
     const reachesAll = (scope.keyspace ?? 0) === 0 && scope.principal === undefined;
     return {
       store,
-      client: this,
+      leases: this.leases,
       keyspace: scope.keyspace,
       runtime,
       limits: settings.limits,

@@ -46,7 +46,7 @@ export class BatchWriter {
     const { onProgress, signal: _, ...call } = options;
     this.#context = context;
     this.#call = call;
-    if ((call.keyspace ?? context.keyspace ?? 0) === 0) this.holds = new ImportHolds(context.client, call);
+    if ((call.keyspace ?? context.keyspace ?? 0) === 0) this.holds = new ImportHolds(context, call);
     this.#onProgress = onProgress;
   }
 
@@ -113,11 +113,14 @@ export class BatchWriter {
       byKey.set(`${entry.keyspace ?? ''}\u0100${toOneByteString(entry.key)}`, entry);
     }
     const entries = [...byKey.values()];
-    const results = await Promise.allSettled(
-      Array.from(byKey, ([id, entry]) =>
-        fateOf(entry, now) === 'imported' ? this.#put(id, entry, now) : this.#takeBack(id, entry),
-      ),
-    );
+    const writes = new Map<string, Promise<boolean>>();
+    for (const [id, entry] of byKey) {
+      const write = (): Promise<boolean> =>
+        fateOf(entry, now) === 'imported' ? this.#put(id, entry, now) : this.#takeBack(id, entry);
+      // A timer that overtook the head of its instance would be deleted as that of a removed one.
+      writes.set(id, writes.get(id.slice(0, id.indexOf('}') + 1))?.then(write) ?? write());
+    }
+    const results = await Promise.allSettled(writes.values());
     const failed = results.findIndex(({ status }) => status === 'rejected');
     const [first, last] = [batch[0] as Place, batch.at(-1) as Place];
     if (failed !== -1) {

@@ -1,54 +1,118 @@
-import { fromOneByteString, holdKeyOf, toOneByteString } from '@flotilla/protocol/internal';
+import { isFlotillaError } from '@flotilla/errors';
+import { decodeHead, timeOfTimer } from '@flotilla/machine-format/internal';
+import { fromOneByteString, holdsPrefix, toOneByteString } from '@flotilla/protocol/internal';
 import { vshardOfKey } from '@flotilla/routing';
-import type { WriteOptions } from '../data/requests.js';
-import type { Lease } from '../lease/lease-api.js';
+import type { Timer } from '@flotilla/runtime';
+import type { KeyCallOptions, WriteOptions } from '../data/requests.js';
 import type { Entry } from './line-format.js';
 import type { LinesContext } from './lines-api.js';
 
 /** The instances of an importer that has died go on after this time (ms). */
-const TTL_MS = 60_000;
-/** The key of a head, in two halves. The keys of a mailbox have a `~` between them. */
-const OWNER = /^(_machine\/[^{~]*)~?(\{[^}]*\})/;
+const TTL_MS = 120_000;
+const RENEWAL_MS = 20_000;
+/** A timer that is due later is not expected to run during the import (ms). */
+const SOON_MS = 3_600_000;
+/** The key of a head in two halves, with the `~` of a mailbox between them, and the start of a suffix that matters. */
+const INSTANCE_KEY = /^(_machine\/[^{~]*)~?(\{[^}]*\})(?:\/timer\/(.*)|\/(part|waits|out|got))?/;
 
 /**
- * Holds back the work of the instances that an import writes to. A message would otherwise run before its receipt has
- * come, or change a receiver that a later line replaces.
+ * Holds back the work and the erasure of instances that an import writes to. A message would otherwise run before its
+ * receipt has come, or change a receiver that a later line replaces. A hold costs a key, so an instance gets none if it
+ * is small, has no work for now, and its lines follow its head.
+ *
+ * It renews its leases itself. The client would give them up in an outage, and send requests for all of them at once.
  */
 export class ImportHolds {
-  readonly #client: LinesContext['client'];
-  readonly #call: WriteOptions;
+  readonly #context: LinesContext;
+  readonly #call: KeyCallOptions;
   /** By vShard, since all keys of a lease are in one. */
-  readonly #leases = new Map<number, Promise<Lease>>();
+  readonly #leases = new Map<number, Promise<{ readonly id: number }>>();
+  #lastHead = '';
+  #renewal: Timer | undefined;
 
-  constructor(client: LinesContext['client'], call: WriteOptions) {
-    this.#client = client;
+  constructor(context: LinesContext, options: WriteOptions) {
+    const { lock: _, ...call } = options;
+    this.#context = context;
     this.#call = call;
   }
 
-  /** Resolves once the instances of these entries are held. */
+  /** Resolves once the instances of these entries are held, as far as they need it. */
   async cover(entries: readonly Entry[]): Promise<void> {
     const heads = new Set<string>();
-    for (const { key, keyspace } of entries) {
-      const match = keyspace === undefined && OWNER.exec(toOneByteString(key));
-      if (match) heads.add(`${match[1]}${match[2]}`);
+    const writtenHead = this.#lastHead;
+    const soonMs = this.#context.runtime.wallClock() + SOON_MS;
+    for (const { key, value, keyspace } of entries) {
+      const [, folder, tag, timer, partOrWork] = INSTANCE_KEY.exec(toOneByteString(key)) ?? [];
+      if (keyspace !== undefined || folder === undefined) continue;
+      const head = folder + tag;
+      const isHead = key.length === head.length;
+      if (isHead) this.#lastHead = head;
+      const needsHold = isHead
+        ? hasParts(value)
+        : partOrWork || head !== this.#lastHead || (timer && timeOfTimer(timer) < soonMs);
+      if (needsHold) heads.add(head);
     }
-    await Promise.all([...heads].map((head) => this.#hold(fromOneByteString(holdKeyOf(head), 0))));
+    await Promise.all([...heads].map((head) => this.#hold(holdsPrefix(head), head === writtenHead ? 'head' : '')));
   }
 
-  async #hold(key: Uint8Array): Promise<void> {
-    const { lock: _, ...call } = this.#call;
+  /** @param value Not empty if the head has been written already */
+  async #hold(prefix: string, value: string): Promise<void> {
+    const { store, leases } = this.#context;
+    const key = fromOneByteString(prefix, 0);
     const vshard = vshardOfKey(key);
-    const lease = this.#leases.get(vshard) ?? this.#client.lease({ ...call, key, ttlMs: TTL_MS });
+    const lease = this.#leases.get(vshard) ?? leases.grant({ ...this.#call, key, ttlMs: TTL_MS });
     this.#leases.set(vshard, lease);
-    await this.#client.put(key, '', { ...call, lease: (await lease).id });
+    if (this.#renewal === undefined) this.#renewLater();
+    try {
+      const { id } = await lease;
+      await store.put(fromOneByteString(prefix + id, 0), value, { ...this.#call, lease: id });
+    } catch (error) {
+      // A full quota, or a token for one instance, may still allow the lines themselves.
+      if (!isFlotillaError(error, 'QuotaExceeded') && !isFlotillaError(error, 'PermissionDenied')) throw error;
+    }
   }
 
-  /** @throws {FlotillaError} LeaseExpired if work may have started too early */
-  async check(): Promise<void> {
-    for (const lease of this.#leases.values()) (await lease).signal.throwIfAborted();
+  #renewLater(): void {
+    this.#renewal = this.#context.runtime.setTimer(RENEWAL_MS, () => {
+      void this.#forAll('keepAlive').then(() => this.#leases.size > 0 && this.#renewLater());
+    });
   }
 
-  async release(): Promise<void> {
-    await Promise.allSettled([...this.#leases.values()].map(async (lease) => (await lease).release()));
+  /** Never rejects. Resolves to an error unless all holds are known to have lasted until now. */
+  async release(): Promise<Error | undefined> {
+    const failure = await this.#forAll('revoke');
+    this.#leases.clear();
+    this.#renewal?.cancel();
+    return failure;
+  }
+
+  /** Uses an eighth of the client's requests. Resolves to the last error, if there was any. */
+  async #forAll(action: 'keepAlive' | 'revoke'): Promise<Error | undefined> {
+    const { leases, limits } = this.#context;
+    const waiting = [...this.#leases.values()];
+    let failure: Error | undefined;
+    const takeTurns = async (): Promise<void> => {
+      while (waiting.length > 0) {
+        const lease = await waiting.pop()?.catch(() => undefined);
+        try {
+          if (lease) await leases[action](lease.id, this.#call);
+        } catch (error) {
+          failure = error as Error;
+          // In an outage, each further lease would wait for a timeout of its own.
+          if (!isFlotillaError(error, 'LeaseExpired')) return;
+        }
+      }
+    };
+    await Promise.all(waiting.slice(0, Math.ceil(limits.pendingRequestsMax / 8)).map(takeTurns));
+    return failure;
+  }
+}
+
+function hasParts(head: Uint8Array): boolean {
+  try {
+    return decodeHead(head, 0).parts > 0;
+  } catch {
+    // A damaged instance is imported as it is.
+    return false;
   }
 }

@@ -1,5 +1,6 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { utf8Decode } from '@flotilla/bytes/internal';
+import { FlotillaError } from '@flotilla/errors';
 import { incompatibleVersion, timedOut } from '@flotilla/errors/internal';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';
@@ -21,7 +22,7 @@ function fakeStore(): LinesContext & { readonly data: Map<string, string> } {
       for (let turns = 20 - (writes++ % 4) * 5; turns > 0; turns--) await Promise.resolve();
       const key = utf8Decode(keyBytes as Uint8Array);
       if (key === 'bad') throw timedOut('put', 10, { outcome: 'unknown' });
-      data.set(key, utf8Decode(value as Uint8Array));
+      data.set(key, typeof value === 'string' ? value : utf8Decode(value as Uint8Array));
       return { group: 1, revision: writes } as never;
     },
     delete: () => Promise.reject(new Error('no line takes a write back')),
@@ -35,8 +36,14 @@ function fakeStore(): LinesContext & { readonly data: Map<string, string> } {
     },
   };
   const limits = { ...DEFAULT_CLIENT_LIMITS, pendingRequestsMax: 8 };
-  const client = { ...store, lease: () => Promise.reject(new Error('no line is of a machine')) };
-  return { data, store, client, limits, named: undefined, runtime: new VirtualWorld({ seed: 1 }).createRuntime() };
+  return {
+    data,
+    store,
+    leases: {} as never,
+    limits,
+    named: undefined,
+    runtime: new VirtualWorld({ seed: 1 }).createRuntime(),
+  };
 }
 
 test('the last line for a key wins, although writes overtake each other', async () => {
@@ -44,6 +51,35 @@ test('the last line for a key wins, although writes overtake each other', async 
   const source = Array.from({ length: 50 }, (_, at) => line(`k${at % 3}`, at)).join('');
   expect(await importLines(context, source, {})).toEqual({ imported: 50, expired: 0, leased: 0 });
   expect(Object.fromEntries(context.data)).toEqual({ k0: '48', k1: '49', k2: '47' });
+});
+
+test('a small instance with a late timer needs no hold, since the timer does not overtake its head', async () => {
+  const context = fakeStore();
+  const keys = ['_machine/{a}', '_machine/{a}/timer/00zzzzzzzzz-1'];
+  await importLines(context, keys.map((key) => line(key)).join(''), {});
+  expect([...context.data.keys()]).toEqual(keys);
+});
+
+test.each(['QuotaExceeded', 'PermissionDenied'] as const)('an import goes on without a hold after %s', async (code) => {
+  const grant = () => Promise.reject(new FlotillaError(code, { message: 'refused', details: {} as never }));
+  const context = { ...fakeStore(), leases: { grant } as never };
+  expect(await importLines(context, line('_machine/{a}/part/1/0'), {})).toMatchObject({ imported: 1 });
+});
+
+test('the end of holds leaves most of the requests of the client free', async () => {
+  const running: number[] = [];
+  let count = 0;
+  const revoke = async (): Promise<void> => {
+    await Promise.resolve(running.push(++count));
+    count--;
+  };
+  const leases = { grant: () => Promise.resolve({ id: 1 }), revoke } as never;
+  await importLines(
+    { ...fakeStore(), leases },
+    ['a', 'b', 'c'].map((key) => line(`_machine/{${key}}/part/1/0`)),
+    {},
+  );
+  expect(running).toEqual([1, 1, 1]);
 });
 
 test('a stream is read no more than two batches ahead of the writes', async () => {

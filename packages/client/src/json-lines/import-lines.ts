@@ -45,13 +45,13 @@ export async function importLines(
     check.end();
     await writer.finish();
     writer.stopped.throwIfAborted();
-    await writer.holds?.check();
+    const lostHold = await writer.holds?.release();
+    if (lostHold !== undefined) throw lostHold;
     return writer.counts;
   } catch (error) {
     await writer.finish();
-    throw stoppedImport(writer.stopped.aborted ? writer.stopped.reason : error, writer);
-  } finally {
     await writer.holds?.release();
+    throw stoppedImport(writer.stopped.aborted ? writer.stopped.reason : error, writer);
   }
 }
 

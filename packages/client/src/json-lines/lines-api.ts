@@ -3,7 +3,7 @@ import type { Runtime } from '@flotilla/runtime';
 import type { KeyValueClient } from '../client-api.js';
 import type { ClientLimits } from '../client-options.js';
 import type { KeyCallOptions, WriteOptions } from '../data/requests.js';
-import type { Lease, LeaseOptions } from '../lease/lease-api.js';
+import type { Leases } from '../lease/lease-api.js';
 
 /** Options for `exportLines`. `timeoutMs` applies to each request. */
 export interface ExportLinesOptions extends KeyCallOptions {
@@ -47,7 +47,7 @@ export type KeyStore = Pick<KeyValueClient, 'put' | 'delete' | 'scan'>;
 export interface LinesContext {
   readonly store: KeyStore;
   /** For the holds on imported instances. */
-  readonly client: Pick<KeyValueClient, 'put'> & { lease(options: LeaseOptions): Promise<Lease> };
+  readonly leases: Leases;
   /** The keyspace that `store` is bound to, if any. */
   readonly keyspace?: string | number | undefined;
   readonly runtime: Runtime;

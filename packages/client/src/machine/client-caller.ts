@@ -6,7 +6,7 @@ import type { Caller } from '../data/call.js';
 import { DONE, linkedAbort } from '../request/long-calls.js';
 import { CallOrder, type Send } from './call-order.js';
 import type { CallerParts } from './caller-parts.js';
-import { headAmong, stateDecoder, type StateReader } from './instance-reader.js';
+import { headAmong, READS_APPENDS, stateDecoder, type StateReader } from './instance-reader.js';
 import type { InstanceOptions } from './instances-api.js';
 import type { MachineCaller } from './instances.js';
 import { withTraceFallback } from './open-telemetry.js';
@@ -23,9 +23,6 @@ export interface StateAnswer {
   readonly fields?: readonly FieldPath[];
   readonly state?: object;
 }
-
-/** The third argument of the question `state`, from release 0.8. See `Head.hasAppends`. */
-export const READS_APPENDS = true;
 
 /** Stands for the outcome of a call that waited among the commands, and turned out to be a query. */
 const IS_QUERY = new Uint8Array(0);

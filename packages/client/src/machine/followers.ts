@@ -8,7 +8,7 @@ import type { Keyspace } from '../core/scoped-client.js';
 import type { FollowOptions } from '../live/live-api.js';
 import { pause } from '../request/long-calls.js';
 import { limitWaitMs } from '../request/retry-rules.js';
-import { headAmong, type Pairs, type StateReader } from './instance-reader.js';
+import type { Pairs, StateReader } from './instance-reader.js';
 import { mayAskAgain } from './send-calls.js';
 
 /** One watch of an instance, and its newest state. */
@@ -129,7 +129,7 @@ export class Followers {
     try {
       for await (const pairs of this.#client.follow(reader.range, { signal, onConnection })) {
         const revision = revisionOf(pairs, headKey, feed.revision);
-        const state = revision === feed.revision ? undefined : await this.#stateOf(reader, pairs, feed);
+        const state = revision === feed.revision ? undefined : await this.#stateOf(reader, pairs, signal);
         if (state === undefined) continue;
         feed.state = state;
         feed.compared = undefined;
@@ -147,14 +147,11 @@ export class Followers {
   /**
    * Like the watch, it waits through a passing failure. Undefined if the pairs are outdated, or the client is closed.
    */
-  async #stateOf(reader: StateReader, pairs: Pairs, { state, closed: { signal } }: Feed): Promise<object | undefined> {
+  async #stateOf(reader: StateReader, pairs: Pairs, signal: AbortSignal): Promise<object | undefined> {
     for (let failures = 1; !signal.aborted; failures++) {
       try {
         return await reader.stateOf(pairs, { signal });
       } catch (error) {
-        // Only an import brings a new head without its parts, and they will follow.
-        const isDamaged = isFlotillaError(error, 'InvalidArgument') && error.details.argument === 'instance';
-        if (isDamaged && state && headAmong(pairs, reader.range.key).parts > 0) break;
         if (!isFlotillaError(error) || !mayAskAgain(error)) throw error;
         if (error.code === 'Shutdown') break;
         await pause(this.#runtime, limitWaitMs(error) || backoffMs(this.#runtime, WATCH_BACKOFF, failures), signal);

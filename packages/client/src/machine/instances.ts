@@ -40,6 +40,7 @@ import { showInstance } from './listing.js';
 import { FOLLOW_RULES, listOf, searchOf } from './listings.js';
 import { migrateAll } from './migrate-all.js';
 import { removalBy } from './removal.js';
+import { patientReader } from './patient-reader.js';
 import { WORK_STATES, workOfMachine, workOrderBy } from './work.js';
 
 /** What differs between a member, which has the machine's code, and a client, which has not. */
@@ -191,7 +192,7 @@ export function instancesFrom<M extends MachineTypes>(given: InstancesParts): In
       const headKey = headKeyOf(key, machine);
       checkRules(options, CALL_RULES);
       const report = await connect(options, ({ parts, caller }) =>
-        showInstance(parts.client, caller.readerOf(headKey), options),
+        showInstance(parts.client, patientReader(parts, caller, headKey), options),
       );
       return report as InstanceReport<State> | undefined;
     },
@@ -250,7 +251,7 @@ function connectingInOrder({ client: clientFor, callerOf }: InstancesParts): Con
     if (known?.parts.client === client) return known;
     const parts = callerPartsOf(client);
     const caller = callerOf(parts);
-    const followers = new Followers(client, parts.runtime, (headKey) => caller.readerOf(headKey));
+    const followers = new Followers(client, parts.runtime, (headKey) => patientReader(parts, caller, headKey));
     return (known = { parts, caller, followers, places: new Map() });
   };
   return (options, use) => {

@@ -31,7 +31,7 @@ export type Patch =
 /** More arguments in one call may overflow the stack. */
 const ARGUMENTS_MAX = 10_000;
 /** A piece of this size is encoded or decoded within a few milliseconds. */
-const PIECE_BYTES = 32 * 1_024;
+const PIECE_BYTES = 32_768;
 
 /**
  * Applies a patch, whose values become part of the result.

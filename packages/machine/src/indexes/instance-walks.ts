@@ -5,7 +5,6 @@ import type { InstanceState, Steps } from '@flotilla/machine-format/internal';
 import { ENTRIES_SUFFIX, fromOneByteString, instancesPrefix, keyspacePrefix } from '@flotilla/protocol/internal';
 import { type RoutingTable, vshardOfKey } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
-import { isHeldByImport } from '../instance/import-hold.js';
 import { addressOfStored, type InstanceAddress } from '../instance/instance-address.js';
 import { headIn } from '../instance/stored-instance.js';
 import type { Leadership } from '../leader/leadership.js';
@@ -112,14 +111,14 @@ export class InstanceWalks {
   }
 }
 
-/** Undefined if a client has damaged the instance, or has imported only a part of it. Its calls report that. */
+/** Undefined if a client has damaged the instance. Its calls report that. */
 export function* loadInstance(committed: CommittedStates, store: KvStore, key: string): Steps<Visited | undefined> {
   try {
     const address = addressOfStored(key);
     const entries = store.latest(key + ENTRIES_SUFFIX)?.value.slice() ?? NOT_INDEXED.list;
     return { address, entries, state: yield* committed.take('queries', store, address, headIn(store, key)) };
   } catch (error) {
-    if (isFlotillaError(error, 'InvalidArgument') || isHeldByImport(error)) return undefined;
+    if (isFlotillaError(error, 'InvalidArgument')) return undefined;
     throw error;
   }
 }

@@ -4,7 +4,7 @@ import { notReady } from '@flotilla/errors/internal';
 import type { KvStore } from '@flotilla/kv';
 import { heldSince } from '@flotilla/kv/internal';
 import { MAILBOX } from '@flotilla/machine-format/internal';
-import { HOLD_NAME } from '@flotilla/protocol/internal';
+import { HOLDS_FOLDER } from '@flotilla/protocol/internal';
 import { STORED_PREFIX } from './instance-address.js';
 
 export const HELD_REASON = 'the instance is being imported';
@@ -16,8 +16,9 @@ export function isHeld(store: KvStore, head: string): boolean {
 
 /** The key of the instance's head, if a key of a store is that of a hold. */
 export function headOfHold(key: string): string | undefined {
-  if (!key.endsWith(HOLD_NAME) || !key.startsWith(STORED_PREFIX)) return undefined;
-  return key.slice(0, -HOLD_NAME.length).replace(`${MAILBOX}{`, '{');
+  const headEnd = key.startsWith(STORED_PREFIX) ? key.indexOf('}') + 1 : 0;
+  if (headEnd === 0 || !key.startsWith(HOLDS_FOLDER, headEnd)) return undefined;
+  return key.slice(0, headEnd).replace(`${MAILBOX}{`, '{');
 }
 
 export function heldByImport(): FlotillaError {

@@ -17,6 +17,7 @@ import { suffixesFromTimers } from '../instance/stored-instance.js';
 import { queueBehindImported } from '../outbox/imported-queues.js';
 import type { CheckedClock } from '../replica/checked-clock.js';
 import type { CommittedStates } from '../replica/committed-states.js';
+import { requireWholeState } from '../replica/imported-parts.js';
 import type { JobQueues } from '../replica/job-queues.js';
 import { DELETES_PER_STEP, EntryWriter } from './entry-writer.js';
 import { index, type IndexerParts } from './indexer.js';
@@ -71,6 +72,7 @@ export class EntryProposals {
     const { leadership, runtime } = this.#parts;
     const { group } = request;
     yield* this.#prepare(group, store, address);
+    requireWholeState(store, address.stored);
     const begun = runtime.now();
     const pipeline = yield* this.#pipelines.begin(store, address);
     try {

@@ -18,6 +18,7 @@ import { type Indexed, NOT_INDEXED } from '../indexes/entry-lists.js';
 import type { BuildStep } from '../indexes/index-builds.js';
 import type { IndexPlan } from '../indexes/index-plan.js';
 import { type ChangeEntry, emptyEntry, NO_STATE } from '../instance/change-entry.js';
+import { heldByImport, isHeld } from '../instance/import-hold.js';
 import type { InstanceAddress } from '../instance/instance-address.js';
 import { PendingChanges } from '../instance/pending-changes.js';
 import type { ReceivedBatch } from '../instance/received-batch.js';
@@ -135,6 +136,7 @@ export class Proposer {
     const planFor = (pipeline: Pipeline): Plan => this.#plan(group, pipeline, { code, choice }, batch.caller);
     const runner = this.#runner;
     return function* (pipeline) {
+      if (batch.attempt !== undefined && isHeld(store, address.stored)) throw heldByImport();
       const plan = planFor(pipeline);
       return [plan.changes, yield* runner.run(plan, batch)];
     };

@@ -4,6 +4,7 @@ import { invariant } from '@flotilla/errors';
 import { shutdown } from '@flotilla/errors/internal';
 import { intactOutboxItem, keyWithSuffix, type StoredOutboxItem } from '@flotilla/machine-format/internal';
 import { delay, onAbort, type Runtime } from '@flotilla/runtime';
+import { HELD_REASON } from '../instance/import-hold.js';
 import { type InstanceAddress, storedKeyOf } from '../instance/instance-address.js';
 import type { Leadership } from '../leader/leadership.js';
 import { waitAfter } from '../timers/timer-waits.js';
@@ -131,10 +132,22 @@ export class Attempts {
     const stored = store.latest(key);
     if (stored !== undefined && stored.mod <= attempt.revision) return;
     attempt.revision = store.revision;
-    attempt.isObsolete = stored === undefined;
+    attempt.isObsolete ||= stored === undefined;
     if (intactOutboxItem(stored?.value)?.runner === this.runner) return;
-    const message = 'the effect was cancelled or dropped, or another member has taken it over';
-    attempt.running.abort(Object.assign(new Error(message), { name: 'AbortError' }));
+    cutOff(attempt, 'the effect was cancelled or dropped, or another member has taken it over');
+  }
+
+  /**
+   * Ends the attempts of an instance that an import holds. They would write to a state that they have not read, and
+   * keep their slots until its end. Their effects start again after it.
+   */
+  yieldToImport(owner: string): void {
+    for (const attempt of this.#open.values()) {
+      if (attempt.address.stored !== owner) continue;
+      attempt.isObsolete = true;
+      // User code must not run while entries are applied.
+      this.#parts.runtime.nextTurn(() => cutOff(attempt, HELD_REASON));
+    }
   }
 
   /** Asks another process about an effect. One that does not answer counts as gone. */
@@ -176,6 +189,10 @@ export class Attempts {
   #abortAll(): void {
     for (const { running } of this.#open.values()) running.abort(shutdown('this member is stopping'));
   }
+}
+
+function cutOff({ running }: Attempt, message: string): void {
+  running.abort(Object.assign(new Error(message), { name: 'AbortError' }));
 }
 
 export function memberOfRunner(runner: string): number {

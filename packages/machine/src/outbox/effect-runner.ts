@@ -3,6 +3,7 @@ import { type Peers, reportEvent } from '@flotilla/cluster/internal';
 import { shown } from '@flotilla/errors/internal';
 import { decodeOutboxItem, intactOutboxItem, type StoredOutboxItem } from '@flotilla/machine-format/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
+import { isHeld } from '../instance/import-hold.js';
 import { headIn } from '../instance/stored-instance.js';
 import type { Leadership } from '../leader/leadership.js';
 import type { MachinesByName } from '../named-machines.js';
@@ -154,6 +155,7 @@ export class EffectRunner {
 
   #mayStart(turn: Turn): boolean {
     const { attempts, leadership } = this.#parts;
+    if (isHeld(turn.store, turn.address.stored)) return false;
     // After a split, the turn of the old index lasts until the keeper's next check.
     return attempts.mayStart && !turn.signal.aborted && leadership.leads(turn.group) && !attempts.recordOf(turn);
   }

@@ -60,6 +60,7 @@ export class OutboxIndex implements StoreIndex {
   /** The taken lanes in which an item was rewritten, or whose effect has ended. The keeper empties the set. */
   readonly changed: Set<Lane> = new Set();
   readonly #runtime: Runtime;
+  readonly #onHold: (owner: string) => void;
   readonly #pools = new Map<string, Pool>();
   readonly #lanes = new Map<string, Lane>();
   /** The effects and messages of each instance that has any. */
@@ -69,7 +70,9 @@ export class OutboxIndex implements StoreIndex {
   /** Up to where the store's history has been read. */
   #position: number;
 
-  constructor(store: KvStore, group: number, runtime: Runtime) {
+  /** @param onHold Hears that an import holds an instance with effects or messages */
+  constructor(store: KvStore, group: number, runtime: Runtime, onHold: (owner: string) => void) {
+    this.#onHold = onHold;
     this.#runtime = runtime;
     this.store = store;
     this.group = group;
@@ -102,7 +105,10 @@ export class OutboxIndex implements StoreIndex {
     for (; this.#position < history.end; this.#position++) {
       const { key, deleted } = history.at(this.#position);
       this.#note(key, !deleted);
-      if (deleted && this.#held.size > 0) this.#endHold(headOfHold(key) ?? '');
+      const held = headOfHold(key);
+      if (held === undefined) continue;
+      if (deleted) this.#endHold(held);
+      else if (this.#counts.has(held)) this.#onHold(held);
     }
   }
 

@@ -76,6 +76,8 @@ interface KeeperParts {
   /** Whether entries may change mailboxes. It is asked only if there is work. */
   readonly mayRun: () => boolean;
   readonly mayStartEffects: () => boolean;
+  /** See `OutboxIndex`. */
+  readonly onHold: (owner: string) => void;
   readonly work: Readonly<Record<Lane['kind'], (turn: Turn) => Promise<Pause | undefined>>>;
 }
 
@@ -97,7 +99,7 @@ export class OutboxKeeper {
     this.#parts = parts;
     this.#indexes = new StoreIndexes(
       parts,
-      (store, group) => new OutboxIndex(store, group, parts.runtime),
+      (store, group) => new OutboxIndex(store, group, parts.runtime, parts.onHold),
       (index) => this.#wake(index),
     );
   }

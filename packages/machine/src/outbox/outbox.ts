@@ -93,6 +93,7 @@ export function outboxOf(parts: OutboxParts, options: OutboxOptions): Outbox {
     ...parts,
     mayRun: () => parts.level.demand() === undefined,
     mayStartEffects: () => attempts.mayStart,
+    onHold: (owner) => attempts.yieldToImport(owner),
     work: {
       effect: (turn) => effects.run(turn),
       message: (turn) => courier.send(turn),

@@ -9,10 +9,8 @@ import {
   type Steps,
 } from '@flotilla/machine-format/internal';
 import { BoundedCache } from '@flotilla/runtime/internal';
-import { heldByImport } from '../instance/import-hold.js';
 import type { InstanceAddress } from '../instance/instance-address.js';
 import { STATE_BYTES_MAX } from '../instance/state-limit.js';
-import { isHeldInPart } from './imported-parts.js';
 
 /** Commands change their copy ahead of the log, so queries may need one of their own. */
 type User = 'commands' | 'queries';
@@ -36,13 +34,8 @@ export class CommittedStates {
     this.#legacyStateOf = legacyStateOf;
   }
 
-  /**
-   * The state with the present head. It belongs to the caller until `keep`.
-   *
-   * @throws {FlotillaError} NotReady until an import has brought all of it, and as `loadState` does
-   */
+  /** The state with the present head. It belongs to the caller until `keep`. */
   *take(user: User, store: KvStore, { key, stored }: InstanceAddress, head: Head): Steps<InstanceState> {
-    if (isHeldInPart(store, stored, head)) throw heldByImport();
     const known = this.#kept.get(user + stored);
     if (known !== undefined) this.#kept.delete(user + stored);
     const read = (suffix: string): Uint8Array | undefined => store.latest(stored + suffix)?.value;

@@ -2,6 +2,7 @@ import type { KvStore } from '@flotilla/kv';
 import { heldSince, importedSince } from '@flotilla/kv/internal';
 import { type Head, PART_PREFIX, partSuffix, replySuffix, saveIdOfPart } from '@flotilla/machine-format/internal';
 import { REPLACED_SUFFIX } from '@flotilla/protocol/internal';
+import { heldByImport, isHeld } from '../instance/import-hold.js';
 import { headIn } from '../instance/stored-instance.js';
 
 /** A timer may change an instance whose import stalls. The import counts as ended this long after that (ms). */
@@ -17,10 +18,21 @@ export function isBeingImported(store: KvStore, key: string, nowMs: number): boo
   return awaitsParts(store, key, head, nowMs) || awaitsHead(store, key, head);
 }
 
-/** Whether an import holds an instance, and has brought only some keys of its state. */
-export function isHeldInPart(store: KvStore, key: string, head: Head): boolean {
-  if (heldSince(store, key) === undefined) return false;
-  return lacksPart(store, key, head, importedSince(store, key) ?? 1) || awaitsHead(store, key, head);
+/**
+ * Makes a call wait while an import holds its instance, and has not brought all keys of the state.
+ *
+ * @throws {FlotillaError} NotReady, or InvalidArgument if the head is damaged
+ */
+export function requireWholeState(store: KvStore, key: string): void {
+  if (!isHeld(store, key)) return;
+  const head = headIn(store, key);
+  if (head.id === 0 || lacksPart(store, key, head, importedSince(store, key) ?? 1) || awaitsHead(store, key, head))
+    throw heldByImport();
+}
+
+/** The same for a listing. One instance holds it up only if that could not be read at all. */
+export function requireAllParts(store: KvStore, key: string): void {
+  if (isHeld(store, key) && lacksPart(store, key, headIn(store, key), 1)) throw heldByImport();
 }
 
 /** An import has replaced the head, and a part that it names is still the old one. */

@@ -38,6 +38,7 @@ import { checkAttempt } from '../outbox/attempt-fence.js';
 import type { CheckedClock } from './checked-clock.js';
 import type { CodeChoice } from './code-choice.js';
 import type { CommittedStates } from './committed-states.js';
+import { requireAllParts, requireWholeState } from './imported-parts.js';
 import type { JobQueues } from './job-queues.js';
 import type { MachineTable } from './machine-table.js';
 import type { MemberCode } from './member-code.js';
@@ -88,6 +89,7 @@ export class Queries {
     // A local query needs no majority, so no query waits for the check.
     void this.#parts.clock.check(request.group);
     if (batch.question === 'found' || batch.within !== undefined) return this.#forListing(request, address, batch);
+    if (batch.question !== 'kind') requireWholeState(request.store(), address.stored);
     const isClient = batch.version === ANY_VERSION && batch.wantsBareOutcome !== true;
     return isClient ? this.#forClient(request, address, batch) : this.#forMember(request, address, batch);
   }
@@ -117,6 +119,7 @@ export class Queries {
     const { machines, members, leadership } = this.#parts;
     const store = request.store();
     if (!isStillFound(store, address, batch)) return NOT_FOUND;
+    requireAllParts(store, address.stored);
     const code = machines.require(request.group, store, address);
     const choice = members.choice(address.machine);
     if (!choice.isFit) leadership.handOverTo(request.group, choice.fitMembers);

@@ -7,6 +7,11 @@ import {
   LEVEL_3_COMMAND_VERSION,
   LEVEL_4_COMMAND_VERSION,
   LEVEL_8_COMMAND_VERSION,
+  FULL_QUOTA_TAG,
+  GUARD_TAG,
+  KEY_TIME_TAG,
+  OWNER_TAG,
+  TIME_TAG,
 } from './command-formats.js';
 import { versionOfCommand } from './command-version.js';
 import { FULL_QUOTA } from './full-quota.js';
@@ -14,14 +19,6 @@ import { isNamedKeyspace, toOneByteString } from './keyspace.js';
 import { OWNER_LENGTH_MAX } from './lease-operation.js';
 import type { Command } from './operation.js';
 import { kindOf, readOperation, writeOperation } from './operation-codec.js';
-
-/** The tags of the optional parts that precede the kind of operation, in this order. No kind has these numbers. */
-const FULL_QUOTA_TAG = 68;
-const TIME_TAG = 64;
-/** In place of `TIME_TAG`, if the time of keys follows. */
-const KEY_TIME_TAG = 67;
-const GUARD_TAG = 65;
-const OWNER_TAG = 66;
 
 /** Reused, because copying a small result is cheaper than allocating a writer for it. */
 const scratch = new ByteWriter(1_024);

@@ -11,3 +11,11 @@ export const LEVEL_3_COMMAND_VERSION = 3;
 export const LEVEL_4_COMMAND_VERSION = 4;
 /** Version of commands that need cluster level 8. */
 export const LEVEL_8_COMMAND_VERSION = 8;
+
+/** The tags of the optional parts that precede the kind of operation, in this order. No kind has these numbers. */
+export const FULL_QUOTA_TAG = 68;
+export const TIME_TAG = 64;
+/** In place of `TIME_TAG`, if the time of keys follows. */
+export const KEY_TIME_TAG = 67;
+export const GUARD_TAG = 65;
+export const OWNER_TAG = 66;

@@ -127,11 +127,12 @@ export {
   instancesPrefix,
   MACHINE_NAME,
   MACHINE_NAME_PATTERN,
+  EFFECTS_FOLDER,
   HOLDS_FOLDER,
   holdsPrefix,
   mailboxOf,
   RECEIPTS_FOLDER,
-  REPLACED_SUFFIX,
+  IMPORTED_SUFFIX,
   STATE_END,
 } from './machine-keys.js';
 export { applyMapChanges, encodeMapChanges } from './map-changes.js';

@@ -18,10 +18,11 @@ export const MACHINE_NAME: Rule = {
 /** After the key of a head, it ends the keys that hold the state. Replies to other callers and timers come later. */
 export const STATE_END = '/q';
 
-/** Marks an instance with parts whose head a client has put. From level 8. */
-export const REPLACED_SUFFIX = '/replaced';
+/** Marks an instance whose state a client has put. Followers see it, since it is below `STATE_END`. From level 8. */
+export const IMPORTED_SUFFIX = '/imported';
 
-/** After `mailboxOf`, they begin the keys of receipts, and those with which imports hold the instance. */
+/** After `mailboxOf`, they begin the keys of effects, of receipts, and of the holds of imports. */
+export const EFFECTS_FOLDER = '/out/effect/';
 export const RECEIPTS_FOLDER = '/got/';
 export const HOLDS_FOLDER = '/import/';
 

@@ -3,8 +3,9 @@ import { defineMachine } from '@flotilla/machine';
 import { expect, test, vi } from 'vitest';
 import { allOf, firstOf, withCluster } from '../test/machine-scene.js';
 
+const initial = () => ({ file: '', lines: [] as string[] });
 const box = defineMachine({
-  initial: () => ({ file: '', lines: [] as string[] }),
+  initial,
   commands: {
     fill: (state, letter: string) => void (state.file = letter.repeat(30_000)),
     post: (state, line: string) => void state.lines.push(line),
@@ -28,6 +29,7 @@ const box = defineMachine({
 });
 
 const INSTANCES = { key: '_machine/{', end: '_machine/~|' };
+const PIECES = Array.from({ length: 10 }, (_, at) => `${at}`);
 const exported = (db: FlotillaClient): Promise<string[]> => allOf(db.exportLines(INSTANCES));
 
 /** The lines for the moment at which a message had reached a folder: that of its sender, or that of receipts. */
@@ -192,16 +194,15 @@ test('a running effect frees its slot for a hold, and then goes on from the impo
     cluster.network.setLatency(20);
     await cluster.of('a').stream();
     const lines = await exported(db);
-    const pieces = Array.from({ length: 10 }, (_, at) => `${at}`);
     await db.importLines(
       slowly([lines.join('')], async () => {
         await Promise.all([cluster.of('other').stream(), wait(5_000)]);
-        expect(await cluster.of('other').lines()).toEqual(pieces);
+        expect(await cluster.of('other').lines()).toEqual(PIECES);
         expect((await cluster.of('a').lines()).length).toBeLessThan(10);
       }),
     );
     await wait(5_000);
-    expect(await cluster.of('a').lines()).toEqual(pieces);
+    expect(await cluster.of('a').lines()).toEqual(PIECES);
   }));
 
 test('a follower that begins during an import waits, and learns of the damage if that is given up', () =>
@@ -245,4 +246,67 @@ test('holds outlast an outage and a second import', () =>
       expect(await cluster.of('receiver').lines()).toHaveLength(40);
     },
     { nodes: 1, config: { numGroups: 8 } },
+  ));
+
+test('a running effect starts again if its state is replaced without a hold', () =>
+  withCluster(box, async ({ cluster, wait }) => {
+    const db = cluster.client;
+    await cluster.of('a').post('0');
+    const lines = await exported(db);
+    await db.put('warm', '');
+    cluster.network.setLatency(20);
+    await cluster.of('a').stream();
+    await wait(200);
+    await db.importLines(lines);
+    await wait(5_000);
+    expect(await cluster.of('a').lines()).toEqual(PIECES);
+  }));
+
+test.each(['slice', 'toReversed'] as const)('no follower or migration mixes the parts of two copies (%s)', (order) =>
+  withCluster(
+    box,
+    async ({ cluster, wait }) => {
+      const db = cluster.client;
+      await cluster.of('a').fill('x');
+      const common = await exported(db);
+      for (const line of 'pp') await cluster.of('a').post(line);
+      const lines = await exported(db);
+      await db.importLines(common);
+      for (const line of 'qq') await cluster.of('a').post(line);
+      const page = db.machine<typeof box>().follow('a');
+      const seen = new Set();
+      const end = page.subscribe(() => seen.add(page.getSnapshot().value?.lines.join('') ?? 'qq'));
+      const next = defineMachine({ previous: box, initial, migrate: (state) => ({ ...state }), commands: {} });
+      let written = 0;
+      const pause = async (): Promise<void> => {
+        await wait(1_000);
+        if (++written !== 3) return;
+        await cluster.restart('n1', { machine: next });
+        await expect(db.machine().migrateAll({ timeoutMs: 20_000 })).rejects.toMatchObject({ code: 'Timeout' });
+      };
+      await wait(500);
+      await db.importLines(slowly(lines[order](), pause));
+      await wait(10_000);
+      end();
+      expect([...seen]).toEqual(['qq', 'pp']);
+    },
+    { nodes: 1 },
+  ),
+);
+
+test('an instance that is removed during its hold takes calls, and an outage at the end fails no import', () =>
+  withCluster(
+    box,
+    async ({ cluster, wait }) => {
+      const db = cluster.client;
+      await cluster.of('a').fill('x');
+      const lines = await exported(db);
+      const input = slowly([lines.join('')], async () => {
+        await wait(500).then(() => cluster.remove('a'));
+        expect(await cluster.of('a').lines()).toEqual([]);
+        await cluster.stopNode('n1');
+      });
+      expect(await db.importLines(input)).toMatchObject({ imported: lines.length });
+    },
+    { nodes: 1 },
   ));

@@ -24,7 +24,7 @@ const RULES = callRules(
 const KEYS_PER_PROGRESS = 1_000;
 
 /** It tells of an earlier import into this cluster, and no import stores it. */
-const REPLACED_MARK = /^_machine\/[^}]*\}\/replaced$/;
+const IMPORTED_MARK = /^_machine\/[^}]*\}\/imported$/;
 
 type Lines = AsyncGenerator<string, void, undefined>;
 
@@ -53,7 +53,7 @@ async function* linesOf(
     const source = keyspace ?? bound ?? options.keyspace ?? 0;
     const reservedKindOf = unnamedReservedKeys(source, selector);
     for await (const pair of scanWithTtl(from, selector, scan)) {
-      if (source === 0 && REPLACED_MARK.test(toOneByteString(pair.key))) continue;
+      if (source === 0 && IMPORTED_MARK.test(toOneByteString(pair.key))) continue;
       const reserved = reservedKindOf(pair.key);
       if (pair.lease !== 0) leased++;
       else if (reserved === 'machine') machineKeys++;

@@ -4,14 +4,10 @@ import { fromOneByteString, holdsPrefix, toOneByteString } from '@flotilla/proto
 import { vshardOfKey } from '@flotilla/routing';
 import type { Timer } from '@flotilla/runtime';
 import type { KeyCallOptions, WriteOptions } from '../data/requests.js';
+import { RENEWAL_MS, SOON_MS, TTL_MS } from './hold-times.js';
 import type { Entry } from './line-format.js';
 import type { LinesContext } from './lines-api.js';
 
-/** The instances of an importer that has died go on after this time (ms). */
-const TTL_MS = 120_000;
-const RENEWAL_MS = 20_000;
-/** A timer that is due later is not expected to run during the import (ms). */
-const SOON_MS = 3_600_000;
 /** The key of a head in two halves, with the `~` of a mailbox between them, and the start of a suffix that matters. */
 const INSTANCE_KEY = /^(_machine\/[^{~]*)~?(\{[^}]*\})(?:\/timer\/(.*)|\/(part|waits|out|got))?/;
 
@@ -27,7 +23,8 @@ export class ImportHolds {
   readonly #call: KeyCallOptions;
   /** By vShard, since all keys of a lease are in one. */
   readonly #leases = new Map<number, Promise<{ readonly id: number }>>();
-  #lastHead = '';
+  /** The key of the last head, if that has its whole state. */
+  #smallHead = '';
   #renewal: Timer | undefined;
 
   constructor(context: LinesContext, options: WriteOptions) {
@@ -38,34 +35,30 @@ export class ImportHolds {
 
   /** Resolves once the instances of these entries are held, as far as they need it. */
   async cover(entries: readonly Entry[]): Promise<void> {
-    const heads = new Set<string>();
-    const writtenHead = this.#lastHead;
+    const holds = new Map<string, string>();
     const soonMs = this.#context.runtime.wallClock() + SOON_MS;
     for (const { key, value, keyspace } of entries) {
       const [, folder, tag, timer, partOrWork] = INSTANCE_KEY.exec(toOneByteString(key)) ?? [];
       if (keyspace !== undefined || folder === undefined) continue;
       const head = folder + tag;
-      const isHead = key.length === head.length;
-      if (isHead) this.#lastHead = head;
-      const needsHold = isHead
-        ? hasParts(value)
-        : partOrWork || head !== this.#lastHead || (timer && timeOfTimer(timer) < soonMs);
-      if (needsHold) heads.add(head);
+      if (key.length === head.length) this.#smallHead = hasParts(value) ? '' : head;
+      if (head !== this.#smallHead) holds.set(head, '');
+      else if (partOrWork || (timer && timeOfTimer(timer) < soonMs)) holds.set(head, 'head');
     }
-    await Promise.all([...heads].map((head) => this.#hold(holdsPrefix(head), head === writtenHead ? 'head' : '')));
+    await Promise.all([...holds].map(([head, value]) => this.#hold(holdsPrefix(head), value)));
   }
 
-  /** @param value Not empty if the head has been written already */
+  /** @param value Not empty if the lines follow a head that needs no parts */
   async #hold(prefix: string, value: string): Promise<void> {
     const { store, leases } = this.#context;
-    const key = fromOneByteString(prefix, 0);
+    const key = fromOneByteString(prefix);
     const vshard = vshardOfKey(key);
     const lease = this.#leases.get(vshard) ?? leases.grant({ ...this.#call, key, ttlMs: TTL_MS });
     this.#leases.set(vshard, lease);
     if (this.#renewal === undefined) this.#renewLater();
     try {
       const { id } = await lease;
-      await store.put(fromOneByteString(prefix + id, 0), value, { ...this.#call, lease: id });
+      await store.put(fromOneByteString(prefix + id), value, { ...this.#call, lease: id });
     } catch (error) {
       // A full quota, or a token for one instance, may still allow the lines themselves.
       if (!isFlotillaError(error, 'QuotaExceeded') && !isFlotillaError(error, 'PermissionDenied')) throw error;
@@ -78,7 +71,7 @@ export class ImportHolds {
     });
   }
 
-  /** Never rejects. Resolves to an error unless all holds are known to have lasted until now. */
+  /** Never rejects. Resolves to LeaseExpired if a hold has ended early. */
   async release(): Promise<Error | undefined> {
     const failure = await this.#forAll('revoke');
     this.#leases.clear();
@@ -86,7 +79,7 @@ export class ImportHolds {
     return failure;
   }
 
-  /** Uses an eighth of the client's requests. Resolves to the last error, if there was any. */
+  /** Uses an eighth of the client's requests. */
   async #forAll(action: 'keepAlive' | 'revoke'): Promise<Error | undefined> {
     const { leases, limits } = this.#context;
     const waiting = [...this.#leases.values()];
@@ -97,9 +90,9 @@ export class ImportHolds {
         try {
           if (lease) await leases[action](lease.id, this.#call);
         } catch (error) {
-          failure = error as Error;
-          // In an outage, each further lease would wait for a timeout of its own.
-          if (!isFlotillaError(error, 'LeaseExpired')) return;
+          if (isFlotillaError(error, 'LeaseExpired')) failure = error;
+          // In an outage, each further lease would wait for a timeout of its own. They end by themselves.
+          else if (action === 'revoke') return;
         }
       }
     };

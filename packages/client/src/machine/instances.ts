@@ -192,7 +192,7 @@ export function instancesFrom<M extends MachineTypes>(given: InstancesParts): In
       const headKey = headKeyOf(key, machine);
       checkRules(options, CALL_RULES);
       const report = await connect(options, ({ parts, caller }) =>
-        showInstance(parts.client, patientReader(parts, caller, headKey), options),
+        showInstance(parts.client, patientReader(parts, caller.readerOf(headKey)), options),
       );
       return report as InstanceReport<State> | undefined;
     },
@@ -251,7 +251,7 @@ function connectingInOrder({ client: clientFor, callerOf }: InstancesParts): Con
     if (known?.parts.client === client) return known;
     const parts = callerPartsOf(client);
     const caller = callerOf(parts);
-    const followers = new Followers(client, parts.runtime, (headKey) => patientReader(parts, caller, headKey));
+    const followers = new Followers(client, parts.runtime, (headKey) => patientReader(parts, caller.readerOf(headKey)));
     return (known = { parts, caller, followers, places: new Map() });
   };
   return (options, use) => {

@@ -13,7 +13,7 @@ import {
   entryKeyOf,
   isStoredMachineKey,
   keyspacePrefix,
-  REPLACED_SUFFIX,
+  IMPORTED_SUFFIX,
   RESERVED_PREFIX,
   SHARDED_KEYSPACE,
   STATE_END,
@@ -55,9 +55,9 @@ export function prepareForPut(store: KvStore, key: string, value: Uint8Array): b
   const headBytes = fromOneByteString(head, Math.min(head.length, KEYSPACE.length));
   const instance = instanceOfHead(headBytes);
   if (instance === undefined) return true;
-  if (key === head + REPLACED_SUFFIX) return false;
+  if (key === head + IMPORTED_SUFFIX) return false;
   if (key === head) prepareForHead(store, head, value);
-  else if (key < head + STATE_END) prepareForPart(store, head);
+  else if (key < head + STATE_END) prepareForPart(store, head, key);
   if (key === head + ENTRIES_SUFFIX) changeEntries(store, head, value);
   forgetBuild(store, instance.machine, vshardOfKey(headBytes));
   return true;

@@ -1,22 +1,26 @@
 import { equals } from '@flotilla/bytes';
 import {
+  EFFECTS_FOLDER,
   fromOneByteString,
   holdsPrefix,
   mailboxOf,
   RECEIPTS_FOLDER,
-  REPLACED_SUFFIX,
+  IMPORTED_SUFFIX,
   STATE_END,
   toOneByteString,
 } from '@flotilla/protocol/internal';
 import type { KvStore } from './kv-store.js';
 import type { Version } from './version.js';
 
+/** In a mark, no part counts as imported until a head has come. */
+const AWAITS_HEAD = Number.MAX_SAFE_INTEGER;
+
 /** The revision since which an import holds an instance, if one does. @param head As in the store */
 export function heldSince(store: KvStore, head: string): number | undefined {
   return newestHold(store, head)?.create;
 }
 
-/** An older one may be that of an importer that has died. */
+/** An older one may be that of an importer that has died. One with a value is for lines that follow a small head. */
 function newestHold(store: KvStore, head: string): Version | undefined {
   // Each call of a machine asks, and many groups have no leases.
   if (store.leases.size === 0) return undefined;
@@ -31,32 +35,41 @@ function newestHold(store: KvStore, head: string): Version | undefined {
 
 /** The revision from which the parts of a replaced head are its own, if a client has replaced it. */
 export function importedSince(store: KvStore, head: string): number | undefined {
-  const found = store.latest(head + REPLACED_SUFFIX);
+  const found = store.latest(head + IMPORTED_SUFFIX);
   return found && (Number(toOneByteString(found.value)) || found.mod);
 }
 
 /**
  * A client is about to put a head. Until its own parts have come, it may name those of the instance that it replaces.
- * Nothing else tells it from a head that a leader has written, so it gets a mark of the same revision.
+ * Nothing else tells it from a head that a leader has written, so it gets a mark of the same revision. That also tells
+ * running effects that they have read another state.
  */
 export function prepareForHead(store: KvStore, head: string, value: Uint8Array): void {
-  const [former, since] = [store.latest(head), heldSince(store, head)];
-  const [[next] = []] = store.ascending(`${head}/`, 'live');
-  const hasParts = next !== undefined && next < head + STATE_END;
-  if (hasParts && (former !== undefined || since !== undefined)) mark(store, head, since);
-  if (former === undefined || !equals(former.value, value)) dropReceipts(store, head, since ?? Infinity);
+  const [former, hold] = [store.latest(head), newestHold(store, head)];
+  const since = hold?.create;
+  const isOther = former === undefined || !equals(former.value, value);
+  const hasKey = (low: string, high: string): boolean => {
+    const [[first] = [high]] = store.ascending(low, 'live');
+    return first < high;
+  };
+  const effects = mailboxOf(head) + EFFECTS_FOLDER;
+  const replacesParts = former !== undefined && hasKey(`${head}/`, head + STATE_END);
+  if (hold?.valueLength === 0 || replacesParts || (isOther && hasKey(effects, `${effects}\u00ff`)))
+    mark(store, head, since);
+  if (isOther) dropReceipts(store, head, since ?? Infinity);
 }
 
-/** A client is about to put a part. If its import has brought the head already, the part waits for no other. */
-export function prepareForPart(store: KvStore, head: string): void {
-  const hold = newestHold(store, head);
-  if (hold === undefined) return;
-  // A small head gets no hold of its own, so one that comes later says that it follows the head.
-  if (hold.valueLength > 0 || (store.latest(head)?.mod ?? 0) > hold.create) mark(store, head, hold.create);
+/** A client is about to put a part. The mark says whether its import has brought the head already. */
+export function prepareForPart(store: KvStore, head: string, part: string): void {
+  const [hold, since] = [newestHold(store, head), importedSince(store, head)];
+  if (hold !== undefined && (hold.valueLength > 0 || since === hold.create)) return mark(store, head, hold.create);
+  const former = store.latest(part);
+  if (former !== undefined && (since === undefined || (hold !== undefined && former.mod >= since)))
+    mark(store, head, AWAITS_HEAD);
 }
 
 function mark(store: KvStore, head: string, since: number | undefined): void {
-  store.put(head + REPLACED_SUFFIX, fromOneByteString(`${since ?? ''}`, 0), 0);
+  store.put(head + IMPORTED_SUFFIX, fromOneByteString(`${since ?? ''}`), 0);
 }
 
 /** They tell which messages the former state has had. An imported message that met one would never run. */

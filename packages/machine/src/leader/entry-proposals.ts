@@ -13,11 +13,11 @@ import { type ChangeEntry, emptyEntry, encodeEntry } from '../instance/change-en
 import { heldByImport, isHeld } from '../instance/import-hold.js';
 import type { InstanceAddress } from '../instance/instance-address.js';
 import type { PendingChanges } from '../instance/pending-changes.js';
-import { suffixesFromTimers } from '../instance/stored-instance.js';
+import { headIn, suffixesFromTimers } from '../instance/stored-instance.js';
 import { queueBehindImported } from '../outbox/imported-queues.js';
 import type { CheckedClock } from '../replica/checked-clock.js';
 import type { CommittedStates } from '../replica/committed-states.js';
-import { requireWholeState } from '../replica/imported-parts.js';
+import { isHeadImported, requireWholeState } from '../replica/imported-parts.js';
 import type { JobQueues } from '../replica/job-queues.js';
 import { DELETES_PER_STEP, EntryWriter } from './entry-writer.js';
 import { index, type IndexerParts } from './indexer.js';
@@ -35,7 +35,7 @@ export type OwnChange<T> = (pipeline: Pipeline) => Steps<readonly [PendingChange
 interface OwnChangeOptions {
   /** Ends right before the proposal. */
   readonly beforeLog?: () => Steps;
-  /** Whether calls or searches need the change, so that it does not wait for the end of an import. */
+  /** Whether calls or searches need the change, so that it waits for an imported state only, and not for all others. */
   readonly isForCallers?: boolean;
 }
 
@@ -141,9 +141,13 @@ export class EntryProposals {
     proposed: (applied: T | Promise<T>) => void,
   ): Steps {
     const { leadership, runtime } = this.#parts;
-    if (!isForCallers && isHeld(store, address.stored)) throw heldByImport();
-    const forLog = (entry: ChangeEntry): ChangeEntry => (isForCallers ? entry : this.yielding(store, address, entry));
+    const { stored } = address;
+    if (!isForCallers && isHeld(store, stored)) throw heldByImport();
     yield* this.#prepare(group, store, address);
+    requireWholeState(store, stored);
+    // A save of the former state would delete the parts that an import brings before their head.
+    const mayPassHold = isForCallers && (headIn(store, stored).parts === 0 || isHeadImported(store, stored));
+    const forLog = (entry: ChangeEntry): ChangeEntry => (mayPassHold ? entry : this.yielding(store, address, entry));
     const begun = runtime.now();
     const pipeline = yield* this.#pipelines.begin(store, address);
     try {

@@ -9,6 +9,7 @@ import {
   returned,
   replySuffix,
   savePrefix,
+  STALE_REPLY,
   staleRun,
   type Steps,
   TIMER_PREFIX,
@@ -138,6 +139,8 @@ export class Proposer {
     return function* (pipeline) {
       if (batch.attempt !== undefined && isHeld(store, address.stored)) throw heldByImport();
       const plan = planFor(pipeline);
+      if (batch.attempt !== undefined && plan.outbox.interruptIfImported(batch.attempt))
+        return [plan.changes, STALE_REPLY];
       return [plan.changes, yield* runner.run(plan, batch)];
     };
   }

@@ -8,6 +8,7 @@ import {
   type Failure,
   FAILURES_SUFFIX,
   intactOutboxItem,
+  keyWithSuffix,
   OUTBOX_PREFIX,
   type OutboxItem,
   publicItemOf,
@@ -17,11 +18,12 @@ import {
   versionOfTimer,
   workOfTimer,
 } from '@flotilla/machine-format/internal';
-import type { AttemptName, Call } from '@flotilla/protocol/internal';
+import { type AttemptName, type Call, IMPORTED_SUFFIX } from '@flotilla/protocol/internal';
 import type { PendingChanges } from '../instance/pending-changes.js';
 import { candidateSuffixes, type Pipeline, proposedKey } from '../leader/pipelines.js';
 import { AT_ONCE } from '../timers/timer-index.js';
 import { checkAttempt, isOrphan } from './attempt-fence.js';
+import { attemptOf, interrupted } from './effect-item.js';
 import { failuresWith, RECORD_SUFFIXES, type Revise, revisedRecords } from './failure-records.js';
 import { EFFECT_PREFIX, isItemId, itemName } from './outgoing.js';
 
@@ -216,6 +218,18 @@ export class ProposedOutbox {
     const present = checkAttempt(attempt, state.head, read);
     required.push(...present.required.filter((suffix) => !required.includes(suffix)));
     return present.version;
+  }
+
+  /** Interrupts an attempt whose state an import has replaced, so that it starts again. Returns whether it did. */
+  interruptIfImported({ suffix, runner, number }: AttemptName): boolean {
+    const { store, address } = this.#pipeline;
+    const importedAt = store.latest(address.stored + IMPORTED_SUFFIX)?.mod;
+    if (importedAt === undefined) return false;
+    const begunAt = store.latest(keyWithSuffix(address.stored, suffix))?.mod ?? Infinity;
+    const item = begunAt < importedAt ? this.itemAt(suffix) : undefined;
+    if (item?.runner !== runner || attemptOf(item) !== number || this.isOrphan(item)) return false;
+    this.rewrite(suffix, interrupted(item, 'stop'));
+    return true;
   }
 
   isOrphan(item: StoredOutboxItem): boolean {

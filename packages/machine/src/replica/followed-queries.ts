@@ -1,6 +1,6 @@
 import { notReady } from '@flotilla/errors/internal';
 import type { QueryRequest } from '@flotilla/kv/internal/endpoint';
-import { type Batch, type Call, REPLACED_SUFFIX, toOneByteString } from '@flotilla/protocol/internal';
+import { type Batch, type Call, IMPORTED_SUFFIX, toOneByteString } from '@flotilla/protocol/internal';
 import { importStampOf } from '@flotilla/kv/internal';
 import { checkSize, LONG_POLL_MS, type Steps } from '@flotilla/machine-format/internal';
 import type { Runtime, Timer } from '@flotilla/runtime';
@@ -212,7 +212,7 @@ export class FollowedQueries {
     const store = request.store();
     const revision = store.latest(stored)?.mod ?? 0;
     // The parts of an import follow its head.
-    const isReplaced = (store.latest(stored + REPLACED_SUFFIX)?.mod ?? -1) >= revision;
+    const isReplaced = (store.latest(stored + IMPORTED_SUFFIX)?.mod ?? -1) >= revision;
     const state = isReplaced ? `${revision}-${importStampOf(store, key).revision}` : revision;
     return `${this.#process}.${state}.${members.choice(machine).version}`;
   }

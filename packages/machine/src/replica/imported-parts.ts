@@ -1,7 +1,7 @@
 import type { KvStore } from '@flotilla/kv';
 import { heldSince, importedSince } from '@flotilla/kv/internal';
 import { type Head, PART_PREFIX, partSuffix, replySuffix, saveIdOfPart } from '@flotilla/machine-format/internal';
-import { REPLACED_SUFFIX } from '@flotilla/protocol/internal';
+import { IMPORTED_SUFFIX } from '@flotilla/protocol/internal';
 import { heldByImport, isHeld } from '../instance/import-hold.js';
 import { headIn } from '../instance/stored-instance.js';
 
@@ -26,20 +26,19 @@ export function isBeingImported(store: KvStore, key: string, nowMs: number): boo
 export function requireWholeState(store: KvStore, key: string): void {
   if (!isHeld(store, key)) return;
   const head = headIn(store, key);
-  if (head.id === 0 || lacksPart(store, key, head, importedSince(store, key) ?? 1) || awaitsHead(store, key, head))
-    throw heldByImport();
+  if (lacksPart(store, key, head, importedSince(store, key) ?? 1) || awaitsHead(store, key, head)) throw heldByImport();
 }
 
-/** The same for a listing. One instance holds it up only if that could not be read at all. */
-export function requireAllParts(store: KvStore, key: string): void {
-  if (isHeld(store, key) && lacksPart(store, key, headIn(store, key), 1)) throw heldByImport();
+/** Whether an import holds an instance, and has brought its head. */
+export function isHeadImported(store: KvStore, key: string): boolean {
+  return revisionOf(store, key) > (heldSince(store, key) ?? Infinity);
 }
 
 /** An import has replaced the head, and a part that it names is still the old one. */
 function awaitsParts(store: KvStore, key: string, head: Head, nowMs: number): boolean {
   const since = importedSince(store, key);
   if (since === undefined) return false;
-  const hasChanged = revisionOf(store, key) > revisionOf(store, key + REPLACED_SUFFIX);
+  const hasChanged = revisionOf(store, key) > revisionOf(store, key + IMPORTED_SUFFIX);
   if (hasChanged && Math.abs(nowMs - head.timeMs) >= PATIENCE_MS) return false;
   return lacksPart(store, key, head, since);
 }
@@ -55,8 +54,8 @@ function lacksPart(store: KvStore, key: string, { saveId, parts }: Head, sinceRe
  * leaves behind is older.
  */
 function awaitsHead(store: KvStore, key: string, head: Head): boolean {
-  const knownRevision = Math.max(revisionOf(store, key), revisionOf(store, key + REPLACED_SUFFIX));
-  const mayFollow = mayPartsFollow(store, key, head);
+  const knownRevision = Math.max(revisionOf(store, key), revisionOf(store, key + IMPORTED_SUFFIX));
+  const mayFollow = !isHeld(store, key) || isHeadImported(store, key);
   const prefix = key + PART_PREFIX;
   for (const [part, { newest }] of store.ascending(prefix, 'live')) {
     if (!part.startsWith(prefix)) break;
@@ -65,14 +64,6 @@ function awaitsHead(store: KvStore, key: string, head: Head): boolean {
     if (saveId === head.saveId ? !mayFollow : revisionOf(store, key + replySuffix(saveId, 0)) === 0) return true;
   }
   return false;
-}
-
-/** Whether the head was imported, and no other import has begun since. A leader writes no part after its head. */
-function mayPartsFollow(store: KvStore, key: string, { saveId }: Head): boolean {
-  const headRevision = revisionOf(store, key);
-  if (headRevision < (heldSince(store, key) ?? 0)) return false;
-  const firstPart = store.latest(key + partSuffix(saveId, 0));
-  return importedSince(store, key) !== undefined || (firstPart?.create ?? Infinity) > headRevision;
 }
 
 /** That of a key's last change; 0 if it is missing. */

@@ -38,7 +38,7 @@ import { checkAttempt } from '../outbox/attempt-fence.js';
 import type { CheckedClock } from './checked-clock.js';
 import type { CodeChoice } from './code-choice.js';
 import type { CommittedStates } from './committed-states.js';
-import { requireAllParts, requireWholeState } from './imported-parts.js';
+import { requireWholeState } from './imported-parts.js';
 import type { JobQueues } from './job-queues.js';
 import type { MachineTable } from './machine-table.js';
 import type { MemberCode } from './member-code.js';
@@ -119,7 +119,8 @@ export class Queries {
     const { machines, members, leadership } = this.#parts;
     const store = request.store();
     if (!isStillFound(store, address, batch)) return NOT_FOUND;
-    requireAllParts(store, address.stored);
+    // A small state is whole at any time, and need not hold up the listing.
+    if (headIn(store, address.stored).parts > 0) requireWholeState(store, address.stored);
     const code = machines.require(request.group, store, address);
     const choice = members.choice(address.machine);
     if (!choice.isFit) leadership.handOverTo(request.group, choice.fitMembers);

@@ -14,7 +14,7 @@ const INSTANCE_KEY = /^(_machine\/[^{~]*)~?(\{[^}]*\})(?:\/timer\/(.*)|\/(part|w
 /**
  * Holds back the work and the erasure of instances that an import writes to. A message would otherwise run before its
  * receipt has come, or change a receiver that a later line replaces. A hold costs a key, so an instance gets none if it
- * is small, has no work for now, and its lines follow its head.
+ * is small, has no work that is due soon, and its lines follow its head.
  *
  * It renews its leases itself. The client would give them up in an outage, and send requests for all of them at once.
  */
@@ -86,6 +86,7 @@ export class ImportHolds {
     let failure: Error | undefined;
     const takeTurns = async (): Promise<void> => {
       while (waiting.length > 0) {
+        // `#hold` has dealt with the error of a grant.
         const lease = await waiting.pop()?.catch(() => undefined);
         try {
           if (lease) await leases[action](lease.id, this.#call);

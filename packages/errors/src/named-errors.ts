@@ -23,6 +23,13 @@ export function invalidArgument(
   return create('InvalidArgument', { argument, reason }, reason, overrides);
 }
 
+export function invalidAddress(text: string, reason: string): FlotillaError<'InvalidArgument'> {
+  const cut = text.length > 200 ? `${text.slice(0, 200)}…` : text;
+  return invalidArgument('address', reason, {
+    message: `${JSON.stringify(cut)} is not an address: ${reason}. Give a URL such as ws://127.0.0.1:7001`,
+  });
+}
+
 export function invalidConfig(key: string, reason: string, overrides?: ErrorOverrides): FlotillaError<'InvalidConfig'> {
   return create('InvalidConfig', { key, reason }, `${key}: ${reason}`, overrides);
 }

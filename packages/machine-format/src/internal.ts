@@ -91,7 +91,7 @@ export {
   type Path,
   withoutHalfPairs,
 } from './values/storable.js';
-export { asUser, isError, plainPartsOf, Thrown, thrownBy } from './values/user-errors.js';
+export { asUser, plainPartsOf, Thrown, thrownBy } from './values/user-errors.js';
 export { decodeValue, encodeChecked, encodeValue } from './values/value-codec.js';
 export { type Fields, isContainer, isObject, kindOf, setField } from './values/value-kind.js';
 export { isLarge, sizeOf, SMALL_BYTES_MAX } from './values/value-size.js';

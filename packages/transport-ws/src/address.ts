@@ -40,11 +40,8 @@ export function dialledAddress(text: string): WebSocketAddress {
  * @throws {FlotillaError} InvalidConfig
  */
 export function requirePlainAllowed(options: CheckedOptions, address: string, reason: string): void {
-  if (!options.plainAllowed) throw plainRefused(address, reason);
-  options.observe({ type: 'insecure-plain', address });
-  options.warn(
-    `INSECURE: ${address} sends unencrypted data to other computers (${reason}); anyone on the path can read and forge it. Use wss: with certificates.`,
-  );
+  if (options.allowPlain === undefined) throw plainRefused(address, reason);
+  options.allowPlain(address, reason);
 }
 
 /** @returns the error for an unencrypted connection to another computer. */

@@ -41,7 +41,7 @@ export async function connect(
   const lookUp = ip === undefined ? checked : { ...checked, resolve: async () => [{ address: ip, family: isIP(ip) }] };
   const resolved = anyFirst(await resolveHost(address, lookUp), checked.runtime);
   if (signal.aborted) throw abortError(`dialling ${address.url}`, signal);
-  const hasZeroMask = listens && !checked.plainAllowed;
+  const hasZeroMask = listens && checked.allowPlain === undefined;
   return new Promise((resolve, reject) => {
     const startMs = checked.runtime.now();
     const webSocket = new WebSocket(address.url, offeredProtocols(handshake, checked.limits), {
@@ -81,7 +81,7 @@ export async function connect(
       signal.removeEventListener('abort', onAbort);
       if (remote === undefined || stream === undefined)
         return fail(connectError(address.url, new Error('the WebSocket opened without a socket')));
-      if (!address.secure && !remote.loopback && !checked.plainAllowed) {
+      if (!address.secure && !remote.loopback && checked.allowPlain === undefined) {
         return fail(plainRefused(address.url, 'the remote address is not loopback'));
       }
       webSocket.removeAllListeners('error');

@@ -152,7 +152,7 @@ export class WebSocketListener implements Listener {
         const bound = this.#server.address();
         const { address: ip, port } = typeof bound === 'object' && bound !== null ? bound : { address: '', port: 0 };
         this.#boundAddress = withPort(this.#address.parsed, port);
-        if (!this.#address.secure && !this.#options.checked.plainAllowed && !isLoopbackAddress(ip)) {
+        if (!this.#address.secure && this.#options.checked.allowPlain === undefined && !isLoopbackAddress(ip)) {
           this.#server.close();
           reject(plainRefused(this.#boundAddress, `bound to ${ip}`));
         } else {
@@ -175,7 +175,7 @@ export class WebSocketListener implements Listener {
     socket.once('close', () => this.#sockets.delete(socket));
     socket.on('error', () => socket.destroy());
     const plainBeyond = !this.#address.secure && !isLoopbackAddress(socket.remoteAddress ?? '');
-    if (plainBeyond && !this.#options.checked.plainAllowed) {
+    if (plainBeyond && this.#options.checked.allowPlain === undefined) {
       this.#refusedBeforeHello(socket, 'unencrypted connection from another computer');
       socket.destroy();
       return;

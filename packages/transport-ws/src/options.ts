@@ -111,14 +111,14 @@ export const REFUSAL_HEADER = 'flotilla-refusal';
 
 export interface CheckedOptions extends MultiplexOptions {
   readonly identify?: IdentifyPeer | undefined;
-  readonly plainAllowed: boolean;
-  readonly authority: string | undefined;
+  /** Warns of an unencrypted connection to another computer. Undefined: such connections are not allowed. */
+  readonly allowPlain?: ((address: string, reason: string) => void) | undefined;
+  readonly authority?: string | undefined;
   /** Only a transport that listens sets it. Undefined: no page may connect. */
   readonly allowsOrigin?: ((origin: string) => boolean) | undefined;
-  readonly proof: PeerProof | undefined;
-  readonly proofs: ProofVerifier | undefined;
-  readonly resolve: ((host: string) => Promise<readonly ResolvedAddress[]>) | undefined;
-  readonly warn: (text: string) => void;
+  readonly proof?: PeerProof | undefined;
+  readonly proofs?: ProofVerifier | undefined;
+  readonly resolve?: ((host: string) => Promise<readonly ResolvedAddress[]>) | undefined;
 }
 
 /** @throws {FlotillaError} InvalidConfig */
@@ -128,14 +128,21 @@ export function checkedOptions(options: WebSocketTransportOptions): CheckedOptio
   if (plainOffLoopback !== undefined && plainOffLoopback !== INSECURE) {
     throw invalidOption('plainOffLoopback', "must be 'i-know-this-is-insecure' or omitted");
   }
+  const common = multiplexOptions(options, KEEP_ALIVE_DEFAULT);
+  const warn = options.warn ?? warnOnce();
+  const allowPlain = (address: string, reason: string): void => {
+    common.observe({ type: 'insecure-plain', address });
+    warn(
+      `INSECURE: ${address} sends unencrypted data to other computers (${reason}); anyone on the path can read and forge it. Use wss: with certificates.`,
+    );
+  };
   return {
-    ...multiplexOptions(options, KEEP_ALIVE_DEFAULT),
-    plainAllowed: plainOffLoopback === INSECURE,
+    ...common,
+    allowPlain: plainOffLoopback === INSECURE ? allowPlain : undefined,
     authority: options.authority,
     proof: options.proof,
     proofs: options.proofs,
     resolve: options.resolve,
-    warn: options.warn ?? warnOnce(),
   };
 }
 
@@ -147,13 +154,6 @@ export function defaultOptions(runtime: Runtime): CheckedOptions {
     keepAlive: KEEP_ALIVE_DEFAULT,
     metrics: transportMetrics(),
     observe: (): void => {},
-    plainAllowed: false,
-    authority: undefined,
-    proof: undefined,
-    proofs: undefined,
-    resolve: undefined,
-    // Only a connection that `plainAllowed` permits is warned of.
-    warn: (): void => {},
   };
 }
 

@@ -1,7 +1,7 @@
 // The state or the result of a query that a listing brings with each key.
 import { isFlotillaError } from '@flotilla/errors';
-import { badArgument } from '@flotilla/errors/internal';
-import { callOf, isError, isThrown, settle } from '@flotilla/machine-format/internal';
+import { badArgument, isError } from '@flotilla/errors/internal';
+import { callOf, isThrown, settle } from '@flotilla/machine-format/internal';
 import { type Call, STATE_CALL } from '@flotilla/protocol/internal';
 import type { CallerParts } from './caller-parts.js';
 import { fetchPairs, type StateReader } from './instance-reader.js';

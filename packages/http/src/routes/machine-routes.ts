@@ -1,9 +1,9 @@
 import { linkedAbort } from '@flotilla/client/internal';
 import { callerPartsOf, ClientCaller, followQuery } from '@flotilla/client/internal/machine';
-import { shutdown } from '@flotilla/errors/internal';
+import { isError, shutdown } from '@flotilla/errors/internal';
 import { digestOfCall } from '@flotilla/idempotency/internal';
 import { headKeyOf, MACHINE_NAME_PATTERN, traceOf } from '@flotilla/protocol/internal';
-import { callOf, isError, isReturned, isThrown, jsonFormOf, settle } from '@flotilla/machine-format/internal';
+import { callOf, isReturned, isThrown, jsonFormOf, settle } from '@flotilla/machine-format/internal';
 import * as v from 'valibot';
 import { jsonLine, jsonReply, type Reply } from '../exchange.js';
 import { jsonIn, type Route, route } from '../route.js';

@@ -2,8 +2,8 @@
 import type { Keyspace, Listing, Page, Search } from '@flotilla/client';
 import { linkedAbort } from '@flotilla/client/internal';
 import { boundsOf, ClientCaller, instancesFrom } from '@flotilla/client/internal/machine';
-import { shown, shutdown } from '@flotilla/errors/internal';
-import { isError, jsonFormOf } from '@flotilla/machine-format/internal';
+import { isError, shown, shutdown } from '@flotilla/errors/internal';
+import { jsonFormOf } from '@flotilla/machine-format/internal';
 import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
 import * as v from 'valibot';
 import { jsonLine, jsonReply } from '../exchange.js';

@@ -1,4 +1,5 @@
 // What user code throws, on its way to the caller.
+import { isError } from '@flotilla/errors/internal';
 import { encodeValue } from './value-codec.js';
 
 /** What an error has beyond the parts that release 0.3 reads. */
@@ -34,11 +35,6 @@ export function asUser<T>(run: () => T): T {
 /** What user code threw, or else the error itself. */
 export function thrownBy(error: unknown): unknown {
   return error instanceof Thrown ? error.cause : error;
-}
-
-/** Whether it is an error of any realm. */
-export function isError(value: unknown): value is Error {
-  return value instanceof Error || Object.prototype.toString.call(value) === '[object Error]';
 }
 
 /** The name, the message, and the fields that can be stored. Unlike a stack, they are the same on every runtime. */

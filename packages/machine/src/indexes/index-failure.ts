@@ -1,6 +1,6 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { shown } from '@flotilla/errors/internal';
-import { asUser, isError, thrownBy } from '@flotilla/machine-format/internal';
+import { isError, shown } from '@flotilla/errors/internal';
+import { asUser, thrownBy } from '@flotilla/machine-format/internal';
 
 declare const console: { error(...parts: unknown[]): void };
 

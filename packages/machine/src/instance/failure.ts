@@ -1,6 +1,6 @@
 // What is kept of a value that a timer, a message or an effect has thrown. Reading it may run getters, which may throw.
-import { shown } from '@flotilla/errors/internal';
-import { type Failure, isError } from '@flotilla/machine-format/internal';
+import { isError, shown } from '@flotilla/errors/internal';
+import type { Failure } from '@flotilla/machine-format/internal';
 
 /** In characters. With these limits, the failures of one offer of messages fit into one entry. */
 const TEXT_LENGTH_MAX = 1_000;

@@ -1,11 +1,5 @@
-import {
-  checkSize,
-  decodeValue,
-  encodeValue,
-  isError,
-  kindOf,
-  withoutHalfPairs,
-} from '@flotilla/machine-format/internal';
+import { isError } from '@flotilla/errors/internal';
+import { checkSize, decodeValue, encodeValue, kindOf, withoutHalfPairs } from '@flotilla/machine-format/internal';
 import { failureOf, fieldOf } from '../instance/failure.js';
 import { ITEM_BYTES_MAX } from './outgoing.js';
 

@@ -1,6 +1,5 @@
 import { addressParts, isLocalScheme } from '@flotilla/bytes/internal';
-import type { FlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { invalidAddress } from '@flotilla/errors/internal';
 
 const KIND_ORDER = { ipv4: 0, ipv6: 1, name: 2 } as const;
 
@@ -28,7 +27,7 @@ export interface Address {
  */
 export function parseAddress(text: string): Address {
   const address = addressOrFault(text);
-  if (typeof address === 'string') throw badAddress(text, address);
+  if (typeof address === 'string') throw invalidAddress(text, address);
   return address;
 }
 
@@ -87,10 +86,4 @@ export function sortedAddresses(texts: readonly string[]): string[] {
  */
 export function smallestSeed(seeds: readonly string[]): string | undefined {
   return sortedAddresses(seeds)[0];
-}
-
-function badAddress(text: string, reason: string): FlotillaError<'InvalidArgument'> {
-  return invalidArgument('address', reason, {
-    message: `${JSON.stringify(text)} is not an address: ${reason}. Give a URL such as ws://127.0.0.1:7001`,
-  });
 }

@@ -1,6 +1,5 @@
 import { addressParts, formatIpv6, parseIpv4, parseIpv6 } from '@flotilla/bytes/internal';
-import type { FlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { invalidAddress } from '@flotilla/errors/internal';
 
 /** A parsed address. */
 export interface ParsedAddress {
@@ -20,7 +19,7 @@ export interface ParsedAddress {
  */
 export function parseAddress(text: string): ParsedAddress {
   const parts = addressParts(text);
-  if (typeof parts === 'string') throw invalid(text, parts);
+  if (typeof parts === 'string') throw invalidAddress(text, parts);
   const { scheme, kind, host, numbers, port } = parts;
   return { scheme: `${scheme}:`, kind, host: kind === 'ipv6' ? ipv6Text(numbers) : host, port };
 }
@@ -29,13 +28,6 @@ export function parseAddress(text: string): ParsedAddress {
 export function formatAddress(address: ParsedAddress): string {
   const host = address.kind === 'ipv6' ? `[${address.host}]` : address.host;
   return `${address.scheme}//${host}${address.port === undefined ? '' : `:${address.port}`}`;
-}
-
-function invalid(text: string, reason: string): FlotillaError<'InvalidArgument'> {
-  const shown = text.length > 200 ? `${text.slice(0, 200)}…` : text;
-  return invalidArgument('address', reason, {
-    message: `invalid address ${JSON.stringify(shown)}: ${reason}. Example: ws://127.0.0.1:7000`,
-  });
 }
 
 /** Formats an IPv6 address, and an IPv4-mapped one in mixed form (RFC 5952, section 5). */

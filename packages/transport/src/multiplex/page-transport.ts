@@ -23,11 +23,8 @@ export abstract class PageTransport implements Transport {
   }
 
   /** Always throws. */
-  reloadTls(tls: { readonly cert: string }): void {
-    throw invalidOption(
-      'tls',
-      `must be omitted in pages (cert is a ${typeof tls.cert}): the browser manages certificates`,
-    );
+  reloadTls(_tls: { readonly cert: string }): void {
+    throw invalidOption('tls', 'must be omitted in pages: the browser manages certificates');
   }
 
   close(): Promise<void> {

@@ -75,6 +75,11 @@ export class KeyIndex {
     return row === NO_ROW ? undefined : this.#table.at(row);
   }
 
+  hasLiveKeyWithin(low: string, high: string): boolean {
+    const row = this.#live.firstFrom(low);
+    return row !== NO_ROW && this.#table.compareKey(row, high) < 0;
+  }
+
   /** The newest version of a key has changed. Undefined: the key has none. */
   replace(key: string, before: Version | undefined, after: Version | undefined): void {
     this.#liveBytes += liveBytesOf(after) - liveBytesOf(before);

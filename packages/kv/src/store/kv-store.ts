@@ -99,6 +99,11 @@ export class KvStore {
     return version === undefined || version.version === 0 ? undefined : version;
   }
 
+  /** @internal Whether a live key is in [low, high), which must be in a vShard of this store. Cheaper than a walk. */
+  hasKeyWithin(low: string, high: string): boolean {
+    return this.#index.hasLiveKeyWithin(low, high);
+  }
+
   /** The live version of a key as of a revision. */
   at(key: string, revision: number): Version | undefined {
     return versionAt(this.#index.get(key), revision);

@@ -25,6 +25,7 @@ function newestHold(store: KvStore, head: string): Version | undefined {
   // Each call of a machine asks, and many groups have no leases.
   if (store.leases.size === 0) return undefined;
   const prefix = holdsPrefix(head);
+  if (!hasKeyIn(store, prefix)) return undefined;
   let found: Version | undefined;
   for (const [key, { newest }] of store.ascending(prefix, 'live')) {
     if (!key.startsWith(prefix)) break;
@@ -45,18 +46,15 @@ export function importedSince(store: KvStore, head: string): number | undefined 
  * running effects that they have read another state.
  */
 export function prepareForHead(store: KvStore, head: string, value: Uint8Array): void {
-  const [former, hold] = [store.latest(head), newestHold(store, head)];
+  const [mailbox, former] = [mailboxOf(head), store.latest(head)];
+  if (former === undefined && !hasKeyIn(store, `${mailbox}/`)) return;
+  const hold = newestHold(store, head);
   const since = hold?.create;
   const isOther = former === undefined || !equals(former.value, value);
-  const hasKey = (low: string, high: string): boolean => {
-    const [[first] = [high]] = store.ascending(low, 'live');
-    return first < high;
-  };
-  const effects = mailboxOf(head) + EFFECTS_FOLDER;
-  const replacesParts = former !== undefined && hasKey(`${head}/`, head + STATE_END);
-  if (hold?.valueLength === 0 || replacesParts || (isOther && hasKey(effects, `${effects}\u00ff`)))
+  const replacesParts = former !== undefined && store.hasKeyWithin(`${head}/`, head + STATE_END);
+  if (hold?.valueLength === 0 || replacesParts || (isOther && hasKeyIn(store, mailbox + EFFECTS_FOLDER)))
     mark(store, head, since);
-  if (isOther) dropReceipts(store, head, since ?? Infinity);
+  if (isOther) dropReceipts(store, mailbox + RECEIPTS_FOLDER, since ?? Infinity);
 }
 
 /** A client is about to put a part. The mark says whether its import has brought the head already. */
@@ -73,12 +71,17 @@ function mark(store: KvStore, head: string, since: number | undefined): void {
 }
 
 /** They tell which messages the former state has had. An imported message that met one would never run. */
-function dropReceipts(store: KvStore, head: string, beforeRevision: number): void {
-  const prefix = mailboxOf(head) + RECEIPTS_FOLDER;
+function dropReceipts(store: KvStore, prefix: string, beforeRevision: number): void {
+  if (!hasKeyIn(store, prefix)) return;
   const found = [];
   for (const [key, { newest }] of store.ascending(prefix, 'live')) {
     if (!key.startsWith(prefix)) break;
     if (newest.mod < beforeRevision) found.push(key);
   }
   for (const key of found) store.delete(key);
+}
+
+/** @param folder It ends with `/`, and `0` is the next character */
+function hasKeyIn(store: KvStore, folder: string): boolean {
+  return store.hasKeyWithin(folder, `${folder.slice(0, -1)}0`);
 }

@@ -48,6 +48,9 @@ test('the set agrees with a sorted list after any runs of writes and deletes', (
             .reverse()
             .join(),
         );
+        for (const [at, key] of sorted.entries())
+          if (rows.firstFrom(`${key}\0`) !== (rowOf(sorted[at + 1]) ?? NO_ROW))
+            throw new Error(`wrong row after ${key}`);
         expect([rows.size, rows.first]).toEqual([sorted.length, rowOf(sorted[0]) ?? NO_ROW]);
       }
     }),

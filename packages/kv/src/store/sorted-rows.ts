@@ -85,6 +85,16 @@ export class SortedRows {
     return this.#size > 0 && this.#seek(key) ? rowAt(this.#leaf(this.#leafAt), this.#slotAt) : NO_ROW;
   }
 
+  /** The first row from the key `low` on, or `NO_ROW`. */
+  firstFrom(low: string): number {
+    if (this.#size === 0) return NO_ROW;
+    this.#seek(low);
+    const leaf = this.#leaf(this.#leafAt);
+    if (this.#slotAt < leaf.size) return rowAt(leaf, this.#slotAt);
+    const next = this.#leaves[this.#leafAt + 1];
+    return next === undefined ? NO_ROW : rowAt(next, 0);
+  }
+
   /** Adds a row, in place of any with the same key. */
   set(key: string, row: number): void {
     if (this.#leaves.length === 0) this.#addLeaf(0, '');

@@ -70,3 +70,16 @@ test('a listing keeps its expiries in a copy, and no command blanks a value or a
   expect(await type('flotilla kv export codes.jsonl --keyspace cdoes --overwrite')).toMatchObject({ code: 3 });
   expect(await type('cat codes.jsonl')).toMatchObject({ said: said('kept') });
 });
+
+test('an import that has to go on without holds succeeds with a warning', async () => {
+  await using small = await Fleet.start(join(folder.path, 'small'), {
+    count: 1,
+    groups: 1,
+    settings: { quotaBytes: 600_000 },
+  });
+  const lines = `seq 2000 | sed 's|.*|{"key":"_machine/{&}/part/1/0","value":""}|'`;
+  expect(await type(`${lines} | flotilla kv import --json --endpoints ${small.endpoints.join()}`)).toMatchObject({
+    code: 0,
+    said: expect.stringMatching(/^(?=.*flotilla: warning:)(?=.*"imported":2000,.*"withoutHolds":"quota")/s),
+  });
+});

@@ -89,3 +89,27 @@ test('no JSON update rounds an imported number that it does not touch', async ()
   await expect(cluster.settle(view.get('id'))).rejects.toThrow('"912345678901234567" to 912345678901234600');
   expect(await cluster.settle(view.update('rate', (value) => ({ n: value!.n + 1 })))).toEqual({ n: 1.5 });
 });
+
+/** Lines of instances that each need a hold. */
+const instances = (count: number): string[] =>
+  Array.from({ length: count }, (_, at) => `{"key":"_machine/{${at}}/part/1/0","value":"${'x'.repeat(50)}"}\n`);
+
+test.each([
+  [100, { imported: 100, expired: 0, leased: 0 }],
+  [4_000, { imported: 4_000, expired: 0, leased: 0, withoutHolds: 'quota' }],
+  [10_000, 'QuotaExceeded'],
+])('holds give way to lines that fit the quota only without them (%d instances)', async (count, expected) => {
+  const cluster = await RealCluster.start({ config: { numGroups: 2 }, nodeOptions: () => ({ quotaBytes: 1e6 }) });
+  const db = await cluster.connect();
+  expect(await cluster.settle(db.importLines(instances(count)).catch((error) => error.code))).toEqual(expected);
+  expect(await cluster.settle(db.leases.list())).toEqual([]);
+  await cluster.settle(db.close());
+});
+
+test('an import says that a server knows no holds, if it needed one', async () => {
+  const cluster = await RealCluster.start({ config: { maxClusterLevel: 7 } });
+  const db = await cluster.connect();
+  expect(await cluster.settle(db.importLines('{"key":"a","value":1}'))).not.toHaveProperty('withoutHolds');
+  expect(await cluster.settle(db.importLines(instances(1)))).toMatchObject({ withoutHolds: 'release' });
+  await cluster.settle(db.close());
+});

@@ -9,11 +9,17 @@ import { keyspaceCommand, type KeyspaceOptions } from '../cli/command-options.js
 import { interruption } from '../cli/connection.js';
 import { ExitCode, WithExitCode } from '../errors/exit-code.js';
 import { keysText } from '../output/numbers.js';
-import { printResult } from '../output/print.js';
+import { printResult, warn } from '../output/print.js';
 import { progressCounter } from '../output/progress.js';
 import { withWriter } from './kv-lock.js';
 
 const STDIN_PATH = /^(-|\/dev\/stdin)$/;
+
+const WHY_WITHOUT_HOLDS: Readonly<Record<NonNullable<ImportCounts['withoutHolds']>, string>> = {
+  quota: 'the quota had no room for that',
+  token: 'the token may not write their mailboxes',
+  release: 'a server runs a release before 0.8',
+};
 
 /** `flotilla kv import [FILE]`: writes the keys of an export, of hand-written lines, or of etcd. */
 export function kvImportCommand(): Command {
@@ -45,6 +51,10 @@ Keys that have expired or have a lease are skipped.`,
           // A pipe that is still open would keep the process alive.
           if (source instanceof Readable) source.destroy();
         });
+      if (counts.withoutHolds !== undefined) {
+        const reason = WHY_WITHOUT_HOLDS[counts.withoutHolds];
+        warn(`not all instances were held during the import, since ${reason}. Their messages may be lost or run twice`);
+      }
       printResult(options, counts, [summaryText(counts)]);
     });
 }

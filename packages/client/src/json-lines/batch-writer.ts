@@ -26,8 +26,7 @@ export interface FailedBatch {
  * each writes a key once, so the last entry for a key wins.
  */
 export class BatchWriter {
-  /** Undefined outside of keyspace 0, which has the machines. */
-  readonly holds: ImportHolds | undefined;
+  readonly holds: ImportHolds;
   readonly #context: LinesContext;
   readonly #call: WriteOptions;
   readonly #onProgress: ImportLinesOptions['onProgress'];
@@ -46,7 +45,7 @@ export class BatchWriter {
     const { onProgress, signal: _, ...call } = options;
     this.#context = context;
     this.#call = call;
-    if ((call.keyspace ?? context.keyspace ?? 0) === 0) this.holds = new ImportHolds(context, call);
+    this.holds = new ImportHolds(context, call);
     this.#onProgress = onProgress;
   }
 
@@ -104,7 +103,7 @@ export class BatchWriter {
   }
 
   async #write(batch: readonly Entry[]): Promise<void> {
-    await this.holds?.cover(batch);
+    await this.holds.cover(batch);
     const now = this.#context.runtime.wallClock();
     const counts = { ...this.#counts };
     const byKey = new Map<string, Entry>();
@@ -131,6 +130,7 @@ export class BatchWriter {
       this.#failure = { error, at: entries[failed] as Place, first, last, isPartlyApplied };
       throw error;
     }
+    if (this.holds.gap) counts.withoutHolds = this.holds.gap;
     [this.#counts, this.#lastDone] = [counts, last];
     this.#onProgress?.(counts);
   }
@@ -138,7 +138,8 @@ export class BatchWriter {
   /** Resolves to true: it has changed the store. */
   async #put(id: string, { key, value, keyspace, expiresAt }: Entry, now: number): Promise<boolean> {
     const options = expiresAt === undefined ? this.#call : { ...this.#call, ttlMs: Math.ceil(expiresAt - now) };
-    this.#written.add(id, (await this.#storeOf(keyspace).put(key, value, options)).revision);
+    const { revision } = await this.holds.withRoom(() => this.#storeOf(keyspace).put(key, value, options));
+    this.#written.add(id, revision);
     return true;
   }
 
@@ -162,7 +163,7 @@ export class BatchWriter {
   }
 }
 
-function fateOf({ hasLease, expiresAt = Infinity }: Entry, now: number): keyof ImportCounts {
+function fateOf({ hasLease, expiresAt = Infinity }: Entry, now: number): 'imported' | 'expired' | 'leased' {
   if (hasLease) return 'leased';
   return expiresAt <= now ? 'expired' : 'imported';
 }

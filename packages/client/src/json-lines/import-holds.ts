@@ -2,11 +2,12 @@ import { isFlotillaError } from '@flotilla/errors';
 import { decodeHead, timeOfTimer } from '@flotilla/machine-format/internal';
 import { fromOneByteString, holdsPrefix, toOneByteString } from '@flotilla/protocol/internal';
 import { vshardOfKey } from '@flotilla/routing';
-import type { Timer } from '@flotilla/runtime';
+import { delay, type Timer } from '@flotilla/runtime';
+import { IMPORT_HOLDS_LEVEL } from '@flotilla/wire/internal';
 import type { KeyCallOptions, WriteOptions } from '../data/requests.js';
-import { RENEWAL_MS, SOON_MS, TTL_MS } from './hold-times.js';
+import { RENEWAL_MS, ROOM_POLL_MS, ROOM_WAIT_MS, SOON_MS, TTL_MS } from './hold-times.js';
 import type { Entry } from './line-format.js';
-import type { LinesContext } from './lines-api.js';
+import type { ImportCounts, LinesContext } from './lines-api.js';
 
 /** The key of a head in two halves, with the `~` of a mailbox between them, and the start of a suffix that matters. */
 const INSTANCE_KEY = /^(_machine\/[^{~]*)~?(\{[^}]*\})(?:\/timer\/(.*)|\/(part|waits|out|got))?/;
@@ -19,6 +20,8 @@ const INSTANCE_KEY = /^(_machine\/[^{~]*)~?(\{[^}]*\})(?:\/timer\/(.*)|\/(part|w
  * It renews its leases itself. The client would give them up in an outage, and send requests for all of them at once.
  */
 export class ImportHolds {
+  /** Why an instance has gone without its hold, if one has. */
+  gap: ImportCounts['withoutHolds'];
   readonly #context: LinesContext;
   readonly #call: KeyCallOptions;
   /** By vShard, since all keys of a lease are in one. */
@@ -26,6 +29,10 @@ export class ImportHolds {
   /** The key of the last head, if that has its whole state. */
   #smallHead = '';
   #renewal: Timer | undefined;
+  /** Whether a lease was granted, which takes room in the quota. */
+  #takesRoom = false;
+  /** The release that has made room for the lines. No instance is held after it. */
+  #givingWay: Promise<unknown> | undefined;
 
   constructor(context: LinesContext, options: WriteOptions) {
     const { lock: _, ...call } = options;
@@ -35,6 +42,8 @@ export class ImportHolds {
 
   /** Resolves once the instances of these entries are held, as far as they need it. */
   async cover(entries: readonly Entry[]): Promise<void> {
+    // Only keyspace 0 has machines.
+    if (this.#givingWay || (this.#call.keyspace ?? this.#context.keyspace ?? 0) !== 0) return;
     const holds = new Map<string, string>();
     const soonMs = this.#context.runtime.wallClock() + SOON_MS;
     for (const { key, value, keyspace } of entries) {
@@ -46,6 +55,22 @@ export class ImportHolds {
       else if (partOrWork || (timer && timeOfTimer(timer) < soonMs)) holds.set(head, 'head');
     }
     await Promise.all([...holds].map(([head, value]) => this.#hold(holdsPrefix(head), value)));
+    if (holds.size > 0 && this.#context.links.open().some(({ level }) => level < IMPORT_HOLDS_LEVEL))
+      this.gap ??= 'release';
+  }
+
+  /** Writes a line. If it finds the quota full, all holds end, and it waits for the room that they took. */
+  async withRoom<T>(write: () => Promise<T>): Promise<T> {
+    for (let waitedMs = 0; ; waitedMs += ROOM_POLL_MS) {
+      try {
+        return await write();
+      } catch (error) {
+        if (!this.#takesRoom || !isFlotillaError(error, 'QuotaExceeded') || waitedMs >= ROOM_WAIT_MS) throw error;
+      }
+      this.gap = 'quota';
+      await (this.#givingWay ??= this.release());
+      await delay(this.#context.runtime, ROOM_POLL_MS);
+    }
   }
 
   /** @param value Not empty if the lines follow a head that needs no parts */
@@ -58,10 +83,13 @@ export class ImportHolds {
     if (this.#renewal === undefined) this.#renewLater();
     try {
       const { id } = await lease;
+      this.#takesRoom = true;
       await store.put(fromOneByteString(prefix + id), value, { ...this.#call, lease: id });
     } catch (error) {
       // A full quota, or a token for one instance, may still allow the lines themselves.
-      if (!isFlotillaError(error, 'QuotaExceeded') && !isFlotillaError(error, 'PermissionDenied')) throw error;
+      if (isFlotillaError(error, 'QuotaExceeded')) this.gap = 'quota';
+      else if (isFlotillaError(error, 'PermissionDenied')) this.gap = 'token';
+      else throw error;
     }
   }
 

@@ -40,6 +40,7 @@ function fakeStore(): LinesContext & { readonly data: Map<string, string> } {
     data,
     store,
     leases: {} as never,
+    links: { open: () => [] },
     limits,
     named: undefined,
     runtime: new VirtualWorld({ seed: 1 }).createRuntime(),
@@ -60,10 +61,13 @@ test('a small instance with a late timer needs no hold, since the timer does not
   expect([...context.data.keys()]).toEqual(keys);
 });
 
-test.each(['QuotaExceeded', 'PermissionDenied'] as const)('an import goes on without a hold after %s', async (code) => {
+test.each([
+  ['QuotaExceeded', 'quota'],
+  ['PermissionDenied', 'token'],
+] as const)('an import goes on without a hold after %s, and says so', async (code, withoutHolds) => {
   const grant = () => Promise.reject(new FlotillaError(code, { message: 'refused', details: {} as never }));
   const context = { ...fakeStore(), leases: { grant } as never };
-  expect(await importLines(context, line('_machine/{a}/part/1/0'), {})).toMatchObject({ imported: 1 });
+  expect(await importLines(context, line('_machine/{a}/part/1/0'), {})).toMatchObject({ imported: 1, withoutHolds });
 });
 
 test('the end of holds leaves most of the requests of the client free', async () => {

@@ -45,12 +45,12 @@ export async function importLines(
     check.end();
     await writer.finish();
     writer.stopped.throwIfAborted();
-    const lostHold = await writer.holds?.release();
+    const lostHold = await writer.holds.release();
     if (lostHold !== undefined) throw lostHold;
     return writer.counts;
   } catch (error) {
     await writer.finish();
-    await writer.holds?.release();
+    await writer.holds.release();
     throw stoppedImport(writer.stopped.aborted ? writer.stopped.reason : error, writer);
   }
 }

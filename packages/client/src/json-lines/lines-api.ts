@@ -39,6 +39,12 @@ export interface ImportCounts {
   readonly expired: number;
   /** Keys with a lease, such as locks. They are skipped, or they would never end. */
   readonly leased: number;
+  /**
+   * Only if instances of machines were imported without the hold that they needed, so that their messages may be lost
+   * or run twice. The reason is a full `quota`, a `token` that lacks their mailboxes, or a server of an earlier
+   * `release`.
+   */
+  readonly withoutHolds?: 'quota' | 'token' | 'release';
 }
 
 export type KeyStore = Pick<KeyValueClient, 'put' | 'delete' | 'scan'>;
@@ -48,6 +54,8 @@ export interface LinesContext {
   readonly store: KeyStore;
   /** For the holds on imported instances. */
   readonly leases: Leases;
+  /** The connections, with the level of each server. */
+  readonly links: { open(): readonly { readonly level: number }[] };
   /** The keyspace that `store` is bound to, if any. */
   readonly keyspace?: string | number | undefined;
   readonly runtime: Runtime;

@@ -94,19 +94,18 @@ test('no JSON update rounds an imported number that it does not touch', async ()
 const instances = (count: number): string[] =>
   Array.from({ length: count }, (_, at) => `{"key":"_machine/{${at}}/part/1/0","value":"${'x'.repeat(50)}"}\n`);
 
-test.each([
-  [100, { imported: 100, expired: 0, leased: 0 }],
-  [4_000, { imported: 4_000, expired: 0, leased: 0, withoutHolds: 'quota' }],
-  [10_000, 'QuotaExceeded'],
-])('holds give way to lines that fit the quota only without them (%d instances)', async (count, expected) => {
-  const cluster = await RealCluster.start({ config: { numGroups: 2 }, nodeOptions: () => ({ quotaBytes: 1e6 }) });
+test('holds take no room from the lines, or from later writes', async () => {
+  const cluster = await RealCluster.start({ config: { numGroups: 1 }, nodeOptions: () => ({ quotaBytes: 1.2e6 }) });
   const db = await cluster.connect();
-  expect(await cluster.settle(db.importLines(instances(count)).catch((error) => error.code))).toEqual(expected);
-  expect(await cluster.settle(db.leases.list())).toEqual([]);
+  await cluster.settle(db.put('file', new Uint8Array(1e6)));
+  expect(await cluster.settle(db.importLines(instances(800)))).toEqual({ imported: 800, expired: 0, leased: 0 });
+  // After a full quota, a tenth of it would have to come free.
+  expect(cluster.all[0]!.groups.quota.uses[0]!.used).toBeGreaterThan(0.9 * 1.2e6);
+  await cluster.settle(db.put('later', ''));
   await cluster.settle(db.close());
 });
 
-test('an import says that a server knows no holds, if it needed one', async () => {
+test('an import says that the level of the cluster has no holds, if it needed one', async () => {
   const cluster = await RealCluster.start({ config: { maxClusterLevel: 7 } });
   const db = await cluster.connect();
   expect(await cluster.settle(db.importLines('{"key":"a","value":1}'))).not.toHaveProperty('withoutHolds');

@@ -242,6 +242,15 @@ test('attempts that are turned away before they start use up no rate', () =>
     await expect(db.add('n', 1, { timeoutMs: 100 })).rejects.toThrow('the last attempt: NotReady');
   }));
 
+test('the holds of an import do not use up the bytes of its lines', () =>
+  withTokens(async (world) => {
+    const grants = [{ prefix: '_machine/', allow: ['write' as const] }];
+    const db = await world.connect(world.sign('ada', grants, 600_000, { writeBytesPerHour: 400 }));
+    const counts = await db.importLines('{"key":"_machine/{a}/part/1/0","value":""}');
+    expect(counts).toEqual({ imported: 1, expired: 0, leased: 0 });
+    await expect(db.put('_machine/{b}', '')).rejects.toThrow('writeBytesPerHour');
+  }));
+
 test('a write that the cluster turns away costs no bytes', () =>
   withTokens(async (world) => {
     const db = await world.connect(world.sign('ada', ALL, 600_000, { writeBytesPerHour: 400 }));

@@ -39,7 +39,7 @@ function helloOf({ clusterId, nodeId }: ClusterNode): Uint8Array {
     clusterEpoch: 0,
     hostEpoch: 0,
     addresses: [OWN_ADDRESS],
-    capabilities: levelCapabilities(FeatureLevel.importHolds),
+    capabilities: levelCapabilities(FeatureLevel.mergedRequests),
   });
 }
 

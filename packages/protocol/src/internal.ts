@@ -62,6 +62,7 @@ export {
   LEASE_COMMAND_VERSION,
   LEVEL_3_COMMAND_VERSION,
   LEVEL_4_COMMAND_VERSION,
+  LEVEL_8_COMMAND_VERSION,
 } from './command-formats.js';
 export { belowLevelReason } from './command-version.js';
 export { type Cursor, cursorScope, decodeCursor, encodeCursor, encodeShortCursor } from './cursor.js';

@@ -17,8 +17,8 @@ const STDIN_PATH = /^(-|\/dev\/stdin)$/;
 
 const WHY_WITHOUT_HOLDS: Readonly<Record<NonNullable<ImportCounts['withoutHolds']>, string>> = {
   quota: 'the quota had no room for that',
-  token: 'the token may not write their mailboxes',
-  release: 'a server runs a release before 0.8',
+  token: 'the token does not allow that',
+  release: 'the cluster is below level 8',
 };
 
 /** `flotilla kv import [FILE]`: writes the keys of an export, of hand-written lines, or of etcd. */

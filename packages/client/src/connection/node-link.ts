@@ -38,8 +38,6 @@ export class NodeLink {
   relays = false;
   /** That node reads and watches many groups for one request, and sends only the changes of the map. */
   merges = false;
-  /** The highest cluster level that the node of the last connection allows. */
-  level = 0;
   readonly #options: NodeLinkOptions;
   readonly #requests: RequestQueue;
   readonly #watches = new LinkWatches();
@@ -279,8 +277,7 @@ export class NodeLink {
     this.#openedAt = this.#options.runtime.now();
     const hello = decodeHello(connection.remoteHello);
     const { nodeId, addresses, greeting } = hello;
-    this.level = understoodLevel(hello);
-    this.merges = this.level >= MERGED_REQUESTS_LEVEL;
+    this.merges = understoodLevel(hello) >= MERGED_REQUESTS_LEVEL;
     this.#greetedMap = undefined;
     if (greeting !== undefined) this.#greeted(greeting);
     this.nodeId = nodeId;

@@ -244,12 +244,12 @@ export class ScopedClient implements KeyValueClient {
       open: (name) => importTarget(this.#core, name, open),
       list: (call) => services.named.names(call),
     };
-    const { runtime, settings, links } = services.parts;
+    const { runtime, settings } = services.parts;
     const reachesAll = (scope.keyspace ?? 0) === 0 && scope.principal === undefined;
     return {
       store,
       leases: this.leases,
-      links,
+      leaseCalls: services.coordination.calls,
       keyspace: scope.keyspace,
       runtime,
       limits: settings.limits,

@@ -138,8 +138,7 @@ export class BatchWriter {
   /** Resolves to true: it has changed the store. */
   async #put(id: string, { key, value, keyspace, expiresAt }: Entry, now: number): Promise<boolean> {
     const options = expiresAt === undefined ? this.#call : { ...this.#call, ttlMs: Math.ceil(expiresAt - now) };
-    const { revision } = await this.holds.withRoom(() => this.#storeOf(keyspace).put(key, value, options));
-    this.#written.add(id, revision);
+    this.#written.add(id, (await this.#storeOf(keyspace).put(key, value, options)).revision);
     return true;
   }
 

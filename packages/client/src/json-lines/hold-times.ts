@@ -3,6 +3,3 @@ export const TTL_MS = 120_000;
 export const RENEWAL_MS = 20_000;
 /** A timer that is due later is not expected to run during the import (ms). */
 export const SOON_MS = 3_600_000;
-/** How long a line waits for the room of holds that have ended, and how often it asks (ms). */
-export const ROOM_WAIT_MS = 10_000;
-export const ROOM_POLL_MS = 500;

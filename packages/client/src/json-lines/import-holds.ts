@@ -1,13 +1,22 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { decodeHead, timeOfTimer } from '@flotilla/machine-format/internal';
-import { fromOneByteString, holdsPrefix, toOneByteString } from '@flotilla/protocol/internal';
+import { type Operation, putOperation, TXN_OPERATIONS_MAX } from '@flotilla/protocol';
+import {
+  belowLevelReason,
+  fromOneByteString,
+  holdsPrefix,
+  LEVEL_8_COMMAND_VERSION,
+  toOneByteString,
+} from '@flotilla/protocol/internal';
 import { vshardOfKey } from '@flotilla/routing';
-import { delay, type Timer } from '@flotilla/runtime';
-import { IMPORT_HOLDS_LEVEL } from '@flotilla/wire/internal';
+import type { Timer } from '@flotilla/runtime';
 import type { KeyCallOptions, WriteOptions } from '../data/requests.js';
-import { RENEWAL_MS, ROOM_POLL_MS, ROOM_WAIT_MS, SOON_MS, TTL_MS } from './hold-times.js';
+import { RENEWAL_MS, SOON_MS, TTL_MS } from './hold-times.js';
 import type { Entry } from './line-format.js';
 import type { ImportCounts, LinesContext } from './lines-api.js';
+
+/** The value of a hold is not empty if the lines follow a head that needs no parts. */
+type Hold = readonly [head: string, value: string];
 
 /** The key of a head in two halves, with the `~` of a mailbox between them, and the start of a suffix that matters. */
 const INSTANCE_KEY = /^(_machine\/[^{~]*)~?(\{[^}]*\})(?:\/timer\/(.*)|\/(part|waits|out|got))?/;
@@ -24,15 +33,11 @@ export class ImportHolds {
   gap: ImportCounts['withoutHolds'];
   readonly #context: LinesContext;
   readonly #call: KeyCallOptions;
-  /** By vShard, since all keys of a lease are in one. */
-  readonly #leases = new Map<number, Promise<{ readonly id: number }>>();
+  /** Their ids by vShard, since all keys of a lease are in one. */
+  readonly #leases = new Map<number, number>();
   /** The key of the last head, if that has its whole state. */
   #smallHead = '';
   #renewal: Timer | undefined;
-  /** Whether a lease was granted, which takes room in the quota. */
-  #takesRoom = false;
-  /** The release that has made room for the lines. No instance is held after it. */
-  #givingWay: Promise<unknown> | undefined;
 
   constructor(context: LinesContext, options: WriteOptions) {
     const { lock: _, ...call } = options;
@@ -43,7 +48,7 @@ export class ImportHolds {
   /** Resolves once the instances of these entries are held, as far as they need it. */
   async cover(entries: readonly Entry[]): Promise<void> {
     // Only keyspace 0 has machines.
-    if (this.#givingWay || (this.#call.keyspace ?? this.#context.keyspace ?? 0) !== 0) return;
+    if (this.gap === 'release' || (this.#call.keyspace ?? this.#context.keyspace ?? 0) !== 0) return;
     const holds = new Map<string, string>();
     const soonMs = this.#context.runtime.wallClock() + SOON_MS;
     for (const { key, value, keyspace } of entries) {
@@ -54,42 +59,32 @@ export class ImportHolds {
       if (head !== this.#smallHead) holds.set(head, '');
       else if (partOrWork || (timer && timeOfTimer(timer) < soonMs)) holds.set(head, 'head');
     }
-    await Promise.all([...holds].map(([head, value]) => this.#hold(holdsPrefix(head), value)));
-    if (holds.size > 0 && this.#context.links.open().some(({ level }) => level < IMPORT_HOLDS_LEVEL))
-      this.gap ??= 'release';
+    const byVshard = Map.groupBy(holds, ([head]) => vshardOfKey(fromOneByteString(head)));
+    // All must have ended before a failure ends the leases.
+    const results = await Promise.allSettled([...byVshard].map((ofVshard) => this.#hold(...ofVshard)));
+    for (const result of results) if (result.status === 'rejected') throw result.reason;
   }
 
-  /** Writes a line. If it finds the quota full, all holds end, and it waits for the room that they took. */
-  async withRoom<T>(write: () => Promise<T>): Promise<T> {
-    for (let waitedMs = 0; ; waitedMs += ROOM_POLL_MS) {
-      try {
-        return await write();
-      } catch (error) {
-        if (!this.#takesRoom || !isFlotillaError(error, 'QuotaExceeded') || waitedMs >= ROOM_WAIT_MS) throw error;
-      }
-      this.gap = 'quota';
-      await (this.#givingWay ??= this.release());
-      await delay(this.#context.runtime, ROOM_POLL_MS);
-    }
-  }
-
-  /** @param value Not empty if the lines follow a head that needs no parts */
-  async #hold(prefix: string, value: string): Promise<void> {
-    const { store, leases } = this.#context;
-    const key = fromOneByteString(prefix);
-    const vshard = vshardOfKey(key);
-    const lease = this.#leases.get(vshard) ?? leases.grant({ ...this.#call, key, ttlMs: TTL_MS });
-    this.#leases.set(vshard, lease);
+  /** A lease comes with its first holds, since only those tell a server that it does not count for the quota. */
+  async #hold(vshard: number, holds: Hold[]): Promise<void> {
+    const { leaseCalls } = this.#context;
     if (this.#renewal === undefined) this.#renewLater();
-    try {
-      const { id } = await lease;
-      this.#takesRoom = true;
-      await store.put(fromOneByteString(prefix + id), value, { ...this.#call, lease: id });
-    } catch (error) {
-      // A full quota, or a token for one instance, may still allow the lines themselves.
-      if (isFlotillaError(error, 'QuotaExceeded')) this.gap = 'quota';
-      else if (isFlotillaError(error, 'PermissionDenied')) this.gap = 'token';
-      else throw error;
+    while (holds.length > 0) {
+      const granted = this.#leases.get(vshard);
+      const lease = granted ?? leaseCalls.newId(0, vshard);
+      const success: Operation[] = granted ? [] : [{ kind: 'leaseGrant', lease, ttlMs: TTL_MS }];
+      for (const [head, value] of holds.splice(0, TXN_OPERATIONS_MAX - 1)) {
+        const put = putOperation(fromOneByteString(holdsPrefix(head) + lease), fromOneByteString(value), { lease });
+        // With this mark, a cluster whose leaders may know no holds refuses the command.
+        success.push({ ...put, isOfMachine: true });
+      }
+      this.#leases.set(vshard, lease);
+      try {
+        await leaseCalls.txn({ kind: 'txn', compares: [], success, failure: [] }, 0, lease, this.#call, true);
+      } catch (error) {
+        this.gap = gapAfter(error);
+        if (!granted) this.#leases.delete(vshard);
+      }
     }
   }
 
@@ -114,10 +109,8 @@ export class ImportHolds {
     let failure: Error | undefined;
     const takeTurns = async (): Promise<void> => {
       while (waiting.length > 0) {
-        // `#hold` has dealt with the error of a grant.
-        const lease = await waiting.pop()?.catch(() => undefined);
         try {
-          if (lease) await leases[action](lease.id, this.#call);
+          await leases[action](waiting.pop() as number, this.#call);
         } catch (error) {
           if (isFlotillaError(error, 'LeaseExpired')) failure = error;
           // In an outage, each further lease would wait for a timeout of its own. They end by themselves.
@@ -128,6 +121,18 @@ export class ImportHolds {
     await Promise.all(waiting.slice(0, Math.ceil(limits.pendingRequestsMax / 8)).map(takeTurns));
     return failure;
   }
+}
+
+/** The reason to go on without a hold: the lines themselves may still be allowed. Throws any other error. */
+function gapAfter(error: unknown): ImportCounts['withoutHolds'] {
+  if (isFlotillaError(error, 'QuotaExceeded')) return 'quota';
+  if (isFlotillaError(error, 'PermissionDenied') || isFlotillaError(error, 'LimitExceeded')) return 'token';
+  // A new cluster reaches its level soon, so the request has waited for that.
+  const { cause } = error as Error;
+  const isBelowLevel =
+    isFlotillaError(cause, 'NotReady') && cause.details.reason === belowLevelReason(LEVEL_8_COMMAND_VERSION);
+  if (isBelowLevel || isFlotillaError(error, 'IncompatibleVersion')) return 'release';
+  throw error;
 }
 
 function hasParts(head: Uint8Array): boolean {

@@ -40,7 +40,7 @@ function fakeStore(): LinesContext & { readonly data: Map<string, string> } {
     data,
     store,
     leases: {} as never,
-    links: { open: () => [] },
+    leaseCalls: { newId: () => 1, txn: () => Promise.reject(new Error('no line needs a hold')) },
     limits,
     named: undefined,
     runtime: new VirtualWorld({ seed: 1 }).createRuntime(),
@@ -64,9 +64,10 @@ test('a small instance with a late timer needs no hold, since the timer does not
 test.each([
   ['QuotaExceeded', 'quota'],
   ['PermissionDenied', 'token'],
+  ['IncompatibleVersion', 'release'],
 ] as const)('an import goes on without a hold after %s, and says so', async (code, withoutHolds) => {
-  const grant = () => Promise.reject(new FlotillaError(code, { message: 'refused', details: {} as never }));
-  const context = { ...fakeStore(), leases: { grant } as never };
+  const txn = () => Promise.reject(new FlotillaError(code, { message: 'refused', details: {} as never }));
+  const context = { ...fakeStore(), leaseCalls: { newId: () => 1, txn } };
   expect(await importLines(context, line('_machine/{a}/part/1/0'), {})).toMatchObject({ imported: 1, withoutHolds });
 });
 
@@ -77,9 +78,9 @@ test('the end of holds leaves most of the requests of the client free', async ()
     await Promise.resolve(running.push(++count));
     count--;
   };
-  const leases = { grant: () => Promise.resolve({ id: 1 }), revoke } as never;
+  const leaseCalls = { newId: () => 1, txn: () => Promise.resolve({} as never) };
   await importLines(
-    { ...fakeStore(), leases },
+    { ...fakeStore(), leases: { revoke } as never, leaseCalls },
     ['a', 'b', 'c'].map((key) => line(`_machine/{${key}}/part/1/0`)),
     {},
   );

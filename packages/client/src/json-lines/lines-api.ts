@@ -4,6 +4,7 @@ import type { KeyValueClient } from '../client-api.js';
 import type { ClientLimits } from '../client-options.js';
 import type { KeyCallOptions, WriteOptions } from '../data/requests.js';
 import type { Leases } from '../lease/lease-api.js';
+import type { LeaseCalls } from '../lease/lease-calls.js';
 
 /** Options for `exportLines`. `timeoutMs` applies to each request. */
 export interface ExportLinesOptions extends KeyCallOptions {
@@ -41,8 +42,8 @@ export interface ImportCounts {
   readonly leased: number;
   /**
    * Only if instances of machines were imported without the hold that they needed, so that their messages may be lost
-   * or run twice. The reason is a full `quota`, a `token` that lacks their mailboxes, or a server of an earlier
-   * `release`.
+   * or run twice. The reason is the `quota`, a `token` that does not allow the holds, or a cluster at the level of an
+   * earlier `release`.
    */
   readonly withoutHolds?: 'quota' | 'token' | 'release';
 }
@@ -54,8 +55,7 @@ export interface LinesContext {
   readonly store: KeyStore;
   /** For the holds on imported instances. */
   readonly leases: Leases;
-  /** The connections, with the level of each server. */
-  readonly links: { open(): readonly { readonly level: number }[] };
+  readonly leaseCalls: Pick<LeaseCalls, 'newId' | 'txn'>;
   /** The keyspace that `store` is bound to, if any. */
   readonly keyspace?: string | number | undefined;
   readonly runtime: Runtime;

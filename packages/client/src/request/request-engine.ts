@@ -238,8 +238,8 @@ export class RequestEngine implements RequestOwner {
       const refusal = notUpgraded(request.spec.operation, request.targetNode, error);
       return this.#reject(request, withOutcome(refusal, this.#outcome(request)));
     }
-    if (request.spec.hasFallback === true && isBelowLevel3(error) && !request.uncertain)
-      return this.#reject(request, error);
+    const isTooNew = isBelowLevel3(error) || (sent && error.code === 'IncompatibleVersion');
+    if (request.spec.hasFallback === true && isTooNew && !request.uncertain) return this.#reject(request, error);
     if (unknown) request.uncertain = true;
     const isBehind = error.code === 'FutureRevision' && request.consistency === 'stale';
     request.consistency = isBehind ? 'linearizable' : request.spec.consistency;

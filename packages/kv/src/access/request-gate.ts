@@ -1,4 +1,5 @@
 import type { Command } from '@flotilla/protocol';
+import type { ByteRate } from './subject-meter.js';
 import { TokenGate } from './token-gate.js';
 
 /**
@@ -10,10 +11,10 @@ export class RequestGate extends TokenGate {
     if (this.lastCharge === undefined) super.chargeRead(operation);
   }
 
-  override chargeWrite(bytes: number, operation: Command['operation']): void {
+  override chargeWrite(bytes: number, operation: Command['operation'], rate?: ByteRate): void {
     const earlier = this.lastCharge;
     if (earlier?.writesPerSecond !== undefined) return;
-    super.chargeWrite(bytes, operation);
+    super.chargeWrite(bytes, operation, rate);
     // So far the request has only looked up its lock or its Idempotency-Key.
     if (earlier !== undefined) this.meter.refund(this.token.limits, earlier);
   }

@@ -9,6 +9,8 @@ import { JobClock } from '../endpoint/job-clock.js';
 export type Count = 'connections' | 'watches' | 'requestsInFlight';
 /** What a client does beside the calls of its program. Lookups are of maps and keyspaces; a token counts as one. */
 export type Overhead = 'sessionsPerSecond' | 'lookupsPerSecond';
+/** The holds of an import have their own bytes, so that they do not use up those that its lines need. */
+export type ByteRate = 'writeBytesPerHour' | 'holdBytes';
 type Rate = keyof typeof PERIODS_MS;
 /** What a request has counted for each rate. */
 export type Charge = { readonly [R in Rate]?: number };
@@ -18,6 +20,7 @@ const PERIODS_MS = {
   readsPerSecond: 1_000,
   writesPerSecond: 1_000,
   writeBytesPerHour: 3_600_000,
+  holdBytes: 3_600_000,
   idempotencyBytes: 1_800_000,
   sessionsPerSecond: 1_000,
   lookupsPerSecond: 1_000,
@@ -26,6 +29,8 @@ const PERIODS_MS = {
 const STORED_BYTES = 300;
 /** So that a subject which may store little can still delete and lock with an `Idempotency-Key`. */
 const IDEMPOTENCY_BYTES_MIN = 1_048_576;
+/** Enough for an import's lease in each vShard. */
+const HOLD_LEASES_BYTES = 1_048_576;
 /** So that a client with low rates can still connect, renew its token, and open its sessions without waiting. */
 const OVERHEAD_PER_SECOND_MIN = 32;
 /** Rounding must not refuse the last request of a full burst, in ms. */
@@ -71,6 +76,7 @@ export class SubjectMeter {
     readsPerSecond: -Infinity,
     writesPerSecond: -Infinity,
     writeBytesPerHour: -Infinity,
+    holdBytes: -Infinity,
     idempotencyBytes: -Infinity,
     sessionsPerSecond: -Infinity,
     lookupsPerSecond: -Infinity,
@@ -114,17 +120,22 @@ export class SubjectMeter {
   }
 
   /** @throws {FlotillaError} also LimitExceeded, for a write that no wait would let through */
-  write(limits: SubjectLimits, bytes: number, operation: Command['operation']): Charge {
+  write(
+    limits: SubjectLimits,
+    bytes: number,
+    operation: Command['operation'],
+    rate: ByteRate = 'writeBytesPerHour',
+  ): Charge {
     const stored = storedBytes(bytes, operation);
     checkRequestBytes(limits, bytes);
-    if (stored > limits.writeBytesPerHour) throw tooLarge(limits, 'writeBytesPerHour', stored);
+    if (stored > limitOf(limits, rate)) throw tooLarge(limits, 'writeBytesPerHour', stored);
     const now = this.#runtime.now();
     // The bytes come first, since their wait is nearly always the longer one.
-    const bytesAt = stored === 0 ? undefined : this.#after(limits, 'writeBytesPerHour', stored, now);
+    const bytesAt = stored === 0 ? undefined : this.#after(limits, rate, stored, now);
     const weight = weightOf(operation, limits.writesPerSecond);
     this.#recoveredAt.writesPerSecond = this.#after(limits, 'writesPerSecond', weight, now);
-    if (bytesAt !== undefined) this.#recoveredAt.writeBytesPerHour = bytesAt;
-    return { writesPerSecond: weight, writeBytesPerHour: stored };
+    if (bytesAt !== undefined) this.#recoveredAt[rate] = bytesAt;
+    return { writesPerSecond: weight, [rate]: stored };
   }
 
   overhead(limits: SubjectLimits, rate: Overhead, bytes: number = 0): void {
@@ -168,6 +179,7 @@ export function checkRequestBytes(limits: SubjectLimits, bytes: number): void {
 
 function limitOf(limits: SubjectLimits, name: Count | Rate): number {
   if (name === 'idempotencyBytes') return Math.max(IDEMPOTENCY_BYTES_MIN, limits.writeBytesPerHour);
+  if (name === 'holdBytes') return HOLD_LEASES_BYTES + 2 * limits.writeBytesPerHour;
   if (name === 'sessionsPerSecond') return Math.max(OVERHEAD_PER_SECOND_MIN, limits.writesPerSecond);
   if (name === 'lookupsPerSecond') return Math.max(OVERHEAD_PER_SECOND_MIN, limits.readsPerSecond);
   return limits[name];

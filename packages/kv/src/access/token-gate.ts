@@ -14,11 +14,19 @@ import {
   type TokenRights,
   type VerifiedToken,
 } from '@flotilla/protocol/internal';
+import { putsHolds } from '../quota/hold-use.js';
 import { type AccessRequest, asOwner, authorize } from './authorize.js';
 import type { EndpointAccess } from './endpoint-access.js';
 import { keyGrantsOf } from './granted-keys.js';
 import { InstanceRights } from './machine-rights.js';
-import { type Charge, checkRequestBytes, type Count, type Overhead, type SubjectMeter } from './subject-meter.js';
+import {
+  type ByteRate,
+  type Charge,
+  checkRequestBytes,
+  type Count,
+  type Overhead,
+  type SubjectMeter,
+} from './subject-meter.js';
 
 /** With these, a request is turned away before any work is done for it. */
 const NOT_STARTED: ReadonlySet<ErrorCode> = new Set(['NotLeader', 'NotReady', 'ProposalDropped', 'ConnectionClosed']);
@@ -81,7 +89,8 @@ export class TokenGate {
       this.authorizeIn(keyspace, { kind: 'txn', compares: [], success: [operation], failure: [] });
     }
     this.authorize({ kind: 'command', command });
-    if (writtenBytes !== undefined) this.chargeWrite(writtenBytes, operation);
+    if (writtenBytes !== undefined)
+      this.chargeWrite(writtenBytes, operation, putsHolds(command) ? 'holdBytes' : 'writeBytesPerHour');
     return asOwner(this.#rights, command);
   }
 
@@ -144,8 +153,8 @@ export class TokenGate {
     this.lastCharge = this.meter.read(this.token.limits, operation);
   }
 
-  chargeWrite(bytes: number, operation: Command['operation']): void {
-    this.lastCharge = this.meter.write(this.token.limits, bytes, operation);
+  chargeWrite(bytes: number, operation: Command['operation'], rate?: ByteRate): void {
+    this.lastCharge = this.meter.write(this.token.limits, bytes, operation, rate);
   }
 
   chargeOverhead(rate: Overhead, bytes?: number): void {
@@ -158,8 +167,8 @@ export class TokenGate {
    */
   refund(charge: Charge | undefined, { code, outcome }: FlotillaError): void {
     if (charge === undefined || outcome === 'unknown') return;
-    const { writeBytesPerHour = 0 } = charge;
-    this.meter.refund(this.token.limits, NOT_STARTED.has(code) ? charge : { writeBytesPerHour });
+    const { writeBytesPerHour = 0, holdBytes = 0 } = charge;
+    this.meter.refund(this.token.limits, NOT_STARTED.has(code) ? charge : { writeBytesPerHour, holdBytes });
   }
 
   /** Counts something that is open, until the result is called. */

@@ -7,6 +7,7 @@ import { expectedGrowth } from '../store/command-execution.js';
 import type { KvStore } from '../store/kv-store.js';
 import type { KvStoreMemory } from '../store/store-contents.js';
 import { type Exceeded, fits, quotaExceeded } from './growth.js';
+import { putsHolds } from './hold-use.js';
 import { HeapGuard, type QuotaBound, type QuotaName } from './quota-bounds.js';
 import { VisitorQuota } from './visitor-quota.js';
 
@@ -30,23 +31,32 @@ export const RESERVE_SHARE: number = 1 / 16;
 /** Enough for about 400 holders and waiters of locks. */
 const GROUP_RESERVE_BYTES_MIN = 262_144;
 
+/**
+ * The part of each limit that the holds of imports may take beside it. New ones are refused at half of that, since
+ * their end takes memory too. The operator's limit protects no process, so it allows more.
+ */
+const HOLDS_SHARE: Readonly<Record<QuotaName, number>> = { data: 2, heap: 1 / 8, memory: 1 / 8 };
+
 const NOTHING: KvStoreMemory = { heapBytes: 0, valueBytes: 0 };
 
 /**
  * Keeps a node's data within its memory. Above the limit, writes that add data are refused before they enter the log,
  * so replicas never diverge. Whatever reads or frees space still works, and so do locks: see `Reserve`.
  *
- * It counts the stores with their history, and the node's logs and sessions.
+ * It counts the stores with their history, and the node's logs and sessions. The holds of imports have their own room.
  */
 export class StorageQuota {
   /** @internal */
   readonly visitors: VisitorQuota = new VisitorQuota();
   readonly #stores = new Map<number, KvStoreMemory>();
+  /** Only for the groups that have holds. */
+  readonly #holdsByGroup = new Map<number, KvStoreMemory>();
   readonly #listeners = new Set<(state: QuotaState) => void>();
   #bounds: readonly QuotaBound[] = [];
   #lowestLimit = Infinity;
   #heapBytes = 0;
   #valueBytes = 0;
+  #holds: KvStoreMemory = NOTHING;
   #beside: KvStoreMemory = NOTHING;
   #state: QuotaState = 'room';
   #guard: HeapGuard | undefined;
@@ -84,7 +94,7 @@ export class StorageQuota {
   /** The use of each quota, the fullest first. */
   get uses(): QuotaUse[] {
     return this.#bounds
-      .map(({ quota, limit }) => ({ quota, limit, used: this.#used(quota) }))
+      .map(({ quota, limit }) => ({ quota, limit, used: this.#used(quota, limit) }))
       .sort((a, b) => b.used / b.limit - a.used / a.limit);
   }
 
@@ -95,12 +105,27 @@ export class StorageQuota {
   }
 
   /** Records the current memory of a group's store. */
-  stored(group: number, memory: KvStoreMemory): void {
+  stored(group: number, memory: KvStoreMemory): void;
+  /** @internal */
+  stored(group: number, memory: KvStoreMemory, ofHolds: KvStoreMemory): void;
+  stored(group: number, memory: KvStoreMemory, ofHolds?: KvStoreMemory): void {
+    if (ofHolds !== undefined) this.#countHolds(group, ofHolds);
     const before = this.#stores.get(group) ?? NOTHING;
     this.#stores.set(group, memory);
     this.#heapBytes += memory.heapBytes - before.heapBytes;
     this.#valueBytes += memory.valueBytes - before.valueBytes;
     this.#updateState();
+  }
+
+  #countHolds(group: number, now: KvStoreMemory): void {
+    const before = this.#holdsByGroup.get(group) ?? NOTHING;
+    if (before.valueBytes + now.valueBytes === 0) return;
+    if (now.valueBytes === 0) this.#holdsByGroup.delete(group);
+    else this.#holdsByGroup.set(group, now);
+    this.#holds = {
+      heapBytes: this.#holds.heapBytes + now.heapBytes - before.heapBytes,
+      valueBytes: this.#holds.valueBytes + now.valueBytes - before.valueBytes,
+    };
   }
 
   /**
@@ -129,7 +154,7 @@ export class StorageQuota {
 
   /** Forgets a group that has left this node. */
   forget(group: number): void {
-    this.stored(group, NOTHING);
+    this.stored(group, NOTHING, NOTHING);
     this.#stores.delete(group);
     this.visitors.forget(group);
   }
@@ -154,7 +179,9 @@ export class StorageQuota {
   refusal(group: number, command: Uint8Array, store: KvStore): FlotillaError | undefined;
   refusal(group: number, bytes: Uint8Array, store?: KvStore): FlotillaError | undefined {
     const forAll = this.exceeded(group);
-    const command = (forAll ?? this.visitors.exceeded) && addingCommand(group, bytes);
+    const forHolds = this.#exceededByHolds();
+    const command = (forAll ?? forHolds ?? this.visitors.exceeded) && addingCommand(group, bytes);
+    if (forHolds !== undefined && command !== undefined && putsHolds(command)) return quotaExceeded(forHolds);
     const full = command && this.#exceededFor(group, command);
     if (full === undefined || command === undefined) return undefined;
     const { operation } = command;
@@ -178,6 +205,13 @@ export class StorageQuota {
     return full !== undefined && isMeasurable(operation) && mayAddData(operation)
       ? this.#withReserves(full, store)
       : undefined;
+  }
+
+  #exceededByHolds(): Exceeded | undefined {
+    if (this.#holds.valueBytes === 0) return undefined;
+    return this.#bounds
+      .map(({ quota, limit }) => ({ quota, used: this.#usedByHolds(quota), limit: (limit * HOLDS_SHARE[quota]) / 2 }))
+      .find(({ used, limit }) => used >= limit);
   }
 
   #exceededFor(group: number, { owner }: Command): Exceeded | undefined {
@@ -217,7 +251,15 @@ export class StorageQuota {
     return 'node' in full ? 0 : Math.max(0, Math.floor(full.limit + part * full.limit * RESERVE_SHARE - full.used));
   }
 
-  #used(quota: QuotaName): number {
+  #used(quota: QuotaName, limit: number): number {
+    return Math.max(0, this.#usedByAll(quota) - Math.min(this.#usedByHolds(quota), limit * HOLDS_SHARE[quota]));
+  }
+
+  #usedByHolds(quota: QuotaName): number {
+    return this.#holds.heapBytes + (quota === 'heap' ? 0 : this.#holds.valueBytes);
+  }
+
+  #usedByAll(quota: QuotaName): number {
     if (quota === 'data') return this.#heapBytes + this.#valueBytes;
     const heapBytes = this.#heapBytes + this.#beside.heapBytes;
     return quota === 'heap' ? heapBytes : heapBytes + this.#valueBytes + this.#beside.valueBytes;
@@ -226,7 +268,7 @@ export class StorageQuota {
   #updateState(): void {
     this.#guard?.isFull(this.#heapBytes);
     let share = 0;
-    for (const { quota, limit } of this.#bounds) share = Math.max(share, this.#used(quota) / limit);
+    for (const { quota, limit } of this.#bounds) share = Math.max(share, this.#used(quota, limit) / limit);
     const state = nextState(this.#state, share);
     if (state === this.#state) return;
     this.#state = state;

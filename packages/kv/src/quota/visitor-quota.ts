@@ -3,7 +3,8 @@ import type { Exceeded } from './growth.js';
 
 /**
  * Stops the holders of tokens before the node is full, so that the rest of its quota stays for the application. Keys do
- * not record their writer, so all live keys and leases count. History does not: a delete makes room at once.
+ * not record their writer, so all live keys and leases count, except the holds of imports. History does not: a
+ * delete makes room at once.
  */
 export class VisitorQuota {
   /** In bytes. */
@@ -16,8 +17,8 @@ export class VisitorQuota {
     return this.#used < this.limit ? undefined : { quota: 'visitors', used: this.#used, limit: this.limit };
   }
 
-  count(group: number, { liveBytes, leases, expiring }: KvStore): void {
-    const bytes = liveBytes + leases.bytes + expiring.bytes;
+  count(group: number, { liveBytes, leases, expiring, holdUse }: KvStore): void {
+    const bytes = liveBytes + leases.bytes + expiring.bytes - holdUse.liveBytes(leases.size);
     this.#used += bytes - (this.#byGroup.get(group) ?? 0);
     this.#byGroup.set(group, bytes);
   }

@@ -54,8 +54,9 @@ export class KvGroups {
       calls && ((store, { keyspace, call, index }) => calls.apply(store, { group, keyspace, call, index })),
     );
     const count = (): void => {
-      this.quota.stored(group, machine.store.memory);
-      this.quota.visitors.count(group, machine.store);
+      const { store } = machine;
+      this.quota.stored(group, store.memory, store.holdUse.memory(store.leases.size));
+      this.quota.visitors.count(group, store);
     };
     machine.listen({
       applied: count,

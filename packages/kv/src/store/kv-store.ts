@@ -4,6 +4,7 @@ import type { Split, SplitHistory } from '@flotilla/routing';
 import { NO_SPLITS } from '@flotilla/routing/internal';
 import { ExpiringKeys } from '../expiry/expiring-keys.js';
 import { LeaseTable } from '../lease/lease-table.js';
+import { HoldUse } from '../quota/hold-use.js';
 import { ReserveUse } from '../quota/reserve-use.js';
 import { ForeignKeys, isForeign } from '../split/foreign-keys.js';
 import { History } from './history.js';
@@ -29,6 +30,8 @@ export class KvStore {
   readonly #table = new VersionTable();
   readonly expiring: ExpiringKeys = new ExpiringKeys(this.#table);
   readonly reserveUse: ReserveUse = new ReserveUse();
+  /** @internal */
+  readonly holdUse: HoldUse = new HoldUse();
   readonly #index = new KeyIndex(this.#table);
   readonly #history = new History(this.#table);
   readonly #pins: Pin[] = [];
@@ -174,15 +177,21 @@ export class KvStore {
     length: number,
   ): Version {
     const version = this.#table.add(key, fields, prev?.row ?? NO_ROW, source, start, length);
-    this.#versionBytes += version.bytes;
+    this.#count(version, 1);
     this.#replaceNewest(key, prev, version);
     return version;
+  }
+
+  #count(version: Version, sign: 1 | -1): void {
+    this.#versionBytes += sign * version.bytes;
+    this.holdUse.count(version, sign);
   }
 
   #replaceNewest(key: string, before: Version | undefined, after: Version | undefined): void {
     this.#index.replace(key, before, after);
     this.expiring.replace(before, after);
     this.reserveUse.replace(key, before, after);
+    this.holdUse.replace(before, after);
   }
 
   #append(version: Version): void {
@@ -313,12 +322,12 @@ export class KvStore {
 
   /** Drops a purged version whose key and revision stay in the history. */
   #erase(version: Version): void {
-    this.#versionBytes -= version.bytes;
+    this.#count(version, -1);
     this.#historyBytes -= version.bytes - this.#table.erase(version).bytes;
   }
 
   #drop(version: Version): void {
-    this.#versionBytes -= version.bytes;
+    this.#count(version, -1);
     this.#table.release(version.row);
   }
 
@@ -394,7 +403,7 @@ export class KvStore {
     const { key } = version;
     const prev = this.#index.get(key);
     const loaded = this.#table.copy(version, prev?.row);
-    this.#versionBytes += loaded.bytes;
+    this.#count(loaded, 1);
     this.#replaceNewest(key, prev, loaded);
     if (this.leases.size > 0) this.#attach(loaded);
     this.#append(loaded);
@@ -410,9 +419,10 @@ export class KvStore {
   #loadLast(version: Version): Version | undefined {
     const loaded = this.#index.appendCopy(version);
     if (loaded === undefined) return undefined;
-    this.#versionBytes += loaded.bytes;
+    this.#count(loaded, 1);
     this.expiring.replace(undefined, loaded);
     this.reserveUse.loaded(loaded);
+    this.holdUse.replace(undefined, loaded);
     if (loaded.lease !== 0) this.#attach(loaded);
     return loaded;
   }

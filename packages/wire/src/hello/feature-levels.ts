@@ -110,10 +110,7 @@ export const FeatureLevel = {
   callsOfEffects: 8,
   /** Servers ask each other to erase deleted data. Each one's own level counts. */
   erasure: 8,
-  /** A leader keeps the work of an instance back while an import holds it. Its own level counts. */
-  importHolds: 8,
 } as const;
 
 /** For the client, so that a page need not download the whole table. */
 export const MERGED_REQUESTS_LEVEL: typeof FeatureLevel.mergedRequests = 7;
-export const IMPORT_HOLDS_LEVEL: typeof FeatureLevel.importHolds = 8;

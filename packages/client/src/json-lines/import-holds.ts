@@ -90,7 +90,10 @@ export class ImportHolds {
 
   #renewLater(): void {
     this.#renewal = this.#context.runtime.setTimer(RENEWAL_MS, () => {
-      void this.#forAll('keepAlive').then(() => this.#leases.size > 0 && this.#renewLater());
+      void this.#forAll('keepAlive').then(() => {
+        this.#renewal = undefined;
+        if (this.#leases.size > 0) this.#renewLater();
+      });
     });
   }
 

@@ -2,8 +2,9 @@ import { utf8Encode } from '@flotilla/bytes';
 import { utf8Decode } from '@flotilla/bytes/internal';
 import { FlotillaError } from '@flotilla/errors';
 import { incompatibleVersion, timedOut } from '@flotilla/errors/internal';
+import { delay } from '@flotilla/runtime';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { DEFAULT_CLIENT_LIMITS } from '../client-options.js';
 import { KeyValuePair } from '../data/key-value-pair.js';
 import { exportLines } from './export-lines.js';
@@ -69,6 +70,23 @@ test.each([
   const txn = () => Promise.reject(new FlotillaError(code, { message: 'refused', details: {} as never }));
   const context = { ...fakeStore(), leaseCalls: { newId: () => 1, txn } };
   expect(await importLines(context, line('_machine/{a}/part/1/0'), {})).toMatchObject({ imported: 1, withoutHolds });
+});
+
+test('a hold is renewed although all holds before it were refused', async () => {
+  const world = new VirtualWorld({ seed: 1 });
+  const runtime = world.createRuntime();
+  const refusal = new FlotillaError('QuotaExceeded', { message: 'refused', details: {} as never });
+  const txn = vi.fn().mockRejectedValueOnce(refusal);
+  const leases = { keepAlive: vi.fn(), revoke: vi.fn() };
+  async function* source(): AsyncGenerator<string> {
+    for (const key of 'ab') {
+      yield line(`_machine/{${key}}/part/1/0`);
+      await delay(runtime, 30_000);
+    }
+  }
+  const context = { ...fakeStore(), runtime, leases: leases as never, leaseCalls: { newId: () => 1, txn } };
+  await world.settle(importLines(context, source(), {}));
+  expect(leases.keepAlive).toHaveBeenCalledOnce();
 });
 
 test('the end of holds leaves most of the requests of the client free', async () => {

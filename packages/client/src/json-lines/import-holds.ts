@@ -111,10 +111,12 @@ export class ImportHolds {
     const waiting = [...this.#leases.values()];
     let failure: Error | undefined;
     const takeTurns = async (): Promise<void> => {
-      while (waiting.length > 0) {
+      for (let lease; (lease = waiting.pop()) !== undefined;) {
         try {
-          await leases[action](waiting.pop() as number, this.#call);
+          await leases[action](lease, this.#call);
         } catch (error) {
+          // The client's limits allow fewer requests at a time, so this lease is left to those that got through.
+          if (isFlotillaError(error, 'Overloaded')) return void waiting.push(lease);
           if (isFlotillaError(error, 'LeaseExpired')) failure = error;
           // In an outage, each further lease would wait for a timeout of its own. They end by themselves.
           else if (action === 'revoke') return;

@@ -105,6 +105,21 @@ test('the end of holds leaves most of the requests of the client free', async ()
   expect(running).toEqual([1, 1, 1]);
 });
 
+test('all holds end although the client takes only one request at a time', async () => {
+  const overloaded = new FlotillaError('Overloaded', { message: '', details: {} as never });
+  let [isBusy, ended] = [false, 0];
+  const revoke = async (): Promise<void> => {
+    if (isBusy) throw overloaded;
+    isBusy = true;
+    for (let turns = 0; turns < 5; turns++) await Promise.resolve();
+    [isBusy, ended] = [false, ended + 1];
+  };
+  const leaseCalls = { newId: () => 1, txn: () => Promise.resolve({} as never) };
+  const context = { ...fakeStore(), limits: DEFAULT_CLIENT_LIMITS, leases: { revoke } as never, leaseCalls };
+  await importLines(context, ['a', 'b', 'c'].map((key) => line(`_machine/{${key}}/part/1/0`)).join(''), {});
+  expect(ended).toBe(3);
+});
+
 test('a stream is read no more than two batches ahead of the writes', async () => {
   const context = fakeStore();
   function* source(): Generator<string> {

@@ -234,12 +234,16 @@ export class RequestEngine implements RequestOwner {
     if (error.code === 'SessionExpired' && request.session !== undefined) return this.#sessionExpired(request, error);
     if (isFlotillaError(error, 'WrongOwner') && request.spec.merged === undefined)
       return this.#wrongOwner(request, error);
-    if (sent && isFlotillaError(error, 'IncompatibleVersion') && failsBelowLevel3(request.spec)) {
+    if (
+      sent &&
+      isFlotillaError(error, 'IncompatibleVersion') &&
+      (request.spec.hasFallback === true || failsBelowLevel3(request.spec))
+    ) {
       const refusal = notUpgraded(request.spec.operation, request.targetNode, error);
       return this.#reject(request, withOutcome(refusal, this.#outcome(request)));
     }
-    const isTooNew = isBelowLevel3(error) || (sent && error.code === 'IncompatibleVersion');
-    if (request.spec.hasFallback === true && isTooNew && !request.uncertain) return this.#reject(request, error);
+    if (request.spec.hasFallback === true && isBelowLevel3(error) && !request.uncertain)
+      return this.#reject(request, error);
     if (unknown) request.uncertain = true;
     const isBehind = error.code === 'FutureRevision' && request.consistency === 'stale';
     request.consistency = isBehind ? 'linearizable' : request.spec.consistency;

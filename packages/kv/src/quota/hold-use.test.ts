@@ -37,10 +37,21 @@ test.each([
   quota.visitors.limit = 1;
   let holds = 0;
   while (write(holdOf(holds + 1)) === undefined) holds++;
-  const { heapBytes, valueBytes } = store().holdUse.memory(holds);
-  expect((heapBytes + valueBytes) / room).toBeCloseTo(1, 1);
+  expect(store().holdUse.memory(holds).liveBytes / room).toBeCloseTo(1, 1);
   expect([quota.state, quota.visitors.exceeded]).toEqual(['room', undefined]);
   expect(write(holdOf(holds + 1, { folder: 'got' }))).toBeUndefined();
+  const plainPut = putOperation(utf8Encode('_machine/~{1}/import/other'), new Uint8Array(0), { lease: leaseOf(1) });
+  expect(write({ keyspace: 0, operation: plainPut })).toBe('QuotaExceeded');
+  // The room is free again before the history is compacted.
+  for (const at of [1, 2]) write({ keyspace: 0, operation: { kind: 'leaseRevoke', lease: leaseOf(at) } });
+  expect(write(holdOf(1))).toBeUndefined();
+});
+
+test('with a token, holds have no more room than the quota of visitors', () => {
+  const { quota, write } = groupWith('data');
+  quota.visitors.limit = 100;
+  write(holdOf(1));
+  expect([write({ ...holdOf(2), owner: 'ada' }), write(holdOf(2))]).toEqual(['QuotaExceeded', undefined]);
 });
 
 test('the memory of holds is counted through a restart, until the history has lost them', async () => {
@@ -63,7 +74,7 @@ test('the memory of holds is counted through a restart, until the history has lo
   write({ keyspace: 0, operation: { kind: 'leaseRevoke', lease: leaseOf(3) } });
   expect(memory().valueBytes).toBeGreaterThan(before.valueBytes);
   compact();
-  expect(memory()).toEqual({ heapBytes: 0, valueBytes: 0 });
+  expect(memory()).toEqual({ heapBytes: 0, valueBytes: 0, liveBytes: 0 });
 });
 
 test('other keyspaces, other keys and larger values do not pass as holds', () => {

@@ -16,6 +16,12 @@ import type { Version } from '../store/version.js';
 const VALUE_BYTES_MAX = 8;
 const FIRST_KEY_BYTE = RESERVED_PREFIX.machine.charCodeAt(0);
 
+/** The memory of holds. */
+export interface HoldMemory extends KvStoreMemory {
+  /** On and off the heap, without the holds that have ended. */
+  readonly liveBytes: number;
+}
+
 /** The memory that the holds in one store take, also those that have ended and are still in its history. */
 export class HoldUse {
   #versionBytes = 0;
@@ -43,17 +49,17 @@ export class HoldUse {
   }
 
   /** An estimate. @param leases How many the store has. Each hold may have one of its own */
-  memory(leases: number): KvStoreMemory {
-    return {
-      heapBytes: this.#attachmentBytes + Math.min(leases, this.#live) * LEASE_BYTES,
-      valueBytes: this.#versionBytes,
-    };
+  memory(leases: number): HoldMemory {
+    const heapBytes = this.#attachmentBytes + Math.min(leases, this.#live) * LEASE_BYTES;
+    return { heapBytes, valueBytes: this.#versionBytes, liveBytes: heapBytes + this.#liveBytes };
   }
+}
 
-  /** Like `memory`, without the history. */
-  liveBytes(leases: number): number {
-    return this.#liveBytes + this.memory(leases).heapBytes;
-  }
+/** Whether a command may add a key that counts as a hold, whatever else it does. */
+export function mayPutHold({ keyspace, operation }: Command): boolean {
+  if (operation.kind === 'txn')
+    return [...operation.success, ...operation.failure].some((member) => mayPutHold({ keyspace, operation: member }));
+  return operation.kind === 'put' && isHoldKey(keyspacePrefix(keyspace) + toOneByteString(operation.key));
 }
 
 /** Whether a command only puts holds, and perhaps grants their lease. */

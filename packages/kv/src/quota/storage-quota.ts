@@ -7,7 +7,8 @@ import { expectedGrowth } from '../store/command-execution.js';
 import type { KvStore } from '../store/kv-store.js';
 import type { KvStoreMemory } from '../store/store-contents.js';
 import { type Exceeded, fits, quotaExceeded } from './growth.js';
-import { putsHolds } from './hold-use.js';
+import { HoldRoom } from './hold-room.js';
+import { mayPutHold } from './hold-use.js';
 import { HeapGuard, type QuotaBound, type QuotaName } from './quota-bounds.js';
 import { VisitorQuota } from './visitor-quota.js';
 
@@ -31,12 +32,6 @@ export const RESERVE_SHARE: number = 1 / 16;
 /** Enough for about 400 holders and waiters of locks. */
 const GROUP_RESERVE_BYTES_MIN = 262_144;
 
-/**
- * The part of each limit that the holds of imports may take beside it. New ones are refused at half of that, since
- * their end takes memory too. The operator's limit protects no process, so it allows more.
- */
-const HOLDS_SHARE: Readonly<Record<QuotaName, number>> = { data: 2, heap: 1 / 8, memory: 1 / 8 };
-
 const NOTHING: KvStoreMemory = { heapBytes: 0, valueBytes: 0 };
 
 /**
@@ -48,15 +43,14 @@ const NOTHING: KvStoreMemory = { heapBytes: 0, valueBytes: 0 };
 export class StorageQuota {
   /** @internal */
   readonly visitors: VisitorQuota = new VisitorQuota();
+  /** @internal */
+  readonly holds: HoldRoom = new HoldRoom();
   readonly #stores = new Map<number, KvStoreMemory>();
-  /** Only for the groups that have holds. */
-  readonly #holdsByGroup = new Map<number, KvStoreMemory>();
   readonly #listeners = new Set<(state: QuotaState) => void>();
   #bounds: readonly QuotaBound[] = [];
   #lowestLimit = Infinity;
   #heapBytes = 0;
   #valueBytes = 0;
-  #holds: KvStoreMemory = NOTHING;
   #beside: KvStoreMemory = NOTHING;
   #state: QuotaState = 'room';
   #guard: HeapGuard | undefined;
@@ -94,7 +88,7 @@ export class StorageQuota {
   /** The use of each quota, the fullest first. */
   get uses(): QuotaUse[] {
     return this.#bounds
-      .map(({ quota, limit }) => ({ quota, limit, used: this.#used(quota, limit) }))
+      .map((bound) => ({ quota: bound.quota, limit: bound.limit, used: this.#used(bound) }))
       .sort((a, b) => b.used / b.limit - a.used / a.limit);
   }
 
@@ -105,27 +99,12 @@ export class StorageQuota {
   }
 
   /** Records the current memory of a group's store. */
-  stored(group: number, memory: KvStoreMemory): void;
-  /** @internal */
-  stored(group: number, memory: KvStoreMemory, ofHolds: KvStoreMemory): void;
-  stored(group: number, memory: KvStoreMemory, ofHolds?: KvStoreMemory): void {
-    if (ofHolds !== undefined) this.#countHolds(group, ofHolds);
+  stored(group: number, memory: KvStoreMemory): void {
     const before = this.#stores.get(group) ?? NOTHING;
     this.#stores.set(group, memory);
     this.#heapBytes += memory.heapBytes - before.heapBytes;
     this.#valueBytes += memory.valueBytes - before.valueBytes;
     this.#updateState();
-  }
-
-  #countHolds(group: number, now: KvStoreMemory): void {
-    const before = this.#holdsByGroup.get(group) ?? NOTHING;
-    if (before.valueBytes + now.valueBytes === 0) return;
-    if (now.valueBytes === 0) this.#holdsByGroup.delete(group);
-    else this.#holdsByGroup.set(group, now);
-    this.#holds = {
-      heapBytes: this.#holds.heapBytes + now.heapBytes - before.heapBytes,
-      valueBytes: this.#holds.valueBytes + now.valueBytes - before.valueBytes,
-    };
   }
 
   /**
@@ -154,7 +133,8 @@ export class StorageQuota {
 
   /** Forgets a group that has left this node. */
   forget(group: number): void {
-    this.stored(group, NOTHING, NOTHING);
+    this.holds.forget(group);
+    this.stored(group, NOTHING);
     this.#stores.delete(group);
     this.visitors.forget(group);
   }
@@ -179,9 +159,11 @@ export class StorageQuota {
   refusal(group: number, command: Uint8Array, store: KvStore): FlotillaError | undefined;
   refusal(group: number, bytes: Uint8Array, store?: KvStore): FlotillaError | undefined {
     const forAll = this.exceeded(group);
-    const forHolds = this.#exceededByHolds();
-    const command = (forAll ?? forHolds ?? this.visitors.exceeded) && addingCommand(group, bytes);
-    if (forHolds !== undefined && command !== undefined && putsHolds(command)) return quotaExceeded(forHolds);
+    const forHolds = this.holds.exceeded(this.#bounds, Infinity);
+    const forHoldsOfVisitors = this.holds.exceeded(this.#bounds, this.visitors.limit);
+    const command = (forAll ?? forHoldsOfVisitors ?? this.visitors.exceeded) && addingCommand(group, bytes);
+    const noRoom = command?.owner === undefined ? forHolds : forHoldsOfVisitors;
+    if (noRoom !== undefined && command !== undefined && mayPutHold(command)) return quotaExceeded(noRoom);
     const full = command && this.#exceededFor(group, command);
     if (full === undefined || command === undefined) return undefined;
     const { operation } = command;
@@ -205,13 +187,6 @@ export class StorageQuota {
     return full !== undefined && isMeasurable(operation) && mayAddData(operation)
       ? this.#withReserves(full, store)
       : undefined;
-  }
-
-  #exceededByHolds(): Exceeded | undefined {
-    if (this.#holds.valueBytes === 0) return undefined;
-    return this.#bounds
-      .map(({ quota, limit }) => ({ quota, used: this.#usedByHolds(quota), limit: (limit * HOLDS_SHARE[quota]) / 2 }))
-      .find(({ used, limit }) => used >= limit);
   }
 
   #exceededFor(group: number, { owner }: Command): Exceeded | undefined {
@@ -251,12 +226,8 @@ export class StorageQuota {
     return 'node' in full ? 0 : Math.max(0, Math.floor(full.limit + part * full.limit * RESERVE_SHARE - full.used));
   }
 
-  #used(quota: QuotaName, limit: number): number {
-    return Math.max(0, this.#usedByAll(quota) - Math.min(this.#usedByHolds(quota), limit * HOLDS_SHARE[quota]));
-  }
-
-  #usedByHolds(quota: QuotaName): number {
-    return this.#holds.heapBytes + (quota === 'heap' ? 0 : this.#holds.valueBytes);
+  #used(bound: QuotaBound): number {
+    return Math.max(0, this.#usedByAll(bound.quota) - this.holds.bytesBeside(bound));
   }
 
   #usedByAll(quota: QuotaName): number {
@@ -268,7 +239,7 @@ export class StorageQuota {
   #updateState(): void {
     this.#guard?.isFull(this.#heapBytes);
     let share = 0;
-    for (const { quota, limit } of this.#bounds) share = Math.max(share, this.#used(quota, limit) / limit);
+    for (const bound of this.#bounds) share = Math.max(share, this.#used(bound) / bound.limit);
     const state = nextState(this.#state, share);
     if (state === this.#state) return;
     this.#state = state;

@@ -18,7 +18,7 @@ export class VisitorQuota {
   }
 
   count(group: number, { liveBytes, leases, expiring, holdUse }: KvStore): void {
-    const bytes = liveBytes + leases.bytes + expiring.bytes - holdUse.liveBytes(leases.size);
+    const bytes = liveBytes + leases.bytes + expiring.bytes - holdUse.memory(leases.size).liveBytes;
     this.#used += bytes - (this.#byGroup.get(group) ?? 0);
     this.#byGroup.set(group, bytes);
   }

@@ -55,7 +55,8 @@ export class KvGroups {
     );
     const count = (): void => {
       const { store } = machine;
-      this.quota.stored(group, store.memory, store.holdUse.memory(store.leases.size));
+      this.quota.holds.count(group, store);
+      this.quota.stored(group, store.memory);
       this.quota.visitors.count(group, store);
     };
     machine.listen({

@@ -251,6 +251,18 @@ test('the holds of an import do not use up the bytes of its lines', () =>
     await expect(db.put('_machine/{b}', '')).rejects.toThrow('writeBytesPerHour');
   }));
 
+test('the holds of an import do not use up the rate of its lines', () =>
+  withTokens(async (world) => {
+    const grants = [{ prefix: '_machine/', allow: ['write' as const] }];
+    const db = await world.connect(world.sign('ada', grants, 600_000, { writesPerSecond: 1 }));
+    await world.pass(5_000);
+    const written = new Promise((onProgress) => {
+      void db.importLines('{"key":"_machine/{a}/part/1/0","value":""}', { onProgress });
+    });
+    expect(await Promise.race([written, world.pass(500)])).toMatchObject({ imported: 1 });
+    await world.pass(5_000);
+  }));
+
 test('a write that the cluster turns away costs no bytes', () =>
   withTokens(async (world) => {
     const db = await world.connect(world.sign('ada', ALL, 600_000, { writeBytesPerHour: 400 }));

@@ -18,6 +18,7 @@ export {
   record,
   type Rules,
   shown,
+  shownStep,
   SIGNAL,
   TEXT,
   WHOLE,

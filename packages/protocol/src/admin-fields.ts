@@ -52,7 +52,7 @@ export const PINS: Field<readonly string[]> = {
   read: (value, name) =>
     Array.isArray(value) && value.length <= PINS_MAX && value.every(isPin)
       ? value
-      : refuse(name, 'not a list of SHA-256 hashes in 64 lower-case hexadecimal digits, or of exact SPIFFE ids', 'is '),
+      : refuse(name, 'must be a list of SHA-256 hashes in 64 lower-case hexadecimal digits, or of exact SPIFFE ids'),
 };
 
 /** Only `read` checks it, since the error of a rule would quote a private key. */
@@ -85,8 +85,8 @@ function isPin(value: unknown): boolean {
   return isSpiffeId(value) || (typeof value === 'string' && /^[0-9a-f]{64}$/.test(value));
 }
 
-function refuse(name: string, reason: string, verb = ''): never {
-  throw invalidArgument(name, reason, { message: `${name} ${verb}${reason}` });
+function refuse(name: string, reason: string): never {
+  throw invalidArgument(name, reason, { message: `${name} ${reason}` });
 }
 
 /**

@@ -248,7 +248,6 @@ export class ScopedClient implements KeyValueClient {
     const reachesAll = (scope.keyspace ?? 0) === 0 && scope.principal === undefined;
     return {
       store,
-      leases: this.leases,
       leaseCalls: services.coordination.calls,
       keyspace: scope.keyspace,
       runtime,

@@ -1,6 +1,6 @@
 import { utf8Decode } from '@flotilla/bytes/internal';
 import { FlotillaError } from '@flotilla/errors';
-import { badArgument, shown } from '@flotilla/errors/internal';
+import { badArgument, shown, shownStep } from '@flotilla/errors/internal';
 import type { KeyValue } from '@flotilla/protocol';
 import { type BytesLike, losslessText } from './arguments.js';
 import { numbersIn, roundedNumbersIn } from './json-numbers.js';
@@ -129,7 +129,7 @@ export function describeIssues(issues: NonNullable<Verdict<never>['issues']>): {
 } {
   // The lists of some libraries are subclasses of Array, whose own `map` fails.
   const found = Array.from(issues, ({ path, message }) => ({
-    path: Array.from(path ?? [], (step) => stepText(typeof step === 'object' ? step?.key : step))
+    path: Array.from(path ?? [], (step) => shownStep(typeof step === 'object' ? step?.key : step))
       .join('')
       .replace(/^\./, ''),
     reason: message,
@@ -137,8 +137,4 @@ export function describeIssues(issues: NonNullable<Verdict<never>['issues']>): {
   const listed = found.slice(0, ISSUES_SHOWN_MAX).map(({ path, reason }) => (path ? `at ${path}: ${reason}` : reason));
   if (found.length > listed.length) listed.push(`and ${found.length - listed.length} more`);
   return { first: found[0], text: listed.join('; ') };
-}
-
-function stepText(step: PropertyKey): string {
-  return typeof step === 'string' && /^[A-Z_$][\w$]*$/i.test(step) ? `.${step}` : `[${shown(step)}]`;
 }

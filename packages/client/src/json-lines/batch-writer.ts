@@ -138,7 +138,8 @@ export class BatchWriter {
   /** Resolves to true: it has changed the store. */
   async #put(id: string, { key, value, keyspace, expiresAt }: Entry, now: number): Promise<boolean> {
     const options = expiresAt === undefined ? this.#call : { ...this.#call, ttlMs: Math.ceil(expiresAt - now) };
-    this.#written.add(id, (await this.#storeOf(keyspace).put(key, value, options)).revision);
+    const { revision } = await this.holds.patiently(() => this.#storeOf(keyspace).put(key, value, options));
+    this.#written.add(id, revision);
     return true;
   }
 

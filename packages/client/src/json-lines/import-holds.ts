@@ -9,9 +9,9 @@ import {
   toOneByteString,
 } from '@flotilla/protocol/internal';
 import { vshardOfKey } from '@flotilla/routing';
-import type { Timer } from '@flotilla/runtime';
-import type { KeyCallOptions, WriteOptions } from '../data/requests.js';
-import { RENEWAL_MS, SOON_MS, TTL_MS } from './hold-times.js';
+import { delay, type Timer } from '@flotilla/runtime';
+import type { KeyCallOptions } from '../data/requests.js';
+import { BUSY_PAUSE_MS, RENEWAL_MS, SOON_MS, TTL_MS } from './hold-times.js';
 import type { Entry } from './line-format.js';
 import type { ImportCounts, LinesContext } from './lines-api.js';
 
@@ -26,7 +26,7 @@ const INSTANCE_KEY = /^(_machine\/[^{~]*)~?(\{[^}]*\})(?:\/timer\/(.*)|\/(part|w
  * receipt has come, or change a receiver that a later line replaces. A hold costs a key, so an instance gets none if it
  * is small, has no work that is due soon, and its lines follow its head.
  *
- * It renews its leases itself. The client would give them up in an outage, and send requests for all of them at once.
+ * It renews its leases itself. The client would give them up in an outage.
  */
 export class ImportHolds {
   /** Why an instance has gone without its hold, if one has. */
@@ -39,8 +39,7 @@ export class ImportHolds {
   #smallHead = '';
   #renewal: Timer | undefined;
 
-  constructor(context: LinesContext, options: WriteOptions) {
-    const { lock: _, ...call } = options;
+  constructor(context: LinesContext, call: KeyCallOptions) {
     this.#context = context;
     this.#call = call;
   }
@@ -61,14 +60,15 @@ export class ImportHolds {
     }
     const byVshard = Map.groupBy(holds, ([head]) => vshardOfKey(fromOneByteString(head)));
     // All must have ended before a failure ends the leases.
-    const results = await Promise.allSettled([...byVshard].map((ofVshard) => this.#hold(...ofVshard)));
-    for (const result of results) if (result.status === 'rejected') throw result.reason;
+    const writes = [...byVshard].map((ofVshard) => this.#hold(...ofVshard));
+    await Promise.allSettled(writes);
+    await Promise.all(writes);
   }
 
   /** A lease comes with its first holds, since only those tell a server that it does not count for the quota. */
   async #hold(vshard: number, holds: Hold[]): Promise<void> {
     const { leaseCalls } = this.#context;
-    if (this.#renewal === undefined) this.#renewLater();
+    this.#renewal ??= this.#renewLater();
     while (holds.length > 0) {
       const granted = this.#leases.get(vshard);
       const lease = granted ?? leaseCalls.newId(0, vshard);
@@ -80,7 +80,9 @@ export class ImportHolds {
       }
       this.#leases.set(vshard, lease);
       try {
-        await leaseCalls.txn({ kind: 'txn', compares: [], success, failure: [] }, 0, lease, this.#call, true);
+        await this.patiently(() =>
+          leaseCalls.txn({ kind: 'txn', compares: [], success, failure: [] }, 0, lease, this.#call, true),
+        );
       } catch (error) {
         this.gap = gapAfter(error);
         if (!granted) this.#leases.delete(vshard);
@@ -88,43 +90,53 @@ export class ImportHolds {
     }
   }
 
-  #renewLater(): void {
-    this.#renewal = this.#context.runtime.setTimer(RENEWAL_MS, () => {
-      void this.#forAll('keepAlive').then(() => {
-        this.#renewal = undefined;
-        if (this.#leases.size > 0) this.#renewLater();
-      });
-    });
+  #renewLater(): Timer {
+    const { runtime, leaseCalls } = this.#context;
+    const renew = async (): Promise<void> => {
+      const byGroup = Map.groupBy(this.#leases.values(), (lease) => leaseCalls.groupOf(0, lease));
+      await this.#inTurns([...byGroup.values()], (leases) =>
+        // The next round makes up for a request that fails.
+        this.patiently(() => leaseCalls.keepAlive(0, leases, this.#call)).catch(() => undefined),
+      );
+      this.#renewal = this.#leases.size > 0 ? this.#renewLater() : undefined;
+    };
+    return runtime.setTimer(RENEWAL_MS, () => void renew());
   }
 
   /** Never rejects. Resolves to LeaseExpired if a hold has ended early. */
   async release(): Promise<Error | undefined> {
-    const failure = await this.#forAll('revoke');
+    let failure: Error | undefined;
+    await this.#inTurns([...this.#leases.values()], (lease) =>
+      this.patiently(() => this.#context.leaseCalls.revoke(0, lease, this.#call)).catch((error: unknown) => {
+        // In an outage, each further lease would wait for a timeout of its own. They end by themselves.
+        if (!isFlotillaError(error, 'LeaseExpired')) throw error;
+        failure = error;
+      }),
+    );
     this.#leases.clear();
     this.#renewal?.cancel();
     return failure;
   }
 
-  /** Uses an eighth of the client's requests. */
-  async #forAll(action: 'keepAlive' | 'revoke'): Promise<Error | undefined> {
-    const { leases, limits } = this.#context;
-    const waiting = [...this.#leases.values()];
-    let failure: Error | undefined;
+  /** Uses an eighth of the client's requests, and one less after each failure. */
+  async #inTurns<T>(waiting: T[], send: (item: T) => Promise<unknown>): Promise<void> {
     const takeTurns = async (): Promise<void> => {
-      for (let lease; (lease = waiting.pop()) !== undefined;) {
-        try {
-          await leases[action](lease, this.#call);
-        } catch (error) {
-          // The client's limits allow fewer requests at a time, so this lease is left to those that got through.
-          if (isFlotillaError(error, 'Overloaded')) return void waiting.push(lease);
-          if (isFlotillaError(error, 'LeaseExpired')) failure = error;
-          // In an outage, each further lease would wait for a timeout of its own. They end by themselves.
-          else if (action === 'revoke') return;
-        }
-      }
+      while (waiting.length > 0) await send(waiting.pop() as T);
     };
-    await Promise.all(waiting.slice(0, Math.ceil(limits.pendingRequestsMax / 8)).map(takeTurns));
-    return failure;
+    await Promise.allSettled(waiting.slice(0, Math.ceil(this.#context.limits.pendingRequestsMax / 8)).map(takeTurns));
+  }
+
+  /** Holds and lines share the limits of the client. While there are holds, a request that those refuse is repeated. */
+  async patiently<T>(send: () => Promise<T>): Promise<T> {
+    const { runtime } = this.#context;
+    for (const deadline = runtime.now() + RENEWAL_MS; ; await delay(runtime, BUSY_PAUSE_MS)) {
+      try {
+        return await send();
+      } catch (error) {
+        const isRefused = isFlotillaError(error, 'Overloaded') && error.outcome === 'definite';
+        if (!isRefused || this.#leases.size === 0 || runtime.now() >= deadline) throw error;
+      }
+    }
   }
 }
 

@@ -14,6 +14,11 @@ import type { KeyStore, LinesContext } from './lines-api.js';
 const line = (key: string, value: unknown = ''): string => `${JSON.stringify({ key, value })}\n`;
 const lines = (count: number): string[] => Array.from({ length: count }, (_, at) => line(`k${at + 1}`));
 
+function leaseCallsWith(calls: object): LinesContext['leaseCalls'] {
+  let id = 0;
+  return { newId: () => ++id, groupOf: () => 1, txn: () => Promise.resolve(), ...calls } as never;
+}
+
 /** A store whose writes overtake each other, and fail for the key `bad`. An import sends it 4 at a time. */
 function fakeStore(): LinesContext & { readonly data: Map<string, string> } {
   const data = new Map<string, string>();
@@ -40,8 +45,7 @@ function fakeStore(): LinesContext & { readonly data: Map<string, string> } {
   return {
     data,
     store,
-    leases: {} as never,
-    leaseCalls: { newId: () => 1, txn: () => Promise.reject(new Error('no line needs a hold')) },
+    leaseCalls: leaseCallsWith({ txn: () => Promise.reject(new Error('no line needs a hold')) }),
     limits,
     named: undefined,
     runtime: new VirtualWorld({ seed: 1 }).createRuntime(),
@@ -68,25 +72,25 @@ test.each([
   ['IncompatibleVersion', 'release'],
 ] as const)('an import goes on without a hold after %s, and says so', async (code, withoutHolds) => {
   const txn = () => Promise.reject(new FlotillaError(code, { message: 'refused', details: {} as never }));
-  const context = { ...fakeStore(), leaseCalls: { newId: () => 1, txn } };
+  const context = { ...fakeStore(), leaseCalls: leaseCallsWith({ txn }) };
   expect(await importLines(context, line('_machine/{a}/part/1/0'), {})).toMatchObject({ imported: 1, withoutHolds });
 });
 
-test('a hold is renewed although all holds before it were refused', async () => {
+test('the holds of a group are renewed in one request, although all holds before them were refused', async () => {
   const world = new VirtualWorld({ seed: 1 });
   const runtime = world.createRuntime();
   const refusal = new FlotillaError('QuotaExceeded', { message: 'refused', details: {} as never });
-  const txn = vi.fn().mockRejectedValueOnce(refusal);
-  const leases = { keepAlive: vi.fn(), revoke: vi.fn() };
+  const txn = vi.fn().mockResolvedValue({}).mockRejectedValueOnce(refusal);
+  const leases = { keepAlive: vi.fn(), revoke: vi.fn(), txn };
   async function* source(): AsyncGenerator<string> {
-    for (const key of 'ab') {
-      yield line(`_machine/{${key}}/part/1/0`);
+    for (const keys of [['a'], ['b', 'c']]) {
+      yield keys.map((key) => line(`_machine/{${key}}/part/1/0`)).join('');
       await delay(runtime, 30_000);
     }
   }
-  const context = { ...fakeStore(), runtime, leases: leases as never, leaseCalls: { newId: () => 1, txn } };
+  const context = { ...fakeStore(), runtime, leaseCalls: leaseCallsWith(leases) };
   await world.settle(importLines(context, source(), {}));
-  expect(leases.keepAlive).toHaveBeenCalledOnce();
+  expect(leases.keepAlive.mock.calls.map(([, ids]) => ids)).toEqual([[2, 3]]);
 });
 
 test('the end of holds leaves most of the requests of the client free', async () => {
@@ -96,28 +100,26 @@ test('the end of holds leaves most of the requests of the client free', async ()
     await Promise.resolve(running.push(++count));
     count--;
   };
-  const leaseCalls = { newId: () => 1, txn: () => Promise.resolve({} as never) };
   await importLines(
-    { ...fakeStore(), leases: { revoke } as never, leaseCalls },
+    { ...fakeStore(), leaseCalls: leaseCallsWith({ revoke }) },
     ['a', 'b', 'c'].map((key) => line(`_machine/{${key}}/part/1/0`)),
     {},
   );
   expect(running).toEqual([1, 1, 1]);
 });
 
-test('all holds end although the client takes only one request at a time', async () => {
+test('holds, their lines and their end wait for a client that is busy', async () => {
+  const world = new VirtualWorld({ seed: 1 });
   const overloaded = new FlotillaError('Overloaded', { message: '', details: {} as never });
-  let [isBusy, ended] = [false, 0];
-  const revoke = async (): Promise<void> => {
-    if (isBusy) throw overloaded;
-    isBusy = true;
-    for (let turns = 0; turns < 5; turns++) await Promise.resolve();
-    [isBusy, ended] = [false, ended + 1];
+  const [txn, put, revoke] = [1, 2, 3].map(() => vi.fn().mockResolvedValue({}).mockRejectedValueOnce(overloaded));
+  const parts = {
+    runtime: world.createRuntime(),
+    store: { put } as never,
+    leaseCalls: leaseCallsWith({ txn, revoke }),
   };
-  const leaseCalls = { newId: () => 1, txn: () => Promise.resolve({} as never) };
-  const context = { ...fakeStore(), limits: DEFAULT_CLIENT_LIMITS, leases: { revoke } as never, leaseCalls };
-  await importLines(context, ['a', 'b', 'c'].map((key) => line(`_machine/{${key}}/part/1/0`)).join(''), {});
-  expect(ended).toBe(3);
+  const counts = await world.settle(importLines({ ...fakeStore(), ...parts }, line('_machine/{a}/part/1/0'), {}));
+  expect(counts).toEqual({ imported: 1, expired: 0, leased: 0 });
+  for (const request of [txn, put, revoke]) expect(request).toHaveBeenCalledTimes(2);
 });
 
 test('a stream is read no more than two batches ahead of the writes', async () => {

@@ -3,7 +3,6 @@ import type { Runtime } from '@flotilla/runtime';
 import type { KeyValueClient } from '../client-api.js';
 import type { ClientLimits } from '../client-options.js';
 import type { KeyCallOptions, WriteOptions } from '../data/requests.js';
-import type { Leases } from '../lease/lease-api.js';
 import type { LeaseCalls } from '../lease/lease-calls.js';
 
 /** Options for `exportLines`. `timeoutMs` applies to each request. */
@@ -54,8 +53,7 @@ export type KeyStore = Pick<KeyValueClient, 'put' | 'delete' | 'scan'>;
 export interface LinesContext {
   readonly store: KeyStore;
   /** For the holds on imported instances. */
-  readonly leases: Leases;
-  readonly leaseCalls: Pick<LeaseCalls, 'newId' | 'txn'>;
+  readonly leaseCalls: Pick<LeaseCalls, 'newId' | 'txn' | 'groupOf' | 'keepAlive' | 'revoke'>;
   /** The keyspace that `store` is bound to, if any. */
   readonly keyspace?: string | number | undefined;
   readonly runtime: Runtime;

@@ -9,7 +9,7 @@ import { JobClock } from '../endpoint/job-clock.js';
 export type Count = 'connections' | 'watches' | 'requestsInFlight';
 /** What a client does beside the calls of its program. Lookups are of maps and keyspaces; a token counts as one. */
 export type Overhead = 'sessionsPerSecond' | 'lookupsPerSecond';
-/** The holds of an import have their own bytes, so that they do not use up those that its lines need. */
+/** The holds of an import count only for bytes of their own, so that they use up no limit that its lines need. */
 export type ByteRate = 'writeBytesPerHour' | 'holdBytes';
 type Rate = keyof typeof PERIODS_MS;
 /** What a request has counted for each rate. */
@@ -132,7 +132,7 @@ export class SubjectMeter {
     const now = this.#runtime.now();
     // The bytes come first, since their wait is nearly always the longer one.
     const bytesAt = stored === 0 ? undefined : this.#after(limits, rate, stored, now);
-    const weight = weightOf(operation, limits.writesPerSecond);
+    const weight = rate === 'holdBytes' ? 0 : weightOf(operation, limits.writesPerSecond);
     this.#recoveredAt.writesPerSecond = this.#after(limits, 'writesPerSecond', weight, now);
     if (bytesAt !== undefined) this.#recoveredAt[rate] = bytesAt;
     return { writesPerSecond: weight, [rate]: stored };

@@ -29,20 +29,14 @@ export class ControlLane {
     return this.#bytes + (this.#pongDue ? 1 : 0);
   }
 
-  /** Queues a piece with a kind and numbers. */
-  push(kind: number, ...numbers: readonly number[]): void {
+  /** Queues a piece with a kind and its fields. */
+  push(kind: number, ...fields: readonly (number | Uint8Array)[]): void {
     const writer = new ByteWriter(PIECE_HEADER_BYTES_MAX);
     writer.u8(kind);
-    for (const number of numbers) writer.varint(number);
-    this.#add(writer.copy());
-  }
-
-  /** Queues a piece with a kind, a number and bytes. */
-  pushBytes(kind: number, number: number, bytes: Uint8Array): void {
-    const writer = new ByteWriter(PIECE_HEADER_BYTES_MAX);
-    writer.u8(kind);
-    writer.varint(number);
-    writer.bytes(bytes);
+    for (const field of fields) {
+      if (typeof field === 'number') writer.varint(field);
+      else writer.bytes(field);
+    }
     this.#add(writer.copy());
   }
 

@@ -65,7 +65,7 @@ export class MultiplexedIncomingStream implements IncomingStream {
     if (this.#settled) return;
     this.#settled = true;
     if (this.#error === undefined || kind === Piece.STREAM_REFUSE) {
-      this.#owner.outlet.control.pushBytes(kind, this.number, bytes);
+      this.#owner.outlet.control.push(kind, this.number, bytes);
       this.#owner.outlet.wake();
     }
     if (kind === Piece.STREAM_ANSWER) this.#endReads();
@@ -160,7 +160,7 @@ export class MultiplexedIncomingStream implements IncomingStream {
     this.fail(aborted(`the sender aborted the stream: ${text}`));
     if (!this.#settled) {
       this.#settled = true;
-      this.#owner.outlet.control.pushBytes(Piece.STREAM_REFUSE, this.number, new Uint8Array(0));
+      this.#owner.outlet.control.push(Piece.STREAM_REFUSE, this.number, new Uint8Array(0));
       this.#owner.outlet.wake();
     }
     this.#checkOver();

@@ -98,7 +98,7 @@ export class MultiplexedOutgoingStream implements OutgoingStream {
 
   #sendAbort(error: Error): void {
     this.#endSent = true;
-    this.#owner.outlet.control.pushBytes(Piece.STREAM_ABORT, this.number, abortText(error));
+    this.#owner.outlet.control.push(Piece.STREAM_ABORT, this.number, abortText(error));
     this.#owner.outlet.wake();
   }
 

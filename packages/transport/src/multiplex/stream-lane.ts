@@ -70,7 +70,7 @@ export class StreamLane {
       'open' in this.#outlets ? this.#startOnChannel(number, this.#outlets) : this.#startShared(number, this.#outlets);
     this.#outgoing.set(number, stream);
     this.host.metrics.streamsOpened++;
-    stream.outlet.control.pushBytes(Piece.STREAM_OPEN, number, header);
+    stream.outlet.control.push(Piece.STREAM_OPEN, number, header);
     stream.outlet.wake();
     return stream;
   }

@@ -5,7 +5,6 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { connect } from '../../server/e2e/harness/client.js';
 import { OpenBrowser } from './open-browser.js';
 
-/** One for each server, so that the console's server leads a group and gets puts. */
 const GROUPS = 3;
 
 describe.skipIf(findChromium() === undefined)('the console of a server', () => {
@@ -16,10 +15,6 @@ describe.skipIf(findChromium() === undefined)('the console of a server', () => {
   beforeAll(async () => {
     folder = await temporaryFolder();
     servers = await Fleet.start(join(folder.path, 'cluster'), { groups: GROUPS });
-    await until('each server leads a group', async () => {
-      const groups = (await servers.list[0]?.status())?.groups ?? [];
-      return new Set(groups.flatMap(({ group, leader }) => (group > 0 && leader > 0 ? [leader] : []))).size === GROUPS;
-    });
     browser = await OpenBrowser.launch();
   });
 
@@ -54,13 +49,14 @@ describe.skipIf(findChromium() === undefined)('the console of a server', () => {
   });
 
   test('shows requests with their latency', async () => {
-    await using page = await open(servers);
-    await using outside = await connect(servers.endpoints);
+    // Only a leader counts a put, and a server that is alone cannot lose its groups to another.
+    await using own = await Fleet.start(join(folder.path, 'requests'), { count: 1, groups: 1 });
+    await using page = await open(own);
+    await using outside = await connect(own.endpoints);
     const requests = page.getByRole('region', { name: 'Requests' }).first();
-    let writes = 0;
-    // Whichever server leads the key's group has the request.
-    do await outside.client.put(`key ${writes}`, 'value');
-    while (++writes < 30);
+    // The page counts the requests since its first answer.
+    await requests.waitFor();
+    await outside.client.put('key', 'value');
     await requests.getByText('put ok').waitFor();
   });
 

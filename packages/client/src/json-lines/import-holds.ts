@@ -38,6 +38,8 @@ export class ImportHolds {
   /** The key of the last head, if that has its whole state. */
   #smallHead = '';
   #renewal: Timer | undefined;
+  /** The pause of the request that was refused last. */
+  #pause: Promise<void> | undefined;
 
   constructor(context: LinesContext, call: KeyCallOptions) {
     this.#context = context;
@@ -129,7 +131,9 @@ export class ImportHolds {
   /** Holds and lines share the limits of the client. While there are holds, a request that those refuse is repeated. */
   async patiently<T>(send: () => Promise<T>): Promise<T> {
     const { runtime } = this.#context;
-    for (const deadline = runtime.now() + RENEWAL_MS; ; await delay(runtime, BUSY_PAUSE_MS)) {
+    for (const deadline = runtime.now() + RENEWAL_MS; ; this.#pause = delay(runtime, BUSY_PAUSE_MS)) {
+      // New requests line up behind a refused one. Else the lines could keep a renewal from the client's only request.
+      await this.#pause;
       try {
         return await send();
       } catch (error) {

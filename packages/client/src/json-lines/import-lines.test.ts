@@ -122,6 +122,32 @@ test('holds, their lines and their end wait for a client that is busy', async ()
   for (const request of [txn, put, revoke]) expect(request).toHaveBeenCalledTimes(2);
 });
 
+test('neither lines nor the end of holds keep a renewal from the only request of a client', async () => {
+  const world = new VirtualWorld({ seed: 1 });
+  const runtime = world.createRuntime();
+  const sent: string[] = [];
+  let isBusy = false;
+  const request = (kind: string) => async () => {
+    if (isBusy) throw new FlotillaError('Overloaded', { message: '', details: {} as never });
+    isBusy = true;
+    sent.push(kind);
+    await delay(runtime, 777);
+    isBusy = false;
+    return {};
+  };
+  const context = {
+    ...fakeStore(),
+    runtime,
+    limits: { ...DEFAULT_CLIENT_LIMITS, pendingRequestsMax: 1 },
+    store: { put: request('write') } as never,
+    leaseCalls: leaseCallsWith({ txn: request('write'), keepAlive: request('renew'), revoke: request('revoke') }),
+  };
+  const source = Array.from({ length: 30 }, (_, at) => line(`_machine/{${at}}/part/1/0`));
+  await world.settle(importLines(context, source, {}), { deadlineMs: 120_000 });
+  const runs = sent.filter((kind, at) => kind !== sent[at - 1]);
+  expect(runs).toEqual(['write', 'renew', 'write', 'renew', 'write', 'revoke', 'renew', 'revoke']);
+});
+
 test('a stream is read no more than two batches ahead of the writes', async () => {
   const context = fakeStore();
   function* source(): Generator<string> {

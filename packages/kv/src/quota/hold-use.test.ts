@@ -47,7 +47,7 @@ test.each([
   expect(write(holdOf(1))).toBeUndefined();
 });
 
-test('with a token, holds have no more room than the quota of visitors', () => {
+test('the holds of a token are limited to the size of the quota of visitors', () => {
   const { quota, write } = groupWith('data');
   quota.visitors.limit = 100;
   write(holdOf(1));

@@ -120,7 +120,8 @@ test("behind the manual's nginx, a rolling restart fails no request and loses no
   await Promise.all([...writers, endlessStream, call('POST', `/release/${lock}`)]);
   expect(
     answers.filter((answer) => !answer.startsWith('{"value":')),
-    nginx.output.slice(-2_000),
+    // Refused connections are expected, and there are enough of them to hide the cause.
+    nginx.output.replaceAll(/.*Connection refused.*\n/g, '').slice(-4_000),
   ).toEqual([]);
   expect((await Promise.all(waiters)).map(({ status }) => status)).toEqual(waiters.map(() => 200));
   await until('all events', () => follow(300).then(() => events >= answers.length));

@@ -11,7 +11,7 @@ const QUIET_MS = 500;
 const POLL_MS = 20;
 /** A turn of the event loop that is shorter has done no other work, in ms. */
 const IDLE_TURN_MS = 0.2;
-/** How long a server looks for such a turn before it stops listening anyway, in ms. */
+/** How long a server looks for such a turn before it closes its listeners or connections anyway, in ms. */
 const BACKLOG_MS = 1_000;
 
 /** A request that has not been answered in full. */
@@ -71,23 +71,32 @@ export class HttpDrain {
     const begunAt = runtime.now();
     await (this.#stoppedListening = this.#stopListening());
     const isInUse = (): boolean => this.#running.size > 0 || runtime.now() - this.#usedAt < QUIET_MS;
-    while (isInUse() && runtime.now() - begunAt < graceMs + ANSWER_MS) {
-      for (const request of this.#running) {
-        request.response.shouldKeepAlive = false;
-        request.endStream();
-        if (runtime.now() - begunAt >= graceMs * WAIT_SHARE) request.endWait();
-      }
-      await delay(runtime, POLL_MS);
+    const mustWait = (): boolean => isInUse() && runtime.now() - begunAt < graceMs + ANSWER_MS;
+    while (mustWait()) {
+      do {
+        for (const request of this.#running) {
+          request.response.shouldKeepAlive = false;
+          request.endStream();
+          if (runtime.now() - begunAt >= graceMs * WAIT_SHARE) request.endWait();
+        }
+        await delay(runtime, POLL_MS);
+      } while (mustWait());
+      // The quiet may have been a stall of this process, with requests waiting unread in its sockets.
+      if (!isInUse()) await this.#idleTurn();
     }
     for (const server of this.#servers) server.closeAllConnections();
     return this.#running.size;
   }
 
-  /**
-   * The kernel resets the connections that wait to be accepted when a listener closes, and Node accepts one in each
-   * turn of its event loop. So the listeners close right after a short turn that brought none.
-   */
   async #stopListening(): Promise<void> {
+    // The kernel resets the connections that wait to be accepted when a listener closes.
+    await this.#idleTurn();
+    // The `close` of an HTTP server would also drop its idle connections.
+    for (const server of this.#servers) TcpServer.prototype.close.call(server);
+  }
+
+  /** Resolves right after a short turn of the event loop that brought no connection. Node accepts one in each turn. */
+  async #idleTurn(): Promise<void> {
     const runtime = this.#runtime;
     const nextTurn = (): Promise<void> => new Promise((resolve) => runtime.nextTurn(resolve));
     await nextTurn();
@@ -96,7 +105,5 @@ export class HttpDrain {
       await nextTurn();
       if (this.#usedAt < turnAt && runtime.now() - turnAt < IDLE_TURN_MS) break;
     }
-    // The `close` of an HTTP server would also drop its idle connections.
-    for (const server of this.#servers) TcpServer.prototype.close.call(server);
   }
 }

@@ -1,5 +1,6 @@
 import { Fleet, temporaryFolder, type TemporaryFolder, until } from '@flotilla/fleet';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { connect } from './harness/client.js';
 import { parsePrometheus } from './harness/prometheus.js';
 
 describe('HTTP of every server', () => {
@@ -104,6 +105,9 @@ describe('HTTP of every server', () => {
     };
     const before = await counters();
     const sent = 'flotilla_raft_loop_iterations_total{"worker":"0"}';
+    // The loop of an idle server does not turn.
+    await using writer = await connect(servers.endpoints);
+    await writer.client.put('counted', '');
     const after = await until('the loop turned', async () => {
       const now = await counters();
       return (now.get(sent) ?? 0) > (before.get(sent) ?? Infinity) && now;

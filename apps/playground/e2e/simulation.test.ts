@@ -26,24 +26,21 @@ interface ServerState {
   readonly log: readonly string[];
 }
 
-/** Reads the state of the servers from their labels and from the boxes of their logs. */
-function shownByPage(page: Page): Promise<readonly ServerState[]> {
-  return page.evaluate(() =>
-    [...document.querySelectorAll('.ring .node')].map((server): ServerState => {
+/**
+ * The state of the servers as their labels and the boxes of their logs show it, and as the simulator's trace has it.
+ * Both are read in one call, because the page can be drawn again between two calls.
+ */
+function readServers(page: Page): Promise<Record<'shown' | 'traced', readonly ServerState[]>> {
+  return page.evaluate(() => {
+    const shown = [...document.querySelectorAll('.ring .node')].map((server): ServerState => {
       const [, node = '', role = '', term] = /^(\S+): ([^,]+)(?:, term (\d+))?$/.exec(server.ariaLabel ?? '') ?? [];
       const boxes = document.querySelectorAll(`[data-testid="log-${node}"] .box:not(.earlier)`);
       return { node, role, term: Number(term ?? 0), log: [...boxes].map((box) => box.textContent) };
-    }),
-  );
-}
-
-/** The state of the servers at the same moment, from the simulator's trace. */
-function shownByTrace(page: Page): Promise<readonly ServerState[]> {
-  return page.evaluate(() => {
+    });
     const { record, timeMs, group } = flotilla.player;
     const state = record.stateAt(timeMs);
-    const shown = new Set([...document.querySelectorAll('.logs thead th')].map((head) => Number(head.textContent)));
-    return [...state.nodes.values()].map(({ name, process, replicas }): ServerState => {
+    const columns = new Set([...document.querySelectorAll('.logs thead th')].map((head) => Number(head.textContent)));
+    const traced = [...state.nodes.values()].map(({ name, process, replicas }): ServerState => {
       const replica = replicas.get(group);
       const members = state.members.get(group);
       const learns = members?.learners.includes(name) === true && !members.voters.includes(name);
@@ -51,12 +48,26 @@ function shownByTrace(page: Page): Promise<readonly ServerState[]> {
         replica === undefined ? 'no copy' : learns ? 'learner' : replica.role.replace('pre-candidate', 'asks first');
       const words = { up: role, down: 'crashed', paused: 'paused' };
       const log = (replica?.log ?? [])
-        .filter(({ index }) => shown.has(index))
+        .filter(({ index }) => columns.has(index))
         .map(
           ({ index, term, text }) => `${text}, term ${term}, ${index <= (replica?.commit ?? 0) ? '' : 'not '}committed`,
         );
       return { node: name, role: words[process], term: replica?.term ?? 0, log };
     });
+    return { shown, traced };
+  });
+}
+
+async function expectServersMatchTrace(page: Page): Promise<void> {
+  const { shown, traced } = await readServers(page);
+  expect(shown.length).toBeGreaterThan(0);
+  expect(shown).toEqual(traced);
+}
+
+/** A panel sees a new width in one frame, and is drawn for it in the next (see `useWidth`). */
+async function waitForLayout(page: Page): Promise<void> {
+  await page.evaluate(async () => {
+    for (let frame = 0; frame < 3; frame++) await new Promise(requestAnimationFrame);
   });
 }
 
@@ -145,10 +156,9 @@ describe.skipIf(findChromium() === undefined)('simulated servers in a page', () 
         await expectGridMatchesTrace(page);
         await page.getByRole('button', { name: /^Group \d+$/ }).click();
       }
-      const shown = await shownByPage(page);
-      expect(shown.length).toBeGreaterThan(0);
-      expect(shown).toEqual(await shownByTrace(page));
+      await expectServersMatchTrace(page);
       if (hasGrid) await page.getByRole('button', { name: 'All groups' }).click();
+      await waitForLayout(page);
       expect(
         await page.locator('.time-card').evaluate((card) => card.getBoundingClientRect().bottom + scrollY),
       ).toBeLessThanOrEqual(LAPTOP.height);
@@ -174,21 +184,25 @@ describe.skipIf(findChromium() === undefined)('simulated servers in a page', () 
     const page = await browser.open();
     await page.getByLabel('Speed').selectOption({ label: '4 ×' });
     await page.getByTestId('step').filter({ hasText: '4 of' }).waitFor();
-    expect(await shownByTrace(page)).toHaveLength(3);
+    expect((await readServers(page)).traced).toHaveLength(3);
     await page.context().close();
   });
 
   test('the prerecorded opening equals the run that the page simulates', async () => {
     const page = await browser.open('', { reducedMotion: 'reduce' });
-    const events = (): Promise<string> =>
-      page.evaluate(() => {
-        const { flights, steps } = flotilla.player.record;
-        return JSON.stringify([flights, steps]);
-      });
-    const recorded = await events();
-    const first = await page.evaluateHandle(() => flotilla.player.record);
-    await page.waitForFunction((record) => flotilla.player.record !== record, first);
-    expect(await events()).toBe(recorded);
+    await page.getByTestId('step').waitFor();
+    // The simulator may have replaced the recording already, so the scenario is opened again.
+    const { recorded, simulated } = await page.evaluate(async () => {
+      const { player } = flotilla;
+      const events = (): string => JSON.stringify([player.record.flights, player.record.steps]);
+      if (player.subject.kind !== 'scenario') throw new Error('the page opened no scenario');
+      player.openScenario(player.subject.id);
+      if (player.isWaiting) throw new Error('the first scenario has no recording');
+      const [recording, before] = [player.record, events()];
+      while (player.record === recording) await new Promise(requestAnimationFrame);
+      return { recorded: before, simulated: events() };
+    });
+    expect(simulated).toBe(recorded);
     await page.context().close();
   });
 
@@ -204,13 +218,14 @@ describe.skipIf(findChromium() === undefined)('simulated servers in a page', () 
     await page.getByRole('button', { name: 'Write', exact: true }).click();
     await playUntil(page, () => document.querySelector('.calls li')?.textContent.includes('done in') === true);
     expect(await page.getByTestId('verdict').textContent()).toContain('Linearizable ✓');
-    expect(await shownByPage(page)).toEqual(await shownByTrace(page));
+    await expectServersMatchTrace(page);
 
     await page.getByTestId('share').click();
-    const shown = await shownByPage(page);
+    const { shown } = await readServers(page);
     const shared = await browser.open(new URL(page.url()).hash);
     await shared.waitForFunction(() => flotilla.player.subject.kind === 'plan' && !flotilla.player.isWaiting);
-    expect(await shownByPage(shared)).toEqual(shown);
+    await waitForLayout(shared);
+    expect((await readServers(shared)).shown).toEqual(shown);
     await shared.context().close();
     await page.context().close();
   });
@@ -243,7 +258,7 @@ describe.skipIf(findChromium() === undefined)('simulated servers in a page', () 
   test('an invalid link opens the first scenario', async () => {
     const page = await browser.open('#run=%5B1%2C2&at=-7');
     await page.getByTestId('step').waitFor();
-    expect(await shownByPage(page)).toHaveLength(3);
+    expect((await readServers(page)).shown).toHaveLength(3);
     await page.context().close();
   });
 });

@@ -98,12 +98,17 @@ const deno = unitTests('deno', {
     : [
         '**/*.deno.test.ts',
         'packages/{storage-node,transport-ws,transport-quic}/**/*.test.ts',
+        'packages/node/src/http/http-drain.test.ts',
         'packages/quic-transport-ponyfill/test/*.test.ts',
         'packages/sqlite/test/{commands,damaged-files,drizzle,migrations,statement-errors,tenants.slow}.test.ts',
         ...DIFFERS_BY_RUNTIME,
       ],
-  // Recovery from lost packets is the job of QUIC itself. The ponyfill's slow tests cover that of Deno.
-  exclude: ['packages/{storage-browser,node,flotilla}/**', ...(isFull ? [] : ['**/lossy-conformance.*'])],
+  exclude: [
+    'packages/{storage-browser,flotilla}/**',
+    'packages/node/**/!(http-drain).test.ts',
+    // Recovery from lost packets is the job of QUIC itself. The ponyfill's slow tests cover that of Deno.
+    ...(isFull ? [] : ['**/lossy-conformance.*']),
+  ],
 });
 
 const chromium = (executablePath: string): Project =>

@@ -1,41 +1,138 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
-import { text } from 'node:stream/consumers';
 import { systemRuntime } from '@flotilla/runtime/system';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { HttpDrain } from './http-drain.js';
 
-test('a request that comes on an idle connection while a stopping process stalls is answered', async () => {
-  let nowMs = 0;
-  let endPause: (() => void) | undefined;
+const post = (path: string): string => `POST ${path} HTTP/1.1\r\nHost: a\r\nContent-Length: 0\r\n\r\n`;
+const PATIENTLY = { timeout: 60_000, interval: 5 };
+
+/** A server with a clock that the test sets, and a proxy that has used its connection once, at 0 ms. */
+async function serverAndProxy() {
+  const clock = { nowMs: 0, onTurn: (): void => undefined, endPause: undefined as (() => void) | undefined };
   const drain = new HttpDrain({
-    nextTurn: (callback: () => void) => systemRuntime.nextTurn(callback),
-    now: () => nowMs,
-    setTimer: (_: number, callback: () => void) => void (endPause = callback),
+    nextTurn: (callback: () => void) => systemRuntime.nextTurn(() => (clock.onTurn(), callback())),
+    now: () => clock.nowMs,
+    setTimer: (_: number, callback: () => void) => void (clock.endPause = callback),
   } as never);
-  const server = createServer((request, response) => {
-    const serve = async (): Promise<void> => void (await once(response.end(request.url), 'finish'));
+  const slow = Promise.withResolvers<void>();
+  const seen = { arrived: 0, run: [] as string[], text: '' };
+  const server = createServer(({ url = '' }, response) => {
+    seen.arrived++;
+    const serve = async (): Promise<void> => {
+      seen.run.push(url);
+      if (url === '/stream') response.writeHead(200).flushHeaders();
+      if (url === '/slow' || url === '/stream') await slow.promise;
+      await once(response.end(`<${url}>`), 'finish');
+    };
     void drain.run({ response, endStream: vi.fn(), endWait: vi.fn() }, serve);
   });
+  server.keepAliveTimeout = 0;
   drain.adopt(server);
+  const accepted = once(server, 'connection');
   await once(server.listen(0, '127.0.0.1'), 'listening');
-  const proxy = connect((server.address() as AddressInfo).port, '127.0.0.1');
-  const send = (path: string): boolean => proxy.write(`POST ${path} HTTP/1.1\r\nHost: a\r\nContent-Length: 0\r\n\r\n`);
-  send('/first');
-  await once(proxy, 'data');
-  await vi.waitUntil(() => drain.running === 0);
+  const proxy = connect((server.address() as AddressInfo).port, '127.0.0.1').setNoDelay();
+  onTestFinished(() => void proxy.destroy());
+  const closed = new Promise((resolve) => proxy.on('close', resolve).on('error', vi.fn()));
+  proxy.on('data', (chunk) => (seen.text += String(chunk))).write(post('/first'));
+  const [socket] = await accepted;
+  await vi.waitUntil(() => seen.text.includes('</first>') && drain.running === 0, PATIENTLY);
+  Object.assign(seen, { arrived: 0, run: [], text: '' });
+  clock.nowMs = 1;
 
-  nowMs = 1;
-  const drained = drain.drain(10_000);
-  await vi.waitUntil(() => endPause !== undefined);
+  let drained: Promise<number> | undefined;
+  /** Begins the stop, and resolves when it pauses or has ended. */
+  const stop = async (): Promise<void> => {
+    let hasEnded = false;
+    drained = drain.drain(10_000).finally(() => (hasEnded = true));
+    await vi.waitUntil(() => hasEnded || clock.endPause !== undefined, PATIENTLY);
+  };
+  /** The paths that were answered before the connection closed. */
+  const answers = async (): Promise<string[]> => {
+    await closed;
+    await vi.waitUntil(() => drain.running === 0, PATIENTLY);
+    clock.nowMs = 20_000;
+    clock.endPause?.();
+    expect(await drained).toBe(0);
+    return seen.text.match(/(?<=<)\/\w+(?=>)/g) ?? [];
+  };
+  const arrived = (count: number) => vi.waitUntil(() => seen.arrived === count, PATIENTLY);
+  return { clock, proxy, socket, seen, endSlow: slow.resolve, stop, answers, arrived };
+}
+
+test('a request that comes on an idle connection while a stopping process stalls is answered', async () => {
+  const { clock, proxy, stop, answers } = await serverAndProxy();
+  await stop();
   // After a stall, the timer that is overdue runs before the socket is read.
-  send('/second');
-  nowMs = 2_000;
-  endPause?.();
-  expect(await text(proxy)).toMatch(/^HTTP\/1.1 200 .*\/second$/s);
+  proxy.write(post('/second'));
+  clock.nowMs = 2_000;
+  clock.onTurn = () => (clock.nowMs += 0.001);
+  clock.endPause?.();
+  expect(await answers()).toEqual(['/second']);
+});
 
-  nowMs = 20_000;
-  endPause?.();
-  expect(await drained).toBe(0);
+test('a busy process that stalls during its last look at the sockets looks again', async () => {
+  const { clock, proxy, stop, answers } = await serverAndProxy();
+  await stop();
+  let turns = 0;
+  clock.onTurn = () => {
+    if (++turns === 5) proxy.write(post('/second'));
+    clock.nowMs += turns === 5 ? 2_000 : 0.25;
+  };
+  clock.nowMs = 600;
+  clock.endPause?.();
+  await vi.waitUntil(() => clock.nowMs > 3_500 || proxy.closed, PATIENTLY);
+  expect(await answers()).toEqual(['/second']);
+});
+
+test('a process whose turns are all long still stops', async () => {
+  const { clock, stop, answers } = await serverAndProxy();
+  clock.onTurn = () => (clock.nowMs += 200);
+  await stop();
+  expect(clock.nowMs).toBeLessThan(2_000);
+  expect(await answers()).toEqual([]);
+});
+
+test('a stop waits for the rest of a header that has begun', async () => {
+  const { clock, proxy, socket, stop, answers } = await serverAndProxy();
+  const bytesBefore = socket.bytesRead;
+  proxy.write(post('/second').slice(0, 10));
+  await vi.waitUntil(() => socket.bytesRead > bytesBefore, PATIENTLY);
+  clock.nowMs = 2_000;
+  await stop();
+  proxy.write(post('/second').slice(10));
+  expect(await answers()).toEqual(['/second']);
+});
+
+test('pipelined requests that came before a stop are all answered', async () => {
+  const { clock, proxy, endSlow, stop, answers, arrived } = await serverAndProxy();
+  proxy.write(post('/slow') + post('/slow'));
+  await arrived(2);
+  clock.onTurn = () => (clock.nowMs += 0.001);
+  await stop();
+  endSlow();
+  expect(await answers()).toEqual(['/slow', '/slow']);
+});
+
+test('a request behind the answer that closes its connection is not run', async () => {
+  const { proxy, seen, endSlow, stop, answers, arrived } = await serverAndProxy();
+  await stop();
+  proxy.write(post('/slow'));
+  await arrived(1);
+  proxy.write(post('/late'));
+  await arrived(2);
+  endSlow();
+  expect([await answers(), seen.run]).toEqual([['/slow'], ['/slow']]);
+});
+
+test('a connection whose stream a stop has ended still serves a request', async () => {
+  const { proxy, seen, endSlow, stop, answers, arrived } = await serverAndProxy();
+  proxy.write(post('/stream'));
+  await arrived(1);
+  await stop();
+  endSlow();
+  await vi.waitUntil(() => seen.text.endsWith('0\r\n\r\n'), PATIENTLY);
+  proxy.write(post('/second'));
+  expect(await answers()).toEqual(['/stream', '/second']);
 });

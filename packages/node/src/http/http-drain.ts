@@ -1,6 +1,7 @@
 import type { Server, ServerResponse } from 'node:http';
 import { Server as TcpServer } from 'node:net';
 import { delay, type Runtime } from '@flotilla/runtime';
+import { HttpConnections } from './http-connections.js';
 
 /** A request may wait for a lock during this share of the grace. */
 const WAIT_SHARE = 0.5;
@@ -11,8 +12,14 @@ const QUIET_MS = 500;
 const POLL_MS = 20;
 /** A turn of the event loop that is shorter has done no other work, in ms. */
 const IDLE_TURN_MS = 0.2;
-/** How long a server looks for such a turn before it closes its listeners or connections anyway, in ms. */
+/** So many such turns in a row show that the sockets are empty. Deno polls them every 61 turns (tokio's interval). */
+const IDLE_TURNS = 'Deno' in globalThis ? 80 : 1;
+/** How long a server looks for such turns before it closes its listeners or connections anyway, in ms. */
 const BACKLOG_MS = 1_000;
+/** After a longer turn (ms) that time starts again, since requests may have piled up. */
+const STALL_MS = 100;
+/** So that a server whose turns are all that long still stops. */
+const STALLS_MAX = 3;
 
 /** A request that has not been answered in full. */
 export interface RunningRequest {
@@ -30,6 +37,7 @@ export interface RunningRequest {
 export class HttpDrain {
   readonly #runtime: Runtime;
   readonly #servers: Server[] = [];
+  readonly #connections = new HttpConnections();
   readonly #running = new Set<RunningRequest>();
   /** When the last connection was accepted, or the last request ended. */
   #usedAt = -Infinity;
@@ -51,15 +59,20 @@ export class HttpDrain {
 
   /** Runs a request. The stop waits for it. */
   async run(request: RunningRequest, serve: () => Promise<void>): Promise<void> {
+    const { response } = request;
+    const { socket } = response.req;
+    // A connection that closes with unread bytes is reset, and the answer before them could be lost.
+    if (!this.#connections.begin(socket, response)) return void response.req.resume();
     this.#running.add(request);
     try {
       if (this.#stoppedListening !== undefined) {
         // New work would keep the event loop from becoming idle.
         await this.#stoppedListening;
-        request.response.shouldKeepAlive = false;
+        this.#connections.closeAfter(response);
       }
       await serve();
     } finally {
+      this.#connections.end(socket, response);
       this.#running.delete(request);
       this.#usedAt = this.#runtime.now();
     }
@@ -70,19 +83,22 @@ export class HttpDrain {
     const runtime = this.#runtime;
     const begunAt = runtime.now();
     await (this.#stoppedListening = this.#stopListening());
-    const isInUse = (): boolean => this.#running.size > 0 || runtime.now() - this.#usedAt < QUIET_MS;
+    const isInUse = (): boolean => {
+      if (this.#connections.noticeBegunRequests()) this.#usedAt = runtime.now();
+      return this.#running.size > 0 || runtime.now() - this.#usedAt < QUIET_MS;
+    };
     const mustWait = (): boolean => isInUse() && runtime.now() - begunAt < graceMs + ANSWER_MS;
     while (mustWait()) {
       do {
         for (const request of this.#running) {
-          request.response.shouldKeepAlive = false;
+          this.#connections.closeAfter(request.response);
           request.endStream();
           if (runtime.now() - begunAt >= graceMs * WAIT_SHARE) request.endWait();
         }
         await delay(runtime, POLL_MS);
       } while (mustWait());
       // The quiet may have been a stall of this process, with requests waiting unread in its sockets.
-      if (!isInUse()) await this.#idleTurn();
+      if (!isInUse()) await this.#readSockets();
     }
     for (const server of this.#servers) server.closeAllConnections();
     return this.#running.size;
@@ -90,20 +106,29 @@ export class HttpDrain {
 
   async #stopListening(): Promise<void> {
     // The kernel resets the connections that wait to be accepted when a listener closes.
-    await this.#idleTurn();
-    // The `close` of an HTTP server would also drop its idle connections.
-    for (const server of this.#servers) TcpServer.prototype.close.call(server);
+    await this.#readSockets();
+    for (const server of this.#servers) {
+      // The `close` of an HTTP server would also drop its idle connections.
+      TcpServer.prototype.close.call(server);
+      // Otherwise Deno drops a connection after an answer that has promised to keep it open.
+      Object.defineProperty(server, 'listening', { value: true });
+    }
   }
 
-  /** Resolves right after a short turn of the event loop that brought no connection. Node accepts one in each turn. */
-  async #idleTurn(): Promise<void> {
+  /** Resolves right after short turns of the event loop that brought no connection. Node accepts one in each turn. */
+  async #readSockets(): Promise<void> {
     const runtime = this.#runtime;
     const nextTurn = (): Promise<void> => new Promise((resolve) => runtime.nextTurn(resolve));
     await nextTurn();
-    for (const deadline = runtime.now() + BACKLOG_MS; this.#servers.length > 0 && runtime.now() < deadline;) {
-      const turnAt = runtime.now();
+    let turnAt = runtime.now();
+    let deadline = turnAt + BACKLOG_MS;
+    let stalls = 0;
+    for (let idleTurns = 0; this.#servers.length > 0 && idleTurns < IDLE_TURNS && turnAt < deadline;) {
       await nextTurn();
-      if (this.#usedAt < turnAt && runtime.now() - turnAt < IDLE_TURN_MS) break;
+      const now = runtime.now();
+      idleTurns = this.#usedAt < turnAt && now - turnAt < IDLE_TURN_MS ? idleTurns + 1 : 0;
+      if (now - turnAt > STALL_MS && stalls++ < STALLS_MAX) deadline = now + BACKLOG_MS;
+      turnAt = now;
     }
   }
 }

@@ -16,6 +16,9 @@ import { GROUP_WIDE_VSHARD, LEVEL_3_COMMAND_VERSION } from '@flotilla/protocol/i
 
 export { reasonOf };
 
+/** Why connections, leases and watches end when the history of the cluster has been replaced. */
+export const CLUSTER_REPLACED = 'the cluster was restored or recovered';
+
 /** The deadline passed. `cause` is the error of the previous attempt. */
 export function callTimedOut(operation: string, ms: number, outcome: Outcome, cause?: FlotillaError): FlotillaError {
   const last = cause === undefined ? '' : `; the last attempt: ${cause.message}`;

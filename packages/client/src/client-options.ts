@@ -4,6 +4,7 @@ import {
   DURATION,
   FLAG,
   invalidConfig,
+  isObject,
   oneOf,
   POSITIVE,
   type Rules,
@@ -130,7 +131,7 @@ export function clientSettings(options: ClientOptions): ClientSettings {
   };
 }
 
-const OBJECT: Rule = { must: 'be an object', holds: (value) => typeof value === 'object' && value !== null };
+const OBJECT: Rule = { must: 'be an object', holds: isObject };
 const FINITE: Rule = { must: DURATION.must, holds: (value) => DURATION.holds(value) && Number.isFinite(value) };
 
 const RULES: Rules = {

@@ -3,7 +3,7 @@ import { check, keepFromProxies } from '@flotilla/errors/internal';
 import { DEFAULT_MACHINE, MACHINE_NAME } from '@flotilla/protocol/internal';
 import { routedGroups } from '@flotilla/routing/internal';
 import { FlotillaAdmin } from './admin/flotilla-admin.js';
-import { clientClosed } from './client-errors.js';
+import { clientClosed, CLUSTER_REPLACED } from './client-errors.js';
 import { type ClientOptions, clientSettings } from './client-options.js';
 import { ClusterView } from './cluster-view/cluster-view.js';
 import { reachCluster } from './cluster-view/reach-cluster.js';
@@ -91,7 +91,7 @@ export class FlotillaClient extends ScopedClient {
     links.onClusterReplaced = () => {
       view.refresh();
       // It may have lost any lease, and given any lock to another client.
-      services.coordination.kept.loseAll('the cluster was restored or recovered');
+      services.coordination.kept.loseAll(CLUSTER_REPLACED);
     };
     return new FlotillaClient(services);
   }

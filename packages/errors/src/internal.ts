@@ -11,6 +11,8 @@ export {
   DURATION,
   FLAG,
   FUNCTION,
+  isObject,
+  isRecord,
   LIST,
   oneOf,
   PATH,
@@ -18,7 +20,6 @@ export {
   record,
   type Rules,
   shown,
-  shownStep,
   SIGNAL,
   TEXT,
   WHOLE,
@@ -27,5 +28,6 @@ export type { DetailKind } from './error-codes.js';
 export { InvariantViolation } from './flotilla-error.js';
 export { checkUnknownOptions, type KnownOptions } from './unknown-options.js';
 export { ENCODED_ERROR_BYTES_MAX, withOutcome, reasonOf, toFlotillaError } from './wire-form.js';
+export { checkSize } from './size-limit.js';
 export { shareAmongCopies } from './shared-class.js';
 export { keepFromProxies } from './opaque-class.js';

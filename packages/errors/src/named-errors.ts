@@ -1,6 +1,5 @@
 // Constructors for the errors that many packages throw. An error of one subject has its constructor beside that
 // subject.
-import { shown } from './argument-rules.js';
 import type { ErrorCode, ErrorDetails } from './error-codes.js';
 import { FlotillaError, type FlotillaErrorOptions } from './flotilla-error.js';
 
@@ -25,8 +24,9 @@ export function invalidArgument(
 }
 
 export function invalidAddress(text: string, reason: string): FlotillaError<'InvalidArgument'> {
+  const cut = text.length > 200 ? `${text.slice(0, 200)}…` : text;
   return invalidArgument('address', reason, {
-    message: `${shown(text)} is not an address: ${reason}. Give a URL such as ws://127.0.0.1:7001`,
+    message: `${JSON.stringify(cut)} is not an address: ${reason}. Give a URL such as ws://127.0.0.1:7001`,
   });
 }
 

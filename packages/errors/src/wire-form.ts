@@ -1,4 +1,5 @@
 import { isError } from './any-realm.js';
+import { isRecord } from './argument-rules.js';
 import {
   type DetailKind,
   ERROR_SHAPES,
@@ -157,10 +158,6 @@ function checkedDetails<C extends ErrorCode>(
   }
   // The loop above checked every key against its kind, and the compiler checks the kinds against ErrorDetails.
   return details as unknown as ErrorDetails[C];
-}
-
-function isRecord(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 /** An error's message without its code, for use in another message. */

@@ -1,10 +1,9 @@
 // What a caller sends to the leader, and what it gets back.
 import { blob, decode, list, union, utf8, varint } from '@flotilla/bytes/internal';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { malformed, notReady } from '@flotilla/errors/internal';
+import { checkSize, malformed, notReady } from '@flotilla/errors/internal';
 import { VALUE_BYTES_MAX } from '@flotilla/protocol';
 import { type Call, encodeWith } from '@flotilla/protocol/internal';
-import { checkSize } from './values/size-limit.js';
 import { encodeForMember, encodeValue } from './values/value-codec.js';
 
 /**

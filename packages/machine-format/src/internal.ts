@@ -82,7 +82,6 @@ export {
   REPLACE,
   type Splice,
 } from './values/patch.js';
-export { checkSize } from './values/size-limit.js';
 export {
   checkFieldNames,
   checkPart,

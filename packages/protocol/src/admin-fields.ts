@@ -1,6 +1,6 @@
 // How the arguments and the results of admin operations are checked.
 import type { Rule } from '@flotilla/errors';
-import { check, FLAG as BOOLEAN, invalidArgument, LIST, WHOLE } from '@flotilla/errors/internal';
+import { check, FLAG as BOOLEAN, invalidArgument, isRecord, LIST, WHOLE } from '@flotilla/errors/internal';
 import { CORDON_DURATION, isSpiffeId } from '@flotilla/routing/internal';
 import type { GroupAtMoment } from './moment.js';
 import { type PublicTokenKey, readPublicTokenKey } from './token-keys.js';
@@ -26,7 +26,7 @@ export const ID: Field<number> = {
 export const IDS: Field<readonly number[]> = {
   rule: LIST,
   read: (value, name) =>
-    Array.isArray(value) ? value.map((id) => ID.read(id, name)) : refuse(name, 'must be an array'),
+    Array.isArray(value) ? value.map((id) => ID.read(id, name)) : refuse(name, `must ${LIST.must}`),
 };
 
 export const CORDON_MS: Field<number> = {
@@ -44,7 +44,7 @@ export const GROUPS_AT_MOMENT: Field<readonly GroupAtMoment[]> = {
           revision: ID.read(item?.revision, name),
           splits: ID.read(item?.splits, name),
         }))
-      : refuse(name, 'must be an array'),
+      : refuse(name, `must ${LIST.must}`),
 };
 
 export const PINS: Field<readonly string[]> = {
@@ -114,12 +114,11 @@ export function checkShape(value: unknown, shape: object): void {
     for (const item of value) checkShape(item, shape[0] as object);
     return;
   }
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) throw new Error('expected an object');
-  const fields = value as Record<string, unknown>;
+  if (!isRecord(value)) throw new Error('expected an object');
   for (const [name, expected] of Object.entries(shape) as [string, string | object][]) {
-    if (expected === 'optional list' && fields[name] === undefined) fields[name] = [];
+    if (expected === 'optional list' && value[name] === undefined) value[name] = [];
     const kind = expected === 'number' || expected === 'text' ? expected : 'list';
-    if (KINDS[kind]?.(fields[name]) !== true) throw new Error(`no ${kind} ${name}`);
-    if (typeof expected === 'object') checkShape(fields[name], expected);
+    if (KINDS[kind]?.(value[name]) !== true) throw new Error(`no ${kind} ${name}`);
+    if (typeof expected === 'object') checkShape(value[name], expected);
   }
 }

@@ -81,6 +81,8 @@ export { CLOCK_ORIGINS, type ClockOrigin, type KeyCheckpointOperation } from './
 export { behind, isOpenEnd, keyAfter, prefixEnd, prefixRange, RANGE_END_OPEN, shownKey } from './key-range.js';
 export {
   checkKeyspace,
+  isKeyspace,
+  KEYSPACE_IDS,
   DIRECTORY_KEYSPACE,
   fromOneByteString,
   groupOfKeyspace,

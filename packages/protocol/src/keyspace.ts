@@ -50,13 +50,19 @@ export function keyspaceOfKey(compositeKey: string): number {
   return keyspace;
 }
 
+/** The valid ids, in the words of an error. */
+export const KEYSPACE_IDS = '0, or a value below 2^44 whose low 20 bits are a data group id';
+
+export function isKeyspace(id: number): boolean {
+  const isInRange = Number.isSafeInteger(id) && id >= 0 && id < namedKeyspace(0, NAMED_ORDINAL_MAX + 1);
+  return isInRange && (id === SHARDED_KEYSPACE || id % GROUP_SPAN !== 0);
+}
+
 /** @throws {FlotillaError} InvalidArgument if `keyspace` is invalid */
 export function checkKeyspace(keyspace: number): void {
-  if (Number.isSafeInteger(keyspace) && keyspace >= 0 && keyspace < namedKeyspace(0, NAMED_ORDINAL_MAX + 1)) {
-    if (keyspace === SHARDED_KEYSPACE || keyspace % GROUP_SPAN !== 0) return;
-  }
+  if (isKeyspace(keyspace)) return;
   throw invalidArgument('keyspace', 'not a keyspace id', {
-    message: `invalid keyspace ${keyspace}: use 0, or a value below 2^44 whose low 20 bits are a data group id`,
+    message: `invalid keyspace ${keyspace}: use ${KEYSPACE_IDS}`,
   });
 }
 

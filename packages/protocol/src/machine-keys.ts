@@ -3,7 +3,7 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { utf8Decode } from '@flotilla/bytes/internal';
 import type { Rule } from '@flotilla/errors';
-import { badArgument, limitExceeded } from '@flotilla/errors/internal';
+import { badArgument, checkSize } from '@flotilla/errors/internal';
 import { RESERVED_PREFIX } from './reserved-keys.js';
 
 /** The machine of `replicate({ machine })`. Its keys have no name, as in release 0.3: `_machine/{KEY}`. */
@@ -59,10 +59,8 @@ export function headKeyOf(key: string | undefined, machine: string = DEFAULT_MAC
   if (typeof key !== 'string' || key === '' || !key.isWellFormed()) {
     throw badArgument('key', 'be a string that is not empty', key);
   }
-  const bytes = 3 * key.length > KEY_BYTES_MAX ? utf8Encode(key).length : 0;
-  if (bytes <= KEY_BYTES_MAX) return `${instancesPrefix(machine, key)}}`;
-  const message = `the key of an instance would take ${bytes} bytes, and at most ${KEY_BYTES_MAX} are allowed; nothing was changed`;
-  throw limitExceeded('bytes of the key of an instance', KEY_BYTES_MAX, bytes, message);
+  if (3 * key.length > KEY_BYTES_MAX) checkSize('the key of an instance', utf8Encode(key).length, KEY_BYTES_MAX);
+  return `${instancesPrefix(machine, key)}}`;
 }
 
 /** The instance whose head has this key; undefined if `headKeyOf` cannot have made it. */

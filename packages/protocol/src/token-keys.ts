@@ -1,7 +1,7 @@
 // Keys and subjects of tokens, as admin operations name them.
 import { utf8Encode } from '@flotilla/bytes';
 import type { Rule } from '@flotilla/errors';
-import { check, invalidArgument } from '@flotilla/errors/internal';
+import { check, invalidArgument, isObject } from '@flotilla/errors/internal';
 
 /** A JSON Web Key that verifies tokens. It fixes their algorithm and their audience. */
 export interface PublicTokenKey {
@@ -43,7 +43,7 @@ export const TOKEN_KEY_NAME: Rule = {
 export function parseKey(key: unknown, name: string): Readonly<Record<string, unknown>> {
   try {
     const parsed: unknown = typeof key === 'string' ? JSON.parse(key) : key;
-    if (typeof parsed === 'object' && parsed !== null && 'kty' in parsed) return parsed;
+    if (isObject(parsed) && 'kty' in parsed) return parsed;
   } catch {
     // Refused below.
   }

@@ -5,7 +5,7 @@ import type { NodeInfo } from '@flotilla/routing';
 import { basicRuntime } from '@flotilla/runtime/system';
 import type { Handshake, Transport } from '@flotilla/transport';
 import { isFallbackFor } from '@flotilla/transport/internal';
-import { refusesClient } from '../client-errors.js';
+import { CLUSTER_REPLACED, refusesClient } from '../client-errors.js';
 import type { ClientOptions, ClientSettings } from '../client-options.js';
 import { ClientToken } from './client-token.js';
 import { endpointAddress } from './endpoint-address.js';
@@ -91,7 +91,7 @@ export class NodeLinks {
     this.#clusterId = id;
     if (isFirst) return;
     // Former members may still run, and would go on granting locks and taking writes.
-    for (const link of this.#all()) link.disconnect('the cluster was restored or recovered');
+    for (const link of this.#all()) link.disconnect(CLUSTER_REPLACED);
     this.onClusterReplaced?.();
   }
 

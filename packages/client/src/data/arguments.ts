@@ -2,14 +2,14 @@ import { utf8Encode } from '@flotilla/bytes';
 import { utf8Decode } from '@flotilla/bytes/internal';
 import type { Rule } from '@flotilla/errors';
 import { badArgument, DURATION, invalidArgument, isBytes, type Rules, SIGNAL } from '@flotilla/errors/internal';
-import { checkKeyspace, KEY_TTL_MS_MAX } from '@flotilla/protocol/internal';
+import { isKeyspace, KEY_TTL_MS_MAX, KEYSPACE_IDS } from '@flotilla/protocol/internal';
 
 /** A key or a value: bytes, or text that is taken as UTF-8. */
 export type BytesLike = string | Uint8Array;
 
 export const KEYSPACE: Rule = {
-  must: 'be 0, or a value below 2^44 whose low 20 bits are a data group id (for a name, call client.keyspace(name))',
-  holds: isKeyspace,
+  must: `be ${KEYSPACE_IDS} (for a name, call client.keyspace(name))`,
+  holds: (value) => isKeyspace(value as number),
 };
 
 export const TIME_TO_LIVE: Rule = {
@@ -54,15 +54,6 @@ export function decimalOf(value: number | bigint, argument: string): Uint8Array 
 /** Beyond 2^53 a number stands for many integers. Only a round one, such as 1e18, shows which was meant. */
 function hasLostDigits(value: number): boolean {
   return Math.abs(value) > Number.MAX_SAFE_INTEGER && Number(value.toPrecision(15)) !== value;
-}
-
-function isKeyspace(value: unknown): boolean {
-  try {
-    checkKeyspace(value as number);
-    return true;
-  } catch {
-    return false;
-  }
 }
 
 /**

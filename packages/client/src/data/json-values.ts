@@ -1,6 +1,6 @@
 import { utf8Decode } from '@flotilla/bytes/internal';
 import { FlotillaError } from '@flotilla/errors';
-import { badArgument, shown, shownStep } from '@flotilla/errors/internal';
+import { badArgument, isRecord, shown } from '@flotilla/errors/internal';
 import type { KeyValue } from '@flotilla/protocol';
 import { type BytesLike, losslessText } from './arguments.js';
 import { numbersIn, roundedNumbersIn } from './json-numbers.js';
@@ -59,7 +59,7 @@ function flawOf(value: unknown, takesDates: boolean): string | undefined {
 
 /** Whether an instance of a class shows no field, so that all it holds is private or inherited. */
 function hidesItsFields(value: unknown): boolean {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) return false;
+  if (!isRecord(value)) return false;
   const prototype: unknown = Object.getPrototypeOf(value);
   return prototype !== null && Object.getPrototypeOf(prototype) !== null && Object.keys(value).length === 0;
 }
@@ -129,7 +129,7 @@ export function describeIssues(issues: NonNullable<Verdict<never>['issues']>): {
 } {
   // The lists of some libraries are subclasses of Array, whose own `map` fails.
   const found = Array.from(issues, ({ path, message }) => ({
-    path: Array.from(path ?? [], (step) => shownStep(typeof step === 'object' ? step?.key : step))
+    path: Array.from(path ?? [], (step) => stepText(typeof step === 'object' ? step?.key : step))
       .join('')
       .replace(/^\./, ''),
     reason: message,
@@ -137,4 +137,8 @@ export function describeIssues(issues: NonNullable<Verdict<never>['issues']>): {
   const listed = found.slice(0, ISSUES_SHOWN_MAX).map(({ path, reason }) => (path ? `at ${path}: ${reason}` : reason));
   if (found.length > listed.length) listed.push(`and ${found.length - listed.length} more`);
   return { first: found[0], text: listed.join('; ') };
+}
+
+function stepText(step: PropertyKey): string {
+  return typeof step === 'string' && /^[A-Z_$][\w$]*$/i.test(step) ? `.${step}` : `[${shown(step)}]`;
 }

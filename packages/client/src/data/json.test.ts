@@ -39,6 +39,14 @@ describe('a JSON view', () => {
       ]);
     }));
 
+  test('the path of an invalid value has long names in full', () =>
+    withClient(async (db) => {
+      const path = 'a'.repeat(100);
+      const validate = () => ({ issues: [{ path: [path], message: 'bad' }] });
+      const values = db.json({ '~standard': { version: 1, validate } });
+      await expect(values.put('k', {})).rejects.toMatchObject({ code: 'InvalidValue', details: { path } });
+    }));
+
   test('validates writes and reads, and names the key and the path', () =>
     withClient(async (db) => {
       const users = db.json(User);

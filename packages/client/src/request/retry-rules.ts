@@ -73,7 +73,12 @@ export function failsBelowLevel3({ command, expects }: RequestSpec): boolean {
 
 /** Whether a node of this release has refused a command because the cluster is below level 3. */
 export function isBelowLevel3(error: unknown): boolean {
-  return isFlotillaError(error, 'NotReady') && error.details.reason === belowLevelReason(LEVEL_3_COMMAND_VERSION);
+  return isBelowLevel(error, LEVEL_3_COMMAND_VERSION);
+}
+
+/** Whether a node has refused a command of this version because of the cluster's level. */
+export function isBelowLevel(error: unknown, version: number): boolean {
+  return isFlotillaError(error, 'NotReady') && error.details.reason === belowLevelReason(version);
 }
 
 /** Whether a server has refused because the subject of the client's token has too many of these open. */

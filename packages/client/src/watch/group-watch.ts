@@ -1,6 +1,7 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import type { WatchEvent, WatchEventsMessage, WatchMessage } from '@flotilla/protocol';
 import type { Timer } from '@flotilla/runtime';
+import { CLUSTER_REPLACED } from '../client-errors.js';
 import type { ClientContext } from '../cluster-view/cluster-view.js';
 import { backoffMs, WATCH_BACKOFF } from '../connection/backoff.js';
 import type { WatchReply } from '../connection/link-watches.js';
@@ -313,7 +314,7 @@ export class GroupWatch {
   #historyLost(part: number): FlotillaError<'Compacted'> {
     const revision = this.#next.get(part) ?? 0;
     return new FlotillaError('Compacted', {
-      message: 'the cluster was restored or recovered; read the range again, then watch from there',
+      message: `${CLUSTER_REPLACED}; read the range again, then watch from there`,
       details: { revision, compactRevision: revision },
     });
   }

@@ -1,9 +1,8 @@
 // What a command or a query returned or threw, on its way to the caller.
 import { concat, equals } from '@flotilla/bytes';
 import { decodeError, encodeError, FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { invalidArgument, isError } from '@flotilla/errors/internal';
+import { checkSize, invalidArgument, isError } from '@flotilla/errors/internal';
 import { COMMAND_ANSWER_BYTES_MAX } from '@flotilla/protocol/internal';
-import { checkSize } from './size-limit.js';
 import { errorOf, type ErrorParts, partsOf, publicPartsOf, thrownBy } from './user-errors.js';
 import { decodeValue, encodeValue } from './value-codec.js';
 

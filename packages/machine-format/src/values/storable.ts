@@ -1,5 +1,5 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { invalidArgument, shown, shownStep } from '@flotilla/errors/internal';
+import { invalidArgument, shown } from '@flotilla/errors/internal';
 import { type Fields, isContainer, kindOf } from './value-kind.js';
 
 /** Nesting of a stored value. It bounds the recursion of the encoder on every runtime. */
@@ -81,5 +81,6 @@ function unstorable([root, ...steps]: Path, what: string, advice = ADVICE): Flot
 }
 
 function stepText(step: Path[number]): string {
-  return typeof step === 'object' ? `.get(${shown(step.mapKey)})` : shownStep(step);
+  if (typeof step === 'object') return `.get(${shown(step.mapKey)})`;
+  return typeof step === 'string' && /^[a-z_$][\w$]{0,59}$/i.test(step) ? `.${step}` : `[${shown(step)}]`;
 }

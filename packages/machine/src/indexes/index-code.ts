@@ -1,6 +1,6 @@
 import { utf8Encode } from '@flotilla/bytes';
-import { limitExceeded } from '@flotilla/errors/internal';
-import { asUser, checkSize, kindOf } from '@flotilla/machine-format/internal';
+import { checkSize, limitExceeded } from '@flotilla/errors/internal';
+import { asUser, kindOf } from '@flotilla/machine-format/internal';
 import { encodeParts, VALUE_END } from '@flotilla/protocol/internal';
 import type { AnyMachine } from '../define-machine.js';
 import { checksumOf, signatureOf } from './text-signature.js';

@@ -1,9 +1,8 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { incompatibleVersion, invalidArgument, shown } from '@flotilla/errors/internal';
+import { checkSize, incompatibleVersion, invalidArgument, shown } from '@flotilla/errors/internal';
 import type { Call } from '@flotilla/protocol/internal';
 import {
   asUser,
-  checkSize,
   checkState,
   copyOf,
   failureOutcome,

@@ -1,8 +1,8 @@
 import { equals } from '@flotilla/bytes';
+import { checkSize } from '@flotilla/errors/internal';
 import type { Call } from '@flotilla/protocol/internal';
 import {
   applyPatch,
-  checkSize,
   encodeChecked,
   type EndedWork,
   type InstanceState,

@@ -1,11 +1,11 @@
 // At cluster level 3, the log holds calls, and each replica runs them. This folder keeps that way unchanged, for the
 // logs and instances of release 0.3 and for a cluster in the middle of its upgrade.
-import { notReady } from '@flotilla/errors/internal';
+import { checkSize, notReady } from '@flotilla/errors/internal';
 import type { KvGroups, KvStore } from '@flotilla/kv';
 import { groupsWithCalls, type LoggedCall } from '@flotilla/kv/internal/endpoint';
 import { VALUE_BYTES_MAX } from '@flotilla/protocol';
 import { type Call, groupOfKeyspace } from '@flotilla/protocol/internal';
-import { checkSize, DEFERRED_OUTCOME } from '@flotilla/machine-format/internal';
+import { DEFERRED_OUTCOME } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { type CodeChoice, missingCommand } from '../replica/code-choice.js';
 import { applyChange } from '../replica/machine-handler.js';

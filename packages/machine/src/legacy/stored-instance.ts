@@ -1,7 +1,8 @@
 import { crc32c } from '@flotilla/bytes';
+import { checkSize } from '@flotilla/errors/internal';
 import type { KvStore } from '@flotilla/kv';
 import type { Version } from '@flotilla/kv/internal';
-import { checkSize, type ReadKey, staleRun } from '@flotilla/machine-format/internal';
+import { type ReadKey, staleRun } from '@flotilla/machine-format/internal';
 import { storedKeyOf } from '../instance/instance-address.js';
 import { headForEntry } from '../instance/stored-instance.js';
 import {

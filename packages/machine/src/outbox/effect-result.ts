@@ -1,5 +1,5 @@
-import { isError } from '@flotilla/errors/internal';
-import { checkSize, decodeValue, encodeValue, kindOf, withoutHalfPairs } from '@flotilla/machine-format/internal';
+import { checkSize, isError } from '@flotilla/errors/internal';
+import { decodeValue, encodeValue, kindOf, withoutHalfPairs } from '@flotilla/machine-format/internal';
 import { failureOf, fieldOf } from '../instance/failure.js';
 import { ITEM_BYTES_MAX } from './outgoing.js';
 

@@ -5,6 +5,7 @@ import {
   check,
   checkOptionNames,
   checkOptions,
+  checkSize,
   invalidArgument,
   LIST,
   record,
@@ -13,7 +14,6 @@ import {
 import { headKeyOf, MACHINE_NAME, traceHeadersOf } from '@flotilla/protocol/internal';
 import {
   AWAITED_PREFIX,
-  checkSize,
   decodeValue,
   encodeChecked,
   encodeValue,

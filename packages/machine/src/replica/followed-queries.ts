@@ -1,8 +1,8 @@
-import { notReady } from '@flotilla/errors/internal';
+import { checkSize, notReady } from '@flotilla/errors/internal';
 import type { QueryRequest } from '@flotilla/kv/internal/endpoint';
 import { type Batch, type Call, IMPORTED_SUFFIX, toOneByteString } from '@flotilla/protocol/internal';
 import { importStampOf } from '@flotilla/kv/internal';
-import { checkSize, LONG_POLL_MS, type Steps } from '@flotilla/machine-format/internal';
+import { LONG_POLL_MS, type Steps } from '@flotilla/machine-format/internal';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import { BoundedCache } from '@flotilla/runtime/internal';
 import { type InstanceAddress, storedKeyOf } from '../instance/instance-address.js';

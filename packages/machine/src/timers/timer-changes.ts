@@ -1,6 +1,6 @@
-import { limitExceeded } from '@flotilla/errors/internal';
+import { checkSize, limitExceeded } from '@flotilla/errors/internal';
 import type { Call } from '@flotilla/protocol/internal';
-import { checkSize, encodeTimer, type EndedWork, type Head, timerIdOf } from '@flotilla/machine-format/internal';
+import { encodeTimer, type EndedWork, type Head, timerIdOf } from '@flotilla/machine-format/internal';
 
 /** With the parts of its state, an instance stays within the keys that one command may delete. */
 const TIMERS_MAX = 90_000;

@@ -2,7 +2,7 @@
 // typed machines.
 import { utf8Encode } from '@flotilla/bytes';
 import { type Codec, decode, encode, prefixed, struct, u32, u8, varint } from '@flotilla/bytes/internal';
-import { invalidArgument, limitExceeded, malformed, shown } from '@flotilla/errors/internal';
+import { checkSize, invalidArgument, malformed, shown } from '@flotilla/errors/internal';
 import { TENANT_HEAD_FORMAT } from '@flotilla/machine-format/internal';
 import {
   DEFAULT_MACHINE,
@@ -93,8 +93,6 @@ export function checkTenantKey(key: string | undefined): string {
 }
 
 function withinLimit(key: string): string {
-  const bytes = 3 * key.length <= KEY_BYTES_MAX ? 0 : utf8Encode(key).length;
-  if (bytes <= KEY_BYTES_MAX) return key;
-  const message = `the key of a tenant would take ${bytes} bytes, and at most ${KEY_BYTES_MAX} are allowed; nothing was changed`;
-  throw limitExceeded('bytes of the key of a tenant', KEY_BYTES_MAX, bytes, message);
+  if (3 * key.length > KEY_BYTES_MAX) checkSize('the key of a tenant', utf8Encode(key).length, KEY_BYTES_MAX);
+  return key;
 }

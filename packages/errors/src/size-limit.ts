@@ -1,4 +1,4 @@
-import { limitExceeded } from '@flotilla/errors/internal';
+import { limitExceeded } from './named-errors.js';
 
 /** @throws {FlotillaError} LimitExceeded if `what` takes more than `bytesMax` */
 export function checkSize(what: string, bytes: number, bytesMax: number): void {

@@ -115,7 +115,7 @@ export class BatchWriter {
     const writes = new Map<string, Promise<boolean>>();
     for (const [id, entry] of byKey) {
       const write = (): Promise<boolean> =>
-        fateOf(entry, now) === 'imported' ? this.#put(id, entry, now) : this.#takeBack(id, entry);
+        fateOf(entry, now) === 'imported' ? this.#put(id, entry) : this.#takeBack(id, entry);
       // A timer that overtook the head of its instance would be deleted as that of a removed one.
       writes.set(id, writes.get(id.slice(0, id.indexOf('}') + 1))?.then(write) ?? write());
     }
@@ -136,9 +136,12 @@ export class BatchWriter {
   }
 
   /** Resolves to true: it has changed the store. */
-  async #put(id: string, { key, value, keyspace, expiresAt }: Entry, now: number): Promise<boolean> {
-    const options = expiresAt === undefined ? this.#call : { ...this.#call, ttlMs: Math.ceil(expiresAt - now) };
-    const { revision } = await this.holds.patiently(() => this.#storeOf(keyspace).put(key, value, options));
+  async #put(id: string, { key, value, keyspace, expiresAt }: Entry): Promise<boolean> {
+    const { revision } = await this.holds.patiently(() => {
+      // The time that the line has waited counts.
+      const ttlMs = expiresAt && Math.max(1, expiresAt - this.#context.runtime.wallClock());
+      return this.#storeOf(keyspace).put(key, value, ttlMs ? { ...this.#call, ttlMs } : this.#call);
+    });
     this.#written.add(id, revision);
     return true;
   }
@@ -148,7 +151,9 @@ export class BatchWriter {
    */
   async #takeBack(id: string, { key, keyspace }: Entry): Promise<boolean> {
     for (const ifUnchanged of this.#written.revisionsOf(id)) {
-      const { deleted } = await this.#storeOf(keyspace).delete(key, { ...this.#call, ifUnchanged });
+      const { deleted } = await this.holds.patiently(() =>
+        this.#storeOf(keyspace).delete(key, { ...this.#call, ifUnchanged }),
+      );
       if (deleted > 0) return true;
     }
     return false;

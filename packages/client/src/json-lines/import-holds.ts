@@ -1,17 +1,12 @@
-import { isFlotillaError } from '@flotilla/errors';
+import { type ErrorDetails, isFlotillaError } from '@flotilla/errors';
 import { decodeHead, timeOfTimer } from '@flotilla/machine-format/internal';
 import { type Operation, putOperation, TXN_OPERATIONS_MAX } from '@flotilla/protocol';
-import {
-  belowLevelReason,
-  fromOneByteString,
-  holdsPrefix,
-  LEVEL_8_COMMAND_VERSION,
-  toOneByteString,
-} from '@flotilla/protocol/internal';
+import { fromOneByteString, holdsPrefix, LEVEL_8_COMMAND_VERSION, toOneByteString } from '@flotilla/protocol/internal';
 import { vshardOfKey } from '@flotilla/routing';
 import { delay, type Timer } from '@flotilla/runtime';
 import type { KeyCallOptions } from '../data/requests.js';
-import { BUSY_PAUSE_MS, RENEWAL_MS, SOON_MS, TTL_MS } from './hold-times.js';
+import { isBelowLevel } from '../request/retry-rules.js';
+import { BUSY_PAUSE_MS, RATE_PAUSE_MS, RENEWAL_MS, SOON_MS, TTL_MS } from './hold-times.js';
 import type { Entry } from './line-format.js';
 import type { ImportCounts, LinesContext } from './lines-api.js';
 
@@ -107,14 +102,20 @@ export class ImportHolds {
 
   /** Never rejects. Resolves to LeaseExpired if a hold has ended early. */
   async release(): Promise<Error | undefined> {
+    const { runtime, leaseCalls } = this.#context;
     let failure: Error | undefined;
-    await this.#inTurns([...this.#leases.values()], (lease) =>
-      this.patiently(() => this.#context.leaseCalls.revoke(0, lease, this.#call)).catch((error: unknown) => {
+    const revoke = async (lease: number): Promise<void> => {
+      try {
+        await this.patiently(() => leaseCalls.revoke(0, lease, this.#call));
+      } catch (error) {
+        // The rate of a token lets only some of these requests through before their timeout.
+        if (refusalOf(error)?.retryAfterMs) return await delay(runtime, RATE_PAUSE_MS).then(() => revoke(lease));
         // In an outage, each further lease would wait for a timeout of its own. They end by themselves.
         if (!isFlotillaError(error, 'LeaseExpired')) throw error;
         failure = error;
-      }),
-    );
+      }
+    };
+    await this.#inTurns([...this.#leases.values()], revoke);
     this.#leases.clear();
     this.#renewal?.cancel();
     return failure;
@@ -137,11 +138,17 @@ export class ImportHolds {
       try {
         return await send();
       } catch (error) {
-        const isRefused = isFlotillaError(error, 'Overloaded') && error.outcome === 'definite';
-        if (!isRefused || this.#leases.size === 0 || runtime.now() >= deadline) throw error;
+        const refusal = refusalOf(error);
+        // For a rate, the request has waited already, as long as its timeout allows.
+        if (!refusal || refusal.retryAfterMs || this.#leases.size === 0 || runtime.now() >= deadline) throw error;
       }
     }
   }
+}
+
+/** The details of the limit that has kept a request from doing anything, if one has. */
+function refusalOf(error: unknown): ErrorDetails['Overloaded'] | undefined {
+  return isFlotillaError(error, 'Overloaded') && error.outcome === 'definite' ? error.details : undefined;
 }
 
 /** The reason to go on without a hold: the lines themselves may still be allowed. Throws any other error. */
@@ -149,10 +156,8 @@ function gapAfter(error: unknown): ImportCounts['withoutHolds'] {
   if (isFlotillaError(error, 'QuotaExceeded')) return 'quota';
   if (isFlotillaError(error, 'PermissionDenied') || isFlotillaError(error, 'LimitExceeded')) return 'token';
   // A new cluster reaches its level soon, so the request has waited for that.
-  const { cause } = error as Error;
-  const isBelowLevel =
-    isFlotillaError(cause, 'NotReady') && cause.details.reason === belowLevelReason(LEVEL_8_COMMAND_VERSION);
-  if (isBelowLevel || isFlotillaError(error, 'IncompatibleVersion')) return 'release';
+  const hasWaited = isBelowLevel((error as Error).cause, LEVEL_8_COMMAND_VERSION);
+  if (hasWaited || isFlotillaError(error, 'IncompatibleVersion')) return 'release';
   throw error;
 }
 

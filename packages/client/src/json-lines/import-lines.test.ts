@@ -122,6 +122,48 @@ test('holds, their lines and their end wait for a client that is busy', async ()
   for (const request of [txn, put, revoke]) expect(request).toHaveBeenCalledTimes(2);
 });
 
+test('a line that waits for a busy client keeps its time of expiry, and a skipped one waits too', async () => {
+  const world = new VirtualWorld({ seed: 1 });
+  const runtime = world.createRuntime();
+  const overloaded = new FlotillaError('Overloaded', { message: '', details: {} as never });
+  const endMs = runtime.wallClock() + 60_000;
+  const ends: number[] = [];
+  const put = async (_key: unknown, _value: unknown, { ttlMs }: { ttlMs?: number }) => {
+    if (ttlMs === undefined) return { revision: 1 };
+    if (runtime.wallClock() < endMs - 50_000) throw overloaded;
+    return { revision: ends.push(await Promise.resolve(runtime.wallClock() + ttlMs)) };
+  };
+  const remove = vi.fn().mockResolvedValue({ deleted: 1 }).mockRejectedValueOnce(overloaded);
+  const expiring = (ms: number): string => `{"key":"a","value":"","expiresAt":"${new Date(ms).toISOString()}"}\n`;
+  const context = {
+    ...fakeStore(),
+    runtime,
+    limits: { ...DEFAULT_CLIENT_LIMITS, pendingRequestsMax: 1 },
+    store: { put, delete: remove } as never,
+    leaseCalls: leaseCallsWith({ revoke: vi.fn() }),
+  };
+  const source = [line('_machine/{a}/part/1/0'), expiring(endMs), expiring(endMs - 120_000)];
+  expect(await world.settle(importLines(context, source, {}))).toEqual({ imported: 2, expired: 1, leased: 0 });
+  expect(ends).toEqual([endMs]);
+  expect(remove).toHaveBeenCalledTimes(2);
+});
+
+test('a line that a rate has refused is not sent again, but the end of its hold is, however long that takes', async () => {
+  const world = new VirtualWorld({ seed: 1 });
+  const runtime = world.createRuntime();
+  const details = { resource: 'writesPerSecond', limit: 1, retryAfterMs: 500 };
+  const overloaded = new FlotillaError('Overloaded', { message: '', details });
+  const put = vi.fn().mockRejectedValue(overloaded);
+  const freeAt = runtime.now() + 60_000;
+  const revoke = vi.fn(() => (runtime.now() < freeAt ? Promise.reject(overloaded) : Promise.resolve()));
+  const leaseCalls = leaseCallsWith({ revoke, keepAlive: vi.fn() });
+  const context = { ...fakeStore(), runtime, store: { put } as never, leaseCalls };
+  const imported = importLines(context, line('_machine/{a}/part/1/0'), {});
+  await expect(world.settle(imported, { deadlineMs: 120_000 })).rejects.toMatchObject({ code: 'Overloaded' });
+  expect(put).toHaveBeenCalledOnce();
+  expect(revoke).toHaveResolvedTimes(1);
+});
+
 test('neither lines nor the end of holds keep a renewal from the only request of a client', async () => {
   const world = new VirtualWorld({ seed: 1 });
   const runtime = world.createRuntime();

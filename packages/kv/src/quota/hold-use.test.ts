@@ -8,9 +8,9 @@ import { putsHolds } from './hold-use.js';
 
 const leaseOf = (at: number): number => leaseOfVshard(vshardOfKey(`{${at}}`), at / 10_000);
 
-function holdOf(at: number, { keyspace = 0, folder = 'import', value = 'head' } = {}): Command {
+function holdOf(at: number, { keyspace = 0, folder = 'import', value = 'head', mark = '~' } = {}): Command {
   const lease = leaseOf(at);
-  const put = putOperation(utf8Encode(`_machine/~{${at}}/${folder}/${lease}`), utf8Encode(value), { lease });
+  const put = putOperation(utf8Encode(`_machine/${mark}{${at}}/${folder}/${lease}`), utf8Encode(value), { lease });
   const success = [{ kind: 'leaseGrant', lease, ttlMs: 60_000 } as const, put];
   return { keyspace, operation: { kind: 'txn', compares: [], success, failure: [] } };
 }
@@ -78,6 +78,6 @@ test('the memory of holds is counted through a restart, until the history has lo
 });
 
 test('other keyspaces, other keys and larger values do not pass as holds', () => {
-  const commands = [{}, { keyspace: 1 }, { folder: 'got' }, { value: 'some data' }].map((parts) => holdOf(1, parts));
-  expect(commands.map(putsHolds)).toEqual([true, false, false, false]);
+  const variants = [{}, { keyspace: 1 }, { folder: 'got' }, { mark: '' }, { value: 'some data' }];
+  expect(variants.map((parts) => putsHolds(holdOf(1, parts)))).toEqual([true, false, false, false, false]);
 });

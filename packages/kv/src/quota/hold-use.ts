@@ -87,5 +87,6 @@ function isOfHold(version: Version): boolean {
 
 /** @param key As in the store */
 function isHoldKey(key: string): boolean {
-  return isStoredMachineKey(key) && key.startsWith(HOLDS_FOLDER, key.indexOf('}') + 1);
+  const isInMailbox = isStoredMachineKey(key) && key[key.indexOf('{') - 1] === '~';
+  return isInMailbox && key.startsWith(HOLDS_FOLDER, key.indexOf('}') + 1);
 }

@@ -6,8 +6,14 @@ interface Connection {
   newest: ServerResponse | undefined;
   /** What its socket had read when its last request ended. */
   bytesRead: number;
-  /** Whether one of its answers says `Connection: close`. */
-  isClosing: boolean;
+}
+
+const closing = new WeakSet<Socket>();
+
+/** Makes an answer say `Connection: close`. No request may have come behind it. */
+export function closeAfter(response: ServerResponse): void {
+  response.shouldKeepAlive = false;
+  closing.add(response.req.socket);
 }
 
 /** The open connections on which requests have come, as far as a stop must know them. */
@@ -16,11 +22,11 @@ export class HttpConnections {
 
   /** Returns false for a request that must not run, since its connection closes before its answer (RFC 9112, 9.6). */
   begin(socket: Socket, response: ServerResponse): boolean {
+    if (closing.has(socket)) return false;
     const connection = this.#bySocket.get(socket);
-    if (connection?.isClosing === true) return false;
     if (connection !== undefined) connection.newest = response;
     else if (!socket.destroyed) {
-      this.#bySocket.set(socket, { newest: response, bytesRead: 0, isClosing: false });
+      this.#bySocket.set(socket, { newest: response, bytesRead: 0 });
       socket.once('close', () => this.#bySocket.delete(socket));
     }
     return true;
@@ -34,11 +40,13 @@ export class HttpConnections {
   }
 
   /** Lets a connection close after this answer, unless that has begun, or pipelined requests wait behind it. */
-  closeAfter(response: ServerResponse): void {
-    const connection = this.#bySocket.get(response.req.socket);
-    if (connection?.newest !== response || response.headersSent) return;
-    response.shouldKeepAlive = false;
-    connection.isClosing = true;
+  closeIfLast(response: ServerResponse): void {
+    const { socket } = response.req;
+    if (this.#bySocket.get(socket)?.newest !== response || response.headersSent) return;
+    closeAfter(response);
+    // Node would close both directions, and bytes that are on their way would reset the connection, with the answer.
+    // So it goes on reading until the peer closes, or the stop ends (RFC 9112, 9.6).
+    socket.destroySoon = () => void socket.end();
   }
 
   /** Whether a part of a header has come. Each is reported once, since its connection may have become a WebSocket. */

@@ -4,6 +4,7 @@ import { type AddressInfo, connect } from 'node:net';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { HttpDrain } from './http-drain.js';
+import { PublicHttp } from './public-http.js';
 
 const post = (path: string): string => `POST ${path} HTTP/1.1\r\nHost: a\r\nContent-Length: 0\r\n\r\n`;
 const PATIENTLY = { timeout: 60_000, interval: 5 };
@@ -18,8 +19,10 @@ async function serverAndProxy() {
   } as never);
   const slow = Promise.withResolvers<void>();
   const seen = { arrived: 0, run: [] as string[], text: '' };
-  const server = createServer(({ url = '' }, response) => {
+  const server = createServer((request, response) => {
+    const { url = '' } = request;
     seen.arrived++;
+    if (url === '/readyz') return new PublicHttp(undefined, () => false).answer(request, response);
     const serve = async (): Promise<void> => {
       seen.run.push(url);
       if (url === '/stream') response.writeHead(200).flushHeaders();
@@ -32,9 +35,14 @@ async function serverAndProxy() {
   drain.adopt(server);
   const accepted = once(server, 'connection');
   await once(server.listen(0, '127.0.0.1'), 'listening');
-  const proxy = connect((server.address() as AddressInfo).port, '127.0.0.1').setNoDelay();
+  const proxy = connect({
+    port: (server.address() as AddressInfo).port,
+    host: '127.0.0.1',
+    noDelay: true,
+    allowHalfOpen: true,
+  });
   onTestFinished(() => void proxy.destroy());
-  const closed = new Promise((resolve) => proxy.on('close', resolve).on('error', vi.fn()));
+  const closed = new Promise((resolve) => proxy.on('end', resolve).on('error', resolve));
   proxy.on('data', (chunk) => (seen.text += String(chunk))).write(post('/first'));
   const [socket] = await accepted;
   await vi.waitUntil(() => seen.text.includes('</first>') && drain.running === 0, PATIENTLY);
@@ -82,7 +90,7 @@ test('a busy process that stalls during its last look at the sockets looks again
   };
   clock.nowMs = 600;
   clock.endPause?.();
-  await vi.waitUntil(() => clock.nowMs > 3_500 || proxy.closed, PATIENTLY);
+  await vi.waitUntil(() => clock.nowMs > 3_500 || proxy.readableEnded || proxy.closed, PATIENTLY);
   expect(await answers()).toEqual(['/second']);
 });
 
@@ -124,6 +132,25 @@ test('a request behind the answer that closes its connection is not run', async 
   await arrived(2);
   endSlow();
   expect([await answers(), seen.run]).toEqual([['/slow'], ['/slow']]);
+});
+
+test('a request behind the answer that the server is not ready is not run', async () => {
+  const { proxy, seen, stop, answers } = await serverAndProxy();
+  await stop();
+  proxy.write(`GET /readyz HTTP/1.1\r\nHost: a\r\n\r\n${post('/late')}`);
+  expect([await answers(), seen.run]).toEqual([[], []]);
+});
+
+test('a body that is still on its way after the last answer is read, so that no reset destroys that answer', async () => {
+  const { proxy, socket, stop, answers } = await serverAndProxy();
+  await stop();
+  const [head, body] = ['POST /refused HTTP/1.1\r\nHost: a\r\nContent-Length: 900000\r\n\r\n', 'x'.repeat(900_000)];
+  proxy.write(head);
+  await once(proxy, 'end');
+  proxy.write(body);
+  await vi.waitUntil(() => socket.destroyed || socket.bytesRead > body.length, PATIENTLY);
+  expect(socket.destroyed).toBe(false);
+  expect(await answers()).toEqual(['/refused']);
 });
 
 test('a connection whose stream a stop has ended still serves a request', async () => {

@@ -68,7 +68,7 @@ export class HttpDrain {
       if (this.#stoppedListening !== undefined) {
         // New work would keep the event loop from becoming idle.
         await this.#stoppedListening;
-        this.#connections.closeAfter(response);
+        this.#connections.closeIfLast(response);
       }
       await serve();
     } finally {
@@ -91,7 +91,7 @@ export class HttpDrain {
     while (mustWait()) {
       do {
         for (const request of this.#running) {
-          this.#connections.closeAfter(request.response);
+          this.#connections.closeIfLast(request.response);
           request.endStream();
           if (runtime.now() - begunAt >= graceMs * WAIT_SHARE) request.endWait();
         }

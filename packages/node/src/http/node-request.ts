@@ -11,6 +11,7 @@ import {
   type Reply,
 } from '@flotilla/http/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
+import { closeAfter } from './http-connections.js';
 import type { RunningRequest } from './http-drain.js';
 import { isLocalRequest } from './local-request.js';
 import { targetOf } from './request-target.js';
@@ -115,7 +116,7 @@ export class NodeRequest implements ApiRequest, RunningRequest {
         reject(error);
       };
       const timer = systemRuntime.setTimer(BODY_MS, () => {
-        this.response.shouldKeepAlive = false;
+        closeAfter(this.response);
         fail(bodyTooSlow());
       });
       incoming.on('data', (chunk: Buffer) => {

@@ -1,6 +1,7 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { demandUpgrade, type PageHttp } from '@flotilla/transport-ws/internal';
 import type { ApiListener } from './api-listener.js';
+import { closeAfter } from './http-connections.js';
 import { targetOf } from './request-target.js';
 
 const API_IS_OFF = `${JSON.stringify({
@@ -39,7 +40,7 @@ export class PublicHttp implements PageHttp {
   /** Anybody can ask, so the answer gives no reason. */
   #sendReadiness(response: ServerResponse): void {
     const isReady = this.#isReady();
-    if (!isReady) response.shouldKeepAlive = false;
+    if (!isReady) closeAfter(response);
     response.writeHead(isReady ? 200 : 503, { 'content-type': 'text/plain', 'cache-control': 'no-store' });
     response.end(isReady ? 'ok\n' : 'not ready\n');
   }

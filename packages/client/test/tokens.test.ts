@@ -263,6 +263,27 @@ test('the holds of an import do not use up the rate of its lines', () =>
     await world.pass(5_000);
   }));
 
+test('the holds of an import are renewed and ended although the rates are used up, and other leases are not', () =>
+  withTokens(async (world) => {
+    const grants = [...ALL, { prefix: '_machine/', allow: ['write' as const] }];
+    const limits = { writesPerSecond: 1, readsPerSecond: 1 };
+    const db = await world.connect(world.sign('ada', grants, 600_000, limits));
+    // Each server counts on its own, so the leaders must have settled, and all keys are in the vShard of the hold.
+    await world.pass(5_000);
+    const { id } = await db.leases.grant({ key: '{a}', ttlMs: 500_000 });
+    const atOnce = { timeoutMs: 100 };
+    async function* source(): AsyncGenerator<string> {
+      yield '{"key":"_machine/{a}/part/1/0","value":""}\n';
+      await world.pass(5_000);
+      await db.get('{a}');
+      await db.leases.keepAlive(id, atOnce);
+      await db.put('{a}', '');
+    }
+    await db.importLines(source());
+    await expect(db.leases.keepAlive(id, atOnce)).rejects.toMatchObject({ details: { resource: 'readsPerSecond' } });
+    await expect(db.leases.revoke(id, atOnce)).rejects.toMatchObject({ details: { resource: 'writesPerSecond' } });
+  }));
+
 test('a write that the cluster turns away costs no bytes', () =>
   withTokens(async (world) => {
     const db = await world.connect(world.sign('ada', ALL, 600_000, { writeBytesPerHour: 400 }));

@@ -1,4 +1,4 @@
-import { type ErrorDetails, isFlotillaError } from '@flotilla/errors';
+import { isFlotillaError } from '@flotilla/errors';
 import { decodeHead, timeOfTimer } from '@flotilla/machine-format/internal';
 import { type Operation, putOperation, TXN_OPERATIONS_MAX } from '@flotilla/protocol';
 import { fromOneByteString, holdsPrefix, LEVEL_8_COMMAND_VERSION, toOneByteString } from '@flotilla/protocol/internal';
@@ -6,7 +6,7 @@ import { vshardOfKey } from '@flotilla/routing';
 import { delay, type Timer } from '@flotilla/runtime';
 import type { KeyCallOptions } from '../data/requests.js';
 import { isBelowLevel } from '../request/retry-rules.js';
-import { BUSY_PAUSE_MS, RATE_PAUSE_MS, RENEWAL_MS, SOON_MS, TTL_MS } from './hold-times.js';
+import { BUSY_PAUSE_MS, RATE_WAIT_MS_MAX, RENEWAL_MS, SOON_MS, TTL_MS } from './hold-times.js';
 import type { Entry } from './line-format.js';
 import type { ImportCounts, LinesContext } from './lines-api.js';
 
@@ -102,20 +102,14 @@ export class ImportHolds {
 
   /** Never rejects. Resolves to LeaseExpired if a hold has ended early. */
   async release(): Promise<Error | undefined> {
-    const { runtime, leaseCalls } = this.#context;
     let failure: Error | undefined;
-    const revoke = async (lease: number): Promise<void> => {
-      try {
-        await this.patiently(() => leaseCalls.revoke(0, lease, this.#call));
-      } catch (error) {
-        // The rate of a token lets only some of these requests through before their timeout.
-        if (refusalOf(error)?.retryAfterMs) return await delay(runtime, RATE_PAUSE_MS).then(() => revoke(lease));
+    await this.#inTurns([...this.#leases.values()], (lease) =>
+      this.patiently(() => this.#context.leaseCalls.revoke(0, lease, this.#call)).catch((error: unknown) => {
         // In an outage, each further lease would wait for a timeout of its own. They end by themselves.
         if (!isFlotillaError(error, 'LeaseExpired')) throw error;
         failure = error;
-      }
-    };
-    await this.#inTurns([...this.#leases.values()], revoke);
+      }),
+    );
     this.#leases.clear();
     this.#renewal?.cancel();
     return failure;
@@ -138,17 +132,16 @@ export class ImportHolds {
       try {
         return await send();
       } catch (error) {
-        const refusal = refusalOf(error);
-        // For a rate, the request has waited already, as long as its timeout allows.
-        if (!refusal || refusal.retryAfterMs || this.#leases.size === 0 || runtime.now() >= deadline) throw error;
+        if (!isBriefRefusal(error) || this.#leases.size === 0 || runtime.now() >= deadline) throw error;
       }
     }
   }
 }
 
-/** The details of the limit that has kept a request from doing anything, if one has. */
-function refusalOf(error: unknown): ErrorDetails['Overloaded'] | undefined {
-  return isFlotillaError(error, 'Overloaded') && error.outcome === 'definite' ? error.details : undefined;
+/** Whether a limit has kept a request from doing anything, and may have room for it soon. */
+function isBriefRefusal(error: unknown): boolean {
+  if (!isFlotillaError(error, 'Overloaded')) return false;
+  return error.outcome === 'definite' && (error.details.retryAfterMs ?? 0) <= RATE_WAIT_MS_MAX;
 }
 
 /** The reason to go on without a hold: the lines themselves may still be allowed. Throws any other error. */

@@ -148,20 +148,16 @@ test('a line that waits for a busy client keeps its time of expiry, and a skippe
   expect(remove).toHaveBeenCalledTimes(2);
 });
 
-test('a line that a rate has refused is not sent again, but the end of its hold is, however long that takes', async () => {
+test('a line waits only for a limit that recovers soon, and the end of its hold does not wait for ever', async () => {
   const world = new VirtualWorld({ seed: 1 });
-  const runtime = world.createRuntime();
-  const details = { resource: 'writesPerSecond', limit: 1, retryAfterMs: 500 };
-  const overloaded = new FlotillaError('Overloaded', { message: '', details });
-  const put = vi.fn().mockRejectedValue(overloaded);
-  const freeAt = runtime.now() + 60_000;
-  const revoke = vi.fn(() => (runtime.now() < freeAt ? Promise.reject(overloaded) : Promise.resolve()));
-  const leaseCalls = leaseCallsWith({ revoke, keepAlive: vi.fn() });
-  const context = { ...fakeStore(), runtime, store: { put } as never, leaseCalls };
+  const refusal = (retryAfterMs: number) =>
+    new FlotillaError('Overloaded', { message: '', details: { resource: 'a rate', limit: 1, retryAfterMs } });
+  const put = vi.fn().mockRejectedValue(refusal(12_000)).mockRejectedValueOnce(refusal(500));
+  const leaseCalls = leaseCallsWith({ revoke: vi.fn().mockRejectedValue(refusal(500)), keepAlive: vi.fn() });
+  const context = { ...fakeStore(), runtime: world.createRuntime(), store: { put } as never, leaseCalls };
   const imported = importLines(context, line('_machine/{a}/part/1/0'), {});
-  await expect(world.settle(imported, { deadlineMs: 120_000 })).rejects.toMatchObject({ code: 'Overloaded' });
-  expect(put).toHaveBeenCalledOnce();
-  expect(revoke).toHaveResolvedTimes(1);
+  await expect(world.settle(imported, { deadlineMs: 30_000 })).rejects.toMatchObject({ code: 'Overloaded' });
+  expect(put).toHaveBeenCalledTimes(2);
 });
 
 test('neither lines nor the end of holds keep a renewal from the only request of a client', async () => {

@@ -31,6 +31,8 @@ const STORED_BYTES = 300;
 const IDEMPOTENCY_BYTES_MIN = 1_048_576;
 /** Enough for an import's lease in each vShard. */
 const HOLD_LEASES_BYTES = 1_048_576;
+/** Those of importers that have died must not add up. */
+const HOLD_LEASES_MAX = 4_096;
 /** So that a client with low rates can still connect, renew its token, and open its sessions without waiting. */
 const OVERHEAD_PER_SECOND_MIN = 32;
 /** Rounding must not refuse the last request of a full burst, in ms. */
@@ -81,6 +83,8 @@ export class SubjectMeter {
     sessionsPerSecond: -Infinity,
     lookupsPerSecond: -Infinity,
   };
+  /** The leases that came with holds, less those that were revoked since. So many revocations cost no rate. */
+  #holdLeases = 0;
 
   constructor(runtime: Pick<Runtime, 'now'>) {
     this.#runtime = runtime;
@@ -105,6 +109,11 @@ export class SubjectMeter {
 
   /** @param operation - Undefined for a request that reads no keys */
   read(limits: SubjectLimits, operation?: Command['operation']): Charge {
+    // An application that uses up its reads must not keep an import from renewing its holds.
+    if (operation?.kind === 'leaseKeepAlive' && this.#holdLeases > 0) {
+      this.overhead(limits, 'lookupsPerSecond');
+      return { lookupsPerSecond: 1 };
+    }
     const weight = weightOf(operation, limits.readsPerSecond);
     this.#recoveredAt.readsPerSecond = this.#after(limits, 'readsPerSecond', weight, this.#runtime.now());
     return { readsPerSecond: weight };
@@ -132,8 +141,12 @@ export class SubjectMeter {
     const now = this.#runtime.now();
     // The bytes come first, since their wait is nearly always the longer one.
     const bytesAt = stored === 0 ? undefined : this.#after(limits, rate, stored, now);
-    const weight = rate === 'holdBytes' ? 0 : weightOf(operation, limits.writesPerSecond);
+    const endsHolds = operation.kind === 'leaseRevoke' && this.#holdLeases > 0;
+    const weight = rate === 'holdBytes' || endsHolds ? 0 : weightOf(operation, limits.writesPerSecond);
     this.#recoveredAt.writesPerSecond = this.#after(limits, 'writesPerSecond', weight, now);
+    if (endsHolds) this.#holdLeases--;
+    else if (rate === 'holdBytes' && operation.kind === 'txn' && operation.success[0]?.kind === 'leaseGrant')
+      this.#holdLeases = Math.min(HOLD_LEASES_MAX, this.#holdLeases + 1);
     if (bytesAt !== undefined) this.#recoveredAt[rate] = bytesAt;
     return { writesPerSecond: weight, [rate]: stored };
   }

@@ -2,6 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CHROMIUM_FLAGS, findChromium, Fleet, temporaryFolder, type TemporaryFolder, until } from '@flotilla/fleet';
+import { vshardOfKey } from '@flotilla/routing';
 import { type BrowserContext, chromium, type Page } from 'playwright';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { connect, type TestClient } from '../../server/e2e/harness/client.js';
@@ -205,10 +206,13 @@ describe.skipIf(executablePath === undefined)('a page as a member of a cluster o
     );
     const value = 'x'.repeat(2_000);
     await Promise.all(Array.from({ length: 1_000 }, async (_, at) => await outside.client.put(`bulk/${at}`, value)));
-    await outside.client.put('while-away', 'yes');
+    // Each group catches up on its own, so each gets a last write to wait for.
+    const lastKeys = ['while-away/0', 'while-away/1'];
+    expect(new Set(lastKeys.map((key) => vshardOfKey(key) % GROUPS)).size).toBe(GROUPS);
+    for (const key of lastKeys) await outside.client.put(key, 'yes');
     await page.goto(address());
     expect(await ready()).toBe(4);
-    await hasInCopy('while-away', 'yes');
+    for (const key of lastKeys) await hasInCopy(key, 'yes');
     const counted = await page.evaluate(async () => {
       let count = 0;
       for await (const pair of (await flotilla.copy()).scan({ prefix: 'bulk/' }, { consistency: 'stale' })) {

@@ -191,7 +191,7 @@ export const CLUSTER_SETTINGS: SettingsFor<ClusterNodeConfig> = {
     min: 0,
     default: 600_000,
   }),
-  rebalanceIntervalMs: integer('between looks at how data and load are spread; 0: nothing moves by itself', {
+  rebalanceIntervalMs: integer('between looks at how data and load are spread; 0: only leaders move by themselves', {
     min: 0,
     default: 30_000,
   }),

@@ -6,7 +6,7 @@ import { vshardOfKey } from '@flotilla/routing';
 import { type BrowserContext, chromium, type Page } from 'playwright';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { connect, type TestClient } from '../../server/e2e/harness/client.js';
-import { NO_COMPLAINT, run } from '../../server/e2e/harness/program.js';
+import { NO_COMPLAINT, run, statusOfThree } from '../../server/e2e/harness/program.js';
 import type { Member } from '../examples/member/member.js';
 import { DEADLINE_MS } from './open-browser.js';
 import { type PageServer, servePages } from './page-server.js';
@@ -117,13 +117,18 @@ describe.skipIf(executablePath === undefined)('a page as a member of a cluster o
     await until('the cluster knows it as a learner', async () => (await stateOf(node)) === 'learner');
     const [listed] = (await outside.client.admin.members.list()).filter(({ id }) => id === node);
     expect(listed).toMatchObject({ addresses: [], voter: false, voterOf: [], learnerOf: [0, 1, 2], leaderOf: [] });
-    for (const status of await servers.statuses()) {
+    // Each server applies the change on its own.
+    const statuses = await servers.until('all servers know it as a learner', (all) =>
+      all.every(({ peers }) => peers.some(({ id, state }) => id === node && state === 'learner'))
+        ? undefined
+        : 'one does not',
+    );
+    for (const status of statuses) {
       expect(status.peers.find(({ id }) => id === node)).toMatchObject({ connected: true, state: 'learner' });
       for (const group of status.groups) expect(group.voters).toEqual([1, 2, 3]);
     }
-    const status = await run(['status', '--endpoints', servers.endpoints.join(',')]);
+    const status = await statusOfThree(['--endpoints', servers.endpoints.join(',')]);
     expect(status).toMatchObject({ code: 0, stderr: NO_COMPLAINT });
-    expect(status.stdout).toContain('3 of 3 nodes reachable');
     const members = await run(['members', 'list', '--endpoints', servers.endpoints.join(',')]);
     expect(members.stdout).toMatch(/4 +page +learner, never votes +- +0-2\n/);
   });

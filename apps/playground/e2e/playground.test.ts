@@ -196,6 +196,8 @@ describe.skipIf(findChromium() === undefined)('a live cluster in a page', () => 
     await showsState(other, EVERYTHING);
     await hasThreeVoters(other);
     await put(other, 'mine', 'in the second tab');
+    // Otherwise n2 and n3 could replace n1 between the two wipes.
+    await act(other, 'n2', 'Crash it');
     for (const node of ['n1', 'n2']) await act(other, node, 'Wipe its disk');
     await showsState(other, 'The data is lost');
     await other.getByRole('button', { name: 'Start over' }).click();

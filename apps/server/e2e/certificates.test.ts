@@ -10,7 +10,7 @@ import { cert, Certificates, tlsFlags, tlsOf, type TlsSettings } from './harness
 import { connect, type TestClient } from './harness/client.js';
 import { loadEachTest } from './harness/counters.js';
 import { parsePrometheus } from './harness/prometheus.js';
-import { NO_COMPLAINT, run } from './harness/program.js';
+import { NO_COMPLAINT, run, statusOfThree } from './harness/program.js';
 
 const RELOAD_MS = 200;
 
@@ -295,13 +295,13 @@ describe('identities in a cluster with mutual TLS', () => {
       async () => (await server.status()).certificate?.sha256 === renewed.sha256,
     );
     expect((await server.status()).certificate?.notAfter).toBe(renewed.notAfter);
-    expect(server.process.stderr).toContain('certificate.taken');
+    await server.logs('certificate.taken');
     const families = parsePrometheus((await server.get('/metrics')).text);
     const expiry = families.get('flotilla_certificate_expiry_seconds')?.samples;
     const left = expiry?.find(({ labels }) => labels['certificate'] === 'node')?.value;
     expect(left).toBeGreaterThan(4 * 86_400);
     expect(left).toBeLessThanOrEqual(5 * 86_400);
-    const status = await run(['status', ...flags()]);
+    const status = await statusOfThree(flags());
     expect(status.stdout).toMatch(/certificate expires in 5 d/);
     // Also for connections made from now on, dialled and accepted.
     await servers.at(1).kill();

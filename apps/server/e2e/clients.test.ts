@@ -44,7 +44,11 @@ describe('clients of a cluster with failures', () => {
     const endpoints = [...servers.endpoints, ...other.endpoints].join(',');
     const [ours, theirs] = [await servers.list[0]?.status(), await other.list[0]?.status()];
     for (const args of [['status'], ['kv', 'get', 'a']]) {
-      const { code, stderr } = await run([...args, '--endpoints', endpoints]);
+      // A client waits only 250 ms for the other endpoints after the first has answered.
+      const { code, stderr } = await until('both clusters answer in time', async () => {
+        const ran = await run([...args, '--endpoints', endpoints]);
+        return ran.code !== 0 && ran.code !== 3 && ran;
+      });
       expect([code, stderr]).toEqual([6, expect.stringContaining('WrongCluster')]);
       expect(stderr).toContain(ours?.clusterId);
       expect(stderr).toContain(theirs?.clusterId);

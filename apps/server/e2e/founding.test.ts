@@ -67,6 +67,7 @@ describe('servers whose disks are missing', () => {
     });
     expect(text).toMatch(reason);
     expect(await first.status()).toMatchObject({ clusterId: null, lifecycleDetail: expect.stringMatching(reason) });
+    await first.logs('founding.waiting');
     expect(first.process.stderr).toMatch(/warn +founding\.waiting/);
     for (const server of others) server.start();
     for (const server of servers.list) await server.ready();

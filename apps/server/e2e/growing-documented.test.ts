@@ -11,8 +11,9 @@ const THREE_SERVERS = `for id in 1 2 3; do flotilla serve --data-folder data/$id
 test('docs/guide/growing.md spreads the data of three servers over six, replaces one, takes one out and splits groups, under load', async () => {
   await using folder = await temporaryFolder();
   await using shell = await DocumentedShell.open(folder.path);
-  const type = async (commands = ''): Promise<string> => {
-    const { code, said } = await shell.type(`export FLOTILLA_ENDPOINTS=ws://127.0.0.1:7101\n${commands}`);
+  const tryToType = (commands = '') => shell.type(`export FLOTILLA_ENDPOINTS=ws://127.0.0.1:7101\n${commands}`);
+  const type = async (commands?: string): Promise<string> => {
+    const { code, said } = await tryToType(commands);
     expect(code, said).toBe(0);
     return said;
   };
@@ -57,7 +58,8 @@ test('docs/guide/growing.md spreads the data of three servers over six, replaces
     );
     return led.toSorted((a, b) => a - b).join() === '1,1,1,1,2,2' && isKnown;
   });
-  expect(await type(dryRun)).toMatch(/moves: placement is even|would go/);
+  // After a stall, it first speaks of an election, or of a server that comes and goes.
+  await until('a dry run has a plan', async () => /moves: placement is even|would go/.test(await type(dryRun)));
 
   const [watch] = await commandsOf('guide/growing.md', 'Watch it');
   expect(await type(watch)).toMatch(/\d\/6 nodes up.*WRITES\/S.*placement is even/s);
@@ -72,7 +74,12 @@ test('docs/guide/growing.md spreads the data of three servers over six, replaces
   expect(await idAtPort('7')).toBe(7);
 
   const [maintenance, pause] = await commandsOf('guide/growing.md', 'Maintenance');
-  expect(await type(maintenance)).toMatch(/is cordoned.*yes: .*may lead again/s);
+  // `may-stop` says no while a group changes its leader, and the new server is given groups to lead.
+  const maintained = await until('server 2 may stop', async () => {
+    const typed = await tryToType(maintenance);
+    return !typed.said.includes('must not stop now') && typed;
+  });
+  expect(maintained).toMatchObject({ code: 0, said: expect.stringMatching(/is cordoned.*yes: .*may lead again/s) });
   await type(pause);
 
   const [remove = ''] = await commandsOf('guide/growing.md', 'Take a server out');

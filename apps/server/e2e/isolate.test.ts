@@ -141,7 +141,7 @@ describe('a client in an isolate that has only fetch and WebSocket', () => {
     const token = await signToken(privateKey, { subject: 'edge', grants: [{ prefix: 'proven', allow: ['read'] }] });
     await using holder = await Workerd.start(join(folder.path, 'holder'), [`${page}/mounted`], { authority, token });
     expect(await (await fetch(`${holder.url}/keys/proven`)).text()).toBe('x');
-    await using stranger = await Workerd.start(join(folder.path, 'stranger'), [page], { authority, timeoutMs: 1_000 });
+    await using stranger = await Workerd.start(join(folder.path, 'stranger'), [page], { authority });
     const refused = await fetch(`${stranger.url}/keys/proven`);
     expect(refused.status).toBe(503);
     expect(await refused.json()).toEqual({ code: 'Unauthorized', outcome: 'definite' });

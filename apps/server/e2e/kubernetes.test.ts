@@ -54,7 +54,7 @@ test('the commands of docs/reference/kubernetes.md start one cluster, which surv
     await set.type(founding);
     await set.start(0, 1, 2);
     await set.ready(0, 1, 2);
-    expect(await set.type(ask)).toMatch(/3 of 3 nodes reachable/);
+    await until('the status reaches all servers', async () => (await set.type(ask)).includes('3 of 3 nodes reachable'));
     expect(await set.keysSeenBy(1)).toEqual([await readFile(join(set.folder, 'tls/flotilla-1/key.pem'), 'utf8')]);
     await flotilla('kv put greeting hello');
     await set.type(found);

@@ -130,6 +130,8 @@ describe('locks of real processes', () => {
     await until('the status shows no leader', () => observer.stdout.includes('null'));
     const leader = flotilla('elect', 'boss', '--value', 'ada');
     await until('it says who leads', () => observer.stdout.includes('"value":"ada"'));
+    // The observer can hear of the leader before the leader does.
+    await until('the candidate knows that it leads', () => leader.stdout.includes('leading'));
     expect((await leader.end('SIGINT')).code).toBe(0);
     await until('the resignation is reported', () => observer.stdout.split('null').length === 3);
     expect((await observer.end('SIGINT')).code).toBe(0);

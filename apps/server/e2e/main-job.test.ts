@@ -22,8 +22,7 @@ import { step } from './harness/step.js';
 
 test('a user runs flotilla dev, uses the cluster, breaks it and runs it again', async () => {
   await using folder = await temporaryFolder();
-  // Six for the servers, and the ones that they move to when theirs are taken.
-  const [basePort = 0] = await freePorts(16);
+  const [basePort = 0] = await freePorts(6);
   let dev = await DevCluster.start(folder.path, basePort);
   await using cleanup = new AsyncDisposableStack();
   cleanup.defer(async () => await dev[Symbol.asyncDispose]());
@@ -88,7 +87,11 @@ test('a user runs flotilla dev, uses the cluster, breaks it and runs it again', 
     expect(await flotilla('kv', 'get', 'greeting')).toContain('hello');
     expect(await flotilla('status')).toContain('node-3');
     expect(await flotilla('groups')).toMatch(/\b8\b/);
-    const status = JSON.parse(await flotilla('status', '--json')) as { readonly nodes: readonly unknown[] };
+    // A status waits only 1.5 s for each server.
+    const status = await until('the status reaches all servers', async () => {
+      const read = JSON.parse(await flotilla('status', '--json')) as { readonly nodes: readonly { pid: unknown }[] };
+      return read.nodes.every(({ pid }) => pid !== null) && read;
+    });
     const statuses = await dev.statuses();
     expect(status.nodes).toHaveLength(3);
     for (const { id, pid } of statuses) {

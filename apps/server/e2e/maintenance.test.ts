@@ -22,7 +22,14 @@ test('an operator asks whether servers may stop, keeps one from being replaced, 
     await last.stop();
     last.start({ label: 'zone=c' });
     await until('it has caught up', async () => (await codeOf('health', '--strict')) === 0);
-    expect([await codeOf('may-stop', id), await codeOf('may-stop', 'zone=c')]).toEqual([0, 0]);
+    for (const server of [id, 'zone=c']) {
+      // The answer is no while a group changes its leader, and the restarted server is given groups to lead.
+      await until(`${server} may stop`, async () => {
+        const code = await codeOf('may-stop', server);
+        expect(code).toBeOneOf([0, 6]);
+        return code === 0;
+      });
+    }
     const { code, stdout } = await flotilla('may-stop', 'zone=c', other, '--json');
     expect([code, JSON.parse(stdout)]).toMatchObject([6, { mayStop: false, endangered: { length: 3 } }]);
   });

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { Fleet, type ProcessResult, temporaryFolder, type TemporaryFolder, until } from '@flotilla/fleet';
+import { Fleet, leaderOf, type ProcessResult, temporaryFolder, type TemporaryFolder, until } from '@flotilla/fleet';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { connect } from './harness/client.js';
 import { run } from './harness/program.js';
@@ -80,6 +80,7 @@ describe('reports on a cluster with one replica of each group', () => {
     await until('the lost quorum is reported', async () =>
       (await other.status()).health.problems.some(({ kind }) => kind === 'no_quorum'),
     );
+    await until('group 0 has a leader', async () => leaderOf(await servers.statuses(), 0));
     await other.ready();
     expect(await parsed('status')).toMatchObject({ leaderless: [1], health: { state: 'unavailable' } });
     expect(await parsed('members', 'list')).toContainEqual(

@@ -5,6 +5,7 @@ import {
   runtimeOfServer,
   Subprocess,
   type SubprocessOptions,
+  until,
 } from '@flotilla/fleet';
 import { expect } from 'vitest';
 
@@ -36,4 +37,17 @@ export async function run(
   const command = start(args, options);
   const timer = setTimeout(() => command.signal('SIGKILL'), deadlineMs);
   return await command.ended.finally(() => clearTimeout(timer));
+}
+
+/**
+ * Runs `flotilla status` until it reaches all of three servers. It waits only 1.5 s for each, and a busy machine can
+ * stall a server for longer.
+ */
+export async function statusOfThree(flags: readonly string[]): Promise<ProcessResult> {
+  let ran: ProcessResult | undefined;
+  const reachesAll = async (): Promise<ProcessResult | false> => {
+    ran = await run(['status', ...flags]);
+    return ran.stdout.includes('3 of 3 nodes reachable') && ran;
+  };
+  return await until('the status reaches all servers', reachesAll, { explain: () => JSON.stringify(ran) });
 }

@@ -10,6 +10,8 @@ import { RoomClaims } from './room-claims.js';
 const STEP = { share: 1 / 512, bytesMax: 1_048_576 };
 /** A member gets this long to answer a claim. One that does not is left out, as it is by any write (ms). */
 const ANSWER_MS = 5_000;
+/** How long a member waits for its replica to catch up before it answers. Less than `ANSWER_MS` (ms). */
+const CATCH_UP_MS = 4_000;
 /** The least pause before a claim is repeated. Meanwhile the followers free what was compacted (ms). */
 const PAUSE_MS = 200;
 /** A step is given up after this many refusals that no other leader has caused. */
@@ -29,7 +31,10 @@ export class RewritingRooms {
     this.#context = context;
     this.#services = services;
     this.#claims = new RoomClaims(context.groups.quota, context.runtime);
-    services?.serveRequests(CLAIM_ROOM, async (claim) => this.#claims.answer(claim));
+    services?.serveRequests(CLAIM_ROOM, async (claim) => {
+      await this.#catchUp(claim.group);
+      return this.#claims.answer(claim);
+    });
   }
 
   /** @param compact Frees all history of the group */
@@ -56,6 +61,25 @@ export class RewritingRooms {
       stepBytes: Math.min(STEP.bytesMax, STEP.share * groups.quota.lowestLimit),
       use: (bytes, rewrite) => this.#oneAtATime.run(() => use(bytes, rewrite)),
     };
+  }
+
+  /**
+   * The quota counts only what is applied, so a follower that is behind would grant the same room again and again. A
+   * replica that is stuck is waited for once, and not at every step.
+   */
+  async #catchUp(group: number): Promise<void> {
+    const { groups, node, runtime } = this.#context;
+    if (groups.quota.lowestLimit === Infinity || this.#claims.isBehind(group)) return;
+    this.#claims.fallsBehind(group);
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const timer = runtime.setTimer(CATCH_UP_MS, resolve);
+    const ended = (): void => {
+      this.#claims.caughtUp(group);
+      timer.cancel();
+      resolve();
+    };
+    node.submitRead(group, { ready: ended, failed: ended }, 0);
+    await promise;
   }
 
   /** Resolves to the answers of this node, and of the other replicas that give one. */

@@ -14,18 +14,36 @@ export class RoomClaims {
   readonly #quota: StorageQuota;
   readonly #runtime: Runtime;
   readonly #byGroup = new Map<number, { readonly bytes: number; readonly endsAt: number }>();
+  /** For each replica that is behind, the bytes of the claims that have ended meanwhile. The quota lacks them. */
+  readonly #unapplied = new Map<number, number>();
 
   constructor(quota: StorageQuota, runtime: Runtime) {
     this.#quota = quota;
     this.#runtime = runtime;
   }
 
+  isBehind(group: number): boolean {
+    return this.#unapplied.has(group);
+  }
+
+  /** Until `caughtUp`, the claims of this group take room even after they have ended. */
+  fallsBehind(group: number): void {
+    this.#unapplied.set(group, 0);
+  }
+
+  caughtUp(group: number): void {
+    this.#unapplied.delete(group);
+  }
+
   /** Replaces the claim of a group. */
   answer({ group, bytes }: RoomClaim): ClaimAnswer {
     const [quota, now] = [this.#quota, this.#runtime.now()];
+    const unapplied = this.#unapplied.get(group);
+    if (unapplied !== undefined) this.#unapplied.set(group, unapplied + (this.#byGroup.get(group)?.bytes ?? 0));
     for (const [each, { endsAt }] of this.#byGroup) if (each === group || endsAt <= now) this.#byGroup.delete(each);
     const hasRivals = this.#byGroup.size > 0;
-    const total = [...this.#byGroup.values()].reduce((sum, claim) => sum + claim.bytes, bytes);
+    const claimed = [...this.#byGroup.values()].reduce((sum, claim) => sum + claim.bytes, bytes);
+    const total = [...this.#unapplied.values()].reduce((sum, each) => sum + each, claimed);
     // A full quota can get no worse, as long as the rewriting stays within its reserve.
     const isHarmless = quota.state === 'exceeded' && total < RESERVE_SHARE * quota.lowestLimit;
     const fits = isHarmless || quota.hasRoomFor({ heapBytes: 0, valueBytes: OVERHEAD * total });

@@ -278,6 +278,7 @@ test('the holds of an import are renewed and ended although the rates are used u
       await db.get('{a}');
       await db.leases.keepAlive(id, atOnce);
       await db.put('{a}', '');
+      await expect(db.leases.revoke(id, atOnce)).rejects.toMatchObject({ details: { resource: 'writesPerSecond' } });
     }
     await db.importLines(source());
     await expect(db.leases.keepAlive(id, atOnce)).rejects.toMatchObject({ details: { resource: 'readsPerSecond' } });

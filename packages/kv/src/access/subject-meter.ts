@@ -83,8 +83,8 @@ export class SubjectMeter {
     sessionsPerSecond: -Infinity,
     lookupsPerSecond: -Infinity,
   };
-  /** The leases that came with holds, less those that were revoked since. So many revocations cost no rate. */
-  #holdLeases = 0;
+  /** The leases that came with holds and were not revoked since, the oldest first. Their revocation costs no rate. */
+  #holdLeases: Set<number> | undefined;
 
   constructor(runtime: Pick<Runtime, 'now'>) {
     this.#runtime = runtime;
@@ -110,7 +110,7 @@ export class SubjectMeter {
   /** @param operation - Undefined for a request that reads no keys */
   read(limits: SubjectLimits, operation?: Command['operation']): Charge {
     // An application that uses up its reads must not keep an import from renewing its holds.
-    if (operation?.kind === 'leaseKeepAlive' && this.#holdLeases > 0) {
+    if (operation?.kind === 'leaseKeepAlive' && (this.#holdLeases?.size ?? 0) > 0) {
       this.overhead(limits, 'lookupsPerSecond');
       return { lookupsPerSecond: 1 };
     }
@@ -141,12 +141,12 @@ export class SubjectMeter {
     const now = this.#runtime.now();
     // The bytes come first, since their wait is nearly always the longer one.
     const bytesAt = stored === 0 ? undefined : this.#after(limits, rate, stored, now);
-    const endsHolds = operation.kind === 'leaseRevoke' && this.#holdLeases > 0;
+    const endsHolds = operation.kind === 'leaseRevoke' && this.#holdLeases?.has(operation.lease) === true;
     const weight = rate === 'holdBytes' || endsHolds ? 0 : weightOf(operation, limits.writesPerSecond);
     this.#recoveredAt.writesPerSecond = this.#after(limits, 'writesPerSecond', weight, now);
-    if (endsHolds) this.#holdLeases--;
+    if (endsHolds) this.#holdLeases?.delete(operation.lease);
     else if (rate === 'holdBytes' && operation.kind === 'txn' && operation.success[0]?.kind === 'leaseGrant')
-      this.#holdLeases = Math.min(HOLD_LEASES_MAX, this.#holdLeases + 1);
+      this.#noteHoldLease(operation.success[0].lease);
     if (bytesAt !== undefined) this.#recoveredAt[rate] = bytesAt;
     return { writesPerSecond: weight, [rate]: stored };
   }
@@ -175,6 +175,12 @@ export class SubjectMeter {
   keepAnswer(limits: SubjectLimits, bytes: number): void {
     const debtMs = (bytes * PERIODS_MS.idempotencyBytes) / limitOf(limits, 'idempotencyBytes');
     this.#recoveredAt.idempotencyBytes = Math.max(this.#recoveredAt.idempotencyBytes, this.#runtime.now()) + debtMs;
+  }
+
+  #noteHoldLease(lease: number): void {
+    const leases = (this.#holdLeases ??= new Set()).add(lease);
+    const [oldest = lease] = leases;
+    if (leases.size > HOLD_LEASES_MAX) leases.delete(oldest);
   }
 
   #after(limits: SubjectLimits, rate: Rate, amount: number, now: number): number {

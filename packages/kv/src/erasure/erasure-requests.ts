@@ -33,7 +33,7 @@ export interface RoomClaim {
 
 export interface ClaimAnswer {
   readonly fits: boolean;
-  /** Whether other groups have claims. */
+  /** Whether other claims take room, which they will give back. */
   readonly hasRivals: boolean;
   /** Whether the replaced bytes must be freed at once. */
   readonly isTight: boolean;

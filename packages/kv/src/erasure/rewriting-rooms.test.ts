@@ -1,49 +1,57 @@
 import type { MemberServices } from '@flotilla/cluster/internal';
+import { delay } from '@flotilla/runtime';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { EndpointContext } from '../endpoint/endpoint-context.js';
 import { StorageQuota } from '../quota/storage-quota.js';
 import type { ClaimAnswer, RoomClaim } from './erasure-requests.js';
 import { RewritingRooms } from './rewriting-rooms.js';
 
-/** A follower with a quota of 1,000 bytes, whose reads end only when it is told to catch up. */
-function follower() {
+/** Node 1, with a quota of 1,000 bytes. Its reads end only when the test ends them. Node 2 sends no heartbeats. */
+function member() {
   const [quota, world] = [new StorageQuota(), new VirtualWorld()];
+  const runtime = world.createRuntime();
   quota.limit([{ quota: 'data', limit: 1_000 }]);
   const reads: { ready(): void }[] = [];
-  const node = { submitRead: (_: number, read: { ready(): void }) => void reads.push(read) };
+  const node = {
+    nodeId: 1,
+    mayUse: () => true,
+    routing: () => ({ groups: new Map([[1, { voters: [1, 2] }]]) }),
+    submitRead: (_: number, read: { ready(): void }) => void reads.push(read),
+  };
   let serve: (claim: RoomClaim) => Promise<ClaimAnswer>;
-  const services = { serveRequests: (_: unknown, handler: typeof serve) => void (serve = handler) };
-  const context = { groups: { quota }, node, runtime: world.createRuntime() };
-  void new RewritingRooms(context as unknown as EndpointContext, services as unknown as MemberServices);
-  const answers: boolean[] = [];
-  const claim = async (waitMs: number): Promise<void> => {
-    void serve({ group: 1, bytes: 100 }).then(({ fits }) => answers.push(fits));
-    await world.advance(waitMs);
-  };
-  const catchUp = async (valueBytes: number): Promise<void> => {
-    quota.stored(1, { heapBytes: 0, valueBytes });
-    for (const read of reads.splice(0)) read.ready();
-    await world.advance(1);
-  };
-  return { answers, claim, catchUp };
+  const peers = { isAlive: () => false, isReachable: () => true, call: vi.fn() };
+  const services = { peers, serveRequests: (_: unknown, handler: typeof serve) => void (serve = handler) };
+  const context = { groups: { quota }, node, runtime };
+  const rooms = new RewritingRooms(context as unknown as EndpointContext, services as unknown as MemberServices);
+  return { quota, world, runtime, reads, peers, rooms, claim: () => serve({ group: 1, bytes: 100 }) };
 }
 
-test('a follower answers a claim only when its quota counts all committed writes', async () => {
-  const { answers, claim, catchUp } = follower();
-  await claim(1_000);
-  await catchUp(950);
-  expect(answers).toEqual([false]);
+test('a follower catches up before it answers the first claim', async () => {
+  const { quota, world, reads, claim } = member();
+  const answer = claim();
+  await world.advance(1_000);
+  quota.stored(1, { heapBytes: 0, valueBytes: 950 });
+  reads[0]!.ready();
+  expect((await answer).fits).toBe(false);
 });
 
-test('a follower that is stuck delays one claim, and grants its room only once until it has caught up', async () => {
-  const { answers, claim, catchUp } = follower();
-  await catchUp(750);
-  for (const waitMs of [4_001, 1, 1]) await claim(waitMs);
-  expect(answers.splice(0)).toEqual([true, true, false]);
-  await catchUp(750);
-  await claim(1_000);
-  expect(answers).toEqual([]);
-  await catchUp(750);
-  expect(answers).toEqual([true]);
+test('a follower that is stuck delays only the first claim, and counts the room that it has granted', async () => {
+  const { quota, world, claim } = member();
+  quota.stored(1, { heapBytes: 0, valueBytes: 750 });
+  await world.settle(claim(), { deadlineMs: 4_500 });
+  expect([(await claim()).fits, (await claim()).fits]).toEqual([true, false]);
+});
+
+test('a leader asks a member that has paused, but only until that has failed to answer', async () => {
+  const { world, runtime, peers, rooms } = member();
+  const compact = vi.fn();
+  const room = rooms.of(1, compact, new AbortController().signal);
+  const step = () => world.settle(room.use(10, async () => undefined));
+  peers.call.mockImplementation(() => delay(runtime, 2_000).then(() => ({ fits: true, isTight: true })));
+  await step();
+  expect(compact).toHaveBeenCalledOnce();
+  peers.call.mockReset().mockRejectedValue(new Error('no answer'));
+  expect([await step(), await step()]).toEqual([true, true]);
+  expect(peers.call).toHaveBeenCalledOnce();
 });

@@ -3,15 +3,15 @@ import { delay } from '@flotilla/runtime';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import type { EndpointContext } from '../endpoint/endpoint-context.js';
 import type { RewritingRoom } from '../state-machine/call-handler.js';
-import { CLAIM_ROOM, type ClaimAnswer } from './erasure-requests.js';
+import { CLAIM_ROOM, type ClaimAnswer, type RoomClaim } from './erasure-requests.js';
 import { RoomClaims } from './room-claims.js';
 
 /** A step takes this part of the quota, and at most that many bytes. */
 const STEP = { share: 1 / 512, bytesMax: 1_048_576 };
 /** A member gets this long to answer a claim. One that does not is left out, as it is by any write (ms). */
 const ANSWER_MS = 5_000;
-/** How long a member waits for its replica to catch up before it answers. Less than `ANSWER_MS` (ms). */
-const CATCH_UP_MS = 4_000;
+/** A follower catches up before the first claim of a group in this time, and waits less than `ANSWER_MS` for it (ms). */
+const FIRST_CLAIM = { afterMs: 10_000, patienceMs: 4_000 };
 /** The least pause before a claim is repeated. Meanwhile the followers free what was compacted (ms). */
 const PAUSE_MS = 200;
 /** A step is given up after this many refusals that no other leader has caused. */
@@ -26,15 +26,16 @@ export class RewritingRooms {
   readonly #services: MemberServices | undefined;
   readonly #claims: RoomClaims;
   readonly #oneAtATime = new Semaphore(1);
+  /** When the leader of each group last asked this node. */
+  readonly #askedAt = new Map<number, number>();
+  /** The members that have not answered this node's last claim. */
+  readonly #silent = new Set<number>();
 
   constructor(context: EndpointContext, services: MemberServices | undefined) {
     this.#context = context;
     this.#services = services;
     this.#claims = new RoomClaims(context.groups.quota, context.runtime);
-    services?.serveRequests(CLAIM_ROOM, async (claim) => {
-      await this.#catchUp(claim.group);
-      return this.#claims.answer(claim);
-    });
+    services?.serveRequests(CLAIM_ROOM, (claim) => this.#answerLeader(claim));
   }
 
   /** @param compact Frees all history of the group */
@@ -63,23 +64,21 @@ export class RewritingRooms {
     };
   }
 
-  /**
-   * The quota counts only what is applied, so a follower that is behind would grant the same room again and again. A
-   * replica that is stuck is waited for once, and not at every step.
-   */
-  async #catchUp(group: number): Promise<void> {
+  async #answerLeader(claim: RoomClaim): Promise<ClaimAnswer> {
     const { groups, node, runtime } = this.#context;
-    if (groups.quota.lowestLimit === Infinity || this.#claims.isBehind(group)) return;
-    this.#claims.fallsBehind(group);
-    const { promise, resolve } = Promise.withResolvers<void>();
-    const timer = runtime.setTimer(CATCH_UP_MS, resolve);
-    const ended = (): void => {
-      this.#claims.caughtUp(group);
+    if (groups.quota.lowestLimit === Infinity) return this.#claims.answer(claim);
+    const catchUp = (): Promise<void> =>
+      new Promise((resolve) => node.submitRead(claim.group, { ready: () => resolve(), failed: () => resolve() }, 0));
+    // The quota may still lack the writes from before the erasure. Later steps need not wait for a slow follower.
+    const isFirst = runtime.now() - (this.#askedAt.get(claim.group) ?? -Infinity) >= FIRST_CLAIM.afterMs;
+    this.#askedAt.set(claim.group, runtime.now());
+    if (isFirst) {
+      const { promise, resolve } = Promise.withResolvers<void>();
+      const timer = runtime.setTimer(FIRST_CLAIM.patienceMs, resolve);
+      await Promise.race([promise, catchUp()]);
       timer.cancel();
-      resolve();
-    };
-    node.submitRead(group, { ready: ended, failed: ended }, 0);
-    await promise;
+    }
+    return this.#claims.answer(claim, catchUp);
   }
 
   /** Resolves to the answers of this node, and of the other replicas that give one. */
@@ -89,10 +88,16 @@ export class RewritingRooms {
     const own = this.#claims.answer({ group, bytes });
     if (peers === undefined) return [own];
     const { voters = [], learners = [] } = node.routing().groups.get(group) ?? {};
-    const others = [...voters, ...learners].filter((id) => id !== node.nodeId && peers.isAlive(id));
-    const answers = await Promise.allSettled(
-      others.map((other) => peers.call(other, CLAIM_ROOM, { group, bytes }, { timeoutMs: ANSWER_MS })),
-    );
+    // A member that pauses for an election timeout no longer counts as alive, but it will soon apply every step.
+    const mayAnswer = (id: number): boolean => peers.isAlive(id) || (peers.isReachable(id) && !this.#silent.has(id));
+    const ask = async (id: number): Promise<ClaimAnswer> => {
+      this.#silent.add(id);
+      const answer = await peers.call(id, CLAIM_ROOM, { group, bytes }, { timeoutMs: ANSWER_MS });
+      this.#silent.delete(id);
+      return answer;
+    };
+    const others = [...voters, ...learners].filter((id) => id !== node.nodeId && mayAnswer(id));
+    const answers = await Promise.allSettled(others.map(ask));
     return [own, ...answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []))];
   }
 }

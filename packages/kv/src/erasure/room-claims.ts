@@ -9,46 +9,46 @@ const OVERHEAD = 1.1;
 /** A claim ends by itself after this long, since its leader may have died (ms). */
 const CLAIM_MS = 60_000;
 
+interface Claim {
+  readonly bytes: number;
+  readonly endsAt: number;
+}
+
 /** The room in this node's quota that leaders have claimed, each to store some states of its group anew. */
 export class RoomClaims {
   readonly #quota: StorageQuota;
   readonly #runtime: Runtime;
-  readonly #byGroup = new Map<number, { readonly bytes: number; readonly endsAt: number }>();
-  /** For each replica that is behind, the bytes of the claims that have ended meanwhile. The quota lacks them. */
-  readonly #unapplied = new Map<number, number>();
+  readonly #byGroup = new Map<number, Claim>();
+  /** Claims that their leader has ended, but whose writes this node may not have applied yet. */
+  readonly #unapplied = new Set<Claim>();
 
   constructor(quota: StorageQuota, runtime: Runtime) {
     this.#quota = quota;
     this.#runtime = runtime;
   }
 
-  isBehind(group: number): boolean {
-    return this.#unapplied.has(group);
-  }
-
-  /** Until `caughtUp`, the claims of this group take room even after they have ended. */
-  fallsBehind(group: number): void {
-    this.#unapplied.set(group, 0);
-  }
-
-  caughtUp(group: number): void {
-    this.#unapplied.delete(group);
-  }
-
-  /** Replaces the claim of a group. */
-  answer({ group, bytes }: RoomClaim): ClaimAnswer {
+  /**
+   * Replaces the claim of a group. The quota counts only what is applied, so a follower keeps the room of the earlier
+   * claim until it has caught up. Otherwise it would grant the same room again and again.
+   *
+   * @param catchUp On a follower. Resolves when its replica has applied all that is committed now
+   */
+  answer({ group, bytes }: RoomClaim, catchUp?: () => Promise<void>): ClaimAnswer {
     const [quota, now] = [this.#quota, this.#runtime.now()];
-    const unapplied = this.#unapplied.get(group);
-    if (unapplied !== undefined) this.#unapplied.set(group, unapplied + (this.#byGroup.get(group)?.bytes ?? 0));
+    const earlier = this.#byGroup.get(group);
+    if (earlier !== undefined && catchUp !== undefined) {
+      this.#unapplied.add(earlier);
+      void catchUp().then(() => this.#unapplied.delete(earlier));
+    }
+    for (const claim of this.#unapplied) if (claim.endsAt <= now) this.#unapplied.delete(claim);
     for (const [each, { endsAt }] of this.#byGroup) if (each === group || endsAt <= now) this.#byGroup.delete(each);
-    const hasRivals = this.#byGroup.size > 0;
-    const claimed = [...this.#byGroup.values()].reduce((sum, claim) => sum + claim.bytes, bytes);
-    const total = [...this.#unapplied.values()].reduce((sum, each) => sum + each, claimed);
+    const rivals = [...this.#byGroup.values(), ...this.#unapplied];
+    const total = rivals.reduce((sum, claim) => sum + claim.bytes, bytes);
     // A full quota can get no worse, as long as the rewriting stays within its reserve.
     const isHarmless = quota.state === 'exceeded' && total < RESERVE_SHARE * quota.lowestLimit;
     const fits = isHarmless || quota.hasRoomFor({ heapBytes: 0, valueBytes: OVERHEAD * total });
     if (fits && bytes > 0) this.#byGroup.set(group, { bytes, endsAt: now + CLAIM_MS });
     const isTight = quota.uses.some(({ used, limit }) => limit - used - total < TIGHT_SHARE * limit);
-    return { fits, hasRivals, isTight };
+    return { fits, hasRivals: rivals.length > 0, isTight };
   }
 }

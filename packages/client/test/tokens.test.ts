@@ -278,6 +278,8 @@ test('the holds of an import are renewed and ended although the rates are used u
       await db.get('{a}');
       await db.leases.keepAlive(id, atOnce);
       await db.put('{a}', '');
+      // It could be a hold from another leader, so one is free. That must not cost the import its own.
+      await db.leases.revoke(id, atOnce);
       await expect(db.leases.revoke(id, atOnce)).rejects.toMatchObject({ details: { resource: 'writesPerSecond' } });
     }
     await db.importLines(source());

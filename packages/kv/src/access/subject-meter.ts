@@ -85,6 +85,8 @@ export class SubjectMeter {
   };
   /** The leases that came with holds and were not revoked since, the oldest first. Their revocation costs no rate. */
   #holdLeases: Set<number> | undefined;
+  /** While it has those, as many other revocations are free: after a change of leader, holds end on another server. */
+  #spareRevocations = 0;
 
   constructor(runtime: Pick<Runtime, 'now'>) {
     this.#runtime = runtime;
@@ -141,10 +143,10 @@ export class SubjectMeter {
     const now = this.#runtime.now();
     // The bytes come first, since their wait is nearly always the longer one.
     const bytesAt = stored === 0 ? undefined : this.#after(limits, rate, stored, now);
-    const endsHolds = operation.kind === 'leaseRevoke' && this.#holdLeases?.has(operation.lease) === true;
+    const endsHolds = operation.kind === 'leaseRevoke' && this.#mayEndHolds(operation.lease);
     const weight = rate === 'holdBytes' || endsHolds ? 0 : weightOf(operation, limits.writesPerSecond);
     this.#recoveredAt.writesPerSecond = this.#after(limits, 'writesPerSecond', weight, now);
-    if (endsHolds) this.#holdLeases?.delete(operation.lease);
+    if (endsHolds) this.#noteRevocation(operation.lease);
     else if (rate === 'holdBytes' && operation.kind === 'txn' && operation.success[0]?.kind === 'leaseGrant')
       this.#noteHoldLease(operation.success[0].lease);
     if (bytesAt !== undefined) this.#recoveredAt[rate] = bytesAt;
@@ -181,6 +183,16 @@ export class SubjectMeter {
     const leases = (this.#holdLeases ??= new Set()).add(lease);
     const [oldest = lease] = leases;
     if (leases.size > HOLD_LEASES_MAX) leases.delete(oldest);
+    this.#spareRevocations = Math.min(HOLD_LEASES_MAX, this.#spareRevocations + 1);
+  }
+
+  #mayEndHolds(lease: number): boolean {
+    return this.#spareRevocations > 0 || this.#holdLeases?.has(lease) === true;
+  }
+
+  #noteRevocation(lease: number): void {
+    if (this.#holdLeases?.delete(lease) !== true) this.#spareRevocations--;
+    else if (this.#holdLeases.size === 0) this.#spareRevocations = 0;
   }
 
   #after(limits: SubjectLimits, rate: Rate, amount: number, now: number): number {

@@ -29,6 +29,8 @@ export const ERASE_FILES: RequestKind<readonly ErasureTarget[], readonly MissedR
 export interface RoomClaim {
   readonly group: number;
   readonly bytes: number;
+  /** Whether the leader may have written under its previous claim. */
+  readonly hasWritten: boolean;
 }
 
 export interface ClaimAnswer {
@@ -42,6 +44,6 @@ export interface ClaimAnswer {
 export const CLAIM_ROOM: RequestKind<RoomClaim, ClaimAnswer> = {
   id: RequestId.EraseRoom,
   name: 'claim room to store states anew',
-  question: struct({ group: varint, bytes: varint }),
+  question: struct({ group: varint, bytes: varint, hasWritten: flag }),
   answer: struct({ fits: flag, hasRivals: flag, isTight: flag }),
 };

@@ -24,7 +24,8 @@ function member() {
   const services = { peers, serveRequests: (_: unknown, handler: typeof serve) => void (serve = handler) };
   const context = { groups: { quota }, node, runtime };
   const rooms = new RewritingRooms(context as unknown as EndpointContext, services as unknown as MemberServices);
-  return { quota, world, runtime, reads, peers, rooms, claim: () => serve({ group: 1, bytes: 100 }) };
+  const claim = (group = 1) => serve({ group, bytes: 100, hasWritten: true });
+  return { quota, world, runtime, reads, peers, rooms, claim };
 }
 
 test('a follower catches up before it answers the first claim', async () => {
@@ -36,11 +37,11 @@ test('a follower catches up before it answers the first claim', async () => {
   expect((await answer).fits).toBe(false);
 });
 
-test('a follower that is stuck delays only the first claim, and counts the room that it has granted', async () => {
+test('a follower that is stuck delays only the first claim of all groups, and counts the room that it has granted', async () => {
   const { quota, world, claim } = member();
   quota.stored(1, { heapBytes: 0, valueBytes: 750 });
   await world.settle(claim(), { deadlineMs: 4_500 });
-  expect([(await claim()).fits, (await claim()).fits]).toEqual([true, false]);
+  expect([(await claim()).fits, (await claim(2)).fits]).toEqual([true, false]);
 });
 
 test('a leader asks a member that has paused, but only until that has failed to answer', async () => {

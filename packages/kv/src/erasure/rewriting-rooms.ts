@@ -10,7 +10,7 @@ import { RoomClaims } from './room-claims.js';
 const STEP = { share: 1 / 512, bytesMax: 1_048_576 };
 /** A member gets this long to answer a claim. One that does not is left out, as it is by any write (ms). */
 const ANSWER_MS = 5_000;
-/** A follower catches up before the first claim of a group in this time, and waits less than `ANSWER_MS` for it (ms). */
+/** A follower catches up before its first claim in this time, and waits less than `ANSWER_MS` for it (ms). */
 const FIRST_CLAIM = { afterMs: 10_000, patienceMs: 4_000 };
 /** The least pause before a claim is repeated. Meanwhile the followers free what was compacted (ms). */
 const PAUSE_MS = 200;
@@ -26,8 +26,9 @@ export class RewritingRooms {
   readonly #services: MemberServices | undefined;
   readonly #claims: RoomClaims;
   readonly #oneAtATime = new Semaphore(1);
-  /** When the leader of each group last asked this node. */
-  readonly #askedAt = new Map<number, number>();
+  /** When another leader last asked this node, and the wait before the first of those claims. */
+  #askedAt = -Infinity;
+  #firstWait: Promise<void> | undefined;
   /** The members that have not answered this node's last claim. */
   readonly #silent = new Set<number>();
 
@@ -43,15 +44,16 @@ export class RewritingRooms {
     const { groups, runtime } = this.#context;
     const use: RewritingRoom['use'] = async (bytes, rewrite) => {
       for (let refusals = 0; ; await delay(runtime, PAUSE_MS * (1 + runtime.random()), signal)) {
-        const answers = await this.#claim(group, bytes);
+        const answers = await this.#claim({ group, bytes, hasWritten: false });
+        const isGranted = answers.every(({ fits }) => fits);
         try {
-          if (answers.every(({ fits }) => fits)) {
+          if (isGranted) {
             await rewrite();
             if (answers.some(({ isTight }) => isTight)) await compact();
             return true;
           }
         } finally {
-          await this.#claim(group, 0);
+          await this.#claim({ group, bytes: 0, hasWritten: isGranted });
         }
         if (answers.every(({ fits, hasRivals }) => fits || hasRivals)) continue;
         if (++refusals === REFUSALS_MAX) return false;
@@ -70,29 +72,28 @@ export class RewritingRooms {
     const catchUp = (): Promise<void> =>
       new Promise((resolve) => node.submitRead(claim.group, { ready: () => resolve(), failed: () => resolve() }, 0));
     // The quota may still lack the writes from before the erasure. Later steps need not wait for a slow follower.
-    const isFirst = runtime.now() - (this.#askedAt.get(claim.group) ?? -Infinity) >= FIRST_CLAIM.afterMs;
-    this.#askedAt.set(claim.group, runtime.now());
-    if (isFirst) {
+    if (runtime.now() - this.#askedAt >= FIRST_CLAIM.afterMs) {
       const { promise, resolve } = Promise.withResolvers<void>();
       const timer = runtime.setTimer(FIRST_CLAIM.patienceMs, resolve);
-      await Promise.race([promise, catchUp()]);
-      timer.cancel();
+      this.#firstWait = Promise.race([promise, catchUp()]).then(() => timer.cancel());
     }
+    this.#askedAt = runtime.now();
+    await this.#firstWait;
     return this.#claims.answer(claim, catchUp);
   }
 
   /** Resolves to the answers of this node, and of the other replicas that give one. */
-  async #claim(group: number, bytes: number): Promise<ClaimAnswer[]> {
+  async #claim(claim: RoomClaim): Promise<ClaimAnswer[]> {
     const { node } = this.#context;
     const peers = node.mayUse(FeatureLevel.erasure) ? this.#services?.peers : undefined;
-    const own = this.#claims.answer({ group, bytes });
+    const own = this.#claims.answer(claim);
     if (peers === undefined) return [own];
-    const { voters = [], learners = [] } = node.routing().groups.get(group) ?? {};
+    const { voters = [], learners = [] } = node.routing().groups.get(claim.group) ?? {};
     // A member that pauses for an election timeout no longer counts as alive, but it will soon apply every step.
     const mayAnswer = (id: number): boolean => peers.isAlive(id) || (peers.isReachable(id) && !this.#silent.has(id));
     const ask = async (id: number): Promise<ClaimAnswer> => {
       this.#silent.add(id);
-      const answer = await peers.call(id, CLAIM_ROOM, { group, bytes }, { timeoutMs: ANSWER_MS });
+      const answer = await peers.call(id, CLAIM_ROOM, claim, { timeoutMs: ANSWER_MS });
       this.#silent.delete(id);
       return answer;
     };

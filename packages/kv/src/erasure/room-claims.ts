@@ -33,16 +33,17 @@ export class RoomClaims {
    *
    * @param catchUp On a follower. Resolves when its replica has applied all that is committed now
    */
-  answer({ group, bytes }: RoomClaim, catchUp?: () => Promise<void>): ClaimAnswer {
+  answer({ group, bytes, hasWritten }: RoomClaim, catchUp?: () => Promise<void>): ClaimAnswer {
     const [quota, now] = [this.#quota, this.#runtime.now()];
     const earlier = this.#byGroup.get(group);
-    if (earlier !== undefined && catchUp !== undefined) {
+    // A replica that is stuck for that long must not hold up the erasure of the others any further.
+    const isStuck = [...this.#unapplied].some(({ endsAt }) => endsAt <= now);
+    if (hasWritten && !isStuck && earlier !== undefined && catchUp !== undefined) {
       this.#unapplied.add(earlier);
       void catchUp().then(() => this.#unapplied.delete(earlier));
     }
-    for (const claim of this.#unapplied) if (claim.endsAt <= now) this.#unapplied.delete(claim);
     for (const [each, { endsAt }] of this.#byGroup) if (each === group || endsAt <= now) this.#byGroup.delete(each);
-    const rivals = [...this.#byGroup.values(), ...this.#unapplied];
+    const rivals = [...this.#byGroup.values(), ...(isStuck ? [] : this.#unapplied)];
     const total = rivals.reduce((sum, claim) => sum + claim.bytes, bytes);
     // A full quota can get no worse, as long as the rewriting stays within its reserve.
     const isHarmless = quota.state === 'exceeded' && total < RESERVE_SHARE * quota.lowestLimit;

@@ -2,9 +2,9 @@
 // other.
 import { describe, expect, inject, test } from 'vitest';
 import { connect } from '../src/browser.js';
-import type { QuicError, QuicSession, SessionLimits } from '../src/browser.js';
+import type { QuicError, SessionLimits } from '../src/browser.js';
 import { quicConformance, type SessionUnderTest } from '../src/conformance.js';
-import { eventsOf, nextOf, pageSession, textOf, trusting } from './page-client.js';
+import { dialled, eventsOf, nextOf, pageSession, textOf, trusting } from './page-client.js';
 
 const servers = inject('servers');
 let keys = 0;
@@ -19,8 +19,8 @@ async function underTest(
   const port = await textOf(await nextOf(asking.incomingUnidirectionalStreams));
   asking.close();
   const key = `conformance-${(keys += 1)}-${Math.random()}`;
-  const session = connect(`https://127.0.0.1:${port}/conformance?key=${key}`, { ...limits, ...trust(), framing });
-  await session.ready;
+  const url = `https://127.0.0.1:${port}/conformance?key=${key}`;
+  const session = await dialled(() => connect(url, { ...limits, ...trust(), framing }));
   return {
     session,
     async peerEnded() {
@@ -53,15 +53,12 @@ describe.each(['node', 'deno'] as const)('a page and a listener on %s', (runtime
 });
 
 describe('connect in a page', () => {
-  const dial = (path: string): QuicSession => connect(`${servers.node.open}${path}`, trust());
-
   test('raw QUIC is unavailable', () => {
     expect(() => connect('quic://127.0.0.1:1')).toThrow(expect.objectContaining({ code: 'Unsupported' }) as QuicError);
   });
 
   test('a session reports its properties', async () => {
-    const session = dial('/echo');
-    await session.ready;
+    const session = await dialled(() => connect(`${servers.node.open}/echo`, trust()));
     expect(session).toMatchObject({
       mode: 'webtransport',
       protocol: 'h3',

@@ -9,11 +9,26 @@ export function trusting(): WebTransportOptions {
   return { serverCertificateHashes: [{ algorithm: 'sha-256', value: bytesOf(inject('servers').certificateHash) }] };
 }
 
+/**
+ * Dials once more if the first dial fails. These tests dial just after a close, and the listener on Node then leaves
+ * about one handshake in a thousand unanswered (docs/internals/quic.md, "Connection numbers").
+ */
+export async function dialled<S extends Pick<WebTransport, 'ready' | 'closed'>>(dial: () => S): Promise<S> {
+  const first = dial();
+  first.closed.catch(() => undefined);
+  try {
+    await first.ready;
+    return first;
+  } catch {
+    const second = dial();
+    await second.ready;
+    return second;
+  }
+}
+
 /** A session that is ready. */
-export async function pageSession(url: string): Promise<WebTransport> {
-  const transport = new WebTransport(url, trusting());
-  await transport.ready;
-  return transport;
+export function pageSession(url: string): Promise<WebTransport> {
+  return dialled(() => new WebTransport(url, trusting()));
 }
 
 export const utf8 = (text: string): Uint8Array<ArrayBuffer> => new TextEncoder().encode(text);

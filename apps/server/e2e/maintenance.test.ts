@@ -23,7 +23,7 @@ test('an operator asks whether servers may stop, keeps one from being replaced, 
     last.start({ label: 'zone=c' });
     await until('it has caught up', async () => (await codeOf('health', '--strict')) === 0);
     for (const server of [id, 'zone=c']) {
-      // The answer is no while a group changes its leader, and the restarted server is given groups to lead.
+      // The balancer moves leaders to the restarted server. During such a move, `may-stop` exits with 6.
       await until(`${server} may stop`, async () => {
         const code = await codeOf('may-stop', server);
         expect(code).toBeOneOf([0, 6]);

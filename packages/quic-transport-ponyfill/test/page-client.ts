@@ -15,6 +15,7 @@ export function trusting(): WebTransportOptions {
  */
 export async function dialled<S extends Pick<WebTransport, 'ready' | 'closed'>>(dial: () => S): Promise<S> {
   const first = dial();
+  // A failed dial rejects `closed` too. `ready` reports the same error.
   first.closed.catch(() => undefined);
   try {
     await first.ready;

@@ -38,6 +38,25 @@ test('an erasure names the voters of a group without a leader', () =>
     expect(new Set(missed.filter(({ groups }) => groups.includes(1)).map(({ node }) => node)).size).toBe(3);
   }));
 
+test.each([
+  { changes: 8, groups: [] },
+  { changes: Infinity, groups: [1, 1, 1] },
+])('an erasure whose leader changes $changes times misses the groups $groups', ({ changes, groups }) =>
+  withCluster(room, async ({ cluster, wait, lead }) => {
+    await lead('n1');
+    let hasEnded = false;
+    const erased = cluster.client.admin.erase().finally(() => (hasEnded = true));
+    // Each leader is deposed while it waits for clients.
+    for (let change = 0; change < changes; change++) {
+      await wait(4_000);
+      if (hasEnded) break;
+      await lead(change % 2 === 0 ? 'n2' : 'n3');
+      await wait(3_000);
+    }
+    expect((await erased).missed.flatMap((missed) => missed.groups)).toEqual(groups);
+  }),
+);
+
 test('without a call, a deleted key and a deleted line leave after a week, also across a restart', () =>
   withCluster(
     room,

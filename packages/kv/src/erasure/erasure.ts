@@ -17,6 +17,8 @@ import { HistoryErasure } from './history-erasure.js';
 
 /** A group is given up after its leader could not be reached for this long, and is tried this often (ms). */
 const LEADER = { patienceMs: 15_000, pauseMs: 200 };
+/** A try that fails after so long (ms) had reached a leader. So many of those each start the patience anew. */
+const INTERRUPTIONS = { afterMs: 1_000, max: 10 };
 /** Only the caller's own timeout, or a lost connection, ends the wait for a server that is at work (ms). */
 const REQUEST_MS = 86_400_000;
 /** Each mostly waits for its clients. */
@@ -92,7 +94,8 @@ export class Erasure {
 
   async #eraseHistory(peers: Peers, group: number, signal: AbortSignal): Promise<ErasedHistory> {
     const { node, runtime } = this.#context;
-    for (let until = Infinity; ; await delay(runtime, LEADER.pauseMs, signal)) {
+    for (let until = Infinity, interruptions = 0; ; await delay(runtime, LEADER.pauseMs, signal)) {
+      const triedAt = runtime.now();
       try {
         const leader = node.leaderHint(group)?.node;
         if (leader === undefined) throw notReady('no leader is known');
@@ -101,6 +104,8 @@ export class Erasure {
         checkReachable(peers, leader);
         return await peers.call(leader, ERASE_HISTORY, routed, { signal, timeoutMs: REQUEST_MS });
       } catch (error) {
+        const wasAtWork = runtime.now() - triedAt >= INTERRUPTIONS.afterMs;
+        if (wasAtWork && interruptions++ < INTERRUPTIONS.max) until = Infinity;
         until = Math.min(until, runtime.now() + LEADER.patienceMs);
         if (signal.aborted || runtime.now() >= until) throw error;
       }

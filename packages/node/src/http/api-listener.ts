@@ -45,6 +45,12 @@ export class ApiListener {
     this.#drain.adopt(server);
   }
 
+  /** Like `adopt`, for a server that also accepts WebSockets. Those end later, with the node. */
+  adoptPublic(server: Server): void {
+    this.#drain.adopt(server);
+    server.on('upgrade', ({ socket }: IncomingMessage) => this.#drain.release(socket));
+  }
+
   /** Answers a request to the address of the setting `http`. */
   answerPrivate(incoming: IncomingMessage, response: ServerResponse): void {
     this.#serve(new NodeRequest(incoming, response, '', this.#config.httpApi === 'local'));

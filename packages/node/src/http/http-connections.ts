@@ -1,10 +1,12 @@
-import type { ServerResponse } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 
 interface Connection {
   /** The answer to its newest request, until that request has ended. */
   newest: ServerResponse | undefined;
-  /** What its socket had read when its last request ended. */
+  /** Its newest request of any kind, also one for metrics or readiness. */
+  request: IncomingMessage | undefined;
+  /** What its socket had read when its last request came or ended, or at the last look. */
   bytesRead: number;
 }
 
@@ -16,19 +18,32 @@ export function closeAfter(response: ServerResponse): void {
   closing.add(response.req.socket);
 }
 
-/** The open connections on which requests have come, as far as a stop must know them. */
+/** The open connections of HTTP, as far as a stop must know them. */
 export class HttpConnections {
   readonly #bySocket = new Map<Socket, Connection>();
+
+  add(socket: Socket): void {
+    this.#bySocket.set(socket, { newest: undefined, request: undefined, bytesRead: 0 });
+    socket.once('close', () => this.remove(socket));
+  }
+
+  remove(socket: Socket): void {
+    this.#bySocket.delete(socket);
+  }
+
+  /** A whole header is no reason to wait. Otherwise a program that polls the status would prolong a stop. */
+  receive(request: IncomingMessage): void {
+    const connection = this.#bySocket.get(request.socket);
+    if (connection === undefined) return;
+    connection.request = request;
+    connection.bytesRead = request.socket.bytesRead;
+  }
 
   /** Returns false for a request that must not run, since its connection closes before its answer (RFC 9112, 9.6). */
   begin(socket: Socket, response: ServerResponse): boolean {
     if (closing.has(socket)) return false;
     const connection = this.#bySocket.get(socket);
     if (connection !== undefined) connection.newest = response;
-    else if (!socket.destroyed) {
-      this.#bySocket.set(socket, { newest: response, bytesRead: 0 });
-      socket.once('close', () => this.#bySocket.delete(socket));
-    }
     return true;
   }
 
@@ -49,14 +64,19 @@ export class HttpConnections {
     socket.destroySoon = () => void socket.end();
   }
 
-  /** Whether a part of a header has come. Each is reported once, since its connection may have become a WebSocket. */
-  noticeBegunRequests(): boolean {
-    let hasBegun = false;
-    for (const [socket, connection] of this.#bySocket) {
-      if (connection.newest !== undefined || socket.bytesRead <= connection.bytesRead) continue;
-      connection.bytesRead = Infinity;
-      hasBegun = true;
+  /** Whether a part of a header, or of a body that nobody reads, has come since the last look. */
+  noticeBytes(): boolean {
+    let haveCome = false;
+    for (const [{ bytesRead }, connection] of this.#bySocket) {
+      if (connection.newest !== undefined || bytesRead <= connection.bytesRead) continue;
+      connection.bytesRead = bytesRead;
+      haveCome = true;
     }
-    return hasBegun;
+    return haveCome;
+  }
+
+  /** Whether a body is still on its way. Many clients read their answer only when they have sent it all. */
+  awaitsBody(): boolean {
+    return this.#bySocket.values().some(({ request }) => request?.complete === false);
   }
 }

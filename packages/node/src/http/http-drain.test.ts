@@ -23,6 +23,7 @@ async function serverAndProxy() {
     const { url = '' } = request;
     seen.arrived++;
     if (url === '/readyz') return new PublicHttp(undefined, () => false).answer(request, response);
+    if (url === '/metrics') return void response.end();
     const serve = async (): Promise<void> => {
       seen.run.push(url);
       if (url === '/stream') response.writeHead(200).flushHeaders();
@@ -50,9 +51,9 @@ async function serverAndProxy() {
   clock.nowMs = 1;
 
   let drained: Promise<number> | undefined;
+  let hasEnded = false;
   /** Begins the stop, and resolves when it pauses or has ended. */
   const stop = async (): Promise<void> => {
-    let hasEnded = false;
     drained = drain.drain(10_000).finally(() => (hasEnded = true));
     await vi.waitUntil(() => hasEnded || clock.endPause !== undefined, PATIENTLY);
   };
@@ -65,8 +66,22 @@ async function serverAndProxy() {
     expect(await drained).toBe(0);
     return seen.text.match(/(?<=<)\/\w+(?=>)/g) ?? [];
   };
+  /** Lets time pass during the stop, and tells whether that goes on. */
+  const outlasts = async (ms: number): Promise<boolean> => {
+    const { endPause } = clock;
+    Object.assign(clock, { nowMs: clock.nowMs + ms, endPause: undefined });
+    endPause?.();
+    await vi.waitUntil(() => hasEnded || clock.endPause !== undefined, PATIENTLY);
+    return !hasEnded;
+  };
+  /** Resolves when the server has read the text. */
+  const send = async (text: string): Promise<void> => {
+    const bytes = socket.bytesRead + text.length;
+    proxy.write(text);
+    await vi.waitUntil(() => socket.bytesRead === bytes, PATIENTLY);
+  };
   const arrived = (count: number) => vi.waitUntil(() => seen.arrived === count, PATIENTLY);
-  return { clock, proxy, socket, seen, endSlow: slow.resolve, stop, answers, arrived };
+  return { clock, drain, proxy, socket, seen, endSlow: slow.resolve, stop, outlasts, send, answers, arrived };
 }
 
 test('a request that comes on an idle connection while a stopping process stalls is answered', async () => {
@@ -102,15 +117,32 @@ test('a process whose turns are all long still stops', async () => {
   expect(await answers()).toEqual([]);
 });
 
-test('a stop waits for the rest of a header that has begun', async () => {
-  const { clock, proxy, socket, stop, answers } = await serverAndProxy();
-  const bytesBefore = socket.bytesRead;
-  proxy.write(post('/second').slice(0, 10));
-  await vi.waitUntil(() => socket.bytesRead > bytesBefore, PATIENTLY);
+test('a stop waits for the rest of a header that has begun, while its pieces come', async () => {
+  const { clock, proxy, stop, outlasts, send, answers } = await serverAndProxy();
+  await send(post('/second').slice(0, 10));
   clock.nowMs = 2_000;
   await stop();
-  proxy.write(post('/second').slice(10));
+  for (const letter of post('/second').slice(10, 13)) {
+    await send(letter);
+    expect(await outlasts(400)).toBe(true);
+  }
+  proxy.write(post('/second').slice(13));
   expect(await answers()).toEqual(['/second']);
+});
+
+test('a stop does not wait for the bytes of a WebSocket', async () => {
+  const { drain, socket, stop, outlasts, send } = await serverAndProxy();
+  drain.release(socket);
+  await stop();
+  await send('P');
+  expect(await outlasts(600)).toBe(false);
+});
+
+test('a stop does not wait for a program that polls the metrics', async () => {
+  const { stop, outlasts, send } = await serverAndProxy();
+  await stop();
+  await send('GET /metrics HTTP/1.1\r\nHost: a\r\n\r\n');
+  expect(await outlasts(600)).toBe(false);
 });
 
 test('pipelined requests that came before a stop are all answered', async () => {
@@ -151,6 +183,21 @@ test('a body that is still on its way after the last answer is read, so that no 
   await vi.waitUntil(() => socket.destroyed || socket.bytesRead > body.length, PATIENTLY);
   expect(socket.destroyed).toBe(false);
   expect(await answers()).toEqual(['/refused']);
+});
+
+test.each([
+  { until: 'it is complete', pieces: ['x', 'x', 'xx'], pausesMs: [3_000, 3_000, 0, 600] },
+  { until: 'it pauses for five seconds', pieces: ['x'], pausesMs: [0, 4_900, 200] },
+  { until: 'the grace is over', pieces: ['x', 'x', 'x'], pausesMs: [4_000, 4_000, 4_000] },
+])('a stop reads the body of a refused request until $until', async ({ pieces, pausesMs }) => {
+  const { proxy, stop, outlasts, send } = await serverAndProxy();
+  await stop();
+  proxy.write('POST /refused HTTP/1.1\r\nHost: a\r\nContent-Length: 4\r\n\r\n');
+  await once(proxy, 'end');
+  for (const [at, ms] of pausesMs.entries()) {
+    await send(pieces[at] ?? '');
+    expect(await outlasts(ms)).toBe(at < pausesMs.length - 1);
+  }
 });
 
 test('a connection whose stream a stop has ended still serves a request', async () => {

@@ -1,5 +1,6 @@
 import type { Server, ServerResponse } from 'node:http';
-import { Server as TcpServer } from 'node:net';
+import { type Socket, Server as TcpServer } from 'node:net';
+import { Server as TlsServer } from 'node:tls';
 import { delay, type Runtime } from '@flotilla/runtime';
 import { HttpConnections } from './http-connections.js';
 
@@ -9,6 +10,8 @@ const WAIT_SHARE = 0.5;
 const ANSWER_MS = 1_000;
 /** Idle connections stay open until none was used for this long, since a proxy may be about to use one (ms). */
 const QUIET_MS = 500;
+/** The body of a refused request may pause for this long, as with nginx's `lingering_timeout` (ms). */
+const LINGER_MS = 5_000;
 const POLL_MS = 20;
 /** A turn of the event loop that is shorter has done no other work, in ms. */
 const IDLE_TURN_MS = 0.2;
@@ -39,7 +42,7 @@ export class HttpDrain {
   readonly #servers: Server[] = [];
   readonly #connections = new HttpConnections();
   readonly #running = new Set<RunningRequest>();
-  /** When the last connection was accepted, or the last request ended. */
+  /** When the last connection was accepted, the last request ended, or bytes were last noticed. */
   #usedAt = -Infinity;
   #stoppedListening: Promise<void> | undefined;
 
@@ -55,6 +58,15 @@ export class HttpDrain {
   adopt(server: Server): void {
     this.#servers.push(server);
     server.on('connection', () => (this.#usedAt = this.#runtime.now()));
+    server.on(server instanceof TlsServer ? 'secureConnection' : 'connection', (socket: Socket) =>
+      this.#connections.add(socket),
+    );
+    server.on('request', (request) => this.#connections.receive(request));
+  }
+
+  /** The stop does not wait for this connection, which has become a WebSocket. */
+  release(socket: Socket): void {
+    this.#connections.remove(socket);
   }
 
   /** Runs a request. The stop waits for it. */
@@ -84,8 +96,9 @@ export class HttpDrain {
     const begunAt = runtime.now();
     await (this.#stoppedListening = this.#stopListening());
     const isInUse = (): boolean => {
-      if (this.#connections.noticeBegunRequests()) this.#usedAt = runtime.now();
-      return this.#running.size > 0 || runtime.now() - this.#usedAt < QUIET_MS;
+      if (this.#connections.noticeBytes()) this.#usedAt = runtime.now();
+      const quietMs = this.#connections.awaitsBody() ? LINGER_MS : QUIET_MS;
+      return this.#running.size > 0 || runtime.now() - this.#usedAt < quietMs;
     };
     const mustWait = (): boolean => isInUse() && runtime.now() - begunAt < graceMs + ANSWER_MS;
     while (mustWait()) {

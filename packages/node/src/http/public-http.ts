@@ -24,7 +24,7 @@ export class PublicHttp implements PageHttp {
   }
 
   adopt(server: Server): void {
-    this.#api?.adopt(server);
+    this.#api?.adoptPublic(server);
   }
 
   answer(request: IncomingMessage, response: ServerResponse): void {

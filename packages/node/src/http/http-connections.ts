@@ -77,6 +77,7 @@ export class HttpConnections {
 
   /** Whether a body is still on its way. Many clients read their answer only when they have sent it all. */
   awaitsBody(): boolean {
-    return this.#bySocket.values().some(({ request }) => request?.complete === false);
+    for (const { request } of this.#bySocket.values()) if (request?.complete === false) return true;
+    return false;
   }
 }

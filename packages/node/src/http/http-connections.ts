@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 interface Connection {
   /** The answer to its newest request, until that request has ended. */
   newest: ServerResponse | undefined;
-  /** Its newest request of any kind, also one for metrics or readiness. */
+  /** Its newest request of any kind, until that has been read: its listeners hold its body. */
   request: IncomingMessage | undefined;
   /** What its socket had read when its last request came or ended, or at the last look. */
   bytesRead: number;
@@ -37,6 +37,9 @@ export class HttpConnections {
     if (connection === undefined) return;
     connection.request = request;
     connection.bytesRead = request.socket.bytesRead;
+    request.on('end', () => {
+      if (connection.request === request) connection.request = undefined;
+    });
   }
 
   /** Returns false for a request that must not run, since its connection closes before its answer (RFC 9112, 9.6). */

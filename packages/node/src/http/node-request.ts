@@ -109,33 +109,37 @@ export class NodeRequest implements ApiRequest, RunningRequest {
     return new Promise((resolve, reject) => {
       const chunks: Buffer[] = [];
       let length = 0;
-      const fail = (error: Error): void => {
+      // The listeners hold the body, and on Deno an idle connection holds its last request.
+      const stopListening = (): void => {
         timer.cancel();
-        chunks.length = 0;
-        incoming.removeAllListeners('data');
+        incoming.off('data', onData).off('error', onError).off('end', onEnd);
+      };
+      const fail = (error: Error): void => {
+        stopListening();
         reject(error);
+      };
+      const onData = (chunk: Buffer): void => {
+        if ((length += chunk.length) > bytesMax) fail(bodyTooLarge(bytesMax));
+        else chunks.push(chunk);
+      };
+      const onError = (): void => fail(bodyIncomplete());
+      const onEnd = (): void => {
+        stopListening();
+        resolve(chunks.length === 1 ? (chunks[0] as Buffer) : Buffer.concat(chunks));
       };
       const timer = systemRuntime.setTimer(BODY_MS, () => {
         closeAfter(this.response);
         fail(bodyTooSlow());
       });
-      incoming.on('data', (chunk: Buffer) => {
-        if ((length += chunk.length) > bytesMax) fail(bodyTooLarge(bytesMax));
-        else chunks.push(chunk);
-      });
-      incoming.on('error', () => fail(bodyIncomplete()));
-      incoming.on('end', () => {
-        timer.cancel();
-        resolve(chunks.length === 1 ? (chunks[0] as Buffer) : Buffer.concat(chunks));
-      });
+      incoming.on('data', onData).on('error', onError).on('end', onEnd);
     });
   }
 }
 
 function send(response: ServerResponse, { status, headers, body }: Reply, request: ApiRequest): void | Promise<void> {
   if (typeof body === 'object' && 'next' in body) return stream(response.writeHead(status, headers), body, request);
-  // Deno does not discard a body that was refused unread, so the next request on the connection would wait forever.
-  if (status >= 400) response.req.resume();
+  // Deno does not discard a body that nobody has read, so the next request on the connection would wait forever.
+  response.req.resume();
   if (body !== undefined) headers['content-length'] = String(Buffer.byteLength(body));
   response.writeHead(status, headers).end(body);
   if (response.writableLength > 0) return awaitReader(response, request);

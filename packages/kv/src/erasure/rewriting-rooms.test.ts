@@ -7,11 +7,11 @@ import { StorageQuota } from '../quota/storage-quota.js';
 import type { ClaimAnswer, RoomClaim } from './erasure-requests.js';
 import { RewritingRooms } from './rewriting-rooms.js';
 
-/** Node 1, with a quota of 1,000 bytes. Its reads end only when the test ends them. Node 2 sends no heartbeats. */
-function member() {
+/** Node 1, with two groups and a quota. Its reads end only when the test ends them. Node 2 sends no heartbeats. */
+function member(limit = 1_000) {
   const [quota, world] = [new StorageQuota(), new VirtualWorld()];
   const runtime = world.createRuntime();
-  quota.limit([{ quota: 'data', limit: 1_000 }]);
+  quota.limit([{ quota: 'data', limit }]);
   const reads: { ready(): void }[] = [];
   const node = {
     nodeId: 1,
@@ -22,30 +22,42 @@ function member() {
   let serve: (claim: RoomClaim) => Promise<ClaimAnswer>;
   const peers = { isAlive: () => false, isReachable: () => true, call: vi.fn() };
   const services = { peers, serveRequests: (_: unknown, handler: typeof serve) => void (serve = handler) };
-  const context = { groups: { quota }, node, runtime };
+  const context = { groups: { quota, groups: () => [1, 2] }, node, runtime };
   const rooms = new RewritingRooms(context as unknown as EndpointContext, services as unknown as MemberServices);
   const claim = (group = 1) => serve({ group, bytes: 100, hasWritten: true });
   return { quota, world, runtime, reads, peers, rooms, claim };
 }
 
-test('a follower catches up before it answers the first claim', async () => {
+test('a follower grants no room until it has caught up in all its groups', async () => {
   const { quota, world, reads, claim } = member();
-  const answer = claim();
-  await world.advance(1_000);
-  quota.stored(1, { heapBytes: 0, valueBytes: 950 });
+  await claim();
   reads[0]!.ready();
-  expect((await answer).fits).toBe(false);
+  await world.advance(5_000);
+  expect(await claim()).toMatchObject({ fits: false, hasRivals: true });
+  quota.stored(2, { heapBytes: 0, valueBytes: 750 });
+  reads[1]!.ready();
+  await world.advance(200);
+  const answers = await Promise.all([1, 2, 3].map(claim));
+  expect([answers.map(({ fits }) => fits), reads.length]).toEqual([[true, true, false], 2]);
 });
 
-test('a follower that is stuck delays only the first claim of all groups, and counts the room that it has granted', async () => {
-  const { quota, world, claim } = member();
-  quota.stored(1, { heapBytes: 0, valueBytes: 750 });
-  await world.settle(claim(), { deadlineMs: 4_500 });
-  expect([(await claim()).fits, (await claim(2)).fits]).toEqual([true, false]);
+test('a leader that is stuck in another group waits for a minute, once', async () => {
+  const { world, runtime, peers, rooms } = member();
+  peers.call.mockResolvedValue({ fits: true });
+  const room = rooms.of(1, vi.fn(), new AbortController().signal);
+  const begunAt = runtime.now();
+  for (const seconds of [60, 80]) {
+    await world.settle(
+      room.use(10, async () => undefined),
+      { deadlineMs: 100_000 },
+    );
+    expect(Math.floor((runtime.now() - begunAt) / 1_000)).toBe(seconds);
+    await world.advance(20_000);
+  }
 });
 
 test('a leader asks a member that has paused, but only until that has failed to answer', async () => {
-  const { world, runtime, peers, rooms } = member();
+  const { world, runtime, peers, rooms } = member(Infinity);
   const compact = vi.fn();
   const room = rooms.of(1, compact, new AbortController().signal);
   const step = () => world.settle(room.use(10, async () => undefined));

@@ -10,8 +10,8 @@ import { RoomClaims } from './room-claims.js';
 const STEP = { share: 1 / 512, bytesMax: 1_048_576 };
 /** A member gets this long to answer a claim. One that does not is left out, as it is by any write (ms). */
 const ANSWER_MS = 5_000;
-/** A follower catches up before its first claim in this time, and waits less than `ANSWER_MS` for it (ms). */
-const FIRST_CLAIM = { afterMs: 10_000, patienceMs: 4_000 };
+/** A claim after so long without any is a first one. It must exceed `ANSWER_MS`, or each retry could be (ms). */
+const FIRST_CLAIM_MS = 10_000;
 /** The least pause before a claim is repeated. Meanwhile the followers free what was compacted (ms). */
 const PAUSE_MS = 200;
 /** A step is given up after this many refusals that no other leader has caused. */
@@ -26,9 +26,8 @@ export class RewritingRooms {
   readonly #services: MemberServices | undefined;
   readonly #claims: RoomClaims;
   readonly #oneAtATime = new Semaphore(1);
-  /** When another leader last asked this node, and the wait before the first of those claims. */
+  /** When a leader last claimed room on this node. */
   #askedAt = -Infinity;
-  #firstWait: Promise<void> | undefined;
   /** The members that have not answered this node's last claim. */
   readonly #silent = new Set<number>();
 
@@ -36,7 +35,7 @@ export class RewritingRooms {
     this.#context = context;
     this.#services = services;
     this.#claims = new RoomClaims(context.groups.quota, context.runtime);
-    services?.serveRequests(CLAIM_ROOM, (claim) => this.#answerLeader(claim));
+    services?.serveRequests(CLAIM_ROOM, async (claim) => this.#answer(claim, () => this.#catchUp(claim.group)));
   }
 
   /** @param compact Frees all history of the group */
@@ -66,27 +65,28 @@ export class RewritingRooms {
     };
   }
 
-  async #answerLeader(claim: RoomClaim): Promise<ClaimAnswer> {
-    const { groups, node, runtime } = this.#context;
+  #answer(claim: RoomClaim, catchUp?: () => Promise<void>): ClaimAnswer {
+    const { groups, runtime } = this.#context;
     if (groups.quota.lowestLimit === Infinity) return this.#claims.answer(claim);
-    const catchUp = (): Promise<void> =>
-      new Promise((resolve) => node.submitRead(claim.group, { ready: () => resolve(), failed: () => resolve() }, 0));
-    // The quota may still lack the writes from before the erasure. Later steps need not wait for a slow follower.
-    if (runtime.now() - this.#askedAt >= FIRST_CLAIM.afterMs) {
-      const { promise, resolve } = Promise.withResolvers<void>();
-      const timer = runtime.setTimer(FIRST_CLAIM.patienceMs, resolve);
-      this.#firstWait = Promise.race([promise, catchUp()]).then(() => timer.cancel());
-    }
+    // The quota may still lack writes from before the erasure, in any group. Later steps need not wait for all groups.
+    if (runtime.now() - this.#askedAt >= FIRST_CLAIM_MS)
+      this.#claims.keepAllRoom(() => Promise.all(groups.groups().map((group) => this.#catchUp(group))));
     this.#askedAt = runtime.now();
-    await this.#firstWait;
     return this.#claims.answer(claim, catchUp);
+  }
+
+  /** Resolves when this node has applied all that the group has committed, or cannot learn what that is. */
+  #catchUp(group: number): Promise<void> {
+    return new Promise((resolve) =>
+      this.#context.node.submitRead(group, { ready: () => resolve(), failed: () => resolve() }, 0),
+    );
   }
 
   /** Resolves to the answers of this node, and of the other replicas that give one. */
   async #claim(claim: RoomClaim): Promise<ClaimAnswer[]> {
     const { node } = this.#context;
     const peers = node.mayUse(FeatureLevel.erasure) ? this.#services?.peers : undefined;
-    const own = this.#claims.answer(claim);
+    const own = this.#answer(claim);
     if (peers === undefined) return [own];
     const { voters = [], learners = [] } = node.routing().groups.get(claim.group) ?? {};
     // A member that pauses for an election timeout no longer counts as alive, but it will soon apply every step.

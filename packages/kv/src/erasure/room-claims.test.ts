@@ -24,8 +24,11 @@ test('a follower keeps the room of what was written until it has applied that, o
   quota.stored(1, { heapBytes: 0, valueBytes: 750 });
   const claims = new RoomClaims(quota, world.createRuntime());
   const reads: (() => void)[] = [];
-  const claim = (hasWritten = true) =>
-    claims.answer({ group: 1, bytes: 100, hasWritten }, () => new Promise((resolve) => reads.push(resolve)));
+  const catchUp = (): Promise<void> => new Promise((resolve) => reads.push(resolve));
+  const claim = (hasWritten = true) => {
+    claims.answer({ group: 1, bytes: 0, hasWritten }, catchUp);
+    return claims.answer({ group: 1, bytes: 100, hasWritten: false }, catchUp);
+  };
   expect([claim(), claim(false), claim(false), claim()].map(({ fits }) => fits)).toEqual([true, true, true, true]);
   expect(claim()).toMatchObject({ fits: false, hasRivals: true });
   reads[0]!();
@@ -35,5 +38,14 @@ test('a follower keeps the room of what was written until it has applied that, o
   expect([claim().fits, claim().fits, claim().fits]).toEqual([true, true, true]);
   for (const read of reads) read();
   await world.advance(1);
+  expect([claim().fits, claim().fits]).toEqual([true, false]);
+});
+
+test('a follower keeps the room of a claim that a former leader has not ended', () => {
+  const quota = new StorageQuota();
+  quota.limit([{ quota: 'data', limit: 1_000 }]);
+  const claims = new RoomClaims(quota, new VirtualWorld().createRuntime());
+  const { promise: never } = Promise.withResolvers<void>();
+  const claim = () => claims.answer({ group: 1, bytes: 600, hasWritten: false }, () => never);
   expect([claim().fits, claim().fits]).toEqual([true, false]);
 });

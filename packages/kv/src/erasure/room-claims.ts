@@ -19,7 +19,7 @@ export class RoomClaims {
   readonly #quota: StorageQuota;
   readonly #runtime: Runtime;
   readonly #byGroup = new Map<number, Claim>();
-  /** Claims that their leader has ended, but whose writes this node may not have applied yet. */
+  /** The room for writes that this node may not have applied yet. */
   readonly #unapplied = new Set<Claim>();
 
   constructor(quota: StorageQuota, runtime: Runtime) {
@@ -35,15 +35,12 @@ export class RoomClaims {
    */
   answer({ group, bytes, hasWritten }: RoomClaim, catchUp?: () => Promise<void>): ClaimAnswer {
     const [quota, now] = [this.#quota, this.#runtime.now()];
+    for (const [each, { endsAt }] of this.#byGroup) if (endsAt <= now) this.#byGroup.delete(each);
     const earlier = this.#byGroup.get(group);
-    // A replica that is stuck for that long must not hold up the erasure of the others any further.
-    const isStuck = [...this.#unapplied].some(({ endsAt }) => endsAt <= now);
-    if (hasWritten && !isStuck && earlier !== undefined && catchUp !== undefined) {
-      this.#unapplied.add(earlier);
-      void catchUp().then(() => this.#unapplied.delete(earlier));
-    }
-    for (const [each, { endsAt }] of this.#byGroup) if (each === group || endsAt <= now) this.#byGroup.delete(each);
-    const rivals = [...this.#byGroup.values(), ...(isStuck ? [] : this.#unapplied)];
+    this.#byGroup.delete(group);
+    // A leader that has died could not end its claim, or say whether it has written.
+    if ((hasWritten || bytes > 0) && earlier !== undefined && catchUp !== undefined) this.#keep(earlier, catchUp);
+    const rivals = [...this.#byGroup.values(), ...(this.#isStuck() ? [] : this.#unapplied)];
     const total = rivals.reduce((sum, claim) => sum + claim.bytes, bytes);
     // A full quota can get no worse, as long as the rewriting stays within its reserve.
     const isHarmless = quota.state === 'exceeded' && total < RESERVE_SHARE * quota.lowestLimit;
@@ -51,5 +48,22 @@ export class RoomClaims {
     if (fits && bytes > 0) this.#byGroup.set(group, { bytes, endsAt: now + CLAIM_MS });
     const isTight = quota.uses.some(({ used, limit }) => limit - used - total < TIGHT_SHARE * limit);
     return { fits, hasRivals: rivals.length > 0, isTight };
+  }
+
+  /** Grants nothing until `catchUp` has resolved, since nobody knows how much room the missing writes take. */
+  keepAllRoom(catchUp: () => Promise<unknown>): void {
+    this.#keep({ bytes: Infinity, endsAt: this.#runtime.now() + CLAIM_MS }, catchUp);
+  }
+
+  #keep(claim: Claim, catchUp: () => Promise<unknown>): void {
+    if (this.#isStuck()) return;
+    this.#unapplied.add(claim);
+    void catchUp().then(() => this.#unapplied.delete(claim));
+  }
+
+  /** A replica that is behind for a claim's whole time must not hold up the erasure of the others any further. */
+  #isStuck(): boolean {
+    const now = this.#runtime.now();
+    return [...this.#unapplied].some(({ endsAt }) => endsAt <= now);
   }
 }

@@ -12,8 +12,8 @@ export type Overhead = 'sessionsPerSecond' | 'lookupsPerSecond';
 /** The holds of an import count only for bytes of their own, so that they use up no limit that its lines need. */
 export type ByteRate = 'writeBytesPerHour' | 'holdBytes';
 type Rate = keyof typeof PERIODS_MS;
-/** What a request has counted for each rate. */
-export type Charge = { readonly [R in Rate]?: number };
+/** What a request has counted for each rate, and how to give back the free revocation that it has used. */
+export type Charge = { readonly [R in Rate]?: number } & { readonly giveBack?: () => void };
 
 /** A subject may use the whole amount of a period at once. */
 const PERIODS_MS = {
@@ -146,8 +146,8 @@ export class SubjectMeter {
     const endsHolds = operation.kind === 'leaseRevoke' && this.#mayEndHolds(operation.lease);
     const weight = rate === 'holdBytes' || endsHolds ? 0 : weightOf(operation, limits.writesPerSecond);
     this.#recoveredAt.writesPerSecond = this.#after(limits, 'writesPerSecond', weight, now);
-    if (endsHolds) this.#noteRevocation(operation.lease);
-    else if (rate === 'holdBytes' && operation.kind === 'txn' && operation.success[0]?.kind === 'leaseGrant')
+    if (endsHolds) return { writesPerSecond: 0, giveBack: this.#useFreeRevocation(operation.lease) };
+    if (rate === 'holdBytes' && operation.kind === 'txn' && operation.success[0]?.kind === 'leaseGrant')
       this.#noteHoldLease(operation.success[0].lease);
     if (bytesAt !== undefined) this.#recoveredAt[rate] = bytesAt;
     return { writesPerSecond: weight, [rate]: stored };
@@ -158,8 +158,9 @@ export class SubjectMeter {
     this.#recoveredAt[rate] = this.#after(limits, rate, 1, this.#runtime.now());
   }
 
-  refund(limits: SubjectLimits, charge: Charge): void {
-    for (const [rate, amount] of Object.entries(charge) as [Rate, number][]) {
+  refund(limits: SubjectLimits, { giveBack, ...amounts }: Charge): void {
+    giveBack?.();
+    for (const [rate, amount] of Object.entries(amounts) as [Rate, number][]) {
       this.#recoveredAt[rate] -= (amount * PERIODS_MS[rate]) / limitOf(limits, rate);
     }
   }
@@ -180,19 +181,23 @@ export class SubjectMeter {
   }
 
   #noteHoldLease(lease: number): void {
-    const leases = (this.#holdLeases ??= new Set()).add(lease);
-    const [oldest = lease] = leases;
+    const leases = (this.#holdLeases ??= new Set());
+    if (leases.size === 0) this.#spareRevocations = 0;
+    const [oldest = lease] = leases.add(lease);
     if (leases.size > HOLD_LEASES_MAX) leases.delete(oldest);
     this.#spareRevocations = Math.min(HOLD_LEASES_MAX, this.#spareRevocations + 1);
   }
 
   #mayEndHolds(lease: number): boolean {
-    return this.#spareRevocations > 0 || this.#holdLeases?.has(lease) === true;
+    const leases = this.#holdLeases;
+    return leases !== undefined && leases.size > 0 && (this.#spareRevocations > 0 || leases.has(lease));
   }
 
-  #noteRevocation(lease: number): void {
-    if (this.#holdLeases?.delete(lease) !== true) this.#spareRevocations--;
-    else if (this.#holdLeases.size === 0) this.#spareRevocations = 0;
+  /** Returns a function that undoes it: a former leader is often asked first, and turns the revocation away. */
+  #useFreeRevocation(lease: number): () => void {
+    if (this.#holdLeases?.delete(lease) === true) return () => void this.#holdLeases?.add(lease);
+    this.#spareRevocations--;
+    return () => void this.#spareRevocations++;
   }
 
   #after(limits: SubjectLimits, rate: Rate, amount: number, now: number): number {

@@ -84,3 +84,23 @@ test('a slow call is sent again if its node is lost after the time in which one 
   await world.advance(10_000);
   expect([await failure, attempts]).toEqual([refusal.code, 2]);
 });
+
+test.each([
+  { error: shutdown('the node stops', { outcome: 'unknown' }), afterMs: 5_000, code: refusal.code },
+  { error: shutdown('the node stops', { outcome: 'unknown' }), afterMs: 0, code: 'Timeout' },
+  {
+    error: new FlotillaError('Internal', { message: 'no', details: { reason: 'no' }, outcome: 'unknown' }),
+    afterMs: 5_000,
+    code: 'Timeout',
+  },
+])('a slow call that ends 30 times with $error.code after $afterMs ms ends with $code', async (row) => {
+  const world = new VirtualWorld();
+  const runtime = world.createRuntime();
+  const admin = adminOf(async () => {
+    if (attempts++ === 30) return encodeErrorReply(refusal);
+    await delay(runtime, row.afterMs);
+    throw row.error;
+  }, runtime);
+  let attempts = 0;
+  await expect(world.settle(admin.erase(), { deadlineMs: 600_000 })).rejects.toMatchObject({ code: row.code });
+});

@@ -36,6 +36,10 @@ const SLOW_TIMEOUT_MS = 600_000;
 const POLL_MS = 250;
 /** If a member is not draining after this long, its removal was never decided, in ms. */
 const DRAIN_START_MS = 3_000;
+/** With these, a call ends because its node has gone, not because the cluster cannot do it. */
+const LOST_NODE: ReadonlySet<string> = new Set(['Shutdown', 'ConnectionClosed']);
+/** A node that had a call for this long has accepted it, in ms. */
+const AT_WORK_MS = 1_000;
 /** Unknown options that a change refuses, since they ask for another target than its arguments name. */
 const OTHER_TARGET = 'vshards?|keys?|at|groups?|nodes?|to|from';
 
@@ -138,6 +142,7 @@ export class AdminCaller {
     return this.#withDeadline(call, async (signal) => {
       for (let round = 1; ; round++) {
         for (const link of this.#nodes(except)) {
+          const sentAt = runtime.now();
           try {
             call.isInFlight = true;
             return await exchange(link, call, signal);
@@ -151,7 +156,8 @@ export class AdminCaller {
             if (isUnknown && effect === 'once') throw failure;
             call.isInFlight = false;
             // The node that was lost may have worked for long, and the next one needs time to accept the change too.
-            if (isUnknown && call.uncertain === undefined) acceptedBy = runtime.now() + requestTimeoutMs;
+            const wasAtWork = LOST_NODE.has(failure.code) && runtime.now() - sentAt >= AT_WORK_MS;
+            if (isUnknown && (wasAtWork || call.uncertain === undefined)) acceptedBy = runtime.now() + requestTimeoutMs;
             if (isUnknown) call.uncertain ??= failure;
             if (call.reason?.code !== 'QuorumLost' || failure.code === 'QuorumLost') {
               call.reason = afterUncertain(failure, call);

@@ -42,7 +42,7 @@ export class Erasure {
     this.#context = context;
     // No other member can ask a custom `EndpointNode`.
     const services = (this.#services = context.adminOnly === true ? undefined : servicesOf(context.node));
-    this.#history = new HistoryErasure(context, services);
+    this.#history = new HistoryErasure(context, services, this.#stopped.signal);
     if (services === undefined) return;
     services.serveRequests(ERASE_HISTORY, (group, _from, signal) => this.#history.erase(group, signal));
     services.serveRequests(ERASE_FILES, (targets, _from, signal) => services.eraseFiles(targets, signal));

@@ -14,7 +14,11 @@ test('a round notes the time in the history although instances cannot be stored 
   };
   const calls = { dropOverwritten: () => Promise.reject(new Error(`attempt ${++counts.attempts}`)) };
   const groups = { quota: new StorageQuota(), machine: () => ({ store }) };
-  const erasure = new HistoryErasure({ node, calls, groups, runtime } as never, undefined);
+  const erasure = new HistoryErasure(
+    { node, calls, groups, runtime } as never,
+    undefined,
+    new AbortController().signal,
+  );
   const { signal } = new AbortController();
   await erasure.expire(1, signal);
   expect(counts).toEqual({ entries: 2, attempts: 1 });

@@ -37,9 +37,9 @@ export class HistoryErasure {
   /** When each store last had its instances rewritten, in ms since 1970. */
   readonly #rewrittenAt = new WeakMap<KvStore, number>();
 
-  constructor(context: EndpointContext, services: MemberServices | undefined) {
+  constructor(context: EndpointContext, services: MemberServices | undefined, stopped: AbortSignal) {
     this.#context = context;
-    this.#rooms = new RewritingRooms(context, services);
+    this.#rooms = new RewritingRooms(context, services, stopped);
   }
 
   async erase({ group, splits }: RoutedGroup, signal: AbortSignal): Promise<ErasedHistory> {

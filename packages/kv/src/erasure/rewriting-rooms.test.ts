@@ -12,20 +12,25 @@ function member(limit = 1_000) {
   const [quota, world] = [new StorageQuota(), new VirtualWorld()];
   const runtime = world.createRuntime();
   quota.limit([{ quota: 'data', limit }]);
-  const reads: { ready(): void }[] = [];
+  const reads: { ready(): void; failed(slot: number, error: { code: string }): void }[] = [];
+  const stopped = new AbortController();
   const node = {
     nodeId: 1,
     mayUse: () => true,
     routing: () => ({ groups: new Map([[1, { voters: [1, 2] }]]) }),
-    submitRead: (_: number, read: { ready(): void }) => void reads.push(read),
+    submitRead: (_: number, read: (typeof reads)[0]) => void reads.push(read),
   };
   let serve: (claim: RoomClaim) => Promise<ClaimAnswer>;
   const peers = { isAlive: () => false, isReachable: () => true, call: vi.fn() };
   const services = { peers, serveRequests: (_: unknown, handler: typeof serve) => void (serve = handler) };
   const context = { groups: { quota, groups: () => [1, 2] }, node, runtime };
-  const rooms = new RewritingRooms(context as unknown as EndpointContext, services as unknown as MemberServices);
+  const rooms = new RewritingRooms(
+    context as unknown as EndpointContext,
+    services as unknown as MemberServices,
+    stopped.signal,
+  );
   const claim = (group = 1) => serve({ group, bytes: 100, hasWritten: true });
-  return { quota, world, runtime, reads, peers, rooms, claim };
+  return { quota, world, runtime, reads, peers, rooms, claim, stopped };
 }
 
 test('a follower grants no room until it has caught up in all its groups', async () => {
@@ -39,6 +44,21 @@ test('a follower grants no room until it has caught up in all its groups', async
   await world.advance(200);
   const answers = await Promise.all([1, 2, 3].map(claim));
   expect([answers.map(({ fits }) => fits), reads.length]).toEqual([[true, true, false], 2]);
+});
+
+test('a follower without a leader has not caught up, and asks again until it stops', async () => {
+  const { world, reads, claim, stopped } = member();
+  await claim();
+  reads[0]!.failed(0, { code: 'GroupStopped' });
+  for (const at of [1, 2]) {
+    reads[at]!.failed(0, { code: 'NotLeader' });
+    await world.advance(1_000);
+    expect([(await claim()).fits, reads.length]).toEqual([false, at + 2]);
+  }
+  reads[3]!.failed(0, { code: 'NotLeader' });
+  stopped.abort();
+  await world.advance(10_000);
+  expect(reads).toHaveLength(4);
 });
 
 test('a leader that is stuck in another group waits for a minute, once', async () => {

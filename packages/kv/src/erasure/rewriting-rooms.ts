@@ -1,4 +1,5 @@
 import { type MemberServices, Semaphore } from '@flotilla/cluster/internal';
+import type { ErrorCode } from '@flotilla/errors';
 import { delay } from '@flotilla/runtime';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import type { EndpointContext } from '../endpoint/endpoint-context.js';
@@ -14,6 +15,8 @@ const ANSWER_MS = 5_000;
 const FIRST_CLAIM_MS = 10_000;
 /** The least pause before a claim is repeated. Meanwhile the followers free what was compacted (ms). */
 const PAUSE_MS = 200;
+/** A replica without a leader asks at least this often how far it is behind (ms). */
+const READ_PAUSE_MS_MAX = 3_200;
 /** A step is given up after this many refusals that no other leader has caused. */
 const REFUSALS_MAX = 3;
 
@@ -24,6 +27,7 @@ const REFUSALS_MAX = 3;
 export class RewritingRooms {
   readonly #context: EndpointContext;
   readonly #services: MemberServices | undefined;
+  readonly #stopped: AbortSignal;
   readonly #claims: RoomClaims;
   readonly #oneAtATime = new Semaphore(1);
   /** When a leader last claimed room on this node. */
@@ -31,9 +35,10 @@ export class RewritingRooms {
   /** The members that have not answered this node's last claim. */
   readonly #silent = new Set<number>();
 
-  constructor(context: EndpointContext, services: MemberServices | undefined) {
+  constructor(context: EndpointContext, services: MemberServices | undefined, stopped: AbortSignal) {
     this.#context = context;
     this.#services = services;
+    this.#stopped = stopped;
     this.#claims = new RoomClaims(context.groups.quota, context.runtime);
     services?.serveRequests(CLAIM_ROOM, async (claim) => this.#answer(claim, () => this.#catchUp(claim.group)));
   }
@@ -70,16 +75,22 @@ export class RewritingRooms {
     if (groups.quota.lowestLimit === Infinity) return this.#claims.answer(claim);
     // The quota may still lack writes from before the erasure, in any group. Later steps need not wait for all groups.
     if (runtime.now() - this.#askedAt >= FIRST_CLAIM_MS)
-      this.#claims.keepAllRoom(() => Promise.all(groups.groups().map((group) => this.#catchUp(group))));
+      this.#claims.keepAllRoom(groups.groups(), (group) => this.#catchUp(group));
     this.#askedAt = runtime.now();
     return this.#claims.answer(claim, catchUp);
   }
 
-  /** Resolves when this node has applied all that the group has committed, or cannot learn what that is. */
-  #catchUp(group: number): Promise<void> {
-    return new Promise((resolve) =>
-      this.#context.node.submitRead(group, { ready: () => resolve(), failed: () => resolve() }, 0),
-    );
+  /** Resolves when this node has applied all that the group has committed, or its replica has ended. */
+  async #catchUp(group: number): Promise<void> {
+    const { node, runtime } = this.#context;
+    for (let pauseMs = PAUSE_MS; !this.#stopped.aborted; pauseMs = Math.min(2 * pauseMs, READ_PAUSE_MS_MAX)) {
+      const failure = await new Promise<ErrorCode | undefined>((resolve) =>
+        node.submitRead(group, { ready: () => resolve(undefined), failed: (_slot, { code }) => resolve(code) }, 0),
+      );
+      // During an election, the replica may be as far behind as ever.
+      if (failure !== 'NotLeader' && failure !== 'Overloaded') return;
+      await Promise.allSettled([delay(runtime, pauseMs, this.#stopped)]);
+    }
   }
 
   /** Resolves to the answers of this node, and of the other replicas that give one. */

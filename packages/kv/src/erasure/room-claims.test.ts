@@ -49,3 +49,22 @@ test('a follower keeps the room of a claim that a former leader has not ended', 
   const claim = () => claims.answer({ group: 1, bytes: 600, hasWritten: false }, () => never);
   expect([claim().fits, claim().fits]).toEqual([true, false]);
 });
+
+test('a follower that is stuck in some groups keeps the room of the others, each time for half as long', async () => {
+  const [quota, world] = [new StorageQuota(), new VirtualWorld()];
+  quota.limit([{ quota: 'data', limit: 1_000 }]);
+  const claims = new RoomClaims(quota, world.createRuntime());
+  const { promise: never } = Promise.withResolvers<void>();
+  const fits = (group: number) => claims.answer({ group, bytes: 600, hasWritten: false }, () => never).fits;
+  claims.keepAllRoom([1], () => never);
+  await world.advance(60_000);
+  for (const [at, patienceMs] of [30_000, 15_000, 7_500, 3_750, 2_000, 2_000].entries()) {
+    const group = at + 2;
+    expect([fits(group), fits(group)]).toEqual([true, false]);
+    await world.advance(patienceMs - 1);
+    expect(fits(group)).toBe(false);
+    await world.advance(1);
+    expect(fits(group)).toBe(true);
+    claims.answer({ group, bytes: 0, hasWritten: true }, () => never);
+  }
+});

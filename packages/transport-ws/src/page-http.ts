@@ -10,6 +10,14 @@ export interface PageHttp {
   answer(request: IncomingMessage, response: ServerResponse): void;
 }
 
+/**
+ * Discards what is left of a request once it is answered. Node does that itself. On Deno, the next request on the
+ * connection would wait forever, and behind a proxy that may be somebody else's.
+ */
+export function discardUnreadBody(response: ServerResponse): void {
+  response.once('prefinish', () => response.req.resume());
+}
+
 /** The answer to a plain request that nobody serves. */
 export function demandUpgrade(response: ServerResponse): void {
   response.writeHead(426, { connection: 'close', upgrade: 'websocket', 'content-type': 'text/plain' });

@@ -1,3 +1,5 @@
+import { connect } from 'node:net';
+import { text } from 'node:stream/consumers';
 import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
@@ -90,6 +92,18 @@ describe('a listener that sends challenges', () => {
       fetch(`${(await listen(server.transport, listener)).address.replace('ws', 'http')}/v1/x`);
     expect(await (await get('ws://127.0.0.1:0')).text()).toBe('/v1/x');
     expect((await get('ws://localhost:0')).status).toBe(426);
+  });
+
+  test('serves the next plain request on a connection although the handler has not read a large body', async () => {
+    await using server = observed(
+      { challenging: ['ws://127.0.0.1:0'], proofs: believing },
+      { adopt: () => undefined, answer: (request, response) => void response.end(request.url) },
+    );
+    const { address } = await listen(server.transport, 'ws://127.0.0.1:0');
+    const socket = connect(Number(new URL(address).port), '127.0.0.1');
+    socket.write(`POST /first HTTP/1.1\r\nHost: a\r\nContent-Length: 300000\r\n\r\n${'x'.repeat(300_000)}`);
+    socket.write('GET /second HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n');
+    expect((await text(socket)).match(/\/first|\/second/g)).toEqual(['/first', '/second']);
   });
 
   test.each(['Forwarded', 'X-Forwarded-For', 'X-Real-IP', 'Via'])(

@@ -138,8 +138,6 @@ export class NodeRequest implements ApiRequest, RunningRequest {
 
 function send(response: ServerResponse, { status, headers, body }: Reply, request: ApiRequest): void | Promise<void> {
   if (typeof body === 'object' && 'next' in body) return stream(response.writeHead(status, headers), body, request);
-  // Deno does not discard a body that nobody has read, so the next request on the connection would wait forever.
-  response.req.resume();
   if (body !== undefined) headers['content-length'] = String(Buffer.byteLength(body));
   response.writeHead(status, headers).end(body);
   if (response.writableLength > 0) return awaitReader(response, request);

@@ -22,7 +22,7 @@ import { requireNetPermission } from './resolve.js';
 import { hasLastDescriptor, hasPeerDescriptor } from './descriptors.js';
 import { helloIn, selectedProtocol } from './early-hello.js';
 import { type CheckedOptions, REFUSAL_HEADER, type ResolvedAddress, SUBPROTOCOL } from './options.js';
-import { demandUpgrade, discardUnreadBody, type PageHttp, upgradingOnlyToWebSocket } from './page-http.js';
+import { demandUpgrade, discardUnreadBodies, type PageHttp, upgradingOnlyToWebSocket } from './page-http.js';
 import { PendingSockets } from './pending-sockets.js';
 import { dateFault, showedAuthority, showedCertificate, tlsIdentity, type TlsMaterial } from './tls.js';
 import { NodeMessageSocket, wsOptions } from './node-message-socket.js';
@@ -115,6 +115,7 @@ export class WebSocketListener implements Listener {
       options.tls === undefined
         ? createHttpServer(http)
         : createHttpsServer({ ...http, ...options.tls, requestCert: !options.challenging, rejectUnauthorized: false });
+    discardUnreadBodies(this.#server);
     options.http?.adopt(this.#server);
     this.#server.maxConnections = limits.connectionsMax + unprovenMax(limits);
     this.#server.on('connection', (socket: Socket) => this.#connected(socket));
@@ -200,7 +201,6 @@ export class WebSocketListener implements Listener {
     // A socket is safe from eviction only while the handler works on its answer. A pipelined answer has no socket yet.
     if (response.socket !== null) this.#pending.remove(request.socket);
     response.once('prefinish', () => this.#pending.addIdle(request.socket, HTTP_TIMEOUTS.keepAliveTimeout));
-    discardUnreadBody(response);
     http.answer(request, response);
   }
 

@@ -10,12 +10,24 @@ export interface PageHttp {
   answer(request: IncomingMessage, response: ServerResponse): void;
 }
 
+const ignore = (): void => undefined;
+
+/** Without a listener, chunks are buffered and the socket pauses. Deno's TLS then misses the peer's close. */
+export function discardBody(request: IncomingMessage): void {
+  if (!request.readableEnded) request.on('data', ignore).resume();
+}
+
 /**
- * Discards what is left of a request once it is answered. Node does that itself. On Deno, the next request on the
+ * Discards what is left of each request once it is answered. Node does that itself. On Deno, the next request on the
  * connection would wait forever, and behind a proxy that may be somebody else's.
  */
-export function discardUnreadBody(response: ServerResponse): void {
-  response.once('prefinish', () => response.req.resume());
+export function discardUnreadBodies(server: Server): void {
+  server.prependListener('request', (request, response) => response.once('prefinish', () => discardBody(request)));
+  // Without this listener, the runtime sends the same answer, and nobody learns of the request.
+  server.on('checkExpectation', (request, response) => {
+    discardBody(request);
+    response.writeHead(417).end();
+  });
 }
 
 /** The answer to a plain request that nobody serves. */

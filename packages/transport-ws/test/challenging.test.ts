@@ -94,17 +94,25 @@ describe('a listener that sends challenges', () => {
     expect((await get('ws://localhost:0')).status).toBe(426);
   });
 
-  test('serves the next plain request on a connection although the handler has not read a large body', async () => {
-    await using server = observed(
-      { challenging: ['ws://127.0.0.1:0'], proofs: believing },
-      { adopt: () => undefined, answer: (request, response) => void response.end(request.url) },
-    );
-    const { address } = await listen(server.transport, 'ws://127.0.0.1:0');
-    const socket = connect(Number(new URL(address).port), '127.0.0.1');
-    socket.write(`POST /first HTTP/1.1\r\nHost: a\r\nContent-Length: 300000\r\n\r\n${'x'.repeat(300_000)}`);
-    socket.write('GET /second HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n');
-    expect((await text(socket)).match(/\/first|\/second/g)).toEqual(['/first', '/second']);
-  });
+  test.each([
+    { header: 'Accept: */*', status: '200' },
+    { header: 'Expect: more', status: '417' },
+  ])(
+    'serves the next plain request after an answer $status that has left a large body unread',
+    async ({ header, status }) => {
+      await using server = observed(
+        { challenging: ['ws://127.0.0.1:0'], proofs: believing },
+        { adopt: () => undefined, answer: (request, response) => void response.end(request.url) },
+      );
+      const { address } = await listen(server.transport, 'ws://127.0.0.1:0');
+      const socket = connect(Number(new URL(address).port), '127.0.0.1');
+      socket.write(
+        `POST /first HTTP/1.1\r\nHost: a\r\n${header}\r\nContent-Length: 300000\r\n\r\n${'x'.repeat(300_000)}`,
+      );
+      socket.write('GET /second HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n');
+      expect((await text(socket)).match(/(?<=HTTP\/1.1 )\d+/g)).toEqual([status, '200']);
+    },
+  );
 
   test.each(['Forwarded', 'X-Forwarded-For', 'X-Real-IP', 'Via'])(
     'alone takes what a proxy forwards: %s',

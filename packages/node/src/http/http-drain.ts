@@ -2,6 +2,7 @@ import type { Server, ServerResponse } from 'node:http';
 import { type Socket, Server as TcpServer } from 'node:net';
 import { Server as TlsServer } from 'node:tls';
 import { delay, type Runtime } from '@flotilla/runtime';
+import { discardBody } from '@flotilla/transport-ws/internal';
 import { HttpConnections } from './http-connections.js';
 
 /** A request may wait for a lock during this share of the grace. */
@@ -74,7 +75,7 @@ export class HttpDrain {
     const { response } = request;
     const { socket } = response.req;
     // A connection that closes with unread bytes is reset, and the answer before them could be lost.
-    if (!this.#connections.begin(socket, response)) return void response.req.resume();
+    if (!this.#connections.begin(socket, response)) return discardBody(response.req);
     this.#running.add(request);
     try {
       if (this.#stoppedListening !== undefined) {

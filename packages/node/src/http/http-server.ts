@@ -2,7 +2,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from 'node:net';
 import type { MetricFamily, ReadinessCheck } from '@flotilla/cluster';
 import { addressInUse, invalidConfig } from '@flotilla/errors/internal';
-import { discardUnreadBody, hasPeerDescriptor } from '@flotilla/transport-ws/internal';
+import { discardUnreadBodies, hasPeerDescriptor } from '@flotilla/transport-ws/internal';
 import { printable, printableJson } from '../log/printable.js';
 import type { ApiListener } from './api-listener.js';
 import { isAllowedHost, parseHttpAddress } from './http-address.js';
@@ -62,7 +62,6 @@ export async function startHttp(
   let checksHosts = true;
   const limits = { connectionsCheckingInterval: 1_000, maxHeaderSize: HEADER_BYTES_MAX };
   const server = createServer(limits, (request, response) => {
-    discardUnreadBody(response);
     const foreign = checksHosts ? hostsOf(request).find((host) => !isAllowedHost(host, allowed)) : undefined;
     const isForApi = /^\/v1(?:[/?]|$)/.test(targetOf(request));
     if (isForApi && foreign === undefined && api !== undefined) return api.answerPrivate(request, response);
@@ -82,6 +81,7 @@ export async function startHttp(
       response.end(`internal error: ${printable((error as Error).message)}\n`);
     });
   });
+  discardUnreadBodies(server);
   // Slow clients are disconnected. The API has an earlier deadline for bodies, with an answer of its own.
   server.requestTimeout = api === undefined ? 10_000 : 30_000;
   server.headersTimeout = 10_000;

@@ -11,6 +11,7 @@ import {
   type Reply,
 } from '@flotilla/http/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
+import { discardBody } from '@flotilla/transport-ws/internal';
 import { closeAfter } from './http-connections.js';
 import type { RunningRequest } from './http-drain.js';
 import { isLocalRequest } from './local-request.js';
@@ -116,6 +117,7 @@ export class NodeRequest implements ApiRequest, RunningRequest {
       };
       const fail = (error: Error): void => {
         stopListening();
+        discardBody(incoming);
         reject(error);
       };
       const onData = (chunk: Buffer): void => {
@@ -137,6 +139,8 @@ export class NodeRequest implements ApiRequest, RunningRequest {
 }
 
 function send(response: ServerResponse, { status, headers, body }: Reply, request: ApiRequest): void | Promise<void> {
+  // This answer may wait behind others, which a client reads only when it has sent all its requests.
+  discardBody(response.req);
   if (typeof body === 'object' && 'next' in body) return stream(response.writeHead(status, headers), body, request);
   if (body !== undefined) headers['content-length'] = String(Buffer.byteLength(body));
   response.writeHead(status, headers).end(body);

@@ -36,8 +36,6 @@ const SLOW_TIMEOUT_MS = 600_000;
 const POLL_MS = 250;
 /** If a member is not draining after this long, its removal was never decided, in ms. */
 const DRAIN_START_MS = 3_000;
-/** With these, a call ends because its node has gone, not because the cluster cannot do it. */
-const LOST_NODE: ReadonlySet<string> = new Set(['Shutdown', 'ConnectionClosed']);
 /** A node that had a call for this long has accepted it, in ms. */
 const AT_WORK_MS = 1_000;
 /** Unknown options that a change refuses, since they ask for another target than its arguments name. */
@@ -149,16 +147,17 @@ export class AdminCaller {
           } catch (error) {
             const failure = toFlotillaError(error);
             if (signal.aborted || failureKind(failure) === 'refused') throw afterUncertain(failure, call);
-            const isUnknown = failure.outcome === 'unknown' && effect !== 'read';
-            if (isUnknown && removes !== undefined) {
-              return this.#untilRemoved(removes(call.request), failure, link.address, signal);
+            if (failure.outcome === 'unknown' && effect !== 'read') {
+              if (removes !== undefined)
+                return this.#untilRemoved(removes(call.request), failure, link.address, signal);
+              if (effect === 'once') throw failure;
+              // The node that was lost may have worked for long, and the next one needs time to accept the change too.
+              const isLost = failure.code === 'Shutdown' || failure.code === 'ConnectionClosed';
+              if (call.uncertain === undefined || (isLost && runtime.now() - sentAt >= AT_WORK_MS))
+                acceptedBy = runtime.now() + requestTimeoutMs;
+              call.uncertain ??= failure;
             }
-            if (isUnknown && effect === 'once') throw failure;
             call.isInFlight = false;
-            // The node that was lost may have worked for long, and the next one needs time to accept the change too.
-            const wasAtWork = LOST_NODE.has(failure.code) && runtime.now() - sentAt >= AT_WORK_MS;
-            if (isUnknown && (wasAtWork || call.uncertain === undefined)) acceptedBy = runtime.now() + requestTimeoutMs;
-            if (isUnknown) call.uncertain ??= failure;
             if (call.reason?.code !== 'QuorumLost' || failure.code === 'QuorumLost') {
               call.reason = afterUncertain(failure, call);
             }
@@ -211,16 +210,16 @@ export class AdminCaller {
   /** The nodes to try, in order: the last known leader, open links, then all other addresses. */
   *#nodes(except: string | undefined): Generator<NodeLink> {
     const { links, endpoints } = this.#parts;
-    const tried = new Set(except === undefined ? [] : [except]);
+    const tried = new Set([except]);
     for (;;) {
       const addresses = [
-        ...(this.#leaderAddress === undefined ? [] : [this.#leaderAddress]),
+        this.#leaderAddress,
         ...links.open().map((link) => link.address),
         ...endpoints,
         ...this.#parts.addresses(),
         ...this.#listed,
       ];
-      const next = addresses.find((address) => !tried.has(address) && links.reaches(address));
+      const next = addresses.find((address) => address !== undefined && !tried.has(address) && links.reaches(address));
       if (next === undefined) return;
       tried.add(next);
       const link = links.at(next);

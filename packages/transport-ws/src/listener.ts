@@ -200,6 +200,7 @@ export class WebSocketListener implements Listener {
     if (http === undefined || 'sec-websocket-key' in request.headers) return demandUpgrade(response);
     // A socket is safe from eviction only while the handler works on its answer. A pipelined answer has no socket yet.
     if (response.socket !== null) this.#pending.remove(request.socket);
+    else response.once('socket', () => this.#pending.remove(request.socket));
     response.once('prefinish', () => this.#pending.addIdle(request.socket, HTTP_TIMEOUTS.keepAliveTimeout));
     http.answer(request, response);
   }

@@ -1,5 +1,6 @@
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
+import { setImmediate } from 'node:timers';
 import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
@@ -113,6 +114,24 @@ describe('a listener that sends challenges', () => {
       expect((await text(socket)).match(/(?<=HTTP\/1.1 )\d+/g)).toEqual([status, '200']);
     },
   );
+
+  test('does not count a connection as idle while a pipelined request is answered', async () => {
+    const world = new VirtualWorld();
+    await using server = observed(
+      { challenging: ['ws://127.0.0.1:0'], proofs: believing, runtime: world.createRuntime() },
+      {
+        adopt: () => undefined,
+        answer: ({ url }, response) => {
+          if (url === '/first') setImmediate(() => response.end());
+          else response.once('socket', () => void world.advance(100_000).then(() => response.end(url)));
+        },
+      },
+    );
+    const { address } = await listen(server.transport, 'ws://127.0.0.1:0');
+    const socket = connect(Number(new URL(address).port), '127.0.0.1');
+    socket.write('GET /first HTTP/1.1\r\nHost: a\r\n\r\nGET /slow HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n');
+    expect(await text(socket)).toContain('/slow');
+  });
 
   test.each(['Forwarded', 'X-Forwarded-For', 'X-Real-IP', 'Via'])(
     'alone takes what a proxy forwards: %s',

@@ -1,3 +1,4 @@
+import { EventEmitter } from 'node:events';
 import { IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
@@ -23,4 +24,20 @@ test('an unread body is discarded without a pause, although its answer still wai
   await setImmediate();
   // With false, the socket would pause.
   expect(incoming.push(Buffer.alloc(1_000_000))).toBe(true);
+});
+
+test.each([
+  { headers: { 'content-length': '4' }, calls: ['write ab', 'end cd'] },
+  { headers: {}, calls: ['write ab', 'write cd', 'end undefined'] },
+])('a stream with the headers $headers is sent as $calls', async ({ headers, calls }) => {
+  const incoming = new IncomingMessage(new Socket());
+  const [seen, pieces] = [[] as string[], ['ab', 'cd']];
+  const response = Object.assign(new EventEmitter(), {
+    writeHead: () => response,
+    write: (piece: string) => seen.push(`write ${piece}`),
+    end: (piece?: string) => (seen.push(`end ${piece}`), queueMicrotask(() => response.emit('finish'))),
+  });
+  const body = { next: async () => pieces.shift(), close: () => undefined };
+  await new NodeRequest(incoming, response as never, '', false).send({ status: 200, headers: headers as never, body });
+  expect(seen).toEqual(calls);
 });

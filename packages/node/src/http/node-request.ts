@@ -139,9 +139,10 @@ export class NodeRequest implements ApiRequest, RunningRequest {
 }
 
 function send(response: ServerResponse, { status, headers, body }: Reply, request: ApiRequest): void | Promise<void> {
+  if (typeof body === 'object' && 'next' in body)
+    return stream(response.writeHead(status, headers), body, Number(headers['content-length'] ?? Infinity), request);
   // This answer may wait behind others, which a client reads only when it has sent all its requests.
   discardBody(response.req);
-  if (typeof body === 'object' && 'next' in body) return stream(response.writeHead(status, headers), body, request);
   if (body !== undefined) headers['content-length'] = String(Buffer.byteLength(body));
   response.writeHead(status, headers).end(body);
   if (response.writableLength > 0) return awaitReader(response, request);
@@ -168,18 +169,27 @@ async function awaitReader(response: ServerResponse, { signal }: ApiRequest): Pr
   forget(response);
 }
 
-async function stream(response: ServerResponse, events: EventStream, { method, signal }: ApiRequest): Promise<void> {
+/** @param bytesLeft The size of a file, or Infinity */
+async function stream(
+  response: ServerResponse,
+  events: EventStream,
+  bytesLeft: number,
+  { method, signal }: ApiRequest,
+): Promise<void> {
+  // It goes with the end, which would otherwise be an empty write. Deno's TLS often never completes those.
+  let lastOfFile: string | Uint8Array | undefined;
   signal.addEventListener('abort', () => events.close());
   try {
     while (method !== 'HEAD' && !signal.aborted) {
       const text = await events.next();
       if (text === undefined) break;
-      if (!response.write(text)) await drained(response, 'drain', signal);
+      if ((bytesLeft -= text.length) === 0) lastOfFile ??= text;
+      else if (!response.write(text)) await drained(response, 'drain', signal);
     }
   } finally {
     events.close();
   }
-  response.end();
+  response.end(lastOfFile);
   await drained(response, 'finish', signal);
 }
 

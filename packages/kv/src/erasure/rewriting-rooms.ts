@@ -11,7 +11,7 @@ import { RoomClaims } from './room-claims.js';
 const STEP = { share: 1 / 512, bytesMax: 1_048_576 };
 /** A member gets this long to answer a claim. One that does not is left out, as it is by any write (ms). */
 const ANSWER_MS = 5_000;
-/** A claim after so long without any is a first one. It must exceed `ANSWER_MS`, or each retry could be (ms). */
+/** After this long without claims, a member catches up again. Retries, up to `ANSWER_MS` apart, come sooner (ms). */
 const FIRST_CLAIM_MS = 10_000;
 /** The least pause before a claim is repeated. Meanwhile the followers free what was compacted (ms). */
 const PAUSE_MS = 200;

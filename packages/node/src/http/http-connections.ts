@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 interface Connection {
   /** The answer to its newest request, until that request has ended. */
   newest: ServerResponse | undefined;
-  /** Its newest request of any kind, until that has been read: its listeners hold its body. */
+  /** Its newest request of any kind, until that has been read to its end. */
   request: IncomingMessage | undefined;
   /** What its socket had read when its last request came or ended, or at the last look. */
   bytesRead: number;
@@ -31,7 +31,10 @@ export class HttpConnections {
     this.#bySocket.delete(socket);
   }
 
-  /** A whole header is no reason to wait. Otherwise a program that polls the status would prolong a stop. */
+  /**
+   * Notes a request whose header is complete. `noticeBytes` ignores the bytes of that header, so that a program which
+   * polls the status does not delay a stop.
+   */
   receive(request: IncomingMessage): void {
     const connection = this.#bySocket.get(request.socket);
     if (connection === undefined) return;

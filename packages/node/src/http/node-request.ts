@@ -176,7 +176,7 @@ async function stream(
   bytesLeft: number,
   { method, signal }: ApiRequest,
 ): Promise<void> {
-  // It goes with the end, which would otherwise be an empty write. Deno's TLS often never completes those.
+  // A file's last chunk is passed to `end`. Without it, `end` writes nothing, and on Deno's TLS that often hangs.
   let lastOfFile: string | Uint8Array | undefined;
   signal.addEventListener('abort', () => events.close());
   try {

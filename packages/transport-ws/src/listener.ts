@@ -25,6 +25,7 @@ import { type CheckedOptions, REFUSAL_HEADER, type ResolvedAddress, SUBPROTOCOL 
 import { demandUpgrade, discardUnreadBodies, type PageHttp, upgradingOnlyToWebSocket } from './page-http.js';
 import { PendingSockets } from './pending-sockets.js';
 import { dateFault, showedAuthority, showedCertificate, tlsIdentity, type TlsMaterial } from './tls.js';
+import { passPausesToTcp } from './tls-back-pressure.js';
 import { NodeMessageSocket, wsOptions } from './node-message-socket.js';
 
 /** Maximum size of the HTTP headers of an upgrade request, in bytes. */
@@ -119,6 +120,7 @@ export class WebSocketListener implements Listener {
     options.http?.adopt(this.#server);
     this.#server.maxConnections = limits.connectionsMax + unprovenMax(limits);
     this.#server.on('connection', (socket: Socket) => this.#connected(socket));
+    this.#server.prependListener('secureConnection', passPausesToTcp);
     this.#server.on('request', (request, response) => this.#request(request, response));
     this.#server.on('upgrade', (request: IncomingMessage, socket: Duplex) => this.#upgrade(request, socket as Socket));
     this.#server.on('clientError', (error: Error, socket: Duplex) => this.#clientError(error, socket as Socket));

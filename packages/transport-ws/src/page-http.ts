@@ -12,7 +12,7 @@ export interface PageHttp {
 
 const ignore = (): void => undefined;
 
-/** Without a listener, chunks are buffered and the socket pauses. Deno's TLS then misses the peer's close. */
+/** Without a listener, chunks would be buffered first, and each large one would pause the socket. */
 export function discardBody(request: IncomingMessage): void {
   if (!request.readableEnded) request.on('data', ignore).resume();
 }

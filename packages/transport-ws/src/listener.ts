@@ -219,6 +219,8 @@ export class WebSocketListener implements Listener {
     );
     const status = isLong ? '431 Request Header Fields Too Large' : '400 Bad Request';
     socket.end(`HTTP/1.1 ${status}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`);
+    // Node's TLS can report a reset as an end. This write then never finishes, and a request would wait for its body.
+    if (socket.readableEnded) socket.destroy();
   }
 
   #refusedBeforeHello(socket: Socket, reason: string): void {

@@ -1,3 +1,4 @@
+import type { IncomingMessage } from 'node:http';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { setImmediate } from 'node:timers';
@@ -114,6 +115,24 @@ describe('a listener that sends challenges', () => {
       expect((await text(socket)).match(/(?<=HTTP\/1.1 )\d+/g)).toEqual([status, '200']);
     },
   );
+
+  test('aborts a request whose connection ends in the middle of its body, although nothing can be written', async () => {
+    const answered = Promise.withResolvers<IncomingMessage>();
+    await using server = observed(
+      { challenging: ['ws://127.0.0.1:0'], proofs: believing },
+      {
+        adopt: (http) => void (http.requestTimeout = 0),
+        answer: (request, response) => (response.write(Buffer.alloc(32_000_000)), answered.resolve(request)),
+      },
+    );
+    const { address } = await listen(server.transport, 'ws://127.0.0.1:0');
+    const socket = connect(Number(new URL(address).port), '127.0.0.1').on('error', () => undefined);
+    socket.write('PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 4\r\n\r\nab');
+    const request = await answered.promise;
+    socket.end();
+    await expect(text(request)).rejects.toMatchObject({ code: 'ECONNRESET' });
+    socket.destroy();
+  });
 
   test('does not count a connection as idle while a pipelined request is answered', async () => {
     const world = new VirtualWorld();

@@ -26,6 +26,8 @@ export interface ApiRequest {
 
 /** A body that is produced only as fast as it is read. */
 export interface EventStream {
+  /** A stream of events may end at any point. A file is of use only if it is whole. */
+  readonly isFile?: boolean;
   /** Undefined at the end. Only a file rejects, which must cut the connection. */
   next(): Promise<string | Uint8Array | undefined>;
   close(): void;

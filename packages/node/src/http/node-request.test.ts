@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events';
 import { IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { NodeRequest } from './node-request.js';
 
 test.each([
@@ -40,4 +40,38 @@ test.each([
   const body = { next: async () => pieces.shift(), close: () => undefined };
   await new NodeRequest(incoming, response as never, '', false).send({ status: 200, headers: headers as never, body });
   expect(seen).toEqual(calls);
+});
+
+/** Sends a body whose first chunk does not come, and which rejects when it is closed. */
+function stalledDownload(isFile: boolean) {
+  const chunk = Promise.withResolvers<undefined>();
+  const response = Object.assign(new EventEmitter(), { writeHead: () => response, end: vi.fn(), destroy: vi.fn() });
+  const request = new NodeRequest(new IncomingMessage(new Socket()), response as never, '', false);
+  const body = { isFile, next: () => chunk.promise, close: vi.fn(() => chunk.reject(new Error('closed'))) };
+  return { chunk, response, request, body, sent: request.send({ status: 200, headers: {}, body }) };
+}
+
+test('a download whose reader has left is no failure, and does not end as if it were whole', async () => {
+  const { response, sent } = stalledDownload(true);
+  response.emit('close');
+  await sent;
+  expect([response.end.mock.calls.length, response.destroy.mock.calls.length]).toEqual([0, 1]);
+});
+
+test('a download whose file cannot be read is a failure', async () => {
+  const { chunk, sent } = stalledDownload(true);
+  const error = new Error('unreadable');
+  chunk.reject(error);
+  await expect(sent).rejects.toBe(error);
+});
+
+test.each([
+  { isFile: false, closes: 1 },
+  { isFile: true, closes: 0 },
+])('a stop ends a stream of events, but lets a file go on (file: $isFile)', async ({ isFile, closes }) => {
+  const { response, request, body, sent } = stalledDownload(isFile);
+  request.endStream();
+  expect(body.close).toHaveBeenCalledTimes(closes);
+  response.emit('close');
+  await sent;
 });

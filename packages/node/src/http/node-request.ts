@@ -70,7 +70,7 @@ export class NodeRequest implements ApiRequest, RunningRequest {
 
   endStream(): void {
     const body = this.#reply?.body;
-    if (typeof body === 'object' && 'next' in body) body.close();
+    if (typeof body === 'object' && 'next' in body && body.isFile !== true) body.close();
   }
 
   endWait(): void {
@@ -186,9 +186,13 @@ async function stream(
       if ((bytesLeft -= text.length) === 0) lastOfFile ??= text;
       else if (!response.write(text)) await drained(response, 'drain', signal);
     }
+  } catch (error) {
+    // A file also rejects when it is closed because its reader has left. That is no failure of the server.
+    if (!signal.aborted) throw error;
   } finally {
     events.close();
   }
+  if (signal.aborted && events.isFile === true) return void response.destroy();
   response.end(lastOfFile);
   await drained(response, 'finish', signal);
 }

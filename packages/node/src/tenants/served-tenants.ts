@@ -89,6 +89,7 @@ async function bodyOf(source: AsyncIterable<Uint8Array>, stop: () => void): Prom
   let first: IteratorResult<Uint8Array, undefined> | undefined = await chunks.next();
   let isClosed = false;
   return {
+    isFile: true,
     async next() {
       if (isClosed) throw aborted('the download was cut off');
       const { value } = first ?? ((await chunks.next()) as IteratorResult<Uint8Array, undefined>);

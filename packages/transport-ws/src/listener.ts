@@ -26,6 +26,7 @@ import { demandUpgrade, discardUnreadBodies, type PageHttp, upgradingOnlyToWebSo
 import { PendingSockets } from './pending-sockets.js';
 import { dateFault, showedAuthority, showedCertificate, tlsIdentity, type TlsMaterial } from './tls.js';
 import { passPausesToTcp } from './tls-back-pressure.js';
+import { destroyAfterReset } from './tls-resets.js';
 import { NodeMessageSocket, wsOptions } from './node-message-socket.js';
 
 /** Maximum size of the HTTP headers of an upgrade request, in bytes. */
@@ -121,6 +122,7 @@ export class WebSocketListener implements Listener {
     this.#server.maxConnections = limits.connectionsMax + unprovenMax(limits);
     this.#server.on('connection', (socket: Socket) => this.#connected(socket));
     this.#server.prependListener('secureConnection', passPausesToTcp);
+    this.#server.on('secureConnection', destroyAfterReset);
     this.#server.on('request', (request, response) => this.#request(request, response));
     this.#server.on('upgrade', (request: IncomingMessage, socket: Duplex) => this.#upgrade(request, socket as Socket));
     this.#server.on('clientError', (error: Error, socket: Duplex) => this.#clientError(error, socket as Socket));
@@ -219,7 +221,7 @@ export class WebSocketListener implements Listener {
     );
     const status = isLong ? '431 Request Header Fields Too Large' : '400 Bad Request';
     socket.end(`HTTP/1.1 ${status}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`);
-    // Node's TLS can report a reset as an end. This write then never finishes, and a request would wait for its body.
+    // A request would wait for its body until this write finishes, and a peer that has ended may never read.
     if (socket.readableEnded) socket.destroy();
   }
 

@@ -1,7 +1,9 @@
+import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { setImmediate } from 'node:timers';
+import { connect as connectTls } from 'node:tls';
 import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
@@ -132,6 +134,27 @@ describe('a listener that sends challenges', () => {
     socket.end();
     await expect(text(request)).rejects.toMatchObject({ code: 'ECONNRESET' });
     socket.destroy();
+  });
+
+  test('closes a connection that is reset right after its TLS handshake and a request', async () => {
+    const closed = Promise.withResolvers<boolean>();
+    await using server = observed(
+      { tls: tlsOf(node), challenging: ['wss://127.0.0.1:0'], runtime: new VirtualWorld().createRuntime() },
+      {
+        adopt: (http) => {
+          http.requestTimeout = http.headersTimeout = 0;
+          http.on('connection', (socket) => socket.once('close', () => closed.resolve(socket.destroyed)));
+        },
+        answer: (_request, response) => void setImmediate(() => response.end('answer')),
+      },
+    );
+    const { address } = await listen(server.transport, 'wss://127.0.0.1:0');
+    const tcp = connect(Number(new URL(address).port), '127.0.0.1').setNoDelay();
+    const socket = connectTls({ socket: tcp, host: '127.0.0.1', ca: authority.cert }).on('error', () => undefined);
+    await once(socket, 'secureConnect');
+    socket.write('GET / HTTP/1.1\r\nHost: a\r\n\r\n');
+    tcp.resetAndDestroy();
+    expect(await closed.promise).toBe(true);
   });
 
   test('does not count a connection as idle while a pipelined request is answered', async () => {

@@ -1,4 +1,4 @@
-import { readFile } from 'node:fs/promises';
+import { readdir, readFile, truncate, writeFile } from 'node:fs/promises';
 import { CHROMIUM_FLAGS, findChromium, freePort } from '@flotilla/fleet';
 import { chromium } from 'playwright';
 import { expect, test } from 'vitest';
@@ -94,4 +94,14 @@ test('a token calls only what it was granted, from a page or over HTTP, and only
   const put = async (body: Blob): Promise<number> =>
     (await send(writer, 'PUT tenant?key=b', body, { 'idempotency-key': 'file' })).status;
   expect([await put(file), await put(file), await put(new Blob(['?', file.slice(1)]))]).toEqual([200, 200, 422]);
+});
+
+test('a backup over HTTP that lacks a tenant is whole, and the member warns of it', async () => {
+  const { http, tenants, at, running, output } = await served('local');
+  await tenants.of('lost').add('x');
+  const files = await readdir(at('0'), { recursive: true });
+  await truncate(at(`0/${files.find((name) => name.endsWith('lost.sqlite'))}`), 4_096);
+  await writeFile(at('saved'), await (await fetch(`${http}/v1/backup`)).bytes());
+  expect(JSON.parse(await output('backup inspect saved --json'))).toMatchObject({ tenants: { damaged: ['lost'] } });
+  await running[0]!.until('it warns', () => running[0]!.output.includes('storage.backup_incomplete'));
 });

@@ -98,7 +98,7 @@ export class ApiListener {
     const client = await open.gateway.client();
     return (this.#api ??= new Api(client, {
       access: internalsOf(open.endpoint).access,
-      tenants: open.tenants && servedTenants(client, open.tenants),
+      tenants: open.tenants && servedTenants(client, open.tenants, this.#logger),
       allowedOrigins: this.#config.allowedOrigins,
       answered: (route, status, ms) => this.#metrics.answered(route, status, ms),
       failed: (failure) => this.#logger.error('http.failed', failure),

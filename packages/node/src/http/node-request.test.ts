@@ -75,3 +75,14 @@ test.each([
   response.emit('close');
   await sent;
 });
+
+test('a download that is shorter than its header says is a failure, and does not end', async () => {
+  const response = Object.assign(new EventEmitter(), { writeHead: () => response, write: () => true, end: vi.fn() });
+  const pieces = ['abc'];
+  const body = { isFile: true, next: async () => pieces.shift(), close: () => undefined };
+  const request = new NodeRequest(new IncomingMessage(new Socket()), response as never, '', false);
+  await expect(request.send({ status: 200, headers: { 'content-length': '4' }, body })).rejects.toMatchObject({
+    code: 'Internal',
+  });
+  expect(response.end).not.toHaveBeenCalled();
+});

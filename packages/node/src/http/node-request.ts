@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { notReady } from '@flotilla/errors/internal';
+import { internalError, notReady } from '@flotilla/errors/internal';
 import {
   type ApiRequest,
   BODY_MS,
@@ -182,6 +182,8 @@ async function stream(
   try {
     while (method !== 'HEAD' && !signal.aborted) {
       const text = await events.next();
+      // The next answer on the connection would fill the gap.
+      if (text === undefined && bytesLeft > 0 && bytesLeft < Infinity) throw internalError('a file ended too early');
       if (text === undefined) break;
       if ((bytesLeft -= text.length) === 0) lastOfFile ??= text;
       else if (!response.write(text)) await drained(response, 'drain', signal);

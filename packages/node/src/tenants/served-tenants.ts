@@ -15,6 +15,7 @@ import {
   UPLOAD_BYTES_PER_LIMIT,
   writeTenants,
 } from '@flotilla/tenants/internal';
+import type { Logger } from '../log/logger.js';
 import { VERSION } from '../version.js';
 import { copyFileToTenant, copyTenantToFile } from './tenant-copies.js';
 
@@ -25,6 +26,7 @@ const FILES_MAX = 4;
 export function servedTenants(
   client: FlotillaClient,
   { scratch, tenantBytesMax }: { readonly scratch: string; readonly tenantBytesMax: number },
+  logger: Logger,
 ): ServedTenants {
   const parts = callerPartsOf(client);
   const paths = new Set<string>();
@@ -75,6 +77,15 @@ export function servedTenants(
         async () => client,
         { software: VERSION, tenantsOf: writeTenants },
         { signal: ended.signal },
+      );
+      // The status is long sent by then, and cutting the file off would cost all other tenants their backup.
+      stream.summary.then(
+        ({ tenants }) => {
+          const count = tenants?.damaged.length ?? 0;
+          if (count > 0) logger.warn('storage.backup_incomplete', { count });
+        },
+        // The reader of the stream gets the same error.
+        () => undefined,
       );
       return bodyOf(stream, () => ended.abort());
     },

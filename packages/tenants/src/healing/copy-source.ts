@@ -8,7 +8,7 @@ import { FileReading } from './file-reading.js';
 const COPIES_MAX = 64;
 /** A copy is forgotten if nobody asks for its next step within this time (ms). */
 const IDLE_MS = 60_000;
-/** After this time (ms), it gives way to a new one if there is no room. Its caller has probably left, or begins anew. */
+/** If there is no room, it gives way to a new one after this time (ms). Its caller has probably left. */
 const GIVE_WAY_MS = 5_000;
 
 interface Copy {

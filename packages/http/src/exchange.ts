@@ -37,6 +37,8 @@ export interface Reply {
   readonly status: number;
   readonly headers: Record<string, string>;
   readonly body: Uint8Array | string | EventStream | undefined;
+  /** Only of a file, which can still fail while it is sent. */
+  readonly routeId?: string;
 }
 
 /** No browser may run, frame, or keep what the API sends. */

@@ -50,7 +50,7 @@ const copyOut = route({
   async run(call) {
     const copy = await tenantsFor(call, 'read').copyOut(call.input.key, call.request.signal);
     if (copy === undefined) throw new Refusal(404, 'NotFound', 'no such tenant');
-    const answer = download(copy.body);
+    const answer = download('getTenant', copy.body);
     answer.headers['content-length'] = String(copy.size);
     return answer;
   },
@@ -106,7 +106,7 @@ const backup = route({
   answer: BYTES,
   async run(call) {
     const tenants = tenantsFor(call, 'read');
-    if (call.visitor.gate === undefined) return download(await tenants.backup());
+    if (call.visitor.gate === undefined) return download('backUpTenants', await tenants.backup());
     const action = 'export the cluster';
     throw new FlotillaError('PermissionDenied', {
       message: `no token may ${action}; use flotilla backup`,
@@ -128,6 +128,6 @@ function tenantsFor({ tenants, visitor: { gate } }: Call, verb: 'read' | 'write'
   return tenants;
 }
 
-function download(body: EventStream): Reply {
-  return reply(200, 'application/octet-stream', body);
+function download(routeId: string, body: EventStream): Reply {
+  return { ...reply(200, 'application/octet-stream', body), routeId };
 }

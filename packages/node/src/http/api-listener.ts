@@ -75,7 +75,7 @@ export class ApiListener {
     this.#drain
       .run(request, async () => request.send(await (this.#api?.answer(request) ?? this.#firstAnswer(request))))
       .catch((error: unknown) => {
-        this.#logger.error('http.failed', failureOf(error, OTHER_ROUTE));
+        this.#logger.error('http.failed', failureOf(error, request.routeId ?? OTHER_ROUTE));
         request.response.destroy();
       });
   }

@@ -81,8 +81,11 @@ test('a download that is shorter than its header says is a failure, and does not
   const pieces = ['abc'];
   const body = { isFile: true, next: async () => pieces.shift(), close: () => undefined };
   const request = new NodeRequest(new IncomingMessage(new Socket()), response as never, '', false);
-  await expect(request.send({ status: 200, headers: { 'content-length': '4' }, body })).rejects.toMatchObject({
+  await expect(
+    request.send({ status: 200, headers: { 'content-length': '4' }, body, routeId: 'file' }),
+  ).rejects.toMatchObject({
     code: 'Internal',
   });
   expect(response.end).not.toHaveBeenCalled();
+  expect(request.routeId).toBe('file');
 });

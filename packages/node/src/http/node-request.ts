@@ -47,6 +47,10 @@ export class NodeRequest implements ApiRequest, RunningRequest {
     return this.#incoming.socket.remoteAddress ?? '';
   }
 
+  get routeId(): string | undefined {
+    return this.#reply?.routeId;
+  }
+
   /** Created on demand, since few requests wait. The answer of a pipelined request gets no `close` of its own. */
   get signal(): AbortSignal {
     if (this.#gone !== undefined) return this.#gone.signal;

@@ -8,8 +8,6 @@ import { FileReading } from './file-reading.js';
 const COPIES_MAX = 64;
 /** A copy is forgotten if nobody asks for its next step within this time (ms). */
 const IDLE_MS = 60_000;
-/** If there is no room, it gives way to a new one after this time (ms). Its caller has probably left. */
-const GIVE_WAY_MS = 5_000;
 
 interface Copy {
   readonly key: string;
@@ -32,7 +30,7 @@ export class CopySource {
     const known = this.#copies.get(id);
     if (known?.key === key && known.last?.step === step) return known.last.answer;
     if ((known?.key ?? key) !== key || step !== (known?.last?.step ?? -1) + 1) return { kind: 'forgotten' };
-    if (known === undefined && this.#copies.size >= COPIES_MAX) this.#makeRoom();
+    if (known === undefined && this.#copies.size >= COPIES_MAX) throw overloaded('copies of tenants', COPIES_MAX);
     const copy = known ?? {
       key,
       reading: new FileReading(replica, key, `${replica.folder}/copying/${this.#begun++}`),
@@ -51,18 +49,7 @@ export class CopySource {
   }
 
   forgetIdle(): void {
-    for (const [id, copy] of this.#copies) if (this.#idleMs(copy) > IDLE_MS) this.#forget(id);
-  }
-
-  #makeRoom(): void {
-    const [idlest] = [...this.#copies].toSorted(([, one], [, other]) => (one.last?.at ?? 0) - (other.last?.at ?? 0));
-    if (idlest === undefined || this.#idleMs(idlest[1]) < GIVE_WAY_MS)
-      throw overloaded('copies of tenants', COPIES_MAX);
-    this.#forget(idlest[0]);
-  }
-
-  #idleMs({ last }: Copy): number {
-    return this.#runtime.now() - (last?.at ?? 0);
+    for (const [id, { last }] of this.#copies) if (this.#runtime.now() - (last?.at ?? 0) > IDLE_MS) this.#forget(id);
   }
 
   #forget(id: string): void {

@@ -7,8 +7,8 @@ import { tenantMembers } from './tenant-members.js';
 
 const MARKUP = '<img src=x onerror="document.title=1">';
 
-async function served(httpApi: 'local' | 'token') {
-  const members = await tenantMembers(1, 1);
+async function served(httpApi: 'local' | 'token', options: object = {}) {
+  const members = await tenantMembers(1, 1, options);
   const [http, pages] = [`http://127.0.0.1:${await freePort()}`, `ws://127.0.0.1:${await freePort()}`];
   await members.start(0, { http, httpApi, listenPages: pages });
   return { ...members, ...(await members.connect()), http, pages };
@@ -104,4 +104,14 @@ test('a backup over HTTP that lacks a tenant is whole, and the member warns of i
   await writeFile(at('saved'), await (await fetch(`${http}/v1/backup`)).bytes());
   expect(JSON.parse(await output('backup inspect saved --json'))).toMatchObject({ tenants: { damaged: ['lost'] } });
   await running[0]!.until('it warns', () => running[0]!.output.includes('storage.backup_incomplete'));
+});
+
+test('backups whose readers leave do not use up the places for copies', async () => {
+  const { http, tenants } = await served('local', { numGroups: 1 });
+  for (const key of 'abcdefgh') await tenants.of(key).fill(key === 'a' ? 200_000 : 20_000);
+  for (let left = 0; left < 12; left++) {
+    let bytes = 0;
+    for await (const chunk of (await fetch(`${http}/v1/backup`)).body!) if ((bytes += chunk.length) > 100_000) break;
+  }
+  expect((await fetch(`${http}/v1/tenant?key=b`)).status).toBe(200);
 });

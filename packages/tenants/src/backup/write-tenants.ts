@@ -15,11 +15,16 @@ export async function* writeTenants(group: GroupWithTenants): AsyncGenerator<Ten
   const keys = [...written].filter((key) => key.startsWith(RECORDS_PREFIX));
   for (let at = 0; at < keys.length; at += AHEAD) {
     const copies = keys.slice(at, at + AHEAD).map((key) => blocksOf(group, tenantOfStoredKey(key)));
-    const firsts = await Promise.all(copies.map((copy) => copy.next()));
-    for (const [place, first] of firsts.entries()) {
-      if (first.done === true) continue;
-      yield first.value;
-      yield* copies[place] ?? [];
+    try {
+      const firsts = await Promise.all(copies.map((copy) => copy.next()));
+      for (const [place, first] of firsts.entries()) {
+        if (first.done === true) continue;
+        yield first.value;
+        yield* copies[place] ?? [];
+      }
+    } finally {
+      // If the backup has failed, the copies that wait for their turn must free their places too.
+      for (const copy of copies) void copy.return();
     }
   }
   if (keys.length > 0) yield* laterPairs(group, written);

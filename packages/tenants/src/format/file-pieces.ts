@@ -13,8 +13,8 @@ export interface CopyQuestion {
   readonly key: string;
   /** Random, and the same for all steps. */
   readonly id: string;
-  /** From 0. */
-  readonly step: number;
+  /** From 0. Undefined gives the copy up, so that it frees its place on the member. */
+  readonly step: number | undefined;
 }
 
 export type CopyStep =
@@ -25,7 +25,11 @@ export type CopyStep =
   | { readonly kind: 'forgotten' };
 
 const PIECE: Codec<Piece> = struct<Piece>({ page: varint, bytes: blob() });
-export const COPY_QUESTION: Codec<CopyQuestion> = struct<CopyQuestion>({ key: utf8(), id: utf8(32), step: varint });
+export const COPY_QUESTION: Codec<CopyQuestion> = struct<CopyQuestion>({
+  key: utf8(),
+  id: utf8(32),
+  step: optional(varint),
+});
 export const COPY_STEP: Codec<CopyStep> = union('step of a copy', {
   pieces: [0, { pieces: list(PIECE), record: optional(RECORD) }],
   missing: [1, {}],

@@ -2,24 +2,22 @@ import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';
 import { CopySource } from './copy-source.js';
 
-test('when all places are taken, a new copy takes that of the one which has been idle longest', async () => {
+test('a copy keeps its place while its caller pauses, and frees it when that gives up', async () => {
   const world = new VirtualWorld();
   const copies = new CopySource(world.createRuntime());
   let watches = 0;
-  // Every copy waits for a large change, and so keeps its place.
+  // Every copy waits for a large change, and so never ends.
   const replica = {
     isOpen: true,
     watch: () => (watches++, { [Symbol.dispose]: () => watches-- }),
     files: { pathsOf: () => ({}), disk: { open: () => undefined } },
     large: { isUnfinished: () => true },
   };
-  const ask = (id: number, step: number) => copies.answer(replica as never, { key: 'a', id: String(id), step }).kind;
-  const refusal = expect.objectContaining({ code: 'Overloaded' });
+  const ask = (id: number, step?: number) => copies.answer(replica as never, { key: 'a', id: String(id), step }).kind;
   for (let id = 0; id < 64; id++) ask(id, 0);
-  await world.advance(4_000);
-  expect(() => ask(64, 0)).toThrow(refusal);
-  ask(0, 1);
-  await world.advance(1_000);
-  expect([ask(64, 0), ask(0, 2), ask(1, 1), ask(2, 1)]).toEqual(['pieces', 'pieces', 'forgotten', 'pieces']);
+  await world.advance(50_000);
+  expect(() => ask(64, 0)).toThrow(expect.objectContaining({ code: 'Overloaded' }));
+  ask(1);
+  expect([ask(64, 0), ask(0, 1), ask(1, 1)]).toEqual(['pieces', 'pieces', 'forgotten']);
   expect(watches).toBe(64);
 });

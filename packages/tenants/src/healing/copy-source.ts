@@ -27,6 +27,10 @@ export class CopySource {
 
   /** @throws {FlotillaError} StorageCorrupt, NotReady, Overloaded */
   answer(replica: TenantReplica, { key, id, step }: CopyQuestion): CopyStep {
+    if (step === undefined) {
+      this.#forget(id);
+      return { kind: 'forgotten' };
+    }
     const known = this.#copies.get(id);
     if (known?.key === key && known.last?.step === step) return known.last.answer;
     if ((known?.key ?? key) !== key || step !== (known?.last?.step ?? -1) + 1) return { kind: 'forgotten' };

@@ -16,13 +16,27 @@ export async function* stepsOfCopy(
 ): AsyncGenerator<CopyStep, void, undefined> {
   for (let start = 0; start < STARTS_MAX; start++) {
     const id = toHex(runtime.randomBytes(8));
-    for (let step = 0; ; step++) {
-      const answer = await ask({ key, id, step });
-      yield answer;
-      if (answer.kind === 'forgotten') break;
-      if (answer.kind === 'missing' || answer.record !== undefined) return;
-      if (answer.pieces.length === 0) await delay(runtime, PAUSE_MS);
+    let hasEnded = false;
+    try {
+      for (let step = 0; ; step++) {
+        const answer = await ask({ key, id, step });
+        hasEnded = answer.kind !== 'pieces' || answer.record !== undefined;
+        yield answer;
+        if (answer.kind === 'forgotten') break;
+        if (answer.kind === 'missing' || hasEnded) return;
+        if (answer.pieces.length === 0) await delay(runtime, PAUSE_MS);
+      }
+    } finally {
+      if (!hasEnded) void giveUp(() => ask({ key, id, step: undefined }));
     }
   }
   throw notReady(`the copy of ${tenantName(key)} was interrupted ${STARTS_MAX} times`);
+}
+
+async function giveUp(tell: () => Promise<CopyStep>): Promise<void> {
+  try {
+    await tell();
+  } catch {
+    // The member forgets an idle copy by itself, only later.
+  }
 }

@@ -24,6 +24,9 @@ export interface SourceFile {
   read(offset: number, length: number): Promise<Uint8Array>;
 }
 
+/** The timeout of the call that gives a copy up, for which nobody waits (ms). */
+const GIVE_UP_MS = 2_000;
+
 /**
  * The steps of a copy of a tenant's file. The options are for each step.
  *
@@ -35,13 +38,15 @@ export function copyOfTenant(
   options: InstanceOptions,
   near: number = 0,
 ): AsyncGenerator<CopyStep, void, undefined> {
+  // A copy is often given up because its signal has fired.
+  const { signal: _, ...unsignalled } = options;
   return stepsOfCopy(parts.runtime, key, async (question) => {
     const answer = await send(
       parts,
       'query',
       key,
       { name: 'copy', args: encode(COPY_QUESTION, question) },
-      { ...options, near },
+      question.step === undefined ? { ...unsignalled, timeoutMs: GIVE_UP_MS, near } : { ...options, near },
     );
     return decode(COPY_STEP, answer as Uint8Array, malformed('a step of a copy'));
   });

@@ -2,7 +2,7 @@ import { readdir, readFile, truncate, writeFile } from 'node:fs/promises';
 import { CHROMIUM_FLAGS, findChromium, freePort } from '@flotilla/fleet';
 import { chromium } from 'playwright';
 import { expect, test } from 'vitest';
-import { connect as connectTo, createTokenKey, signToken } from '../src/index.js';
+import { backup, connect as connectTo, createTokenKey, signToken } from '../src/index.js';
 import { tenantMembers } from './tenant-members.js';
 
 const MARKUP = '<img src=x onerror="document.title=1">';
@@ -106,12 +106,14 @@ test('a backup over HTTP that lacks a tenant is whole, and the member warns of i
   await running[0]!.until('it warns', () => running[0]!.output.includes('storage.backup_incomplete'));
 });
 
-test('backups whose readers leave do not use up the places for copies', async () => {
-  const { http, tenants } = await served('local', { numGroups: 1 });
+test.each(['HTTP', 'a client that then closes'])('backups that are left free their places: %s', async (way) => {
+  const { http, tenants, addresses } = await served('local', { numGroups: 1 });
   for (const key of 'abcdefgh') await tenants.of(key).fill(key === 'a' ? 200_000 : 20_000);
   for (let left = 0; left < 12; left++) {
+    await using client = await connectTo(addresses);
     let bytes = 0;
-    for await (const chunk of (await fetch(`${http}/v1/backup`)).body!) if ((bytes += chunk.length) > 100_000) break;
+    for await (const chunk of way === 'HTTP' ? (await fetch(`${http}/v1/backup`)).body! : backup(client))
+      if ((bytes += chunk.length) > 100_000) break;
   }
   expect((await fetch(`${http}/v1/tenant?key=b`)).status).toBe(200);
 });

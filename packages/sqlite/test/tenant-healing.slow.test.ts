@@ -141,3 +141,11 @@ test("a removed tenant's bytes leave all files of all members, also of one that 
   });
   expect([await members[2]!.of('a').texts(), await members[2]!.of('b').texts()]).toEqual([[], ['a secret of b']]);
 });
+
+test('a stale copy of a large tenant stays with one of the replicas', async () => {
+  const { members, filesOf, at } = await tenantCluster(3);
+  await members[0]!.of('a', PATIENT).fill(1_000);
+  await until('all have it', () => areEqual(filesOf('a')));
+  await members[0]!.copyTo(at('stale'), { key: 'a', consistency: 'stale' });
+  expect(statSync(at('stale')).size).toBe(statSync(filesOf('a')[0]!).size);
+});

@@ -5,7 +5,7 @@ import { invalidArgument, malformed, notReady, shown } from '@flotilla/errors/in
 import { belowLevel, type CallRequest, type QueryRequest } from '@flotilla/kv/internal/endpoint';
 import { encodeReply, noStateInTenants, REMOVAL, returned, STALE_REPLY } from '@flotilla/machine-format/internal';
 import { type Batch, type Call, decodeBatch, FeatureLevel, STATE_CALL } from '@flotilla/protocol/internal';
-import { COPY_QUESTION, COPY_STEP } from './format/file-pieces.js';
+import { COPY_QUESTION, SERVED_STEP } from './format/file-pieces.js';
 import { tenantOfHead } from './format/tenant-record.js';
 import type { CopySource } from './healing/copy-source.js';
 import type { Mending } from './healing/mending.js';
@@ -143,7 +143,7 @@ export class TenantRequests {
     if (canMend && question.step === 0 && replica.files.isDoubted(key))
       await this.#parts.mending.mend(await replicas.exact(node, group, signal), key);
     try {
-      return encode(COPY_STEP, this.#parts.copies.answer(replica, question));
+      return encode(SERVED_STEP, { node: node.nodeId, step: this.#parts.copies.answer(replica, question) });
     } catch (error) {
       throw canMend && isFlotillaError(error, 'StorageCorrupt')
         ? notReady('the file of the tenant is being mended')

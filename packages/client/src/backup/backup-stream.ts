@@ -43,6 +43,18 @@ export function backupStream(
   /** Resolves when the reader waits for a chunk. */
   let demand = Promise.withResolvers<void>();
 
+  let copiesTenants = false;
+  const { tenantsOf } = program;
+  const watched: Program = {
+    ...program,
+    ...(tenantsOf && {
+      tenantsOf(group) {
+        copiesTenants ||= group.keys.length > 0;
+        return tenantsOf(group);
+      },
+    }),
+  };
+
   async function produce(controller: ReadableStreamDefaultController<Uint8Array>): Promise<BackupSummary> {
     const end = linkedAbort(cancelled.signal, options.signal);
     const send = (bytes: Uint8Array): Promise<void> => {
@@ -53,7 +65,7 @@ export function backupStream(
     try {
       await untilAborted(demand.promise, end.signal);
       const client = await clientOf(end.signal);
-      const { summary } = await sendBackup(client, program, { ...options, signal: end.signal }, send);
+      const { summary } = await sendBackup(client, watched, { ...options, signal: end.signal }, send);
       controller.close();
       return summary;
     } catch (error) {
@@ -72,7 +84,11 @@ export function backupStream(
     {
       start: (controller) => summary.resolve(produce(controller)),
       pull: () => demand.resolve(),
-      cancel: (reason) => cancelled.abort(reason),
+      async cancel(reason) {
+        cancelled.abort(reason);
+        // The copies must free their places on the members before the program closes its client.
+        if (copiesTenants) await Promise.allSettled([summary.promise]);
+      },
     },
     { highWaterMark: 0 },
   );

@@ -24,7 +24,7 @@ export async function* writeTenants(group: GroupWithTenants): AsyncGenerator<Ten
       }
     } finally {
       // If the backup has failed, the copies that wait for their turn must free their places too.
-      for (const copy of copies) void copy.return();
+      await Promise.all(copies.map((copy) => copy.return()));
     }
   }
   if (keys.length > 0) yield* laterPairs(group, written);

@@ -35,3 +35,11 @@ export const COPY_STEP: Codec<CopyStep> = union('step of a copy', {
   missing: [1, {}],
   forgotten: [2, {}],
 });
+
+/** A step as a client gets it. Only the member that has served the first step knows the copy. */
+interface ServedStep {
+  readonly node: number;
+  readonly step: CopyStep;
+}
+
+export const SERVED_STEP: Codec<ServedStep> = struct<ServedStep>({ node: varint, step: COPY_STEP });

@@ -6,7 +6,7 @@ import { writePages } from '../files/write-pages.js';
 import { COPY_QUESTION, COPY_STEP, type CopyQuestion, type CopyStep } from '../format/file-pieces.js';
 import { SMALL_PAGES_MAX } from '../format/page-sums.js';
 import type { TenantRecord } from '../format/tenant-record.js';
-import { stepsOfCopy } from '../orders/copy-steps.js';
+import { GIVE_UP_MS, stepsOfCopy } from '../orders/copy-steps.js';
 import { checkOpen } from '../replica/replicas.js';
 import type { AppliedWrite, TenantReplica } from '../replica/tenant-replica.js';
 import type { TenantMember } from '../tenant-member.js';
@@ -48,6 +48,8 @@ export async function replaceFile(
     writes.push(keptBytes > KEPT_BYTES_MAX ? undefined : write);
   });
   const ask = (question: CopyQuestion): Promise<CopyStep> => {
+    if (question.step === undefined)
+      return source.peers.call(source.node, COPY_TENANT, question, { group, timeoutMs: GIVE_UP_MS });
     checkOpen(replica);
     if (question.step === 0) [writes, keptBytes] = [[], 0];
     return source.peers.call(source.node, COPY_TENANT, question, { group, timeoutMs: STEP_TIMEOUT_MS });

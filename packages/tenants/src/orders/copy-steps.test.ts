@@ -8,6 +8,7 @@ const MORE = { kind: 'pieces', pieces: [{}], record: undefined };
 test.each([
   { end: 'its reader leaves', answers: [MORE, MORE], reads: 1, asked: [0, undefined] },
   { end: 'a step fails', answers: [MORE], reads: 2, asked: [0, 1, undefined] },
+  { end: 'it must begin anew', answers: [MORE, { kind: 'forgotten' }], reads: 2, asked: [0, 1, undefined] },
   { end: 'it is whole', answers: [MORE, { ...MORE, record: {} }], reads: 2, asked: [0, 1] },
   { end: 'its tenant is missing', answers: [{ kind: 'missing' }], reads: 1, asked: [0] },
 ])('only an unfinished copy is given up: $end', async ({ answers, reads, asked }) => {

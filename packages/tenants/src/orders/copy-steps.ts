@@ -7,6 +7,8 @@ import { tenantName } from '../format/tenant-errors.js';
 /** The pause while a large change of the tenant is being finished (ms). */
 const PAUSE_MS = 100;
 const STARTS_MAX = 10;
+/** The timeout of the call that gives a copy up (ms). It has no signal, since that has often fired. */
+export const GIVE_UP_MS = 1_000;
 
 /** Asks for the steps of a copy until one is the last. After a step `forgotten`, all pages come again. */
 export async function* stepsOfCopy(
@@ -20,14 +22,15 @@ export async function* stepsOfCopy(
     try {
       for (let step = 0; ; step++) {
         const answer = await ask({ key, id, step });
-        hasEnded = answer.kind !== 'pieces' || answer.record !== undefined;
+        hasEnded = answer.kind === 'missing' || (answer.kind === 'pieces' && answer.record !== undefined);
         yield answer;
         if (answer.kind === 'forgotten') break;
         if (answer.kind === 'missing' || hasEnded) return;
         if (answer.pieces.length === 0) await delay(runtime, PAUSE_MS);
       }
     } finally {
-      if (!hasEnded) void giveUp(() => ask({ key, id, step: undefined }));
+      // Also after `forgotten`, which may have come from another member than the one that has the copy.
+      if (!hasEnded) await giveUp(() => ask({ key, id, step: undefined }));
     }
   }
   throw notReady(`the copy of ${tenantName(key)} was interrupted ${STARTS_MAX} times`);

@@ -6,10 +6,10 @@ import { type CallerParts, sendCalls } from '@flotilla/client/internal/machine';
 import { malformed, notReady } from '@flotilla/errors/internal';
 import { settle } from '@flotilla/machine-format/internal';
 import { ANY_VERSION, type Call, encodeBatch } from '@flotilla/protocol/internal';
-import { COPY_QUESTION, COPY_STEP, type CopyStep } from '../format/file-pieces.js';
+import { COPY_QUESTION, type CopyQuestion, type CopyStep, SERVED_STEP } from '../format/file-pieces.js';
 import { tenantName } from '../format/tenant-errors.js';
 import { headOfTenant } from '../format/tenant-record.js';
-import { stepsOfCopy } from './copy-steps.js';
+import { GIVE_UP_MS, stepsOfCopy } from './copy-steps.js';
 import { WRITE_ORDER, type WriteOrder } from './order-formats.js';
 
 const UPLOAD_BYTES = 512 * 1_024;
@@ -24,13 +24,10 @@ export interface SourceFile {
   read(offset: number, length: number): Promise<Uint8Array>;
 }
 
-/** The timeout of the call that gives a copy up, for which nobody waits (ms). */
-const GIVE_UP_MS = 2_000;
-
 /**
  * The steps of a copy of a tenant's file. The options are for each step.
  *
- * @param near The node that serves a stale copy; 0 for any
+ * @param near The node that is asked first for a stale copy; 0 for any
  */
 export function copyOfTenant(
   parts: CallerParts,
@@ -38,17 +35,23 @@ export function copyOfTenant(
   options: InstanceOptions,
   near: number = 0,
 ): AsyncGenerator<CopyStep, void, undefined> {
-  // A copy is often given up because its signal has fired.
-  const { signal: _, ...unsignalled } = options;
+  const { consistency = 'linearizable' } = options;
+  /** The member that has the present copy, or 0. Stale queries would otherwise go to the replicas in turn. */
+  let holder = near;
+  const ask = async (question: CopyQuestion, how: InstanceOptions): Promise<CopyStep> => {
+    const call = { name: 'copy', args: encode(COPY_QUESTION, question) };
+    const answer = await send(parts, 'query', key, call, { ...how, near: holder });
+    const { node, step } = decode(SERVED_STEP, answer as Uint8Array, malformed('a step of a copy'));
+    if (holder === 0 || question.step === 0) holder = node;
+    return step;
+  };
   return stepsOfCopy(parts.runtime, key, async (question) => {
-    const answer = await send(
-      parts,
-      'query',
-      key,
-      { name: 'copy', args: encode(COPY_QUESTION, question) },
-      question.step === undefined ? { ...unsignalled, timeoutMs: GIVE_UP_MS, near } : { ...options, near },
-    );
-    return decode(COPY_STEP, answer as Uint8Array, malformed('a step of a copy'));
+    if (question.step === undefined)
+      return await ask(question, { consistency: holder === 0 ? consistency : 'stale', timeoutMs: GIVE_UP_MS });
+    if (question.step === 0) holder = near;
+    // This question changes nothing yet. It picks the member, so that a copy can be given up during its first step.
+    if (holder === 0 && consistency !== 'linearizable') await ask({ ...question, step: undefined }, options);
+    return await ask(question, options);
   });
 }
 

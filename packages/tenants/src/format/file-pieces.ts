@@ -37,7 +37,7 @@ export const COPY_STEP: Codec<CopyStep> = union('step of a copy', {
 });
 
 /** A step as a client gets it. Only the member that has served the first step knows the copy. */
-interface ServedStep {
+export interface ServedStep {
   readonly node: number;
   readonly step: CopyStep;
 }

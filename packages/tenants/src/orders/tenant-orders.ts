@@ -6,10 +6,17 @@ import { type CallerParts, sendCalls } from '@flotilla/client/internal/machine';
 import { malformed, notReady } from '@flotilla/errors/internal';
 import { settle } from '@flotilla/machine-format/internal';
 import { ANY_VERSION, type Call, encodeBatch } from '@flotilla/protocol/internal';
-import { COPY_QUESTION, type CopyQuestion, type CopyStep, SERVED_STEP } from '../format/file-pieces.js';
+import {
+  COPY_QUESTION,
+  type CopyQuestion,
+  type CopyStep,
+  SERVED_STEP,
+  type ServedStep,
+} from '../format/file-pieces.js';
 import { tenantName } from '../format/tenant-errors.js';
 import { headOfTenant } from '../format/tenant-record.js';
-import { GIVE_UP_MS, stepsOfCopy } from './copy-steps.js';
+import { CopyRoute } from './copy-route.js';
+import { stepsOfCopy } from './copy-steps.js';
 import { WRITE_ORDER, type WriteOrder } from './order-formats.js';
 
 const UPLOAD_BYTES = 512 * 1_024;
@@ -35,24 +42,13 @@ export function copyOfTenant(
   options: InstanceOptions,
   near: number = 0,
 ): AsyncGenerator<CopyStep, void, undefined> {
-  const { consistency = 'linearizable' } = options;
-  /** The member that has the present copy, or 0. Stale queries would otherwise go to the replicas in turn. */
-  let holder = near;
-  const ask = async (question: CopyQuestion, how: InstanceOptions): Promise<CopyStep> => {
+  const sendQuestion = async (question: CopyQuestion, how: InstanceOptions, to: number): Promise<ServedStep> => {
     const call = { name: 'copy', args: encode(COPY_QUESTION, question) };
-    const answer = await send(parts, 'query', key, call, { ...how, near: holder });
-    const { node, step } = decode(SERVED_STEP, answer as Uint8Array, malformed('a step of a copy'));
-    if (holder === 0 || question.step === 0) holder = node;
-    return step;
+    const answer = await send(parts, 'query', key, call, { ...how, near: to });
+    return decode(SERVED_STEP, answer as Uint8Array, malformed('a step of a copy'));
   };
-  return stepsOfCopy(parts.runtime, key, async (question) => {
-    if (question.step === undefined)
-      return await ask(question, { consistency: holder === 0 ? consistency : 'stale', timeoutMs: GIVE_UP_MS });
-    if (question.step === 0) holder = near;
-    // This question changes nothing yet. It picks the member, so that a copy can be given up during its first step.
-    if (holder === 0 && consistency !== 'linearizable') await ask({ ...question, step: undefined }, options);
-    return await ask(question, options);
-  });
+  const route = new CopyRoute(sendQuestion, options, near);
+  return stepsOfCopy(parts.runtime, key, (question) => route.ask(question));
 }
 
 /** Sends a file to the leader, which checks it, and makes it the tenant in one step. */

@@ -24,8 +24,9 @@ async function staleCopy(files: readonly string[], isRelayed: boolean) {
     1,
   );
   const runtime = new VirtualWorld().createRuntime();
-  const steps = await Array.fromAsync(stepsOfCopy(runtime, 'a', (question) => route.ask(question)));
-  return steps.at(-1);
+  let last: unknown;
+  for await (const step of stepsOfCopy(runtime, 'a', (question) => route.ask(question))) last = step;
+  return last;
 }
 
 test.each([false, true])('a stale copy stays with one member (relayed: %s)', async (isRelayed) => {

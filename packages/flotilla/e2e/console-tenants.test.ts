@@ -3,7 +3,7 @@ import { CHROMIUM_FLAGS, findChromium, freePort } from '@flotilla/fleet';
 import { chromium } from 'playwright';
 import { expect, test } from 'vitest';
 import { backup, connect as connectTo, createTokenKey, signToken } from '../src/index.js';
-import { tenantMembers } from './tenant-members.js';
+import { PATIENT, tenantMembers } from './tenant-members.js';
 
 const MARKUP = '<img src=x onerror="document.title=1">';
 
@@ -108,7 +108,7 @@ test('a backup over HTTP that lacks a tenant is whole, and the member warns of i
 
 test.each(['HTTP', 'a client that then closes'])('backups that are left free their places: %s', async (way) => {
   const { http, tenants, addresses } = await served('local', { numGroups: 1 });
-  for (const key of 'abcdefgh') await tenants.of(key).fill(key === 'a' ? 200_000 : 20_000);
+  for (const key of 'abcdefgh') await tenants.of(key, PATIENT).fill(key === 'a' ? 200_000 : 20_000);
   for (let left = 0; left < 12; left++) {
     await using client = await connectTo(addresses);
     let bytes = 0;

@@ -51,14 +51,14 @@ function stalledDownload(isFile: boolean) {
   return { chunk, response, request, body, sent: request.send({ status: 200, headers: {}, body }) };
 }
 
-test('a download whose reader has left is no failure, and does not end as if it were whole', async () => {
+test('a download is cut off without an error when its client disconnects', async () => {
   const { response, sent } = stalledDownload(true);
   response.emit('close');
   await sent;
   expect([response.end.mock.calls.length, response.destroy.mock.calls.length]).toEqual([0, 1]);
 });
 
-test('a download whose file cannot be read is a failure', async () => {
+test('a download fails if its file cannot be read', async () => {
   const { chunk, sent } = stalledDownload(true);
   const error = new Error('unreadable');
   chunk.reject(error);
@@ -76,7 +76,7 @@ test.each([
   await sent;
 });
 
-test('a download that is shorter than its header says is a failure, and does not end', async () => {
+test('a download fails if its file is shorter than its Content-Length', async () => {
   const response = Object.assign(new EventEmitter(), { writeHead: () => response, write: () => true, end: vi.fn() });
   const pieces = ['abc'];
   const body = { isFile: true, next: async () => pieces.shift(), close: () => undefined };

@@ -193,7 +193,7 @@ async function stream(
       else if (!response.write(text)) await drained(response, 'drain', signal);
     }
   } catch (error) {
-    // A file also rejects when it is closed because its reader has left. That is no failure of the server.
+    // When the client disconnects, the file is closed and a pending read rejects. That is not a server error.
     if (!signal.aborted) throw error;
   } finally {
     events.close();

@@ -6,3 +6,4 @@ export {
   type WriteBackupOptions,
   type WrittenBackup,
 } from './backup/write-backup.js';
+export { untilAborted } from './request/long-calls.js';

@@ -5,6 +5,7 @@ import { readStoredPairs, type TenantBlock, toOneByteString } from '@flotilla/pr
 import { PAGE_BYTES } from '../format/page-sums.js';
 import { encodeRecord, RECORDS_PREFIX, tenantOfStoredKey } from '../format/tenant-record.js';
 import { copyOfTenant } from '../orders/tenant-orders.js';
+import { copiesInTurn } from './copies-in-turn.js';
 
 /** Most tenants take one step, so the first steps of this many are on their way together. */
 const AHEAD = 8;
@@ -15,17 +16,7 @@ export async function* writeTenants(group: GroupWithTenants): AsyncGenerator<Ten
   const keys = [...written].filter((key) => key.startsWith(RECORDS_PREFIX));
   for (let at = 0; at < keys.length; at += AHEAD) {
     const copies = keys.slice(at, at + AHEAD).map((key) => blocksOf(group, tenantOfStoredKey(key)));
-    try {
-      const firsts = await Promise.all(copies.map((copy) => copy.next()));
-      for (const [place, first] of firsts.entries()) {
-        if (first.done === true) continue;
-        yield first.value;
-        yield* copies[place] ?? [];
-      }
-    } finally {
-      // If the backup has failed, the copies that wait for their turn must free their places too.
-      await Promise.all(copies.map((copy) => copy.return()));
-    }
+    yield* copiesInTurn(copies, group.signal);
   }
   if (keys.length > 0) yield* laterPairs(group, written);
 }

@@ -8,6 +8,8 @@ interface Connection {
   request: IncomingMessage | undefined;
   /** What its socket had read when its last request came or ended, or at the last look. */
   bytesRead: number;
+  /** When the end of its last download was passed to the kernel, in ms. */
+  downloadedAt: number;
 }
 
 const closing = new WeakSet<Socket>();
@@ -23,7 +25,7 @@ export class HttpConnections {
   readonly #bySocket = new Map<Socket, Connection>();
 
   add(socket: Socket): void {
-    this.#bySocket.set(socket, { newest: undefined, request: undefined, bytesRead: 0 });
+    this.#bySocket.set(socket, { newest: undefined, request: undefined, bytesRead: 0, downloadedAt: -Infinity });
     socket.once('close', () => this.remove(socket));
   }
 
@@ -58,6 +60,26 @@ export class HttpConnections {
     if (connection?.newest !== response) return;
     connection.newest = undefined;
     connection.bytesRead = socket.bytesRead;
+  }
+
+  noteDownload(socket: Socket, nowMs: number): void {
+    const connection = this.#bySocket.get(socket);
+    if (connection !== undefined) connection.downloadedAt = nowMs;
+  }
+
+  /**
+   * Half-closes the connections that have ended a download since then, when no request runs. Megabytes may still wait
+   * in the kernel, and a request that met a closed socket would reset the connection (RFC 9112, 9.6).
+   */
+  endAfterDownloads(sinceMs: number): void {
+    for (const [socket, { downloadedAt }] of this.#bySocket) if (downloadedAt > sinceMs) closing.add(socket.end());
+  }
+
+  /** Whether a connection that has ended a download since then still waits for its peer to close. */
+  awaitsReader(sinceMs: number): boolean {
+    for (const [socket, { downloadedAt }] of this.#bySocket)
+      if (downloadedAt > sinceMs && closing.has(socket)) return true;
+    return false;
   }
 
   /** Lets a connection close after this answer, unless that has begun, or pipelined requests wait behind it. */

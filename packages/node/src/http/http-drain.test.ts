@@ -30,7 +30,7 @@ async function serverAndProxy() {
       if (url === '/slow' || url === '/stream') await slow.promise;
       await once(response.end(`<${url}>`), 'finish');
     };
-    void drain.run({ response, endStream: vi.fn(), endWait: vi.fn() }, serve);
+    void drain.run({ response, isDownload: url === '/file', endStream: vi.fn(), endWait: vi.fn() }, serve);
   });
   server.keepAliveTimeout = 0;
   drain.adopt(server);
@@ -210,3 +210,19 @@ test('a connection whose stream a stop has ended still serves a request', async 
   proxy.write(post('/second'));
   expect(await answers()).toEqual(['/stream', '/second']);
 });
+
+test.each(['its reader closes', 'five seconds have passed'])(
+  'a connection that has sent a file is read until %s, so that a late request does not reset it',
+  async (until) => {
+    const { clock, drain, proxy, socket, seen, stop, outlasts, send } = await serverAndProxy();
+    proxy.write(post('/file'));
+    await vi.waitUntil(() => seen.text.includes('</file>') && drain.running === 0, PATIENTLY);
+    clock.nowMs = 600;
+    await stop();
+    await vi.waitUntil(() => proxy.readableEnded, PATIENTLY);
+    await send(post('/late'));
+    expect([await outlasts(1_000), seen.run]).toEqual([true, ['/file']]);
+    if (until === 'its reader closes') await Promise.all([once(socket, 'close'), proxy.end()]);
+    expect(await outlasts(until === 'its reader closes' ? 1 : 3_500)).toBe(false);
+  },
+);

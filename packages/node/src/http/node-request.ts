@@ -51,6 +51,11 @@ export class NodeRequest implements ApiRequest, RunningRequest {
     return this.#reply?.routeId;
   }
 
+  get isDownload(): boolean {
+    const body = this.#reply?.body;
+    return typeof body === 'object' && 'next' in body && body.isFile === true;
+  }
+
   /** Created on demand, since few requests wait. The answer of a pipelined request gets no `close` of its own. */
   get signal(): AbortSignal {
     if (this.#gone !== undefined) return this.#gone.signal;
@@ -74,7 +79,7 @@ export class NodeRequest implements ApiRequest, RunningRequest {
 
   endStream(): void {
     const body = this.#reply?.body;
-    if (typeof body === 'object' && 'next' in body && body.isFile !== true) body.close();
+    if (typeof body === 'object' && 'next' in body && !this.isDownload) body.close();
   }
 
   endWait(): void {

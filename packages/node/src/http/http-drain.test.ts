@@ -30,7 +30,7 @@ async function serverAndProxy() {
       if (url === '/slow' || url === '/stream') await slow.promise;
       await once(response.end(`<${url}>`), 'finish');
     };
-    void drain.run({ response, isDownload: url === '/file', endStream: vi.fn(), endWait: vi.fn() }, serve);
+    void drain.run({ response, isLargeDownload: url === '/file', endStream: vi.fn(), endWait: vi.fn() }, serve);
   });
   server.keepAliveTimeout = 0;
   drain.adopt(server);

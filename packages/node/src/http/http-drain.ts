@@ -28,8 +28,8 @@ const STALLS_MAX = 3;
 /** A request that has not been answered in full. */
 export interface RunningRequest {
   readonly response: ServerResponse;
-  /** Whether its answer is a file. */
-  readonly isDownload: boolean;
+  /** Whether its answer is a file whose end may wait in the kernel for a slow reader. */
+  readonly isLargeDownload: boolean;
   /** Ends its stream of events, if it has one. */
   endStream(): void;
   /** Makes it fail, if it waits for a lock. */
@@ -90,7 +90,7 @@ export class HttpDrain {
       this.#connections.end(socket, response);
       this.#running.delete(request);
       this.#usedAt = this.#runtime.now();
-      if (request.isDownload) this.#connections.noteDownload(socket, this.#usedAt);
+      if (request.isLargeDownload) this.#connections.noteDownload(socket, this.#usedAt);
     }
   }
 

@@ -89,3 +89,18 @@ test('a download fails if its file is shorter than its Content-Length', async ()
   expect(response.end).not.toHaveBeenCalled();
   expect(request.routeId).toBe('file');
 });
+
+test.each([
+  { method: 'GET', isFile: true, length: '65537', isLarge: true },
+  { method: 'GET', isFile: true, length: undefined, isLarge: true },
+  { method: 'GET', isFile: true, length: '65536', isLarge: false },
+  { method: 'HEAD', isFile: true, length: '65537', isLarge: false },
+  { method: 'GET', isFile: false, length: undefined, isLarge: false },
+])('only a large file makes a stop wait for its reader: %j', async ({ method, isFile, length, isLarge }) => {
+  const response = Object.assign(new EventEmitter(), { writeHead: () => response, end: vi.fn(), destroy: vi.fn() });
+  const incoming = Object.assign(new IncomingMessage(new Socket().destroy()), { method });
+  const request = new NodeRequest(incoming, response as never, '', false);
+  const body = { isFile, next: vi.fn(), close: vi.fn() };
+  await request.send({ status: 200, headers: length === undefined ? {} : { 'content-length': length }, body });
+  expect(request.isLargeDownload).toBe(isLarge);
+});

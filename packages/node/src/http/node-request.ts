@@ -20,6 +20,8 @@ import { targetOf } from './request-target.js';
 const UNREAD_BYTES_MAX = 67_108_864;
 /** A file must arrive within this time, in ms. The server allows no request more. */
 const FILE_MS = 30_000;
+/** A reader's kernel takes this much without waiting for the reader. */
+const SMALL_FILE_BYTES = 65_536;
 
 /** A request to the HTTP API that a server of `node:http` has received. */
 export class NodeRequest implements ApiRequest, RunningRequest {
@@ -51,9 +53,10 @@ export class NodeRequest implements ApiRequest, RunningRequest {
     return this.#reply?.routeId;
   }
 
-  get isDownload(): boolean {
-    const body = this.#reply?.body;
-    return typeof body === 'object' && 'next' in body && body.isFile === true;
+  get isLargeDownload(): boolean {
+    const { body, headers } = this.#reply ?? {};
+    const isFile = typeof body === 'object' && 'next' in body && body.isFile === true;
+    return isFile && this.method !== 'HEAD' && Number(headers?.['content-length'] ?? Infinity) > SMALL_FILE_BYTES;
   }
 
   /** Created on demand, since few requests wait. The answer of a pipelined request gets no `close` of its own. */
@@ -79,7 +82,7 @@ export class NodeRequest implements ApiRequest, RunningRequest {
 
   endStream(): void {
     const body = this.#reply?.body;
-    if (typeof body === 'object' && 'next' in body && !this.isDownload) body.close();
+    if (typeof body === 'object' && 'next' in body && body.isFile !== true) body.close();
   }
 
   endWait(): void {

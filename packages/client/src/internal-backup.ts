@@ -6,4 +6,3 @@ export {
   type WriteBackupOptions,
   type WrittenBackup,
 } from './backup/write-backup.js';
-export { untilAborted } from './request/long-calls.js';

@@ -108,12 +108,24 @@ test('a backup over HTTP that lacks a tenant is whole, and the member warns of i
 
 test.each(['HTTP', 'a client that then closes'])('backups that are left free their places: %s', async (way) => {
   const { http, tenants, addresses } = await served('local', { numGroups: 1 });
-  for (const key of 'abcdefgh') await tenants.of(key, PATIENT).fill(key === 'a' ? 200_000 : 20_000);
-  for (let left = 0; left < 12; left++) {
+  await tenants.of('a', PATIENT).fill(200_000);
+  // A member has 64 places.
+  for (let left = 0; left < 66; left++) {
     await using client = await connectTo(addresses);
     let bytes = 0;
     for await (const chunk of way === 'HTTP' ? (await fetch(`${http}/v1/backup`)).body! : backup(client))
       if ((bytes += chunk.length) > 100_000) break;
+  }
+  expect((await fetch(`${http}/v1/tenant?key=a`)).status).toBe(200);
+});
+
+test('a backup whose client closes under it keeps only one place, however many large tenants wait', async () => {
+  const { http, tenants, addresses } = await served('local', { numGroups: 1 });
+  for (const key of 'abcdefgh') await tenants.of(key, PATIENT).fill(20_000);
+  for (let closed = 0; closed < 12; closed++) {
+    await using client = await connectTo(addresses);
+    const reader = backup(client).getReader();
+    for (let bytes = 0; bytes < 100_000;) bytes += (await reader.read()).value!.length;
   }
   expect((await fetch(`${http}/v1/tenant?key=b`)).status).toBe(200);
 });

@@ -46,6 +46,8 @@ export interface WriteBackupOptions extends BackupContext {
 export interface GroupWithTenants extends BackupContext {
   /** The stored keys of those pairs. */
   readonly keys: readonly Uint8Array[];
+  /** Their values, in the same order. Those that expire, which may be large, are left out. */
+  readonly values: readonly (Uint8Array | undefined)[];
   /** Reads its pairs again, as they are then. */
   readonly pages: () => ReturnType<BackupSource['pages']>;
   /** For a stale backup: the node whose replica is the newest. */
@@ -183,15 +185,19 @@ async function writeGroups(
     const { mark } = writer;
     let summary = { group, revision: 0, keys: 0, bytes: 0 };
     let keys: Uint8Array[] = [];
+    let values: (Uint8Array | undefined)[] = [];
     for await (const { first, revision, pairs } of source.pages(group)) {
       if (first) {
         await rewind(options, writer, mark);
         await output.write(writer.group(group, revision));
-        [summary, keys] = [{ group, revision, keys: 0, bytes: 0 }, []];
+        [summary, keys, values] = [{ group, revision, keys: 0, bytes: 0 }, [], []];
       }
       for (const { key, value, expiresAt } of readStoredPairs(pairs)) {
         if (expiresAt !== undefined && !writer.withExpiry) throw upgradedMeanwhile();
-        if (head.hasTenants === true) keys.push(new Uint8Array(key));
+        if (head.hasTenants === true) {
+          keys.push(new Uint8Array(key));
+          values.push(expiresAt === undefined ? new Uint8Array(value) : undefined);
+        }
         summary.keys++;
         summary.bytes += key.length + value.length;
       }
@@ -200,7 +206,7 @@ async function writeGroups(
     }
     const files = new TenantTally();
     const pages: GroupWithTenants['pages'] = () => source.pages(group);
-    for await (const block of tenantsOf?.({ ...options, keys, pages, node: source.nodeOf?.(group) }) ?? []) {
+    for await (const block of tenantsOf?.({ ...options, keys, values, pages, node: source.nodeOf?.(group) }) ?? []) {
       await output.write(writer.tenant(block));
       files.add(block);
     }

@@ -1,24 +1,36 @@
 import type { GroupWithTenants } from '@flotilla/client/internal/backup';
 import { callerPartsOf } from '@flotilla/client/internal/machine';
-import { isFlotillaError } from '@flotilla/errors';
+import { invariant, isFlotillaError } from '@flotilla/errors';
 import { readStoredPairs, type TenantBlock, toOneByteString } from '@flotilla/protocol/internal';
 import { PAGE_BYTES } from '../format/page-sums.js';
-import { encodeRecord, RECORDS_PREFIX, tenantOfStoredKey } from '../format/tenant-record.js';
+import { decodeRecord, encodeRecord, RECORDS_PREFIX, tenantOfStoredKey } from '../format/tenant-record.js';
 import { copyOfTenant } from '../orders/tenant-orders.js';
-import { copiesInTurn } from './copies-in-turn.js';
-
-/** Most tenants take one step, so the first steps of this many are on their way together. */
-const AHEAD = 8;
+import { batchesOfCopies } from './copy-batches.js';
 
 /** Copies the tenants that a group had when its records were read, each as of a moment of its own. */
 export async function* writeTenants(group: GroupWithTenants): AsyncGenerator<TenantBlock, void, undefined> {
   const written = new Set(group.keys.map((key) => toOneByteString(key)));
-  const keys = [...written].filter((key) => key.startsWith(RECORDS_PREFIX));
-  for (let at = 0; at < keys.length; at += AHEAD) {
-    const copies = keys.slice(at, at + AHEAD).map((key) => blocksOf(group, tenantOfStoredKey(key)));
-    yield* copiesInTurn(copies, group.signal);
+  const tenants = group.keys.flatMap((stored, at) => {
+    const [key, value] = [toOneByteString(stored), group.values[at]];
+    if (!key.startsWith(RECORDS_PREFIX)) return [];
+    invariant(value !== undefined, 'the record of a tenant does not expire');
+    return [{ key: tenantOfStoredKey(key), pages: decodeRecord(value).pages }];
+  });
+  for (const batch of batchesOfCopies(tenants)) {
+    const copies = batch.map((key) => blocksOf(group, key));
+    try {
+      const firsts = await Promise.all(copies.map((copy) => copy.next()));
+      for (const [place, first] of firsts.entries()) {
+        if (first.done === true) continue;
+        yield first.value;
+        yield* copies[place] ?? [];
+      }
+    } finally {
+      // A tenant may have grown, and its copy then holds a place while it waits for its turn.
+      await Promise.all(copies.map((copy) => copy.return()));
+    }
   }
-  if (keys.length > 0) yield* laterPairs(group, written);
+  if (tenants.length > 0) yield* laterPairs(group, written);
 }
 
 /** Without the record of its idempotency key, a command that a file has would run again after a restore. */

@@ -1,0 +1,24 @@
+import { STEP_PAGES } from '../healing/file-reading.js';
+
+/** The copies of so many small tenants are on their way together. */
+const BATCH_MAX = 8;
+
+/**
+ * Groups the keys of tenants that a backup copies together, in their order. A tenant of several steps is copied alone,
+ * since it holds a place on its member until its last step.
+ */
+export function* batchesOfCopies(
+  tenants: readonly { readonly key: string; readonly pages: number }[],
+): Generator<string[], void, undefined> {
+  let small: string[] = [];
+  for (const { key, pages } of tenants) {
+    const isLarge = pages > STEP_PAGES;
+    if (small.length === BATCH_MAX || (isLarge && small.length > 0)) {
+      yield small;
+      small = [];
+    }
+    if (isLarge) yield [key];
+    else small.push(key);
+  }
+  if (small.length > 0) yield small;
+}

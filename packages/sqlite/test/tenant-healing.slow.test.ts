@@ -1,5 +1,7 @@
 import { globSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { callerPartsOf } from '@flotilla/client/internal/machine';
 import { until } from '@flotilla/fleet';
+import { copyOfTenant } from '@flotilla/tenants/internal';
 import { expect, test } from 'vitest';
 import { tenantCluster } from './tenant-cluster.js';
 
@@ -148,4 +150,18 @@ test('a stale copy of a large tenant stays with one of the replicas', async () =
   await until('all have it', () => areEqual(filesOf('a')));
   await members[0]!.copyTo(at('stale'), { key: 'a', consistency: 'stale' });
   expect(statSync(at('stale')).size).toBe(statSync(filesOf('a')[0]!).size);
+});
+
+test('a replica passes the questions of a stale copy on to the member that they name', async () => {
+  const { members, filesOf, client } = await tenantCluster(3);
+  await members[0]!.of('a', PATIENT).fill(1_000);
+  await until('all have it', () => areEqual(filesOf('a')));
+  const [receiver, named] = members.map(({ node }) => node.nodeId);
+  const parts = callerPartsOf(client);
+  const send = (call: { to: object }, read: never) =>
+    parts.sender.send({ ...call, to: { ...call.to, near: receiver } } as never, read);
+  const misled = { ...parts, sender: { send } as never };
+  const kinds = new Set<string>();
+  for await (const { kind } of copyOfTenant(misled, 'a', { consistency: 'stale', ...PATIENT }, named)) kinds.add(kind);
+  expect(kinds).toEqual(new Set(['pieces']));
 });

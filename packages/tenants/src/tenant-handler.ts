@@ -18,6 +18,7 @@ import {
 } from '@flotilla/protocol/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { TenantDisk } from '@flotilla/storage/internal';
+import { ClientCopies, FORWARDED_COPY } from './healing/client-copies.js';
 import { CopySource } from './healing/copy-source.js';
 import { COPY_TENANT } from './healing/file-replacement.js';
 import { Mending } from './healing/mending.js';
@@ -66,15 +67,21 @@ export class TenantHandler implements CallHandler {
     const mending = new Mending(member, (damage, failure) => reportEvent(node, damageEvent(damage, failure)));
     const runs = new TenantRuns(member, mending, tenantBytesMax);
     const leading = { runs, lanes: new Lanes(member, runs), code: new MemberCode(member) };
+    const copies = new CopySource(runtime);
     const parts = {
       ...leading,
       mending,
       walks: new MigrationWalks(member, leading),
       uploads: new Uploads(member, runs.room, scratch, tenantBytesMax),
-      copies: new CopySource(runtime),
+      copies,
+      clientCopies: new ClientCopies(member, copies, mending),
     };
     this.#started = { member, parts, requests: new TenantRequests(member, parts) };
-    (servicesOf(node) as MemberServices).serveRequests(COPY_TENANT, async (question, _from, signal) => {
+    const services = servicesOf(node) as MemberServices;
+    services.serveRequests(FORWARDED_COPY, (question) =>
+      parts.clientCopies.answerHere(groupOf(node, question.key), question),
+    );
+    services.serveRequests(COPY_TENANT, async (question, _from, signal) => {
       const group = groupOf(node, question.key);
       await node.readIndex(group, { signal });
       return parts.copies.answer(replicas.require(group), question);

@@ -1,12 +1,12 @@
 import { decode, encode } from '@flotilla/bytes/internal';
 import { okResult } from '@flotilla/cluster/internal';
-import { isFlotillaError } from '@flotilla/errors';
-import { invalidArgument, malformed, notReady, shown } from '@flotilla/errors/internal';
+import { invalidArgument, malformed, shown } from '@flotilla/errors/internal';
 import { belowLevel, type CallRequest, type QueryRequest } from '@flotilla/kv/internal/endpoint';
 import { encodeReply, noStateInTenants, REMOVAL, returned, STALE_REPLY } from '@flotilla/machine-format/internal';
 import { type Batch, type Call, decodeBatch, FeatureLevel, STATE_CALL } from '@flotilla/protocol/internal';
-import { COPY_QUESTION, SERVED_STEP } from './format/file-pieces.js';
+import { ADDRESSED_QUESTION, SERVED_STEP } from './format/file-pieces.js';
 import { tenantOfHead } from './format/tenant-record.js';
+import type { ClientCopies } from './healing/client-copies.js';
 import type { CopySource } from './healing/copy-source.js';
 import type { Mending } from './healing/mending.js';
 import { refusalOf, resultOf } from './leader/batches.js';
@@ -27,6 +27,7 @@ export interface RequestParts {
   readonly walks: MigrationWalks;
   readonly uploads: Uploads;
   readonly copies: CopySource;
+  readonly clientCopies: ClientCopies;
   readonly mending: Mending;
 }
 
@@ -135,20 +136,8 @@ export class TenantRequests {
   }
 
   async #copyStep({ group, key }: Place, { args }: Call): Promise<Uint8Array> {
-    const { replicas, node, signal } = this.#member;
-    const question = { ...decode(COPY_QUESTION, args, NOT_AN_ORDER), key };
-    const replica = replicas.require(group);
-    // Without a leader, nothing can be mended. The copy itself shows whether a doubt is founded.
-    const canMend = node.groupStatus(group).leader !== undefined;
-    if (canMend && question.step === 0 && replica.files.isDoubted(key))
-      await this.#parts.mending.mend(await replicas.exact(node, group, signal), key);
-    try {
-      return encode(SERVED_STEP, { node: node.nodeId, step: this.#parts.copies.answer(replica, question) });
-    } catch (error) {
-      throw canMend && isFlotillaError(error, 'StorageCorrupt')
-        ? notReady('the file of the tenant is being mended')
-        : error;
-    }
+    const question = { ...decode(ADDRESSED_QUESTION, args, NOT_AN_ORDER), key };
+    return encode(SERVED_STEP, await this.#parts.clientCopies.answer(group, question));
   }
 
   #order(request: CallRequest, place: Place, { args }: Call): void {

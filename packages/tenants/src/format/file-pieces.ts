@@ -25,19 +25,31 @@ export type CopyStep =
   | { readonly kind: 'forgotten' };
 
 const PIECE: Codec<Piece> = struct<Piece>({ page: varint, bytes: blob() });
-export const COPY_QUESTION: Codec<CopyQuestion> = struct<CopyQuestion>({
-  key: utf8(),
-  id: utf8(32),
-  step: optional(varint),
-});
+const QUESTION_FIELDS = { key: utf8(), id: utf8(32), step: optional(varint) };
+export const COPY_QUESTION: Codec<CopyQuestion> = struct<CopyQuestion>(QUESTION_FIELDS);
 export const COPY_STEP: Codec<CopyStep> = union('step of a copy', {
   pieces: [0, { pieces: list(PIECE), record: optional(RECORD) }],
   missing: [1, {}],
   forgotten: [2, {}],
 });
 
-/** A step as a client gets it. Only the member that has served the first step knows the copy. */
+/** A question as a client sends it. Only the member that has served the first step knows the copy. */
+export interface AddressedQuestion extends CopyQuestion {
+  /** The member that must answer, or 0 for any. */
+  readonly node: number;
+  /** The members that do not count as any. */
+  readonly passedOver: readonly number[];
+}
+
+export const ADDRESSED_QUESTION: Codec<AddressedQuestion> = struct<AddressedQuestion>({
+  ...QUESTION_FIELDS,
+  node: varint,
+  passedOver: list(varint),
+});
+
+/** A step as a client gets it. */
 export interface ServedStep {
+  /** The member that has answered, or 0 if all that could were passed over. */
   readonly node: number;
   readonly step: CopyStep;
 }

@@ -1,42 +1,74 @@
 import { FlotillaError } from '@flotilla/errors';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
+import type { CopyQuestion, CopyStep } from '../format/file-pieces.js';
+import { forwardQuestion } from './copy-forwarding.js';
 import { CopyRoute } from './copy-route.js';
 import { stepsOfCopy } from './copy-steps.js';
 
-/** Copies a file of three steps from the members 1 to 3. Resolves to the member that has served the last step. */
-async function staleCopy(files: readonly string[], isRelayed: boolean) {
+const failure = (code: 'StorageCorrupt' | 'Overloaded' | 'Timeout') =>
+  new FlotillaError(code, { message: 'no', details: {} as never });
+
+/**
+ * Copies a file of three steps from the members 1 to 3, and prefers the first. Resolves to the member that has served
+ * the last step.
+ */
+async function staleCopy(files: readonly string[], receiverOf: (meant: number, turn: number) => number) {
   const begun = new Set<string>();
+  const ask = async (node: number, { id, step }: CopyQuestion): Promise<CopyStep> => {
+    const [file, copy] = [files[node - 1], `${node} ${id}`];
+    if (file === 'silent') throw failure('Timeout');
+    if (step === undefined) begun.delete(copy);
+    if (step === 0 && file === 'busy') throw failure('Overloaded');
+    if (step === 0 && file === 'missing') return { kind: 'missing' };
+    if (step === 0) begun.add(copy);
+    if (!begun.has(copy)) return { kind: 'forgotten' };
+    if (step === 2) begun.delete(copy);
+    if (step === 2 && file === 'damaged') throw failure('StorageCorrupt');
+    return { kind: 'pieces', pieces: [{}], record: step === 2 ? { node } : undefined } as never;
+  };
   let turn = 0;
   const route = new CopyRoute(
-    async ({ id, step }, _options, near) => {
-      const node = near === 0 || isRelayed ? 1 + (turn++ % 3) : near;
-      const [file, copy] = [files[node - 1], `${node} ${id}`];
-      if (step === undefined) begun.delete(copy);
-      if (step === 0) begun.add(copy);
-      if (!begun.has(copy)) return { node, step: { kind: 'forgotten' } };
-      if (file === 'missing') return { node, step: { kind: 'missing' } };
-      if (file === 'damaged' && step === 2)
-        throw new FlotillaError('StorageCorrupt', { message: 'no', details: {} as never });
-      return { node, step: { kind: 'pieces', pieces: [{}], record: step === 2 ? { node } : undefined } as never };
+    (question) => {
+      const own = receiverOf(question.node, turn++);
+      const others = [1, 2, 3].filter((node) => node !== own && files[node - 1] !== 'down');
+      return forwardQuestion({ own, others, ask }, question);
     },
     { consistency: 'stale' },
     1,
   );
   const runtime = new VirtualWorld().createRuntime();
   let last: unknown;
-  for await (const step of stepsOfCopy(runtime, 'a', (question) => route.ask(question))) last = step;
-  return last;
+  try {
+    for await (const step of stepsOfCopy(runtime, 'a', (question) => route.ask(question))) last = step;
+    return last;
+  } finally {
+    expect(begun).toEqual(new Set());
+  }
 }
 
-test.each([false, true])('a stale copy stays with one member (relayed: %s)', async (isRelayed) => {
-  expect(await staleCopy(['good', 'good', 'good'], isRelayed)).toMatchObject({ record: { node: 1 } });
+describe.each([
+  { way: 'the member that is meant, or else the first', receiverOf: (meant: number) => meant || 1 },
+  { way: 'the members in turn', receiverOf: (_: number, turn: number) => 1 + (turn % 3) },
+  { way: 'always the second member', receiverOf: () => 2 },
+])('if its questions reach $way, a stale copy', ({ receiverOf }) => {
+  test.each([
+    { does: 'stays with one member', files: ['good', 'good', 'good'], node: 1 },
+    { does: 'passes over damaged files', files: ['damaged', 'damaged', 'good'], node: 3 },
+    { does: 'passes over a replica that is behind a damaged one', files: ['damaged', 'missing', 'good'], node: 3 },
+  ])('$does', async ({ files, node }) => {
+    expect(await staleCopy(files, receiverOf)).toMatchObject({ record: { node } });
+  });
+
+  test.each(['damaged', 'missing'])('reports damage if the other files are %s', async (other) => {
+    await expect(staleCopy(['damaged', other, other], receiverOf)).rejects.toMatchObject({ code: 'StorageCorrupt' });
+  });
+
+  test('learns that its member is busy', async () => {
+    await expect(staleCopy(['busy', 'good', 'good'], receiverOf)).rejects.toMatchObject({ code: 'Overloaded' });
+  });
 });
 
-test.each([false, true])('a stale copy passes over damaged files (relayed: %s)', async (isRelayed) => {
-  expect(await staleCopy(['damaged', 'damaged', 'good'], isRelayed)).toMatchObject({ record: { node: 3 } });
-});
-
-test.each(['damaged', 'missing'])('a stale copy reports damage if the other files are %s', async (other) => {
-  await expect(staleCopy(['damaged', other, other], false)).rejects.toMatchObject({ code: 'StorageCorrupt' });
+test.each(['down', 'silent'])('a stale copy passes over a member that is %s', async (state) => {
+  expect(await staleCopy([state, 'damaged', 'good'], () => 2)).toMatchObject({ record: { node: 3 } });
 });

@@ -7,8 +7,8 @@ import { malformed, notReady } from '@flotilla/errors/internal';
 import { settle } from '@flotilla/machine-format/internal';
 import { ANY_VERSION, type Call, encodeBatch } from '@flotilla/protocol/internal';
 import {
-  COPY_QUESTION,
-  type CopyQuestion,
+  ADDRESSED_QUESTION,
+  type AddressedQuestion,
   type CopyStep,
   SERVED_STEP,
   type ServedStep,
@@ -42,9 +42,9 @@ export function copyOfTenant(
   options: InstanceOptions,
   near: number = 0,
 ): AsyncGenerator<CopyStep, void, undefined> {
-  const sendQuestion = async (question: CopyQuestion, how: InstanceOptions, to: number): Promise<ServedStep> => {
-    const call = { name: 'copy', args: encode(COPY_QUESTION, question) };
-    const answer = await send(parts, 'query', key, call, { ...how, near: to });
+  const sendQuestion = async (question: AddressedQuestion, how: InstanceOptions): Promise<ServedStep> => {
+    const call = { name: 'copy', args: encode(ADDRESSED_QUESTION, question) };
+    const answer = await send(parts, 'query', key, call, { ...how, near: question.node });
     return decode(SERVED_STEP, answer as Uint8Array, malformed('a step of a copy'));
   };
   const route = new CopyRoute(sendQuestion, options, near);

@@ -77,6 +77,7 @@ export const RequestId = {
   TenantCopy: 111,
   TenantRoom: 112,
   TenantDecline: 113,
+  TenantForwardedCopy: 114,
   EraseHistory: 120,
   EraseFiles: 121,
   EraseRoom: 122,

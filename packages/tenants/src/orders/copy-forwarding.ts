@@ -1,0 +1,40 @@
+import { isFlotillaError } from '@flotilla/errors';
+import type { AddressedQuestion, CopyQuestion, CopyStep, ServedStep } from '../format/file-pieces.js';
+
+/** The replicas of a tenant, as one of them sees them. */
+export interface CopyMembers {
+  readonly own: number;
+  /** The others that are connected and alive. */
+  readonly others: readonly number[];
+  ask(node: number, question: CopyQuestion): Promise<CopyStep>;
+}
+
+const FORGOTTEN: CopyStep = { kind: 'forgotten' };
+
+/**
+ * Has a client's question answered by the member that it is meant for. A relay or a retry may take it to any replica,
+ * which therefore passes it on.
+ */
+export async function forwardQuestion(
+  members: CopyMembers,
+  { node, passedOver, ...question }: AddressedQuestion,
+): Promise<ServedStep> {
+  const { own, others } = members;
+  const ask = async (member: number): Promise<ServedStep> => ({
+    node: member,
+    step: await members.ask(member, question),
+  });
+  if (node === own || (node === 0 && !passedOver.includes(own))) return await ask(own);
+  if (node === 0) {
+    // Only a question without a step may go to several members, since a step takes a place on each.
+    const asked = question.step === undefined ? others.filter((other) => !passedOver.includes(other)) : [];
+    return await Promise.any(asked.map(ask)).catch(() => ({ node: 0, step: FORGOTTEN }));
+  }
+  try {
+    if (others.includes(node)) return await ask(node);
+  } catch (error) {
+    // The client acts on these two. After any other failure, it begins anew at a member that answers.
+    if (isFlotillaError(error, 'StorageCorrupt') || isFlotillaError(error, 'Overloaded')) throw error;
+  }
+  return { node: own, step: FORGOTTEN };
+}

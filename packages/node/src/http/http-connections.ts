@@ -10,7 +10,14 @@ interface Connection {
   bytesRead: number;
   /** When the end of its last download was passed to the kernel, in ms. */
   downloadedAt: number;
+  /** The bytes of that download, and of those shortly before it. */
+  downloadedBytes: number;
 }
+
+/** How long a reader gets for the end of its downloads, in ms. */
+const READ_MS = 5_000;
+/** A reader's kernel takes this much without waiting for the reader. */
+const BUFFERED_BYTES = 65_536;
 
 const closing = new WeakSet<Socket>();
 
@@ -25,7 +32,13 @@ export class HttpConnections {
   readonly #bySocket = new Map<Socket, Connection>();
 
   add(socket: Socket): void {
-    this.#bySocket.set(socket, { newest: undefined, request: undefined, bytesRead: 0, downloadedAt: -Infinity });
+    this.#bySocket.set(socket, {
+      newest: undefined,
+      request: undefined,
+      bytesRead: 0,
+      downloadedAt: -Infinity,
+      downloadedBytes: 0,
+    });
     socket.once('close', () => this.remove(socket));
   }
 
@@ -62,23 +75,26 @@ export class HttpConnections {
     connection.bytesRead = socket.bytesRead;
   }
 
-  noteDownload(socket: Socket, nowMs: number): void {
+  noteDownload(socket: Socket, bytes: number, nowMs: number): void {
     const connection = this.#bySocket.get(socket);
-    if (connection !== undefined) connection.downloadedAt = nowMs;
+    if (connection === undefined) return;
+    if (nowMs - connection.downloadedAt >= READ_MS) connection.downloadedBytes = 0;
+    connection.downloadedBytes += bytes;
+    connection.downloadedAt = nowMs;
   }
 
   /**
-   * Half-closes the connections that have ended a download since then, when no request runs. Megabytes may still wait
-   * in the kernel, and a request that met a closed socket would reset the connection (RFC 9112, 9.6).
+   * Half-closes the connections whose downloads may still wait in the kernel. A request that met a closed socket would
+   * reset the connection, with those bytes (RFC 9112, 9.6). Call it when no request runs.
    */
-  endAfterDownloads(sinceMs: number): void {
-    for (const [socket, { downloadedAt }] of this.#bySocket) if (downloadedAt > sinceMs) closing.add(socket.end());
+  endAfterDownloads(nowMs: number): void {
+    for (const [socket, connection] of this.#bySocket) if (mayBeUnread(connection, nowMs)) closing.add(socket.end());
   }
 
-  /** Whether a connection that has ended a download since then still waits for its peer to close. */
-  awaitsReader(sinceMs: number): boolean {
-    for (const [socket, { downloadedAt }] of this.#bySocket)
-      if (downloadedAt > sinceMs && closing.has(socket)) return true;
+  /** Whether such a connection still waits for its peer to close. */
+  awaitsReader(nowMs: number): boolean {
+    for (const [socket, connection] of this.#bySocket)
+      if (mayBeUnread(connection, nowMs) && closing.has(socket)) return true;
     return false;
   }
 
@@ -108,4 +124,8 @@ export class HttpConnections {
     for (const { request } of this.#bySocket.values()) if (request?.complete === false) return true;
     return false;
   }
+}
+
+function mayBeUnread({ downloadedAt, downloadedBytes }: Connection, nowMs: number): boolean {
+  return downloadedBytes > BUFFERED_BYTES && nowMs - downloadedAt < READ_MS;
 }

@@ -30,7 +30,7 @@ async function serverAndProxy() {
       if (url === '/slow' || url === '/stream') await slow.promise;
       await once(response.end(`<${url}>`), 'finish');
     };
-    void drain.run({ response, isLargeDownload: url === '/file', endStream: vi.fn(), endWait: vi.fn() }, serve);
+    void drain.run({ response, fileBytes: url === '/file' ? 40_000 : 0, endStream: vi.fn(), endWait: vi.fn() }, serve);
   });
   server.keepAliveTimeout = 0;
   drain.adopt(server);
@@ -212,17 +212,29 @@ test('a connection whose stream a stop has ended still serves a request', async 
 });
 
 test.each(['its reader closes', 'five seconds have passed'])(
-  'a connection that has sent a file is read until %s, so that a late request does not reset it',
+  'a connection that has sent 80 kB of files is read until %s, so that a late request does not reset it',
   async (until) => {
     const { clock, drain, proxy, socket, seen, stop, outlasts, send } = await serverAndProxy();
-    proxy.write(post('/file'));
-    await vi.waitUntil(() => seen.text.includes('</file>') && drain.running === 0, PATIENTLY);
+    proxy.write(post('/file') + post('/file'));
+    await vi.waitUntil(() => seen.run.length === 2 && drain.running === 0, PATIENTLY);
     clock.nowMs = 600;
     await stop();
     await vi.waitUntil(() => proxy.readableEnded, PATIENTLY);
     await send(post('/late'));
-    expect([await outlasts(1_000), seen.run]).toEqual([true, ['/file']]);
+    expect([await outlasts(1_000), seen.run]).toEqual([true, ['/file', '/file']]);
     if (until === 'its reader closes') await Promise.all([once(socket, 'close'), proxy.end()]);
     expect(await outlasts(until === 'its reader closes' ? 1 : 3_500)).toBe(false);
   },
 );
+
+test('a stop does not wait for the reader of small files that were sent far apart', async () => {
+  const { clock, drain, proxy, seen, stop, outlasts } = await serverAndProxy();
+  for (const [at, nowMs] of [1, 6_000].entries()) {
+    clock.nowMs = nowMs;
+    proxy.write(post('/file'));
+    await vi.waitUntil(() => seen.run.length > at && drain.running === 0, PATIENTLY);
+  }
+  clock.nowMs++;
+  await stop();
+  expect(await outlasts(600)).toBe(false);
+});

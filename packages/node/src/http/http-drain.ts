@@ -11,7 +11,7 @@ const WAIT_SHARE = 0.5;
 const ANSWER_MS = 1_000;
 /** Idle connections stay open until none was used for this long, since a proxy may be about to use one (ms). */
 const QUIET_MS = 500;
-/** A refused body may pause, and a reader finish a download, for this long, as nginx's `lingering_timeout` (ms). */
+/** The body of a refused request may pause for this long, as with nginx's `lingering_timeout` (ms). */
 const LINGER_MS = 5_000;
 const POLL_MS = 20;
 /** A turn of the event loop that is shorter has done no other work, in ms. */
@@ -28,8 +28,8 @@ const STALLS_MAX = 3;
 /** A request that has not been answered in full. */
 export interface RunningRequest {
   readonly response: ServerResponse;
-  /** Whether its answer is a file whose end may wait in the kernel for a slow reader. */
-  readonly isLargeDownload: boolean;
+  /** The size of the file that it answers with: 0 without one, and Infinity if that is not known. */
+  readonly fileBytes: number;
   /** Ends its stream of events, if it has one. */
   endStream(): void;
   /** Makes it fail, if it waits for a lock. */
@@ -90,7 +90,7 @@ export class HttpDrain {
       this.#connections.end(socket, response);
       this.#running.delete(request);
       this.#usedAt = this.#runtime.now();
-      if (request.isLargeDownload) this.#connections.noteDownload(socket, this.#usedAt);
+      if (request.fileBytes > 0) this.#connections.noteDownload(socket, request.fileBytes, this.#usedAt);
     }
   }
 
@@ -102,12 +102,12 @@ export class HttpDrain {
     const isInUse = (): boolean => {
       if (this.#connections.noticeBytes()) this.#usedAt = runtime.now();
       const quietMs = this.#connections.awaitsBody() ? LINGER_MS : QUIET_MS;
-      if (this.#connections.awaitsReader(runtime.now() - LINGER_MS)) return true;
+      if (this.#connections.awaitsReader(runtime.now())) return true;
       return this.#running.size > 0 || runtime.now() - this.#usedAt < quietMs;
     };
     const mustWait = (): boolean => isInUse() && runtime.now() - begunAt < graceMs + ANSWER_MS;
     for (;;) {
-      if (!isInUse()) this.#connections.endAfterDownloads(runtime.now() - LINGER_MS);
+      if (!isInUse()) this.#connections.endAfterDownloads(runtime.now());
       if (!mustWait()) break;
       do {
         for (const request of this.#running) {

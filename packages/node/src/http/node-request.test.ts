@@ -91,16 +91,15 @@ test('a download fails if its file is shorter than its Content-Length', async ()
 });
 
 test.each([
-  { method: 'GET', isFile: true, length: '65537', isLarge: true },
-  { method: 'GET', isFile: true, length: undefined, isLarge: true },
-  { method: 'GET', isFile: true, length: '65536', isLarge: false },
-  { method: 'HEAD', isFile: true, length: '65537', isLarge: false },
-  { method: 'GET', isFile: false, length: undefined, isLarge: false },
-])('only a large file makes a stop wait for its reader: %j', async ({ method, isFile, length, isLarge }) => {
+  { method: 'GET', isFile: true, length: '7', bytes: 7 },
+  { method: 'GET', isFile: true, length: undefined, bytes: Infinity },
+  { method: 'HEAD', isFile: true, length: '7', bytes: 0 },
+  { method: 'GET', isFile: false, length: undefined, bytes: 0 },
+])('only a file that is sent counts for the wait of a stop: %j', async ({ method, isFile, length, bytes }) => {
   const response = Object.assign(new EventEmitter(), { writeHead: () => response, end: vi.fn(), destroy: vi.fn() });
   const incoming = Object.assign(new IncomingMessage(new Socket().destroy()), { method });
   const request = new NodeRequest(incoming, response as never, '', false);
   const body = { isFile, next: vi.fn(), close: vi.fn() };
   await request.send({ status: 200, headers: length === undefined ? {} : { 'content-length': length }, body });
-  expect(request.isLargeDownload).toBe(isLarge);
+  expect(request.fileBytes).toBe(bytes);
 });

@@ -20,8 +20,6 @@ import { targetOf } from './request-target.js';
 const UNREAD_BYTES_MAX = 67_108_864;
 /** A file must arrive within this time, in ms. The server allows no request more. */
 const FILE_MS = 30_000;
-/** A reader's kernel takes this much without waiting for the reader. */
-const SMALL_FILE_BYTES = 65_536;
 
 /** A request to the HTTP API that a server of `node:http` has received. */
 export class NodeRequest implements ApiRequest, RunningRequest {
@@ -53,10 +51,10 @@ export class NodeRequest implements ApiRequest, RunningRequest {
     return this.#reply?.routeId;
   }
 
-  get isLargeDownload(): boolean {
+  get fileBytes(): number {
     const { body, headers } = this.#reply ?? {};
     const isFile = typeof body === 'object' && 'next' in body && body.isFile === true;
-    return isFile && this.method !== 'HEAD' && Number(headers?.['content-length'] ?? Infinity) > SMALL_FILE_BYTES;
+    return isFile && this.method !== 'HEAD' ? Number(headers?.['content-length'] ?? Infinity) : 0;
   }
 
   /** Created on demand, since few requests wait. The answer of a pipelined request gets no `close` of its own. */

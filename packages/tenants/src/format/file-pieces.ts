@@ -1,5 +1,5 @@
 // A copy of a file as of one moment, which is read while the file changes.
-import { blob, type Codec, list, optional, struct, union, utf8, varint } from '@flotilla/bytes/internal';
+import { blob, flag, type Codec, list, optional, struct, union, utf8, varint } from '@flotilla/bytes/internal';
 import { RECORD, type TenantRecord } from './tenant-record.js';
 
 /** Whole pages in a row. They replace any that came before. */
@@ -37,13 +37,16 @@ export const COPY_STEP: Codec<CopyStep> = union('step of a copy', {
 export interface AddressedQuestion extends CopyQuestion {
   /** The member that must answer, or 0 for any. */
   readonly node: number;
-  /** The members that do not count as any. */
+  /** Set if the copy must wait for that member, since the others may be behind it. */
+  readonly mustWait: boolean;
+  /** The members that have no good file. */
   readonly passedOver: readonly number[];
 }
 
 export const ADDRESSED_QUESTION: Codec<AddressedQuestion> = struct<AddressedQuestion>({
   ...QUESTION_FIELDS,
   node: varint,
+  mustWait: flag,
   passedOver: list(varint),
 });
 

@@ -2,22 +2,44 @@ import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';
 import { CopySource } from './copy-source.js';
 
-test('a copy keeps its place while its caller pauses, and frees it when that gives up', async () => {
+/** A member whose 64 places are taken by copies of the tenant "a". */
+function fullSource() {
   const world = new VirtualWorld();
   const copies = new CopySource(world.createRuntime());
-  let watches = 0;
-  // Every copy waits for a large change, and so never ends.
   const replica = {
     isOpen: true,
-    watch: () => (watches++, { [Symbol.dispose]: () => watches-- }),
+    watches: 0,
+    watch: () => (replica.watches++, { [Symbol.dispose]: () => replica.watches-- }),
     files: { pathsOf: () => ({}), disk: { open: () => undefined } },
-    large: { isUnfinished: () => true },
+    // Its copies wait for a large change, and so never end.
+    large: { isUnfinished: (key: string) => key === 'a' },
+    directory: new Map([['large', { pages: 129 }]]),
   };
-  const ask = (id: number, step?: number) => copies.answer(replica as never, { key: 'a', id: String(id), step }).kind;
+  const ask = (id: number, step?: number, key = 'a') =>
+    copies.answer(replica as never, { key, id: String(id), step }).kind;
   for (let id = 0; id < 64; id++) ask(id, 0);
+  return { world, copies, replica, ask };
+}
+
+test('a copy keeps its place while its caller pauses, and frees it when that gives up', async () => {
+  const { world, copies, replica, ask } = fullSource();
   await world.advance(50_000);
+  copies.forgetIdle();
   expect(() => ask(64, 0)).toThrow(expect.objectContaining({ code: 'Overloaded' }));
   ask(1);
   expect([ask(64, 0), ask(0, 1), ask(1, 1)]).toEqual(['pieces', 'pieces', 'forgotten']);
-  expect(watches).toBe(64);
+  expect(replica.watches).toBe(64);
+});
+
+test('a member without a free place still serves a copy of one step', () => {
+  const { ask } = fullSource();
+  expect(ask(64, 0, 'other')).toBe('missing');
+  expect(() => ask(64, 0, 'large')).toThrow(expect.objectContaining({ code: 'Overloaded' }));
+});
+
+test('the copies of a replica that has moved away free their places', () => {
+  const { copies, replica } = fullSource();
+  replica.isOpen = false;
+  copies.forgetIdle();
+  expect(replica.watches).toBe(0);
 });

@@ -2,7 +2,7 @@ import { overloaded } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { CopyQuestion, CopyStep } from '../format/file-pieces.js';
 import type { TenantReplica } from '../replica/tenant-replica.js';
-import { FileReading } from './file-reading.js';
+import { FileReading, STEP_PAGES } from './file-reading.js';
 
 /** The copies of more than one step that a member serves at a time. */
 const COPIES_MAX = 64;
@@ -11,6 +11,7 @@ const IDLE_MS = 60_000;
 
 interface Copy {
   readonly key: string;
+  readonly replica: TenantReplica;
   readonly reading: FileReading;
   last: { readonly step: number; readonly answer: CopyStep; readonly at: number } | undefined;
 }
@@ -34,9 +35,11 @@ export class CopySource {
     const known = this.#copies.get(id);
     if (known?.key === key && known.last?.step === step) return known.last.answer;
     if ((known?.key ?? key) !== key || step !== (known?.last?.step ?? -1) + 1) return { kind: 'forgotten' };
-    if (known === undefined && this.#copies.size >= COPIES_MAX) throw overloaded('copies of tenants', COPIES_MAX);
+    if (known === undefined && this.#copies.size >= COPIES_MAX && needsPlace(replica, key))
+      throw overloaded('copies of tenants', COPIES_MAX);
     const copy = known ?? {
       key,
+      replica,
       reading: new FileReading(replica, key, `${replica.folder}/copying/${this.#begun++}`),
       last: undefined,
     };
@@ -52,12 +55,19 @@ export class CopySource {
     }
   }
 
+  /** Also forgets the copies of a replica that has moved away, since no question reaches those any more. */
   forgetIdle(): void {
-    for (const [id, { last }] of this.#copies) if (this.#runtime.now() - (last?.at ?? 0) > IDLE_MS) this.#forget(id);
+    for (const [id, { replica, last }] of this.#copies)
+      if (!replica.isOpen || this.#runtime.now() - (last?.at ?? 0) > IDLE_MS) this.#forget(id);
   }
 
   #forget(id: string): void {
     this.#copies.get(id)?.reading[Symbol.dispose]();
     this.#copies.delete(id);
   }
+}
+
+/** Whether a copy would outlast its first step. */
+function needsPlace({ large, directory }: TenantReplica, key: string): boolean {
+  return large.isUnfinished(key) || (directory.get(key)?.pages ?? 0) > STEP_PAGES;
 }

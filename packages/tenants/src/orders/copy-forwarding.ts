@@ -1,4 +1,5 @@
 import { isFlotillaError } from '@flotilla/errors';
+import { notReady } from '@flotilla/errors/internal';
 import type { AddressedQuestion, CopyQuestion, CopyStep, ServedStep } from '../format/file-pieces.js';
 
 /** The replicas of a tenant, as one of them sees them. */
@@ -17,7 +18,7 @@ const FORGOTTEN: CopyStep = { kind: 'forgotten' };
  */
 export async function forwardQuestion(
   members: CopyMembers,
-  { node, passedOver, ...question }: AddressedQuestion,
+  { node, mustWait, passedOver, ...question }: AddressedQuestion,
 ): Promise<ServedStep> {
   const { own, others } = members;
   const ask = async (member: number): Promise<ServedStep> => ({
@@ -33,8 +34,13 @@ export async function forwardQuestion(
   try {
     if (others.includes(node)) return await ask(node);
   } catch (error) {
-    // The client acts on these two. After any other failure, it begins anew at a member that answers.
-    if (isFlotillaError(error, 'StorageCorrupt') || isFlotillaError(error, 'Overloaded')) throw error;
+    if (isFlotillaError(error, 'StorageCorrupt')) throw error;
+    if (isFlotillaError(error, 'Overloaded')) {
+      if (mustWait || question.step !== 0 || passedOver.includes(own)) throw error;
+      // The client would blame a failure of this member on the one that it has named.
+      return await ask(own).catch(() => Promise.reject(error));
+    }
   }
+  if (mustWait) throw notReady(`node ${node}, which has the newest replica, does not answer`);
   return { node: own, step: FORGOTTEN };
 }

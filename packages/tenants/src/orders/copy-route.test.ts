@@ -10,10 +10,11 @@ const failure = (code: 'StorageCorrupt' | 'Overloaded' | 'Timeout') =>
   new FlotillaError(code, { message: 'no', details: {} as never });
 
 /**
- * Copies a file of three steps from the members 1 to 3, and prefers the first. Resolves to the member that has served
- * the last step.
+ * Copies a file of three steps from the members 1 to 3. Resolves to the member that has served the last step.
+ *
+ * @param newest The member that it must read, or 0
  */
-async function staleCopy(files: readonly string[], receiverOf: (meant: number, turn: number) => number) {
+async function staleCopy(files: readonly string[], receiverOf: (meant: number, turn: number) => number, newest = 1) {
   const begun = new Set<string>();
   const ask = async (node: number, { id, step }: CopyQuestion): Promise<CopyStep> => {
     const [file, copy] = [files[node - 1], `${node} ${id}`];
@@ -35,7 +36,7 @@ async function staleCopy(files: readonly string[], receiverOf: (meant: number, t
       return forwardQuestion({ own, others, ask }, question);
     },
     { consistency: 'stale' },
-    1,
+    newest,
   );
   const runtime = new VirtualWorld().createRuntime();
   let last: unknown;
@@ -64,11 +65,26 @@ describe.each([
     await expect(staleCopy(['damaged', other, other], receiverOf)).rejects.toMatchObject({ code: 'StorageCorrupt' });
   });
 
-  test('learns that its member is busy', async () => {
+  test('waits if the member with the newest replica is busy', async () => {
     await expect(staleCopy(['busy', 'good', 'good'], receiverOf)).rejects.toMatchObject({ code: 'Overloaded' });
   });
 });
 
 test.each(['down', 'silent'])('a stale copy passes over a member that is %s', async (state) => {
-  expect(await staleCopy([state, 'damaged', 'good'], () => 2)).toMatchObject({ record: { node: 3 } });
+  expect(await staleCopy([state, 'damaged', 'good'], () => 2, 0)).toMatchObject({ record: { node: 3 } });
 });
+
+test.each(['down', 'silent'])('no other member stands in for the newest one while that is %s', async (state) => {
+  await expect(staleCopy([state, 'missing', 'good'], () => 2)).rejects.toMatchObject({ code: 'NotReady' });
+});
+
+test.each([
+  { file: 'good', result: { status: 'fulfilled', value: { record: { node: 2 } } } },
+  { file: 'busy', result: { status: 'rejected', reason: { code: 'Overloaded' } } },
+])(
+  'a stale copy whose member is busy goes to the one that gets its retry, which is $file',
+  async ({ file, result }) => {
+    const copy = staleCopy(['busy', file, 'good'], (meant) => (meant === 0 ? 1 : 2), 0);
+    expect(await Promise.allSettled([copy])).toMatchObject([result]);
+  },
+);

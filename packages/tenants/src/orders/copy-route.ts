@@ -17,33 +17,34 @@ export class CopyRoute {
   readonly #passedOver: number[] = [];
   /** The error of the first damaged file. */
   #damage: Error | undefined;
-  /** The member at which a stale copy should begin, or 0 for any. */
-  #first: number;
+  /** The member with the newest replica, which a stale copy leaves only if its file is damaged; or 0 for any. */
+  #newest: number;
   /** The member that has the present copy, or 0 if that is not known. */
   #holder = 0;
 
-  constructor(send: Send, options: InstanceOptions, first: number) {
+  constructor(send: Send, options: InstanceOptions, newest: number) {
     this.#send = send;
     this.#options = options;
     this.#isStale = (options.consistency ?? 'linearizable') !== 'linearizable';
-    this.#first = first;
+    this.#newest = newest;
   }
 
   async ask(question: CopyQuestion): Promise<CopyStep> {
     if (question.step === undefined) return await this.#giveUp(question);
     if (question.step === 0) this.#holder = 0;
     if (this.#isStale) return await this.#askStale(question);
-    const { node, step } = await this.#send({ ...question, node: 0, passedOver: [] }, this.#options);
+    const { node, step } = await this.#send(this.#addressed(question, 0), this.#options);
     this.#holder ||= node;
     return step;
   }
 
   async #askStale(question: CopyQuestion): Promise<CopyStep> {
     // The member is picked first, so that the copy can be given up during its first step.
-    this.#holder ||= this.#first || (await this.#pick(question));
+    this.#holder ||= this.#newest || (await this.#pick(question));
     try {
-      const { node, step } = await this.#send({ ...question, node: this.#holder, passedOver: [] }, this.#options);
-      if (node !== this.#holder) this.#first = 0;
+      const { node, step } = await this.#send(this.#addressed(question, this.#holder), this.#options);
+      // Another member takes over the first step from one that is full.
+      if (question.step === 0 && step.kind !== 'forgotten') this.#holder = node;
       // A replica that is behind must not make a damaged tenant look as if it did not exist.
       if (step.kind !== 'missing' || this.#damage === undefined) return step;
     } catch (error) {
@@ -52,16 +53,13 @@ export class CopyRoute {
     }
     // Without a leader, no member mends its file, but another one may have a good copy.
     this.#passedOver.push(this.#holder);
-    this.#first = 0;
+    this.#newest = 0;
     return FORGOTTEN;
   }
 
   /** The question changes nothing where the copy is unknown. */
   async #pick(question: CopyQuestion): Promise<number> {
-    const { node } = await this.#send(
-      { ...question, step: undefined, node: 0, passedOver: this.#passedOver },
-      this.#options,
-    );
+    const { node } = await this.#send(this.#addressed({ ...question, step: undefined }, 0), this.#options);
     if (node === 0) throw this.#damage ?? notReady('no replica of the tenant answers');
     return node;
   }
@@ -70,6 +68,11 @@ export class CopyRoute {
     const node = this.#holder;
     if (this.#isStale && node === 0) return FORGOTTEN;
     const consistency = node === 0 ? 'linearizable' : 'stale';
-    return (await this.#send({ ...question, node, passedOver: [] }, { consistency, timeoutMs: GIVE_UP_MS })).step;
+    return (await this.#send(this.#addressed(question, node), { consistency, timeoutMs: GIVE_UP_MS })).step;
+  }
+
+  #addressed(question: CopyQuestion, node: number): AddressedQuestion {
+    const mustWait = this.#newest !== 0 && question.step !== undefined;
+    return { ...question, node, mustWait, passedOver: this.#passedOver };
   }
 }

@@ -34,20 +34,20 @@ export interface SourceFile {
 /**
  * The steps of a copy of a tenant's file. The options are for each step.
  *
- * @param near The node that is asked first for a stale copy; 0 for any
+ * @param newest The node whose replica a stale copy must read, unless its file is damaged; 0 for any
  */
 export function copyOfTenant(
   parts: CallerParts,
   key: string,
   options: InstanceOptions,
-  near: number = 0,
+  newest: number = 0,
 ): AsyncGenerator<CopyStep, void, undefined> {
   const sendQuestion = async (question: AddressedQuestion, how: InstanceOptions): Promise<ServedStep> => {
     const call = { name: 'copy', args: encode(ADDRESSED_QUESTION, question) };
     const answer = await send(parts, 'query', key, call, { ...how, near: question.node });
     return decode(SERVED_STEP, answer as Uint8Array, malformed('a step of a copy'));
   };
-  const route = new CopyRoute(sendQuestion, options, near);
+  const route = new CopyRoute(sendQuestion, options, newest);
   return stepsOfCopy(parts.runtime, key, (question) => route.ask(question));
 }
 

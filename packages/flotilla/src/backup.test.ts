@@ -193,6 +193,15 @@ test('without a quorum a backup times out, and a stale one says that it is not e
   });
 });
 
+test('the summary of a stale backup names the servers that it could not ask', async () => {
+  await using fixture = await Fixture.start();
+  const { world, cluster } = fixture;
+  await world.settle(cluster.crash('n2'));
+  const stream = backup(cluster.client, { consistency: 'stale' });
+  await world.settle(inspectBackup(backupParts(stream, 'test'), 0));
+  expect((await stream.summary).unreachable).toEqual([expect.stringContaining('n2')]);
+});
+
 test('a backup waits for a quorum that returns, and is exact', async () => {
   await using fixture = await Fixture.start();
   const { world, cluster } = fixture;

@@ -131,6 +131,18 @@ describe('a stale backup', () => {
     expect(await fixture.backup({}, crash)).toMatchObject({ keys: KEYS, unreachable: { length: 2 } });
   });
 
+  test('starts again if the replica that it reads is gone, although as many servers answer as before', async () => {
+    await using fixture = await Fixture.start();
+    const { world, cluster } = fixture;
+    fixture.separate('n1');
+    await fixture.put('second');
+    await world.settle(cluster.crash('n2'));
+    const swap = async (count: number) =>
+      count === 1 && (await Promise.all([cluster.crash('n3'), cluster.restart('n2')]));
+    const unreachable = [expect.stringContaining('n3')];
+    expect(await fixture.backup({}, swap)).toMatchObject({ unreachable });
+  });
+
   test('fails if no reachable server has a group', async () => {
     await using fixture = await Fixture.start({ replicationFactor: 1 });
     const { world, cluster } = fixture;

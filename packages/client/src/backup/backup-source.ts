@@ -38,3 +38,14 @@ export interface BackupSource {
 export function silentEndpoints(answers: readonly NodeAnswer[]): string[] {
   return answers.filter(({ reachable }) => !reachable).map(({ endpoint }) => endpoint);
 }
+
+/** Whether a replica that gives pages to this source is gone from the later answers of the servers. */
+export function hasLostReplica(source: BackupSource, later: readonly NodeAnswer[]): boolean {
+  return source.layout.groups.some((group) => {
+    const hasReplica = (answer: NodeAnswer): boolean =>
+      answer.reachable &&
+      answer.report.id === source.nodeOf?.(group) &&
+      answer.report.groups.some((each) => each.group === group);
+    return source.answers.some(hasReplica) && !later.some(hasReplica);
+  });
+}

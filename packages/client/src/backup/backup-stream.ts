@@ -21,7 +21,12 @@ export interface BackupOptions {
 /** The bytes of a backup file. The backup begins at the first read, and proceeds as fast as it is read. */
 export interface BackupStream extends ReadableStream<Uint8Array> {
   /** Resolves once the stream was read to its end. Rejects if the stream fails or is cancelled. */
-  readonly summary: Promise<BackupSummary>;
+  readonly summary: Promise<
+    BackupSummary & {
+      /** Only for a stale backup: the addresses of the servers that it could not ask. They may have newer writes. */
+      readonly unreachable?: readonly string[];
+    }
+  >;
 }
 
 type Program = Pick<WriteBackupOptions, 'software' | 'tenantsOf'>;
@@ -55,7 +60,7 @@ export function backupStream(
     }),
   };
 
-  async function produce(controller: ReadableStreamDefaultController<Uint8Array>): Promise<BackupSummary> {
+  async function produce(controller: ReadableStreamDefaultController<Uint8Array>): BackupStream['summary'] {
     const end = linkedAbort(cancelled.signal, options.signal);
     const send = (bytes: Uint8Array): Promise<void> => {
       demand = Promise.withResolvers();
@@ -65,9 +70,9 @@ export function backupStream(
     try {
       await untilAborted(demand.promise, end.signal);
       const client = await clientOf(end.signal);
-      const { summary } = await sendBackup(client, watched, { ...options, signal: end.signal }, send);
+      const { summary, unreachable } = await sendBackup(client, watched, { ...options, signal: end.signal }, send);
       controller.close();
-      return summary;
+      return summary.exactness === 'stale' ? { ...summary, unreachable } : summary;
     } catch (error) {
       const failure = end.signal.aborted ? callAborted('the backup', end.signal.reason, 'definite') : error;
       controller.error(failure);

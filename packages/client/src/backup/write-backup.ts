@@ -14,7 +14,7 @@ import {
 } from '@flotilla/protocol/internal';
 import type { NodeAnswer } from '../admin/admin-api.js';
 import { callerOf } from '../admin/flotilla-admin.js';
-import { type BackupContext, type BackupSource, silentEndpoints } from './backup-source.js';
+import { type BackupContext, type BackupSource, hasLostReplica, silentEndpoints } from './backup-source.js';
 import { Coordinators } from './coordinators.js';
 import { MomentSource } from './moment-source.js';
 import { newestAccess } from './newest-access.js';
@@ -48,6 +48,8 @@ export interface GroupWithTenants extends BackupContext {
   readonly keys: readonly Uint8Array[];
   /** Their values, in the same order. Those that expire, which may be large, are left out. */
   readonly values: readonly (Uint8Array | undefined)[];
+  /** The revision at which they were read. */
+  readonly revision: number;
   /** Reads its pairs again, as they are then. */
   readonly pages: () => ReturnType<BackupSource['pages']>;
   /** For a stale backup: the node whose replica is the newest. */
@@ -102,9 +104,11 @@ export async function writeBackup(options: WriteBackupOptions): Promise<WrittenB
       if (isMomentLost) lostMoments++;
       const isOutdated = isMomentLost || isFlotillaError(error, 'WrongOwner');
       if (!isOutdated && !(isStale && isFlotillaError(error, 'Timeout'))) throw error;
+      const earlier = source;
       source = await sourceOf(options, lostMoments);
-      // A stale backup also starts again without a server that has stopped meanwhile.
-      if (!isOutdated && silentEndpoints(source.answers).length <= silentEndpoints(answers).length) throw error;
+      // A stale backup also starts again without a server that has stopped meanwhile, or a replica that has moved.
+      const hasStopped = silentEndpoints(source.answers).length > silentEndpoints(answers).length;
+      if (!isOutdated && !hasStopped && !hasLostReplica(earlier, source.answers)) throw error;
     }
   }
 }
@@ -206,7 +210,8 @@ async function writeGroups(
     }
     const files = new TenantTally();
     const pages: GroupWithTenants['pages'] = () => source.pages(group);
-    for await (const block of tenantsOf?.({ ...options, keys, values, pages, node: source.nodeOf?.(group) }) ?? []) {
+    const read = { ...options, keys, values, revision: summary.revision, pages, node: source.nodeOf?.(group) };
+    for await (const block of tenantsOf?.(read) ?? []) {
       await output.write(writer.tenant(block));
       files.add(block);
     }

@@ -2,10 +2,12 @@ import type { GroupWithTenants } from '@flotilla/client/internal/backup';
 import { callerPartsOf } from '@flotilla/client/internal/machine';
 import { invariant, isFlotillaError } from '@flotilla/errors';
 import { readStoredPairs, type TenantBlock, toOneByteString } from '@flotilla/protocol/internal';
+import type { CopyStep } from '../format/file-pieces.js';
 import { PAGE_BYTES } from '../format/page-sums.js';
 import { decodeRecord, encodeRecord, RECORDS_PREFIX, tenantOfStoredKey } from '../format/tenant-record.js';
 import { copyOfTenant } from '../orders/tenant-orders.js';
 import { batchesOfCopies } from './copy-batches.js';
+import { listedCopy } from './listed-copy.js';
 
 /** Copies the tenants that a group had when its records were read, each as of a moment of its own. */
 export async function* writeTenants(group: GroupWithTenants): AsyncGenerator<TenantBlock, void, undefined> {
@@ -47,14 +49,13 @@ async function* laterPairs(
   }
 }
 
-async function* blocksOf(
-  { client, signal, timeoutMs, node }: GroupWithTenants,
-  key: string,
-): AsyncGenerator<TenantBlock, void, undefined> {
+async function* blocksOf(group: GroupWithTenants, key: string): AsyncGenerator<TenantBlock, void, undefined> {
+  const { client, signal, timeoutMs, node } = group;
   const options = { signal, timeoutMs, consistency: node === undefined ? 'linearizable' : 'stale' } as const;
+  const copy = (): AsyncIterable<CopyStep> => copyOfTenant(callerPartsOf(client), key, options, node);
   let hasBegun = false;
   try {
-    for await (const step of copyOfTenant(callerPartsOf(client), key, options, node)) {
+    for await (const step of node === undefined ? copy() : listedCopy(key, copy, () => hasGoneBack(group))) {
       // If the copy begins anew, all pages come again.
       if (step.kind !== 'pieces') continue;
       if (!hasBegun) yield { kind: 'begin', key };
@@ -68,4 +69,11 @@ async function* blocksOf(
     if (!isFlotillaError(error, 'StorageCorrupt')) throw error;
     yield { kind: 'damaged', key };
   }
+}
+
+async function hasGoneBack({ pages, revision }: GroupWithTenants): Promise<boolean> {
+  const reading = pages()[Symbol.asyncIterator]();
+  const first = await reading.next();
+  await reading.return?.();
+  return first.done === true || first.value.revision < revision;
 }

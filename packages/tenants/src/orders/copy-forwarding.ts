@@ -41,6 +41,6 @@ export async function forwardQuestion(
       return await ask(own).catch(() => Promise.reject(error));
     }
   }
-  if (mustWait) throw notReady(`node ${node}, which has the newest replica, does not answer`);
+  if (mustWait) throw notReady(`the newest replica, on node ${node}, does not answer or has moved`);
   return { node: own, step: FORGOTTEN };
 }

@@ -143,6 +143,19 @@ describe('a stale backup', () => {
     expect(await fixture.backup({}, swap)).toMatchObject({ unreachable });
   });
 
+  test('fails if it loses its replica a fourth time', async () => {
+    await using fixture = await Fixture.start();
+    const { world, cluster } = fixture;
+    for (const name of ['n1', 'n2']) await world.settle(cluster.crash(name));
+    let attempts = 0;
+    const swap = async (): Promise<void> => {
+      const [lost, back] = ++attempts % 2 === 1 ? (['n3', 'n2'] as const) : (['n2', 'n3'] as const);
+      await Promise.all([cluster.crash(lost), cluster.restart(back)]);
+    };
+    await expect(fixture.backup({}, swap)).rejects.toMatchObject({ code: 'Timeout' });
+    expect(attempts).toBe(4);
+  });
+
   test('fails if no reachable server has a group', async () => {
     await using fixture = await Fixture.start({ replicationFactor: 1 });
     const { world, cluster } = fixture;

@@ -22,6 +22,8 @@ import { newestReplicas, pagesOf } from './newest-replicas.js';
 
 /** A backup does without a moment once the servers have lost this many. They would hardly keep the next one. */
 const LOST_MOMENTS_MAX = 3;
+/** A stale backup starts again for so many lost replicas. On a slow link, each source in turn looks lost. */
+const LOST_REPLICAS_MAX = 3;
 
 /** Options for `writeBackup`. */
 export interface WriteBackupOptions extends BackupContext {
@@ -76,7 +78,7 @@ export async function writeBackup(options: WriteBackupOptions): Promise<WrittenB
     source.exactness === 'exact' || hasTenants(source.answers) || source.answers.some(mayHaveExpiringKeys),
   );
   const start = writer.mark;
-  for (let lostMoments = 0; ;) {
+  for (let lostMoments = 0, lostReplicas = 0; ;) {
     const { layout, answers, exactness } = source;
     try {
       await rewind(options, writer, start);
@@ -108,7 +110,8 @@ export async function writeBackup(options: WriteBackupOptions): Promise<WrittenB
       source = await sourceOf(options, lostMoments);
       // A stale backup also starts again without a server that has stopped meanwhile, or a replica that has moved.
       const hasStopped = silentEndpoints(source.answers).length > silentEndpoints(answers).length;
-      if (!isOutdated && !hasStopped && !hasLostReplica(earlier, source.answers)) throw error;
+      if (isOutdated || hasStopped) continue;
+      if (!hasLostReplica(earlier, source.answers) || ++lostReplicas > LOST_REPLICAS_MAX) throw error;
     }
   }
 }

@@ -17,7 +17,7 @@ const STARTED_BY_PATH: Record<string, readonly string[]> = {
   'packages/flotilla': ['e2e/{chat,counting}-program.mjs', 'e2e/sqlite-program.mjs', 'e2e/tenants-program.mjs'],
   'packages/node': ['build-console.mjs'],
   'packages/quic-transport-ponyfill': ['test/browser-servers.ts', 'test/processes/typescript-imports.mjs'],
-  'packages/sqlite': ['build-thread.mjs', 'src/tenants/threads/thread-main.ts!'],
+  'packages/sqlite-engine': ['build-thread.mjs', 'src/threads/thread-main.ts!'],
   'packages/storage-node': ['test/{appending,owning}-child.ts'],
   'tools/checks': ['src/pack-once.mjs'],
   'tools/proof/planted-bugs': ['src/suite/suite.ts!'],

@@ -116,7 +116,7 @@ const chromium = (executablePath: string): Project =>
     name: 'chromium',
     include: isFull ? ['packages/*/{src,test}/**/*.test.ts'] : ['**/*.browser.test.ts', ...DIFFERS_BY_RUNTIME],
     exclude: [
-      'packages/{storage-node,transport-ws,transport-quic,node,sqlite,flotilla}/**',
+      'packages/{storage-node,transport-ws,transport-quic,node,sqlite,sqlite-engine,flotilla}/**',
       // A page cannot set the header Origin.
       'packages/http/test/origins.test.ts',
     ],

@@ -17,7 +17,7 @@ export {
 } from './deno/deno.js';
 export { requireServePermissions } from './deno/serve-permissions.js';
 export { parsePath, PATH_HOST, type PathHost } from './files/parse-path.js';
-export { readPemFile, readTextFile } from './files/read-text.js';
+export { readPemFile, readTextFile } from '@flotilla/storage-node/internal';
 export { parseAllowedHosts, parseHttpAddress } from './http/http-address.js';
 export { createLogger, LOG_LEVELS, type Logger } from './log/logger.js';
 export { printable, printableJson } from './log/printable.js';

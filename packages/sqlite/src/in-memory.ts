@@ -1,11 +1,9 @@
 import { record, shutdown } from '@flotilla/errors/internal';
-import { callsOf, allCalls, migrationsOf } from './definition.js';
-import { SingleInMemory } from './replica/single-in-memory.js';
-import type { Database, SqlFunctions, SqliteCallOptions, SqliteDefinition, SqliteInMemory } from './sqlite-api.js';
+import { parsePath } from '@flotilla/node/internal';
+import { migrationsOf, tenantDefinitionOf, TenantsInMemory } from '@flotilla/sqlite-engine/internal';
+import type { SqlFunctions, SqliteCallOptions, SqliteDefinition, SqliteInMemory } from './sqlite-api.js';
 import { checkTenantBytes, TENANT_BYTES_DEFAULT } from './tenants/replicate-tenants.js';
-import { tenantDefinitionOf } from './tenants/tenant-definition.js';
 import type { TenantsOptions } from './tenants/tenants-api.js';
-import { TenantsInMemory } from './tenants/tenants-in-memory.js';
 
 /**
  * Runs migrations, commands and queries in memory, for tests. It needs no folder and no port, and refuses what a member
@@ -29,8 +27,13 @@ export async function sqliteInMemory<Commands extends SqlFunctions, Queries exte
   const { commands, queries = {} as Queries, numGroups, tenantBytesMax = TENANT_BYTES_DEFAULT } = definition;
   checkTenantBytes(tenantBytesMax);
   const migrations =
-    numGroups === undefined ? await migrationsOf(definition) : (await tenantDefinitionOf(definition)).migrations;
-  const single = numGroups === undefined ? new SingleInMemory(migrations) : undefined;
+    numGroups === undefined
+      ? await migrationsOf(definition, parsePath)
+      : (await tenantDefinitionOf(definition, parsePath)).migrations;
+  const single =
+    numGroups === undefined
+      ? new (await import('./single/replica/single-in-memory.js')).SingleInMemory(migrations)
+      : undefined;
   const tenants = new TenantsInMemory({ commands, queries }, migrations, tenantBytesMax);
   let isOpen = true;
   const stop = async (): Promise<void> => {
@@ -44,16 +47,14 @@ export async function sqliteInMemory<Commands extends SqlFunctions, Queries exte
     if (!isOpen) throw shutdown('the database is closed', { outcome: 'definite' });
     return call();
   };
-  const ofSingle = (kind: 'command' | 'query') => (run: (db: Database) => unknown) =>
-    whenOpen(() => single?.[kind](run));
-  const keyless = single === undefined ? tenants.of(undefined, whenOpen) : undefined;
-  const calls = {
-    commands: (keyless as never) ?? callsOf(commands, ofSingle('command')),
-    queries: (keyless as never) ?? callsOf(queries, ofSingle('query')),
+  const keyless = single === undefined ? (tenants.of(undefined, whenOpen) as never) : undefined;
+  const calls = single?.callsOf({ commands, queries }, whenOpen) ?? {
+    commands: keyless as never,
+    queries: keyless as never,
   };
   const of = (key?: string | SqliteCallOptions): never => {
     const hasKey = key !== undefined && (typeof key !== 'object' || key === null);
-    return (hasKey ? tenants.of(key, whenOpen) : (keyless ?? allCalls(calls))) as never;
+    return (hasKey ? tenants.of(key, whenOpen) : (keyless ?? single?.allCallsOf(calls))) as never;
   };
   return { ...calls, of, stop, [Symbol.asyncDispose]: stop };
 }

@@ -4,6 +4,6 @@
  * @module
  */
 export { sqliteInMemory } from './in-memory.js';
-export { replicateSqlite } from './replicate-sqlite.js';
+export * from './replicate-sqlite.js';
 export type * from './sqlite-api.js';
 export type * from './tenants/tenants-api.js';

@@ -1,9 +1,9 @@
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
+import { quoted } from '@flotilla/sqlite-engine/internal';
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import type { Database } from '../src/index.js';
-import { quoted } from '../src/sql/tokens.js';
 import { newGroup } from './group.js';
 import { randomCommands } from './random-sql.js';
 

@@ -1,9 +1,9 @@
 import { createReadStream, globSync, mkdirSync, readFileSync, statfsSync, truncateSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
+import type { NativeDatabase } from '@flotilla/sqlite-engine/internal';
 import { expect, test } from 'vitest';
-import type { NativeDatabase } from '../src/connection/node-sqlite.js';
-import { checkFile } from '../src/files/file-worker.js';
+import { checkFile } from '../src/single/files/file-worker.js';
 import { INVOICES, zeroPage } from './damage.js';
 import { openReplica, type TestReplica } from './replicas.js';
 

@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { decodeEntry, encodeEntry } from '../src/replica/entry.js';
-import { otherRuntimesOf } from '../src/runtimes/other-runtimes.js';
-import { type SqliteRuntime, thisRuntime } from '../src/runtimes/sqlite-runtime.js';
+import { decodeEntry, encodeEntry } from '../src/single/replica/entry.js';
+import { otherRuntimesOf } from '../src/single/runtimes/other-runtimes.js';
+import { type SqliteRuntime, thisRuntime } from '../src/single/runtimes/sqlite-runtime.js';
 import { openReplica, type TestReplica } from './replicas.js';
 
 const SCHEMA = 'CREATE TABLE t (a UNIQUE); INSERT INTO t VALUES (1); CREATE TABLE u (a)';

@@ -1,8 +1,8 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { FlotillaError } from '@flotilla/errors';
 import { expect, test, vi } from 'vitest';
-import { DatabaseFile } from '../src/files/database-file.js';
-import { Standing } from '../src/healing/standing.js';
+import { DatabaseFile } from '../src/single/files/database-file.js';
+import { Standing } from '../src/single/healing/standing.js';
 import { INVOICES, zeroPage } from './damage.js';
 import { newGroup } from './group.js';
 

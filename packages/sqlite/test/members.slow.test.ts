@@ -1,7 +1,7 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { DatabaseSync } from 'node:sqlite';
+import { readMigrations } from '@flotilla/sqlite-engine/internal';
 import { expect, expectTypeOf, test } from 'vitest';
-import { readMigrations } from '../src/migrations/migration-files.js';
 import { newGroup } from './group.js';
 
 const SCHEMA = 'CREATE TABLE tickets (number INTEGER, code DEFAULT (hex(randomblob(4))))';

@@ -3,9 +3,9 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { temporaryFolder } from '@flotilla/fleet';
+import { readMigrations } from '@flotilla/sqlite-engine/internal';
 import { expect, onTestFinished, test } from 'vitest';
-import { readMigrations } from '../src/migrations/migration-files.js';
-import { Migrator } from '../src/migrations/migrator.js';
+import { Migrator } from '../src/single/migrations/migrator.js';
 import { openReplica } from './replicas.js';
 
 const DRIZZLE = new URL('testdata/drizzle', import.meta.url);

@@ -1,15 +1,14 @@
 // Replicas on real files, without a network. A test hands them their entries.
 import { decode } from '@flotilla/bytes/internal';
 import { temporaryFolder } from '@flotilla/fleet';
+import { migrationOf, runFunction } from '@flotilla/sqlite-engine/internal';
 import { onTestFinished } from 'vitest';
-import { runFunction } from '../src/commands/run-function.js';
-import { type Trial, tryCommands } from '../src/commands/try-commands.js';
-import { migrationOf } from '../src/migrations/migration-files.js';
-import { Migrator } from '../src/migrations/migrator.js';
-import { encodeEntry, RESULT } from '../src/replica/entry.js';
-import { SqliteMachine } from '../src/replica/sqlite-machine.js';
-import type { OtherRuntimes } from '../src/runtimes/other-runtimes.js';
-import { type Runtimes, tryRegistration } from '../src/runtimes/registered-runtimes.js';
+import { type Trial, tryCommands } from '../src/single/commands/try-commands.js';
+import { Migrator } from '../src/single/migrations/migrator.js';
+import { encodeEntry, RESULT } from '../src/single/replica/entry.js';
+import { SqliteMachine } from '../src/single/replica/sqlite-machine.js';
+import type { OtherRuntimes } from '../src/single/runtimes/other-runtimes.js';
+import { type Runtimes, tryRegistration } from '../src/single/runtimes/registered-runtimes.js';
 import type { Database } from '../src/sqlite-api.js';
 
 export type Run<T = unknown> = (db: Database) => T;

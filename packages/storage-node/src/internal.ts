@@ -4,3 +4,4 @@ export { codeOf, storageError } from './node-error.js';
 export { openFile } from './open-file.js';
 export { mayCallStatfs } from './statfs-permission.js';
 export { nodeDisk, onDisk, openToRead, removeFile } from './node-tenant-disk.js';
+export { readPemFile, readTextFile } from './read-text.js';

@@ -22,7 +22,7 @@ export const TESTS_BY_PATH = [
   ['packages/{client/src/machine,machine-format}/**', ['examples/booking/**']],
   ['packages/client/**', server('clients', 'locks')],
   [
-    'packages/{tenants,sqlite/src/tenants}/**',
+    'packages/{tenants,sqlite-engine,sqlite/src/tenants}/**',
     [
       'tools/proof/crash-points/**',
       'packages/sqlite/test/tenant*',
@@ -30,7 +30,10 @@ export const TESTS_BY_PATH = [
       ...library('tenants', 'console-tenants'),
     ],
   ],
-  ['packages/sqlite/**', [...library('sqlite'), ...server('sqlite-upgrade'), ...checks('sqlite-versions')]],
+  [
+    'packages/{sqlite,sqlite-engine}/**',
+    [...library('sqlite'), ...server('sqlite-upgrade'), ...checks('sqlite-versions')],
+  ],
   ['packages/{http,tokens,gateway,idempotency}/**', [...server('http-api'), 'examples/chat/**']],
   ['packages/{machine,flotilla}/**', [...library('typed-cluster', 'tabs'), 'examples/booking/**']],
   ['packages/{tabs,storage-browser,transport-message-port}/**', library('tabs')],

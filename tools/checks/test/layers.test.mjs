@@ -15,13 +15,14 @@ const LAYERS = [
   ['client', 'tokens'],
   ['idempotency'],
   ['gateway', 'http', 'machine', 'tenants'],
+  ['sqlite-engine'],
   ['testing', 'node', 'tabs'],
   ['simulator', 'sqlite'],
   ['flotilla'],
 ];
 /** Transports and storage engines are passed in by apps, by users, and by the packages that assemble a server. */
 const PASSED_IN = LAYERS[2];
-const ASSEMBLING = ['node', 'tabs', 'sqlite', 'flotilla'];
+const ASSEMBLING = ['node', 'tabs', 'sqlite-engine', 'sqlite', 'flotilla'];
 const STANDALONE = ['raft-core', 'linearizability', 'quic-transport-ponyfill'];
 
 /** The code that may import modules of Node. */
@@ -30,12 +31,17 @@ const RUNTIME_BOUND =
 
 const isProduct = (path) => /\/src\/.*\.tsx?$/.test(path) && !/\.test\.ts$|\/testdata\//.test(path);
 
-/** Each import of the product's sources: { file, target }. A relative target is resolved to a path. */
+/** Each import of the product's sources: { file, target, isDynamic }. A relative target is resolved to a path. */
 const imports = projects().flatMap(({ folder }) =>
   filesBelow(folder, isProduct).flatMap((file) =>
     [...read(file).matchAll(/^(?:(?:import|export|\}) [^'\n]*from |import )'([^']+)';$|\bimport\('([^']+)'\)/gm)]
-      .map(([, fixed, dynamic]) => fixed ?? dynamic)
-      .map((name) => ({ folder, file, target: name.startsWith('.') ? posix.join(file, '..', name) : name })),
+      .map(([, fixed, dynamic]) => ({ name: fixed ?? dynamic, isDynamic: fixed === undefined }))
+      .map(({ name, isDynamic }) => ({
+        folder,
+        file,
+        isDynamic,
+        target: name.startsWith('.') ? posix.join(file, '..', name) : name,
+      })),
   ),
 );
 
@@ -105,6 +111,15 @@ test('installing the client brings no code of a server, and the protocol no tran
   const brought = (name) => [name, ...Object.keys(manifests.get(name)?.dependencies ?? {}).flatMap(brought)];
   expect(brought('@flotilla/client').filter((name) => /^@flotilla\/(cluster|kv|storage)$/.test(name))).toEqual([]);
   expect(brought('@flotilla/protocol')).not.toContain('@flotilla/transport');
+});
+
+test('the single database is loaded only on demand', () => {
+  const isSingle = (path) => path.startsWith('packages/sqlite/src/single/');
+  const found = imports.filter(({ file, target }) => isSingle(target) && !isSingle(file));
+  expect(found.map(({ file, isDynamic }) => [posix.basename(file), isDynamic]).toSorted()).toEqual([
+    ['in-memory.ts', true],
+    ['replicate-sqlite.ts', true],
+  ]);
 });
 
 test('only the files that assemble machines import the code of cluster level 3', () => {

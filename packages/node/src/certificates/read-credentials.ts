@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { check, invalidConfig, record, TEXT } from '@flotilla/errors/internal';
 import type { Credentials } from '../embedded/embedded-options.js';
 import { parsePath } from '../files/parse-path.js';
-import { readPemFile } from '../files/read-text.js';
+import { readPemFile } from '@flotilla/storage-node/internal';
 
 /**
  * Reads the credentials of a folder that `flotilla cert client` or `flotilla cert node` made.

@@ -2,7 +2,7 @@ import { createPrivateKey, type KeyObject, type X509Certificate } from 'node:cry
 import { isIP } from 'node:net';
 import { invalidConfig, reasonOf, toFlotillaError } from '@flotilla/errors/internal';
 import { NODE_CERTIFICATE_NAME } from '@flotilla/transport/internal';
-import { readPemFile } from '../files/read-text.js';
+import { readPemFile } from '@flotilla/storage-node/internal';
 import type { SpiffePolicy } from '../spiffe/spiffe-policy.js';
 import type { TlsFiles } from '../transports/web-socket.js';
 import { type CertificateFacts, certificateFacts, certificatesOf } from './certificate-facts.js';

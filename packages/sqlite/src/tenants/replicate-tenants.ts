@@ -26,12 +26,16 @@ import {
   startEmbedded,
 } from '@flotilla/node/internal/server';
 import { DEFAULT_MACHINE, FeatureLevel } from '@flotilla/protocol/internal';
+import {
+  loadThreadSource,
+  SqliteRunner,
+  SyncThreads,
+  type TenantDefinition,
+  tenantDefinitionOf,
+} from '@flotilla/sqlite-engine/internal';
 import { nodeDisk } from '@flotilla/storage-node/internal';
 import { checkTenantKey, PAGE_BYTES, TENANT_HISTORY, tenantGroups } from '@flotilla/tenants/internal';
 import type { SqlFunctions } from '../sqlite-api.js';
-import { SyncThreads } from './files/sync-threads.js';
-import { SqliteRunner } from './sqlite-runner.js';
-import { type TenantDefinition, tenantDefinitionOf } from './tenant-definition.js';
 import type { TenantsMember, TenantsOptions } from './tenants-api.js';
 
 export const TENANT_BYTES_DEFAULT: number = 4 * 2 ** 30;
@@ -68,8 +72,8 @@ export async function replicateTenants<Commands extends SqlFunctions, Queries ex
     throw invalidConfig('maxClusterLevel', `tenants need level ${FeatureLevel.tenants}`);
   check('folder', options.folder, PATH);
   checkTenantBytes(tenantBytesMax);
-  const definition = await tenantDefinitionOf(options);
-  const { THREAD_SOURCE: threadSource } = await import('./threads/thread-source.js');
+  const definition = await tenantDefinitionOf(options, parsePath);
+  const threadSource = await loadThreadSource();
   const settings = {
     threadSource,
     definition,

@@ -1,4 +1,4 @@
-// What runs the calls of tenants. `@flotilla/sqlite` has the one for SQLite.
+// What runs the calls of tenants. `@flotilla/sqlite-engine` has the one for SQLite.
 import type { Call } from '@flotilla/protocol/internal';
 import type { TenantPaths } from '../files/tenant-paths.js';
 import type { Chunk } from '../format/change-encoder.js';

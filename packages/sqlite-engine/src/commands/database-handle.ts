@@ -1,0 +1,105 @@
+// The objects that a command or a query holds.
+import { checkOptions, check, FLAG } from '@flotilla/errors/internal';
+import { bindingsOf, DEFAULT_NAME_RULES } from '../sql/parameters.js';
+import { statementsOf } from '../sql/tokens.js';
+import type {
+  Database,
+  DrizzleCursor,
+  SqlColumn,
+  SqlParameters,
+  Statement,
+  StatementOptions,
+} from '../database-api.js';
+import type { Executed, FunctionRun, Method, RunOptions } from './function-run.js';
+
+const OPTION_RULES = {
+  readBigInts: FLAG,
+  returnArrays: FLAG,
+  allowBareNamedParameters: FLAG,
+  allowUnknownNamedParameters: FLAG,
+};
+const OPTION_NAMES = Object.keys(OPTION_RULES) as (keyof RunOptions)[];
+const DEFAULT_OPTIONS: RunOptions = { ...DEFAULT_NAME_RULES, readBigInts: false, returnArrays: false };
+
+/** Its functions need no `this`, so a program may take them from it. */
+export function databaseOf(run: FunctionRun): Database {
+  const prepare = <Row>(sql: string, options?: StatementOptions): Statement<Row> =>
+    new StatementHandle(run, sql, options);
+  return {
+    prepare,
+    exec(script) {
+      run.checkSql(script);
+      for (const sql of statementsOf(script)) run.runPlain(sql);
+    },
+    transactionSync: (work) => run.nested(work),
+    sql: { exec: (sql, ...parameters) => cursorOf(prepare(sql, { returnArrays: true }), parameters) },
+  };
+}
+
+class StatementHandle<Row> implements Statement<Row> {
+  readonly sourceSQL: string;
+  readonly #run: FunctionRun;
+  #options: RunOptions = DEFAULT_OPTIONS;
+
+  constructor(run: FunctionRun, sql: string, options: StatementOptions | undefined) {
+    run.checkSql(sql);
+    checkOptions(options, OPTION_RULES);
+    run.compile(sql);
+    this.sourceSQL = sql;
+    this.#run = run;
+    if (options === undefined) return;
+    for (const name of OPTION_NAMES) this.#set(name, options[name] ?? DEFAULT_OPTIONS[name]);
+  }
+
+  readonly get: Statement<Row>['get'] = (...parameters) => this.#execute('get', parameters).rows[0] as Row | undefined;
+  readonly all: Statement<Row>['all'] = (...parameters) => this.#execute('all', parameters).rows as Row[];
+  readonly run: Statement<Row>['run'] = (...parameters) => {
+    const { changes, lastInsertRowid: id } = this.#execute('run', parameters);
+    const isBig = this.#options.readBigInts || !Number.isSafeInteger(Number(id));
+    return { changes: Number(changes), lastInsertRowid: isBig ? BigInt(id) : Number(id) };
+  };
+
+  iterate(...parameters: SqlParameters): IterableIterator<Row> {
+    return this.#run.iterate(this.sourceSQL, bindingsOf(parameters), this.#options) as IterableIterator<Row>;
+  }
+
+  columns(): SqlColumn[] {
+    return this.#run.compile(this.sourceSQL).statement?.columns() ?? [];
+  }
+
+  setReadBigInts(isOn: boolean): void {
+    this.#set('readBigInts', isOn);
+  }
+
+  setReturnArrays(isOn: boolean): void {
+    this.#set('returnArrays', isOn);
+  }
+
+  setAllowBareNamedParameters(isOn: boolean): void {
+    this.#set('allowBareNamedParameters', isOn);
+  }
+
+  setAllowUnknownNamedParameters(isOn: boolean): void {
+    this.#set('allowUnknownNamedParameters', isOn);
+  }
+
+  #set(name: keyof RunOptions, isOn: boolean): void {
+    check(name, isOn, FLAG);
+    if (this.#options[name] !== isOn) this.#options = { ...this.#options, [name]: isOn };
+  }
+
+  #execute(method: Method, parameters: SqlParameters): Executed {
+    return this.#run.execute(this.sourceSQL, method, bindingsOf(parameters), this.#options);
+  }
+}
+
+/** The statement runs at once, and only then does Drizzle say whether it wants arrays or objects. */
+function cursorOf(statement: Statement<unknown[]>, parameters: SqlParameters): DrizzleCursor {
+  const rows = statement.all(...parameters);
+  const toArray = (): Record<string, unknown>[] => {
+    const names = rows.length === 0 ? [] : statement.columns().map(({ name }) => name);
+    return rows.map((row) => Object.fromEntries(names.map((name, at) => [name, row[at]])));
+  };
+  let objects: Iterator<Record<string, unknown>> | undefined;
+  return { toArray, next: () => (objects ??= toArray().values()).next(), raw: () => ({ toArray: () => rows }) };
+}

@@ -1,0 +1,22 @@
+import * as sqlite from 'node:sqlite';
+import { check, checkOptions, FUNCTION, invalidConfig, PATH, record, WHOLE } from '@flotilla/errors/internal';
+import type { DatabaseCode } from './database-api.js';
+import { type Migration, type PathParser, readMigrations } from './migrations/migration-files.js';
+
+/** Checks the code of a database, and reads its migrations. @throws {FlotillaError} InvalidArgument, InvalidConfig */
+export async function migrationsOf(definition: DatabaseCode, parsePath?: PathParser): Promise<readonly Migration[]> {
+  if (!('backup' in sqlite)) throw invalidConfig('runtime', 'flotilla/sqlite needs Node 22.16 or newer, or Deno');
+  const { commands, queries = {} } = definition;
+  checkOptions(definition, { startFrom: PATH, baseline: WHOLE });
+  for (const [option, functions] of Object.entries({ commands, queries })) {
+    for (const [name, run] of Object.entries(record(option, functions))) check(`${option}.${name}`, run, FUNCTION);
+  }
+  return await readMigrations(definition.migrations, parsePath);
+}
+
+/** @throws {FlotillaError} InvalidConfig */
+export function checkDistinctNames(commands: object, queries: object): void {
+  const both = Object.keys(commands).find((name) => Object.hasOwn(queries, name));
+  if (both !== undefined)
+    throw invalidConfig(`queries.${both}`, 'a command has this name too, so of() cannot offer both');
+}

@@ -1,0 +1,84 @@
+import { linkSync } from 'node:fs';
+import { invariant } from '@flotilla/errors';
+import { onDisk, openToRead, removeFile } from '@flotilla/storage-node/internal';
+import type { DiskFile } from '@flotilla/storage/internal';
+import { PAGE_BYTES } from '@flotilla/tenants/internal';
+import { addExactMath } from '../connection/exact-math.js';
+import { openWithNumberedParameters } from '../connection/numbered-parameters.js';
+import { PlainConnection } from '../connection/plain-connection.js';
+import { type Committed, committedSince, WAL_HEADER_BYTES } from './wal-frames.js';
+
+/**
+ * In exclusive mode a WAL needs no shared memory. The timeout is for another thread that is just closing the file.
+ * Freed pages would keep deleted rows.
+ */
+const SETUP = `PRAGMA busy_timeout = 5000; PRAGMA locking_mode = EXCLUSIVE; PRAGMA synchronous = OFF;
+  PRAGMA wal_autocheckpoint = 0; PRAGMA secure_delete = ON; PRAGMA foreign_keys = ON`;
+const NEW_FILE = `PRAGMA page_size = ${PAGE_BYTES}; PRAGMA journal_mode = WAL`;
+
+/**
+ * A connection that reads a tenant's file, and never writes it: all that it commits stays in a WAL of its own. To undo
+ * that, close it.
+ *
+ * SQLite copies its WAL into the database when it closes, unless the file has lost the name by which it was opened. So
+ * it gets a hard link, which is then removed. `checkGuard` tests that at each start.
+ */
+export class ScratchConnection implements Disposable {
+  readonly connection: PlainConnection;
+  readonly #wal: DiskFile;
+  #walEnd = WAL_HEADER_BYTES;
+  #pagesMax: number;
+
+  /**
+   * @param path The tenant's file, which must be in WAL mode. Undefined begins an empty database
+   * @param link A free path on the same disk
+   * @throws {FlotillaError} StorageCorrupt, StorageFailed, StorageFull
+   */
+  constructor(path: string | undefined, link: string, pagesMax: number) {
+    this.#pagesMax = pagesMax;
+    let connection: PlainConnection | undefined;
+    try {
+      if (path !== undefined) onDisk('link', path, () => linkSync(path, link));
+      connection = this.connection = new PlainConnection(
+        path ?? link,
+        onDisk('open', link, () => openWithNumberedParameters(link)),
+      );
+      // Setting the limit reads the file, which opens the WAL.
+      connection.ownScript(`${SETUP}; ${path === undefined ? NEW_FILE : ''}; PRAGMA max_page_count = ${pagesMax}`);
+      // It may read the file, which must be locked first.
+      addExactMath(connection.native);
+      const wal = openToRead(`${link}-wal`);
+      if (wal === undefined) throw connection.damage('it is not in WAL mode');
+      this.#wal = wal;
+    } catch (error) {
+      removeFile(link);
+      connection?.close();
+      throw error;
+    } finally {
+      removeFile(link);
+      removeFile(`${link}-wal`);
+    }
+  }
+
+  limitSize(pagesMax: number): void {
+    if (pagesMax !== this.#pagesMax) this.connection.ownScript(`PRAGMA max_page_count = ${pagesMax}`);
+    this.#pagesMax = pagesMax;
+  }
+
+  get walBytes(): number {
+    return this.#wal.size;
+  }
+
+  /** What it has committed since the last call. */
+  takeCommitted(): Committed | undefined {
+    invariant(!this.connection.native.isTransaction, 'a change is taken between transactions');
+    const committed = committedSince(this.#wal, this.#walEnd);
+    this.#walEnd = committed?.end ?? this.#walEnd;
+    return committed;
+  }
+
+  [Symbol.dispose](): void {
+    this.connection.close();
+    this.#wal[Symbol.dispose]();
+  }
+}

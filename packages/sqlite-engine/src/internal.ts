@@ -1,0 +1,54 @@
+// For the other packages of Flotilla only. These names may change in any release.
+export type { CommandWrites } from './commands/function-run.js';
+export { runFunction } from './commands/run-function.js';
+export { type Bytecode, bytecodeOf } from './connection/bytecode.js';
+export { addExactMath } from './connection/exact-math.js';
+export type { NativeDatabase, NativeStatement } from './connection/native-types.js';
+export {
+  configure,
+  damaged,
+  hasExternalContent,
+  IN_MEMORY,
+  INDEX_OUT_OF_STEP,
+  isDamage,
+  isIndexError,
+  openNative,
+  resultCodeOf,
+  UNREADABLE_INDEX,
+} from './connection/node-sqlite.js';
+export { type Compiled, hasVirtualTables, PlainConnection, statementCache } from './connection/plain-connection.js';
+export { temporaryObjects } from './connection/temporary-objects.js';
+export type {
+  Database,
+  DrizzleCursor,
+  SqlCalls,
+  SqlColumn,
+  SqlFunctions,
+  SqlInput,
+  SqlParameters,
+  SqlValue,
+  Statement,
+  StatementOptions,
+} from './database-api.js';
+export { checkDistinctNames, migrationsOf } from './database-code.js';
+export { SyncThreads } from './files/sync-threads.js';
+export { brokenReferences, checkDrop, checkNoWorse } from './migrations/foreign-keys.js';
+export { checkHistory } from './migrations/history-guard.js';
+export { type Migration, migrationOf, readMigrations } from './migrations/migration-files.js';
+export { baselineTooHigh, countRunElsewhere, MigrationHistory } from './migrations/migration-history.js';
+export { actionOf, type Step, stepsOf, switchesKeysOff } from './migrations/migration-steps.js';
+export {
+  argumentsOf,
+  type Bindings,
+  DEFAULT_NAME_RULES,
+  type NameRules,
+  type RowFormat,
+  UNREAD_ROWS,
+  type Write,
+} from './sql/parameters.js';
+export { checkNoNul, checkText, CREATE_HISTORY, NOTE_MIGRATION, refused, ROLLBACK_REASON } from './sql/refusals.js';
+export { isOn, kindOf, pragmaOf, SCHEMA_PRAGMAS, splitAtTable, tableOf } from './sql/statement-kind.js';
+export { lowerCase, nameOf, quoted, statementsOf, tokensOf } from './sql/tokens.js';
+export { loadThreadSource, SqliteRunner } from './sqlite-runner.js';
+export { type TenantDefinition, tenantDefinitionOf } from './tenant-definition.js';
+export { TenantsInMemory } from './tenants-in-memory.js';

@@ -1,0 +1,187 @@
+import { crc32c } from '@flotilla/bytes';
+import { systemRuntime } from '@flotilla/runtime/system';
+import { openToRead } from '@flotilla/storage-node/internal';
+import { type DiskFile, readOrZeros } from '@flotilla/storage/internal';
+import {
+  type ChangedFile,
+  CHECKSUM_BYTES,
+  damagedTenant,
+  type FileShape,
+  NO_FILE,
+  noteChecksums,
+  PAGE_BYTES,
+  PageChecksums,
+  readPages,
+  type RunOrder,
+  SMALL_PAGES_MAX,
+} from '@flotilla/tenants/internal';
+import type { PlainConnection } from '../connection/plain-connection.js';
+import { ScratchConnection } from '../files/scratch-connection.js';
+import { remainsAmong } from '../files/undone-rows.js';
+import { clearUnusedSpace } from '../files/unused-space.js';
+import { hardPagesMax } from './size-limit.js';
+
+/** A WAL never begins anew, so its connection is replaced when it has this size. */
+const WAL_BYTES_MAX = 4 * 1_048_576;
+/** SQLite's default cache has this many pages, and the rest of a connection takes about as much as that many. */
+const PAGES = { cache: 500, connection: 50 };
+/** SQLite takes at least about this long to read a page and go through its rows (ms). */
+const PAGE_READ_MS = 0.002;
+
+/** A small file that is in use is checked this often (ms). */
+const RECHECK_MS = 100;
+
+const NO_REMAINS: ReadonlyMap<number, number> = new Map();
+const SMALL_FILE = new Uint8Array(SMALL_PAGES_MAX * PAGE_BYTES);
+const CHECKSUM = new Uint8Array(CHECKSUM_BYTES);
+const CHECKSUM_VIEW = new DataView(CHECKSUM.buffer);
+
+type Tenant = Pick<RunOrder, 'key' | 'paths' | 'record'>;
+
+/** A tenant that a leader has open. Its connection shows the content that `stamp` names, whatever the file has. */
+export class OpenTenant implements Disposable {
+  stamp: number;
+  /** Whether its migrations have been compared with those of this member. */
+  isHistoryChecked: boolean = false;
+  #shape: FileShape;
+  readonly #tenant: Tenant;
+  readonly #scratch: ScratchConnection;
+  /** While it is small. A large one has them in its second file. */
+  readonly #checksums = new PageChecksums();
+  #mustReopen = false;
+  #checkedAt = systemRuntime.now();
+  readonly #hardPagesMax: number;
+
+  /** @throws {FlotillaError} StorageCorrupt, StorageFailed, StorageFull */
+  constructor({ key, paths, record }: Tenant, link: string, pagesMax: number) {
+    this.#tenant = { key, paths, record };
+    this.stamp = record?.stamp ?? 0;
+    this.#shape = record ?? NO_FILE;
+    if (record !== undefined) this.#checkFile();
+    this.#hardPagesMax = hardPagesMax(this.#shape.pages, pagesMax);
+    this.#scratch = new ScratchConnection(record && paths.file, link, this.#hardPagesMax);
+  }
+
+  limitGrowth(pages: number): void {
+    this.#scratch.limitSize(Math.min(this.#hardPagesMax, this.#shape.pages + pages));
+  }
+
+  get connection(): PlainConnection {
+    return this.#scratch.connection;
+  }
+
+  /** About as much memory as it may come to take, in pages. */
+  get weight(): number {
+    return PAGES.connection + Math.min(this.#shape.pages, PAGES.cache);
+  }
+
+  get walBytes(): number {
+    return this.#scratch.walBytes;
+  }
+
+  get isSpent(): boolean {
+    return this.stamp === 0 || this.#mustReopen || this.#scratch.walBytes > WAL_BYTES_MAX;
+  }
+
+  /**
+   * What it has committed since the last change, beside the file, which must have all earlier ones. Call `adopt` once
+   * that is encoded.
+   */
+  takeChange(): (ChangedFile & Disposable) | undefined {
+    const committed = this.#scratch.takeCommitted();
+    if (committed === undefined) return undefined;
+    const { paths } = this.#tenant;
+    const before = this.#shape;
+    const file = before.pages === 0 ? undefined : openToRead(paths.file);
+    const second = before.pages > SMALL_PAGES_MAX ? openToRead(paths.checksums) : undefined;
+    let remains = this.connection.hasUndoneWrites ? undefined : NO_REMAINS;
+    this.connection.hasUndoneWrites = false;
+    const changed: ChangedFile & Disposable = {
+      ...committed,
+      before,
+      readWritten: (at, target) => {
+        remains ??= remainsAmong({ ...changed, ...committed });
+        // Its cache still has what is cleared here, and could write it again.
+        this.#mustReopen ||= remains.size > 0;
+        committed.readWritten(at, target);
+        target.fill(0, remains.get(at) ?? PAGE_BYTES);
+        clearUnusedSpace(target, committed.written[at] as number);
+      },
+      readOld: (page, target) => void readPages(file, page, target),
+      checksumOf: (page) => (before.pages > SMALL_PAGES_MAX ? checksumIn(second, page) : this.#checksums.get(page)),
+      changed: (page, checksum) => page <= SMALL_PAGES_MAX && this.#checksums.set(page, checksum),
+      damaged: (page) => this.#damaged(`the checksum of page ${page} is wrong`),
+      [Symbol.dispose]() {
+        file?.[Symbol.dispose]();
+        second?.[Symbol.dispose]();
+      },
+    };
+    return changed;
+  }
+
+  adopt(stamp: number, shape: FileShape): void {
+    this.#mustReopen ||= this.#shape.pages > SMALL_PAGES_MAX && shape.pages <= SMALL_PAGES_MAX;
+    this.stamp = stamp;
+    this.#shape = shape;
+  }
+
+  [Symbol.dispose](): void {
+    this.#scratch[Symbol.dispose]();
+  }
+
+  /** SQLite may read a page long after the opening. @throws {FlotillaError} StorageCorrupt */
+  checkBeforeRun(nowMs: number): void {
+    if (this.stamp === 0 || this.#shape.pages > SMALL_PAGES_MAX || nowMs - this.#checkedAt < RECHECK_MS) return;
+    this.#checkFile();
+    this.#checkedAt = nowMs;
+  }
+
+  /**
+   * Checks the file whole if a command has run for long enough to read it all. Only the pages that it changes are
+   * checked otherwise, and what it has made of a damaged one, such as an index, would reach all copies.
+   *
+   * @throws {FlotillaError} StorageCorrupt
+   */
+  checkAfterRun(runMs: number): void {
+    const { pages, sum } = this.#shape;
+    if (pages <= SMALL_PAGES_MAX || runMs < Math.max(1, pages * PAGE_READ_MS)) return;
+    using file = openToRead(this.#tenant.paths.file);
+    const checksums = new PageChecksums();
+    for (let page = 1; page <= pages; page += SMALL_PAGES_MAX) {
+      const bytes = SMALL_FILE.subarray(0, Math.min(SMALL_PAGES_MAX, pages + 1 - page) * PAGE_BYTES);
+      noteChecksums(checksums, { page, bytes: readPages(file, page, bytes) });
+    }
+    if (checksums.sum(pages) !== sum) throw this.#damaged('its checksum is wrong');
+  }
+
+  /**
+   * A small file is checked whole. Of a large one, the second file is, and the first page, which says that SQLite must
+   * use a WAL.
+   */
+  #checkFile(): void {
+    const [{ paths }, { pages, sum }] = [this.#tenant, this.#shape];
+    using file = openToRead(paths.file);
+    if (file?.size !== pages * PAGE_BYTES)
+      throw this.#damaged(file === undefined ? 'it is missing' : 'its size is wrong');
+    const bytes = readPages(file, 1, SMALL_FILE.subarray(0, (pages > SMALL_PAGES_MAX ? 1 : pages) * PAGE_BYTES));
+    if (pages > SMALL_PAGES_MAX) {
+      using second = openToRead(paths.checksums);
+      const stored = new PageChecksums();
+      readPages(second, 1, stored.bytes(pages));
+      if (crc32c(bytes) === stored.get(1) && stored.sum(pages) === sum) return;
+    } else {
+      noteChecksums(this.#checksums, { page: 1, bytes });
+      if (this.#checksums.sum(pages) === sum) return;
+    }
+    throw this.#damaged('its checksum is wrong');
+  }
+
+  #damaged(reason: string): Error {
+    return damagedTenant(this.#tenant.key, this.#tenant.paths.file, reason);
+  }
+}
+
+function checksumIn(file: DiskFile | undefined, page: number): number {
+  readOrZeros(file, (page - 1) * CHECKSUM_BYTES, CHECKSUM);
+  return CHECKSUM_VIEW.getUint32(0, true);
+}

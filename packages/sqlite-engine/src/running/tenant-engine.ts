@@ -1,0 +1,230 @@
+import { isReturned } from '@flotilla/machine-format/internal';
+import { systemRuntime } from '@flotilla/runtime/system';
+import {
+  type ChangedFile,
+  ChangeEncoder,
+  type Chunk,
+  type FileShape,
+  type LoadOrder,
+  type Run,
+  type RunOrder,
+  tenantName,
+} from '@flotilla/tenants/internal';
+import type { Migration } from '../migrations/migration-files.js';
+import { loadFile } from './loaded-file.js';
+import { OpenTenant } from './open-tenant.js';
+import { runTogether } from './shared-transaction.js';
+import { runCommand, runQuery, type TenantFunctions } from './tenant-calls.js';
+import { TenantMigrations } from './tenant-migrations.js';
+
+/** What a thread needs to run tenants, besides their functions. */
+export interface EngineSettings {
+  readonly migrations: readonly Migration[];
+  /** Begins the paths of its temporary files. */
+  readonly scratch: string;
+  readonly pagesMax: number;
+  /** How many tenants it keeps open. */
+  readonly openMax: number;
+}
+
+/** A `Run` whose calls block. */
+export interface EngineRun extends Omit<Run, 'nextChunk'> {
+  nextChunk(): Chunk;
+}
+
+/** The caches of the open tenants take at most 64 MiB together. */
+const WEIGHT_MAX = 16_384;
+/** Their WALs take at most this many bytes of the disk for each page that a run may add, which is a quarter. */
+const WAL_BYTES_PER_PAGE = 1_024;
+/** A batch takes no further call after this time, in ms, or once its outcomes have this size. */
+const BATCH = { ms: 20, outcomeBytes: 65_536 };
+
+/** Runs the calls of tenants with SQLite, in the thread in which it is. */
+export class TenantEngine {
+  readonly migrations: TenantMigrations;
+  readonly #settings: EngineSettings;
+  readonly #functions: TenantFunctions;
+  /** By path, the least recently used first. One that is in a run is not among them. */
+  readonly #open = new Map<string, { readonly tenant: OpenTenant; readonly usedAt: number }>();
+  /** The paths of the runs whose tenants may stay open afterwards. */
+  readonly #running = new Set<string>();
+  #weight = 0;
+  #walBytes = 0;
+  #walBytesMax = Infinity;
+  #links = 0;
+
+  constructor(settings: EngineSettings, functions: TenantFunctions) {
+    this.migrations = new TenantMigrations(settings.migrations);
+    this.#settings = settings;
+    this.#functions = functions;
+  }
+
+  /** See `TenantRunner`. */
+  run(order: RunOrder): EngineRun {
+    const {
+      kind,
+      key,
+      record,
+      mustMigrate,
+      stamp,
+      paths: { file: path },
+    } = order;
+    this.#walBytesMax = WAL_BYTES_PER_PAGE * order.growthPagesMax;
+    const tenant = this.#take(order);
+    let isSettled = false;
+    const end = (): void => {
+      if (this.#running.delete(path) && isSettled && !tenant.isSpent) this.#keep(path, tenant);
+      else tenant[Symbol.dispose]();
+    };
+    this.#running.add(path);
+    try {
+      tenant.limitGrowth(order.growthPagesMax);
+      const begun = systemRuntime.now();
+      tenant.checkBeforeRun(begun);
+      // Older code has nothing to run. But a shorter list may also be another one, as after a squash.
+      const mustCompare = record?.schema !== this.migrations.code.schema && !tenant.isHistoryChecked;
+      if (mustMigrate || mustCompare) this.migrations.run(tenant.connection, tenantName(key));
+      tenant.isHistoryChecked = true;
+      const outcomes = this.#runCalls(tenant, order);
+      const runMs = systemRuntime.now() - begun;
+      // Only a command that has not thrown creates a tenant.
+      const isLogged =
+        record === undefined
+          ? kind === 'commands' && outcomes.flat().some(isReturned)
+          : kind === 'commands' || mustMigrate;
+      const changed = isLogged ? tenant.takeChange() : undefined;
+      isSettled = changed === undefined;
+      if (changed === undefined) return { ...NO_CHANGE, outcomes, [Symbol.dispose]: end };
+      try {
+        // Many short commands have not read much.
+        tenant.checkAfterRun(runMs > 2 * BATCH.ms ? runMs : runMs / Math.max(1, outcomes.flat().length));
+      } catch (error) {
+        changed[Symbol.dispose]();
+        throw error;
+      }
+      const encoded = (after: FileShape | undefined): void => {
+        if (after !== undefined) tenant.adopt(stamp, after);
+        isSettled = true;
+      };
+      const run = runOf(changed, encoded);
+      return {
+        ...run,
+        outcomes,
+        [Symbol.dispose]() {
+          run[Symbol.dispose]();
+          end();
+        },
+      };
+    } catch (error) {
+      end();
+      throw error;
+    }
+  }
+
+  /** See `TenantRunner`. */
+  load(order: LoadOrder): EngineRun {
+    this.#evict(this.#settings.openMax - 1);
+    return runOf(loadFile(order, this.migrations), () => undefined);
+  }
+
+  /** See `TenantRunner`. */
+  release(start: string): void {
+    for (const path of this.#running) if (path.startsWith(start)) this.#running.delete(path);
+    for (const path of this.#open.keys()) if (path.startsWith(start)) this.#remove(path)?.[Symbol.dispose]();
+  }
+
+  /** Closes the tenants that were last used before that time. */
+  closeUnusedSince(time: number): void {
+    for (const [path, { usedAt }] of this.#open) if (usedAt < time) this.#remove(path)?.[Symbol.dispose]();
+  }
+
+  /** A connection whose last change was not applied, or that has missed one, has another stamp. */
+  #take(order: RunOrder): OpenTenant {
+    const known = this.#remove(order.paths.file);
+    if (known !== undefined && known.stamp === order.record?.stamp) return known;
+    known?.[Symbol.dispose]();
+    const { scratch, pagesMax, openMax } = this.#settings;
+    this.#evict(openMax - 1);
+    return new OpenTenant(order, `${scratch}${this.#links++}`, pagesMax);
+  }
+
+  #keep(path: string, tenant: OpenTenant): void {
+    this.#open.set(path, { tenant, usedAt: systemRuntime.now() });
+    this.#weight += tenant.weight;
+    this.#walBytes += tenant.walBytes;
+    this.#evict(this.#settings.openMax);
+  }
+
+  #evict(countMax: number): void {
+    for (const path of this.#open.keys()) {
+      if (this.#open.size <= countMax && this.#weight <= WEIGHT_MAX && this.#walBytes <= this.#walBytesMax) return;
+      this.#remove(path)?.[Symbol.dispose]();
+    }
+  }
+
+  #remove(path: string): OpenTenant | undefined {
+    const { tenant } = this.#open.get(path) ?? {};
+    this.#open.delete(path);
+    this.#weight -= tenant?.weight ?? 0;
+    this.#walBytes -= tenant?.walBytes ?? 0;
+    return tenant;
+  }
+
+  #runCalls({ connection }: OpenTenant, { kind, key, requests, limit }: RunOrder): Uint8Array[][] {
+    const { commands, queries } = this.#functions;
+    const all = requests.flatMap(({ caller, calls }) => calls.map((call) => ({ key, caller, call })));
+    const runEach = (isLast = endOfBatch()): Uint8Array[] => {
+      const each = [];
+      for (const call of all) {
+        const outcome =
+          kind === 'commands' ? runCommand(connection, commands, call, limit) : runQuery(connection, queries, call);
+        each.push(outcome);
+        if (isLast(outcome)) break;
+      }
+      return each;
+    };
+    const outcomes =
+      (kind === 'commands' && runTogether(connection, commands, all, { limit, isLast: endOfBatch() })) || runEach();
+    return requests.map(({ calls }) => outcomes.splice(0, calls.length)).filter(({ length }) => length > 0);
+  }
+}
+
+/** Tells for each outcome whether a batch that begins now ends with it. */
+function endOfBatch(): (outcome: Uint8Array) => boolean {
+  const until = systemRuntime.now() + BATCH.ms;
+  let bytes = 0;
+  return ({ length }) => (bytes += length) > BATCH.outcomeBytes || systemRuntime.now() > until;
+}
+
+const NO_CHANGE: Omit<EngineRun, typeof Symbol.dispose> = {
+  outcomes: [],
+  first: undefined,
+  writtenPages: 0,
+  nextChunk() {
+    throw new Error('a run without a change has no chunks');
+  },
+};
+
+/** @param encoded Called after the last chunk, with the new shape of the file if it differs at all */
+function runOf(changed: ChangedFile & Disposable, encoded: (after: FileShape | undefined) => void): EngineRun {
+  try {
+    const encoder = new ChangeEncoder(changed);
+    const first = encoder.next();
+    const isSame = first.after !== undefined && !encoder.hasChanged;
+    const noted = (chunk: Chunk): Chunk => {
+      if (chunk.after !== undefined) encoded(isSame ? undefined : chunk.after);
+      return chunk;
+    };
+    noted(first);
+    return {
+      outcomes: [],
+      first: isSame ? undefined : first,
+      writtenPages: changed.written.length,
+      nextChunk: () => noted(encoder.next()),
+      [Symbol.dispose]: () => changed[Symbol.dispose](),
+    };
+  } catch (error) {
+    changed[Symbol.dispose]();
+    throw error;
+  }
+}

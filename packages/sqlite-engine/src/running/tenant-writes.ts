@@ -1,0 +1,106 @@
+import { isBytes } from '@flotilla/errors/internal';
+import type { CommandWrites, Executed } from '../commands/function-run.js';
+import { checkHistory } from '../migrations/history-guard.js';
+import { bytecodeOf } from '../connection/bytecode.js';
+import { configure } from '../connection/node-sqlite.js';
+import type { Compiled, PlainConnection } from '../connection/plain-connection.js';
+import { temporaryObjects } from '../connection/temporary-objects.js';
+import { argumentsOf, type RowFormat, UNREAD_ROWS, type Write } from '../sql/parameters.js';
+import { checkNoNul, HISTORY_TABLE, refused } from '../sql/refusals.js';
+import { nameOf } from '../sql/tokens.js';
+import { boundedRows } from './bounded-rows.js';
+
+const NOTHING: Executed = { rows: [], changes: 0, lastInsertRowid: 0 };
+const DELETING: ReadonlySet<string | undefined> = new Set(['delete', 'drop']);
+
+/** Runs the writes of one command of a tenant, within its transaction. Nothing has to repeat them. */
+export class TenantWrites implements CommandWrites {
+  refusal: Error | undefined;
+  /** Whether it has written in another way than by deleting. */
+  mayHaveAdded: boolean = false;
+  hasChangedSchema: boolean = false;
+  hasTried: boolean = false;
+  readonly #connection: PlainConnection;
+  readonly #isShared: boolean;
+
+  /** @param transaction One that is shared with other commands takes only changes of rows */
+  constructor(connection: PlainConnection, transaction: 'own' | 'shared') {
+    this.#isShared = transaction === 'shared';
+    this.#connection = connection;
+  }
+
+  write(write: Write, format: RowFormat): Executed {
+    const connection = this.#connection;
+    if (this.refusal !== undefined) throw this.refusal;
+    const compiled = connection.compile(write.sql);
+    const { kind, tokens, statement } = compiled;
+    this.hasTried = true;
+    if (this.#isShared && kind !== 'rows')
+      throw (this.refusal = new Error('the command needs a transaction of its own'));
+    checkWrite(compiled, write);
+    this.mayHaveAdded ||= (kind === 'rows' || kind === 'schema') && !DELETING.has(tokens[0]);
+    this.hasChangedSchema ||= kind === 'schema';
+    connection.hasUndoneWrites ||= tokens[0] === 'rollback';
+    try {
+      return connection.watched(() => {
+        if (statement === undefined) return (connection.native.exec(write.sql), NOTHING);
+        configure(statement, write, format);
+        if (format === UNREAD_ROWS) return { rows: [], ...statement.run(...argumentsOf(write)) };
+        const values = argumentsOf(write);
+        return { ...NOTHING, rows: hasFewRows(compiled) ? statement.all(...values) : boundedRows(statement, values) };
+      });
+    } catch (error) {
+      connection.hasUndoneWrites = true;
+      // After OR ROLLBACK, each further write would be committed by itself.
+      if (!connection.native.isTransaction) this.refusal = error as Error;
+      throw error;
+    } finally {
+      if (kind === 'schema' || (this.hasChangedSchema && tokens[0] === 'rollback')) connection.forgetSchema();
+    }
+  }
+
+  writesVirtualTable({ sql }: Compiled): boolean {
+    return bytecodeOf(this.#connection, sql).writesVirtualTable;
+  }
+
+  /** The next command may get another connection, so a temporary object ends with its command. */
+  finish(): void {
+    if (this.refusal !== undefined) throw this.refusal;
+    if (this.hasChangedSchema) dropTemporaryObjects(this.#connection);
+  }
+}
+
+/** Such a write needs no iterator, which on Deno is slow and blurs the codes of errors. */
+function hasFewRows({ hasReturning, tokens }: Compiled): boolean {
+  return !hasReturning || (tokens[0] === 'insert' && !tokens.includes('select'));
+}
+
+/** Drops what must not outlast a command or a migration that has changed the schema. */
+export function dropTemporaryObjects(connection: PlainConnection): void {
+  dropSamples(connection);
+  const drops = temporaryObjects(connection);
+  // They may refer to each other. The pragma ends with the transaction.
+  if (drops.length > 0)
+    connection.watched(() => connection.native.exec(['PRAGMA defer_foreign_keys = ON', ...drops].join(';')));
+  connection.forgetSchema();
+}
+
+/** On Deno, ANALYZE keeps samples of indexed values, which would outlast their rows. */
+export function dropSamples(connection: PlainConnection): void {
+  connection.ownScript('DROP TABLE IF EXISTS sqlite_stat4');
+}
+
+/** @throws {FlotillaError} InvalidArgument */
+function checkWrite(compiled: Compiled, write: Write): void {
+  const { sql, tokens } = compiled;
+  if (/flotilla_/i.test(sql)) {
+    const mayWriteHistory = tokens[0] === 'with' && tokens.some((token) => nameOf(token) === HISTORY_TABLE);
+    checkHistory(compiled, { tables: mayWriteHistory ? [HISTORY_TABLE] : [] });
+  }
+  // `node:sqlite` would take a Date for a list of names, and store NULL.
+  const [first = null] = write.values;
+  if (typeof first === 'object' && first !== null && !isBytes(first))
+    throw refused(sql, 'a parameter must be null, a number, a bigint, a string or bytes');
+  // On any runtime, since another may lead tomorrow.
+  checkNoNul(sql, write);
+}

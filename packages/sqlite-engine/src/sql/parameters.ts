@@ -1,0 +1,52 @@
+import { isArrayBuffer, isBytes } from '@flotilla/errors/internal';
+import type { SqlParameters, SqlValue } from '../database-api.js';
+
+/** The parameters of one run of a statement. */
+export interface Bindings {
+  readonly named: ReadonlyMap<string, SqlValue> | undefined;
+  readonly values: readonly SqlValue[];
+}
+
+/** How the names of an object of parameters are matched. */
+export interface NameRules {
+  /** Whether `{ a }` stands for `:a`, `@a` or `$a`. */
+  readonly allowBareNamedParameters: boolean;
+  readonly allowUnknownNamedParameters: boolean;
+}
+
+/** A statement that changes the database, with its parameters. */
+export interface Write extends Bindings, NameRules {
+  readonly sql: string;
+}
+
+/** How a statement returns its rows. */
+export interface RowFormat {
+  readonly readBigInts: boolean;
+  readonly returnArrays: boolean;
+}
+
+export const DEFAULT_NAME_RULES: NameRules = { allowBareNamedParameters: true, allowUnknownNamedParameters: false };
+/** For rows that nobody reads. No integer is too large for it. */
+export const UNREAD_ROWS: RowFormat = { readBigInts: true, returnArrays: true };
+
+/** Converts the types that only some runtimes bind. A value of an unknown type stays, and is refused later. */
+export function bindingsOf(parameters: SqlParameters): Bindings {
+  const [first] = parameters;
+  // A Date or an array is a wrong value, and not an empty list of names.
+  if (Object.prototype.toString.call(first) !== '[object Object]')
+    return { named: undefined, values: parameters.map(valueOf) };
+  const named = Object.entries(first as object).map(([name, value]) => [name, valueOf(value)] as const);
+  return { named: new Map(named), values: parameters.slice(1).map(valueOf) };
+}
+
+/** The arguments for a statement of `node:sqlite`. */
+export function argumentsOf({ named, values }: Bindings): SqlValue[] {
+  return (named === undefined ? values : [Object.fromEntries(named), ...values]) as SqlValue[];
+}
+
+function valueOf(value: unknown): SqlValue {
+  if (typeof value === 'boolean') return value ? 1n : 0n;
+  if (typeof value !== 'object' || isBytes(value)) return value as SqlValue;
+  if (ArrayBuffer.isView(value)) return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
+  return isArrayBuffer(value) ? new Uint8Array(value) : (value as SqlValue);
+}

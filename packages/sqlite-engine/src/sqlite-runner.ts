@@ -1,0 +1,98 @@
+import { invalidConfig, notReady, shown } from '@flotilla/errors/internal';
+import type { Timer } from '@flotilla/runtime';
+import { systemRuntime } from '@flotilla/runtime/system';
+import type { LoadOrder, Run, RunOrder, TenantCode, TenantRunner } from '@flotilla/tenants/internal';
+import { checkGuard } from './files/guard-check.js';
+import { EventLoopRunner } from './running/event-loop-runner.js';
+import type { TenantFunctions } from './running/tenant-calls.js';
+import { type EngineSettings, TenantEngine } from './running/tenant-engine.js';
+import { ThreadPool } from './threads/thread-pool.js';
+
+/** Without threads, a member keeps this many tenants open. Each has three descriptors. */
+const OPEN_MAX = 256;
+/** A tenant is closed, and a thread ends, after one to two times this long without a call (ms). */
+const IDLE_MS = 30_000;
+
+export interface RunnerSettings extends Omit<EngineSettings, 'openMax'> {
+  readonly functions: TenantFunctions;
+  /** The URL of the module that has them too. */
+  readonly module: string | undefined;
+  /** See `THREAD_SOURCE`. */
+  readonly threadSource: string | undefined;
+}
+
+/** Runs the calls of a member's tenants: in threads if it has their module, and otherwise on the event loop. */
+export class SqliteRunner implements TenantRunner {
+  readonly code: TenantCode;
+  readonly blocks: boolean;
+  readonly #engine: TenantEngine;
+  readonly #eventLoop = new EventLoopRunner();
+  /** Without a module, it only loads files. */
+  readonly #pool: ThreadPool | undefined;
+  readonly #scratch: string;
+  /** A member starts on a full disk too, since its groups may need its vote. Then the first run tests the guard. */
+  #isGuarded = false;
+  #timer: Timer | undefined;
+
+  constructor({ functions, threadSource, ...settings }: RunnerSettings) {
+    this.#engine = new TenantEngine({ ...settings, openMax: OPEN_MAX }, functions);
+    this.#pool = threadSource === undefined ? undefined : new ThreadPool(threadSource, settings);
+    this.#scratch = settings.scratch.slice(0, -1);
+    this.blocks = settings.module === undefined;
+    const { commands, queries } = functions;
+    this.code = { commands: Object.keys(commands), queries: Object.keys(queries), ...this.#engine.migrations.code };
+  }
+
+  /** Rejects with InvalidConfig if the guard does not hold, or the module cannot be imported or has other functions. */
+  async start(): Promise<void> {
+    this.#isGuarded = checkGuard(this.#scratch);
+    this.#timer?.cancel();
+    this.#closeUnused();
+    if (this.blocks) return;
+    if (this.#pool === undefined) throw invalidConfig('module', 'threads need a built package of Flotilla');
+    const found = await this.#pool.start();
+    for (const kind of ['commands', 'queries'] as const) {
+      const missing = this.code[kind].find((name) => !found[kind].includes(name));
+      if (missing !== undefined)
+        throw invalidConfig('module', `it must export the same \`${kind}\`, and lacks ${shown(missing)}`);
+    }
+  }
+
+  async run(order: RunOrder): Promise<Run> {
+    if (!(this.#isGuarded ||= checkGuard(this.#scratch))) throw notReady('the disk of this member is full');
+    if (this.blocks || this.#pool === undefined) return this.#eventLoop.run(() => this.#engine.run(order));
+    // Arguments are views of whole frames, which would be copied to the thread with them.
+    const requests = order.requests.map(({ caller, calls }) => ({
+      caller,
+      calls: calls.map(({ name, args }) => ({ name, args: new Uint8Array(args) })),
+    }));
+    return this.#pool.run({ kind: 'run', order: { ...order, requests } }, order.paths.file);
+  }
+
+  load(order: LoadOrder): Promise<Run> {
+    return this.#pool?.run({ kind: 'load', order }, undefined) ?? this.#eventLoop.run(() => this.#engine.load(order));
+  }
+
+  release(path: string): void {
+    this.#engine.release(path);
+    this.#pool?.release(path);
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#engine.release('');
+    this.#pool?.stop();
+  }
+
+  #closeUnused(): void {
+    const time = systemRuntime.now() - IDLE_MS;
+    this.#engine.closeUnusedSince(time);
+    this.#pool?.endUnusedSince(time);
+    this.#timer = systemRuntime.setTimer(IDLE_MS, () => this.#closeUnused());
+  }
+}
+
+/** The script is large, so it is loaded on demand. See `THREAD_SOURCE`. */
+export async function loadThreadSource(): Promise<string | undefined> {
+  return (await import('./threads/thread-source.js')).THREAD_SOURCE;
+}

@@ -1,0 +1,52 @@
+import { invalidConfig } from '@flotilla/errors/internal';
+import { tenantName } from '@flotilla/tenants/internal';
+import { addExactMath } from './connection/exact-math.js';
+import { openWithNumberedParameters } from './connection/numbered-parameters.js';
+import { IN_MEMORY } from './connection/node-sqlite.js';
+import { PlainConnection } from './connection/plain-connection.js';
+import { checkDistinctNames, migrationsOf } from './database-code.js';
+import type { Migration, PathParser } from './migrations/migration-files.js';
+import type { DatabaseCode } from './database-api.js';
+import type { TenantFunctions } from './running/tenant-calls.js';
+import { TenantMigrations } from './running/tenant-migrations.js';
+
+/** The code of tenants, checked. */
+export interface TenantDefinition {
+  readonly functions: TenantFunctions;
+  readonly migrations: readonly Migration[];
+}
+
+/**
+ * A migration that fails on an empty database would fail for each new tenant, so its member does not start.
+ *
+ * @throws {FlotillaError} InvalidArgument, InvalidConfig
+ */
+export async function tenantDefinitionOf(definition: DatabaseCode, parsePath?: PathParser): Promise<TenantDefinition> {
+  const migrations = await migrationsOf(definition, parsePath);
+  const { commands, queries = {} } = definition;
+  checkTenantNames({ commands, queries });
+  const doubtful = migrations.find(({ doubt }) => doubt !== undefined);
+  if (doubtful?.doubt !== undefined) throw invalidConfig(doubtful.label, doubtful.doubt);
+  migratedInMemory(new TenantMigrations(migrations), undefined).close();
+  return { functions: { commands, queries }, migrations };
+}
+
+/** @throws {FlotillaError} InvalidConfig */
+export function checkTenantNames({ commands, queries }: TenantFunctions): void {
+  checkDistinctNames(commands, queries);
+  if (Object.hasOwn(commands, 'then') || Object.hasOwn(queries, 'then'))
+    throw invalidConfig('commands', 'no command or query may be named "then", since `await` would call it');
+}
+
+/** A new database in memory. @throws {FlotillaError} InvalidConfig */
+export function migratedInMemory(migrations: TenantMigrations, key: string | undefined): PlainConnection {
+  const connection = new PlainConnection(IN_MEMORY, openWithNumberedParameters(IN_MEMORY));
+  try {
+    addExactMath(connection.native);
+    migrations.run(connection, key === undefined ? 'an empty database' : tenantName(key));
+    return connection;
+  } catch (error) {
+    connection.close();
+    throw error;
+  }
+}

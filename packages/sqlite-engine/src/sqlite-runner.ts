@@ -1,6 +1,5 @@
 import { invalidConfig, notReady, shown } from '@flotilla/errors/internal';
-import type { Timer } from '@flotilla/runtime';
-import { systemRuntime } from '@flotilla/runtime/system';
+import type { Runtime, Timer } from '@flotilla/runtime';
 import type { LoadOrder, Run, RunOrder, TenantCode, TenantRunner } from '@flotilla/tenants/internal';
 import { checkGuard } from './files/guard-check.js';
 import { EventLoopRunner } from './running/event-loop-runner.js';
@@ -14,6 +13,8 @@ const OPEN_MAX = 256;
 const IDLE_MS = 30_000;
 
 export interface RunnerSettings extends Omit<EngineSettings, 'openMax'> {
+  /** Its clock ends batches and closes idle tenants. Threads use that of the system. */
+  readonly runtime: Runtime;
   readonly functions: TenantFunctions;
   /** The URL of the module that has them too. */
   readonly module: string | undefined;
@@ -26,7 +27,8 @@ export class SqliteRunner implements TenantRunner {
   readonly code: TenantCode;
   readonly blocks: boolean;
   readonly #engine: TenantEngine;
-  readonly #eventLoop = new EventLoopRunner();
+  readonly #runtime: Runtime;
+  readonly #eventLoop: EventLoopRunner;
   /** Without a module, it only loads files. */
   readonly #pool: ThreadPool | undefined;
   readonly #scratch: string;
@@ -34,8 +36,10 @@ export class SqliteRunner implements TenantRunner {
   #isGuarded = false;
   #timer: Timer | undefined;
 
-  constructor({ functions, threadSource, ...settings }: RunnerSettings) {
-    this.#engine = new TenantEngine({ ...settings, openMax: OPEN_MAX }, functions);
+  constructor({ runtime, functions, threadSource, ...settings }: RunnerSettings) {
+    this.#runtime = runtime;
+    this.#eventLoop = new EventLoopRunner(runtime);
+    this.#engine = new TenantEngine({ ...settings, openMax: OPEN_MAX }, functions, runtime);
     this.#pool = threadSource === undefined ? undefined : new ThreadPool(threadSource, settings);
     this.#scratch = settings.scratch.slice(0, -1);
     this.blocks = settings.module === undefined;
@@ -85,10 +89,10 @@ export class SqliteRunner implements TenantRunner {
   }
 
   #closeUnused(): void {
-    const time = systemRuntime.now() - IDLE_MS;
+    const time = this.#runtime.now() - IDLE_MS;
     this.#engine.closeUnusedSince(time);
     this.#pool?.endUnusedSince(time);
-    this.#timer = systemRuntime.setTimer(IDLE_MS, () => this.#closeUnused());
+    this.#timer = this.#runtime.setTimer(IDLE_MS, () => this.#closeUnused());
   }
 }
 

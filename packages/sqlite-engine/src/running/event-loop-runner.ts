@@ -1,5 +1,4 @@
-import { turn } from '@flotilla/runtime';
-import { systemRuntime } from '@flotilla/runtime/system';
+import { type Runtime, turn } from '@flotilla/runtime';
 import type { Run } from '@flotilla/tenants/internal';
 import type { EngineRun } from './tenant-engine.js';
 
@@ -8,8 +7,13 @@ const SLICE_MS = 8;
 
 /** Runs an engine on the event loop, a few runs in each turn. */
 export class EventLoopRunner {
+  readonly #runtime: Runtime;
   #usedMs = 0;
   #pause: Promise<void> | undefined;
+
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime;
+  }
 
   async run(work: () => EngineRun): Promise<Run> {
     const run = await this.#inSlice(work);
@@ -18,16 +22,16 @@ export class EventLoopRunner {
 
   async #inSlice<T>(work: () => T): Promise<T> {
     while (this.#usedMs > SLICE_MS) await (this.#pause ??= this.#nextTurn());
-    const begun = systemRuntime.now();
+    const begun = this.#runtime.now();
     try {
       return work();
     } finally {
-      this.#usedMs += systemRuntime.now() - begun;
+      this.#usedMs += this.#runtime.now() - begun;
     }
   }
 
   async #nextTurn(): Promise<void> {
-    await turn(systemRuntime);
+    await turn(this.#runtime);
     this.#usedMs = 0;
     this.#pause = undefined;
   }

@@ -1,5 +1,4 @@
 import { crc32c } from '@flotilla/bytes';
-import { systemRuntime } from '@flotilla/runtime/system';
 import { openToRead } from '@flotilla/storage-node/internal';
 import { type DiskFile, readOrZeros } from '@flotilla/storage/internal';
 import {
@@ -49,11 +48,12 @@ export class OpenTenant implements Disposable {
   /** While it is small. A large one has them in its second file. */
   readonly #checksums = new PageChecksums();
   #mustReopen = false;
-  #checkedAt = systemRuntime.now();
+  #checkedAt: number;
   readonly #hardPagesMax: number;
 
   /** @throws {FlotillaError} StorageCorrupt, StorageFailed, StorageFull */
-  constructor({ key, paths, record }: Tenant, link: string, pagesMax: number) {
+  constructor({ key, paths, record }: Tenant, link: string, pagesMax: number, nowMs: number) {
+    this.#checkedAt = nowMs;
     this.#tenant = { key, paths, record };
     this.stamp = record?.stamp ?? 0;
     this.#shape = record ?? NO_FILE;

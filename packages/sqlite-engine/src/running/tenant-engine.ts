@@ -1,5 +1,5 @@
 import { isReturned } from '@flotilla/machine-format/internal';
-import { systemRuntime } from '@flotilla/runtime/system';
+import type { Runtime } from '@flotilla/runtime';
 import {
   type ChangedFile,
   ChangeEncoder,
@@ -44,6 +44,7 @@ export class TenantEngine {
   readonly migrations: TenantMigrations;
   readonly #settings: EngineSettings;
   readonly #functions: TenantFunctions;
+  readonly #runtime: Runtime;
   /** By path, the least recently used first. One that is in a run is not among them. */
   readonly #open = new Map<string, { readonly tenant: OpenTenant; readonly usedAt: number }>();
   /** The paths of the runs whose tenants may stay open afterwards. */
@@ -53,10 +54,11 @@ export class TenantEngine {
   #walBytesMax = Infinity;
   #links = 0;
 
-  constructor(settings: EngineSettings, functions: TenantFunctions) {
+  constructor(settings: EngineSettings, functions: TenantFunctions, runtime: Runtime) {
     this.migrations = new TenantMigrations(settings.migrations);
     this.#settings = settings;
     this.#functions = functions;
+    this.#runtime = runtime;
   }
 
   /** See `TenantRunner`. */
@@ -79,14 +81,14 @@ export class TenantEngine {
     this.#running.add(path);
     try {
       tenant.limitGrowth(order.growthPagesMax);
-      const begun = systemRuntime.now();
+      const begun = this.#runtime.now();
       tenant.checkBeforeRun(begun);
       // Older code has nothing to run. But a shorter list may also be another one, as after a squash.
       const mustCompare = record?.schema !== this.migrations.code.schema && !tenant.isHistoryChecked;
       if (mustMigrate || mustCompare) this.migrations.run(tenant.connection, tenantName(key));
       tenant.isHistoryChecked = true;
       const outcomes = this.#runCalls(tenant, order);
-      const runMs = systemRuntime.now() - begun;
+      const runMs = this.#runtime.now() - begun;
       // Only a command that has not thrown creates a tenant.
       const isLogged =
         record === undefined
@@ -145,11 +147,11 @@ export class TenantEngine {
     known?.[Symbol.dispose]();
     const { scratch, pagesMax, openMax } = this.#settings;
     this.#evict(openMax - 1);
-    return new OpenTenant(order, `${scratch}${this.#links++}`, pagesMax);
+    return new OpenTenant(order, `${scratch}${this.#links++}`, pagesMax, this.#runtime.now());
   }
 
   #keep(path: string, tenant: OpenTenant): void {
-    this.#open.set(path, { tenant, usedAt: systemRuntime.now() });
+    this.#open.set(path, { tenant, usedAt: this.#runtime.now() });
     this.#weight += tenant.weight;
     this.#walBytes += tenant.walBytes;
     this.#evict(this.#settings.openMax);
@@ -173,7 +175,7 @@ export class TenantEngine {
   #runCalls({ connection }: OpenTenant, { kind, key, requests, limit }: RunOrder): Uint8Array[][] {
     const { commands, queries } = this.#functions;
     const all = requests.flatMap(({ caller, calls }) => calls.map((call) => ({ key, caller, call })));
-    const runEach = (isLast = endOfBatch()): Uint8Array[] => {
+    const runEach = (isLast = endOfBatch(this.#runtime)): Uint8Array[] => {
       const each = [];
       for (const call of all) {
         const outcome =
@@ -184,16 +186,17 @@ export class TenantEngine {
       return each;
     };
     const outcomes =
-      (kind === 'commands' && runTogether(connection, commands, all, { limit, isLast: endOfBatch() })) || runEach();
+      (kind === 'commands' && runTogether(connection, commands, all, { limit, isLast: endOfBatch(this.#runtime) })) ||
+      runEach();
     return requests.map(({ calls }) => outcomes.splice(0, calls.length)).filter(({ length }) => length > 0);
   }
 }
 
 /** Tells for each outcome whether a batch that begins now ends with it. */
-function endOfBatch(): (outcome: Uint8Array) => boolean {
-  const until = systemRuntime.now() + BATCH.ms;
+function endOfBatch(runtime: Runtime): (outcome: Uint8Array) => boolean {
+  const until = runtime.now() + BATCH.ms;
   let bytes = 0;
-  return ({ length }) => (bytes += length) > BATCH.outcomeBytes || systemRuntime.now() > until;
+  return ({ length }) => (bytes += length) > BATCH.outcomeBytes || runtime.now() > until;
 }
 
 const NO_CHANGE: Omit<EngineRun, typeof Symbol.dispose> = {

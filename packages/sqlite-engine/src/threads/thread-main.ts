@@ -2,6 +2,7 @@
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
 import { encodeError } from '@flotilla/errors';
 import { toFlotillaError } from '@flotilla/errors/internal';
+import { systemRuntime } from '@flotilla/runtime/system';
 import { type EngineRun, TenantEngine } from '../running/tenant-engine.js';
 import { digestOf, functionsIn } from './imported-module.js';
 import { type Answer, hasMoreChunks, type Notice, type Question, type ThreadSettings } from './thread-messages.js';
@@ -12,7 +13,7 @@ const fail = (error: unknown): void => answer({ error: encodeError(toFlotillaErr
 
 async function serve(settings: ThreadSettings): Promise<void> {
   const functions = await functionsIn(settings.module);
-  const engine = new TenantEngine(settings, functions);
+  const engine = new TenantEngine(settings, functions, systemRuntime);
   let open: EngineRun | undefined;
   const begin = (run: EngineRun): void => {
     const { outcomes, first, writtenPages } = run;

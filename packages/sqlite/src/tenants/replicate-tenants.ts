@@ -26,6 +26,7 @@ import {
   startEmbedded,
 } from '@flotilla/node/internal/server';
 import { DEFAULT_MACHINE, FeatureLevel } from '@flotilla/protocol/internal';
+import { systemRuntime } from '@flotilla/runtime/system';
 import {
   loadThreadSource,
   SqliteRunner,
@@ -144,7 +145,14 @@ function partsOf({ definition, folder, module, threadSource, tenantBytesMax }: S
   const syncs = new SyncThreads();
   const disk = nodeDisk(scratch, syncs.sync);
   const pagesMax = Math.floor(tenantBytesMax / PAGE_BYTES);
-  const runner = new SqliteRunner({ ...definition, module, threadSource, scratch: `${scratch}/`, pagesMax });
+  const runner = new SqliteRunner({
+    ...definition,
+    runtime: systemRuntime,
+    module,
+    threadSource,
+    scratch: `${scratch}/`,
+    pagesMax,
+  });
   const { groups, diskBytesOf } = tenantGroups({ disk, runner, scratch, tenantBytesMax });
   const stop = (): void => {
     runner.stop();

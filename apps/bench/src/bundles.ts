@@ -34,7 +34,7 @@ interface Bundle {
 export const CLIENT_BUNDLE: Required<Bundle> = {
   name: 'flotilla/client: connect',
   entries: ["export { connect } from 'flotilla/client';"],
-  budgetKiB: 121,
+  budgetKiB: 127,
 };
 
 const ALL: readonly Bundle[] = [

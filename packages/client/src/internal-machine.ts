@@ -10,7 +10,7 @@ export { type ClientSource, instancesFrom, type MachineCaller } from './machine/
 export { listInstances, showInstance } from './machine/listing.js';
 export { OPEN_TELEMETRY, traceIn, withTraceFallback } from './machine/open-telemetry.js';
 export { listWork, WORK_STATES, workOrderBy } from './machine/work.js';
-export { sendCalls } from './machine/send-calls.js';
+export { sendCalls, standInFor } from './machine/send-calls.js';
 export { verdictNow } from './data/schema-verdict.js';
 export { liveOf } from './live/follow-store.js';
 export { boundsOf } from './machine/index-text.js';

@@ -6,7 +6,7 @@ import type { Runtime } from '@flotilla/runtime';
 import type { Lock } from '../lock/lock.js';
 import { type AnswerKind, type AnswerReader, REGISTRATION, type SharedSession } from '../request/pending-request.js';
 import type { RequestEngine } from '../request/request-engine.js';
-import type { CallOptions, WriteOptions } from './requests.js';
+import { type CallOptions, ON_UNKNOWN, type WriteOptions } from './requests.js';
 import type { Destination } from './destination.js';
 import type { Principal } from './principal.js';
 import { guardOf } from './write-guard.js';
@@ -147,6 +147,7 @@ export class Caller {
         deadline: deadline ?? runtime.now() + timeoutMs,
         timeoutMs,
         signal: options?.signal,
+        onUnknown: options?.[ON_UNKNOWN],
         // `read` determines the type of the result.
         resolve: resolve as (value: unknown) => void,
         reject,

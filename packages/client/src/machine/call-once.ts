@@ -5,7 +5,7 @@ import { delay, withDeadline } from '@flotilla/runtime';
 import { callAborted, callTimedOut } from '../client-errors.js';
 import { failureKind } from '../request/retry-rules.js';
 import type { CallerParts } from './caller-parts.js';
-import type { CallOptions } from '../data/requests.js';
+import { type CallOptions, ON_UNKNOWN } from '../data/requests.js';
 
 /** The pause before the next attempt (ms). */
 const PAUSE_MS = 100;
@@ -34,8 +34,12 @@ export async function callOnce(
     }
   };
   const expired = (): Error => callTimedOut(call.name, ms, 'unknown');
-  return withDeadline(runtime, { ms, signal, expired }, attempts).catch((error: unknown) => {
-    throw signal?.aborted === true ? callAborted(call.name, signal.reason, 'unknown') : error;
+  return withDeadline(runtime, { ms, signal, expired }, attempts).catch((thrown: unknown) => {
+    const error = signal?.aborted === true ? callAborted(call.name, signal.reason, 'unknown') : thrown;
+    // A server may still be working on it, in a session of its own. Only the answer to a repeat shows its end.
+    if (isFlotillaError(error) && error.outcome === 'unknown')
+      options[ON_UNKNOWN]?.((left) => callOnce(parts, idempotencyKey, headKey, call, left));
+    throw error;
   });
 }
 

@@ -1,9 +1,11 @@
 import { type ErrorCode, isFlotillaError, type Outcome } from '@flotilla/errors';
+import { toFlotillaError } from '@flotilla/errors/internal';
 import { BATCH_CALLS_MAX, type Call } from '@flotilla/protocol/internal';
 import { onAbort, type Runtime, turn } from '@flotilla/runtime';
-import { callAborted, callTimedOut, clientOverloaded } from '../client-errors.js';
-import type { CallOptions } from '../data/requests.js';
+import { callAborted, callTimedOut, clientOverloaded, withOutcome } from '../client-errors.js';
+import { type CallOptions, ON_UNKNOWN, type Resend } from '../data/requests.js';
 import { type OpenTelemetry, traceIn } from './open-telemetry.js';
+import { UnknownOutcomes } from './unknown-outcomes.js';
 
 /** Sends calls to one instance. Resolves to the outcomes of the first ones; the others were not applied. */
 export type Send = (headKey: string, calls: readonly Call[], options: CallOptions) => Promise<readonly Uint8Array[]>;
@@ -15,9 +17,15 @@ export interface OrderSettings {
   readonly limits: { readonly pendingRequestsMax: number; readonly pendingBytesMax: number };
 }
 
+/** Tells commands from queries. */
+interface Names {
+  isCommand(headKey: string, name: string, options: CallOptions): boolean | Promise<boolean>;
+}
+
 interface Queued extends Call {
   readonly queue: Set<Queued>;
   readonly send: Send;
+  readonly names: Names | undefined;
   readonly timeoutMs: number;
   readonly deadline: number;
   readonly signal: AbortSignal | undefined;
@@ -43,7 +51,8 @@ const OF_ONE_CALL: readonly ErrorCode[] = ['PermissionDenied', 'LimitExceeded', 
 
 /**
  * Keeps one caller's commands to each instance in order. An instance has one request in flight, so no retry can
- * overtake another. The calls that wait meanwhile travel together in the next one.
+ * overtake another. The calls that wait meanwhile travel together in the next one. A request that has ended with an
+ * unknown outcome may still be on its way, so the next command waits until it can no longer take effect.
  */
 export class CallOrder {
   /** Set once a leader has shown that the cluster takes several calls in one request. */
@@ -51,16 +60,28 @@ export class CallOrder {
   readonly #runtime: Runtime;
   readonly #settings: OrderSettings;
   readonly #queues = new Map<string, Set<Queued>>();
+  readonly #unknown: UnknownOutcomes;
   #calls = 0;
   #bytes = 0;
 
   constructor(runtime: Runtime, settings: OrderSettings) {
     this.#runtime = runtime;
     this.#settings = settings;
+    this.#unknown = new UnknownOutcomes(runtime);
   }
 
-  /** Resolves to the call's outcome. Only neighbours with the same `send` share a request. */
-  add(headKey: string, { name, args, trace }: Call, options: CallOptions, send: Send): Promise<Uint8Array> {
+  /**
+   * Resolves to the call's outcome. Only neighbours with the same `send` share a request.
+   *
+   * @param names Given if the call may be a query
+   */
+  add(
+    headKey: string,
+    { name, args, trace }: Call,
+    options: CallOptions,
+    send: Send,
+    names?: Names,
+  ): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
       const { signal, timeoutMs = this.#settings.requestTimeoutMs } = options;
       if (signal?.aborted === true) throw callAborted(name, signal.reason, 'definite');
@@ -76,6 +97,7 @@ export class CallOrder {
         trace: trace ?? (api && traceIn(api, api.context.active())),
         queue,
         send,
+        names,
         timeoutMs,
         deadline,
         signal,
@@ -109,8 +131,11 @@ export class CallOrder {
       const isWatched = first.unwatch !== undefined;
       const timeoutMs = isWatched ? Math.max(1, Math.ceil(deadline - this.#runtime.now())) : first.timeoutMs;
       const signal = isWatched ? abandon?.signal : first.signal;
+      const options = signal === undefined ? { timeoutMs } : { timeoutMs, signal };
       try {
-        const outcomes = await first.send(headKey, calls, signal === undefined ? { timeoutMs } : { timeoutMs, signal });
+        const outcomes = await (this.#unknown.has(headKey)
+          ? this.#sendAfterUnknown(headKey, calls, options)
+          : this.#send(headKey, calls, options));
         for (const [at, call] of calls.entries()) this.#answer(call, outcomes[at]);
         // The calls that a leader leaves out are sent again, and a token pays for them again.
         callsMax = Math.min(BATCH_CALLS_MAX, 2 * (outcomes.length < calls.length ? outcomes.length + 1 : callsMax));
@@ -124,6 +149,32 @@ export class CallOrder {
       }
     }
     this.#queues.delete(headKey);
+  }
+
+  async #send(headKey: string, calls: readonly Queued[], options: CallOptions): ReturnType<Send> {
+    const sentAtMs = this.#runtime.wallClock();
+    let resend: Resend | undefined;
+    try {
+      return await (calls[0] as Queued).send(headKey, calls, { ...options, [ON_UNKNOWN]: (given) => (resend = given) });
+    } catch (error) {
+      if (resend !== undefined) this.#unknown.add(headKey, resend, sentAtMs);
+      throw error;
+    }
+  }
+
+  /** Commands get no outcomes, and so leave in the next request. A query need not wait: it may be a stale one. */
+  async #sendAfterUnknown(headKey: string, calls: readonly Queued[], options: CallOptions): ReturnType<Send> {
+    const { name, names, timeoutMs } = calls[0] as Queued;
+    if ((await names?.isCommand(headKey, name, options)) === false) return this.#send(headKey, calls, options);
+    try {
+      await this.#unknown.settle(headKey, options);
+      return [];
+    } catch (thrown) {
+      const error = toFlotillaError(thrown);
+      if (options.signal?.aborted === true) throw callAborted(name, options.signal.reason, 'definite');
+      if (error.code !== 'Timeout') throw withOutcome(error, 'definite');
+      throw callTimedOut(name, timeoutMs, 'definite', isFlotillaError(error.cause) ? error.cause : undefined);
+    }
   }
 
   #nextFlight(queue: ReadonlySet<Queued>, callsMax: number): Flight | undefined {

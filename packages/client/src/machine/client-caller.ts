@@ -10,7 +10,7 @@ import { headAmong, READS_APPENDS, stateDecoder, type StateReader } from './inst
 import type { InstanceOptions } from './instances-api.js';
 import type { MachineCaller } from './instances.js';
 import { withTraceFallback } from './open-telemetry.js';
-import { type InstanceRequest, needsUpgrade, sendCalls } from './send-calls.js';
+import { type InstanceRequest, needsUpgrade, sendCalls, standInFor } from './send-calls.js';
 
 /**
  * The answer to the question `state`. It has no `state` if the stored one needs no conversion, or if the instance has
@@ -63,7 +63,7 @@ export class ClientCaller implements MachineCaller {
     let outcome =
       this.#kinds.get(call.name) === 'query'
         ? IS_QUERY
-        : await this.order.add(headKey, call, options, this.#sendByKind);
+        : await this.order.add(headKey, call, options, this.#sendByKind, this);
     if (outcome === IS_QUERY) outcome = await this.query(headKey, call, this.#timeLeft(options, begun));
     // The members may have got other code.
     if (isRefusal(outcome) && this.#own === undefined) this.#kinds.delete(call.name);
@@ -144,7 +144,8 @@ export class ClientCaller implements MachineCaller {
     const { name } = batch.calls[0] as Call;
     const reply = await withTraceFallback(batch.calls, (calls) => {
       const body = encodeBatch({ ...batch, calls, version: ANY_VERSION });
-      return sendCalls(this.#sender, { kind, headKey, name, body, near: this.#own?.node() ?? 0 }, options);
+      const standIn = (): Uint8Array => encodeBatch({ ...batch, calls: standInFor(calls), version: ANY_VERSION });
+      return sendCalls(this.#sender, { kind, headKey, name, body, standIn, near: this.#own?.node() ?? 0 }, options);
     });
     return reply.kind === 'bare' ? [reply.outcome] : reply.kind === 'outcomes' ? reply.outcomes : [];
   }

@@ -20,7 +20,7 @@ import { liveOf } from '../live/follow-store.js';
 import type { FollowOptions, Live } from '../live/live-api.js';
 import type { OwnIndex } from './built-index.js';
 import { callOnce } from './call-once.js';
-import type { CallOrder } from './call-order.js';
+import type { CallOrder, Send } from './call-order.js';
 import { type CallerParts, callerPartsOf } from './caller-parts.js';
 import { followQuery, type QueryCaller } from './followed-query.js';
 import { Followers } from './followers.js';
@@ -207,11 +207,12 @@ function sendKeyed(
   call: Call,
   options: InstanceOptions,
 ): Promise<Uint8Array> {
-  return caller.order.add(headKey, call, options, async (_, [queued = call], left) => [
+  const send: Send = async (_, [queued = call], left) => [
     (await caller.isCommand(headKey, call.name, left))
       ? await callOnce(parts, idempotencyKey, headKey, queued, left)
       : await caller.query(headKey, call, { ...options, ...left }),
-  ]);
+  ];
+  return caller.order.add(headKey, call, options, send, caller);
 }
 
 /** Without `names`, every property is a method, except `then`, which no machine may have. */

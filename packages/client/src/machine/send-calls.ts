@@ -2,9 +2,10 @@ import { utf8Encode } from '@flotilla/bytes';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
 import { decodeReply, isStaleRun, type Reply, STALE_REPLY } from '@flotilla/machine-format/internal';
-import { ANY_VERSION, type Batch, encodeBatch } from '@flotilla/protocol/internal';
+import { ANY_VERSION, type Batch, type Call, encodeBatch, encodeClientCommand } from '@flotilla/protocol/internal';
 import type { Caller } from '../data/call.js';
 import { keyDestination } from '../data/destination.js';
+import { type CallOptions, ON_UNKNOWN, type Resend } from '../data/requests.js';
 import { isPassing } from '../request/retry-rules.js';
 import type { CallerParts } from './caller-parts.js';
 import { readOptionsOf } from './instance-reader.js';
@@ -22,13 +23,20 @@ export interface InstanceRequest {
   readonly near: number;
   /** See `Destination.waitMs`. */
   readonly waitMs?: number;
+  /** The body that cancels the request if its outcome is unknown. Without it, the request is repeated instead. */
+  readonly standIn?: () => Uint8Array;
+}
+
+/** The first call without its arguments. A leader logs its refusal, and runs no code for it. */
+export function standInFor(calls: readonly Call[]): readonly Call[] {
+  return [{ name: (calls[0] as Call).name, args: new Uint8Array(0) }];
 }
 
 /** Commands that ran on an outdated state were not applied, so their reply has no outcomes. */
 export async function sendCalls(
   caller: Caller,
-  { kind, headKey, name, body, near, waitMs }: InstanceRequest,
-  options: InstanceOptions,
+  { kind, headKey, name, body, near, waitMs, standIn }: InstanceRequest,
+  options: InstanceOptions & CallOptions,
 ): Promise<Reply> {
   const key = utf8Encode(headKey);
   const { consistency } = readOptionsOf(options);
@@ -36,9 +44,13 @@ export async function sendCalls(
   const runsCode = kind === 'query' && waitMs === undefined ? place : undefined;
   const to = { vshard: keyDestination(0, key).vshard, group: 0, near, waitMs, runsCode };
   const command = { keyspace: 0, operation: { kind, key, body } };
+  const onUnknown = (resend: Resend): void => {
+    const other = standIn && encodeClientCommand({ keyspace: 0, operation: { kind, key, body: standIn() } });
+    options[ON_UNKNOWN]?.((left) => resend(left, other));
+  };
   try {
     return await (kind === 'call'
-      ? caller.write(name, command, to, options, replyOf)
+      ? caller.write(name, command, to, { ...options, [ON_UNKNOWN]: onUnknown }, replyOf)
       : caller.send({ mode: consistency, name, command, to, options }, replyOf));
   } catch (error) {
     if (isStaleRun(error)) return STALE_REPLY;

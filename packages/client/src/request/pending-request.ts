@@ -5,6 +5,7 @@ import type { Timer } from '@flotilla/runtime';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import type { SharedSessionName } from '@flotilla/wire/internal';
 import type { LinkRequest, NodeLink } from '../connection/node-link.js';
+import type { Resend } from '../data/requests.js';
 import type { ClientSession } from '../session/client-session.js';
 
 /** A request writes through a group's log, registers a session, or reads. */
@@ -80,6 +81,8 @@ export interface RequestSpec {
   readonly deadline: number;
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
+  /** See `ON_UNKNOWN` in `CallOptions`. */
+  readonly onUnknown?: ((resend: Resend) => void) | undefined;
   resolve(value: unknown): void;
   reject(error: FlotillaError): void;
 }

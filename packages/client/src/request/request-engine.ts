@@ -19,6 +19,7 @@ import type { ClientSettings } from '../client-options.js';
 import type { ClientContext, ClusterView } from '../cluster-view/cluster-view.js';
 import { attemptLimitMs, backoffMs, leaderlessRounds, RETRY_BACKOFF, skipLateRetry } from '../connection/backoff.js';
 import type { NodeLink } from '../connection/node-link.js';
+import type { Resend } from '../data/requests.js';
 import { ClientSessions, type Session } from '../session/client-sessions.js';
 import { acceptLateSuccess, extensionMs } from './late-attempts.js';
 import { PendingRequest, type RequestOwner, type RequestSpec } from './pending-request.js';
@@ -78,8 +79,12 @@ export class RequestEngine implements RequestOwner {
     return this.#sessions.usualWriteMs;
   }
 
-  /** Starts a request. Its outcome goes to `resolve` or `reject`; a refusal does so synchronously. */
-  submit(spec: RequestSpec): void {
+  /**
+   * Starts a request. Its outcome goes to `resolve` or `reject`; a refusal does so synchronously.
+   *
+   * @param abandoned The write whose session and sequence number it takes
+   */
+  submit(spec: RequestSpec, abandoned?: PendingRequest): void {
     const { pendingRequestsMax, pendingBytesMax } = this.#settings.limits;
     const { operation, signal } = spec;
     if (this.#closed) return spec.reject(clientClosed(operation, 'definite'));
@@ -92,6 +97,11 @@ export class RequestEngine implements RequestOwner {
     }
     const request = new PendingRequest(this, spec);
     if (spec.shared !== undefined) this.#sessions.share(request, spec.shared);
+    if (abandoned !== undefined) {
+      request.session = abandoned.session;
+      request.sequence = abandoned.sequence;
+      request.uncertain = true;
+    }
     if (signal !== undefined) {
       request.forgetSignal = onAbort(signal, () =>
         this.#reject(request, callAborted(operation, signal.reason, this.#outcome(request))),
@@ -322,7 +332,23 @@ export class RequestEngine implements RequestOwner {
   #reject(request: PendingRequest, error: FlotillaError): void {
     if (request.settled) return;
     this.#forget(request);
-    request.spec.reject(error);
+    const { spec, session } = request;
+    // The sequence number of a shared session belongs to the repeats of other clients too.
+    if (error.outcome === 'unknown' && session !== undefined && spec.shared === undefined)
+      spec.onUnknown?.(this.#resendOf(request));
+    spec.reject(error);
+  }
+
+  #resendOf(abandoned: PendingRequest): Resend {
+    const { spec } = abandoned;
+    return ({ signal, timeoutMs = this.#settings.requestTimeoutMs }, command = spec.command) =>
+      new Promise((resolve, reject) => {
+        const deadline = this.#runtime.now() + timeoutMs;
+        this.submit(
+          { ...spec, command, signal, timeoutMs, deadline, onUnknown: undefined, resolve, reject },
+          abandoned,
+        );
+      });
   }
 
   #forget(request: PendingRequest): void {

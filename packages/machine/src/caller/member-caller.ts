@@ -10,6 +10,7 @@ import {
   READS_APPENDS,
   type Send,
   sendCalls,
+  standInFor,
   type StateAnswer,
   stateDecoder,
   type StateReader,
@@ -100,7 +101,8 @@ export class MemberCaller implements MachineCaller {
 
   #send(kind: 'call' | 'query', headKey: string, batch: Batch, options: InstanceOptions): Promise<Reply> {
     const { name } = batch.calls[0] as Call;
-    const request = { kind, headKey, name, body: this.#formats.encode(batch), near: this.#localNode() };
+    const standIn = (): Uint8Array => this.#formats.encode({ ...batch, calls: standInFor(batch.calls) });
+    const request = { kind, headKey, name, body: this.#formats.encode(batch), standIn, near: this.#localNode() };
     return sendCalls(this.#parts.sender, request, options);
   }
 

@@ -69,7 +69,7 @@ export class CallerSession {
   /** Marks a command as finished or abandoned. The group may drop its result and must no longer apply it. */
   settle(sequence: number): void {
     if (sequence !== this.#acknowledged + 1) {
-      this.#settledAhead.add(sequence);
+      if (sequence > this.#acknowledged) this.#settledAhead.add(sequence);
       return;
     }
     this.#acknowledged = sequence;
@@ -93,7 +93,8 @@ export class CallerSession {
   command(sequence: number, vshard: number, command: Uint8Array): Uint8Array {
     this.#hasSentCommand = true;
     const { clientId, opens } = this;
-    const acknowledged = this.#acknowledged;
+    // An abandoned command may be sent again, and no envelope acknowledges itself.
+    const acknowledged = Math.min(this.#acknowledged, sequence - 1);
     const stamp = this.#shared?.stamp;
     return encodeSessionEnvelope({ kind: 'command', clientId, sequence, acknowledged, vshard, opens, stamp, command });
   }

@@ -1,8 +1,8 @@
-import { readdir, rename, rm, stat, statfs } from 'node:fs/promises';
+import { readdir, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import type { Files, MachineFolders } from '@flotilla/storage';
+import { diskSpaceOf } from './disk-space.js';
 import { codeOf, storageError } from './node-error.js';
-import { mayCallStatfs } from './statfs-permission.js';
 
 const MACHINES = 'machines';
 const NAME = /^group-(\d+)(?:\.leaving)?$/;
@@ -53,12 +53,12 @@ export function nodeMachineFolders(folder: string, files: Files): MachineFolders
       }
     },
     async usage(knownBytes) {
-      if (!mayCallStatfs()) return undefined;
-      const { bavail, bsize } = await statfs(folder);
+      const space = await diskSpaceOf(folder);
+      if (space === undefined) return undefined;
       const groupBytes = new Map<number, number>();
       for (const group of await folders.list())
         groupBytes.set(group, knownBytes?.(group) ?? (await sizeOf(join(folder, nameOf(group)))));
-      return { freeBytes: Math.min(bavail * bsize, Number.MAX_SAFE_INTEGER), groupBytes };
+      return { freeBytes: space.freeBytes, groupBytes };
     },
   };
   return folders;

@@ -11,11 +11,11 @@ import {
   unlinkSync,
   writeSync,
 } from 'node:fs';
-import { rm, statfs } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { DiskFile, TenantDisk } from '@flotilla/storage/internal';
+import { diskSpaceOf } from './disk-space.js';
 import { codeOf, storageError } from './node-error.js';
-import { mayCallStatfs } from './statfs-permission.js';
 
 const FILE_MODE = 0o600;
 const FOLDER_MODE = 0o700;
@@ -37,10 +37,7 @@ export function nodeDisk(folder: string, sync: TenantDisk['sync']): TenantDisk {
         throw storageError('remove', path, error);
       }),
     sync,
-    async freeBytes() {
-      const space = mayCallStatfs() ? await statfs(folder) : undefined;
-      return space && space.bavail * space.bsize;
-    },
+    freeBytes: async () => (await diskSpaceOf(folder))?.freeBytes,
   };
 }
 

@@ -1,8 +1,8 @@
-import { statfs } from 'node:fs/promises';
 import type { MetricFamily } from '@flotilla/cluster';
 import { gauge, storeMetrics } from '@flotilla/kv/internal/endpoint';
 import { delay, type Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
+import { diskSpaceOf } from '@flotilla/storage-node/internal';
 import type { OpenNode } from '../server/open-node.js';
 import { VERSION } from '../version.js';
 
@@ -63,8 +63,7 @@ export class DiskSpace {
 
   async #read(): Promise<void> {
     try {
-      const { bavail, blocks, bsize } = await statfs(this.#folder);
-      this.#latest = { freeBytes: bavail * bsize, sizeBytes: blocks * bsize };
+      this.#latest = await diskSpaceOf(this.#folder);
     } catch {
       // Storage reports disk errors; a scrape only omits the metrics.
       this.#latest = undefined;

@@ -1,7 +1,7 @@
-import { stat, statfs } from 'node:fs/promises';
+import { stat } from 'node:fs/promises';
 import type { ReadinessCheck } from '@flotilla/cluster';
 import type { Runtime, Timer } from '@flotilla/runtime';
-import { mayCallStatfs } from '@flotilla/storage-node/internal';
+import { diskSpaceOf } from '@flotilla/storage-node/internal';
 import type { Logger } from '../log/logger.js';
 
 const POLL_MS = 2_000;
@@ -80,9 +80,8 @@ export class FolderWatch implements Disposable {
 
 async function diskOf(folder: string): Promise<DiskStatus | undefined> {
   // Storage reports the errors of a disk.
-  const space = mayCallStatfs() ? await statfs(folder).catch(() => undefined) : undefined;
-  if (space === undefined || space.blocks === 0) return undefined;
-  return { freeBytes: space.bavail * space.bsize, sizeBytes: space.blocks * space.bsize };
+  const space = await diskSpaceOf(folder).catch(() => undefined);
+  return space?.sizeBytes === 0 ? undefined : space;
 }
 
 /** Undefined if the file system does not report it. */

@@ -1,9 +1,9 @@
 // A database that a snapshot replaces may have been the better copy after all, so it is kept for the operator.
 import { existsSync, mkdirSync, readdirSync, renameSync } from 'node:fs';
-import { rm, stat, statfs } from 'node:fs/promises';
+import { rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { systemRuntime } from '@flotilla/runtime/system';
-import { mayCallStatfs } from '@flotilla/storage-node/internal';
+import { diskSpaceOf } from '@flotilla/storage-node/internal';
 import { syncFolder } from './durable-files.js';
 
 const FILES_MAX = 2;
@@ -55,9 +55,7 @@ async function sizeOf(path: string): Promise<number> {
 }
 
 async function freeBytesIn(folder: string): Promise<number> {
-  if (!mayCallStatfs()) return Infinity;
-  const { bavail, bsize } = await statfs(folder);
-  return bavail * bsize;
+  return (await diskSpaceOf(folder))?.freeBytes ?? Infinity;
 }
 
 function sum(numbers: readonly number[]): number {

@@ -1,0 +1,28 @@
+import { statfs } from 'node:fs/promises';
+import { mayCallStatfs } from './statfs-permission.js';
+
+/** The space of a file system. */
+export interface DiskSpace {
+  /** What a process without privileges may still use. */
+  readonly freeBytes: number;
+  readonly sizeBytes: number;
+}
+
+/** What `statfs` reports. Older runtimes leave out `frsize`. */
+interface BlockCounts {
+  readonly bavail: number;
+  readonly blocks: number;
+  readonly bsize: number;
+  readonly frsize?: number;
+}
+
+/** The space of a folder's file system. Undefined if Deno lacks the permission. Rejects as `statfs` does. */
+export async function diskSpaceOf(folder: string): Promise<DiskSpace | undefined> {
+  return mayCallStatfs() ? inBytes(await statfs(folder)) : undefined;
+}
+
+/** Blocks are counted in `frsize`. `bsize` is the best size of a transfer, which can be hundreds of times larger. */
+export function inBytes({ bavail, blocks, bsize, frsize = 0 }: BlockCounts): DiskSpace {
+  const bytesOf = (count: number): number => Math.min(count * (frsize > 0 ? frsize : bsize), Number.MAX_SAFE_INTEGER);
+  return { freeBytes: bytesOf(bavail), sizeBytes: bytesOf(blocks) };
+}

@@ -1,4 +1,4 @@
-import { FlotillaError, type Outcome } from '@flotilla/errors';
+import { FlotillaError, isFlotillaError, type Outcome } from '@flotilla/errors';
 import {
   aborted,
   connectionClosed,
@@ -81,6 +81,11 @@ export function notUpgraded(
 
 export function noReplica(group: number): FlotillaError {
   return notReady('no replica can be reached', { message: `no replica of group ${group} can be reached` });
+}
+
+/** Whether a dial has failed because the program's function gave no valid token. */
+export function lacksToken(error: FlotillaError | undefined): error is FlotillaError {
+  return isFlotillaError(error, 'Unreachable') && error.details.address === 'token';
 }
 
 /** An attempt timed out. */

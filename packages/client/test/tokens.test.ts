@@ -308,3 +308,26 @@ test('a watch goes on after the function has returned an expired token for a whi
     await world.pass(7_000);
     expect(seen).toEqual(['meanwhile']);
   }));
+
+test('if the token function fails, a call and a new client say so, with its error as the cause', () =>
+  withTokens(async (world) => {
+    const offline = new Error('the login is offline');
+    let isBroken = false;
+    const token = () => (isBroken ? Promise.reject(offline) : world.sign('ada', ALL, 3_000));
+    const db = await world.connect(token);
+    isBroken = true;
+    await world.pass(8_000);
+    const keyed = db.machine().of('a', { idempotencyKey: 'k' }) as { add(): Promise<void> };
+    const calls = [
+      db.get('k'),
+      db.put('k', 'v'),
+      db.machine().remove('b'),
+      keyed.add(),
+      keyed.add(),
+      world.connect(token),
+    ];
+    for (const result of await Promise.allSettled(calls))
+      expect(result).toMatchObject({
+        reason: { message: expect.stringContaining(offline.message), cause: { code: 'Unreachable', cause: offline } },
+      });
+  }));

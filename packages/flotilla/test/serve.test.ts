@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePort, until } from '@flotilla/fleet';
+import { freePort, freePorts, until } from '@flotilla/fleet';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { connect as connectFromWeb } from '../src/client.js';
 import { connect, createTokenKey, serve, signToken } from '../src/index.js';
@@ -21,10 +21,29 @@ describe('serve and connect', () => {
     await client.close();
     await first.stop();
     await using second = await serve({ folder, listen });
-    await second.ready();
+    await second.ready({ timeoutMs: 60_000 });
     await using again = await connect([listen]);
     expect((await again.get('greeting'))?.text()).toBe('hello');
     expect(second.node.status().clusterId).toBe(again.clusterId);
+  });
+
+  test.each(['ready', 'client'] as const)('%s takes a signal, or a signal and a timeout', async (name) => {
+    const [listen = '', absent = ''] = (await freePorts(2)).map((port) => `ws://127.0.0.1:${port}`);
+    await using waiting = await serve({ folder, listen, seeds: [listen, absent] });
+    const signal = AbortSignal.abort();
+    const given = [
+      { timeoutMs: 1 },
+      signal,
+      { signal },
+      { signal, timeoutMs: 1 },
+      { timeoutMs: -1 },
+      5_000,
+      { signal: 1 },
+    ];
+    const codes = given.map((wait) => waiting[name](wait as never).catch(({ code }) => code));
+    expect((await Promise.all(codes)).join(' ')).toBe(
+      'Timeout Aborted Aborted Aborted InvalidArgument InvalidArgument InvalidArgument',
+    );
   });
 
   test('clientConnectionsMax limits the visitors of a listener for pages, and leaves room for the application', async () => {

@@ -1,4 +1,4 @@
-import type { FlotillaClient, InstanceOptions, Instances } from '@flotilla/client';
+import type { CallOptions, FlotillaClient, InstanceOptions, Instances } from '@flotilla/client';
 import type { CallGate } from '@flotilla/client/internal';
 import type { ClusterNode, Readiness } from '@flotilla/cluster';
 import { badArgument } from '@flotilla/errors/internal';
@@ -13,14 +13,14 @@ export interface Member<M extends AnyMachine> extends Instances<M>, MemberChange
   /** The node itself: status, metrics, members and groups. */
   readonly node: ClusterNode;
   /** Resolves once this member serves; rejects with what made it fail. Calls wait for that by themselves. */
-  ready(signal?: AbortSignal): Promise<void>;
+  ready(wait?: AbortSignal | CallOptions): Promise<void>;
   /** What `/readyz` would answer now, for a health route of the program. */
   readiness(): Readiness;
   /**
    * A client for keys and locks, with all rights, which reaches this member without a socket. Waits as `ready` does. It
    * needs no closing: `stop` releases its locks, and ends its watches.
    */
-  client(signal?: AbortSignal): Promise<FlotillaClient>;
+  client(wait?: AbortSignal | CallOptions): Promise<FlotillaClient>;
   /** Reads the files of the certificates again now. If they are invalid, it logs why and keeps the previous ones. */
   reloadCertificates(): Promise<void>;
   /**

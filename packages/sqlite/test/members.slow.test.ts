@@ -176,3 +176,10 @@ test('the migrations of Drizzle Kit are deployed one member at a time under load
   expect(await Promise.all(members.map(({ queries }) => queries.count()))).toEqual([signed, signed, signed]);
   expect(failures).toEqual([]);
 });
+
+test('the single database refuses the key of a tenant', async () => {
+  const member = await (await ticketGroup(1)).start(1);
+  expect(() => member.of('a' as never)).toThrow(
+    expect.objectContaining({ code: 'InvalidArgument', details: expect.objectContaining({ argument: 'key' }) }),
+  );
+});

@@ -16,6 +16,7 @@ const code = {
   ],
   commands: {
     call,
+    exec: (db: Database, ...given: unknown[]) => db.exec(...(given as [string])),
     codeOf(db: Database, method: (typeof METHODS)[number], sql: string) {
       try {
         return void call(db, method, sql);
@@ -47,6 +48,17 @@ async function open(form: string) {
 }
 
 describe.each(['a tenant', 'the single database'])('in %s', (form) => {
+  test('exec refuses values for parameters, and ignores other arguments', async () => {
+    const db = await open(form);
+    for (const parameter of ['?', '?1', ':seat', '$seat'])
+      await expect(db.exec(`SELECT 1; INSERT INTO seats (seat) VALUES (${parameter})`, 'B1')).rejects.toMatchObject({
+        code: 'InvalidArgument',
+        details: { argument: 'parameters' },
+      });
+    await db.exec("INSERT INTO seats (seat) VALUES ('?') -- :seat", 0, []);
+    expect(await db.call('all', 'SELECT seat FROM seats ORDER BY seat')).toEqual([{ seat: '?' }, { seat: 'A1' }]);
+  });
+
   test.each(METHODS)('a write that fails throws from %s', async (method) => {
     const db = await open(form);
     const writes = [

@@ -1,9 +1,11 @@
+import type { CallOptions } from '@flotilla/client';
 import type { Rule } from '@flotilla/errors';
 import {
   aborted,
   check,
   checkOptionNames,
   checkOptions,
+  DURATION,
   invalidConfig,
   notReady,
   record,
@@ -90,9 +92,11 @@ export async function replicate<M extends AnyMachine>(options: ReplicateOptions<
       return node;
     },
     async ready(given) {
+      const wait = (SIGNAL.holds(given) ? { signal: given } : (given ?? {})) as CallOptions;
+      checkOptions(wait, { signal: SIGNAL, timeoutMs: DURATION });
       await instances.read(
-        async (_instances, signal, service) => (await service.client()).get(headKeyOf(undefined), { signal }),
-        given,
+        async (_instances, signal, service) => (await service.client()).get(headKeyOf(undefined), { ...wait, signal }),
+        wait.signal,
       );
     },
     stop,

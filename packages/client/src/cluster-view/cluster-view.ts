@@ -202,6 +202,11 @@ export class ClusterView {
     return this.#options.links.refusal();
   }
 
+  /** See `NodeLinks.tokenFailure`. */
+  tokenFailure(): FlotillaError | undefined {
+    return this.#options.links.tokenFailure();
+  }
+
   #linkTo(hint: GroupLeaderHint): NodeLink | undefined {
     const { links } = this.#options;
     const info = this.node(hint.node);
@@ -331,7 +336,7 @@ export class ClusterView {
   /** Sends a request of the request lane that any node can answer. Makes one attempt. */
   async askAny<T>(body: Uint8Array, read: (reply: Uint8Array) => T): Promise<T> {
     const link = this.relayLink() ?? this.#candidates()[0];
-    if (link === undefined) throw this.refusal() ?? notReady('no server can be reached');
+    if (link === undefined) throw this.refusal() ?? this.tokenFailure() ?? notReady('no server can be reached');
     try {
       return read(await this.request(link, body, undefined, this.#options.attemptTimeoutMs));
     } catch (error) {

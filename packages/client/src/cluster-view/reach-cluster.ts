@@ -1,7 +1,7 @@
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { toFlotillaError, unreachable } from '@flotilla/errors/internal';
 import { delay, withDeadline } from '@flotilla/runtime';
-import { callAborted, reasonOf, refusesClient } from '../client-errors.js';
+import { callAborted, lacksToken, reasonOf, refusesClient } from '../client-errors.js';
 import { type Backoff, backoffMs } from '../connection/backoff.js';
 import type { NodeLinks } from '../connection/node-links.js';
 import { exceedsCount } from '../request/retry-rules.js';
@@ -86,6 +86,8 @@ class Rounds {
 
   failure(): FlotillaError {
     const { endpoints, settings } = this.#options;
+    const ofToken = [...this.#errors.values()].find(lacksToken);
+    if (ofToken !== undefined) return unreachable(endpoints.join(' '), reasonOf(ofToken), { cause: ofToken });
     const reasons = endpoints.map((endpoint) => {
       const error = this.#errors.get(endpoint);
       const reason = error === undefined ? 'no answer' : reasonOf(error);

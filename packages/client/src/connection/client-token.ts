@@ -90,7 +90,7 @@ export class ClientToken {
       // If a function that has worked returns something else, such as the error page of a proxy, it has only failed.
       return this.#wasAccepted ? checkedToken(value) : value;
     };
-    const expired = (): FlotillaError => unreachable('token', `no answer within ${this.#timeoutMs} ms`);
+    const expired = (): FlotillaError => unreachable('token', `it gave no answer within ${this.#timeoutMs} ms`);
     return (this.#current ??= withDeadline(this.#runtime, { ms: this.#timeoutMs, expired }, fetched)
       .then(checkedToken, (cause: unknown) => {
         throw unreachable(

@@ -5,7 +5,7 @@ import type { NodeInfo } from '@flotilla/routing';
 import { basicRuntime } from '@flotilla/runtime/system';
 import type { Handshake, Transport } from '@flotilla/transport';
 import { isFallbackFor } from '@flotilla/transport/internal';
-import { CLUSTER_REPLACED, refusesClient } from '../client-errors.js';
+import { CLUSTER_REPLACED, lacksToken, refusesClient } from '../client-errors.js';
 import type { ClientOptions, ClientSettings } from '../client-options.js';
 import { ClientToken } from './client-token.js';
 import { endpointAddress } from './endpoint-address.js';
@@ -202,6 +202,12 @@ export class NodeLinks {
   /** Ends the dial backoff for a node that another one named as the leader. */
   markAlive(id: number): void {
     for (const link of this.#all()) if (link.nodeId === id && !link.isOpen) link.forgetFailure();
+  }
+
+  /** Why the client has no token, if that keeps it from all nodes. */
+  tokenFailure(): FlotillaError | undefined {
+    if (this.#openByNode.size > 0) return undefined;
+    return this.#all().find(({ failure }) => lacksToken(failure))?.failure;
   }
 
   /** The permanent refusal, if no node has accepted the client for a while and all that answer refuse it. */

@@ -62,7 +62,7 @@ export function atOneMoment<T>(
 async function restingRevisions(
   parts: Coordination,
   range: KeyRange,
-  call: Required<CallOptions>,
+  call: Required<Pick<CallOptions, 'signal' | 'timeoutMs'>>,
 ): Promise<Revisions | undefined> {
   const before = revisionsOf(await sample(parts, range, call));
   const after = await sample(parts, range, call);

@@ -1,4 +1,4 @@
-import { isFlotillaError } from '@flotilla/errors';
+import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { notReady, toFlotillaError, withOutcome } from '@flotilla/errors/internal';
 import { type Call, decodeReply, encodeCallOnceRequest } from '@flotilla/protocol/internal';
 import { delay, withDeadline } from '@flotilla/runtime';
@@ -21,19 +21,20 @@ export async function callOnce(
   const { runtime, settings, askAny, closing } = parts;
   const { timeoutMs: ms = settings.requestTimeoutMs, signal } = options;
   const body = encodeCallOnceRequest({ idempotencyKey, headKey, call });
+  let lastError: FlotillaError | undefined;
   const attempts = async (ended: AbortSignal): Promise<Uint8Array> => {
     for (let isRepeat = false; ; isRepeat = true) {
       try {
         return await askAny(body, decodeReply);
       } catch (thrown) {
-        const error = toFlotillaError(thrown);
+        const error = (lastError = toFlotillaError(thrown));
         const isFinal = failureKind(error) === 'refused' || error.code === 'MalformedFrame' || closing().aborted;
         if (isFinal) throw isRepeat || closing().aborted ? withOutcome(explained(error), 'unknown') : explained(error);
       }
       await delay(runtime, PAUSE_MS, ended);
     }
   };
-  const expired = (): Error => callTimedOut(call.name, ms, 'unknown');
+  const expired = (): Error => callTimedOut(call.name, ms, 'unknown', lastError);
   return withDeadline(runtime, { ms, signal, expired }, attempts).catch((thrown: unknown) => {
     const error = signal?.aborted === true ? callAborted(call.name, signal.reason, 'unknown') : thrown;
     // A server may still be working on it, in a session of its own. Only the answer to a repeat shows its end.

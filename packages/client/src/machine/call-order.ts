@@ -1,4 +1,4 @@
-import { type ErrorCode, isFlotillaError, type Outcome } from '@flotilla/errors';
+import { type ErrorCode, type FlotillaError, isFlotillaError, type Outcome } from '@flotilla/errors';
 import { toFlotillaError } from '@flotilla/errors/internal';
 import { BATCH_CALLS_MAX, type Call } from '@flotilla/protocol/internal';
 import { onAbort, type Runtime, turn } from '@flotilla/runtime';
@@ -61,10 +61,13 @@ export class CallOrder {
   readonly #settings: OrderSettings;
   readonly #queues = new Map<string, Set<Queued>>();
   readonly #unknown: UnknownOutcomes;
+  readonly #obstacle: (() => FlotillaError | undefined) | undefined;
   #calls = 0;
   #bytes = 0;
 
-  constructor(runtime: Runtime, settings: OrderSettings) {
+  /** @param obstacle Says why no request can be sent, if that is known */
+  constructor(runtime: Runtime, settings: OrderSettings, obstacle?: () => FlotillaError | undefined) {
+    this.#obstacle = obstacle;
     this.#runtime = runtime;
     this.#settings = settings;
     this.#unknown = new UnknownOutcomes(runtime);
@@ -220,7 +223,7 @@ export class CallOrder {
   }
 
   #timeOut(call: Queued): void {
-    this.#abandon(call, (outcome) => callTimedOut(call.name, call.timeoutMs, outcome));
+    this.#abandon(call, (outcome) => callTimedOut(call.name, call.timeoutMs, outcome, this.#obstacle?.()));
   }
 
   /** Its request goes on while another of its calls is still wanted. */

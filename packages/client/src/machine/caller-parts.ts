@@ -1,3 +1,4 @@
+import type { FlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
 import type { Coordination } from '../coordination.js';
 import { coreOf, type Keyspace } from '../core/scoped-client.js';
@@ -20,6 +21,8 @@ export interface CallerParts {
   readonly groupOf: (vshard: number) => number | undefined;
   /** See `ClusterView.askAny`. */
   readonly askAny: <T>(body: Uint8Array, read: (reply: Uint8Array) => T) => Promise<T>;
+  /** See `NodeLinks.tokenFailure`. */
+  readonly tokenFailure: () => FlotillaError | undefined;
   /** See `RefreshSchedule.msUntilDial`. */
   readonly msUntilDial: () => number;
   /** Aborts when the client begins to close. */
@@ -39,6 +42,7 @@ export function callerPartsOf(client: Keyspace): CallerParts {
     takesTrials: () => view.generations.hasAny,
     groupOf: (vshard) => view.groupOf(vshard),
     askAny: (body, read) => view.askAny(body, read),
+    tokenFailure: () => view.tokenFailure(),
     msUntilDial: () => view.schedule.msUntilDial,
     closing: () => services.coordination.long.closing,
   };

@@ -45,7 +45,7 @@ export class ClientCaller implements MachineCaller {
   readonly #kinds = new Map<string, 'command' | 'query'>();
 
   /** @param own For a member that knows the names of its own functions. Its stale queries go to its own replica */
-  constructor({ sender, runtime, settings, takesTrials }: CallerParts, own?: OwnNames) {
+  constructor({ sender, runtime, settings, takesTrials, tokenFailure }: CallerParts, own?: OwnNames) {
     this.#own = own;
     for (const name of own?.commands ?? []) this.#kinds.set(name, 'command');
     for (const name of own?.queries ?? []) this.#kinds.set(name, 'query');
@@ -53,7 +53,7 @@ export class ClientCaller implements MachineCaller {
     this.#sender = sender;
     this.#timeoutMs = settings.requestTimeoutMs;
     this.#runtime = runtime;
-    this.order = new CallOrder(runtime, settings);
+    this.order = new CallOrder(runtime, settings, tokenFailure);
     this.order.mayBatch = true;
   }
 

@@ -186,7 +186,7 @@ export class RequestEngine implements RequestOwner {
       return void this.#lookForGroup(request);
     if (spec.kind === 'write' && this.#settings.sessions === 'on' && !this.#sessions.enter(request)) return;
     const link = routeRequest(this.#view, request);
-    if (link === undefined) return this.failed(request, noReplica(group), false);
+    if (link === undefined) return this.failed(request, this.#view.tokenFailure() ?? noReplica(group), false);
     request.attempts++;
     request.link = link;
     request.isLate = false;
@@ -389,7 +389,7 @@ export class RequestEngine implements RequestOwner {
 
   /** The last error of a request, or of the registration that it waits for. */
   #reasonOf({ lastError, spec, group }: PendingRequest): FlotillaError | undefined {
-    return lastError ?? this.#sessions.peek(spec.vshard, group)?.registering?.lastError;
+    return this.#view.tokenFailure() ?? lastError ?? this.#sessions.peek(spec.vshard, group)?.registering?.lastError;
   }
 
   /**

@@ -1,4 +1,4 @@
-import type { FlotillaClient } from '@flotilla/client';
+import type { CallOptions, FlotillaClient } from '@flotilla/client';
 import type {
   ClusterEvent,
   ClusterNode,
@@ -74,15 +74,15 @@ export interface ServeOptions
 export interface EmbeddedServer extends AsyncDisposable {
   /** The node itself: status, readiness, metrics, members, events. */
   readonly node: ClusterNode;
-  /** Resolves once the server serves; rejects with what made it fail. */
-  ready(signal?: AbortSignal): Promise<void>;
+  /** Resolves once the server serves; rejects with what made it fail. It has no timeout by default. */
+  ready(wait?: AbortSignal | CallOptions): Promise<void>;
   /** What `/readyz` would answer now, for a health route of the program. */
   readiness(): Readiness;
   /**
    * A client for keys and locks, with all rights, which reaches this server without a socket. Waits as `ready` does. It
    * needs no closing: `stop` releases its locks, and ends its watches.
    */
-  client(signal?: AbortSignal): Promise<FlotillaClient>;
+  client(wait?: AbortSignal | CallOptions): Promise<FlotillaClient>;
   /** Reads the files of the certificates again now. If they are invalid, it logs why and keeps the previous ones. */
   reloadCertificates(): Promise<void>;
   /**

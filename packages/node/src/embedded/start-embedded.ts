@@ -26,6 +26,7 @@ import { SpiffePolicy } from '../spiffe/spiffe-policy.js';
 import { EMBEDDED_OPTION_NAMES, embeddedConfig } from './embedded-config.js';
 import { callProgram } from './embedded-log.js';
 import { type Program, startInProgram } from './start-in-program.js';
+import { waitingForStart } from './wait-for-start.js';
 
 const RULES: Rules = {
   allowedOrigins: LIST,
@@ -76,9 +77,9 @@ export function embeddedServerOf({ open, client, readiness, stop }: StartedNode)
   const { node, reloader } = open;
   return {
     node,
-    ready: (signal) => node.whenReady(signal),
+    ready: waitingForStart('ready', (signal) => node.whenReady(signal), readiness),
     readiness,
-    client,
+    client: waitingForStart('client', client, readiness),
     reloadCertificates: async () => reloader?.reload(),
     stop,
     [Symbol.asyncDispose]: stop,

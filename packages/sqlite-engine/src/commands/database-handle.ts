@@ -1,7 +1,7 @@
 // The objects that a command or a query holds.
-import { checkOptions, check, FLAG } from '@flotilla/errors/internal';
+import { checkOptions, check, FLAG, invalidArgument } from '@flotilla/errors/internal';
 import { bindingsOf, DEFAULT_NAME_RULES } from '../sql/parameters.js';
-import { statementsOf } from '../sql/tokens.js';
+import { parameterNamesOf, statementsOf } from '../sql/tokens.js';
 import type {
   Database,
   DrizzleCursor,
@@ -27,13 +27,23 @@ export function databaseOf(run: FunctionRun): Database {
     new StatementHandle(run, sql, options);
   return {
     prepare,
-    exec(script) {
+    exec(script, ...values: unknown[]) {
       run.checkSql(script);
+      if (values.length > 0) checkNoParameters(script);
       for (const sql of statementsOf(script)) run.runPlain(sql);
     },
     transactionSync: (work) => run.nested(work),
     sql: { exec: (sql, ...parameters) => cursorOf(prepare(sql, { returnArrays: true }), parameters) },
   };
+}
+
+/** The parameters would be NULL. Without any, further arguments do no harm, as in `scripts.forEach(db.exec)`. */
+function checkNoParameters(script: string): void {
+  if (![...statementsOf(script)].some((sql) => parameterNamesOf(sql).length > 0)) return;
+  throw invalidArgument(
+    'parameters',
+    'db.exec takes no values. Use db.prepare(sql).run(...values), or db.sql.exec(sql, ...values)',
+  );
 }
 
 class StatementHandle<Row> implements Statement<Row> {

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { checkWait, TIMED } from '@flotilla/cluster/internal';
 import { isFlotillaError } from '@flotilla/errors';
-import { check, checkOptionNames, checkOptions, oneOf, PATH, record } from '@flotilla/errors/internal';
+import { check, checkOptionNames, checkOptions, invalidArgument, oneOf, PATH, record } from '@flotilla/errors/internal';
 import { parsePath } from '@flotilla/node/internal';
 import { closingOnFailure, type GroupNode, inOwnContext, replicateBytes } from '@flotilla/node/internal/server';
 import { systemRuntime } from '@flotilla/runtime/system';
@@ -47,7 +47,14 @@ export async function replicateSingle<Commands extends SqlFunctions, Queries ext
   return {
     ...callsWith(),
     node,
-    of: (given) => allCalls(callsWith(given)),
+    of(given) {
+      if (typeof given === 'string')
+        throw invalidArgument(
+          'key',
+          'this member has one database, and takes no key. Tenants need the option numGroups',
+        );
+      return allCalls(callsWith(given));
+    },
     with: callsWith,
     async ready(wait = {}) {
       checkWait(wait, TIMED);

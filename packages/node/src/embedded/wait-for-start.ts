@@ -1,0 +1,30 @@
+import type { CallOptions } from '@flotilla/client';
+import type { Readiness } from '@flotilla/cluster';
+import { checkWait } from '@flotilla/cluster/internal';
+import { aborted, SIGNAL, timedOut } from '@flotilla/errors/internal';
+import { withDeadline } from '@flotilla/runtime';
+import { systemRuntime } from '@flotilla/runtime/system';
+
+/** Makes a function that waits for a server's start take options, or a signal alone. It has no timeout by default. */
+export function waitingForStart<T>(
+  call: string,
+  wait: (signal?: AbortSignal) => Promise<T>,
+  readiness: () => Readiness,
+): (given?: AbortSignal | CallOptions) => Promise<T> {
+  return async (given) => {
+    if (SIGNAL.holds(given)) return await wait(given as AbortSignal);
+    const options = (given ?? {}) as CallOptions;
+    checkWait(options, { call, names: ['signal', 'timeoutMs'] });
+    const { signal, timeoutMs: ms } = options;
+    if (ms === undefined) return await wait(signal);
+    const expired = (): Error => {
+      const reasons = readiness().checks.flatMap(({ name, ok, detail }) => (ok ? [] : `; ${name}: ${detail}`));
+      const message = `the server was not ready within ${ms} ms${reasons.join('')}`;
+      return timedOut(call, ms, { message, outcome: 'definite' });
+    };
+    return await withDeadline(systemRuntime, { ms, signal, expired }, wait).catch((error: unknown) => {
+      if (signal?.aborted !== true) throw error;
+      throw aborted(`${call} was aborted by the caller`, { outcome: 'definite', cause: signal.reason });
+    });
+  };
+}

@@ -3,9 +3,7 @@ import type { Lock } from '../lock/lock.js';
 import type { BytesLike } from './arguments.js';
 import type { KeySelector } from './key-selector.js';
 import type { KeyValuePair } from './key-value-pair.js';
-
-/** @internal A symbol, so that the checks of the names of options pass over it. */
-export const ON_UNKNOWN: unique symbol = Symbol('onUnknown');
+import type { ON_UNKNOWN, Resend } from './resend.js';
 
 /** Options for every call. */
 export interface CallOptions {
@@ -16,13 +14,6 @@ export interface CallOptions {
   /** @internal Called before a write rejects with the outcome `unknown`, if it is safe to send it again. */
   readonly [ON_UNKNOWN]?: (resend: Resend) => void;
 }
-
-/**
- * @internal Sends a write of unknown outcome again. Once that is answered, no earlier attempt can take effect any more.
- *
- * @param standIn An encoded command that changes nothing. It takes the write's place, unless that was applied
- */
-export type Resend = (options: CallOptions, standIn?: Uint8Array) => Promise<unknown>;
 
 /** Options for every call on keys. */
 export interface KeyCallOptions extends CallOptions {

@@ -5,7 +5,8 @@ import { delay, withDeadline } from '@flotilla/runtime';
 import { callAborted, callTimedOut } from '../client-errors.js';
 import { failureKind } from '../request/retry-rules.js';
 import type { CallerParts } from './caller-parts.js';
-import { type CallOptions, ON_UNKNOWN } from '../data/requests.js';
+import type { CallOptions } from '../data/requests.js';
+import { ON_UNKNOWN } from '../data/resend.js';
 
 /** The pause before the next attempt (ms). */
 const PAUSE_MS = 100;

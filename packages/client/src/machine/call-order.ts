@@ -3,7 +3,8 @@ import { toFlotillaError } from '@flotilla/errors/internal';
 import { BATCH_CALLS_MAX, type Call } from '@flotilla/protocol/internal';
 import { onAbort, type Runtime, turn } from '@flotilla/runtime';
 import { callAborted, callTimedOut, clientOverloaded, withOutcome } from '../client-errors.js';
-import { type CallOptions, ON_UNKNOWN, type Resend } from '../data/requests.js';
+import type { CallOptions } from '../data/requests.js';
+import { ON_UNKNOWN, type Resend } from '../data/resend.js';
 import { type OpenTelemetry, traceIn } from './open-telemetry.js';
 import { UnknownOutcomes } from './unknown-outcomes.js';
 

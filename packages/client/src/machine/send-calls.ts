@@ -5,7 +5,8 @@ import { decodeReply, isStaleRun, type Reply, STALE_REPLY } from '@flotilla/mach
 import { ANY_VERSION, type Batch, type Call, encodeBatch, encodeClientCommand } from '@flotilla/protocol/internal';
 import type { Caller } from '../data/call.js';
 import { keyDestination } from '../data/destination.js';
-import { type CallOptions, ON_UNKNOWN, type Resend } from '../data/requests.js';
+import type { CallOptions } from '../data/requests.js';
+import { ON_UNKNOWN, type Resend } from '../data/resend.js';
 import { isPassing } from '../request/retry-rules.js';
 import type { CallerParts } from './caller-parts.js';
 import { readOptionsOf } from './instance-reader.js';

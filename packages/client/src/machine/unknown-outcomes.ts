@@ -1,6 +1,7 @@
 import { toFlotillaError } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
-import type { CallOptions, Resend } from '../data/requests.js';
+import type { CallOptions } from '../data/requests.js';
+import type { Resend } from '../data/resend.js';
 import { isPassing } from '../request/retry-rules.js';
 
 /**

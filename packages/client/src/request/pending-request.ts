@@ -5,7 +5,7 @@ import type { Timer } from '@flotilla/runtime';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import type { SharedSessionName } from '@flotilla/wire/internal';
 import type { LinkRequest, NodeLink } from '../connection/node-link.js';
-import type { Resend } from '../data/requests.js';
+import type { Resend } from '../data/resend.js';
 import type { ClientSession } from '../session/client-session.js';
 
 /** A request writes through a group's log, registers a session, or reads. */

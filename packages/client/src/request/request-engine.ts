@@ -19,7 +19,7 @@ import type { ClientSettings } from '../client-options.js';
 import type { ClientContext, ClusterView } from '../cluster-view/cluster-view.js';
 import { attemptLimitMs, backoffMs, leaderlessRounds, RETRY_BACKOFF, skipLateRetry } from '../connection/backoff.js';
 import type { NodeLink } from '../connection/node-link.js';
-import type { Resend } from '../data/requests.js';
+import type { Resend } from '../data/resend.js';
 import { ClientSessions, type Session } from '../session/client-sessions.js';
 import { acceptLateSuccess, extensionMs } from './late-attempts.js';
 import { PendingRequest, type RequestOwner, type RequestSpec } from './pending-request.js';

@@ -43,7 +43,10 @@ export const TESTS_BY_PATH = [
   ['packages/console/**', [...playground('console'), ...library('console-data')]],
   ['apps/server/src/**', server('command-line', 'keys-documented')],
   ['apps/playground/src/**', playground('playground', 'simulation')],
-  ['tools/proof/process-nemesis/**', ['tools/proof/process-nemesis/e2e/nemesis.test.ts']],
+  [
+    'tools/proof/process-nemesis/**',
+    ['nemesis', 'tenants'].map((name) => `tools/proof/process-nemesis/e2e/${name}.test.ts`),
+  ],
   ['examples/own-parts/**', checks('install')],
   ['deploy/**', server('kubernetes', 'monitoring')],
   ['{.ci,.github}/**', checks('ci')],

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 import { fileURLToPath } from 'node:url';
 import { program } from '@flotilla/fleet';
-import { Command, InvalidArgumentError } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import { NEMESIS_KINDS, type NemesisKind } from './plan/plan.js';
 import { torture, type TortureOptions, type TortureReport } from './torture/torture.js';
 
@@ -45,6 +45,7 @@ const command = new Command('torture:processes')
     500,
   )
   .option('--http', 'add callers that use the HTTP API with tokens')
+  .addOption(new Option('--tenants', 'run members with SQLite tenants, and call those').conflicts(['http', 'program']))
   .option('--program <path>', 'path of the flotilla program', program)
   .option('--folder <path>', 'parent folder for the data of the run (default: the temporary folder of the system)')
   .option('--keep', 'keep data, logs and histories even if the run passes')
@@ -58,6 +59,7 @@ const flags = command.parse().opts<Flags>();
 const begun = performance.now();
 const report = await torture({
   ...flags,
+  ...(flags.tenants === true && { program: fileURLToPath(new URL('./tenants/member-main.js', import.meta.url)) }),
   kinds: flags.nemesis,
   preload: fileURLToPath(new URL('./network/redirect-dials.js', import.meta.url)),
   say: flags.quiet === true ? () => undefined : (line) => process.stdout.write(`${line}\n`),

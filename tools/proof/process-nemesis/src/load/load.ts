@@ -47,7 +47,13 @@ const BULK_AT_ONCE = 12;
 const REQUEST_MS = { floating: 6_000, pinned: 2_500 };
 
 /** Error codes that none of the faults explains. */
-const UNEXPECTED = new Set(['Internal', 'MalformedFrame', 'UnexpectedResponse', 'WrongCluster', 'StorageCorrupt']);
+export const UNEXPECTED: ReadonlySet<string> = new Set([
+  'Internal',
+  'MalformedFrame',
+  'UnexpectedResponse',
+  'WrongCluster',
+  'StorageCorrupt',
+]);
 
 /** Options for `Load`. */
 export interface LoadOptions {

@@ -35,6 +35,8 @@ export interface TortureOptions {
   readonly electionTimeoutMs: number;
   /** Adds callers of the HTTP API. */
   readonly http?: boolean;
+  /** The program is that of a member with tenants, and the clients call those. */
+  readonly tenants?: boolean;
   /** Parent of the folder for the run, which is kept if the run fails or `keep` is set. */
   readonly folder?: string;
   readonly keep?: boolean;
@@ -109,6 +111,7 @@ export async function torture(options: TortureOptions): Promise<TortureReport> {
         isEnough,
         tally: faults,
         http,
+        hasTenants: options.tenants === true,
         electionTimeoutMs: options.electionTimeoutMs,
         folder,
         say,

@@ -1,4 +1,5 @@
 import { crc32c } from '@flotilla/bytes';
+import { invariant } from '@flotilla/errors';
 import type { TenantDisk } from '@flotilla/storage/internal';
 import { changedPagesOf } from '../format/page-changes.js';
 import { CHECKSUM_BYTES, PAGE_BYTES, SMALL_PAGES_MAX } from '../format/page-sums.js';
@@ -34,6 +35,7 @@ export function writePages(
     else if (keptPages === 0 || keptPages > SMALL_PAGES_MAX) disk.remove(paths.checksums);
   }
   for (const { page, checksum, patch } of changedPagesOf(changes)) {
+    invariant(page <= pages, 'a change writes no page beyond the size that it gives its file');
     const position = (page - 1) * PAGE_BYTES;
     patch(readPages(page > keptPages ? undefined : file, page, PAGE));
     checked(page, crc32c(PAGE) === checksum);

@@ -1,4 +1,5 @@
 import { ByteWriter, crc32c } from '@flotilla/bytes';
+import { invariant } from '@flotilla/errors';
 import { writePageChange } from './page-changes.js';
 import { PAGE_BYTES, SMALL_PAGES_MAX, termOfSum } from './page-sums.js';
 import type { TenantRecord } from './tenant-record.js';
@@ -78,6 +79,7 @@ export class ChangeEncoder {
     for (let count = 0, page = this.#nextPage(); page <= pages; count++, page = this.#nextPage()) {
       if (count === this.#limits.pages || writer.length >= this.#limits.bytes)
         return { changes: writer.take(), after: undefined };
+      invariant(page > this.#page, 'a change has each page once, so none depends on an earlier one of the same change');
       this.#encode(writer, (this.#page = page));
     }
     return { changes: writer.take(), after: { pages, sum: this.#sum >>> 0 } };

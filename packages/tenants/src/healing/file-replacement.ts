@@ -1,4 +1,5 @@
 import { type Peers, RequestId, type RequestKind } from '@flotilla/cluster/internal';
+import { invariant } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
 import { ReceivedFile } from '../files/received-file.js';
 import { pathsOf, type TenantPaths } from '../files/tenant-paths.js';
@@ -87,6 +88,7 @@ function putInPlace(
   { paths, copied, writes }: { paths: TenantPaths; copied: TenantRecord | undefined; writes: Writes },
 ): void {
   const { files, directory, large } = replica;
+  invariant(replica.isOpen && replica.isExact, 'a file is replaced only where no replay is still to change it');
   const present = directory.get(key);
   if (copied === undefined || present === undefined || large.isUnfinished(key)) throw changedTooMuch();
   const first =

@@ -1,6 +1,6 @@
 import { equals } from '@flotilla/bytes';
 import { type Peers, peersOf } from '@flotilla/cluster/internal';
-import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { type FlotillaError, invariant, isFlotillaError } from '@flotilla/errors';
 import { notReady, toFlotillaError } from '@flotilla/errors/internal';
 import { delay, turn } from '@flotilla/runtime';
 import { backoffMs } from '@flotilla/runtime/internal';
@@ -115,6 +115,7 @@ export class Mending {
     key: string,
     pace: (bytes: number) => Promise<void>,
   ): Promise<Damage | undefined> {
+    invariant(replica.isExact, 'only on an exact replica does a wrong checksum mean damage');
     try {
       while (!(await this.#readWhole(replica, key, pace))) this.#member.signal.throwIfAborted();
     } catch (error) {

@@ -1,3 +1,4 @@
+import { invariant } from '@flotilla/errors';
 import type { KvStateMachine } from '@flotilla/kv';
 import {
   decodeRecord,
@@ -52,6 +53,7 @@ export class Directory implements Totals {
   count({ pages, migrations }: TenantRecord, sign: 1 | -1): void {
     this.pages += sign * pages;
     const count = (this.byMigrations.get(migrations) ?? 0) + sign;
+    invariant(count >= 0 && this.pages >= 0, 'the totals of a group count each of its records');
     if (count === 0) this.byMigrations.delete(migrations);
     else this.byMigrations.set(migrations, count);
   }

@@ -1,4 +1,5 @@
 import { ByteReader, ByteWriter, crc32c } from '@flotilla/bytes';
+import { invariant } from '@flotilla/errors';
 import { readOrZeros, type TenantDisk } from '@flotilla/storage/internal';
 import type { LargeChange } from '../format/large-change.js';
 import { CHECKSUM_BYTES } from '../format/page-sums.js';
@@ -76,6 +77,7 @@ export class LargeChanges {
     const known = this.#byKey.get(key);
     if (known?.progress === undefined) return undefined;
     const { keptPages, done } = known.progress;
+    invariant(done < known.ends.length, 'a large change ends with its last chunk');
     const [start = 0, end = 0] = [known.ends[done - 1], known.ends[done]];
     using file = this.#disk.open(this.pathOf(known));
     const bytes = readOrZeros(file, start, new Uint8Array(end - start));

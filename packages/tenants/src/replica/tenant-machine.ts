@@ -31,6 +31,8 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
   readonly #disk: TenantDisk;
   readonly #released: (path: string) => void;
   #replica: TenantReplica | undefined;
+  /** The files whose last checkpoint is still running, or has failed. It has taken the paths that need a sync. */
+  readonly #withOpenCheckpoint = new WeakSet<TenantFiles>();
 
   /** @param released Hears that a file, or all files in a folder, must no longer be kept open */
   constructor(keys: KvStateMachine, disk: TenantDisk, released: (path: string) => void) {
@@ -120,7 +122,10 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
   }
 
   pinCheckpoint(): (record: Uint8Array) => Promise<void> {
-    const { folder, directory, files, large, removedAt } = this.#opened();
+    const { folder, directory, files, large, removedAt, isOpen } = this.#opened();
+    invariant(isOpen, 'no checkpoint covers files that may have half of a change');
+    invariant(!this.#withOpenCheckpoint.has(files), 'a checkpoint begins only after the last one has synced its files');
+    this.#withOpenCheckpoint.add(files);
     const totals = { pages: directory.pages, byMigrations: new Map(directory.byMigrations) };
     const state = { totals, largeChanges: large.all, doubted: files.doubted, removedAt };
     const staged = large.takeForCheckpoint();
@@ -132,6 +137,7 @@ export class TenantMachine implements StateMachine, RunningAhead, Erasable {
         for await (const chunk of pinned.read()) chunks.push(chunk);
         const store = concat(chunks);
         await writeCheckpoint(this.#disk, folder, { ...state, record, store }, unsynced);
+        this.#withOpenCheckpoint.delete(files);
         for (const path of staged.removable()) this.#disk.remove(path);
       } catch (error) {
         throw asFinal(error, folder);

@@ -1,3 +1,4 @@
+import { invariant } from '@flotilla/errors';
 import type { TenantFiles } from '../files/tenant-files.js';
 import type { PageWrite } from '../files/write-pages.js';
 import type { Change, TenantEntry } from '../format/tenant-entry.js';
@@ -45,6 +46,7 @@ export class TenantReplica {
   unfitLeaders: readonly number[] = [];
   readonly #released: (path: string) => void;
   readonly #watchers = new Map<string, Set<FileWatcher>>();
+  #appliedIndex = 0;
 
   constructor(parts: ReplicaParts) {
     this.group = parts.group;
@@ -58,6 +60,9 @@ export class TenantReplica {
 
   /** Returns false if the entry was computed from another state, and has changed nothing. */
   apply(entry: TenantEntry, index: number): boolean {
+    invariant(this.isOpen, 'a replica applies nothing after a failed write, until it is opened anew');
+    invariant(index > this.#appliedIndex, 'only entries write the files of tenants, once each and in their order');
+    this.#appliedIndex = index;
     const { key } = entry;
     const { large } = this;
     if (entry.kind === 'stage') return large.stage(key, entry.stamp, entry.chunk, entry.changes);
@@ -92,6 +97,8 @@ export class TenantReplica {
   }
 
   #note({ key, base, record, keptPages }: Change, index: number): void {
+    const hasItsPages = keptPages === 0 || keptPages === this.directory.get(key)?.pages;
+    invariant(hasItsPages, 'a change keeps all pages of the content from which it was computed, or none');
     this.directory.set(key, record);
     // All pages will be written anew.
     if (keptPages === 0) this.files.trust(key);

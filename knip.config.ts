@@ -70,6 +70,8 @@ const config: KnipConfig = {
   },
   // The programs of a user, whose packages the full tests install elsewhere.
   ignore: ['tools/checks/testdata/**'],
+  // Only the bundle imports `#load-engine`.
+  ignoreIssues: { 'package.json': ['subpaths'] },
   // An exported function may name a type of its own file.
   ignoreExportsUsedInFile: { interface: true, type: true },
   ignoreBinaries: ['caddy', 'flotilla', 'go', 'mount', 'nx', 'openssl', 'prlimit', 'script', 'umount', 'unshare'],

@@ -18,12 +18,29 @@ const entries = (extension) =>
       (name) => [name, `packages/flotilla/dist/${name}${extension}`],
     ),
   );
+/**
+ * `flotilla/testing` runs tenants with SQLite, which a page must not get. So the choice between these two files is left
+ * to the user's runtime or bundler, by the `imports` of the root package.json.
+ */
+const ENGINE_LOADERS = {
+  'chunks/load-engine': 'packages/sqlite-engine/dist/temporary/index.js',
+  'chunks/load-engine-browser': 'packages/sqlite-engine/dist/temporary/browser.js',
+};
+const engineByCondition = {
+  name: 'engine-by-condition',
+  setup: ({ onResolve }) =>
+    onResolve({ filter: /^@flotilla\/sqlite-engine\/internal\/temporary$/ }, () => ({
+      path: '#load-engine',
+      external: true,
+      sideEffects: false,
+    })),
+};
 const shared = {
   target: 'node22.12',
   splitting: true,
   // Some modules, such as node:sqlite, only exist with the prefix.
   removeNodeProtocol: false,
-  esbuildPlugins: [licences],
+  esbuildPlugins: [engineByCondition, licences],
   esbuildOptions: (options) => void (options.chunkNames = 'chunks/[name]-[hash]'),
   silent: true,
   config: false,
@@ -35,13 +52,13 @@ await Promise.all([
   build({
     ...shared,
     format: 'esm',
-    entry: { ...entries('.js'), 'bin/flotilla': 'apps/server/bin/flotilla.js' },
+    entry: { ...entries('.js'), ...ENGINE_LOADERS, 'bin/flotilla': 'apps/server/bin/flotilla.js' },
     noExternal: [OWN_PACKAGES],
   }),
   build({
     ...shared,
     format: 'cjs',
-    entry: entries('.js'),
+    entry: { ...entries('.js'), ...ENGINE_LOADERS },
     // uint8arrays, cborg, jose and @noble/hashes only exist as ES modules, which Jest cannot require.
     noExternal: [OWN_PACKAGES, /^(uint8arrays|cborg|jose|@noble)\b/],
     // With this, Rollup converts the chunks to CommonJS. tsup's default, Sucrase, also rewrites `?.` and class fields.

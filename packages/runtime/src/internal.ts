@@ -6,3 +6,4 @@ export { Heap } from './heap.js';
 export { type ProcessMemory, processMemory } from './host-memory.js';
 export { isClockStopped, microtask } from './real-timers.js';
 export { Prng } from './virtual/prng.js';
+export { holdTimeFor } from './hold-time.js';

@@ -15,7 +15,8 @@ export const DEFAULT_NODES = 3;
 export interface LocalClusterOptions<M extends AnyMachine = AnyMachine, All extends Machines = Machines> {
   /**
    * A typed machine, which the nodes run beside the key-value store. Or a function that creates a machine over bytes
-   * for a group: then there is no client, and `node(name).call` and `query` reach the machines.
+   * for a group: then there is no client, and `node(name).call` and `query` reach the machines. `start` also takes
+   * the module of a database.
    */
   readonly machine?: M | ByteMachineFactory;
   /** Typed machines by name, as for `replicate`. `machine(name)` reaches their instances. */

@@ -6,6 +6,8 @@ import {
   type FollowQueryOptions,
   type Live,
   type QueryResult,
+  type Tenants,
+  type TenantTypes,
 } from '@flotilla/client';
 import { CLUSTER_LEVEL, type ClusterNode, type ClusterNodeConfig } from '@flotilla/cluster';
 import {
@@ -26,6 +28,7 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import { MemoryNetwork } from '@flotilla/transport/memory';
 import { addressOf } from './in-process-cluster.js';
 import { checkLocalClusterOptions, DEFAULT_NODES, type LocalClusterOptions } from './local-cluster-options.js';
+import { isDatabase, LocalDatabase } from './local-database.js';
 import { MemoryDisk } from './local-disk.js';
 import { type ByteMachineFactory, LocalNode } from './local-node.js';
 import { type IdleOptions, MachineTime } from './machine-time.js';
@@ -61,11 +64,10 @@ export class LocalCluster<
     keepFromProxies(this, 'LocalCluster');
   }
 
-  private constructor(options: LocalClusterOptions<M>) {
-    checkLocalClusterOptions(options);
+  private constructor(options: LocalClusterOptions<M>, database: LocalDatabase | undefined) {
     const { machine, machines } = options;
     const isTyped = machines !== undefined || (machine !== undefined && typeof machine !== 'function');
-    this.#newestMachine = isTyped ? machinesByName(options) : (machine as ByteMachineFactory | undefined);
+    this.#newestMachine = database ?? (isTyped ? machinesByName(options) : (machine as ByteMachineFactory | undefined));
     if (options.effects !== undefined) checkStandIns(options.effects, isTyped ? machinesByName(options).values() : []);
     this.#options = options;
     this.#time = new MachineTime(
@@ -81,13 +83,28 @@ export class LocalCluster<
   }
 
   /**
+   * Starts a cluster with a SQLite database for each tenant, on Node or Deno. `machine` is the module with its
+   * `migrations`, `commands` and `queries`. The files lie in temporary folders until the cluster stops.
+   */
+  static start<T extends TenantTypes>(
+    options: Omit<LocalClusterOptions, 'machine' | 'machines' | 'effects' | 'disk'> & { readonly machine: T },
+  ): Promise<
+    Omit<LocalCluster, 'machine' | 'of' | 'follow'> & { machine(): Tenants<T>; readonly of: Tenants<T>['of'] }
+  >;
+  /**
    * Starts the nodes and a client. Resolves when all nodes are ready, every group has all its voters and a leader, and
    * all features of the cluster level can be used.
    */
-  static async start<M extends AnyMachine = AnyMachine, All extends Machines = Machines>(
-    options: LocalClusterOptions<M, All> = {},
-  ): Promise<LocalCluster<M, All>> {
-    const cluster = new LocalCluster<M, All>(options);
+  static start<M extends AnyMachine = AnyMachine, All extends Machines = Machines>(
+    options?: LocalClusterOptions<M, All>,
+  ): Promise<LocalCluster<M, All>>;
+  static async start(given: object = {}): Promise<object> {
+    const options: LocalClusterOptions = given;
+    checkLocalClusterOptions(options);
+    const database = isDatabase(options.machine)
+      ? await LocalDatabase.load(options, options.runtime ?? systemRuntime)
+      : undefined;
+    const cluster = new LocalCluster(options, database);
     try {
       for (const node of cluster.#nodes.values()) await cluster.#start(node);
       await cluster.settled();
@@ -126,6 +143,7 @@ export class LocalCluster<
   machine(): Instances<M>;
   machine<Name extends keyof All & string>(name: Name): Instances<All[Name]>;
   machine(name: string = DEFAULT_MACHINE): unknown {
+    if (this.#newestMachine instanceof LocalDatabase && name === DEFAULT_MACHINE) return this.client.machine();
     const known = this.#instancesByName.get(name);
     if (known !== undefined) return known;
     const { machine, machines = {} } = this.#options;
@@ -254,17 +272,18 @@ export class LocalCluster<
     name: string,
     options: { readonly machine: Next; readonly machines?: Machines },
   ): Promise<Instances<Next>>;
+  /** Restarts a node with another release of its database; a running node is stopped first. */
+  restart<Next extends TenantTypes>(name: string, options: { readonly machine: Next }): Promise<Tenants<Next>>;
   /** Restarts a node with other named machines; a running node is stopped first. */
   restart(name: string, options: { readonly machines: Machines }): Promise<void>;
   async restart(
     name: string,
-    options?: { readonly machine?: AnyMachine; readonly machines?: Machines },
-  ): Promise<Instances<AnyMachine> | void> {
+    options?: { readonly machine?: AnyMachine | TenantTypes; readonly machines?: Machines },
+  ): Promise<object | void> {
     const node = this.#named(name);
     if (options !== undefined) {
       checkOptionNames(options, ['machine', 'machines']);
-      const machines = machinesByName(options);
-      this.#checkServesClients('machine');
+      const machines = await this.#codeOf(options);
       await node.drainAndStop(this.#runtime);
       node.machine = this.#newestMachine = machines;
     }
@@ -273,7 +292,22 @@ export class LocalCluster<
     this.#members.add(name);
     const [code, { nodeId }] = [node.machine, this.node(name)];
     const ownNode = (): number => (node.machine === code && node.serving !== undefined ? nodeId : 0);
-    return options?.machine && instancesOf(options.machine, () => this.client, ownNode);
+    const machine = options?.machine;
+    return isDatabase(machine) ? this.machine() : machine && instancesOf(machine, () => this.client, ownNode);
+  }
+
+  /** The log of tenants means nothing to a machine, and the other way round. */
+  async #codeOf(options: { readonly machine?: unknown; readonly machines?: unknown }): Promise<LocalNode['machine']> {
+    this.#checkServesClients('machine');
+    const hasDatabase = this.#newestMachine instanceof LocalDatabase;
+    if (hasDatabase !== isDatabase(options.machine))
+      throw invalidArgument(
+        'machine',
+        `this cluster was started ${hasDatabase ? 'with' : 'without'} a database, which cannot change`,
+      );
+    return hasDatabase
+      ? await LocalDatabase.load(options, this.#options.runtime ?? systemRuntime)
+      : machinesByName(options);
   }
 
   /** Deletes all data of a node that is down. It can no longer return with its old identity. */
@@ -281,6 +315,7 @@ export class LocalCluster<
     const node = this.#named(name);
     if (node.serving !== undefined) throw invalidArgument('name', `node ${name} is running; crash or stop it first`);
     await node.disk.wipe();
+    node.removeFolder();
     this.#members.delete(name);
   }
 
@@ -328,11 +363,11 @@ export class LocalCluster<
     }
   }
 
-  /** Stops the client and all nodes. Idempotent. */
+  /** Stops the client and all nodes, and deletes the files of tenants. Idempotent. */
   async stop(): Promise<void> {
     await this.#client?.close();
     this.#client = undefined;
-    await Promise.all([...this.#nodes.values()].map((node) => node.stop()));
+    await Promise.all([...this.#nodes.values()].map((node) => node.stop().finally(() => node.removeFolder())));
   }
 
   [Symbol.asyncDispose](): Promise<void> {

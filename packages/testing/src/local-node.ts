@@ -4,7 +4,10 @@ import { type KvNode, type KvNodeOptions, startKvNode } from '@flotilla/kv/endpo
 import { type MachinesByName, storesOfMachines } from '@flotilla/machine/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
+import type { TemporaryFolder, TemporaryMember } from '@flotilla/sqlite-engine/internal/temporary';
+import type { NodeStorage } from '@flotilla/storage';
 import { InProcessNode } from './in-process-cluster.js';
+import { LocalDatabase } from './local-database.js';
 import type { LocalDisk } from './local-disk.js';
 
 /** Creates the machine over bytes of one group, in its first state. */
@@ -17,6 +20,7 @@ type Serving = Pick<KvNode, 'node' | 'stop'> &
   Partial<Pick<KvNode, 'endpoint'>> & {
     readonly gateway?: Gateway;
     readonly machines?: Pick<ReturnType<typeof storesOfMachines>, 'groups' | 'startDueTimers'>;
+    readonly tenants?: TemporaryMember;
     readonly drain?: (graceEnded: AbortSignal) => Promise<void>;
   };
 
@@ -28,12 +32,17 @@ export class LocalNode extends InProcessNode<Serving, LocalDisk> {
   /** Set from the end of a start until a stop or crash begins. */
   serving: Serving | undefined;
   /** The code for the next start. */
-  machine: MachinesByName | ByteMachineFactory | undefined;
+  machine: MachinesByName | ByteMachineFactory | LocalDatabase | undefined;
+  /** Has the files of its tenants, from its first start with a database on. */
+  #folder: TemporaryFolder | undefined;
 
   start(options: () => KvNodeOptions, forMachines?: MachineOptions): Promise<void> {
     return this.startProcess(async () => {
       const storage = await this.disk.open();
-      this.serving = await serve(this.machine, { ...options(), storage }, forMachines);
+      const [{ machine }, all] = [this, { ...options(), storage }];
+      this.serving = await (machine instanceof LocalDatabase
+        ? serveTenants(machine, (this.#folder ??= machine.createFolder()), all)
+        : serve(machine, all, forMachines));
       return this.serving;
     });
   }
@@ -43,7 +52,15 @@ export class LocalNode extends InProcessNode<Serving, LocalDisk> {
     const { serving } = this;
     if (serving === undefined) return;
     this.kill();
+    serving.tenants?.crash();
     await Promise.allSettled([serving.gateway?.stop(), serving.endpoint?.stop(), serving.node.stop()]);
+    serving.tenants?.stop();
+  }
+
+  /** Deletes the files of its tenants. It must be down. */
+  removeFolder(): void {
+    this.#folder?.[Symbol.dispose]();
+    this.#folder = undefined;
   }
 
   /** Lets its running effects finish first. */
@@ -68,7 +85,7 @@ export class LocalNode extends InProcessNode<Serving, LocalDisk> {
 }
 
 async function serve(
-  machine: LocalNode['machine'],
+  machine: MachinesByName | ByteMachineFactory | undefined,
   options: KvNodeOptions,
   forMachines?: MachineOptions,
 ): Promise<Serving> {
@@ -89,6 +106,22 @@ async function serve(
     stateMachine: (group) => new SessionStateMachine(machine(group)),
   });
   return { node, stop: () => node.stop() };
+}
+
+async function serveTenants(
+  database: LocalDatabase,
+  folder: TemporaryFolder,
+  options: KvNodeOptions & { readonly storage: NodeStorage },
+): Promise<Serving> {
+  const tenants = await database.startMember(folder, options.runtime ?? systemRuntime);
+  const storage = { ...options.storage, machineFolders: folder.machineFolders };
+  try {
+    const serving = await serveKeys({ ...options, storage, groups: tenants.groups, history: tenants.history });
+    return { ...serving, tenants, stop: () => serving.stop().finally(() => tenants.stop()) };
+  } catch (error) {
+    tenants.stop();
+    throw error;
+  }
 }
 
 async function serveKeys(options: KvNodeOptions): Promise<Serving & { readonly gateway: Gateway }> {

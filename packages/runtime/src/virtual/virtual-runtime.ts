@@ -29,6 +29,8 @@ export interface WorldSide {
   now(): number;
   wallClock(): number;
   nextSequence(): number;
+  /** @internal */
+  holdTimeFor(work: Promise<unknown>): void;
 }
 
 /** The clocks, timers and randomness of one node in a VirtualWorld. Create it with `VirtualWorld.createRuntime`. */
@@ -67,6 +69,11 @@ export class VirtualRuntime implements Runtime {
     const delay = checkedDelay(delayMs);
     const event = this.#schedule(this.#timeOf(this.now() + delay, this.#clockMs() + delay / this.#rate), callback);
     return { cancel: () => this.#cancel(event) };
+  }
+
+  /** See the function `holdTimeFor`. @internal */
+  holdTimeFor(work: Promise<unknown>): void {
+    this.#world.holdTimeFor(work);
   }
 
   nextTurn(callback: () => void): void {

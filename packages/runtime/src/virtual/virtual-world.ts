@@ -39,6 +39,8 @@ export class VirtualWorld {
   readonly #wallClockStartMs: number;
   readonly #eventsPerInstantMax: number;
   readonly #queue: EventQueue = new EventQueue();
+  /** The real I/O that the next event waits for. None of them rejects. */
+  readonly #holds = new Set<Promise<unknown>>();
   #nowMs = 0;
   #sources = 0;
   #sequence = 0;
@@ -73,6 +75,10 @@ export class VirtualWorld {
         now: () => this.#nowMs,
         wallClock: () => this.#wallClockStartMs + this.#nowMs,
         nextSequence: () => ++this.#sequence,
+        holdTimeFor: (work) => {
+          const hold: Promise<unknown> = Promise.allSettled([work]).then(() => this.#holds.delete(hold));
+          this.#holds.add(hold);
+        },
       },
       options,
     );
@@ -139,6 +145,10 @@ export class VirtualWorld {
       const turn = (): void => {
         if (over) return;
         ahead -= 1;
+        if (this.#holds.size > 0) {
+          if (ahead === 0) void Promise.all(this.#holds).then(ask);
+          return;
+        }
         try {
           const end = this.#next(limitMs, done);
           if (end !== undefined) settle(() => resolve(end));

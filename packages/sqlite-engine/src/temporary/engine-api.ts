@@ -1,0 +1,55 @@
+// What `LocalCluster` and the simulator see of the engine. They are portable, so these types name nothing of Node.
+import type { Runtime } from '@flotilla/runtime';
+import type { MachineFolders } from '@flotilla/storage';
+import type { TenantDisk } from '@flotilla/storage/internal';
+import type { TenantGroups, TenantRunner } from '@flotilla/tenants/internal';
+import type { DatabaseCode } from '../database-api.js';
+
+export type { Database, DatabaseCode } from '../database-api.js';
+
+/** Runs tenants in temporary folders. */
+export interface TemporaryEngine {
+  /** Rejects with InvalidArgument or InvalidConfig. It waits for I/O only if the migrations are in a folder. */
+  readonly loadDatabase: (code: DatabaseCode) => Promise<LoadedDatabase>;
+  readonly createFolder: () => TemporaryFolder;
+  /** Puts together what one process of a member needs, on the files that the last one has left in the folder. */
+  readonly startMember: (
+    database: LoadedDatabase,
+    folder: TemporaryFolder,
+    runtime: Runtime,
+  ) => Promise<TemporaryMember>;
+  /** The first finding of `PRAGMA integrity_check` in a database with these bytes: `ok` if it is sound. */
+  readonly integrityOf: (bytes: Uint8Array) => string;
+}
+
+/** The code of a database, checked, with its migrations read. */
+export interface LoadedDatabase {
+  readonly tenantBytesMax: number;
+  /** Runs the calls without threads, and waits for nothing but `runtime`. It empties the folder `scratch` first. */
+  startRunner(scratch: string, runtime: Runtime): Promise<StartedRunner>;
+}
+
+export interface TemporaryMember {
+  readonly groups: TenantGroups['groups'];
+  readonly history: { readonly versions: number; readonly bytes: number };
+  /** From now on, it changes no tenant's file. */
+  crash(): void;
+  /** Closes its tenants. Call it once its node has stopped, also after a crash. */
+  stop(): void;
+}
+
+export interface StartedRunner extends TenantRunner {
+  /** Closes its tenants. */
+  stop(): void;
+}
+
+/**
+ * A real folder for the files of tenants, since SQLite reads no others. Each call blocks until it is done, because
+ * virtual time does not wait for I/O. Nothing is synced. Disposing of it removes it.
+ */
+export interface TemporaryFolder extends Disposable {
+  readonly path: string;
+  /** It takes absolute paths. */
+  readonly disk: TenantDisk;
+  readonly machineFolders: MachineFolders;
+}

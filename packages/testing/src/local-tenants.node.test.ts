@@ -1,0 +1,81 @@
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { VirtualWorld } from '@flotilla/runtime/virtual';
+import type { Database } from '@flotilla/sqlite-engine/internal/temporary';
+import { afterEach, beforeEach, expect, expectTypeOf, test, vi } from 'vitest';
+import { LocalCluster } from './index.js';
+import { defineMachine } from '@flotilla/machine';
+
+const notes = {
+  migrations: ['CREATE TABLE notes (text TEXT)'],
+  commands: {
+    add: (db: Database, text: string) => db.prepare('INSERT INTO notes (text) VALUES (?)').run(text).changes,
+  },
+  queries: { all: (db: Database) => db.prepare<{ text: string }>('SELECT * FROM notes').all() },
+};
+
+let temporary: string;
+
+beforeEach(() => {
+  temporary = mkdtempSync(join(tmpdir(), 'local-tenants-'));
+  vi.stubEnv('TMPDIR', temporary);
+});
+
+afterEach(() => {
+  vi.unstubAllEnvs();
+  rmSync(temporary, { recursive: true });
+});
+
+test('tenants are called on the system runtime, and their folders end with the cluster', async () => {
+  {
+    await using cluster = await LocalCluster.start({ machine: notes, nodes: 1 });
+    const tenant = cluster.machine().of('a');
+    expectTypeOf(tenant.add).toEqualTypeOf<(text: string) => Promise<number>>();
+    expectTypeOf(cluster.of('a').all).toEqualTypeOf<() => Promise<{ text: string }[]>>();
+    await tenant.add('one');
+    await cluster.crash('n1');
+    await cluster.restart('n1');
+    expect([await tenant.all(), await cluster.of('b').all()]).toEqual([[{ text: 'one' }], []]);
+    expect(readdirSync(temporary)).toHaveLength(1);
+  }
+  expect(readdirSync(temporary)).toEqual([]);
+});
+
+test('tenants survive stops, crashes and an upgrade in virtual time, which takes the same course each time', async () => {
+  const migrations = join(temporary, 'migrations');
+  mkdirSync(migrations);
+  writeFileSync(join(migrations, '1.sql'), notes.migrations[0] as string);
+  writeFileSync(join(migrations, '2.sql'), 'ALTER TABLE notes ADD COLUMN stars DEFAULT 0');
+  const play = async (world: VirtualWorld): Promise<number> => {
+    const config = { numGroups: 2, compaction: { entries: 2 } };
+    await using cluster = await LocalCluster.start({ machine: notes, runtime: world.createRuntime(), config });
+    for (const end of ['crash', 'stopNode'] as const) {
+      const leader = await cluster.leader('a');
+      await cluster.of('a').add(`before ${end}`);
+      await cluster[end](leader);
+      await cluster.of('a', { idempotencyKey: end }).add(`after ${end}`);
+      await cluster.restart(leader);
+    }
+    for (const name of cluster.names) await cluster.restart(name, { machine: { ...notes, migrations } });
+    await cluster.crash(await cluster.addNode());
+    await cluster.idle();
+    const texts = ['before crash', 'after crash', 'before stopNode', 'after stopNode'];
+    expect(await cluster.of('a').all()).toEqual(texts.map((text) => ({ text, stars: 0 })));
+    expect(await cluster.remove('a')).toBe(true);
+    return world.now();
+  };
+  const [first, second] = [new VirtualWorld({ seed: 1 }), new VirtualWorld({ seed: 1 })];
+  expect(await first.settle(play(first))).toBe(await second.settle(play(second)));
+  expect(readdirSync(temporary)).toEqual(['migrations']);
+});
+
+test('a failing migration, and a database beside a machine, are refused', async () => {
+  const machine = defineMachine({ initial: () => ({}), commands: {} });
+  const broken = LocalCluster.start({ machine: { ...notes, migrations: ['CREATE NOTHING'] } });
+  await expect(broken).rejects.toMatchObject({ code: 'InvalidConfig' });
+  const mixed = LocalCluster.start({ machine: notes, machines: { machine } } as never);
+  await expect(mixed).rejects.toMatchObject({ code: 'InvalidArgument', details: { argument: 'machines' } });
+  await using cluster = await LocalCluster.start({ machine: notes, nodes: 1 });
+  await expect(cluster.restart('n1', { machine })).rejects.toMatchObject({ code: 'InvalidArgument' });
+});

@@ -58,7 +58,7 @@ jobs:
       fail-fast: false
       matrix:
         step: [fast, simulator, types, lint, site, checks, slow, deno, chromium, e2e,
-          e2e-node, e2e-deno, checks-full, new-seeds, slow-links, lasting-faults, planted-bugs, crash-points]
+          e2e-node, e2e-deno, checks-full, new-seeds, tenant-seeds, slow-links, lasting-faults, planted-bugs, crash-points]
     env:
       ARGUMENTS: --full ${{ matrix.step }}
     timeout-minutes: 180

@@ -26,6 +26,7 @@ export { backupSubject } from './subjects/backup-subject.js';
 export { bankSubject } from './subjects/bank-subject.js';
 export { diskSubject } from './subjects/disk-subject.js';
 export { shopSubject } from './subjects/shop-subject.js';
+export { tenantSubject } from './subjects/tenant-subject.js';
 export { warehouseSubject } from './subjects/warehouse-subject.js';
 export { ClientHistory, type ClientInput, type ClientOutput } from './workload/client-history.js';
 export { ClientLoop, type Mix } from './workload/client-loop.js';

@@ -61,7 +61,7 @@ export const DISK_FAULTS: readonly Fault[] = [
     amount: (prng) => (prng.chance(0.5) ? 0 : drawLogUniform(prng, 512, 65_536)),
     inject: (fault, node) =>
       fault.addDiskFault(node, {
-        capacityBytes: node.disk.files.usedBytes + fault.action.amount,
+        capacityBytes: node.disk.usedBytes + fault.action.amount,
         copiesOnWrite: fault.action.choice < 0.5,
         refused: fault.tookEffect,
       }),

@@ -41,6 +41,8 @@ export const noStuckGroup: InvariantFactory = defineInvariant('no-stuck-group', 
 export const groupsKeepRunning: InvariantFactory = defineInvariant('groups-keep-running', ({ onReplica, fail }) => {
   onReplica('group-stopped', (replica, { error }) => {
     if (isFlotillaError(error, 'StorageCorrupt') || isFlotillaError(error, 'StorageFailed')) return;
+    // An entry writes the files of tenants at once, so a full disk stops their replica until it is opened anew.
+    if (isFlotillaError(error, 'StorageFull') && /\/(tenants|staged)\//.test(error.details.path ?? '')) return;
     fail(`${replica.toString()} stopped: ${error.stack ?? error.message}`);
   });
 });

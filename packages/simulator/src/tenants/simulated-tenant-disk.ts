@@ -20,28 +20,28 @@ export class SimulatedTenantDisk implements TenantDisk {
   }
 
   open(path: string): DiskFile | undefined {
-    const node = this.find(path);
+    const node = this.root.find(path);
     return node instanceof FileNode ? this.#handleOf(node) : undefined;
   }
 
   create(path: string): DiskFile {
-    if (this.find(path) === undefined) this.#name(path, new FileNode());
+    if (this.root.find(path) === undefined) this.#name(path, new FileNode());
     return this.open(path) as DiskFile;
   }
 
   remove(path: string): void {
-    if (this.find(path) !== undefined) this.#name(path, undefined);
+    if (this.root.find(path) !== undefined) this.#name(path, undefined);
   }
 
   rename(from: string, to: string): void {
-    const node = this.find(from);
+    const node = this.root.find(from);
     if (node === undefined) throw new Error(`${from} is missing`);
     this.#name(to, node);
     this.#name(from, undefined);
   }
 
   list(folder: string): readonly string[] {
-    const node = this.find(folder);
+    const node = this.root.find(folder);
     return node instanceof FolderNode ? [...node.names.now.keys()] : [];
   }
 
@@ -51,7 +51,7 @@ export class SimulatedTenantDisk implements TenantDisk {
 
   async sync(paths: readonly string[]): Promise<void> {
     await delay(this.#runtime, SYNC_MS);
-    for (const node of paths.flatMap((path) => this.find(path) ?? [])) {
+    for (const node of paths.flatMap((path) => this.root.find(path) ?? [])) {
       this.#beforeStep();
       node.sync();
     }
@@ -64,31 +64,29 @@ export class SimulatedTenantDisk implements TenantDisk {
   /** The folders of the replicas, which the host makes and removes durably. */
   get machineFolders(): MachineFolders {
     const set = (group: number, node: FolderNode | undefined): void => {
-      this.#name(`${MACHINES}/${group}`, node);
-      for (const folder of [this.root, this.find(MACHINES)]) folder?.sync();
+      this.#name(this.folderOf(group), node);
+      for (const folder of [this.root, this.root.find(MACHINES)]) folder?.sync();
     };
     return {
       open: async (group) => {
-        if (this.find(`${MACHINES}/${group}`) === undefined) set(group, new FolderNode());
-        return `${MACHINES}/${group}`;
+        if (this.root.find(this.folderOf(group)) === undefined) set(group, new FolderNode());
+        return this.folderOf(group);
       },
       remove: async (group) => set(group, undefined),
       list: async () => this.list(MACHINES).map(Number),
     };
   }
 
-  find(path: string): FileNode | FolderNode | undefined {
-    let node: FileNode | FolderNode | undefined = this.root;
-    for (const name of path.split('/')) node = node instanceof FolderNode ? node.names.now.get(name) : undefined;
-    return node;
+  folderOf(group: number): string {
+    return `${MACHINES}/${group}`;
   }
 
   #name(path: string, node: FileNode | FolderNode | undefined): void {
     const cut = path.lastIndexOf('/');
     const parent = path.slice(0, Math.max(0, cut));
-    if (cut >= 0 && this.find(parent) === undefined) this.#name(parent, new FolderNode());
+    if (cut >= 0 && this.root.find(parent) === undefined) this.#name(parent, new FolderNode());
     this.#beforeStep();
-    (cut < 0 ? this.root : (this.find(parent) as FolderNode)).names.set(path.slice(cut + 1), node);
+    (cut < 0 ? this.root : (this.root.find(parent) as FolderNode)).names.set(path.slice(cut + 1), node);
   }
 
   #handleOf(file: FileNode): DiskFile {

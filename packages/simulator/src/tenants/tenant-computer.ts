@@ -79,7 +79,7 @@ export class TenantComputer {
     this.process.runtime.halt();
     this.process = undefined;
     network.crash(this.name, { peers: 'reset' });
-    this.#files = this.#files.afterPowerCut(prng);
+    this.#files = this.#files.afterPowerCut(({ count }) => prng.integer(0, count));
     this.#storage.crash(({ count }) => prng.integer(0, count - 1));
   }
 }

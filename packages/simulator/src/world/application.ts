@@ -1,10 +1,11 @@
 import type { ClusterNode, ClusterNodeOptions, StateMachine } from '@flotilla/cluster';
 import { type Gateway, startGateway } from '@flotilla/gateway';
 import type { KvGroups } from '@flotilla/kv';
-import { KvEndpoint, startKvNode } from '@flotilla/kv/endpoint';
+import { KvEndpoint, type KvNodeOptions, startKvNode } from '@flotilla/kv/endpoint';
 import { groupsWithSessions } from '@flotilla/kv/internal/endpoint';
 import type { Runtime } from '@flotilla/runtime';
 import type { Files } from '@flotilla/storage';
+import type { SimulatedDisk } from './simulated-disk.js';
 
 /** What runs on the nodes of a simulated cluster. */
 export interface Application {
@@ -23,6 +24,8 @@ export interface ApplicationLife {
   readonly runtime: Runtime;
   /** The disk of the computer. The folder that a machine gets in `open` is a path in it. */
   readonly files?: Files;
+  /** The same disk, for the files of tenants. @internal */
+  readonly disk?: SimulatedDisk;
   /** The node forwards for clients that cannot reach a leader (default false). */
   readonly relays?: boolean;
 }
@@ -39,13 +42,18 @@ export interface ApplicationInstance {
   setQuota?(bytes: number | undefined): void;
   /** Called before a graceful stop, but not when the process dies. */
   stop?(): Promise<void>;
+  /** Called when the process has ended, in whatever way. It frees what is not simulated. @internal */
+  end?(): void;
 }
 
 /** The key-value store with exactly-once sessions and its endpoint for clients, as a server runs it. */
 export const kvApplication: Application = /* @__PURE__ */ kvApplicationWith(groupsWithSessions);
 
 /** The same with other stores, such as those that run a typed machine. */
-export function kvApplicationWith(createGroups: (client: Gateway['client']) => KvGroups): Application {
+export function kvApplicationWith(
+  createGroups: (client: Gateway['client']) => KvGroups,
+  ofEndpoint: Pick<KvNodeOptions, 'history'> = {},
+): Application {
   return {
     open({ runtime, relays = false }) {
       let start: (() => Gateway) | undefined;
@@ -55,7 +63,7 @@ export function kvApplicationWith(createGroups: (client: Gateway['client']) => K
       return {
         stateMachine: groups.stateMachine,
         startNode: async (options) => {
-          const started = await startKvNode({ ...options, groups });
+          const started = await startKvNode({ ...options, ...ofEndpoint, groups });
           endpoint = started.endpoint;
           start = () => startGateway({ ...started, runtime, transports: options.transports });
           if (relays) gateway = start();

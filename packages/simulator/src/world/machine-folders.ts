@@ -3,7 +3,7 @@ import type { MemoryFiles } from '@flotilla/storage/memory';
 
 const MACHINES = 'machines';
 /** The free space of a disk without a limit. */
-const AMPLE_BYTES = 2 ** 40;
+export const AMPLE_BYTES: number = 2 ** 40;
 
 /** The folders of machines on a simulated disk. It cannot remove a folder, so an empty one counts as removed. */
 export function simulatedMachineFolders(files: Files): MachineFolders {

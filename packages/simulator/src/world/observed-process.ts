@@ -81,8 +81,9 @@ export class ObservedProcess {
     const { name, host, runtime, network, disk, config, application } = this.#options;
     const storage = await disk.open(runtime);
     const { files } = disk;
-    const instance = application.open({ node: name, runtime, files });
+    const instance = application.open({ node: name, runtime, files, disk });
     this.#instance = instance;
+    if (this.#hasEnded) instance.end?.();
     const log = async (worker: number): Promise<ObservedLog> =>
       new ObservedLog(await storage.log(worker), this.#observer, name, this.number);
     const measured = application.measuresDisks === true && { usage: async () => simulatedUsage(files) };
@@ -185,6 +186,7 @@ export class ObservedProcess {
     const { observer, name } = this.#options;
     this.#hasEnded = true;
     this.runtime.halt();
+    this.#instance?.end?.();
     observer.observe({ kind: 'node-ended', node: name, life: this.number, how });
   }
 }

@@ -20,6 +20,8 @@ export function observeStateMachine(
   /** Index of the last command; undefined right after a restore, or a start from a checkpoint. */
   let last: number | undefined = isOnDisk(machine) ? undefined : 0;
   const digest = (index: number): void => {
+    // Its snapshot reads files that go on changing, so it is compared only at rest.
+    if ('runningAhead' in machine && machine.runningAhead !== undefined) return;
     const at = replica();
     stateDigest(machine).then(
       (value) => observer.observe({ kind: 'state', replica: at, index, digest: value }),

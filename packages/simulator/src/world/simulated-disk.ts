@@ -2,6 +2,8 @@ import type { Runtime } from '@flotilla/runtime';
 import type { Prng } from '@flotilla/runtime/virtual';
 import { type NodeStorage, openStorage } from '@flotilla/storage';
 import { type FilesCall, type FilesFault, MemoryFiles, type Survival } from '@flotilla/storage/memory';
+import { FolderNode } from '../tenants/disk-nodes.js';
+import { AMPLE_BYTES } from './machine-folders.js';
 
 /** How the disk of one computer behaves without faults. */
 export interface SimulatedDiskOptions {
@@ -46,6 +48,8 @@ export class SimulatedDisk {
   onCall: ((call: FilesCall) => FilesFault | undefined) | undefined;
   /** Whether a fault has changed its data since it was last empty. Only then may a process find it corrupt. */
   isDamaged = false;
+  /** The files of tenants, whose calls block. They share the faults and the capacity of the others. @internal */
+  tenantFiles: FolderNode = new FolderNode();
   readonly #options: SimulatedDiskOptions;
   #files = new MemoryFiles();
   #runtime: Runtime | undefined;
@@ -73,11 +77,9 @@ export class SimulatedDisk {
     const files = this.#files.crash('process', {
       runtime,
       afterCrash: 'hang',
-      capacityBytes: this.#capacityBytes,
+      capacityBytes: this.#capacityBesideTenants,
       copiesOnWrite: this.#copiesOnWrite,
-      onFull: (path) => {
-        for (const trouble of this.#troubles) trouble.refused?.(path);
-      },
+      onFull: (path) => this.#refused(path),
       onCall: (call) => this.#onCall(call),
       ...(latencyMs === undefined ? {} : { latencyMs: (call: FilesCall) => latencyMs(call, prng) }),
     });
@@ -89,9 +91,37 @@ export class SimulatedDisk {
   }
 
   #onCall(call: FilesCall): FilesFault | undefined {
-    const fault = this.onCall?.(call) ?? this.#trouble(call);
+    const fault = this.faultOf(call);
     if (call.operation === 'writeAt' && fault?.kind !== 'fail') this.#remember(call);
     return fault;
+  }
+
+  /** The fault that a call meets, if any. @internal */
+  faultOf(call: FilesCall): FilesFault | undefined {
+    return this.onCall?.(call) ?? this.#trouble(call);
+  }
+
+  /** The size of all files. @internal */
+  get usedBytes(): number {
+    return this.#files.usedBytes + this.tenantFiles.bytes;
+  }
+
+  /** @internal */
+  get freeBytes(): number {
+    return Math.min(AMPLE_BYTES, Math.max(0, this.#capacityBytes - this.usedBytes));
+  }
+
+  /** Whether there is room for a write of `length` bytes to a tenant's file, which grows by `growth`. @internal */
+  takeRoom(path: string, growth: number, length: number): boolean {
+    if (this.#capacityBytes === Number.POSITIVE_INFINITY) return true;
+    const fits = (this.#copiesOnWrite ? length : growth) <= this.freeBytes;
+    if (fits) this.#files.capacityBytes = this.#capacityBesideTenants - Math.max(0, growth);
+    else this.#refused(path);
+    return fits;
+  }
+
+  #refused(path: string): void {
+    for (const trouble of this.#troubles) trouble.refused?.(path);
   }
 
   #trouble(call: FilesCall): FilesFault | undefined {
@@ -124,12 +154,16 @@ export class SimulatedDisk {
   }
 
   #limit(): void {
-    this.#files.capacityBytes = this.#capacityBytes;
+    this.#files.capacityBytes = this.#capacityBesideTenants;
     this.#files.copiesOnWrite = this.#copiesOnWrite;
   }
 
   get #copiesOnWrite(): boolean {
     return this.#troubles.some(({ copiesOnWrite }) => copiesOnWrite === true);
+  }
+
+  get #capacityBesideTenants(): number {
+    return this.#capacityBytes - this.tenantFiles.bytes;
   }
 
   get #capacityBytes(): number {
@@ -145,6 +179,7 @@ export class SimulatedDisk {
   /** Ends the process or cuts the power. No later call of that process reaches the disk. */
   crash(survival: Survival): void {
     this.#files = this.#files.crash(survival);
+    if (survival !== 'process') this.tenantFiles = this.tenantFiles.afterPowerCut(survival);
     this.#storage = undefined;
     this.#runtime = undefined;
   }
@@ -169,6 +204,7 @@ export class SimulatedDisk {
   wipe(): void {
     this.crash('none');
     this.#files = new MemoryFiles();
+    this.tenantFiles = new FolderNode();
     this.isDamaged = false;
     this.#writes.length = 0;
   }

@@ -6,6 +6,7 @@ import {
   kvSubject,
   searchSubject,
   shopSubject,
+  tenantSubject,
   warehouseSubject,
 } from '@flotilla/simulator/internal';
 import { InvalidArgumentError } from 'commander';
@@ -48,30 +49,27 @@ export function mode(text: string): 'safety' | 'liveness' {
   throw new InvalidArgumentError('Expected safety or liveness.');
 }
 
-/** What runs on the nodes: the key-value store, a typed machine, or a machine on disk. */
-export type SubjectName = 'kv' | 'machine' | 'bank' | 'shop' | 'search' | 'backups' | 'disk';
+/** What runs on the nodes. */
+export type SubjectName = 'kv' | 'machine' | 'bank' | 'shop' | 'search' | 'backups' | 'disk' | 'tenants';
+
+const SUBJECTS: Readonly<Record<SubjectName, () => Subject | Promise<Subject>>> = {
+  kv: (): Subject => kvSubject,
+  machine: warehouseSubject,
+  bank: bankSubject,
+  shop: shopSubject,
+  search: searchSubject,
+  backups: backupSubject,
+  disk: diskSubject,
+  tenants: tenantSubject,
+};
 
 export function subjectName(text: string): SubjectName {
-  if (
-    text === 'kv' ||
-    text === 'machine' ||
-    text === 'bank' ||
-    text === 'shop' ||
-    text === 'search' ||
-    text === 'backups' ||
-    text === 'disk'
-  )
-    return text;
-  throw new InvalidArgumentError('Expected kv, machine, bank, shop, search, backups or disk.');
+  if (Object.hasOwn(SUBJECTS, text)) return text as SubjectName;
+  throw new InvalidArgumentError(`Expected one of ${Object.keys(SUBJECTS).join(', ')}.`);
 }
 
-export function subjectOf(name: SubjectName | undefined): Subject {
-  if (name === 'backups') return backupSubject();
-  if (name === 'disk') return diskSubject();
-  if (name === 'shop') return shopSubject();
-  if (name === 'search') return searchSubject();
-  if (name === 'bank') return bankSubject();
-  return name === 'machine' ? warehouseSubject() : kvSubject;
+export async function subjectOf(name: SubjectName = 'kv'): Promise<Subject> {
+  return await SUBJECTS[name]();
 }
 
 export function extent(text: string): 'named' | 'all' {

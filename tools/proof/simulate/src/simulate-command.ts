@@ -48,7 +48,7 @@ export function withPlanFlags(command: Command): Command {
   return command
     .option(
       '--subject <subject>',
-      'kv, the key-value store (default); machine, a typed state machine; bank, one that moves money; backups of such a bank; shop, an order saga; search, indexes; or disk, a machine on disk',
+      'kv, the key-value store (default); machine, a typed state machine; bank, one that moves money; backups of such a bank; shop, an order saga; search, indexes; disk, a machine on disk; or tenants, with real SQLite',
       subjectName,
     )
     .option('--mode <mode>', 'safety or liveness (default: chosen by each seed)', mode)
@@ -122,7 +122,7 @@ async function runSeeds(flags: SimulateFlags): Promise<void> {
     minutes === undefined ? undefined : systemRuntime.setTimer(minutes * MS_PER_MINUTE, () => abort.abort());
   const result = await simulate({
     ...overridesOf(flags),
-    subject: subjectOf(flags.subject),
+    subject: await subjectOf(flags.subject),
     seeds: seedsOf(flags),
     only: flags.only,
     story: flags.story,

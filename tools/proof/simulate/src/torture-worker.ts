@@ -43,7 +43,7 @@ async function runTask({ seed, subject, overrides, minimiseRuns }: TortureTask):
   process.channel?.unref();
   await simulate({
     ...overrides,
-    subject: subjectOf(subject),
+    subject: await subjectOf(subject),
     minimiseRuns,
     seeds: { from: seed, to: seed },
     onUnhandled: onUnhandledRejection,

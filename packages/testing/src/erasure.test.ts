@@ -1,3 +1,4 @@
+import { concat } from '@flotilla/bytes';
 import type { FlotillaClient } from '@flotilla/client';
 import { defineMachine } from '@flotilla/machine';
 import { expect, test, vi } from 'vitest';
@@ -110,6 +111,21 @@ test('a delete up to which a client has compacted leaves after a week too, and t
     { nodes: 1, config: RARE_TICKS },
     4 * HOUR_MS,
   ));
+
+test('an erasure removes a deleted value from the result that the session of an idle client keeps', () =>
+  withCluster(room, async ({ cluster }) => {
+    const hasSecret = async (name: string): Promise<boolean> => {
+      const snapshot = cluster.node(name).stateMachine(1).snapshot();
+      const chunks = await allOf(snapshot.read() as AsyncIterable<Uint8Array>);
+      snapshot.release();
+      return new TextDecoder().decode(concat(chunks)).includes('secret');
+    };
+    await cluster.client.put('a', 'secret');
+    await cluster.client.delete('a', { prevKv: true });
+    expect(await hasSecret(await cluster.leader('a'))).toBe(true);
+    await cluster.client.admin.erase();
+    expect(await Promise.all(cluster.names.map(hasSecret))).toEqual([false, false, false]);
+  }));
 
 test('an erasure neither ends a session nor a watch that is up to date', () =>
   withCluster(room, async ({ cluster, wait }) => {

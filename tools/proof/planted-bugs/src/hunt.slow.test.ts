@@ -49,6 +49,12 @@ describe('the suite', { timeout: 600_000 }, () => {
     expect(await context.control.run({ ...ONE_SEED, seeds: 2, scenarios })).toMatchObject({ kind: 'clean' });
   });
 
+  // Three bugs of tenants show only in this scenario, so CI must play it with the sources as they are.
+  test('finds nothing in tenants whose leader comes and goes', async () => {
+    const task = { ...ONE_SEED, seeds: 0, scenarios: ['tenants-leader-away-and-back'] };
+    expect(await context.control.run(task)).toMatchObject({ kind: 'clean' });
+  });
+
   test('reports a stale scenario if only a random run finds the bug', async () => {
     const bug = { ...bugNamed('catalog-renamed-before-sync'), scenario: 'even-halves' };
     const found = await search(bug, { from: 1, seeds: 20 }, context);

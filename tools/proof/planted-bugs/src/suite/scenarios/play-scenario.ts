@@ -3,6 +3,7 @@ import { kvSubject, LastingFaultRun } from '@flotilla/simulator/internal';
 import { BACKUP_SCENARIOS } from './backups.js';
 import { CLIENT_SCENARIOS } from './client-requests.js';
 import { ELECTION_SCENARIOS } from './elections.js';
+import { ERASURE_SCENARIOS } from './erasure.js';
 import { EXPIRY_SCENARIOS } from './expiry.js';
 import { LASTING_FAULT_SCENARIOS } from './lasting-faults.js';
 import { MACHINE_SCENARIOS } from './machines.js';
@@ -13,11 +14,13 @@ import { UnmetExpectation, ScenarioRun } from './scenario-run.js';
 import type { Scenario, Scenarios } from './scenario.js';
 import { SNAPSHOT_SCENARIOS } from './snapshots.js';
 import { SPLIT_SCENARIOS } from './splits.js';
+import { TENANT_SCENARIOS } from './tenants.js';
 
 const SCENARIOS: Scenarios = {
   ...BACKUP_SCENARIOS,
   ...CLIENT_SCENARIOS,
   ...ELECTION_SCENARIOS,
+  ...ERASURE_SCENARIOS,
   ...EXPIRY_SCENARIOS,
   ...MACHINE_SCENARIOS,
   ...MEMBERSHIP_SCENARIOS,
@@ -25,6 +28,7 @@ const SCENARIOS: Scenarios = {
   ...REPLICATION_SCENARIOS,
   ...SNAPSHOT_SCENARIOS,
   ...SPLIT_SCENARIOS,
+  ...TENANT_SCENARIOS,
 };
 
 export const SCENARIO_NAMES: readonly string[] = Object.keys({ ...SCENARIOS, ...LASTING_FAULT_SCENARIOS });
@@ -77,7 +81,7 @@ export async function playScenario(
     },
   };
   const simulation = new Simulation(plan, {
-    subject: scenario.subject?.() ?? kvSubject,
+    subject: (await scenario.subject?.()) ?? kvSubject,
     faults: [steps],
     invariants: INVARIANTS,
   });

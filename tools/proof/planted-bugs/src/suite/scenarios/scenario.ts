@@ -9,7 +9,7 @@ export interface Scenario {
   /** Seed of everything that the steps do not determine (default 1). */
   readonly seed?: number;
   /** What the nodes run, and its clients (default: the key-value store). */
-  readonly subject?: () => Subject;
+  readonly subject?: () => Subject | Promise<Subject>;
   /** Default 3. */
   readonly nodes?: number;
   /** How long the clients run, in virtual ms. */

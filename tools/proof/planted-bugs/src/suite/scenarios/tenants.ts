@@ -1,0 +1,21 @@
+import { tenantSubject } from '@flotilla/simulator/internal';
+import type { Scenarios } from './scenario.js';
+
+export const TENANT_SCENARIOS: Scenarios = {
+  // A leader comes back while its runs are still under way, and with connections that have missed changes. All the
+  // time, followers run stale queries on files that change.
+  'tenants-leader-away-and-back': {
+    subject: tenantSubject,
+    faultsMs: 15_000,
+    config: { compaction: { entries: 200 } },
+    workload: { clients: 4, keys: 1 },
+    async play(run) {
+      const { leader, follower } = await run.roles(500);
+      for (let round = 0; round < 95; round++) {
+        const [from, to] = round % 2 === 0 ? [leader, follower] : [follower, leader];
+        run.transfer(from, to);
+        await run.wait(150);
+      }
+    },
+  },
+};

@@ -1,18 +1,30 @@
 import { invalidConfig, notReady, shown } from '@flotilla/errors/internal';
 import type { Runtime, Timer } from '@flotilla/runtime';
-import type { LoadOrder, Run, RunOrder, TenantCode, TenantRunner } from '@flotilla/tenants/internal';
+import type {
+  LoadOrder,
+  Run,
+  RunOrder,
+  RunWatch,
+  TenantCode,
+  TenantRunner,
+  VacuumOrder,
+} from '@flotilla/tenants/internal';
 import { checkGuard } from './files/guard-check.js';
+import { ensureTemporaryFolder } from './files/temporary-folder.js';
+import { openTenantsMax, threadCountFor } from './member-limits.js';
 import { EventLoopRunner } from './running/event-loop-runner.js';
 import type { TenantFunctions } from './running/tenant-calls.js';
 import { type EngineSettings, TenantEngine } from './running/tenant-engine.js';
 import { ThreadPool } from './threads/thread-pool.js';
 
-/** Without threads, a member keeps this many tenants open. Each has three descriptors. */
-const OPEN_MAX = 256;
-/** A tenant is closed, and a thread ends, after one to two times this long without a call (ms). */
+/** Without a module, so many threads load files. */
+const LOADING_THREADS = 2;
+/** In place of the name of a call. */
+const [MIGRATION, LOAD] = [' migration', ' load'];
+/** A tenant is closed after one to two times this long without a call (ms). */
 const IDLE_MS = 30_000;
 
-export interface RunnerSettings extends Omit<EngineSettings, 'openMax'> {
+export interface RunnerSettings extends EngineSettings {
   /** Its clock ends batches and closes idle tenants. Threads use that of the system. */
   readonly runtime: Runtime;
   readonly functions: TenantFunctions;
@@ -39,8 +51,9 @@ export class SqliteRunner implements TenantRunner {
   constructor({ runtime, functions, threadSource, ...settings }: RunnerSettings) {
     this.#runtime = runtime;
     this.#eventLoop = new EventLoopRunner(runtime);
-    this.#engine = new TenantEngine({ ...settings, openMax: OPEN_MAX }, functions, runtime);
-    this.#pool = threadSource === undefined ? undefined : new ThreadPool(threadSource, settings);
+    this.#engine = new TenantEngine(settings, functions, runtime);
+    const threads = settings.module === undefined ? LOADING_THREADS : threadCountFor(runtime.memory?.()?.totalBytes);
+    this.#pool = threadSource === undefined ? undefined : new ThreadPool(threadSource, settings, threads);
     this.#scratch = settings.scratch.slice(0, -1);
     this.blocks = settings.module === undefined;
     const { commands, queries } = functions;
@@ -50,9 +63,10 @@ export class SqliteRunner implements TenantRunner {
   /** Rejects with InvalidConfig if the guard does not hold, or the module cannot be imported or has other functions. */
   async start(): Promise<void> {
     this.#isGuarded = checkGuard(this.#scratch);
+    ensureTemporaryFolder(this.#scratch);
     this.#timer?.cancel();
     this.#closeUnused();
-    if (this.blocks) return;
+    if (this.blocks) return void (this.#engine.openMax = openTenantsMax(this.#scratch));
     if (this.#pool === undefined) throw invalidConfig('module', 'threads need a built package of Flotilla');
     const found = await this.#pool.start();
     for (const kind of ['commands', 'queries'] as const) {
@@ -62,19 +76,37 @@ export class SqliteRunner implements TenantRunner {
     }
   }
 
-  async run(order: RunOrder): Promise<Run> {
+  get isDead(): boolean {
+    return !this.blocks && this.#pool?.isDead === true;
+  }
+
+  get isReleasing(): boolean {
+    return this.#pool?.isReleasing === true;
+  }
+
+  async run(order: RunOrder, watch?: RunWatch): Promise<Run> {
     if (!(this.#isGuarded ||= checkGuard(this.#scratch))) throw notReady('the disk of this member is full');
-    if (this.blocks || this.#pool === undefined) return this.#eventLoop.run(() => this.#engine.run(order));
+    const name = order.requests[0]?.calls[0]?.name ?? MIGRATION;
+    if (this.blocks || this.#pool === undefined)
+      return this.#eventLoop.run(name, () => (watch?.checkBeforeRun(), this.#engine.run(order)));
     // Arguments are views of whole frames, which would be copied to the thread with them.
     const requests = order.requests.map(({ caller, calls }) => ({
       caller,
-      calls: calls.map(({ name, args }) => ({ name, args: new Uint8Array(args) })),
+      calls: calls.map((call) => ({ name: call.name, args: new Uint8Array(call.args) })),
     }));
-    return this.#pool.run({ kind: 'run', order: { ...order, requests } }, order.paths.file);
+    return this.#pool.run({
+      question: { kind: 'run', order: { ...order, requests } },
+      name,
+      path: order.paths.file,
+      watch,
+    });
   }
 
-  load(order: LoadOrder): Promise<Run> {
-    return this.#pool?.run({ kind: 'load', order }, undefined) ?? this.#eventLoop.run(() => this.#engine.load(order));
+  load(order: LoadOrder | VacuumOrder): Promise<Run> {
+    return (
+      this.#pool?.run({ question: { kind: 'load', order }, name: LOAD, path: undefined, watch: undefined }) ??
+      this.#eventLoop.run(LOAD, () => this.#engine.load(order))
+    );
   }
 
   release(path: string): void {

@@ -1,12 +1,8 @@
 import { invalidConfig } from '@flotilla/errors/internal';
-import { tenantName } from '@flotilla/tenants/internal';
-import { addExactMath } from './connection/exact-math.js';
-import { openWithNumberedParameters } from './connection/numbered-parameters.js';
-import { IN_MEMORY } from './connection/node-sqlite.js';
-import { PlainConnection } from './connection/plain-connection.js';
 import { checkDistinctNames, migrationsOf } from './database-code.js';
 import type { Migration, PathParser } from './migrations/migration-files.js';
 import type { DatabaseCode } from './database-api.js';
+import { migratedInMemory } from './running/empty-database.js';
 import type { TenantFunctions } from './running/tenant-calls.js';
 import { TenantMigrations } from './running/tenant-migrations.js';
 
@@ -36,17 +32,4 @@ export function checkTenantNames({ commands, queries }: TenantFunctions): void {
   checkDistinctNames(commands, queries);
   if (Object.hasOwn(commands, 'then') || Object.hasOwn(queries, 'then'))
     throw invalidConfig('commands', 'no command or query may be named "then", since `await` would call it');
-}
-
-/** A new database in memory. @throws {FlotillaError} InvalidConfig */
-export function migratedInMemory(migrations: TenantMigrations, key: string | undefined): PlainConnection {
-  const connection = new PlainConnection(IN_MEMORY, openWithNumberedParameters(IN_MEMORY));
-  try {
-    addExactMath(connection.native);
-    migrations.run(connection, key === undefined ? 'an empty database' : tenantName(key));
-    return connection;
-  } catch (error) {
-    connection.close();
-    throw error;
-  }
 }

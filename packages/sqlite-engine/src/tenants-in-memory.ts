@@ -1,10 +1,18 @@
 import { callOf, isReturned, settle } from '@flotilla/machine-format/internal';
-import { checkTenantKey, PAGE_BYTES, type SizeLimit } from '@flotilla/tenants/internal';
+import { checkTenantKey, PAGE_BYTES, RECURSION_MS, type SizeLimit } from '@flotilla/tenants/internal';
 import type { PlainConnection } from './connection/plain-connection.js';
 import type { Migration } from './migrations/migration-files.js';
-import { runCommand, runQuery, type TenantFunctions } from './running/tenant-calls.js';
+import { migratedInMemory } from './running/empty-database.js';
+import {
+  outcomeWhenFull,
+  runCommand,
+  runQuery,
+  type TenantCall,
+  type TenantFunctions,
+} from './running/tenant-calls.js';
+import { isFull } from './running/size-limit.js';
 import { TenantMigrations } from './running/tenant-migrations.js';
-import { checkTenantNames, migratedInMemory } from './tenant-definition.js';
+import { checkTenantNames } from './tenant-definition.js';
 
 /** Runs a call when it is its turn. */
 type InTurn = (call: () => unknown) => Promise<unknown>;
@@ -31,13 +39,12 @@ export class TenantsInMemory {
     const methodOf =
       (name: string) =>
       async (...args: unknown[]): Promise<unknown> => {
-        const call = { key, caller: undefined, call: callOf(name, args) };
+        const isCommand = Object.hasOwn(commands, name);
+        const recursionMs = isCommand ? RECURSION_MS.command : RECURSION_MS.query;
+        const call = { key, caller: undefined, call: callOf(name, args), recursionMs };
         return await inTurn(() => {
           const connection = this.#tenants.get(key) ?? migratedInMemory(this.#migrations, key);
-          const isCommand = Object.hasOwn(commands, name);
-          const outcome = isCommand
-            ? runCommand(connection, commands, call, this.#limit)
-            : runQuery(connection, queries, call);
+          const outcome = isCommand ? this.#runCommand(connection, call) : runQuery(connection, queries, call);
           if (isCommand && isReturned(outcome)) this.#tenants.set(key, connection);
           else if (!this.#tenants.has(key)) connection.close();
           return settle(outcome);
@@ -46,6 +53,19 @@ export class TenantsInMemory {
     return Object.fromEntries(
       [...Object.keys(commands), ...Object.keys(queries)].map((name) => [name, methodOf(name)]),
     );
+  }
+
+  /** A database in memory is full only by its own limits, so no write of it has failed. */
+  #runCommand(connection: PlainConnection, call: TenantCall): Uint8Array {
+    try {
+      return runCommand(connection, this.#functions.commands, call, this.#limit);
+    } catch (error) {
+      if (connection.failure === undefined || !isFull(connection.failure)) throw error;
+      connection.failure = undefined;
+      if (connection.native.isTransaction) connection.own('ROLLBACK');
+      connection.forgetSchema();
+      return outcomeWhenFull('commands', this.#limit, call.caller);
+    }
   }
 
   close(): void {

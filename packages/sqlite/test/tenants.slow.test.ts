@@ -1,4 +1,4 @@
-import { globSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, globSync, readFileSync, readlinkSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { gzipSync } from 'node:zlib';
 import { until } from '@flotilla/fleet';
@@ -252,7 +252,7 @@ describe('a copy', () => {
   });
 });
 
-test('an erasure leaves no deleted row in any file, also after auto_vacuum or a partial rollback', async () => {
+test('an erasure leaves no deleted row in any file, also an open one, and after auto_vacuum or a partial rollback', async () => {
   const { members, client, at } = await tenantCluster(1, { numGroups: 1 });
   const rows = 'WITH RECURSIVE n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n WHERE i < 3000)';
   const fill = `${rows} INSERT INTO notes SELECT i, (i * 7919 % 3001) || iif(i % 2, ' secret ', ' public ') FROM n;
@@ -270,6 +270,29 @@ test('an erasure leaves no deleted row in any file, also after auto_vacuum or a 
     expect(await members[0]!.of(key).read('SELECT * FROM pragma_integrity_check')).toEqual([{ integrity_check: 'ok' }]);
   }
   expect(await client.admin.erase()).toEqual({ missed: [] });
-  const files = globSync(at('0/**')).filter((path) => statSync(path).isFile());
+  // An open WAL has no name.
+  const open = globSync('/proc/self/fd/*').filter((path) => existsSync(path) && readlinkSync(path).startsWith(at('0')));
+  const files = [...globSync(at('0/**')), ...open].filter((path) => statSync(path).isFile());
   expect(files.filter((path) => readFileSync(path).includes(' secret '))).toEqual([]);
+});
+
+test('vacuum gives back the free pages on all members, and loses no command that comes meanwhile', async () => {
+  const { members, filesOf } = await tenantCluster(3);
+  const tenant = members[0]!.of('a', { timeoutMs: 60_000 });
+  await tenant.fill(6_000);
+  await tenant.run('DELETE FROM notes WHERE id % 3 > 0');
+  const adding = Promise.all(
+    members.map(async (member, at) => {
+      for (let count = 0; count < 10; count++) await member.of('a', { timeoutMs: 60_000 }).add(`${at} ${count}`);
+    }),
+  );
+  const { bytesBefore, bytes } = await members[1]!.vacuum('a');
+  await adding;
+  expect(bytes).toBeLessThan(bytesBefore / 2);
+  expect([await tenant.count(), await tenant.read('PRAGMA integrity_check')]).toEqual([
+    2_030,
+    [{ integrity_check: 'ok' }],
+  ]);
+  await until('all files have shrunk', () => filesOf('a').every((path) => statSync(path).size < bytesBefore / 2));
+  await expect(members[0]!.vacuum('missing')).rejects.toMatchObject(refused('InvalidArgument'));
 });

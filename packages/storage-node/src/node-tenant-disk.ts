@@ -24,11 +24,7 @@ const FOLDER_MODE = 0o700;
 export function nodeDisk(folder: string, sync: TenantDisk['sync']): TenantDisk {
   return {
     open: openToRead,
-    create: (path) =>
-      new NodeFile(
-        path,
-        inFolder(path, () => openSync(path, constants.O_RDWR | constants.O_CREAT, FILE_MODE)),
-      ),
+    create: openToWrite,
     remove: removeFile,
     rename: (from, to) => inFolder(to, () => renameSync(from, to)),
     list: (path) => unlessMissing('list', path, () => readdirSync(path)) ?? [],
@@ -44,6 +40,14 @@ export function nodeDisk(folder: string, sync: TenantDisk['sync']): TenantDisk {
 /** Undefined if there is no such file. */
 export function openToRead(path: string): DiskFile | undefined {
   return unlessMissing('open', path, () => new NodeFile(path, openSync(path, 'r')));
+}
+
+/** Creates the file and its folders if they are missing. */
+export function openToWrite(path: string): DiskFile {
+  return new NodeFile(
+    path,
+    inFolder(path, () => openSync(path, constants.O_RDWR | constants.O_CREAT, FILE_MODE)),
+  );
 }
 
 export function removeFile(path: string): void {

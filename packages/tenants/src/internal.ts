@@ -6,13 +6,25 @@ export { CHECKSUM_BYTES, PAGE_BYTES, PageChecksums, SMALL_PAGES_MAX } from './fo
 export { damagedTenant, noRoom, tenantName } from './format/tenant-errors.js';
 export { noteChecksums } from './files/received-file.js';
 export { RESERVE_BYTES } from './leader/member-room.js';
-export type { CallsOfRequest, LoadOrder, Run, RunOrder, SizeLimit, TenantCode, TenantRunner } from './leader/runner.js';
+export { RECURSION_MS } from './leader/runner.js';
+export type {
+  CallsOfRequest,
+  LoadOrder,
+  Run,
+  RunOrder,
+  RunWatch,
+  SizeLimit,
+  TenantCode,
+  TenantRunner,
+  VacuumOrder,
+} from './leader/runner.js';
 export { TENANT_HISTORY, type TenantGroups, tenantGroups } from './tenant-groups.js';
 
 // Calling them.
 export { UPLOAD_BYTES_PER_LIMIT } from './leader/uploads.js';
 export { checkTenantKey, headOfTenant, NO_KEY } from './format/tenant-record.js';
 export { copyOfTenant, replaceTenant } from './orders/tenant-orders.js';
+export { vacuumTenant } from './orders/vacuum-tenant.js';
 export { factsOfTenant, type TenantFacts, tenantPage } from './orders/tenant-facts.js';
 
 // Backups and recovery.

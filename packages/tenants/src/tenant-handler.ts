@@ -1,5 +1,12 @@
 import type { ClusterNode } from '@flotilla/cluster';
-import { damageEvent, type MemberServices, raiseLevelNow, reportEvent, servicesOf } from '@flotilla/cluster/internal';
+import {
+  damageEvent,
+  type MemberServices,
+  type MissedReplica,
+  raiseLevelNow,
+  reportEvent,
+  servicesOf,
+} from '@flotilla/cluster/internal';
 import {
   type CallHandler,
   type CallRequest,
@@ -18,15 +25,18 @@ import {
 } from '@flotilla/protocol/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { TenantDisk } from '@flotilla/storage/internal';
+import { tenantName } from './format/tenant-errors.js';
 import { ClientCopies, FORWARDED_COPY } from './healing/client-copies.js';
 import { CopySource } from './healing/copy-source.js';
 import { COPY_TENANT } from './healing/file-replacement.js';
 import { Mending } from './healing/mending.js';
 import { scrubTenants } from './healing/scrubbing.js';
+import type { Running } from './leader/jobs.js';
 import { Lanes } from './leader/lanes.js';
 import { LeaderFitness } from './leader/leader-fitness.js';
 import { MemberCode } from './leader/member-code.js';
 import { MigrationWalks } from './leader/migration-walks.js';
+import { QueriesOnCopies } from './leader/queries-on-copies.js';
 import type { TenantRunner } from './leader/runner.js';
 import { TenantRuns } from './leader/tenant-runs.js';
 import { Uploads } from './leader/uploads.js';
@@ -46,6 +56,9 @@ export interface TenantOptions {
 
 /** The pause between two rounds of upkeep, and the one until the cluster has its level (ms). */
 const UPKEEP_MS = { usual: 1_000, starting: 100 };
+
+/** An erasure waits this long for the calls that are running, and looks this often (ms). */
+const CLOSING_MS = { most: 30_000, pause: 20 };
 
 /** Serves the tenants of one member, and keeps them in order. */
 export class TenantHandler implements CallHandler {
@@ -71,6 +84,7 @@ export class TenantHandler implements CallHandler {
     const parts = {
       ...leading,
       mending,
+      onCopies: new QueriesOnCopies(member, runs, leading.lanes),
       walks: new MigrationWalks(member, leading),
       uploads: new Uploads(member, runs.room, scratch, tenantBytesMax),
       copies,
@@ -101,6 +115,22 @@ export class TenantHandler implements CallHandler {
     const group = groupOfKeyspace(keyspace);
     const isOwn = keyspace === DIRECTORY_KEYSPACE || (group !== undefined && keyspace === upkeepKeyspace(group));
     if (kind !== 'call' && kind !== 'compact' && !isOwn) throw keysInTenants();
+  }
+
+  /** The WAL of an open tenant has no name, and keeps the rows that its commands have deleted. */
+  async closeFiles(signal: AbortSignal): Promise<readonly MissedReplica[]> {
+    if (this.#started === undefined) return [];
+    const { member, parts } = this.#started;
+    const { runner, runtime, node } = member;
+    const begun = runtime.now();
+    const earlier = (): Running[] => [parts.lanes, parts.onCopies].flatMap((each) => each.runningSince(begun));
+    runner.release('');
+    while ((earlier().length > 0 || runner.isReleasing === true) && runtime.now() < begun + CLOSING_MS.most)
+      await delay(runtime, CLOSING_MS.pause, signal);
+    return [...earlier().map(({ key }) => key), ...parts.runs.queries.stuckKeys].map((key) => ({
+      group: groupOf(node, key),
+      reason: `a call of ${tenantName(key)} is still running, and has its files open`,
+    }));
   }
 
   call(request: CallRequest): void {

@@ -35,7 +35,7 @@ export function registerMetrics(member: TenantMember, parts: RequestParts): void
 
 export function reportOf(
   { node, runtime, runner, replicas }: TenantMember,
-  { runs, mending, lanes }: RequestParts,
+  { runs, mending, lanes, onCopies }: RequestParts,
 ): TenantsReport {
   const led = replicas.all().flatMap(({ group, directory }) => (leads(node, group) ? [directory] : []));
   const total = (of: (directory: (typeof led)[number]) => number): number =>
@@ -48,7 +48,7 @@ export function reportOf(
     return replica && (replica.directory.get(key)?.stamp ?? 0);
   });
   const [damaged, now] = [mending.failures, runtime.now()];
-  const slow = lanes.runningSince(now - SLOW_MS).slice(0, REPORTED_MAX);
+  const slow = [lanes, onCopies].flatMap((each) => each.runningSince(now - SLOW_MS)).slice(0, REPORTED_MAX);
   return {
     count: total((directory) => directory.countBelow(Infinity)),
     bytes: total(({ pages }) => pages * PAGE_BYTES),

@@ -10,10 +10,11 @@ import type { ClientCopies } from './healing/client-copies.js';
 import type { CopySource } from './healing/copy-source.js';
 import type { Mending } from './healing/mending.js';
 import { refusalOf, resultOf } from './leader/batches.js';
-import { endingOnce, type Place } from './leader/jobs.js';
+import { endingOnce, type Place, type ReadJob } from './leader/jobs.js';
 import type { Lanes } from './leader/lanes.js';
 import type { MemberCode } from './leader/member-code.js';
 import type { MigrationWalks } from './leader/migration-walks.js';
+import type { QueriesOnCopies } from './leader/queries-on-copies.js';
 import type { TenantCode } from './leader/runner.js';
 import type { TenantRuns } from './leader/tenant-runs.js';
 import type { Uploads } from './leader/uploads.js';
@@ -22,6 +23,7 @@ import type { TenantMember } from './tenant-member.js';
 
 export interface RequestParts {
   readonly lanes: Lanes;
+  readonly onCopies: QueriesOnCopies;
   readonly runs: TenantRuns;
   readonly code: MemberCode;
   readonly walks: MigrationWalks;
@@ -94,6 +96,7 @@ export class TenantRequests {
     const { name } = call as Call;
     if (!this.#member.runner.code.queries.includes(name))
       return void this.#refuseUnknown(place.group, 'queries', name).catch(request.fail);
+    this.#parts.runs.queries.checkNotStuck(place.key, call as Call);
     const { answer, fail } = endingOnce({ ...request, session: undefined });
     const isWanted = (): boolean => {
       try {
@@ -104,13 +107,14 @@ export class TenantRequests {
         return false;
       }
     };
-    this.#parts.lanes.read(place, {
+    const job: ReadJob = {
       caller,
       calls: [call as Call],
       isWanted,
       answer: (outcome) => answer(outcome as Uint8Array),
       fail,
-    });
+    };
+    this.#parts.onCopies.read(place, job, request.isStale);
   }
 
   /** A leader with other code may have applied the command. */
@@ -143,6 +147,7 @@ export class TenantRequests {
   #order(request: CallRequest, place: Place, { args }: Call): void {
     const { uploads, lanes } = this.#parts;
     const order = decode(WRITE_ORDER, args, NOT_AN_ORDER);
+    if (order.kind === 'vacuum') return lanes.write(place, { request: endingOnce(request), task: order });
     const { id } = order;
     const reply = (isKnown: boolean): void => request.answer(okResult(resultOf([returned(isKnown)])));
     if (order.kind === 'upload') return reply(uploads.add(id, order.offset, order.bytes));

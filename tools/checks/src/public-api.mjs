@@ -60,9 +60,9 @@ function describeEntry({ program, checker }, { title, file }) {
 
 export function isDeprecated(checker, symbol) {
   const tags = symbol.getJsDocTags(checker).filter(({ name }) => name === 'deprecated');
-  // A function stays current while any overload is. Its last declaration is the implementation.
+  // A function stays current while any overload is.
   const target = symbol.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol;
-  const forms = target.flags & SymbolFlags.Function ? Math.max(1, target.declarations.length - 1) : 1;
+  const forms = target.flags & SymbolFlags.Function ? target.declarations.length : 1;
   if (tags.length >= forms) return true;
   const next = symbol.flags & SymbolFlags.Alias ? checker.getImmediateAliasedSymbol(symbol) : undefined;
   return next !== undefined && isDeprecated(checker, next);

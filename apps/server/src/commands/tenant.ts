@@ -14,6 +14,7 @@ import {
   type TenantFacts,
   tenantName,
   tenantPage,
+  vacuumTenant,
 } from '@flotilla/tenants/internal';
 import { type Command, Option } from 'commander';
 import { clusterCommand, commandGroup, type ConnectionOptions } from '../cli/command-options.js';
@@ -33,12 +34,13 @@ interface ChangeOptions extends ConnectionOptions {
 
 /** `flotilla tenant`: the databases of a cluster that has one for each tenant. It needs none of their code. */
 export function tenantCommand(): Command {
-  return commandGroup('tenant', 'list, copy, replace, remove and migrate the SQLite databases of tenants', [
+  return commandGroup('tenant', 'list, copy, replace, remove, vacuum and migrate the SQLite databases of tenants', [
     listCommand(),
     showCommand(),
     copyToCommand(),
     copyFromCommand(),
     removeCommand(),
+    vacuumCommand(),
     clusterCommand('migrate', 'run the migrations that tenants lack, instead of waiting for their next use').action(
       (options: ConnectionOptions) =>
         withTenants(options, (client) => migrateAll(client.machine(), 'tenants', options)),
@@ -157,6 +159,21 @@ function removeCommand(): Command {
         if (!(await confirmed(`Remove ${tenantName(key)}, which has ${byteSize(bytes)}?`, options))) return;
         const removed = await client.machine().remove(given);
         printResult(options, { key: given ?? null, removed }, [`removed ${tenantName(key)}`]);
+      }),
+    );
+}
+
+function vacuumCommand(): Command {
+  return clusterCommand('vacuum', 'give the free pages of a tenant back to the disks; its calls wait meanwhile')
+    .argument('[key]', KEY_HELP)
+    .action((given: string | undefined, options: ConnectionOptions) =>
+      withTenants(options, async (client) => {
+        const key = checkTenantKey(given);
+        await existing(client, key);
+        const { bytesBefore, bytes } = await vacuumTenant(client, key, { signal: interruption() });
+        printResult(options, { key: given ?? null, bytesBefore, bytes }, [
+          `${tenantName(key)} had ${byteSize(bytesBefore)}, and has ${byteSize(bytes)}`,
+        ]);
       }),
     );
 }

@@ -273,7 +273,7 @@ export class Reads implements ReadSink {
       requester.fail(id, error);
     };
     try {
-      calls.query({ group, operation, store, answer, fail, defer: countAsServed });
+      calls.query({ group, operation, isStale: read.isStale, store, answer, fail, defer: countAsServed });
     } catch (error) {
       fail(error);
     }

@@ -45,8 +45,8 @@ export class Erasure {
     this.#history = new HistoryErasure(context, services, this.#stopped.signal);
     if (services === undefined) return;
     services.serveRequests(ERASE_HISTORY, (group, _from, signal) => this.#history.erase(group, signal));
-    services.serveRequests(ERASE_FILES, (targets, _from, signal) => services.eraseFiles(targets, signal));
-    void this.#eraseInRounds(services);
+    services.serveRequests(ERASE_FILES, (targets, _from, signal) => this.#eraseOwnFiles(targets, signal));
+    void this.#eraseInRounds();
   }
 
   stop(): void {
@@ -124,7 +124,7 @@ export class Erasure {
       try {
         if (member !== node.nodeId) checkReachable(peers, member);
         const missed = await (member === node.nodeId
-          ? (this.#services as MemberServices).eraseFiles(targets, signal)
+          ? this.#eraseOwnFiles(targets, signal)
           : peers.call(member, ERASE_FILES, targets, { signal, timeoutMs: REQUEST_MS }));
         return missed.map((each) => ({ ...each, node: member }));
       } catch (error) {
@@ -140,8 +140,14 @@ export class Erasure {
     return (await Promise.all(members.map(({ id }) => ask(id)))).flat();
   }
 
+  /** Open files come last, when each replica has applied the deletes. */
+  async #eraseOwnFiles(targets: readonly ErasureTarget[], signal: AbortSignal): Promise<MissedReplica[]> {
+    const missed = await (this.#services as MemberServices).eraseFiles(targets, signal);
+    return [...missed, ...((await this.#context.calls?.closeFiles?.(signal)) ?? [])];
+  }
+
   /** Never rejects: what fails is done in a later round. */
-  async #eraseInRounds(services: MemberServices): Promise<void> {
+  async #eraseInRounds(): Promise<void> {
     const { node, groups, leaders, runtime } = this.#context;
     const { signal } = this.#stopped;
     let roundsLeft = 1;
@@ -150,7 +156,7 @@ export class Erasure {
         if (leaders.leads(group)) await Promise.allSettled([this.#history.expire(group, signal)]);
       if (--roundsLeft > 0) return;
       const targets = groups.groups().map((group) => ({ group, index: node.groupStatus(group).appliedIndex }));
-      if ((await services.eraseFiles(targets, signal)).length === 0) roundsLeft = ROUNDS.forFiles;
+      if ((await this.#eraseOwnFiles(targets, signal)).length === 0) roundsLeft = ROUNDS.forFiles;
     };
     while (!signal.aborted) {
       // Servers that start together should not write all their snapshots together.

@@ -2,6 +2,7 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { invalidArgument } from '@flotilla/errors/internal';
 import type { ClusterNode } from '@flotilla/cluster';
+import type { MissedReplica } from '@flotilla/cluster/internal';
 import type { Command } from '@flotilla/protocol';
 import type { CallOperation, QueryOperation } from '@flotilla/protocol/internal';
 import type { Runtime } from '@flotilla/runtime';
@@ -44,6 +45,7 @@ export interface CallRequest extends HandledRequest<CallOperation> {
 }
 
 export interface QueryRequest extends HandledRequest<QueryOperation> {
+  readonly isStale: boolean;
   readonly answer: (result: Uint8Array) => void;
   /** Says that the answer waits for a change, which is no part of the request's duration in the metrics. */
   readonly defer: () => void;
@@ -131,6 +133,8 @@ export interface CallHandler {
   awaitsLevel?(): boolean;
   /** Rewrites the keys of a led group that still have data which a call has deleted. Resolves to what is left. */
   dropOverwritten?(group: number, room: RewritingRoom, signal: AbortSignal): Promise<string | undefined>;
+  /** Closes the files of this node that still have deleted data. Resolves to the replicas for which it could not. */
+  closeFiles?(signal: AbortSignal): Promise<readonly MissedReplica[]>;
   /** Sees each write of a client. What it throws refuses the write. */
   checkWrite?(command: Command): void;
   /** Takes the call of a client. What it throws refuses the call. */

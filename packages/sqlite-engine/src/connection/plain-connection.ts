@@ -15,6 +15,7 @@ import {
   resultCodeOf,
   UNREADABLE_INDEX,
 } from './node-sqlite.js';
+import { withRecursionCheck } from './recursion-check.js';
 
 /** A statement of the program. */
 export interface Compiled {
@@ -48,6 +49,8 @@ export class PlainConnection {
   readonly native: NativeDatabase;
   /** For a tenant: whether a statement or a savepoint may have been rolled back since its last change was taken. */
   hasUndoneWrites: boolean = false;
+  /** For a tenant: whether the recursive statements of the program can be stopped. See `whileChecking`. */
+  checksRecursion: boolean = false;
   /** Hears that a virtual table has called itself corrupt, where the program may be the cause. */
   onIndexError: (() => void) | undefined;
   readonly #path: string;
@@ -136,10 +139,25 @@ export class PlainConnection {
         ? tokens.some((token, at) => tokens[at - 1] === ';' && token !== ';')
         : firstToken(sql.slice(statement.sourceSQL.length)) !== undefined;
     if (hasMore) throw invalidArgument('sql', `${shown(sql)} has several statements; use exec for those`);
-    const compiled = { sql, kind, tokens, statement, hasReturning: tokens.includes('returning') };
+    const compiled = {
+      sql,
+      kind,
+      tokens,
+      statement: statement && this.#checked(statement),
+      hasReturning: tokens.includes('returning'),
+    };
     // A pragma may compute its answer when it is compiled.
     if (first !== 'pragma') this.#compiled.set(sql, compiled);
     return compiled;
+  }
+
+  /** Compiles a statement of the program once more, past the cache. */
+  compileAgain({ sql }: Compiled): NativeStatement {
+    return this.#checked(this.watched(() => this.native.prepare(sql)));
+  }
+
+  #checked(statement: NativeStatement): NativeStatement {
+    return this.checksRecursion ? withRecursionCheck(this.native, statement) : statement;
   }
 
   /** Undefined unless the statement is compiled. */

@@ -1,9 +1,5 @@
 // A row that is too large for its page goes on in a chain of pages (sqlite.org/fileformat2.html, sections 1.6 and 1.7).
-
-const FILE_HEADER_BYTES = 100;
-const [INTERIOR_INDEX, LEAF_INDEX, LEAF_TABLE] = [2, 10, 13];
-/** The number of a page. Each page of a chain begins with that of the next one. */
-export const POINTER_BYTES = 4;
+import { FILE_HEADER_BYTES, headerBytesOf, KINDS, localBytesOf, POINTER_BYTES, varintAt } from './tree-pages.js';
 
 export interface OverflowChain {
   readonly firstPage: number;
@@ -15,27 +11,15 @@ export interface OverflowChain {
 export function chainsIn(view: DataView, page: number, usable: number): OverflowChain[] {
   const start = page === 1 ? FILE_HEADER_BYTES : 0;
   const kind = view.getUint8(start);
-  if (kind !== INTERIOR_INDEX && kind !== LEAF_INDEX && kind !== LEAF_TABLE) return [];
-  const childBytes = kind === INTERIOR_INDEX ? POINTER_BYTES : 0;
-  const localMax = kind === LEAF_TABLE ? usable - 35 : Math.floor(((usable - 12) * 64) / 255) - 23;
-  const localMin = Math.floor(((usable - 12) * 32) / 255) - 23;
+  if (kind !== KINDS.interiorIndex && kind !== KINDS.leafIndex && kind !== KINDS.leafTable) return [];
+  const childBytes = kind === KINDS.interiorIndex ? POINTER_BYTES : 0;
   const chains: OverflowChain[] = [];
   for (let cell = 0; cell < view.getUint16(start + 3); cell++) {
-    const { value: size, end } = varintAt(view, view.getUint16(start + 8 + childBytes + 2 * cell) + childBytes);
-    if (size <= localMax) continue;
-    const contentAt = kind === LEAF_TABLE ? varintAt(view, end).end : end;
-    const surplus = localMin + ((size - localMin) % (usable - POINTER_BYTES));
-    const local = surplus <= localMax ? surplus : localMin;
+    const { value: size, end } = varintAt(view, view.getUint16(start + headerBytesOf(kind) + 2 * cell) + childBytes);
+    const local = localBytesOf(size, kind, usable);
+    if (local === size) continue;
+    const contentAt = kind === KINDS.leafTable ? varintAt(view, end).end : end;
     chains.push({ firstPage: view.getUint32(contentAt + local), bytes: size - local });
   }
   return chains;
-}
-
-function varintAt(view: DataView, start: number): { readonly value: number; readonly end: number } {
-  for (let [at, value] = [start, 0]; ; at++) {
-    const byte = view.getUint8(at);
-    if (at === start + 8) return { value: 256 * value + byte, end: at + 1 };
-    value = 128 * value + (byte & 127);
-    if (byte < 128) return { value, end: at + 1 };
-  }
 }

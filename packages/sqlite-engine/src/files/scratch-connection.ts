@@ -6,7 +6,7 @@ import { PAGE_BYTES } from '@flotilla/tenants/internal';
 import { addExactMath } from '../connection/exact-math.js';
 import { openWithNumberedParameters } from '../connection/numbered-parameters.js';
 import { PlainConnection } from '../connection/plain-connection.js';
-import { type Committed, committedSince, WAL_HEADER_BYTES } from './wal-frames.js';
+import { type Committed, committedSince, type WalPosition } from './wal-frames.js';
 
 /**
  * In exclusive mode a WAL needs no shared memory. The timeout is for another thread that is just closing the file.
@@ -26,7 +26,7 @@ const NEW_FILE = `PRAGMA page_size = ${PAGE_BYTES}; PRAGMA journal_mode = WAL`;
 export class ScratchConnection implements Disposable {
   readonly connection: PlainConnection;
   readonly #wal: DiskFile;
-  #walEnd = WAL_HEADER_BYTES;
+  #walEnd: WalPosition | undefined;
   #pagesMax: number;
 
   /**
@@ -43,6 +43,7 @@ export class ScratchConnection implements Disposable {
         path ?? link,
         onDisk('open', link, () => openWithNumberedParameters(link)),
       );
+      connection.checksRecursion = true;
       // Setting the limit reads the file, which opens the WAL.
       connection.ownScript(`${SETUP}; ${path === undefined ? NEW_FILE : ''}; PRAGMA max_page_count = ${pagesMax}`);
       // It may read the file, which must be locked first.
@@ -69,10 +70,12 @@ export class ScratchConnection implements Disposable {
     return this.#wal.size;
   }
 
-  /** What it has committed since the last call. */
+  /** What it has committed since the last call. @throws {FlotillaError} StorageFailed */
   takeCommitted(): Committed | undefined {
     invariant(!this.connection.native.isTransaction, 'a change is taken between transactions');
-    const committed = committedSince(this.#wal, this.#walEnd);
+    invariant(this.connection.failure === undefined, 'no change is taken from a connection that has failed');
+    const mayLackChecksums = this.connection.hasUndoneWrites && omitsChecksums(this.connection);
+    const committed = committedSince(this.#wal, this.#walEnd, mayLackChecksums);
     this.#walEnd = committed?.end ?? this.#walEnd;
     return committed;
   }
@@ -81,4 +84,11 @@ export class ScratchConnection implements Disposable {
     this.connection.close();
     this.#wal[Symbol.dispose]();
   }
+}
+
+/** See `committedSince`. Node 22.16 has such a version. */
+function omitsChecksums(connection: PlainConnection): boolean {
+  const [{ version = '' } = {}] = connection.own<{ version: string }>('SELECT sqlite_version() AS version');
+  const [, minor = 0, patch = 0] = version.split('.').map(Number);
+  return minor < 50 || (minor === 50 && patch < 2);
 }

@@ -3,7 +3,8 @@
 // The layout is in sqlite.org/fileformat2.html, section 1.5.
 import { crc32c } from '@flotilla/bytes';
 import { type ChangedFile, PAGE_BYTES } from '@flotilla/tenants/internal';
-import { chainsIn, type OverflowChain, POINTER_BYTES } from './overflow-chains.js';
+import { chainsIn, type OverflowChain } from './overflow-chains.js';
+import { POINTER_BYTES } from './tree-pages.js';
 
 const [RESERVED_BYTES_AT, FIRST_TRUNK_AT, FREE_PAGES_AT] = [20, 32, 36];
 const [NEXT_TRUNK_AT, LEAF_COUNT_AT, LEAVES_AT] = [0, 4, 8];

@@ -1,8 +1,8 @@
 // When SQLite moves rows between pages, it leaves copies in the space that a page no longer uses, also with
 // secure_delete. They would outlast the rows. The layout is in sqlite.org/fileformat2.html, section 1.6.
 import { invariant } from '@flotilla/errors';
+import { FILE_HEADER_BYTES } from './tree-pages.js';
 
-const FILE_HEADER_BYTES = 100;
 /** These four bytes of the file's header are zero unless it has auto_vacuum. */
 const AUTO_VACUUM_AT = 52;
 /**

@@ -1,5 +1,6 @@
 import { type Runtime, turn } from '@flotilla/runtime';
 import type { Run } from '@flotilla/tenants/internal';
+import { hasMoreChunks, HeldChanges } from './held-changes.js';
 import type { EngineRun } from './tenant-engine.js';
 
 /** After this much work, messages and timers get their turn (ms). */
@@ -8,6 +9,8 @@ const SLICE_MS = 8;
 /** Runs an engine on the event loop, a few runs in each turn. */
 export class EventLoopRunner {
   readonly #runtime: Runtime;
+  readonly #held = new HeldChanges(() => this.#waiting.splice(0).forEach((wake) => wake()));
+  readonly #waiting: (() => void)[] = [];
   #usedMs = 0;
   #pause: Promise<void> | undefined;
 
@@ -15,9 +18,27 @@ export class EventLoopRunner {
     this.#runtime = runtime;
   }
 
-  async run(work: () => EngineRun): Promise<Run> {
-    const run = await this.#inSlice(work);
-    return { ...run, nextChunk: () => this.#inSlice(() => run.nextChunk()) };
+  /** @param name That of its first call */
+  async run(name: string, work: () => EngineRun): Promise<Run> {
+    for (;;) {
+      const run = await this.#inSlice(() => (this.#held.isFull(name) ? undefined : this.#counted(name, work())));
+      if (run !== undefined) return run;
+      if (this.#held.isFull(name)) await new Promise<void>((wake) => this.#waiting.push(wake));
+    }
+  }
+
+  #counted(name: string, run: EngineRun): Run {
+    const [uncount, staysOpen] = [this.#held.add(name, run), hasMoreChunks(run)];
+    // Any number of runs may wait for the log, and their connections would be beyond the limit on open files.
+    if (!staysOpen) run[Symbol.dispose]();
+    return {
+      ...run,
+      nextChunk: () => this.#inSlice(() => run.nextChunk()),
+      [Symbol.dispose]() {
+        uncount();
+        if (staysOpen) run[Symbol.dispose]();
+      },
+    };
   }
 
   async #inSlice<T>(work: () => T): Promise<T> {

@@ -1,56 +1,92 @@
+// Makes a change from nothing of a whole file: an upload, or a tenant that is vacuumed.
+import { crc32c } from '@flotilla/bytes';
 import { isFlotillaError } from '@flotilla/errors';
 import { invalidArgument } from '@flotilla/errors/internal';
-import { openToRead, removeFile } from '@flotilla/storage-node/internal';
+import { openToRead, openToWrite, removeFile } from '@flotilla/storage-node/internal';
 import { type DiskFile, readOrZeros } from '@flotilla/storage/internal';
-import { type ChangedFile, type LoadOrder, NO_FILE, noRoom, PAGE_BYTES } from '@flotilla/tenants/internal';
+import {
+  type ChangedFile,
+  damagedTenant,
+  type LoadOrder,
+  NO_FILE,
+  noRoom,
+  PAGE_BYTES,
+  type VacuumOrder,
+} from '@flotilla/tenants/internal';
 import { addExactMath } from '../connection/exact-math.js';
 import { isDamage, openNative, resultCodeOf } from '../connection/node-sqlite.js';
 import { PlainConnection } from '../connection/plain-connection.js';
-import { clearUnusedSpace } from '../files/unused-space.js';
+import { rebuildFile, type SourceChecks } from '../files/rebuild-file.js';
+import { checksumsOf } from './open-tenant.js';
 import { aboveLimit, SQLITE_FULL } from './size-limit.js';
 import type { TenantMigrations } from './tenant-migrations.js';
 
-/** These two bytes of the first page are 2 in WAL mode (sqlite.org/fileformat2.html, section 1.3.3). */
-const JOURNAL_MODE = { from: 18, to: 20, wal: 2 };
-
 /**
- * Checks an uploaded database, and makes of it a change from nothing: with pages of the right size, without free ones,
- * and with all migrations.
+ * Checks an uploaded database, and gives it all migrations.
  *
+ * @param target A free path for a temporary file
  * @throws {FlotillaError} InvalidArgument, InvalidConfig, QuotaExceeded, StorageFailed
  */
-export function loadFile({ path, baseline, limit }: LoadOrder, migrations: TenantMigrations): ChangedFile & Disposable {
-  const target = `${path}-loaded`;
-  let file: DiskFile;
+export function loadFile(
+  { path, baseline, limit }: LoadOrder,
+  migrations: TenantMigrations,
+  target: string,
+): ChangedFile & Disposable {
   try {
-    rewrite(path, target, (connection) => {
+    prepareUpload(path, (connection) => {
       migrations.adopt(connection, baseline);
       migrate(connection, migrations);
     });
-    file = openToRead(target) as DiskFile;
   } finally {
-    for (const each of [target, `${path}-wal`, `${path}-journal`]) removeFile(each);
+    for (const each of [`${path}-wal`, `${path}-journal`]) removeFile(each);
   }
-  const pages = file.size / PAGE_BYTES;
-  if (pages > limit.pages) {
-    file[Symbol.dispose]();
-    throw aboveLimit(pages, limit);
-  }
-  return {
-    before: NO_FILE,
-    pages,
-    written: Uint32Array.from({ length: pages }, (_, at) => at + 1),
-    readWritten(at, page) {
-      readOrZeros(file, at * PAGE_BYTES, page);
-      if (at === 0) page.fill(JOURNAL_MODE.wal, JOURNAL_MODE.from, JOURNAL_MODE.to);
-      clearUnusedSpace(page, at + 1);
+  using source = openToRead(path) as DiskFile;
+  const changed = rebuilt(source, target, { damaged: (reason) => unusable(`it is damaged: ${reason}`) });
+  if (changed.pages <= limit.pages) return changed;
+  changed[Symbol.dispose]();
+  throw aboveLimit(changed.pages, limit);
+}
+
+/**
+ * A tenant without its free pages. Each page is checked when it is read, since the result replaces all copies.
+ *
+ * @throws {FlotillaError} QuotaExceeded, StorageCorrupt, StorageFailed
+ */
+export function vacuumFile({ key, paths, record }: VacuumOrder, target: string): ChangedFile & Disposable {
+  const damaged = (reason: string): Error => damagedTenant(key, paths.file, reason);
+  using source = openToRead(paths.file);
+  const checksums = checksumsOf(source, record.pages);
+  if (source === undefined || checksums.sum(record.pages) !== record.sum) throw damaged('its checksum is wrong');
+  return rebuilt(source, target, {
+    damaged,
+    checkPage(page, bytes) {
+      if (crc32c(bytes) !== checksums.get(page)) throw damaged(`the checksum of page ${page} is wrong`);
     },
-    readOld: () => undefined,
-    checksumOf: () => 0,
-    changed: () => undefined,
-    damaged: () => unusable('it has changed'),
-    [Symbol.dispose]: () => file[Symbol.dispose](),
-  };
+  });
+}
+
+function rebuilt(source: DiskFile, target: string, checks: SourceChecks): ChangedFile & Disposable {
+  let file: DiskFile | undefined;
+  try {
+    file = openToWrite(target);
+    const pages = rebuildFile(source, file, checks);
+    return {
+      before: NO_FILE,
+      pages,
+      written: Uint32Array.from({ length: pages }, (_, at) => at + 1),
+      readWritten: (at, page) => void readOrZeros(file, at * PAGE_BYTES, page),
+      readOld: () => undefined,
+      checksumOf: () => 0,
+      changed: () => undefined,
+      damaged: () => checks.damaged('it has changed'),
+      [Symbol.dispose]: () => file?.[Symbol.dispose](),
+    };
+  } catch (error) {
+    file?.[Symbol.dispose]();
+    throw isFlotillaError(error, 'StorageFull') ? noRoom('disk', 0, 0) : error;
+  } finally {
+    removeFile(target);
+  }
 }
 
 /** A file that cannot be migrated must not take the place of one that works. */
@@ -58,7 +94,6 @@ function migrate(connection: PlainConnection, migrations: TenantMigrations): voi
   try {
     connection.ownScript('PRAGMA ignore_check_constraints = OFF');
     migrations.run(connection, 'the file');
-    connection.ownScript('PRAGMA foreign_keys = OFF; PRAGMA ignore_check_constraints = ON');
   } catch (error) {
     if (!isFlotillaError(error, 'InvalidConfig')) throw error;
     throw unusable(
@@ -67,7 +102,7 @@ function migrate(connection: PlainConnection, migrations: TenantMigrations): voi
   }
 }
 
-function rewrite(path: string, target: string, prepare: (connection: PlainConnection) => void): void {
+function prepareUpload(path: string, prepare: (connection: PlainConnection) => void): void {
   const connection = new PlainConnection('the file', openNative(path));
   try {
     addExactMath(connection.native);
@@ -77,8 +112,6 @@ function rewrite(path: string, target: string, prepare: (connection: PlainConnec
     const finding = connection.own<{ quick_check: string }>('PRAGMA quick_check(1)')[0]?.quick_check;
     if (finding !== 'ok') throw unusable(`it is damaged: ${finding}`);
     prepare(connection);
-    connection.ownScript(`PRAGMA page_size = ${PAGE_BYTES}; PRAGMA auto_vacuum = NONE`);
-    connection.own('VACUUM INTO ?', target);
   } catch (error) {
     const cause = isFlotillaError(error) ? error.cause : undefined;
     if (resultCodeOf(cause) === SQLITE_FULL) throw noRoom('disk', 0, 0);

@@ -80,7 +80,8 @@ export class OpenTenant implements Disposable {
   }
 
   get isSpent(): boolean {
-    return this.stamp === 0 || this.#mustReopen || this.#scratch.walBytes > WAL_BYTES_MAX;
+    const hasFailed = this.connection.failure !== undefined;
+    return hasFailed || this.stamp === 0 || this.#mustReopen || this.#scratch.walBytes > WAL_BYTES_MAX;
   }
 
   /**
@@ -146,12 +147,7 @@ export class OpenTenant implements Disposable {
     const { pages, sum } = this.#shape;
     if (pages <= SMALL_PAGES_MAX || runMs < Math.max(1, pages * PAGE_READ_MS)) return;
     using file = openToRead(this.#tenant.paths.file);
-    const checksums = new PageChecksums();
-    for (let page = 1; page <= pages; page += SMALL_PAGES_MAX) {
-      const bytes = SMALL_FILE.subarray(0, Math.min(SMALL_PAGES_MAX, pages + 1 - page) * PAGE_BYTES);
-      noteChecksums(checksums, { page, bytes: readPages(file, page, bytes) });
-    }
-    if (checksums.sum(pages) !== sum) throw this.#damaged('its checksum is wrong');
+    if (checksumsOf(file, pages).sum(pages) !== sum) throw this.#damaged('its checksum is wrong');
   }
 
   /**
@@ -179,6 +175,16 @@ export class OpenTenant implements Disposable {
   #damaged(reason: string): Error {
     return damagedTenant(this.#tenant.key, this.#tenant.paths.file, reason);
   }
+}
+
+/** Reads a file whole. */
+export function checksumsOf(file: DiskFile | undefined, pages: number): PageChecksums {
+  const checksums = new PageChecksums();
+  for (let page = 1; page <= pages; page += SMALL_PAGES_MAX) {
+    const bytes = SMALL_FILE.subarray(0, Math.min(SMALL_PAGES_MAX, pages + 1 - page) * PAGE_BYTES);
+    noteChecksums(checksums, { page, bytes: readPages(file, page, bytes) });
+  }
+  return checksums;
 }
 
 function checksumIn(file: DiskFile | undefined, page: number): number {

@@ -4,7 +4,7 @@ import { failureOutcome, returned } from '@flotilla/machine-format/internal';
 import type { SizeLimit } from '@flotilla/tenants/internal';
 import type { PlainConnection } from '../connection/plain-connection.js';
 import type { SqlFunctions } from '../database-api.js';
-import { isFull, pagesNearLimit } from './size-limit.js';
+import { pagesNearLimit } from './size-limit.js';
 import { runFunctionOf, type TenantCall } from './tenant-calls.js';
 import { TenantWrites } from './tenant-writes.js';
 
@@ -36,7 +36,6 @@ export function runTogether(
     }
   } catch {
     // Run alone, each command gets its own error.
-    if (connection.failure !== undefined && isFull(connection.failure)) connection.failure = undefined;
   }
   if (connection.failure !== undefined) throw connection.failure;
   if (connection.native.isTransaction) connection.own('ROLLBACK');

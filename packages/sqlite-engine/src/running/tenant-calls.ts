@@ -1,16 +1,18 @@
 // Runs the functions of a program on the database of one tenant.
 import { FlotillaError } from '@flotilla/errors';
-import { invalidArgument, shown } from '@flotilla/errors/internal';
+import { aborted, invalidArgument, limitExceeded, shown } from '@flotilla/errors/internal';
 import { decodeValue, failureOutcome, returned } from '@flotilla/machine-format/internal';
 import type { Call } from '@flotilla/protocol/internal';
-import { NO_KEY, PAGE_BYTES, type SizeLimit } from '@flotilla/tenants/internal';
+import { systemRuntime } from '@flotilla/runtime/system';
+import { NO_KEY, PAGE_BYTES, type RunOrder, type SizeLimit } from '@flotilla/tenants/internal';
 import type { CommandWrites, RunTarget } from '../commands/function-run.js';
 import { runFunction } from '../commands/run-function.js';
 import type { NativeStatement } from '../connection/node-sqlite.js';
 import type { PlainConnection } from '../connection/plain-connection.js';
-import type { SqlFunctions } from '../database-api.js';
+import type { Database, SqlFunctions } from '../database-api.js';
+import { whileChecking } from '../connection/recursion-check.js';
 import { boundedRows } from './bounded-rows.js';
-import { aboveLimit, isFull, pagesNearLimit } from './size-limit.js';
+import { aboveLimit, pagesNearLimit } from './size-limit.js';
 import { TenantWrites } from './tenant-writes.js';
 
 /** The functions of a program. */
@@ -24,6 +26,10 @@ export interface TenantCall {
   readonly key: string;
   readonly caller: string | undefined;
   readonly call: Call;
+  /** See `RunOrder`. */
+  readonly recursionMs: number;
+  /** Called when it begins to run. The result tells whether it must stop. */
+  readonly begin?: () => () => boolean;
 }
 
 /** Returns the outcome. A command is a transaction of its own. @throws the failure of the connection */
@@ -45,12 +51,10 @@ export function runCommand(
     connection.watched(() => connection.compile('COMMIT').statement?.run());
     return outcome;
   } catch (error) {
-    const isOutOfRoom = connection.failure !== undefined && isFull(connection.failure);
-    if (isOutOfRoom) connection.failure = undefined;
     if (connection.failure !== undefined) throw connection.failure;
     if (connection.native.isTransaction) connection.own('ROLLBACK');
     if (writes.hasChangedSchema) connection.forgetSchema();
-    return failureOutcome(isOutOfRoom ? outOfRoom(limit) : error, given.caller);
+    return failureOutcome(error, given.caller);
   }
 }
 
@@ -68,7 +72,7 @@ export function runQuery(connection: PlainConnection, queries: SqlFunctions, giv
 export function runFunctionOf(
   connection: PlainConnection,
   functions: SqlFunctions,
-  { key, caller, call }: TenantCall,
+  { key, caller, call, recursionMs, begin }: TenantCall,
   writes: CommandWrites | undefined,
 ): unknown {
   const args = decodeValue(call.args);
@@ -76,11 +80,30 @@ export function runFunctionOf(
   const about = { key: key === NO_KEY ? undefined : key, caller };
   const run = Object.hasOwn(functions, call.name) ? functions[call.name] : undefined;
   if (run === undefined) throw invalidArgument('name', `this member has no function ${shown(call.name)}`);
-  return runFunction(
-    targetOf(connection),
-    (db) => run.call(functions, Object.assign(db, about), ...(args as never[])),
-    writes,
-  );
+  const isInterrupted = begin?.();
+  let firstCheckAt: number | undefined;
+  let stop: Error | undefined;
+  const check = (): void => {
+    // Virtual time would stand still.
+    const ms = systemRuntime.now() - (firstCheckAt ??= systemRuntime.now());
+    if (ms > recursionMs) stop ??= endlessRecursion(call.name, recursionMs, ms);
+    if (isInterrupted?.() === true) stop ??= aborted(`${shown(call.name)} was interrupted`, { outcome: 'definite' });
+    if (stop !== undefined) throw stop;
+  };
+  const work = (db: Database): unknown => run.call(functions, Object.assign(db, about), ...(args as never[]));
+  try {
+    const result = whileChecking(check, () => runFunction(targetOf(connection), work, writes));
+    if (stop === undefined) return result;
+  } catch (error) {
+    if (stop === undefined) throw error;
+  }
+  // The function may have caught it, and Deno passes on only its message.
+  throw stop;
+}
+
+function endlessRecursion(name: string, limitMs: number, ms: number): Error {
+  const message = `the recursive SQL of ${shown(name)} has not ended within ${limitMs} ms. Its rows may form a circle: use UNION instead of UNION ALL, or limit the depth`;
+  return limitExceeded('the time of recursive SQL', limitMs, Math.ceil(ms), message);
 }
 
 function targetOf(connection: PlainConnection): RunTarget {
@@ -89,14 +112,21 @@ function targetOf(connection: PlainConnection): RunTarget {
     allRows: boundedRows,
     reader: {
       read: ({ statement }, read) => connection.watched(() => read(statement as NativeStatement)),
-      statementOfItsOwn: ({ sql }) => connection.watched(() => connection.native.prepare(sql)),
+      statementOfItsOwn: (compiled) => connection.compileAgain(compiled),
     },
   };
 }
 
-function outOfRoom({ pages, quota }: SizeLimit): Error {
-  const details = { quota, used: 2 * pages * PAGE_BYTES, limit: pages * PAGE_BYTES };
+/** The outcome of a call for which SQLite has found its database or a disk full. */
+export function outcomeWhenFull(kind: RunOrder['kind'], { pages, quota }: SizeLimit, caller?: string): Uint8Array {
+  const details = {
+    quota: kind === 'queries' ? 'disk' : quota,
+    used: 2 * pages * PAGE_BYTES,
+    limit: pages * PAGE_BYTES,
+  } as const;
   const message =
-    "the command would make the tenant far larger than tenantBytesMax, fill its leader's disk, or exhaust an AUTOINCREMENT; nothing was changed";
-  return new FlotillaError('QuotaExceeded', { message, details });
+    kind === 'queries'
+      ? 'the temporary files of the query would fill the disk of its member'
+      : "the command would make the tenant far larger than tenantBytesMax, fill its leader's disk, or exhaust an AUTOINCREMENT; nothing was changed";
+  return failureOutcome(new FlotillaError('QuotaExceeded', { message, details }), caller);
 }

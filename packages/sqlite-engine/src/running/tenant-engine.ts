@@ -1,3 +1,4 @@
+import { invariant, isFlotillaError } from '@flotilla/errors';
 import { isReturned } from '@flotilla/machine-format/internal';
 import type { Runtime } from '@flotilla/runtime';
 import {
@@ -9,12 +10,16 @@ import {
   type Run,
   type RunOrder,
   tenantName,
+  type VacuumOrder,
 } from '@flotilla/tenants/internal';
 import type { Migration } from '../migrations/migration-files.js';
-import { loadFile } from './loaded-file.js';
+import type { PlainConnection } from '../connection/plain-connection.js';
+import { migratedInMemory } from './empty-database.js';
+import { loadFile, vacuumFile } from './loaded-file.js';
 import { OpenTenant } from './open-tenant.js';
-import { runTogether } from './shared-transaction.js';
-import { runCommand, runQuery, type TenantFunctions } from './tenant-calls.js';
+import { BATCH, type Batch, runBatch } from './run-batch.js';
+import { isFull } from './size-limit.js';
+import { outcomeWhenFull, type TenantFunctions } from './tenant-calls.js';
 import { TenantMigrations } from './tenant-migrations.js';
 
 /** What a thread needs to run tenants, besides their functions. */
@@ -23,8 +28,6 @@ export interface EngineSettings {
   /** Begins the paths of its temporary files. */
   readonly scratch: string;
   readonly pagesMax: number;
-  /** How many tenants it keeps open. */
-  readonly openMax: number;
 }
 
 /** A `Run` whose calls block. */
@@ -36,12 +39,12 @@ export interface EngineRun extends Omit<Run, 'nextChunk'> {
 const WEIGHT_MAX = 16_384;
 /** Their WALs take at most this many bytes of the disk for each page that a run may add, which is a quarter. */
 const WAL_BYTES_PER_PAGE = 1_024;
-/** A batch takes no further call after this time, in ms, or once its outcomes have this size. */
-const BATCH = { ms: 20, outcomeBytes: 65_536 };
 
 /** Runs the calls of tenants with SQLite, in the thread in which it is. */
 export class TenantEngine {
   readonly migrations: TenantMigrations;
+  /** How many tenants it keeps open. */
+  openMax: number = 1;
   readonly #settings: EngineSettings;
   readonly #functions: TenantFunctions;
   readonly #runtime: Runtime;
@@ -53,6 +56,8 @@ export class TenantEngine {
   #walBytes = 0;
   #walBytesMax = Infinity;
   #links = 0;
+  /** Stands for all missing tenants in queries, which cannot change it. */
+  #empty: PlainConnection | undefined;
 
   constructor(settings: EngineSettings, functions: TenantFunctions, runtime: Runtime) {
     this.migrations = new TenantMigrations(settings.migrations);
@@ -61,8 +66,45 @@ export class TenantEngine {
     this.#runtime = runtime;
   }
 
-  /** See `TenantRunner`. */
-  run(order: RunOrder): EngineRun {
+  /**
+   * See `TenantRunner`.
+   *
+   * SQLite reports its limit on pages and a write that the disk has refused in the same way. After such a write, the
+   * WAL may have half a commit. So the connection is closed with all that the batch has done, and the calls before the
+   * one that met it run again on a new one.
+   *
+   * @param begin See `Batch`
+   */
+  run(order: RunOrder, begin: Batch['begin'] = () => () => false): EngineRun {
+    for (let callsMax = Infinity; ;) {
+      let present = -1;
+      const batch = { order, callsMax, functions: this.#functions, runtime: this.#runtime };
+      try {
+        const run = order.kind === 'queries' && order.record === undefined ? this.#runOnEmpty : this.#runOnFile;
+        return run.call(this, { ...batch, begin: (index) => begin((present = index)) });
+      } catch (error) {
+        if (present < 0 || !isFlotillaError(error) || !isFull(error)) throw error;
+        if (present === 0)
+          return { ...NO_CHANGE, outcomes: [[outcomeWhenFull(order.kind, order.limit, order.requests[0]?.caller)]] };
+        callsMax = Math.ceil(present / 2);
+      }
+    }
+  }
+
+  #runOnEmpty(batch: Batch): EngineRun {
+    if (this.#empty?.failure !== undefined) this.#closeEmpty();
+    this.#empty ??= migratedInMemory(this.migrations, undefined);
+    const begun = this.#runtime.now();
+    return { ...NO_CHANGE, outcomes: runBatch(this.#empty, batch), runMs: this.#runtime.now() - begun };
+  }
+
+  #closeEmpty(): void {
+    this.#empty?.close();
+    this.#empty = undefined;
+  }
+
+  #runOnFile(batch: Batch): EngineRun {
+    const { order } = batch;
     const {
       kind,
       key,
@@ -87,16 +129,13 @@ export class TenantEngine {
       const mustCompare = record?.schema !== this.migrations.code.schema && !tenant.isHistoryChecked;
       if (mustMigrate || mustCompare) this.migrations.run(tenant.connection, tenantName(key));
       tenant.isHistoryChecked = true;
-      const outcomes = this.#runCalls(tenant, order);
+      const outcomes = runBatch(tenant.connection, batch);
       const runMs = this.#runtime.now() - begun;
       // Only a command that has not thrown creates a tenant.
-      const isLogged =
-        record === undefined
-          ? kind === 'commands' && outcomes.flat().some(isReturned)
-          : kind === 'commands' || mustMigrate;
+      const isLogged = record === undefined ? outcomes.flat().some(isReturned) : kind === 'commands' || mustMigrate;
       const changed = isLogged ? tenant.takeChange() : undefined;
       isSettled = changed === undefined;
-      if (changed === undefined) return { ...NO_CHANGE, outcomes, [Symbol.dispose]: end };
+      if (changed === undefined) return { ...NO_CHANGE, outcomes, runMs, [Symbol.dispose]: end };
       try {
         // Many short commands have not read much.
         tenant.checkAfterRun(runMs > 2 * BATCH.ms ? runMs : runMs / Math.max(1, outcomes.flat().length));
@@ -124,13 +163,16 @@ export class TenantEngine {
   }
 
   /** See `TenantRunner`. */
-  load(order: LoadOrder): EngineRun {
-    this.#evict(this.#settings.openMax - 1);
-    return runOf(loadFile(order, this.migrations), () => undefined);
+  load(order: LoadOrder | VacuumOrder): EngineRun {
+    this.#evict(this.openMax - 1);
+    const target = `${this.#settings.scratch}${this.#links++}`;
+    const changed = 'record' in order ? vacuumFile(order, target) : loadFile(order, this.migrations, target);
+    return runOf(changed, () => undefined);
   }
 
   /** See `TenantRunner`. */
   release(start: string): void {
+    if (start === '') this.#closeEmpty();
     for (const path of this.#running) if (path.startsWith(start)) this.#running.delete(path);
     for (const path of this.#open.keys()) if (path.startsWith(start)) this.#remove(path)?.[Symbol.dispose]();
   }
@@ -145,16 +187,17 @@ export class TenantEngine {
     const known = this.#remove(order.paths.file);
     if (known !== undefined && known.stamp === order.record?.stamp) return known;
     known?.[Symbol.dispose]();
-    const { scratch, pagesMax, openMax } = this.#settings;
-    this.#evict(openMax - 1);
+    const { scratch, pagesMax } = this.#settings;
+    this.#evict(this.openMax - 1);
     return new OpenTenant(order, `${scratch}${this.#links++}`, pagesMax, this.#runtime.now());
   }
 
   #keep(path: string, tenant: OpenTenant): void {
+    invariant(!this.#open.has(path), 'a thread has one connection to a file');
     this.#open.set(path, { tenant, usedAt: this.#runtime.now() });
     this.#weight += tenant.weight;
     this.#walBytes += tenant.walBytes;
-    this.#evict(this.#settings.openMax);
+    this.#evict(this.openMax);
   }
 
   #evict(countMax: number): void {
@@ -171,41 +214,16 @@ export class TenantEngine {
     this.#walBytes -= tenant?.walBytes ?? 0;
     return tenant;
   }
-
-  #runCalls({ connection }: OpenTenant, { kind, key, requests, limit }: RunOrder): Uint8Array[][] {
-    const { commands, queries } = this.#functions;
-    const all = requests.flatMap(({ caller, calls }) => calls.map((call) => ({ key, caller, call })));
-    const runEach = (isLast = endOfBatch(this.#runtime)): Uint8Array[] => {
-      const each = [];
-      for (const call of all) {
-        const outcome =
-          kind === 'commands' ? runCommand(connection, commands, call, limit) : runQuery(connection, queries, call);
-        each.push(outcome);
-        if (isLast(outcome)) break;
-      }
-      return each;
-    };
-    const outcomes =
-      (kind === 'commands' && runTogether(connection, commands, all, { limit, isLast: endOfBatch(this.#runtime) })) ||
-      runEach();
-    return requests.map(({ calls }) => outcomes.splice(0, calls.length)).filter(({ length }) => length > 0);
-  }
 }
 
-/** Tells for each outcome whether a batch that begins now ends with it. */
-function endOfBatch(runtime: Runtime): (outcome: Uint8Array) => boolean {
-  const until = runtime.now() + BATCH.ms;
-  let bytes = 0;
-  return ({ length }) => (bytes += length) > BATCH.outcomeBytes || runtime.now() > until;
-}
-
-const NO_CHANGE: Omit<EngineRun, typeof Symbol.dispose> = {
+const NO_CHANGE: EngineRun = {
   outcomes: [],
   first: undefined,
   writtenPages: 0,
   nextChunk() {
     throw new Error('a run without a change has no chunks');
   },
+  [Symbol.dispose]: () => undefined,
 };
 
 /** @param encoded Called after the last chunk, with the new shape of the file if it differs at all */

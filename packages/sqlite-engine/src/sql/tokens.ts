@@ -6,7 +6,7 @@ const TOKEN =
 const QUOTES = '\'"`[';
 
 /** Yields each token, with keywords and bare names in lower case, and the position after it. */
-function* scan(sql: string): Generator<readonly [token: string, end: number], void, undefined> {
+export function* tokensWithEnds(sql: string): Generator<readonly [token: string, end: number], void, undefined> {
   for (const { 1: token, index } of sql.matchAll(TOKEN)) {
     if (token !== undefined) yield [isQuoted(token) ? token : lowerCase(token), index + token.length];
   }
@@ -15,13 +15,13 @@ function* scan(sql: string): Generator<readonly [token: string, end: number], vo
 /** The tokens from the first statement on. */
 export function tokensOf(sql: string): string[] {
   const tokens: string[] = [];
-  for (const [token] of scan(sql)) if (token !== ';' || tokens.length > 0) tokens.push(token);
+  for (const [token] of tokensWithEnds(sql)) if (token !== ';' || tokens.length > 0) tokens.push(token);
   return tokens;
 }
 
 /** The first keyword of the first statement; undefined if there is no statement. */
 export function firstToken(sql: string): string | undefined {
-  for (const [token] of scan(sql)) if (token !== ';') return token;
+  for (const [token] of tokensWithEnds(sql)) if (token !== ';') return token;
   return undefined;
 }
 
@@ -31,7 +31,7 @@ export function firstToken(sql: string): string | undefined {
 export function* statementsOf(script: string): Generator<string, void, undefined> {
   let tokens: string[] = [];
   let start = 0;
-  for (const [token, end] of scan(script)) {
+  for (const [token, end] of tokensWithEnds(script)) {
     if (token !== ';' || isInsideTrigger(tokens)) {
       if (tokens.length === 0) start = end - token.length;
       tokens.push(token);
@@ -80,7 +80,7 @@ export interface Comment {
 
 export function* commentsOf(script: string): Generator<Comment, void, undefined> {
   let lastEnd = 0;
-  for (const [token, end] of scan(script)) if (token !== ';') lastEnd = end;
+  for (const [token, end] of tokensWithEnds(script)) if (token !== ';') lastEnd = end;
   let before: string | undefined;
   let gap = '\n';
   let depth = 0;

@@ -3,9 +3,11 @@ import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
 import { encodeError } from '@flotilla/errors';
 import { toFlotillaError } from '@flotilla/errors/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
+import type { RunOrder } from '@flotilla/tenants/internal';
+import { hasMoreChunks } from '../running/held-changes.js';
 import { type EngineRun, TenantEngine } from '../running/tenant-engine.js';
 import { digestOf, functionsIn } from './imported-module.js';
-import { type Answer, hasMoreChunks, type Notice, type Question, type ThreadSettings } from './thread-messages.js';
+import { type Answer, type Notice, type Question, SHARED, type ThreadSettings } from './thread-messages.js';
 
 const port = parentPort as MessagePort;
 const answer = (given: Answer): void => port.postMessage(given, []);
@@ -14,19 +16,34 @@ const fail = (error: unknown): void => answer({ error: encodeError(toFlotillaErr
 async function serve(settings: ThreadSettings): Promise<void> {
   const functions = await functionsIn(settings.module);
   const engine = new TenantEngine(settings, functions, systemRuntime);
+  const { shared } = settings;
+  const beginCall = (index: number): (() => boolean) => {
+    Atomics.store(shared, SHARED.running, index + 1);
+    return () => Atomics.load(shared, SHARED.interrupted) === index + 1;
+  };
+  const runCalls = (order: RunOrder): EngineRun => {
+    try {
+      return engine.run(order, beginCall);
+    } finally {
+      Atomics.store(shared, SHARED.running, 0);
+    }
+  };
   let open: EngineRun | undefined;
   const begin = (run: EngineRun): void => {
-    const { outcomes, first, writtenPages } = run;
+    const { outcomes, first, writtenPages, runMs } = run;
     if (hasMoreChunks(run)) open = run;
     else run[Symbol.dispose]();
-    answer({ value: { outcomes, first, writtenPages } });
+    answer({ value: { outcomes, first, writtenPages, runMs } });
   };
   port.on('message', (message: Question | Notice) => {
-    if (message.kind === 'release') return engine.release(message.path);
+    if (message.kind === 'release') {
+      engine.release(message.path);
+      return void Atomics.sub(shared, SHARED.releasesLeft, 1);
+    }
     if (message.kind === 'end') return open?.[Symbol.dispose]();
     try {
       if (message.kind === 'nextChunk') answer({ value: (open as EngineRun).nextChunk() });
-      else begin(message.kind === 'run' ? engine.run(message.order) : engine.load(message.order));
+      else begin(message.kind === 'run' ? runCalls(message.order) : engine.load(message.order));
     } catch (error) {
       fail(error);
     }

@@ -1,16 +1,29 @@
 // What a member and its threads say to each other. A thread answers each question before it reads the next message.
-import type { Chunk, LoadOrder, Run, RunOrder } from '@flotilla/tenants/internal';
+import type { Chunk, LoadOrder, Run, RunOrder, VacuumOrder } from '@flotilla/tenants/internal';
 import type { EngineSettings } from '../running/tenant-engine.js';
 
 /** The `workerData` of a thread. It answers with its `Names` once it has imported the module. */
 export interface ThreadSettings extends EngineSettings {
   /** Without one, it only loads files. */
   readonly module: string | undefined;
+  /** Shared memory, since a thread reads no message during a run. See `SHARED`. */
+  readonly shared: Int32Array;
 }
+
+/** The places in `shared`. */
+export const SHARED = {
+  /** One more than the index of the call that is running; 0 between calls. */
+  running: 0,
+  /** The member sets it to that number to interrupt the call. */
+  interrupted: 1,
+  /** How many `release` notices the thread has not acted on yet. */
+  releasesLeft: 2,
+  length: 3,
+} as const;
 
 export type Question =
   | { readonly kind: 'run'; readonly order: RunOrder }
-  | { readonly kind: 'load'; readonly order: LoadOrder }
+  | { readonly kind: 'load'; readonly order: LoadOrder | VacuumOrder }
   | { readonly kind: 'nextChunk' };
 
 /** These get no answer. `end` is for a run whose first chunk is not its last; any other ends with its answer. */
@@ -23,11 +36,7 @@ export interface Names {
   readonly digest: string;
 }
 
-export type RunAnswer = Pick<Run, 'outcomes' | 'first' | 'writtenPages'>;
+export type RunAnswer = Pick<Run, 'outcomes' | 'first' | 'writtenPages' | 'runMs'>;
 
 /** An error is in its wire form. */
 export type Answer = { readonly value: Names | RunAnswer | Chunk } | { readonly error: Uint8Array };
-
-export function hasMoreChunks({ first }: RunAnswer): boolean {
-  return first !== undefined && first.after === undefined;
-}

@@ -35,7 +35,7 @@ import {
   tenantDefinitionOf,
 } from '@flotilla/sqlite-engine/internal';
 import { nodeDisk } from '@flotilla/storage-node/internal';
-import { checkTenantKey, PAGE_BYTES, TENANT_HISTORY, tenantGroups } from '@flotilla/tenants/internal';
+import { checkTenantKey, PAGE_BYTES, TENANT_HISTORY, tenantGroups, vacuumTenant } from '@flotilla/tenants/internal';
 import type { SqlFunctions } from '../sqlite-api.js';
 import type { TenantsMember, TenantsOptions } from './tenants-api.js';
 
@@ -120,6 +120,12 @@ export async function replicateTenants<Commands extends SqlFunctions, Queries ex
           resolve(parsePath(path, 'path')),
           wait,
         );
+      }),
+    vacuum: (key, wait = {}) =>
+      gate.run(async () => {
+        checkOptionNames(wait, Object.keys(COPY_RULES));
+        checkOptions(wait, COPY_RULES);
+        return await vacuumTenant(await client(wait), checkTenantKey(key), wait);
       }),
     copyFrom: (path, given = {}) =>
       gate.run(async () => {

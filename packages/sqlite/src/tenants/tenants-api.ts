@@ -60,6 +60,14 @@ export interface TenantsMember<Commands extends SqlFunctions, Queries extends Sq
   copyTo(path: string, options?: CopyToOptions): Promise<void>;
   /** Creates a tenant from a SQLite file, or replaces it in one step. The migrations that it lacks run first. */
   copyFrom(path: string, options?: CopyFromOptions): Promise<void>;
+  /**
+   * Gives the free pages of a tenant back to the disks, and resolves to its size before and after. Its calls wait
+   * meanwhile. Rejects with InvalidArgument if it does not exist.
+   */
+  vacuum(
+    key?: string,
+    options?: Omit<InstanceOptions, 'consistency'>,
+  ): Promise<{ readonly bytesBefore: number; readonly bytes: number }>;
   /** A client with all rights, for `admin`. The cluster has no keys and no locks. It needs no closing. */
   client(signal?: AbortSignal): Promise<FlotillaClient>;
 }

@@ -1,6 +1,8 @@
+import { toHex } from '@flotilla/bytes';
 import { type Peers, RequestId, type RequestKind } from '@flotilla/cluster/internal';
 import { invariant } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
+import { turn } from '@flotilla/runtime';
 import { ReceivedFile } from '../files/received-file.js';
 import { pathsOf, type TenantPaths } from '../files/tenant-paths.js';
 import { writePages } from '../files/write-pages.js';
@@ -11,6 +13,7 @@ import { GIVE_UP_MS, stepsOfCopy } from '../orders/copy-steps.js';
 import { checkOpen } from '../replica/replicas.js';
 import type { AppliedWrite, TenantReplica } from '../replica/tenant-replica.js';
 import type { TenantMember } from '../tenant-member.js';
+import { privateCopyOf } from './private-copy.js';
 
 /** Each answer has all that was committed before its question. */
 export const COPY_TENANT: RequestKind<CopyQuestion, CopyStep> = {
@@ -67,6 +70,19 @@ export async function replaceFile(
     disk.remove(paths.file);
     disk.remove(paths.checksums);
   }
+}
+
+/**
+ * Replaces the file of one tenant with a checked copy of itself, on which no thread has a lock.
+ *
+ * @throws {FlotillaError} NotReady if the tenant has changed meanwhile; the errors of `privateCopyOf`
+ */
+export async function renewFile({ runtime, disk }: TenantMember, replica: TenantReplica, key: string): Promise<void> {
+  using copy = await privateCopyOf(replica, key, `renewed-${toHex(runtime.randomBytes(4))}`, () => turn(runtime));
+  const { paths, record } = copy;
+  await disk.sync([paths.file, paths.checksums]);
+  checkOpen(replica);
+  putInPlace(replica, key, { paths, copied: record, writes: [] });
 }
 
 /** Resolves to the record of the copy; to undefined if the tenant is missing. */

@@ -7,7 +7,7 @@ import { encodeAnswer } from '@flotilla/protocol/internal';
 import type { SessionCommand } from '@flotilla/wire';
 import type { Replicas } from '../replica/replicas.js';
 import type { Place, ReadJob, WriteJob } from './jobs.js';
-import type { CallsOfRequest } from './runner.js';
+import type { CallsOfRequest, RunWatch } from './runner.js';
 import { changedMeanwhile, type Ran, type TenantRuns, type Visit } from './tenant-runs.js';
 
 /** Another attempt, or another member, would meet these too. So they are the outcome of a call. */
@@ -25,7 +25,7 @@ export async function runQueries(
   try {
     if (runs.isOutdated(visit.record)) await runs.migrate(visit);
     else if (queries.length > 0 || runs.hasOtherSchema(visit.record)) {
-      using ran = await runs.run(visit, 'queries', callsOf(queries));
+      using ran = await runs.query(visit, queries);
       if (!runs.isUnchanged(visit)) throw changedMeanwhile();
       ({ outcomes } = ran);
     }
@@ -43,12 +43,14 @@ export async function runQueries(
  * Answers some of the writes, and resolves to the others. Rejects with the error for all.
  *
  * @param jobs Calls, or one job of another kind
+ * @param isWanted See `RunWatch`
  */
 export async function runWrites(
   runs: TenantRuns,
   replicas: Replicas,
   place: Place,
   jobs: readonly WriteJob[],
+  isWanted: RunWatch['isWanted'],
 ): Promise<readonly WriteJob[]> {
   const visit = await runs.visit(place, true);
   const { fresh, repeats } = answerKnown(replicas, place.group, jobs);
@@ -68,7 +70,7 @@ export async function runWrites(
       await runs.migrate(visit);
       return [...fresh, ...repeats];
     }
-    return await runAndLog(runs, visit, fresh, log);
+    return await runAndLog(runs, visit, fresh, { log, isWanted });
   } catch (error) {
     // A refusal is logged too, or a late repeat could succeed. Each of the other calls then gets its own attempt.
     return await log(entryAlone(runs, visit, 'confirm', [[refusalOf(error)]]));
@@ -80,36 +82,41 @@ async function runAndLog<T>(
   runs: TenantRuns,
   visit: Visit,
   jobs: readonly WriteJob[],
-  log: (ran: Ran) => Promise<T>,
+  { log, isWanted }: { readonly log: (ran: Ran) => Promise<T>; readonly isWanted: RunWatch['isWanted'] },
 ): Promise<T> {
   let callsRun = 0;
   try {
-    using ran = await runTasks(runs, visit, jobs);
+    using ran = await runTasks(runs, visit, jobs, isWanted);
     callsRun = ran.outcomes.reduce((sum, { length }) => sum + length, 0);
     return await log(ran);
   } catch (error) {
     if (callsRun < 2 || !isFlotillaError(error, 'QuotaExceeded') || error.outcome === 'unknown') throw error;
   }
   const { caller, calls } = (jobs[0] as WriteJob).task as CallsOfRequest;
-  using alone = await runs.run(visit, 'commands', [{ caller, calls: calls.slice(0, 1) }]);
+  using alone = await runs.command(visit, [{ caller, calls: calls.slice(0, 1) }], isWanted);
   return await log(alone);
 }
 
-async function runTasks(runs: TenantRuns, visit: Visit, jobs: readonly WriteJob[]): Promise<Ran> {
+async function runTasks(
+  runs: TenantRuns,
+  visit: Visit,
+  jobs: readonly WriteJob[],
+  isWanted: RunWatch['isWanted'],
+): Promise<Ran> {
   const { task } = jobs[0] as WriteJob;
   if (task.kind === 'calls')
-    return await runs.run(visit, 'commands', callsOf(jobs.map((job) => job.task as CallsOfRequest)));
+    return await runs.command(
+      visit,
+      jobs.map((job) => job.task as CallsOfRequest),
+      isWanted,
+    );
   if (task.kind === 'replace') {
     const { path, baseline } = task;
     return { ...(await runs.load(visit, { path, baseline })), outcomes: [[returned(true)]] };
   }
   const exists = visit.record !== undefined;
+  if (task.kind === 'vacuum' && exists) return { ...(await runs.vacuum(visit)), outcomes: [[returned(true)]] };
   return entryAlone(runs, visit, exists ? 'remove' : 'confirm', [[returned(exists)]]);
-}
-
-/** Nothing else of a job goes to the runner, which may be in another thread. */
-function callsOf(requests: readonly CallsOfRequest[]): CallsOfRequest[] {
-  return requests.map(({ caller, calls }) => ({ caller, calls }));
 }
 
 function entryAlone(

@@ -14,6 +14,7 @@ export interface ReadJob extends CallsOfRequest {
 export type Task =
   | ({ readonly kind: 'calls' } & CallsOfRequest)
   | { readonly kind: 'remove' }
+  | { readonly kind: 'vacuum' }
   | ({ readonly kind: 'replace' } & Omit<LoadOrder, 'limit'>);
 
 export interface WriteJob {
@@ -26,6 +27,12 @@ export interface WriteJob {
 export interface Place {
   readonly group: number;
   readonly key: string;
+}
+
+/** A batch that is under way, by its first call. */
+export interface Running extends Place {
+  readonly name: string;
+  readonly since: number;
 }
 
 /** A request that ignores whatever comes after its first answer or failure. */

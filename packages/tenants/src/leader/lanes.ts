@@ -2,7 +2,7 @@ import { notReady, overloaded } from '@flotilla/errors/internal';
 import { microtask } from '@flotilla/runtime/internal';
 import type { TenantMember } from '../tenant-member.js';
 import { runQueries, runWrites } from './batches.js';
-import type { Place, ReadJob, WriteJob } from './jobs.js';
+import type { Place, ReadJob, Running, WriteJob } from './jobs.js';
 import type { TenantRuns } from './tenant-runs.js';
 
 /**
@@ -14,6 +14,8 @@ const SLOW_MS = 500;
 /** Those that one batch takes. Queries share no entry, and one that is slow holds the others of its batch. */
 const BATCH_REQUESTS_MAX = 256;
 const BATCH_QUERIES_MAX = 32;
+/** The removal or replacement of a tenant waits this long for a command (ms). */
+const OUTLIVED_MS = 5_000;
 /** After this many batches in a row that have done no job, their callers try again. */
 const FUTILE_BATCHES_MAX = 4;
 
@@ -22,8 +24,6 @@ interface Lane extends Place {
   readonly writes: WriteJob[];
   /** The first call of the batch that is under way. */
   running: { readonly name: string; readonly since: number } | undefined;
-  /** The queries of that batch, as far as anyone may still wait for them. Undefined for commands and migrations. */
-  asked?: readonly ReadJob[] | undefined;
 }
 
 /**
@@ -56,7 +56,7 @@ export class Lanes {
   }
 
   /** The batches that began before that time. */
-  runningSince(time: number): (Place & { readonly name: string; readonly since: number })[] {
+  runningSince(time: number): Running[] {
     return [...this.#lanes.values()].flatMap(({ group, key, running }) =>
       running !== undefined && running.since < time ? [{ group, key, ...running }] : [],
     );
@@ -69,21 +69,6 @@ export class Lanes {
       lane.reads = withoutUnwanted(lane.reads);
       refuseBeyond(lane, WAITING_MAX.slow, overloaded('requests that wait for one tenant', WAITING_MAX.slow));
     }
-  }
-
-  /** Whether a tenant runs queries that all their callers have given up. */
-  isAbandoned({ key }: Place): boolean {
-    const lane = this.#lanes.get(key);
-    if (lane?.asked === undefined) return false;
-    lane.asked = withoutUnwanted(lane.asked);
-    return lane.asked.length === 0;
-  }
-
-  /** Has the callers that wait for a tenant try again, and so find its next leader. */
-  turnAway({ key }: Place): void {
-    const lane = this.#lanes.get(key);
-    if (lane !== undefined)
-      refuseBeyond(lane, 0, notReady('an earlier query of the tenant has not ended on this member'));
   }
 
   #isSlow({ running }: Lane): boolean {
@@ -122,15 +107,13 @@ export class Lanes {
     const jobs = withoutUnwanted(lane.reads.splice(0, BATCH_QUERIES_MAX));
     if (jobs.length === 0) return;
     lane.running = { name: jobs[0]?.calls[0]?.name ?? 'migrateAll', since: this.#member.runtime.now() };
-    const record = this.#member.replicas.find(lane.group)?.directory.get(lane.key);
-    if (!this.#runs.isOutdated(record)) lane.asked = jobs;
     try {
       const left = await runQueries(this.#runs, lane, jobs);
       lane.reads.unshift(...left);
     } catch (error) {
       for (const job of jobs) job.fail(error);
     }
-    lane.running = lane.asked = undefined;
+    lane.running = undefined;
   }
 
   async #writeBatch(lane: Lane): Promise<void> {
@@ -139,11 +122,14 @@ export class Lanes {
     const { task } = jobs[0] as WriteJob;
     const name = task.kind === 'calls' ? (task.calls[0]?.name ?? '') : task.kind;
     lane.running = { name, since: this.#member.runtime.now() };
+    // A command may be a backfill whose caller has timed out, so only the end of its tenant interrupts it.
+    const isWanted = (_call: number, forMs: number): boolean =>
+      forMs < OUTLIVED_MS || !lane.writes.some((job) => job.task.kind === 'remove' || job.task.kind === 'replace');
     let left: readonly WriteJob[] = jobs;
     try {
       for (let attempt = 0; left.length === jobs.length; attempt++) {
         if (attempt === FUTILE_BATCHES_MAX) throw notReady('the tenant keeps changing during its calls');
-        left = await runWrites(this.#runs, this.#member.replicas, lane, left);
+        left = await runWrites(this.#runs, this.#member.replicas, lane, left, isWanted);
       }
       lane.writes.unshift(...left);
     } catch (error) {

@@ -19,14 +19,12 @@ const DECLINE: RequestKind<Declined, undefined> = {
 
 /** A leader whose run has taken this long keeps its group, unless it must give it up (ms). */
 const LONG_RUN_MS = 1_000;
-/** A query that nobody waits for may block its tenant until it has run for this long (ms). */
-const ABANDONED_MS = 10_000;
 /** A member declines again each second. The others believe it for this long (ms). */
 const DECLINED_MS = 5_000;
 
 /**
- * Keeps groups on the leaders that can serve them. A member cannot if its disk has no room for a WAL, or while it runs
- * a query that nobody wants: a statement cannot be interrupted, and holds its file.
+ * Keeps groups on the leaders that can serve them. A member cannot if its disk has no room for a WAL, or if it has lost
+ * all its threads.
  */
 export class LeaderFitness {
   readonly #member: TenantMember;
@@ -49,19 +47,16 @@ export class LeaderFitness {
 
   /** Call it once a second. */
   check(): void {
-    const { runtime, replicas } = this.#member;
-    const [lanes, now] = [this.#lanes, runtime.now()];
-    const long = lanes.runningSince(now - LONG_RUN_MS);
-    const abandoned = long.filter((run) => run.since < now - ABANDONED_MS && lanes.isAbandoned(run));
-    for (const run of abandoned) lanes.turnAway(run);
-    const wanted = long.filter((run) => !abandoned.includes(run));
+    const { runtime, replicas, runner } = this.#member;
+    const now = runtime.now();
+    const long = this.#lanes.runningSince(now - LONG_RUN_MS);
     const all = replicas.all();
-    for (const replica of all) replica.hasLongRun = wanted.some(({ group }) => group === replica.group);
+    for (const replica of all) replica.hasLongRun = long.some(({ group }) => group === replica.group);
     if (this.#declined.size > 0) this.#noteUnfitLeaders();
-    const unfit = all.filter(({ group }) => this.#room.isExhausted || abandoned.some((run) => run.group === group));
+    const unfit = this.#room.isExhausted || runner.isDead === true ? all : [];
     this.#unfitSince = new Map(unfit.map(({ group }) => [group, this.#unfitSince.get(group) ?? now]));
     // Later runs are not waited for, since they may overlap without end. The next leader repeats them.
-    const awaited = wanted.filter(({ group, since }) => since < (this.#unfitSince.get(group) ?? -Infinity));
+    const awaited = long.filter(({ group, since }) => since < (this.#unfitSince.get(group) ?? -Infinity));
     if (unfit.length > 0) this.#decline(unfit, new Set(awaited.map(({ group }) => group)));
   }
 

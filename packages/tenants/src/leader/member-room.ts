@@ -71,6 +71,11 @@ export class MemberRoom {
     return Math.floor(this.#ownFreeBytes / 4);
   }
 
+  /** The private copies for queries may take this much together. */
+  get copyBytesMax(): number {
+    return (this.#ownFreeBytes - RESERVE_BYTES) / 4;
+  }
+
   /** Whether each of these members has room for its share of the claims. */
   fits(members: readonly number[], claims: readonly Claim[]): boolean {
     return members.every((member) => {

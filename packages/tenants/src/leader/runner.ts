@@ -29,6 +29,9 @@ export interface SizeLimit {
   readonly pagesAfterDelete: number;
 }
 
+/** See `RunOrder.recursionMs`. A query that has met its limit lately gets less, since it blocks its member meanwhile. */
+export const RECURSION_MS = { command: 60_000, query: 10_000, repeatedQuery: 250 } as const;
+
 /** Calls to run on one tenant. Its file must not change meanwhile, or the run is worthless. */
 export interface RunOrder {
   readonly kind: 'commands' | 'queries';
@@ -43,7 +46,19 @@ export interface RunOrder {
   readonly limit: SizeLimit;
   /** A statement is ended once it has added more pages than this, since the disk has no room for them. */
   readonly growthPagesMax: number;
+  /** A call fails with LimitExceeded if its recursive SQL runs for longer. */
+  readonly recursionMs: number;
   readonly requests: readonly CallsOfRequest[];
+}
+
+/** What a runner asks and tells while it has an order. A call is named by its index among all calls of the order. */
+export interface RunWatch {
+  /** Called when the order's turn has come. @throws if it must not run any more */
+  checkBeforeRun(): void;
+  /** Asked again and again while a call runs for long in a thread. After false, the call is interrupted. */
+  isWanted(call: number, forMs: number): boolean;
+  /** The interruption has not ended the call, so the run rejects. Its thread keeps the lock on the file. */
+  threadGivenUp(call: number, isStillRunning: () => boolean): void;
 }
 
 /** An ordinary file that is to become a tenant. */
@@ -54,6 +69,11 @@ export interface LoadOrder {
   readonly limit: SizeLimit;
 }
 
+/** A tenant that is to be written anew, without its free pages. */
+export interface VacuumOrder extends Pick<RunOrder, 'key' | 'paths'> {
+  readonly record: TenantRecord;
+}
+
 /** What a run has found. It has not written to the tenant's file. */
 export interface Run extends Disposable {
   /** Those of the first requests, and of the last one perhaps only its first calls. There is at least one call's. */
@@ -62,6 +82,8 @@ export interface Run extends Disposable {
   readonly first: Chunk | undefined;
   /** How many pages it has written. */
   readonly writtenPages: number;
+  /** How long its queries have run, without the wait for their turn (ms). */
+  readonly runMs?: number | undefined;
   /** Rejects with StorageCorrupt or StorageFailed. */
   nextChunk(): Promise<Chunk>;
 }
@@ -70,10 +92,14 @@ export interface TenantRunner {
   readonly code: TenantCode;
   /** Whether a run blocks the event loop. */
   readonly blocks: boolean;
+  /** Whether it has lost all its threads, and can run no call until the member restarts. */
+  readonly isDead?: boolean;
+  /** Whether a thread still has a file open that `release` has named. */
+  readonly isReleasing?: boolean;
   /** Rejects with StorageCorrupt if the file is damaged, and with InvalidConfig if a migration fails. */
-  run(order: RunOrder): Promise<Run>;
+  run(order: RunOrder, watch?: RunWatch): Promise<Run>;
   /** Rejects with InvalidArgument or QuotaExceeded if the file cannot be used. */
-  load(order: LoadOrder): Promise<Run>;
+  load(order: LoadOrder | VacuumOrder): Promise<Run>;
   /** Closes the files whose paths begin like this, once their runs have ended. */
   release(path: string): void;
 }

@@ -1,8 +1,9 @@
 import { ByteReader } from '@flotilla/bytes';
 import { regainLeadership } from '@flotilla/cluster/internal';
-import { isFlotillaError } from '@flotilla/errors';
+import { invariant, isFlotillaError } from '@flotilla/errors';
 import { invalidConfig, notReady } from '@flotilla/errors/internal';
 import { notLeader } from '@flotilla/kv/internal/endpoint';
+import type { Call } from '@flotilla/protocol/internal';
 import { turn } from '@flotilla/runtime';
 import type { SessionCommand } from '@flotilla/wire';
 import { CHUNK_LIMITS, type FileShape } from '../format/change-encoder.js';
@@ -10,15 +11,26 @@ import { PAGE_BYTES, SMALL_PAGES_MAX } from '../format/page-sums.js';
 import type { Change } from '../format/tenant-entry.js';
 import { noRoom, tenantName } from '../format/tenant-errors.js';
 import type { TenantRecord } from '../format/tenant-record.js';
+import { renewFile } from '../healing/file-replacement.js';
 import type { Mending } from '../healing/mending.js';
+import type { PrivateCopy } from '../healing/private-copy.js';
 import { checkOpen } from '../replica/replicas.js';
 import type { TenantReplica } from '../replica/tenant-replica.js';
 import type { TenantMember } from '../tenant-member.js';
 import { ChangeProposer } from './change-proposer.js';
 import { FailedMigrations } from './failed-migrations.js';
-import type { Place } from './jobs.js';
+import type { Place, ReadJob } from './jobs.js';
 import { MemberRoom } from './member-room.js';
-import type { CallsOfRequest, LoadOrder, Run, RunOrder, SizeLimit } from './runner.js';
+import { QueryHistory } from './query-history.js';
+import {
+  type CallsOfRequest,
+  type LoadOrder,
+  RECURSION_MS,
+  type Run,
+  type RunOrder,
+  type RunWatch,
+  type SizeLimit,
+} from './runner.js';
 
 /** A run that blocks the event loop for longer may have caused an election (ms). */
 const LONG_RUN_MS = 200;
@@ -34,11 +46,12 @@ export interface Visit extends Place {
 }
 
 /** A run whose change is not logged yet. */
-export interface Ran extends Disposable {
-  readonly outcomes: Run['outcomes'];
+export interface Ran extends Disposable, Pick<Run, 'outcomes' | 'runMs'> {
   /** Resolves to false if the tenant has changed meanwhile, or one of the requests was not new. */
   log(requests: readonly SessionCommand[]): Promise<boolean>;
 }
+
+type Calls = Pick<RunOrder, 'kind' | 'requests' | 'recursionMs'>;
 
 /** What is known of a tenant's next record before its file is compared. */
 interface Next extends Pick<TenantRecord, 'stamp' | 'migrations' | 'schema'> {
@@ -50,6 +63,7 @@ export class TenantRuns {
   readonly proposer: ChangeProposer;
   readonly failedMigrations: FailedMigrations;
   readonly room: MemberRoom;
+  readonly queries: QueryHistory;
   readonly #member: TenantMember;
   readonly #mending: Mending;
   readonly #pagesMax: number;
@@ -57,12 +71,15 @@ export class TenantRuns {
   readonly #caughtUp = new WeakMap<TenantReplica, number>();
   /** The large tenants that this member has used. The runner checks a small one whenever it opens it. */
   readonly #used = new WeakMap<TenantReplica, Set<string>>();
+  /** The paths of the files that a thread which was given up may still have locked. */
+  readonly #locked = new Set<string>();
 
   constructor(member: TenantMember, mending: Mending, tenantBytesMax: number) {
     this.#member = member;
     this.#mending = mending;
     this.#pagesMax = Math.floor(tenantBytesMax / PAGE_BYTES);
     this.room = new MemberRoom(member);
+    this.queries = new QueryHistory(member.runtime);
     this.proposer = new ChangeProposer(member, this.room);
     this.failedMigrations = new FailedMigrations(member.runtime);
   }
@@ -109,21 +126,99 @@ export class TenantRuns {
   }
 
   /** Rejects with StorageCorrupt if the file cannot be mended, and with InvalidConfig if a migration fails. */
-  async run(visit: Visit, kind: RunOrder['kind'], requests: readonly CallsOfRequest[]): Promise<Ran> {
+  command(visit: Visit, requests: readonly CallsOfRequest[], isWanted: RunWatch['isWanted']): Promise<Ran> {
+    const watch = { isWanted, checkBeforeRun: () => undefined, threadGivenUp: () => undefined };
+    return this.#run(
+      visit,
+      { kind: 'commands', requests: callsOf(requests), recursionMs: RECURSION_MS.command },
+      watch,
+    );
+  }
+
+  /** Rejects as `command` does. */
+  async query(visit: Visit, jobs: readonly ReadJob[]): Promise<Ran> {
+    const ran = await this.#run(visit, this.#queriesOf(visit, jobs), this.#watchOfQueries(visit, jobs));
+    this.#noteSpeed(visit, jobs, ran);
+    return ran;
+  }
+
+  /** Resolves to the outcome. */
+  async queryCopy(visit: Visit, { paths, record }: PrivateCopy, job: ReadJob): Promise<Uint8Array | undefined> {
+    const unchanging = {
+      mustMigrate: false,
+      stamp: record.stamp,
+      limit: this.#limitFor(visit),
+      growthPagesMax: this.room.growthPagesMax,
+    };
+    const order = { ...this.#queriesOf(visit, [job]), ...unchanging, key: visit.key, paths, record };
+    using run = await this.#member.runner.run(order, this.#watchOfQueries(visit, [job]));
+    this.#noteSpeed(visit, [job], run);
+    return run.outcomes[0]?.[0];
+  }
+
+  /** A thread can be told when nobody waits any more, so only the event loop needs a limit. */
+  #queriesOf({ key }: Pick<Visit, 'key'>, jobs: readonly ReadJob[]): Calls {
+    const isRepeat = jobs.some((job) => this.queries.wasUnended(key, callOf(job).name));
+    const limitMs = isRepeat ? RECURSION_MS.repeatedQuery : RECURSION_MS.query;
+    return { kind: 'queries', requests: callsOf(jobs), recursionMs: this.#member.runner.blocks ? limitMs : Infinity };
+  }
+
+  #watchOfQueries({ key }: Visit, jobs: readonly ReadJob[]): RunWatch {
+    return {
+      checkBeforeRun() {
+        if (jobs.length > 0 && !jobs.some((job) => job.isWanted())) throw notReady('nobody waits for the query');
+      },
+      isWanted: (call) => {
+        const job = jobs[call] as ReadJob;
+        if (job.isWanted()) return true;
+        this.queries.noteUnended(key, callOf(job).name);
+        return false;
+      },
+      threadGivenUp: (call, isStillRunning) =>
+        this.queries.noteStuck(key, callOf(jobs[call] as ReadJob), isStillRunning),
+    };
+  }
+
+  /** A batch ends with its first slow call. */
+  #noteSpeed(
+    { key, record }: Visit,
+    jobs: readonly ReadJob[],
+    { outcomes, runMs = 0 }: Pick<Run, 'outcomes' | 'runMs'>,
+  ): void {
+    const last = jobs[outcomes.length - 1];
+    if (last === undefined) return;
+    const { name } = callOf(last);
+    this.queries.noteRun(name, record?.pages ?? 0, runMs);
+    const isCutOff = runMs >= this.#queriesOf({ key }, jobs).recursionMs;
+    if (isCutOff) this.queries.noteUnended(key, name);
+  }
+
+  async #run(visit: Visit, calls: Calls, given: RunWatch): Promise<Ran> {
     const { node, runner, runtime } = this.#member;
     const { group, key, replica, record } = visit;
     const [mustMigrate, stamp, base] = [this.mustMigrate(record), this.#newStamp(), record?.stamp ?? 0];
     const isMigration = mustMigrate && record !== undefined;
     if (isMigration) this.checkLeads(group);
     if (mustMigrate) this.failedMigrations.checkDue(key, base);
-    const order = { kind, key, paths: replica.files.pathsOf(key), record, mustMigrate, stamp, requests };
+    const order = { ...calls, key, paths: replica.files.pathsOf(key), record, mustMigrate, stamp };
+    const watch: RunWatch = {
+      isWanted: given.isWanted,
+      checkBeforeRun: () => {
+        if (!this.isUnchanged(visit)) throw changedMeanwhile();
+        given.checkBeforeRun();
+      },
+      threadGivenUp: (call, isStillRunning) => {
+        if (record !== undefined) this.#locked.add(order.paths.file);
+        given.threadGivenUp(call, isStillRunning);
+      },
+    };
     const begunAt = runtime.now();
     try {
       const run = await this.#onSoundFile(visit, () =>
-        runner.run({ ...order, limit: this.#limitFor(visit), growthPagesMax: this.room.growthPagesMax }),
+        runner.run({ ...order, limit: this.#limitFor(visit), growthPagesMax: this.room.growthPagesMax }, watch),
       );
       const hasBlocked = runner.blocks && runtime.now() - begunAt > LONG_RUN_MS;
-      if (hasBlocked && (kind === 'commands' || isMigration)) await regainLeadership(node, runtime, group);
+      if (hasBlocked && (calls.kind === 'commands' || isMigration)) await regainLeadership(node, runtime, group);
       const { migrations, schema } = mustMigrate || record === undefined ? runner.code : record;
       return this.#ran(visit, run, { stamp, migrations, schema, keptPages: record?.pages ?? 0 });
     } catch (error) {
@@ -132,10 +227,10 @@ export class TenantRuns {
     }
   }
 
-  /** Migrates an existing tenant, without any call. Rejects as `run` does. */
+  /** Migrates an existing tenant, without any call. Rejects as `command` does. */
   async migrate(visit: Visit): Promise<void> {
     const begunAt = this.#member.runtime.now();
-    using ran = await this.run(visit, 'queries', []);
+    using ran = await this.query(visit, []);
     try {
       if (!(await ran.log([]))) throw changedMeanwhile();
     } catch (cause) {
@@ -162,13 +257,25 @@ export class TenantRuns {
     return this.#ran(visit, run, { stamp: this.#newStamp(), migrations, schema: 0, keptPages: 0 });
   }
 
+  /** Writes an existing tenant anew, without its free pages. */
+  async vacuum(visit: Visit): Promise<Ran> {
+    const { key, replica, record } = visit;
+    invariant(record !== undefined, 'only a tenant that exists is vacuumed');
+    const order = { key, paths: replica.files.pathsOf(key), record };
+    const run = await this.#onSoundFile(visit, () => this.#member.runner.load(order));
+    const { migrations, schema } = record;
+    return this.#ran(visit, run, { stamp: this.#newStamp(), migrations, schema, keptPages: 0 });
+  }
+
   /** If the runner finds damage, the file is checked and mended, and it runs once more. */
   async #onSoundFile(visit: Visit, run: () => Promise<Run>): Promise<Run> {
     const { key, replica } = visit;
     this.#checkAtFirstUse(visit);
     for (let mayRepeat = true; ; mayRepeat = false) {
       if (replica.files.isDoubted(key)) await this.#mending.mend(replica, key);
+      if (this.#locked.size > 0) await this.#unlock(visit);
       if (!this.isUnchanged(visit)) throw changedMeanwhile();
+      invariant(replica.isExact && !replica.large.isUnfinished(key), 'a run reads only a file that matches its record');
       try {
         return await run();
       } catch (error) {
@@ -178,6 +285,13 @@ export class TenantRuns {
         replica.files.doubt(key);
       }
     }
+  }
+
+  /** SQLite locks a file and not its name, so an equal file under that name is free. */
+  async #unlock({ replica, key, record }: Visit): Promise<void> {
+    const { file } = replica.files.pathsOf(key);
+    if (this.#locked.has(file) && record !== undefined) await renewFile(this.#member, replica, key);
+    this.#locked.delete(file);
   }
 
   /** What a command reads of a damaged page would reach all copies. A file has had most time to rot before this. */
@@ -221,6 +335,7 @@ export class TenantRuns {
     };
     return {
       outcomes: run.outcomes,
+      runMs: run.runMs,
       log,
       [Symbol.dispose]: () => run[Symbol.dispose](),
     };
@@ -251,4 +366,13 @@ export class TenantRuns {
 
 export function changedMeanwhile(): Error {
   return notReady('the tenant has changed during the call');
+}
+
+/** Nothing else of a job goes to the runner, which may be in another thread. */
+function callsOf(requests: readonly CallsOfRequest[]): CallsOfRequest[] {
+  return requests.map(({ caller, calls }) => ({ caller, calls }));
+}
+
+function callOf({ calls }: ReadJob): Call {
+  return calls[0] as Call;
 }

@@ -1,5 +1,5 @@
 // What an operator sees of tenants. It comes from their records, so no file is opened.
-import type { FlotillaClient, PageOptions } from '@flotilla/client';
+import type { FlotillaClient, InstanceOptions, PageOptions } from '@flotilla/client';
 import { decodeRecord, headOfTenant, NO_KEY } from '../format/tenant-record.js';
 import { PAGE_BYTES } from '../format/page-sums.js';
 
@@ -14,8 +14,12 @@ export interface TenantFacts {
 }
 
 /** Undefined if it does not exist. */
-export async function factsOfTenant(client: FlotillaClient, key: string): Promise<TenantFacts | undefined> {
-  const stored = await client.get(headOfTenant(key));
+export async function factsOfTenant(
+  client: FlotillaClient,
+  key: string,
+  options: Pick<InstanceOptions, 'signal' | 'timeoutMs'> = {},
+): Promise<TenantFacts | undefined> {
+  const stored = await client.get(headOfTenant(key), options);
   if (stored === undefined) return undefined;
   const { pages, migrations, changedAtMs } = decodeRecord(stored.value);
   return { key: key === NO_KEY ? null : key, bytes: pages * PAGE_BYTES, migrations, changedAtMs };

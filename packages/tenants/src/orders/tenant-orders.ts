@@ -44,7 +44,7 @@ export function copyOfTenant(
 ): AsyncGenerator<CopyStep, void, undefined> {
   const sendQuestion = async (question: AddressedQuestion, how: InstanceOptions): Promise<ServedStep> => {
     const call = { name: 'copy', args: encode(ADDRESSED_QUESTION, question) };
-    const answer = await send(parts, 'query', key, call, { ...how, near: question.node });
+    const answer = await sendOrder(parts, 'query', key, call, { ...how, near: question.node });
     return decode(SERVED_STEP, answer as Uint8Array, malformed('a step of a copy'));
   };
   const route = new CopyRoute(sendQuestion, options, newest);
@@ -60,8 +60,8 @@ export async function replaceTenant(
 ): Promise<void> {
   const { size } = file;
   const order = async (given: WriteOrder, wait: InstanceOptions): Promise<boolean> =>
-    (await send(parts, 'call', key, { name: given.kind, args: encode(WRITE_ORDER, given) }, wait)) === true;
-  const timeoutMs = Math.ceil(REPLACE_MS.least + (REPLACE_MS.perMebibyte * size) / 1_048_576);
+    (await sendOrder(parts, 'call', key, { name: given.kind, args: encode(WRITE_ORDER, given) }, wait)) === true;
+  const timeoutMs = timeoutFor(size);
   for (let upload = 0; upload < UPLOADS_MAX; upload++) {
     const id = toHex(parts.runtime.randomBytes(8));
     let isKnown = true;
@@ -76,7 +76,12 @@ export async function replaceTenant(
   );
 }
 
-async function send(
+/** For a step that writes a whole file of that size. */
+export function timeoutFor(bytes: number): number {
+  return Math.ceil(REPLACE_MS.least + (REPLACE_MS.perMebibyte * bytes) / 1_048_576);
+}
+
+export async function sendOrder(
   { sender }: CallerParts,
   kind: 'call' | 'query',
   key: string,

@@ -1,0 +1,45 @@
+// How much of its process a member's SQL may take.
+import { closeSync, openSync, readFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { codeOf } from '@flotilla/storage-node/internal';
+
+/** A thread with Drizzle and its caches takes about half of `bytesEach`. The rest of the member needs the other half. */
+const THREADS = { least: 3, most: 8, beyondCores: 2, bytesEach: 128 * 1_048_576, withoutFacts: 4 };
+/** An open tenant has three descriptors, and the open tenants may take a quarter of all. */
+const OPEN = { most: 256, descriptorsEach: 3 * 4 };
+
+/** @param memoryBytes That of the container or computer, if it is known */
+export function threadCountFor(memoryBytes: number | undefined, cores: number = availableParallelism()): number {
+  const byMemory = memoryBytes === undefined ? THREADS.withoutFacts : Math.floor(memoryBytes / THREADS.bytesEach);
+  return Math.max(THREADS.least, Math.min(THREADS.most, cores + THREADS.beyondCores, byMemory));
+}
+
+/** How many tenants stay open without threads. @param folder Any that may be read */
+export function openTenantsMax(folder: string): number {
+  const wanted = OPEN.most * OPEN.descriptorsEach;
+  const descriptors = Math.min(wanted, statedDescriptors() ?? freeDescriptors(folder, wanted));
+  return Math.max(1, Math.floor(descriptors / OPEN.descriptorsEach));
+}
+
+function statedDescriptors(): number | undefined {
+  // Deno shows the file only with all permissions, and would prompt for them.
+  if (process.platform !== 'linux' || 'deno' in process.versions) return undefined;
+  try {
+    return Number(/^Max open files\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1] ?? Infinity);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Counts them by opening that many, for a few milliseconds. */
+function freeDescriptors(folder: string, wanted: number): number {
+  const opened: number[] = [];
+  try {
+    while (opened.length < wanted) opened.push(openSync(folder, 'r'));
+    return wanted;
+  } catch (error) {
+    return codeOf(error) === 'EMFILE' ? opened.length : wanted;
+  } finally {
+    for (const descriptor of opened) closeSync(descriptor);
+  }
+}

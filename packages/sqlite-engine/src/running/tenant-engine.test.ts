@@ -1,0 +1,95 @@
+import { temporaryFolder } from '@flotilla/fleet';
+import { callOf, settle } from '@flotilla/machine-format/internal';
+import { systemRuntime } from '@flotilla/runtime/system';
+import type { RunOrder } from '@flotilla/tenants/internal';
+import { expect, onTestFinished, test } from 'vitest';
+import type { Database } from '../database-api.js';
+import { migrationOf } from '../migrations/migration-files.js';
+import { EventLoopRunner } from './event-loop-runner.js';
+import { TenantEngine } from './tenant-engine.js';
+
+const ENDLESS = 'WITH n(i) AS (SELECT 1 UNION ALL SELECT i FROM n) SELECT count(*) FROM n';
+const read = (db: Database, sql: string) => db.prepare(sql).all();
+const FUNCTIONS = {
+  commands: {
+    run: (db: Database, sql: string) => db.exec(sql),
+    ignoreError(db: Database, sql: string) {
+      try {
+        db.exec(sql);
+      } catch {}
+    },
+  },
+  queries: { read },
+};
+
+/** Its tenants are all missing. */
+async function newEngine() {
+  const folder = await temporaryFolder();
+  const migrations = [migrationOf('first', 'CREATE TABLE t (a); INSERT INTO t VALUES (random())')];
+  const engine = new TenantEngine({ migrations, scratch: `${folder.path}/`, pagesMax: 100 }, FUNCTIONS, systemRuntime);
+  onTestFinished(() => (engine.release(''), folder[Symbol.asyncDispose]()));
+  const orderOf = (kind: RunOrder['kind'], calls: [string, string][], more: Partial<RunOrder> = {}): RunOrder => ({
+    kind,
+    key: 'a',
+    paths: { folder: folder.path, file: `${folder.path}/a.sqlite`, checksums: '' },
+    record: undefined,
+    mustMigrate: true,
+    stamp: 1,
+    limit: { pages: 1_000, quota: 'tenant', pagesAfterDelete: 1_000 },
+    growthPagesMax: 1_000,
+    recursionMs: 20,
+    requests: calls.map(([name, sql]) => ({ caller: undefined, calls: [callOf(name, [sql])] })),
+    ...more,
+  });
+  return { engine, orderOf };
+}
+
+test('the queries of all missing tenants share one empty database', async () => {
+  const { engine, orderOf } = await newEngine();
+  const [one, other] = ['a', 'b'].map((key) => {
+    using run = engine.run(orderOf('queries', [['read', 'SELECT hex(a) FROM t']], { key }));
+    return settle(run.outcomes[0]![0]!);
+  });
+  expect(one).toEqual(other);
+});
+
+test('after a write that found no room, the calls before it run again on a new connection', async () => {
+  const { engine, orderOf } = await newEngine();
+  const small: [string, string] = ['run', 'INSERT INTO t VALUES (1)'];
+  const large: [string, string] = ['ignoreError', 'INSERT INTO t VALUES (zeroblob(4000000))'];
+  const begun: number[] = [];
+  using before = engine.run(orderOf('commands', [small, large, small]), (index) => (begun.push(index), () => false));
+  expect([before.outcomes.length, before.first !== undefined]).toEqual([1, true]);
+  expect(begun.at(-1)).toBe(0);
+  using refused = engine.run(orderOf('commands', [large, small]));
+  expect([refused.outcomes.length, refused.first]).toEqual([1, undefined]);
+  expect(() => settle(refused.outcomes[0]![0]!)).toThrow(expect.objectContaining({ code: 'QuotaExceeded' }));
+});
+
+test('endless recursion fails its call, also if the function catches the error', async () => {
+  const { engine, orderOf } = await newEngine();
+  for (const [kind, name] of [
+    ['queries', 'read'],
+    ['commands', 'ignoreError'],
+  ] as const) {
+    using run = engine.run(orderOf(kind, [[name, ENDLESS]]));
+    expect(() => settle(run.outcomes[0]![0]!)).toThrow(expect.objectContaining({ code: 'LimitExceeded' }));
+    expect(run.first).toBeUndefined();
+  }
+});
+
+test('on the event loop, the fourth large change of one command waits, and other commands do not', async () => {
+  const { engine, orderOf } = await newEngine();
+  const runner = new EventLoopRunner(systemRuntime);
+  const begun: string[] = [];
+  const start = (name: string, bytes: number) =>
+    runner.run(name, () => {
+      begun.push(name);
+      return engine.run(orderOf('commands', [['run', `INSERT INTO t VALUES (zeroblob(${bytes}))`]]));
+    });
+  const large = [1, 2, 3, 4].map(() => start('large', 1_200_000));
+  using _small = await start('small', 10);
+  expect(begun).toEqual(['large', 'large', 'large', 'small']);
+  for (const run of large) (await run)[Symbol.dispose]();
+  expect(begun).toHaveLength(5);
+});

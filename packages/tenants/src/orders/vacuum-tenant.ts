@@ -1,0 +1,34 @@
+import { encode } from '@flotilla/bytes/internal';
+import type { FlotillaClient, InstanceOptions } from '@flotilla/client';
+import { callerPartsOf } from '@flotilla/client/internal/machine';
+import { isFlotillaError } from '@flotilla/errors';
+import { invalidArgument, notReady } from '@flotilla/errors/internal';
+import { tenantName } from '../format/tenant-errors.js';
+import { WRITE_ORDER } from './order-formats.js';
+import { factsOfTenant } from './tenant-facts.js';
+import { sendOrder, timeoutFor } from './tenant-orders.js';
+
+/** The size of a tenant before and after, in bytes. */
+interface Vacuumed {
+  readonly bytesBefore: number;
+  readonly bytes: number;
+}
+
+/** Has the leader write a tenant anew, without its free pages. Rejects with InvalidArgument if it is missing. */
+export async function vacuumTenant(client: FlotillaClient, key: string, options: InstanceOptions): Promise<Vacuumed> {
+  const sizeNow = async (): Promise<number> => {
+    const facts = await factsOfTenant(client, key, options);
+    if (facts === undefined) throw invalidArgument('key', `${tenantName(key)} does not exist`);
+    return facts.bytes;
+  };
+  const bytesBefore = await sizeNow();
+  const call = { name: 'vacuum', args: encode(WRITE_ORDER, { kind: 'vacuum' }) };
+  try {
+    const { timeoutMs = timeoutFor(bytesBefore) } = options;
+    await sendOrder(callerPartsOf(client), 'call', key, call, { ...options, timeoutMs });
+  } catch (error) {
+    const isUnknown = isFlotillaError(error, 'NotReady') && isFlotillaError(error.cause, 'MalformedFrame');
+    throw isUnknown ? notReady('vacuum works once all members run release 0.9; nothing was changed') : error;
+  }
+  return { bytesBefore, bytes: await sizeNow() };
+}

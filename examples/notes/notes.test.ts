@@ -1,9 +1,27 @@
-import { CHROMIUM_FLAGS, findChromium, freePorts, program, Subprocess, temporaryFolder, until } from '@flotilla/fleet';
+import {
+  CHROMIUM_FLAGS,
+  commandLine,
+  repository,
+  serverPermissions,
+  withReadOnlyRoot,
+  findChromium,
+  freePorts,
+  program,
+  Subprocess,
+  temporaryFolder,
+  until,
+} from '@flotilla/fleet';
 import { build } from 'esbuild';
 import { chromium, type Page } from 'playwright';
 import { expect, test } from 'vitest';
 
 const HERE = import.meta.dirname;
+/** Those of the README. Here, the data is in another folder than the code. */
+const PERMISSIONS = serverPermissions({
+  net: ['127.0.0.1'],
+  read: ['data', HERE, `${repository}node_modules/drizzle-orm`],
+  write: ['data'],
+});
 
 async function add(page: Page, text: string): Promise<void> {
   await page.getByLabel('Note').fill(text);
@@ -24,7 +42,11 @@ test.skipIf(findChromium() === undefined)('each team has its own notes, also aft
     outdir: `${cwd}/data`,
   });
   const node = (...args: string[]): Subprocess => running.use(new Subprocess(process.execPath, args, { cwd }));
-  const servers = [1, 2, 3].map((id) => node(`${HERE}/server.ts`, `${id}`, `${base}`));
+  const servers = (['deno', 'node', 'deno'] as const).map((runtime, at) => {
+    const line = commandLine(runtime, runtime === 'deno' ? PERMISSIONS : [], `${HERE}/server.ts`);
+    const { command, args } = withReadOnlyRoot(line, `${cwd}/data`);
+    return running.use(new Subprocess(command, [...args, `${at + 1}`, `${base}`], { cwd }));
+  });
   const created = await node(
     program,
     ...`token key create --out data/token-key.json --endpoints ws://127.0.0.1:${base + 1} --timeout-ms 60000`.split(
@@ -55,4 +77,6 @@ test.skipIf(findChromium() === undefined)('each team has its own notes, also aft
   await bob.getByText('That is not your note.').waitFor();
   const notes = await Promise.all([bob, eve].map((page) => page.locator('li').allInnerTexts()));
   expect(notes).toEqual([['ada: <b>tide</b> Erase'], ['eve: stairs Erase']]);
+  // A member whose threads cannot import the module says so, and goes on without them.
+  expect(servers.map(({ stderr }) => stderr).join()).not.toContain('flotilla');
 });

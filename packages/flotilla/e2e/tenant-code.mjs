@@ -2,6 +2,7 @@
 export const migrations = [
   'CREATE TABLE calls (number INTEGER PRIMARY KEY, name UNIQUE, chance DEFAULT (randomblob(300)))',
   "ALTER TABLE calls ADD at; UPDATE calls SET at = datetime('subsec'); CREATE INDEX by_time ON calls (at)",
+  'CREATE INDEX by_chance ON calls (chance)',
 ];
 
 const counting = (count) => `WITH RECURSIVE n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n WHERE i < ${count})`;
@@ -10,6 +11,8 @@ export const commands = {
   add: (db, name) => db.prepare('INSERT INTO calls (name) VALUES (?) RETURNING number').get(name).number,
   addByRun: (db, name) => db.prepare('INSERT INTO calls (name) VALUES (?) RETURNING number').run(name).changes,
   fill: (db, count) => db.exec(`${counting(count)} INSERT INTO calls (name) SELECT hex(randomblob(16)) FROM n`),
+  /** It could fail halfway, so SQLite keeps the former pages in a temporary file. */
+  renew: (db) => db.prepare('UPDATE calls SET name = lower(name), chance = randomblob(300)').run().changes,
 };
 
 export const queries = {
@@ -19,6 +22,10 @@ export const queries = {
       .all()
       .map(({ name }) => name),
   count: (db) => db.prepare('SELECT count(*) AS count FROM calls').get().count,
+  check: (db) => ({
+    indexes: db.prepare("SELECT count(*) AS count FROM sqlite_schema WHERE name LIKE 'by%'").get().count,
+    integrity: db.prepare('SELECT * FROM pragma_integrity_check').get().integrity_check,
+  }),
   /** Holds its thread, as a long statement does. */
   slow: (_db, ms) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms),
 };

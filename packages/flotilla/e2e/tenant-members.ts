@@ -4,29 +4,41 @@ import {
   commandLine,
   freePorts,
   type ProcessResult,
-  repository,
   type RuntimeName,
   serverPermissions,
   Subprocess,
   temporaryFolder,
   until,
+  withReadOnlyRoot,
 } from '@flotilla/fleet';
 import { expect, onTestFinished } from 'vitest';
 import { connect } from '../src/index.js';
-import { built, COMMAND } from './built-package.js';
+import { COMMAND } from './built-package.js';
 
 const PROGRAM = `${import.meta.dirname}/tenants-program.mjs`;
+const MODULE = `${import.meta.dirname}/tenant-code.mjs`;
 
 export const PATIENT = { timeoutMs: 120_000 };
 
 /** The type of tenant-code.mjs. */
 interface Code {
   migrations: string[];
-  commands: Record<'add' | 'addByRun', (db: never, name: string) => number> & { fill(db: never, count: number): void };
-  queries: { names(db: never): string[]; count(db: never): number; slow(db: never, ms: number): string };
+  commands: Record<'add' | 'addByRun', (db: never, name: string) => number> & {
+    fill(db: never, count: number): void;
+    renew(db: never): number;
+  };
+  queries: {
+    names(db: never): string[];
+    count(db: never): number;
+    slow(db: never, ms: number): string;
+    check(db: never): unknown;
+  };
 }
 
-/** Members with tenants in processes of their own, which end with the test. The first `founders` are the seeds. */
+/**
+ * Members with tenants in processes of their own, which end with the test. The first `founders` are the seeds. They can
+ * write only to their folders, and on Deno they have only the permissions that docs/reference/tenants.md lists.
+ */
 export async function tenantMembers(count: number, founders: number, common: object = {}) {
   const stack = new AsyncDisposableStack();
   onTestFinished(() => stack.disposeAsync());
@@ -53,15 +65,16 @@ export async function tenantMembers(count: number, founders: number, common: obj
     },
     async start(
       place: number,
-      options: { folder?: string; [name: string]: unknown } = {},
+      options: { folder?: string; module?: string | undefined; [name: string]: unknown } = {},
       runtime: RuntimeName = 'node',
     ): Promise<void> {
       const { folder = at(`${place}`) } = options;
       mkdirSync(folder, { recursive: true });
-      const access = { net: ['127.0.0.1'], read: [folder, `${repository}dist`, import.meta.dirname], write: [folder] };
-      const { command, args } = commandLine(runtime, runtime === 'deno' ? serverPermissions(access) : [], PROGRAM);
-      const all = JSON.stringify({ listen: addresses[place], seeds, folder, numGroups: 4, ...common, ...options });
-      const member = (running[place] = stack.use(new Subprocess(command, [...args, built('sqlite.js'), all])));
+      const all = { listen: addresses[place], seeds, folder, numGroups: 4, module: MODULE, ...common, ...options };
+      const access = { net: ['127.0.0.1'], read: [folder, all.module ?? []].flat(), write: [folder] };
+      const line = commandLine(runtime, runtime === 'deno' ? serverPermissions(access) : [], PROGRAM);
+      const { command, args } = withReadOnlyRoot(line, folder);
+      const member = (running[place] = stack.use(new Subprocess(command, [...args, JSON.stringify(all)])));
       await member.until('it is ready', () => member.stdout.includes('ready'), PATIENT.timeoutMs);
     },
     async healthy(): Promise<void> {

@@ -1,13 +1,11 @@
-// A member with tenants. Arguments: the URL of the built entry point, and options as JSON. The option `migrations` is
-// how many of them this deploy has.
+// A member with tenants. Its argument is the options as JSON. The option `migrations` is how many of them this deploy
+// has. The imports are static, since Deno would otherwise need the permission to read them.
 import process from 'node:process';
+import { replicateSqlite } from '../../../dist/sqlite.js';
 import * as code from './tenant-code.mjs';
 
-const [entry, json] = process.argv.slice(2);
-const { replicateSqlite } = await import(entry);
-const { migrations = 1, ...options } = JSON.parse(json);
-const module = new URL('tenant-code.mjs', import.meta.url);
-const member = await replicateSqlite({ ...code, module, migrations: code.migrations.slice(0, migrations), ...options });
+const { migrations = 1, ...options } = JSON.parse(process.argv[2]);
+const member = await replicateSqlite({ ...code, migrations: code.migrations.slice(0, migrations), ...options });
 await member.ready();
 console.log('ready');
 // The process must then end by itself.

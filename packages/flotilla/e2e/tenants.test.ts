@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { copyFileSync, globSync, readFileSync, writeFileSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
-import { until } from '@flotilla/fleet';
+import { canMakeRootReadOnly, until } from '@flotilla/fleet';
 import { expect, test, vi } from 'vitest';
 import { backup } from '../src/index.js';
 import { PATIENT, tenantMembers } from './tenant-members.js';
@@ -106,6 +106,35 @@ test.for(['node', 'deno'] as const)(
       async () => (await output('status --json')).match(/"tenant_slow"/g)?.length === 6,
       { everyMs: 2_000 },
     );
+  },
+);
+
+test.for([
+  { runtime: 'node', threads: 'with' },
+  { runtime: 'node', threads: 'without' },
+  { runtime: 'deno', threads: 'with' },
+  { runtime: 'deno', threads: 'without' },
+] as const)(
+  'with a read-only root, on $runtime and $threads module, a large tenant is updated, copied in, and indexed',
+  async ({ runtime, threads }, context) => {
+    const { start, stop, connect, output } = await tenantMembers(1, 1, { numGroups: 1 });
+    const module = threads === 'with' ? {} : { module: undefined };
+    // About 7 MiB. SQLite sorts no more than its cache in memory.
+    const rows = 20_000;
+    await start(0, module, runtime);
+    const { tenants } = await connect();
+    await tenants.of('large', PATIENT).fill(rows);
+    expect(await tenants.of('large', PATIENT).renew()).toBe(rows);
+    await output('tenant copy-to large.db large');
+    await stop(0);
+
+    await start(0, { ...module, migrations: 3 }, runtime);
+    await output('tenant copy-from large.db copied');
+    for (const key of ['large', 'copied']) {
+      expect(await tenants.of(key, PATIENT).add('next')).toBe(rows + 1);
+      expect(await tenants.of(key, PATIENT).check()).toEqual({ indexes: 2, integrity: 'ok' });
+    }
+    context.skip(!canMakeRootReadOnly(), 'passed, but this computer cannot make the root read-only');
   },
 );
 

@@ -5,6 +5,7 @@ export { Fleet, Servers } from './fleet.js';
 export { answersOk, get, getIfUp, type HttpAnswer } from './http.js';
 export { PlainChromium, type Tab } from './plain-chromium.js';
 export { freePort, freePorts, occupy } from './ports.js';
+export { canMakeRootReadOnly, withReadOnlyRoot } from './read-only-root.js';
 export {
   commandLine,
   type CommandLine,

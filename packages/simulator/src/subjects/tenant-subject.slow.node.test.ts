@@ -14,7 +14,9 @@ const PLAN: Omit<SimulateOptions, 'seeds'> = {
 
 test('tenants stay linearizable and equal through elections, moves, snapshots, power cuts and full disks', async () => {
   const faults = ['transfer', 'replace', 'held-back-follower', 'power-cut', 'torn-write', 'full-disk', 'failing-sync'];
-  const result = await simulate({ ...PLAN, subject: await tenantSubject(), seeds: { from: 1, to: 3 }, faults });
+  // Their plans have each of these faults several times.
+  const seeds = { from: 190, to: 192 };
+  const result = await simulate({ ...PLAN, subject: await tenantSubject(), seeds, faults });
   expect(result.violations.map(({ violation }) => violation)).toEqual([]);
   expect(faults.filter((kind) => (result.counts.get(kind) ?? 0) === 0)).toEqual([]);
 });

@@ -1,7 +1,15 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { StartedRunner } from '@flotilla/sqlite-engine/internal/temporary';
-import type { LoadOrder, Run, RunOrder, TenantCode, TenantRunner } from '@flotilla/tenants/internal';
+import type {
+  LoadOrder,
+  Run,
+  RunOrder,
+  RunWatch,
+  TenantCode,
+  TenantRunner,
+  VacuumOrder,
+} from '@flotilla/tenants/internal';
 
 /** The share of the pauses that may take up to each time (virtual ms). The longest outlast an election. */
 const PAUSES = [
@@ -31,14 +39,20 @@ export class DelayedRunner implements TenantRunner {
     this.#prefix = prefix;
   }
 
-  run(order: RunOrder): Promise<Run> {
-    const [{ folder, file, checksums }, prefix] = [order.paths, this.#prefix];
-    const paths = { folder: prefix + folder, file: prefix + file, checksums: prefix + checksums };
-    return this.#begin(() => this.#inner.run({ ...order, paths }));
+  /** As with a thread, the file may still change after the last check of the watch. */
+  async run(order: RunOrder, watch?: RunWatch): Promise<Run> {
+    watch?.checkBeforeRun();
+    return await this.#begin(() => this.#inner.run({ ...order, paths: this.#realPathsOf(order) }));
   }
 
-  load(order: LoadOrder): Promise<Run> {
-    return this.#begin(() => this.#inner.load({ ...order, path: this.#prefix + order.path }));
+  load(order: LoadOrder | VacuumOrder): Promise<Run> {
+    const real =
+      'paths' in order ? { ...order, paths: this.#realPathsOf(order) } : { ...order, path: this.#prefix + order.path };
+    return this.#begin(() => this.#inner.load(real));
+  }
+
+  #realPathsOf({ paths: { folder, file, checksums } }: Pick<RunOrder, 'paths'>): RunOrder['paths'] {
+    return { folder: this.#prefix + folder, file: this.#prefix + file, checksums: this.#prefix + checksums };
   }
 
   release(path: string): void {

@@ -44,7 +44,7 @@ const LARGE_PAYLOADS_MAX = 8;
 /** Calls that one client has in flight. */
 const LOOPS = 3;
 /** In virtual ms. A call with real SQLite costs more than one of the store, so clients pause at least `pauseMin`. */
-const TIMES = { timeouts: [300, 2_000, 10_000], probe: 60_000, retry: 100, pauseMin: 100 };
+const TIMES = { timeouts: [300, 2_000, 10_000], probe: 60_000, retry: 100, pauseMin: 100, auditAfterMax: 30 };
 /** No fault explains these. */
 const UNEXPECTED: readonly ErrorCode[] = ['Internal', 'InvalidArgument', 'InvalidConfig', 'LimitExceeded'];
 
@@ -179,12 +179,17 @@ export class TenantWorkload implements Workload {
     return true;
   }
 
-  /** The first read leaves a replica with one table in its cache. The second reads the others while they change. */
+  /** The first reads leave the replicas with one table in their caches. The audits read the others as they change. */
   async #readDuringAppend(caller: Caller, target: Target, prng: Prng, given: CommandOptions): Promise<void> {
     const options = { ...given, consistency: 'stale' } as const;
-    await this.#read(caller, target.key, 'ids', options);
+    const thrice = (read: () => Promise<unknown>): Promise<unknown> => Promise.all([read(), read(), read()]);
+    await thrice(() => this.#read(caller, target.key, 'ids', options));
+    const audit = async (): Promise<void> => {
+      await delay(this.#context.cluster.director, prng.integer(0, TIMES.auditAfterMax));
+      await this.#read(caller, target.key, 'audit', options);
+    };
     const writer = prng.pick(this.#clients).machine<JournalCode>();
-    await Promise.all([this.#append(writer, target, prng, given), this.#read(caller, target.key, 'audit', options)]);
+    await Promise.all([this.#append(writer, target, prng, given), thrice(audit)]);
   }
 
   #drawEntry({ id }: JournalCall, { isLarge }: Target, prng: Prng): JournalEntry {

@@ -2,11 +2,11 @@ import { tenantSubject } from '@flotilla/simulator/internal';
 import type { Scenarios } from './scenario.js';
 
 export const TENANT_SCENARIOS: Scenarios = {
-  // A leader comes back while its runs are still under way, and with connections that have missed changes. All the
-  // time, followers run stale queries on files that change.
+  // A leader comes back while its runs are still under way, and with connections that have missed changes. Then it
+  // stays, so that commands are quick, and followers run stale queries on files that change.
   'tenants-leader-away-and-back': {
     subject: tenantSubject,
-    faultsMs: 15_000,
+    faultsMs: 30_000,
     config: { compaction: { entries: 200 } },
     workload: { clients: 4, keys: 1 },
     async play(run) {

@@ -266,9 +266,9 @@ test('a thread that imports a changed module runs no call', async () => {
   await start(0, { module: at('code.mjs') });
   writeFileSync(at('code.mjs'), 'export const commands = { add: () => -1 }, queries = {};');
   const { tenants } = await connect();
-  const slow = Promise.all(KEYS.slice(0, 6).map((key) => tenants.of(key, PATIENT).slow(1_000)));
+  const slow = Promise.all(KEYS.slice(0, 6).map((key) => tenants.of(key, PATIENT).slow(4_000)));
   const added = await Promise.all(KEYS.slice(6).map((key) => tenants.of(key, PATIENT).add('x')));
   await slow;
   expect(new Set(added)).toEqual(new Set([1]));
-  await until('the warning of the thread that was started', () => running[0]!.stderr.includes('has changed'));
+  await until('the warning of the thread that was started', () => running[0]!.stderr.includes('have changed'));
 });

@@ -35,7 +35,8 @@ export { SyncThreads } from './files/sync-threads.js';
 export { brokenReferences, checkDrop, checkNoWorse } from './migrations/foreign-keys.js';
 export { checkHistory } from './migrations/history-guard.js';
 export { type Migration, migrationOf, readMigrations } from './migrations/migration-files.js';
-export { baselineTooHigh, countRunElsewhere, MigrationHistory } from './migrations/migration-history.js';
+export { baselineTooHigh, runElsewhere } from './migrations/foreign-histories.js';
+export { upPartOf } from './migrations/up-part.js';
 export { actionOf, type Step, stepsOf, switchesKeysOff } from './migrations/migration-steps.js';
 export {
   argumentsOf,

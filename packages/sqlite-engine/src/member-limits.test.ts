@@ -1,8 +1,12 @@
 import { expect, test } from 'vitest';
-import { threadCountFor } from './member-limits.js';
+import { threadCountsFor } from './member-limits.js';
 
-test('the threads of a member follow its memory and its cores', () => {
-  const MIB = 1_048_576;
-  expect([256, 512, 64_000].map((mib) => threadCountFor(mib * MIB, 64))).toEqual([3, 4, 8]);
-  expect([threadCountFor(64_000 * MIB, 2), threadCountFor(undefined, 64)]).toEqual([4, 4]);
+test.for([
+  { mib: 256, cores: 64, usual: 3, most: 3 },
+  { mib: 512, cores: 64, usual: 4, most: 4 },
+  { mib: 64_000, cores: 64, usual: 8, most: 64 },
+  { mib: 2_048, cores: 2, usual: 4, most: 16 },
+  { mib: undefined, cores: 64, usual: 4, most: 4 },
+])('a member with $mib MiB and $cores cores has $usual to $most threads', ({ mib, cores, usual, most }) => {
+  expect(threadCountsFor(mib && mib * 1_048_576, cores)).toEqual({ usual, most });
 });

@@ -4,14 +4,21 @@ import { availableParallelism } from 'node:os';
 import { codeOf } from '@flotilla/storage-node/internal';
 
 /** A thread with Drizzle and its caches takes about half of `bytesEach`. The rest of the member needs the other half. */
-const THREADS = { least: 3, most: 8, beyondCores: 2, bytesEach: 128 * 1_048_576, withoutFacts: 4 };
+const THREADS = { least: 3, usualMax: 8, most: 64, beyondCores: 2, bytesEach: 128 * 1_048_576, withoutFacts: 4 };
 /** An open tenant has three descriptors, and the open tenants may take a quarter of all. */
 const OPEN = { most: 256, descriptorsEach: 3 * 4 };
 
+/** How many threads a member starts with, and how many it may have while calls run for seconds. */
+export interface ThreadCounts {
+  readonly usual: number;
+  readonly most: number;
+}
+
 /** @param memoryBytes That of the container or computer, if it is known */
-export function threadCountFor(memoryBytes: number | undefined, cores: number = availableParallelism()): number {
+export function threadCountsFor(memoryBytes: number | undefined, cores: number = availableParallelism()): ThreadCounts {
   const byMemory = memoryBytes === undefined ? THREADS.withoutFacts : Math.floor(memoryBytes / THREADS.bytesEach);
-  return Math.max(THREADS.least, Math.min(THREADS.most, cores + THREADS.beyondCores, byMemory));
+  const most = Math.max(THREADS.least, Math.min(THREADS.most, byMemory));
+  return { usual: Math.min(most, THREADS.usualMax, cores + THREADS.beyondCores), most };
 }
 
 /** How many tenants stay open without threads. @param folder Any that may be read */

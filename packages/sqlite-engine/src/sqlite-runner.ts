@@ -9,16 +9,19 @@ import type {
   TenantRunner,
   VacuumOrder,
 } from '@flotilla/tenants/internal';
+import { isSameFunction } from './code/function-text.js';
+import { releaseOf } from './code/release-of.js';
 import { checkGuard } from './files/guard-check.js';
 import { ensureTemporaryFolder } from './files/temporary-folder.js';
-import { openTenantsMax, threadCountFor } from './member-limits.js';
+import { openTenantsMax, threadCountsFor } from './member-limits.js';
+import { differsInOrder } from './running/empty-database.js';
 import { EventLoopRunner } from './running/event-loop-runner.js';
 import type { TenantFunctions } from './running/tenant-calls.js';
 import { type EngineSettings, TenantEngine } from './running/tenant-engine.js';
 import { ThreadPool } from './threads/thread-pool.js';
 
 /** Without a module, so many threads load files. */
-const LOADING_THREADS = 2;
+const LOADING_THREADS = { usual: 2, most: 2 };
 /** In place of the name of a call. */
 const [MIGRATION, LOAD] = [' migration', ' load'];
 /** A tenant is closed after one to two times this long without a call (ms). */
@@ -39,6 +42,7 @@ export class SqliteRunner implements TenantRunner {
   readonly code: TenantCode;
   readonly blocks: boolean;
   readonly #engine: TenantEngine;
+  readonly #functions: TenantFunctions;
   readonly #runtime: Runtime;
   readonly #eventLoop: EventLoopRunner;
   /** Without a module, it only loads files. */
@@ -52,12 +56,19 @@ export class SqliteRunner implements TenantRunner {
     this.#runtime = runtime;
     this.#eventLoop = new EventLoopRunner(runtime);
     this.#engine = new TenantEngine(settings, functions, runtime);
-    const threads = settings.module === undefined ? LOADING_THREADS : threadCountFor(runtime.memory?.()?.totalBytes);
+    const threads = settings.module === undefined ? LOADING_THREADS : threadCountsFor(runtime.memory?.()?.totalBytes);
     this.#pool = threadSource === undefined ? undefined : new ThreadPool(threadSource, settings, threads);
     this.#scratch = settings.scratch.slice(0, -1);
     this.blocks = settings.module === undefined;
     const { commands, queries } = functions;
-    this.code = { commands: Object.keys(commands), queries: Object.keys(queries), ...this.#engine.migrations.code };
+    const { migrations } = this.#engine;
+    this.#functions = functions;
+    this.code = {
+      commands: Object.keys(commands),
+      queries: Object.keys(queries),
+      release: releaseOf(migrations.own, functions),
+      differsInOrder: (order) => differsInOrder(migrations, order),
+    };
   }
 
   /** Rejects with InvalidConfig if the guard does not hold, or the module cannot be imported or has other functions. */
@@ -70,9 +81,16 @@ export class SqliteRunner implements TenantRunner {
     if (this.#pool === undefined) throw invalidConfig('module', 'threads need a built package of Flotilla');
     const found = await this.#pool.start();
     for (const kind of ['commands', 'queries'] as const) {
-      const missing = this.code[kind].find((name) => !found[kind].includes(name));
-      if (missing !== undefined)
-        throw invalidConfig('module', `it must export the same \`${kind}\`, and lacks ${shown(missing)}`);
+      for (const [name, run] of Object.entries(this.#functions[kind])) {
+        const text = found[kind].get(name);
+        if (text === undefined)
+          throw invalidConfig('module', `it must export the same \`${kind}\`, and lacks ${shown(name)}`);
+        if (!isSameFunction(String(run), text))
+          throw invalidConfig(
+            `${kind}.${name}`,
+            'is not the function that `module` exports, and threads would run that one. Wrap or change it within the module',
+          );
+      }
     }
   }
 

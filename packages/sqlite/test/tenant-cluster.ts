@@ -56,7 +56,9 @@ export async function tenantCluster(size: number, common: Options = {}, folders:
   await Promise.all(seeds.map((_, place) => start(place)));
   const client = await members[0]!.client();
   await until('all groups have all members', () =>
-    [...members[0]!.node.routing().groups.values()].every(({ voters }) => voters.length === size),
+    [...members[0]!.node.routing().groups.values()].every(
+      ({ voters }) => voters.length === Math.min(size, common.replicationFactor ?? 3),
+    ),
   );
   return {
     members,

@@ -168,14 +168,6 @@ describe('a migration', () => {
     expect(await (await start(0, { migrations })).of('bad').texts()).toEqual(['a']);
   });
 
-  test('in a shorter list that is not the beginning of the history is refused', async () => {
-    const { members, start } = await tenantCluster(1, { migrations });
-    await members[0]!.of('a').add('a');
-    const member = await start(0, { migrations: [migrations.join(';')] });
-    await expect(member.migrateAll()).rejects.toMatchObject({ code: 'InvalidConfig' });
-    await expect(member.of('a').add('b')).rejects.toMatchObject(refused('InvalidConfig'));
-  });
-
   test('that fails on an empty database keeps its member from starting', async () => {
     const options = {
       ...NOTES,

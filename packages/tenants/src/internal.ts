@@ -10,6 +10,7 @@ export { RECURSION_MS } from './leader/runner.js';
 export type {
   CallsOfRequest,
   LoadOrder,
+  MigrationOrder,
   Run,
   RunOrder,
   RunWatch,
@@ -19,6 +20,15 @@ export type {
   VacuumOrder,
 } from './leader/runner.js';
 export { TENANT_HISTORY, type TenantGroups, tenantGroups } from './tenant-groups.js';
+export { compareHistory, conflictText, type MigrationIdentity } from './deploys/migration-identity.js';
+export {
+  type FunctionOutline,
+  type MigrationList,
+  type MigrationScript,
+  type Release,
+  RELEASE_IDS_FROM,
+  wordsOf,
+} from './deploys/release.js';
 
 // Calling them.
 export { UPLOAD_BYTES_PER_LIMIT } from './leader/uploads.js';

@@ -1,4 +1,4 @@
-import { SessionStateMachine } from '@flotilla/cluster';
+import { type ReadinessCheck, SessionStateMachine } from '@flotilla/cluster';
 import type { KvGroups, KvStateMachine } from '@flotilla/kv';
 import { groupsAround } from '@flotilla/kv/internal/endpoint';
 import type { TenantDisk } from '@flotilla/storage/internal';
@@ -6,11 +6,16 @@ import { PAGE_BYTES } from './format/page-sums.js';
 import { Replicas } from './replica/replicas.js';
 import { TenantMachine } from './replica/tenant-machine.js';
 import { TenantHandler, type TenantOptions } from './tenant-handler.js';
+import { readinessOf } from './tenant-report.js';
 
 /** What a server needs to have tenants in its groups. */
 export interface TenantGroups {
   readonly groups: KvGroups;
   readonly replicas: Replicas;
+  /** Resolves once the member's release has passed its check. Rejects with InvalidConfig, or with Shutdown. */
+  readonly accepted: Promise<void>;
+  /** The same for `/readyz`. */
+  readonly readiness: () => ReadinessCheck;
   /** The size of a replica's folder, without a look at its files. Undefined while it is not open. */
   readonly diskBytesOf: (group: number) => number | undefined;
 }
@@ -27,9 +32,12 @@ export function tenantGroups(options: TenantOptions): TenantGroups {
     replicas.add(group, { tenants, sessions });
     return sessions;
   };
+  const handler = new TenantHandler(options, replicas);
   return {
-    groups: groupsAround(wrap, new TenantHandler(options, replicas)),
+    groups: groupsAround(wrap, handler),
     replicas,
+    accepted: handler.accepted,
+    readiness: () => readinessOf(handler.releaseState),
     diskBytesOf(group) {
       const replica = replicas.find(group);
       return (

@@ -25,6 +25,8 @@ import {
 } from '@flotilla/protocol/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { TenantDisk } from '@flotilla/storage/internal';
+import { Deploys } from './deploys/deploys.js';
+import type { ClientSource, ReleaseState } from './deploys/release-check.js';
 import { tenantName } from './format/tenant-errors.js';
 import { ClientCopies, FORWARDED_COPY } from './healing/client-copies.js';
 import { CopySource } from './healing/copy-source.js';
@@ -52,6 +54,8 @@ export interface TenantOptions {
   /** A folder for uploads, which is empty at the start. */
   readonly scratch: string;
   readonly tenantBytesMax: number;
+  /** For the check of this member's release. Without it, all members must have the same one. */
+  readonly client?: ClientSource | undefined;
 }
 
 /** The pause between two rounds of upkeep, and the one until the cluster has its level (ms). */
@@ -64,6 +68,8 @@ const CLOSING_MS = { most: 30_000, pause: 20 };
 export class TenantHandler implements CallHandler {
   readonly #options: TenantOptions;
   readonly #replicas: Replicas;
+  readonly #accepted = Promise.withResolvers<void>();
+  #isAnnounced = false;
   #started:
     | { readonly member: TenantMember; readonly parts: RequestParts; readonly requests: TenantRequests }
     | undefined;
@@ -71,6 +77,19 @@ export class TenantHandler implements CallHandler {
   constructor(options: TenantOptions, replicas: Replicas) {
     this.#options = options;
     this.#replicas = replicas;
+    // Not every caller asks for it.
+    this.#accepted.promise.catch(() => undefined);
+  }
+
+  /** See `TenantGroups`. */
+  get accepted(): Promise<void> {
+    return this.#accepted.promise;
+  }
+
+  /** It counts as accepted only once the other members have heard of it. */
+  get releaseState(): ReleaseState {
+    const state = this.#started?.parts.deploys.state;
+    return state === undefined || (state.kind === 'accepted' && !this.#isAnnounced) ? { kind: 'checking' } : state;
   }
 
   start(node: ClusterNode, runtime: Runtime): () => void {
@@ -78,8 +97,10 @@ export class TenantHandler implements CallHandler {
     const [replicas, stopping] = [this.#replicas, new AbortController()];
     const member = { node, runtime, disk, runner, replicas, signal: stopping.signal };
     const mending = new Mending(member, (damage, failure) => reportEvent(node, damageEvent(damage, failure)));
-    const runs = new TenantRuns(member, mending, tenantBytesMax);
-    const leading = { runs, lanes: new Lanes(member, runs), code: new MemberCode(member) };
+    const code: MemberCode = new MemberCode(member, () => deploys.checkAccepted());
+    const deploys = new Deploys(member, code, scratch);
+    const runs = new TenantRuns(member, { mending, deploys }, tenantBytesMax);
+    const leading = { runs, lanes: new Lanes(member, runs), code, deploys };
     const copies = new CopySource(runtime);
     const parts = {
       ...leading,
@@ -102,6 +123,7 @@ export class TenantHandler implements CallHandler {
     });
     const unobserve = node.observe({ groupRemoved: (group) => replicas.drop(group) });
     registerMetrics(member, parts);
+    this.#accepted.resolve(deploys.start(this.#options.client).then(() => void (this.#isAnnounced = true)));
     void keepUp(member, parts);
     void scrubTenants(member, mending);
     return () => {
@@ -161,12 +183,13 @@ export class TenantHandler implements CallHandler {
 /** Resolves when the member stops. */
 async function keepUp(member: TenantMember, parts: RequestParts): Promise<void> {
   const { node, runtime, replicas, signal } = member;
-  const fitness = new LeaderFitness(member, parts.lanes, parts.runs.room);
+  const fitness = new LeaderFitness(member, parts.lanes, parts.runs.room, parts.deploys);
   const round = async (): Promise<void> => {
     // A new cluster would otherwise wait for its absent seeds.
     if (!node.mayUse(FeatureLevel.tenants)) raiseLevelNow(node, FeatureLevel.tenants);
     for (const { group, large } of replicas.all())
       for (const { key } of large.all) if (leads(node, group)) parts.lanes.tidy({ group, key });
+    void parts.deploys.refresh();
     parts.lanes.shorten();
     fitness.check();
     parts.mending.sweep();

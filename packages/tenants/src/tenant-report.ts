@@ -1,6 +1,8 @@
 // What operators see of a member's tenants.
+import type { ReadinessCheck } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
 import type { TenantsReport } from '@flotilla/kv/internal/endpoint';
+import type { ReleaseState } from './deploys/release-check.js';
 import { PAGE_BYTES } from './format/page-sums.js';
 import { NO_KEY } from './format/tenant-record.js';
 import { groupOf, leads, type TenantMember } from './tenant-member.js';
@@ -34,8 +36,8 @@ export function registerMetrics(member: TenantMember, parts: RequestParts): void
 }
 
 export function reportOf(
-  { node, runtime, runner, replicas }: TenantMember,
-  { runs, mending, lanes, onCopies }: RequestParts,
+  { node, runtime, replicas }: TenantMember,
+  { runs, mending, lanes, onCopies, deploys }: RequestParts,
 ): TenantsReport {
   const led = replicas.all().flatMap(({ group, directory }) => (leads(node, group) ? [directory] : []));
   const total = (of: (directory: (typeof led)[number]) => number): number =>
@@ -43,16 +45,31 @@ export function reportOf(
   const shownKey = (key: string): string | null => (key === NO_KEY ? null : key);
   const reasons = (errors: readonly (readonly [string, FlotillaError])[]): TenantsReport['failed'] =>
     errors.slice(0, REPORTED_MAX).map(([key, { message }]) => ({ key: shownKey(key), reason: message }));
-  const failed = runs.failedMigrations.current((key) => {
+  const failed = runs.failedMigrations.current((key, { stamp, schema }) => {
     const replica = replicas.find(groupOf(node, key));
-    return replica && (replica.directory.get(key)?.stamp ?? 0);
+    const record = replica?.directory.get(key);
+    // An older release may write to the tenant meanwhile, which need not mend it.
+    const wanted = deploys.listInUse(schema);
+    if (replica === undefined || wanted === undefined) return false;
+    return record === undefined ? stamp === 0 : !deploys.has(record, wanted);
   });
+  const { newest, state } = deploys;
   const [damaged, now] = [mending.failures, runtime.now()];
   const slow = [lanes, onCopies].flatMap((each) => each.runningSince(now - SLOW_MS)).slice(0, REPORTED_MAX);
   return {
     count: total((directory) => directory.countBelow(Infinity)),
     bytes: total(({ pages }) => pages * PAGE_BYTES),
-    unmigrated: total((directory) => directory.countBelow(runner.code.migrations)),
+    unmigrated: total((directory) =>
+      // Counting the migrations needs no look at each record, but misleads once one was taken back.
+      deploys.reverted.length === 0
+        ? directory.countBelow(newest.migrations.length)
+        : directory.countWhere((schema) => !deploys.has({ schema }, newest)),
+    ),
+    release: {
+      state: state.kind === 'trying' ? 'checking' : state.kind,
+      migrations: deploys.own.migrations.map(({ name, id }) => name || id),
+      ...(state.kind === 'refused' && { reason: state.error.message }),
+    },
     failedCount: failed.length,
     failed: reasons(failed),
     damagedCount: damaged.length,
@@ -61,4 +78,15 @@ export function reportOf(
     mended: mending.count,
     slow: slow.map(({ key, name, since }) => ({ key: shownKey(key), name, forMs: Math.round(now - since) })),
   };
+}
+
+export function readinessOf(state: ReleaseState): ReadinessCheck {
+  const name = 'release';
+  if (state.kind === 'accepted') return { name, ok: true, detail: 'its migrations fit the cluster' };
+  if (state.kind === 'refused') return { name, ok: false, detail: state.error.message };
+  const doing =
+    state.kind === 'trying'
+      ? 'trying its new migrations on copies of tenants'
+      : 'comparing its migrations with those of the cluster';
+  return { name, ok: false, detail: state.obstacle === undefined ? doing : `${doing}: ${state.obstacle}` };
 }

@@ -4,6 +4,8 @@ import { invalidArgument, malformed, shown } from '@flotilla/errors/internal';
 import { belowLevel, type CallRequest, type QueryRequest } from '@flotilla/kv/internal/endpoint';
 import { encodeReply, noStateInTenants, REMOVAL, returned, STALE_REPLY } from '@flotilla/machine-format/internal';
 import { type Batch, type Call, decodeBatch, FeatureLevel, STATE_CALL } from '@flotilla/protocol/internal';
+import { type Deploys, needsNewerRelease, type NewerRelease } from './deploys/deploys.js';
+import { RELEASE_IDS_FROM } from './deploys/release.js';
 import { ADDRESSED_QUESTION, SERVED_STEP } from './format/file-pieces.js';
 import { tenantOfHead } from './format/tenant-record.js';
 import type { ClientCopies } from './healing/client-copies.js';
@@ -12,10 +14,9 @@ import type { Mending } from './healing/mending.js';
 import { refusalOf, resultOf } from './leader/batches.js';
 import { endingOnce, type Place, type ReadJob } from './leader/jobs.js';
 import type { Lanes } from './leader/lanes.js';
-import type { MemberCode } from './leader/member-code.js';
+import type { CodeNames, MemberCode } from './leader/member-code.js';
 import type { MigrationWalks } from './leader/migration-walks.js';
 import type { QueriesOnCopies } from './leader/queries-on-copies.js';
-import type { TenantCode } from './leader/runner.js';
 import type { TenantRuns } from './leader/tenant-runs.js';
 import type { Uploads } from './leader/uploads.js';
 import { WRITE_ORDER } from './orders/order-formats.js';
@@ -26,6 +27,7 @@ export interface RequestParts {
   readonly onCopies: QueriesOnCopies;
   readonly runs: TenantRuns;
   readonly code: MemberCode;
+  readonly deploys: Deploys;
   readonly walks: MigrationWalks;
   readonly uploads: Uploads;
   readonly copies: CopySource;
@@ -46,7 +48,7 @@ export class TenantRequests {
   }
 
   call(request: CallRequest): void {
-    const { lanes, runs } = this.#parts;
+    const { lanes, runs, deploys } = this.#parts;
     const { place, batch, first } = this.#read(request);
     const { question, caller } = batch;
     runs.checkLeads(place.group);
@@ -54,11 +56,12 @@ export class TenantRequests {
     if (question !== undefined && question !== 'kind') throw notForTenants();
     if (question === undefined && first.name === REMOVAL.name)
       return lanes.write(place, { request: endingOnce(request), task: { kind: 'remove' } });
-    const { commands } = this.#member.runner.code;
-    const unknownAt = batch.calls.findIndex(({ name }) => !commands.includes(name));
-    if (unknownAt === 0) return void this.#callUnknown(request, place, first.name).catch(request.fail);
-    const calls = unknownAt < 0 ? batch.calls : batch.calls.slice(0, unknownAt);
-    lanes.write(place, { request: endingOnce(request), task: { kind: 'calls', caller, calls } });
+    const newer = deploys.newerFor(batch.version);
+    if (newer !== undefined) deploys.leaveTo(newer, place.group);
+    const refusedAt = batch.calls.findIndex((call) => !this.#canRun('commands', call, newer));
+    if (refusedAt === 0) return void this.#refuseCall(request, place, first, newer).catch(request.fail);
+    const calls = refusedAt < 0 ? batch.calls : batch.calls.slice(0, refusedAt);
+    lanes.write(place, { request: endingOnce(request), task: { kind: 'calls', caller, calls }, given: newer?.release });
   }
 
   query(request: QueryRequest): void {
@@ -92,11 +95,18 @@ export class TenantRequests {
     return { place: { group, key: tenantOfHead(operation.key) }, batch, first: batch.calls[0] as Call };
   }
 
-  #runQuery(request: QueryRequest, place: Place, { caller, calls: [call] }: Batch): void {
-    const { name } = call as Call;
-    if (!this.#member.runner.code.queries.includes(name))
-      return void this.#refuseUnknown(place.group, 'queries', name).catch(request.fail);
-    this.#parts.runs.queries.checkNotStuck(place.key, call as Call);
+  #runQuery(request: QueryRequest, place: Place, { caller, version, calls }: Batch): void {
+    const [{ deploys, runs }, call] = [this.#parts, calls[0] as Call];
+    let newer = deploys.newerFor(version);
+    const canRun = this.#canRun('queries', call, newer);
+    // A client's stale query asks for any replica as it is.
+    if (request.isStale && version < RELEASE_IDS_FROM && canRun) newer = undefined;
+    if (newer !== undefined) {
+      runs.checkLeads(place.group);
+      deploys.leaveTo(newer, place.group);
+    }
+    if (!canRun) return void this.#refuse(place.group, 'queries', call, newer).catch(request.fail);
+    runs.queries.checkNotStuck(place.key, call);
     const { answer, fail } = endingOnce({ ...request, session: undefined });
     const isWanted = (): boolean => {
       try {
@@ -109,7 +119,8 @@ export class TenantRequests {
     };
     const job: ReadJob = {
       caller,
-      calls: [call as Call],
+      calls: [call],
+      given: newer?.release,
       isWanted,
       answer: (outcome) => answer(outcome as Uint8Array),
       fail,
@@ -117,21 +128,40 @@ export class TenantRequests {
     this.#parts.onCopies.read(place, job, request.isStale);
   }
 
+  #canRun(kind: 'commands' | 'queries', call: Call, newer: NewerRelease | undefined): boolean {
+    return this.#member.runner.code[kind].includes(call.name) && newer?.args.obstacleTo(call) === undefined;
+  }
+
   /** A leader with other code may have applied the command. */
-  async #callUnknown(request: CallRequest, place: Place, name: string): Promise<void> {
+  async #refuseCall(request: CallRequest, place: Place, call: Call, newer: NewerRelease | undefined): Promise<void> {
     await this.#parts.runs.visit(place, true);
     const known = request.session && this.#member.replicas.knownResult(place.group, request.session);
-    if (known === undefined) await this.#refuseUnknown(place.group, 'commands', name);
+    if (known === undefined) await this.#refuse(place.group, 'commands', call, newer);
     else request.answer(known);
   }
 
-  async #refuseUnknown(group: number, kind: 'commands' | 'queries', name: string): Promise<never> {
-    await this.#parts.code.leaveToOthers(group, (code) => code[kind].includes(name));
-    throw unknownName(kind === 'commands' ? 'command' : 'query', name);
+  /** An older release may have a function that this member's has removed. */
+  async #refuse(
+    group: number,
+    kind: 'commands' | 'queries',
+    call: Call,
+    newer: NewerRelease | undefined,
+  ): Promise<never> {
+    const obstacle = newer?.args.obstacleTo(call);
+    if (obstacle !== undefined) throw needsNewerRelease(call, obstacle);
+    const { code } = this.#parts;
+    const others = [...(await code.ofOthers())].flatMap(([id, names]) => (names[kind].includes(call.name) ? [id] : []));
+    code.handOver(group, others);
+    const what = kind === 'commands' ? 'command' : 'query';
+    if (others.length === 0) throw unknownName(what, call.name);
+    throw invalidArgument(
+      'name',
+      `no replica of this tenant has the ${what} ${shown(call.name)}, only members with another release; nothing was done. Finish the deploy, or take it back`,
+    );
   }
 
   async #kindOf(name: string): Promise<'command' | 'query'> {
-    const kindIn = ({ commands, queries }: TenantCode): 'command' | 'query' | [] =>
+    const kindIn = ({ commands, queries }: Pick<CodeNames, 'commands' | 'queries'>): 'command' | 'query' | [] =>
       commands.includes(name) ? 'command' : queries.includes(name) ? 'query' : [];
     const [own] = [this.#member.runner.code].flatMap(kindIn);
     const kind = own ?? [...(await this.#parts.code.ofOthers()).values()].flatMap(kindIn)[0];
@@ -163,7 +193,11 @@ export class TenantRequests {
     }
     const held = endingOnce(request, () => uploads.forget(id));
     try {
-      lanes.write(place, { request: held, task: { kind: 'replace', path, baseline: order.baseline } });
+      lanes.write(place, {
+        request: held,
+        task: { kind: 'replace', path, baseline: order.baseline },
+        given: this.#parts.deploys.newest,
+      });
     } catch (error) {
       held.fail(error);
     }

@@ -22,6 +22,7 @@ import { statusesOf } from '../cli/connection.js';
 import { ExitCode } from '../errors/exit-code.js';
 import { byteSize } from '../output/numbers.js';
 import { json, line } from '../output/print.js';
+import { releaseLines } from '../output/release-lines.js';
 import { type Cell, table } from '../output/table.js';
 
 const LINKS_SHOWN_MAX = 4;
@@ -59,6 +60,7 @@ export function statusCommand(): Command {
       if (replicationFactor !== undefined) line(`replication factor ${replicationFactor}`);
       if (tenants !== undefined)
         line(`${leaderless.length > 0 ? 'in the groups with a leader: ' : ''}${tenantsText(tenants)}`);
+      for (const text of releaseLines(tenants?.releases ?? [], (node) => idAndName(node, names))) line(text);
       for (const problem of health.problems) line(problemText(problem));
       for (const step of healingSteps(answers)) line(step);
       line(`${reachText(nodes)}; ${leadersText(groups, leaderless, health)}`);
@@ -147,10 +149,10 @@ function trailingTable(replicas: readonly TrailingReplica[], names: ReadonlyMap<
   return table(['BEHIND', 'GROUP', 'TRAILS BY', 'TO RECEIVE'], rows);
 }
 
-function tenantsText({ count, bytes, unmigrated }: NonNullable<ReturnType<typeof tenantTotals>>): string {
+function tenantsText({ count, bytes, unmigrated, failed }: NonNullable<ReturnType<typeof tenantTotals>>): string {
   const rest =
     unmigrated === 0 ? '' : `; ${unmigrated} will be migrated at their next use, or by flotilla tenant migrate`;
-  return `${count} ${count === 1 ? 'tenant' : 'tenants'}, ${byteSize(bytes)}${rest}`;
+  return `${count} ${count === 1 ? 'tenant' : 'tenants'}, ${byteSize(bytes)}${rest}${failed === 0 ? '' : `; the migration has failed for ${failed}`}`;
 }
 
 function reachText(nodes: readonly NodeAnswer[]): string {

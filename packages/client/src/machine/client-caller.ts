@@ -31,6 +31,8 @@ interface OwnNames {
   readonly commands: readonly string[];
   readonly queries: readonly string[];
   readonly node: () => number;
+  /** The id of its release, which its calls carry in the place of a version. */
+  readonly release: number;
 }
 
 /** Calls one machine without its code. It asks the members for all that it cannot know. */
@@ -142,8 +144,9 @@ export class ClientCaller implements MachineCaller {
     options: InstanceOptions,
   ): Promise<readonly Uint8Array[]> {
     const { name } = batch.calls[0] as Call;
+    const version = this.#own?.release ?? ANY_VERSION;
     const reply = await withTraceFallback(batch.calls, (calls) => {
-      const body = encodeBatch({ ...batch, calls, version: ANY_VERSION });
+      const body = encodeBatch({ ...batch, calls, version });
       const standIn = (): Uint8Array => encodeBatch({ ...batch, calls: standInFor(calls), version: ANY_VERSION });
       return sendCalls(this.#sender, { kind, headKey, name, body, standIn, near: this.#own?.node() ?? 0 }, options);
     });

@@ -103,10 +103,17 @@ export interface MachinesReport {
 
 /** What a member knows of its tenants. Each list has the first 20. The key of the tenant without one is null. */
 export interface TenantsReport {
-  /** In the groups that it leads: their number, their size, and how many lack one of its migrations. */
+  /** In the groups that it leads: their number, their size, and how many lack a migration of the newest release. */
   readonly count: number;
   readonly bytes: number;
   readonly unmigrated: number;
+  /** From release 0.9: whether its code has passed its check, and its migrations, by name or by id. */
+  readonly release?: {
+    readonly state: 'checking' | 'accepted' | 'refused';
+    readonly migrations: readonly string[];
+    /** Why it was refused. */
+    readonly reason?: string;
+  };
   /** Those for which a migration has failed on this member. */
   readonly failedCount: number;
   readonly failed: readonly { readonly key: string | null; readonly reason: string }[];

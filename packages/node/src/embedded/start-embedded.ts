@@ -1,6 +1,8 @@
 import { CLUSTER_SETTINGS, type ClusterEvent, type GroupObserver } from '@flotilla/cluster';
 import { groupStopped, knownOptions } from '@flotilla/cluster/internal';
+import { isFlotillaError } from '@flotilla/errors';
 import {
+  aborted,
   check,
   checkOptions,
   FLAG,
@@ -13,6 +15,7 @@ import {
   TEXT,
   WHOLE,
 } from '@flotilla/errors/internal';
+import { onAbort } from '@flotilla/runtime';
 import { closeInOrder } from '../cleanup-stack.js';
 import { parseAllowedHosts } from '../http/http-address.js';
 import { archiveDataFolder, wasRemovedBeforeStart, whenClusterAnswers } from '../lifecycle/removed-member.js';
@@ -66,6 +69,9 @@ export async function startEmbedded(options: ServeOptions, partsOf: PartsOf = ()
       }
     }
     void started.failed.then(program.failed);
+    started.open.tenants?.accepted.catch(
+      (error: unknown) => isFlotillaError(error, 'InvalidConfig') && program.failed(error),
+    );
     void started.open.outgrown.then((memory) => program.failed(heapTooSmall(memory)));
     let stopping: Promise<void> | undefined;
     return { ...started, stop: () => (stopping ??= closeInOrder(started.stop, program.close)) };
@@ -74,10 +80,21 @@ export async function startEmbedded(options: ServeOptions, partsOf: PartsOf = ()
 
 /** What a program may use of its server. */
 export function embeddedServerOf({ open, client, readiness, stop }: StartedNode): EmbeddedServer {
-  const { node, reloader } = open;
+  const { node, reloader, tenants } = open;
+  const ready = async (signal?: AbortSignal): Promise<void> => {
+    await node.whenReady(signal);
+    if (tenants === undefined) return;
+    await new Promise<void>((resolve, reject) => {
+      const abort = (): void =>
+        reject(aborted('ready was aborted by the caller', { outcome: 'definite', cause: signal?.reason }));
+      if (signal?.aborted === true) return abort();
+      const unwatch = signal && onAbort(signal, abort);
+      void tenants.accepted.then(resolve, reject).finally(unwatch);
+    });
+  };
   return {
     node,
-    ready: waitingForStart('ready', (signal) => node.whenReady(signal), readiness),
+    ready: waitingForStart('ready', ready, readiness),
     readiness,
     client: waitingForStart('client', client, readiness),
     reloadCertificates: async () => reloader?.reload(),

@@ -20,6 +20,8 @@ export const SEVERITIES = {
   voters_missing: 'degraded',
   too_few_replicas: 'degraded',
   tenant_damaged: 'degraded',
+  tenant_migration_failed: 'degraded',
+  release_refused: 'degraded',
   single_server: 'warning',
   endpoint: 'warning',
   node_replaced: 'warning',
@@ -42,7 +44,6 @@ export const SEVERITIES = {
   machines_differ: 'warning',
   index_building: 'warning',
   index_stuck: 'warning',
-  tenant_migration_failed: 'warning',
   tenant_slow: 'warning',
 } as const;
 

@@ -1,5 +1,12 @@
 import type { OpenTelemetry } from '@flotilla/client';
-import type { ClusterEvent, ClusterNode, GroupObserver, ReplaceRebalancerParts, StateMachine } from '@flotilla/cluster';
+import type {
+  ClusterEvent,
+  ClusterNode,
+  GroupObserver,
+  ReplaceRebalancerParts,
+  StateMachine,
+  ReadinessCheck,
+} from '@flotilla/cluster';
 import { type Gateway, startGateway } from '@flotilla/gateway';
 import type { KvGroups } from '@flotilla/kv';
 import { type KvEndpoint, startKvNode } from '@flotilla/kv/endpoint';
@@ -62,6 +69,11 @@ export interface ProgramParts {
   readonly tenants?: {
     /** Called once the folder is locked. Its result is disposed of after the node has stopped. */
     open(): Promise<Disposable>;
+    /** Gets the server's own client, once its node listens. */
+    readonly opened: (gateway: Pick<Gateway, 'client'>) => void;
+    /** Resolves once the member's release has passed its check. Rejects with InvalidConfig, or with Shutdown. */
+    readonly accepted: Promise<void>;
+    readonly readiness: () => ReadinessCheck;
     readonly diskBytesOf: (group: number) => number | undefined;
     /** A folder for files on their way. Each start empties it. */
     readonly scratch: string;
@@ -189,6 +201,7 @@ export async function openNode(config: ServerConfig, around: HostProcess): Promi
   if (reloader !== undefined) stack.use(reloader);
   logQuota(groups, logger);
   if (quotaBytes === undefined) logUnknownMemory(systemRuntime.memory?.(), logger);
+  tenants?.opened(gateway);
   const kept = stack.move();
   const { snapshots } = storage;
   return {

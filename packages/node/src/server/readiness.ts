@@ -10,9 +10,14 @@ export function statusOf(open: OpenNode): ServerStatus {
   return { ...status, health: ownHealth(status) };
 }
 
+/** The checks without which a server should get no request. */
+export function servingChecks({ node, tenants }: OpenNode): readonly ReadinessCheck[] {
+  return tenants === undefined ? node.readiness() : [...node.readiness(), tenants.readiness()];
+}
+
 /** The checks of `/readyz`. Those of memory, folder and cluster can only warn. */
 export function readinessChecks(open: OpenNode): readonly ReadinessCheck[] {
-  const { node, groups, folder, reloader } = open;
+  const { groups, folder, reloader } = open;
   const ofFiles = [folder?.check(), reloader?.readiness()].filter((check) => check !== undefined);
-  return [...node.readiness(), memoryCheck(groups), ...ofFiles, healthCheck(statusOf(open).health)];
+  return [...servingChecks(open), memoryCheck(groups), ...ofFiles, healthCheck(statusOf(open).health)];
 }

@@ -10,7 +10,7 @@ import { PublicHttp } from '../http/public-http.js';
 import type { ServerLifecycle, StopSteps } from '../lifecycle/server-lifecycle.js';
 import { VERSION } from '../version.js';
 import { openNode, type OpenNode, type ProgramParts } from './open-node.js';
-import { readinessChecks } from './readiness.js';
+import { readinessChecks, servingChecks } from './readiness.js';
 import { builtInAddresses, type ServerConfig, validateConfig } from './server-config.js';
 import { checkOwnSeeds, warnOfIgnoredSettings } from './startup-checks.js';
 
@@ -57,7 +57,10 @@ export async function startNode(
   const apiModule = config.httpApi === 'off' ? undefined : await import('../http/api-listener.js');
   const opened = Promise.withResolvers<OpenNode>();
   const api = apiModule && new apiModule.ApiListener(config, logger, opened.promise);
-  const pageHttp = new PublicHttp(api, () => lifecycle.readiness(() => progress.open?.node.readiness()).ready);
+  const pageHttp = new PublicHttp(
+    api,
+    () => lifecycle.readiness(() => progress.open && servingChecks(progress.open)).ready,
+  );
   let http = '';
   if (config.http !== '') {
     const tokens = api === undefined ? '' : '; without a TLS proxy, tokens can be read on the way';

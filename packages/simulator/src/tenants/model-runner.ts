@@ -32,7 +32,11 @@ const RUN_MS = 1;
 
 /** Stands in for SQLite. The command `write` changes some pages, and the query `ids` lists the commands. */
 export class ModelRunner implements TenantRunner {
-  readonly code: TenantCode = { commands: ['write'], queries: ['ids'], migrations: 1, schema: 1 };
+  readonly code: TenantCode = {
+    commands: ['write'],
+    queries: ['ids'],
+    release: { id: 1, schema: 1, migrations: [], functions: [] },
+  };
   readonly blocks: boolean = false;
   readonly #disk: TenantDisk;
   readonly #runtime: Runtime;

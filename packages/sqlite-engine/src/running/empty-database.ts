@@ -1,4 +1,5 @@
-import { tenantName } from '@flotilla/tenants/internal';
+import { isFlotillaError } from '@flotilla/errors';
+import { type MigrationOrder, type MigrationScript, tenantName } from '@flotilla/tenants/internal';
 import { addExactMath } from '../connection/exact-math.js';
 import { IN_MEMORY } from '../connection/node-sqlite.js';
 import { openWithNumberedParameters } from '../connection/numbered-parameters.js';
@@ -6,16 +7,44 @@ import { PlainConnection } from '../connection/plain-connection.js';
 import type { TenantMigrations } from './tenant-migrations.js';
 
 /** A new database in memory. @throws {FlotillaError} InvalidConfig */
-export function migratedInMemory(migrations: TenantMigrations, key: string | undefined): PlainConnection {
+export function migratedInMemory(
+  migrations: TenantMigrations,
+  key: string | undefined,
+  order?: MigrationOrder,
+): PlainConnection {
   const connection = new PlainConnection(IN_MEMORY, openWithNumberedParameters(IN_MEMORY));
   connection.checksRecursion = true;
   try {
     addExactMath(connection.native);
     connection.ownScript('PRAGMA foreign_keys = ON');
-    migrations.run(connection, key === undefined ? 'an empty database' : tenantName(key));
+    migrations.run(connection, key === undefined ? 'an empty database' : tenantName(key), order);
     return connection;
   } catch (error) {
     connection.close();
+    throw error;
+  }
+}
+
+/** The order of a table's columns does not count, since statements name them. */
+const SCHEMA = `SELECT type, name, iif(type = 'table', NULL, sql) FROM sqlite_schema
+  UNION SELECT t.name, c.name, json_array(c.type, c."notnull", c.dflt_value, c.pk)
+    FROM sqlite_schema t, pragma_table_xinfo(t.name) c WHERE t.type = 'table' ORDER BY 1, 2`;
+
+/** See `TenantCode`. */
+export function differsInOrder(migrations: TenantMigrations, order: readonly number[]): boolean {
+  const { own } = migrations;
+  const schemaAfter = (list: readonly MigrationScript[]): string => {
+    const connection = migratedInMemory(migrations, undefined, { given: { ...own, migrations: list } });
+    try {
+      return JSON.stringify(connection.own(SCHEMA));
+    } finally {
+      connection.close();
+    }
+  };
+  try {
+    return schemaAfter(order.map((at) => own.migrations[at] as MigrationScript)) !== schemaAfter(own.migrations);
+  } catch (error) {
+    if (isFlotillaError(error, 'InvalidConfig')) return true;
     throw error;
   }
 }

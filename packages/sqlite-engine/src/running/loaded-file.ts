@@ -8,6 +8,7 @@ import {
   type ChangedFile,
   damagedTenant,
   type LoadOrder,
+  type MigrationOrder,
   NO_FILE,
   noRoom,
   PAGE_BYTES,
@@ -28,14 +29,14 @@ import type { TenantMigrations } from './tenant-migrations.js';
  * @throws {FlotillaError} InvalidArgument, InvalidConfig, QuotaExceeded, StorageFailed
  */
 export function loadFile(
-  { path, baseline, limit }: LoadOrder,
+  { path, baseline, limit, ...order }: LoadOrder,
   migrations: TenantMigrations,
   target: string,
 ): ChangedFile & Disposable {
   try {
     prepareUpload(path, (connection) => {
-      migrations.adopt(connection, baseline);
-      migrate(connection, migrations);
+      migrations.adopt(connection, baseline, order);
+      migrate(connection, migrations, order);
     });
   } finally {
     for (const each of [`${path}-wal`, `${path}-journal`]) removeFile(each);
@@ -90,10 +91,10 @@ function rebuilt(source: DiskFile, target: string, checks: SourceChecks): Change
 }
 
 /** A file that cannot be migrated must not take the place of one that works. */
-function migrate(connection: PlainConnection, migrations: TenantMigrations): void {
+function migrate(connection: PlainConnection, migrations: TenantMigrations, order: MigrationOrder): void {
   try {
     connection.ownScript('PRAGMA ignore_check_constraints = OFF');
-    migrations.run(connection, 'the file');
+    migrations.run(connection, 'the file', order);
   } catch (error) {
     if (!isFlotillaError(error, 'InvalidConfig')) throw error;
     throw unusable(

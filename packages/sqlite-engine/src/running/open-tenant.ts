@@ -40,8 +40,6 @@ type Tenant = Pick<RunOrder, 'key' | 'paths' | 'record'>;
 /** A tenant that a leader has open. Its connection shows the content that `stamp` names, whatever the file has. */
 export class OpenTenant implements Disposable {
   stamp: number;
-  /** Whether its migrations have been compared with those of this member. */
-  isHistoryChecked: boolean = false;
   #shape: FileShape;
   readonly #tenant: Tenant;
   readonly #scratch: ScratchConnection;

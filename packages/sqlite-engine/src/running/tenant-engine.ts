@@ -39,6 +39,8 @@ export interface EngineRun extends Omit<Run, 'nextChunk'> {
 const WEIGHT_MAX = 16_384;
 /** Their WALs take at most this many bytes of the disk for each page that a run may add, which is a quarter. */
 const WAL_BYTES_PER_PAGE = 1_024;
+/** During a deploy, calls need the schemas of this many releases. */
+const EMPTY_MAX = 2;
 
 /** Runs the calls of tenants with SQLite, in the thread in which it is. */
 export class TenantEngine {
@@ -56,8 +58,8 @@ export class TenantEngine {
   #walBytes = 0;
   #walBytesMax = Infinity;
   #links = 0;
-  /** Stands for all missing tenants in queries, which cannot change it. */
-  #empty: PlainConnection | undefined;
+  /** Stands for all missing tenants in queries, which cannot change it. There is one for each schema. */
+  readonly #empty = new Map<number, PlainConnection>();
 
   constructor(settings: EngineSettings, functions: TenantFunctions, runtime: Runtime) {
     this.migrations = new TenantMigrations(settings.migrations);
@@ -92,15 +94,17 @@ export class TenantEngine {
   }
 
   #runOnEmpty(batch: Batch): EngineRun {
-    if (this.#empty?.failure !== undefined) this.#closeEmpty();
-    this.#empty ??= migratedInMemory(this.migrations, undefined);
+    const { schema } = batch.order.given ?? this.migrations.own;
+    if (this.#empty.size > EMPTY_MAX || this.#empty.get(schema)?.failure !== undefined) this.#closeEmpty();
+    const empty = this.#empty.get(schema) ?? migratedInMemory(this.migrations, undefined, batch.order);
+    this.#empty.set(schema, empty);
     const begun = this.#runtime.now();
-    return { ...NO_CHANGE, outcomes: runBatch(this.#empty, batch), runMs: this.#runtime.now() - begun };
+    return { ...NO_CHANGE, outcomes: runBatch(empty, batch), runMs: this.#runtime.now() - begun };
   }
 
   #closeEmpty(): void {
-    this.#empty?.close();
-    this.#empty = undefined;
+    for (const connection of this.#empty.values()) connection.close();
+    this.#empty.clear();
   }
 
   #runOnFile(batch: Batch): EngineRun {
@@ -125,10 +129,7 @@ export class TenantEngine {
       tenant.limitGrowth(order.growthPagesMax);
       const begun = this.#runtime.now();
       tenant.checkBeforeRun(begun);
-      // Older code has nothing to run. But a shorter list may also be another one, as after a squash.
-      const mustCompare = record?.schema !== this.migrations.code.schema && !tenant.isHistoryChecked;
-      if (mustMigrate || mustCompare) this.migrations.run(tenant.connection, tenantName(key));
-      tenant.isHistoryChecked = true;
+      if (mustMigrate) this.migrations.run(tenant.connection, tenantName(key), order);
       const outcomes = runBatch(tenant.connection, batch);
       const runMs = this.#runtime.now() - begun;
       // Only a command that has not thrown creates a tenant.

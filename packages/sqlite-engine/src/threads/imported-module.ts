@@ -1,8 +1,8 @@
 // How a thread gets the functions of the program.
 import { createHash } from 'node:crypto';
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
-import { pathToFileURL } from 'node:url';
+import { existsSync, readFileSync } from 'node:fs';
+import * as modules from 'node:module';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { invalidConfig } from '@flotilla/errors/internal';
 import type { TenantFunctions } from '../running/tenant-calls.js';
 
@@ -11,16 +11,44 @@ const TSX_FLAG = /^(?:--import=)?(?:tsx(?:\/esm)?|(file:.*\/tsx\/dist\/.*))$/;
 
 type Exports = Partial<TenantFunctions> & { readonly default?: Partial<TenantFunctions> };
 
+/** From Node 22.15 on, and in Deno. The types of this repository are those of an older Node. */
+interface Hooks {
+  registerHooks?(hooks: {
+    resolve(specifier: string, context: unknown, next: (specifier: string, context: unknown) => Resolved): Resolved;
+  }): { deregister(): void };
+}
+
+interface Resolved {
+  readonly url: string;
+}
+
+interface Imported {
+  readonly functions: TenantFunctions;
+  /** Differs once the module, or any file that it imports, has changed. Undefined if the runtime does not name those. */
+  readonly digest: string | undefined;
+}
+
 /** @throws {FlotillaError} InvalidConfig */
-export async function functionsIn(module: string | undefined): Promise<TenantFunctions> {
-  if (module === undefined) return { commands: {}, queries: {} };
+export async function importModule(module: string | undefined): Promise<Imported> {
+  if (module === undefined) return { functions: { commands: {}, queries: {} }, digest: '' };
+  const urls = new Set([module]);
+  let hooks: { deregister(): void } | undefined;
   try {
     await registerTsx(module);
+    hooks = (modules as Hooks).registerHooks?.({
+      resolve(specifier, context, next) {
+        const resolved = next(specifier, context);
+        urls.add(resolved.url);
+        return resolved;
+      },
+    });
     const exported = (await import(module)) as Exports;
     const { commands = {}, queries = {} } = exported.commands === undefined ? (exported.default ?? {}) : exported;
-    return { commands, queries };
+    return { functions: { commands, queries }, digest: hooks && digestOf(urls) };
   } catch (cause) {
     throw invalidConfig('module', `a thread cannot import ${module}: ${(cause as Error).message}`);
+  } finally {
+    hooks?.deregister();
   }
 }
 
@@ -28,13 +56,23 @@ export async function functionsIn(module: string | undefined): Promise<TenantFun
 async function registerTsx(module: string): Promise<void> {
   const flag = process.execArgv.map((each) => TSX_FLAG.exec(each)).find((match) => match !== null);
   if (flag === undefined) return;
-  const api = pathToFileURL(createRequire(flag[1] ?? module).resolve('tsx/esm/api')).href;
+  const api = pathToFileURL(modules.createRequire(flag[1] ?? module).resolve('tsx/esm/api')).href;
   ((await import(api.replace(/\.cjs$/, '.mjs'))) as { register(): void }).register();
 }
 
-/** Differs once the module's file, or any of the functions, has been edited. */
-export function digestOf(module: string | undefined, { commands, queries }: TenantFunctions): string {
+function digestOf(urls: ReadonlySet<string>): string {
   const hash = createHash('sha256');
-  if (module?.startsWith('file:') === true) hash.update(readFileSync(new URL(module)));
-  return hash.update([commands, queries].flatMap((each) => Object.entries(each).flat()).join('\0')).digest('hex');
+  // A loader may add a query that differs each time.
+  for (const url of new Set([...urls].map((each) => each.replace(/\?.*/, '')).sort()))
+    hash.update(url).update(contentOf(url));
+  return hash.digest('hex');
+}
+
+/** Empty for what is not a file, or may not be read. Those are packages in Deno's cache, whose paths have a version. */
+function contentOf(url: string): Uint8Array | string {
+  if (!url.startsWith('file:')) return '';
+  const path = fileURLToPath(url);
+  const { Deno } = globalThis as { Deno?: { permissions: { querySync(permission: object): { state: string } } } };
+  const mayRead = (Deno?.permissions.querySync({ name: 'read', path }).state ?? 'granted') === 'granted';
+  return mayRead && existsSync(path) ? readFileSync(path) : '';
 }

@@ -6,7 +6,7 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import type { RunOrder } from '@flotilla/tenants/internal';
 import { hasMoreChunks } from '../running/held-changes.js';
 import { type EngineRun, TenantEngine } from '../running/tenant-engine.js';
-import { digestOf, functionsIn } from './imported-module.js';
+import { importModule } from './imported-module.js';
 import { type Answer, type Notice, type Question, SHARED, type ThreadSettings } from './thread-messages.js';
 
 const port = parentPort as MessagePort;
@@ -14,7 +14,7 @@ const answer = (given: Answer): void => port.postMessage(given, []);
 const fail = (error: unknown): void => answer({ error: encodeError(toFlotillaError(error)) });
 
 async function serve(settings: ThreadSettings): Promise<void> {
-  const functions = await functionsIn(settings.module);
+  const { functions, digest } = await importModule(settings.module);
   const engine = new TenantEngine(settings, functions, systemRuntime);
   const { shared } = settings;
   const beginCall = (index: number): (() => boolean) => {
@@ -50,11 +50,15 @@ async function serve(settings: ThreadSettings): Promise<void> {
   });
   answer({
     value: {
-      commands: Object.keys(functions.commands),
-      queries: Object.keys(functions.queries),
-      digest: digestOf(settings.module, functions),
+      commands: textsOf(functions.commands),
+      queries: textsOf(functions.queries),
+      digest,
     },
   });
+}
+
+function textsOf(functions: object): Map<string, string> {
+  return new Map(Object.entries(functions).map(([name, run]) => [name, String(run)]));
 }
 
 serve(workerData as ThreadSettings).catch(fail);

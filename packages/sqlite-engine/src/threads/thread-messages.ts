@@ -30,10 +30,11 @@ export type Question =
 export type Notice = { readonly kind: 'end' } | { readonly kind: 'release'; readonly path: string };
 
 export interface Names {
-  readonly commands: readonly string[];
-  readonly queries: readonly string[];
-  /** Of the code that it has imported. */
-  readonly digest: string;
+  /** The text of each function, by its name. */
+  readonly commands: ReadonlyMap<string, string>;
+  readonly queries: ReadonlyMap<string, string>;
+  /** Of the files that it has imported; undefined if it cannot tell which those are. */
+  readonly digest: string | undefined;
 }
 
 export type RunAnswer = Pick<Run, 'outcomes' | 'first' | 'writtenPages' | 'runMs'>;

@@ -2,6 +2,7 @@ import { invalidConfig, notReady, shutdown } from '@flotilla/errors/internal';
 import type { Timer } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { Run, RunWatch } from '@flotilla/tenants/internal';
+import type { ThreadCounts } from '../member-limits.js';
 import { hasMoreChunks, HeldChanges } from '../running/held-changes.js';
 import { TenantThread } from './tenant-thread.js';
 import type { Names, Question, RunAnswer, ThreadSettings } from './thread-messages.js';
@@ -13,6 +14,8 @@ const SLOW_MS = 100;
  * second, and gives up its thread after ten (ms).
  */
 const WATCH_MS = { every: 250, interrupt: 1_000, giveUp: 10_000 };
+/** A thread whose run has taken this long no longer counts among the usual ones (ms). */
+const LONG_MS = 2_000;
 /** After a thread has failed to start, no other is tried for this long (ms). */
 const RETRY_MS = 10_000;
 
@@ -43,7 +46,8 @@ interface Waiting extends PromiseWithResolvers<Slot> {
 }
 
 /**
- * A fixed number of threads, for which further runs wait. So a burst of slow calls takes no more memory than a few.
+ * A few threads, for which further runs wait, so that a burst of reports takes no more memory than a few. Only runs of
+ * seconds bring further threads, as far as the member's memory allows.
  * The call with the fewest threads goes first, and a slow one never gets the last idle thread, so quick ones go on.
  *
  * A thread keeps only its last tenant open: SQLite lets one connection of a process have a file, and a busy thread
@@ -52,7 +56,7 @@ interface Waiting extends PromiseWithResolvers<Slot> {
 export class ThreadPool {
   readonly #source: string;
   readonly #settings: Omit<ThreadSettings, 'shared'>;
-  readonly #size: number;
+  readonly #counts: ThreadCounts;
   readonly #slots = new Set<Slot>();
   /** By name. The name that has waited longest comes first. */
   readonly #waiting = new Map<string, Waiting[]>();
@@ -64,12 +68,13 @@ export class ThreadPool {
   /** That of the first thread. */
   #digest: string | undefined;
   #failedAt = -Infinity;
+  #hasStarted = false;
   #isStopped = false;
 
-  constructor(source: string, settings: Omit<ThreadSettings, 'shared'>, size: number) {
+  constructor(source: string, settings: Omit<ThreadSettings, 'shared'>, counts: ThreadCounts) {
     this.#source = source;
     this.#settings = settings;
-    this.#size = size;
+    this.#counts = counts;
   }
 
   /** Whether all its threads are lost, and no other could start. */
@@ -83,12 +88,15 @@ export class ThreadPool {
   }
 
   /**
-   * Starts all threads, and resolves to the functions that they have found. A deploy may overwrite the files of the
+   * Starts the usual threads, and resolves to the functions that they have found. A deploy may overwrite the files of the
    * module later.
    */
   async start(): Promise<Names> {
-    const [names] = await Promise.all(Array.from({ length: this.#size }, () => this.#startThread()));
-    return names as Names;
+    const names = await this.#startThread();
+    // One after the other, since an import takes far more memory while it runs than afterwards.
+    while (this.#slots.size < this.#counts.usual && !this.#isStopped) await this.#startThread();
+    this.#hasStarted = true;
+    return names;
   }
 
   async run(job: PoolJob): Promise<Run> {
@@ -124,12 +132,12 @@ export class ThreadPool {
       if (slot.path?.startsWith(path) === true) slot.thread.tell({ kind: 'release', path });
   }
 
-  /** Closes the tenants that were last used before that time. Without a module, it also ends their threads. */
+  /** Closes the tenants that were last used before that time. It ends their threads too, unless those are the usual ones for a module. */
   endUnusedSince(time: number): void {
     for (const slot of this.#slots) {
       if (!isIdle(slot) || slot.since >= time) continue;
       if (slot.path !== undefined) this.release(slot.path);
-      if (this.#settings.module === undefined) this.#end(slot);
+      if (this.#settings.module === undefined || this.#slots.size > this.#counts.usual) this.#end(slot);
     }
     this.#assign();
   }
@@ -142,15 +150,17 @@ export class ThreadPool {
   }
 
   async #startThread(): Promise<Names> {
-    const scratch = `${this.#settings.scratch}thread-${this.#started++}-`;
+    const number = this.#started++;
+    const scratch = `${this.#settings.scratch}thread-${number}-`;
     const thread = new TenantThread(this.#source, { ...this.#settings, scratch });
     const slot: Slot = { thread, path: undefined, isStarting: true, job: undefined, since: 0, interrupted: undefined };
     this.#slots.add(slot);
     try {
       const names = await thread.started;
       // Newer functions would run on the schema of this member's migrations.
-      if (names.digest !== (this.#digest ??= names.digest))
-        throw invalidConfig('module', 'it, or a file that it imports, has changed since this member started');
+      const isLater = number >= this.#counts.usual;
+      if (names.digest === undefined ? isLater : names.digest !== (this.#digest ??= names.digest))
+        throw invalidConfig('module', 'it, or a file that it imports, may have changed since this member started');
       slot.isStarting = false;
       this.#free(slot);
       return names;
@@ -162,7 +172,9 @@ export class ThreadPool {
 
   #notStarted(error: Error): void {
     if (this.#failedAt === -Infinity && !this.#isStopped)
-      process.emitWarning(`a thread for tenants cannot be replaced until this member restarts: ${error.message}`);
+      process.emitWarning(
+        `no further thread for tenants can start until this member restarts, so slow calls may hold up other tenants: ${error.message}`,
+      );
     this.#failedAt = systemRuntime.now();
     this.#assign();
   }
@@ -200,10 +212,16 @@ export class ThreadPool {
       resolve(Object.assign(slot, { job, since: systemRuntime.now() }));
       this.#timer ??= systemRuntime.setTimer(WATCH_MS.every, () => this.#watch());
     }
-    const isNeeded = this.#waiting.size > 0 || this.#settings.module !== undefined;
-    if (isNeeded && this.#slots.size < this.#size && systemRuntime.now() >= this.#failedAt + RETRY_MS)
-      this.#startThread().catch((error: unknown) => this.#notStarted(error as Error));
+    if (this.#needsThread()) this.#startThread().catch((error: unknown) => this.#notStarted(error as Error));
     if (this.#slots.size === 0) this.#refuseWaiting(notReady('this member has no thread for tenants'));
+  }
+
+  #needsThread(): boolean {
+    const [{ usual, most }, slots, now] = [this.#counts, [...this.#slots], systemRuntime.now()];
+    if (now < this.#failedAt + RETRY_MS || slots.some(({ isStarting }) => isStarting)) return false;
+    if (this.#waiting.size === 0) return this.#hasStarted && slots.length < usual;
+    const long = slots.filter(({ job, since }) => job !== undefined && since < now - LONG_MS).length;
+    return slots.length < Math.min(most, usual + long);
   }
 
   /** Undefined if all must wait. @param isForLast Whether only one thread is idle */
@@ -224,6 +242,7 @@ export class ThreadPool {
   #watch(): void {
     const busy = [...this.#slots].filter(({ job }) => job !== undefined);
     this.#timer = busy.length === 0 ? undefined : systemRuntime.setTimer(WATCH_MS.every, () => this.#watch());
+    this.#assign();
     for (const slot of busy) {
       const { thread, job, since } = slot;
       const [call, ms] = [thread.runningCall, systemRuntime.now() - since];

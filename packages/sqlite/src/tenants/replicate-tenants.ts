@@ -53,6 +53,8 @@ const OF_OTHER_FORMS: Readonly<Record<string, string>> = {
     ),
   ),
 };
+/** How long a call that needs this member's migrations waits for their check by default (ms). */
+const READY_MS = 60_000;
 const COPY_RULES = { signal: SIGNAL, timeoutMs: DURATION };
 
 /** `replicateSqlite` with `numGroups`. */
@@ -83,7 +85,19 @@ export async function replicateTenants<Commands extends SqlFunctions, Queries ex
     tenantBytesMax,
   };
   const history = { historyVersions: TENANT_HISTORY.versions, historyBytes: TENANT_HISTORY.bytes };
-  const started = await startEmbedded({ ...ofServer, ...history }, () => partsOf(settings));
+  let parts: MemberParts | undefined;
+  const started = await startEmbedded({ ...ofServer, ...history }, () => (parts = partsOf(settings)));
+  const {
+    release,
+    tenants: { accepted },
+  } = parts as MemberParts;
+  const server = embeddedServerOf(started);
+  let refusal: Error | undefined;
+  let isAccepted = false;
+  accepted.then(
+    () => (isAccepted = true),
+    (error: unknown) => (refusal = error as Error),
+  );
   const {
     open: { gateway, node },
     lifecycle: { calls: gate },
@@ -91,17 +105,20 @@ export async function replicateTenants<Commands extends SqlFunctions, Queries ex
   const { commands, queries } = definition.functions;
   const kinds = { commands: Object.keys(commands), queries: Object.keys(queries) };
   const client = (wait: InstanceOptions): FlotillaClient | Promise<FlotillaClient> =>
-    gateway.connected ?? gateway.client(wait);
+    refusal === undefined ? (gateway.connected ?? gateway.client(wait)) : Promise.reject(refusal);
+  /** Only then do the leaders know this member's migrations. */
+  const untilAccepted = ({ signal, timeoutMs = READY_MS }: InstanceOptions = {}): Promise<void> =>
+    isAccepted ? accepted : server.ready({ timeoutMs, ...(signal && { signal }) });
   const names = [...kinds.commands, ...kinds.queries];
   const tenants = instancesFrom<{ initial: () => never; commands: Commands; queries: Queries }>({
     machine: DEFAULT_MACHINE,
     names,
     gate,
     client,
-    callerOf: (parts) => new ClientCaller(parts, { ...kinds, node: () => node.nodeId }),
+    callerOf: (callerParts) => new ClientCaller(callerParts, { ...kinds, release, node: () => node.nodeId }),
   });
   return {
-    ...embeddedServerOf(started),
+    ...server,
     ...memberChangesOf(node),
     of(...given) {
       checkTenantKey(given[0]);
@@ -109,7 +126,10 @@ export async function replicateTenants<Commands extends SqlFunctions, Queries ex
     },
     list: tenants.list as TenantsMember<Commands, Queries>['list'],
     remove: tenants.remove,
-    migrateAll: tenants.migrateAll,
+    async migrateAll(given) {
+      await untilAccepted(given);
+      return await tenants.migrateAll(given);
+    },
     copyTo: (path, given = {}) =>
       gate.run(async () => {
         checkCopy(path, given, { consistency: oneOf('linearizable', 'stale', 'local') });
@@ -131,6 +151,7 @@ export async function replicateTenants<Commands extends SqlFunctions, Queries ex
       gate.run(async () => {
         checkCopy(path, given, { baseline: WHOLE });
         const { key, baseline = 0, ...wait } = given;
+        await untilAccepted(wait);
         const source = { path: resolve(parsePath(path, 'path')), baseline };
         await copyFileToTenant(callerPartsOf(await client(wait)), checkTenantKey(key), source, wait);
       }),
@@ -145,7 +166,15 @@ interface Settings {
   readonly tenantBytesMax: number;
 }
 
-function partsOf({ definition, folder, module, threadSource, tenantBytesMax }: Settings): ProgramParts {
+type OwnGateway = Parameters<MemberParts['tenants']['opened']>[0];
+
+interface MemberParts extends ProgramParts {
+  readonly tenants: NonNullable<ProgramParts['tenants']>;
+  /** The id of the member's release. */
+  readonly release: number;
+}
+
+function partsOf({ definition, folder, module, threadSource, tenantBytesMax }: Settings): MemberParts {
   // Hard links need the disk of the tenants, also if `machines` is on one of its own.
   const scratch = join(folder, 'machines', 'scratch');
   const syncs = new SyncThreads();
@@ -159,7 +188,9 @@ function partsOf({ definition, folder, module, threadSource, tenantBytesMax }: S
     scratch: `${scratch}/`,
     pagesMax,
   });
-  const { groups, diskBytesOf } = tenantGroups({ disk, runner, scratch, tenantBytesMax });
+  const gateway = Promise.withResolvers<OwnGateway>();
+  const client = async (wait: InstanceOptions): Promise<FlotillaClient> => (await gateway.promise).client(wait);
+  const { groups, diskBytesOf, accepted, readiness } = tenantGroups({ disk, runner, scratch, tenantBytesMax, client });
   const stop = (): void => {
     runner.stop();
     syncs.stop();
@@ -173,7 +204,11 @@ function partsOf({ definition, folder, module, threadSource, tenantBytesMax }: S
     });
     return { [Symbol.dispose]: stop };
   };
-  return { groups, tenants: { open, diskBytesOf, scratch, tenantBytesMax } };
+  return {
+    groups,
+    release: runner.code.release.id,
+    tenants: { open, opened: gateway.resolve, accepted, readiness, diskBytesOf, scratch, tenantBytesMax },
+  };
 }
 
 /** @throws {FlotillaError} InvalidArgument */

@@ -5,9 +5,10 @@ import { type ErrorCode, isFlotillaError } from '@flotilla/errors';
 import { encodeReply, failureOutcome, returned } from '@flotilla/machine-format/internal';
 import { encodeAnswer } from '@flotilla/protocol/internal';
 import type { SessionCommand } from '@flotilla/wire';
+import type { MigrationList } from '../deploys/release.js';
 import type { Replicas } from '../replica/replicas.js';
 import type { Place, ReadJob, WriteJob } from './jobs.js';
-import type { CallsOfRequest, RunWatch } from './runner.js';
+import type { CallsOfRequest, MigrationOrder, RunWatch } from './runner.js';
 import { changedMeanwhile, type Ran, type TenantRuns, type Visit } from './tenant-runs.js';
 
 /** Another attempt, or another member, would meet these too. So they are the outcome of a call. */
@@ -19,12 +20,12 @@ export async function runQueries(
   place: Place,
   jobs: readonly ReadJob[],
 ): Promise<readonly ReadJob[]> {
-  const visit = await runs.visit(place, false);
+  const visit = await runs.visit(place, false, givenFor(jobs));
   const queries = jobs.filter(({ calls }) => calls.length > 0);
   let outcomes: Ran['outcomes'] = [];
   try {
-    if (runs.isOutdated(visit.record)) await runs.migrate(visit);
-    else if (queries.length > 0 || runs.hasOtherSchema(visit.record)) {
+    if (runs.isOutdated(visit)) await runs.migrate(visit);
+    else if (queries.length > 0) {
       using ran = await runs.query(visit, queries);
       if (!runs.isUnchanged(visit)) throw changedMeanwhile();
       ({ outcomes } = ran);
@@ -52,7 +53,7 @@ export async function runWrites(
   jobs: readonly WriteJob[],
   isWanted: RunWatch['isWanted'],
 ): Promise<readonly WriteJob[]> {
-  const visit = await runs.visit(place, true);
+  const visit = await runs.visit(place, true, givenFor(jobs));
   const { fresh, repeats } = answerKnown(replicas, place.group, jobs);
   if (fresh.length === 0) return repeats;
   const log = async (ran: Ran): Promise<readonly WriteJob[]> => {
@@ -66,7 +67,7 @@ export async function runWrites(
     return [...fresh.slice(results.length), ...repeats];
   };
   try {
-    if (fresh[0]?.task.kind === 'calls' && runs.isOutdated(visit.record)) {
+    if (fresh[0]?.task.kind === 'calls' && runs.isOutdated(visit)) {
       await runs.migrate(visit);
       return [...fresh, ...repeats];
     }
@@ -117,6 +118,15 @@ async function runTasks(
   const exists = visit.record !== undefined;
   if (task.kind === 'vacuum' && exists) return { ...(await runs.vacuum(visit)), outcomes: [[returned(true)]] };
   return entryAlone(runs, visit, exists ? 'remove' : 'confirm', [[returned(exists)]]);
+}
+
+/** The most migrations that any of the jobs needs. */
+export function givenFor(jobs: readonly Pick<MigrationOrder, 'given'>[]): MigrationList | undefined {
+  const countOf = (list: MigrationList | undefined): number => list?.migrations.length ?? -1;
+  return jobs.reduce<MigrationList | undefined>(
+    (most, { given }) => (countOf(given) > countOf(most) ? given : most),
+    undefined,
+  );
 }
 
 function entryAlone(

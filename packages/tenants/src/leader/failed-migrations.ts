@@ -6,9 +6,13 @@ const FAILURES_MAX = 10_000;
 /** A migration is tried again after this many times as long as it took, and at least after a second. */
 const PAUSE = { perAttempt: 10, leastMs: 1_000 };
 
-interface Failure {
-  /** That of the tenant then, or 0. */
+/** The stamp of a tenant, or 0, and the schema that it should get. */
+interface Attempt {
   readonly stamp: number;
+  readonly schema: number;
+}
+
+interface Failure extends Attempt {
   readonly error: FlotillaError;
   readonly retryAt: number;
 }
@@ -23,11 +27,11 @@ export class FailedMigrations {
   }
 
   /** @param begunAt When the attempt began */
-  note(key: string, stamp: number, error: FlotillaError, begunAt: number): void {
+  note(key: string, attempt: Attempt, error: FlotillaError, begunAt: number): void {
     const now = this.#runtime.now();
     this.#failures.delete(key);
     this.#failures.set(key, {
-      stamp,
+      ...attempt,
       error,
       retryAt: now + Math.max(PAUSE.leastMs, PAUSE.perAttempt * (now - begunAt)),
     });
@@ -35,14 +39,15 @@ export class FailedMigrations {
   }
 
   /** @throws {FlotillaError} the error of the last attempt, unless another is due */
-  checkDue(key: string, stamp: number): void {
+  checkDue(key: string, { stamp, schema }: Attempt): void {
     const failure = this.#failures.get(key);
-    if (failure?.stamp === stamp && this.#runtime.now() < failure.retryAt) throw failure.error;
+    if (failure?.stamp === stamp && failure.schema === schema && this.#runtime.now() < failure.retryAt)
+      throw failure.error;
   }
 
-  /** Those that have not changed since. It forgets the others. @param stampOf Undefined without a replica */
-  current(stampOf: (key: string) => number | undefined): (readonly [key: string, error: FlotillaError])[] {
-    for (const [key, { stamp }] of this.#failures) if (stampOf(key) !== stamp) this.#failures.delete(key);
+  /** Those that still fail as far as is known. It forgets the others. */
+  current(isOpen: (key: string, attempt: Attempt) => boolean): (readonly [key: string, error: FlotillaError])[] {
+    for (const [key, failure] of this.#failures) if (!isOpen(key, failure)) this.#failures.delete(key);
     return Array.from(this.#failures, ([key, { error }]) => [key, error]);
   }
 }

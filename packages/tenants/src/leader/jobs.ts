@@ -1,9 +1,9 @@
 // What waits in the lane of a tenant.
 import type { CallRequest } from '@flotilla/kv/internal/endpoint';
-import type { CallsOfRequest, LoadOrder } from './runner.js';
+import type { CallsOfRequest, LoadOrder, MigrationOrder } from './runner.js';
 
 /** A query, or without calls the order to bring the tenant up to date. */
-export interface ReadJob extends CallsOfRequest {
+export interface ReadJob extends CallsOfRequest, Pick<MigrationOrder, 'given'> {
   /** False once nobody waits for it. */
   readonly isWanted: () => boolean;
   /** Without calls, the outcome is undefined unless it is a refusal. */
@@ -15,9 +15,9 @@ export type Task =
   | ({ readonly kind: 'calls' } & CallsOfRequest)
   | { readonly kind: 'remove' }
   | { readonly kind: 'vacuum' }
-  | ({ readonly kind: 'replace' } & Omit<LoadOrder, 'limit'>);
+  | ({ readonly kind: 'replace' } & Pick<LoadOrder, 'path' | 'baseline'>);
 
-export interface WriteJob {
+export interface WriteJob extends Pick<MigrationOrder, 'given'> {
   /** See `endingOnce`. */
   readonly request: Pick<CallRequest, 'session' | 'answer' | 'fail'>;
   readonly task: Task;

@@ -1,5 +1,6 @@
 import { list, nothing, struct, varint } from '@flotilla/bytes/internal';
 import { type MemberServices, peersOf, RequestId, type RequestKind, servicesOf } from '@flotilla/cluster/internal';
+import type { Deploys } from '../deploys/deploys.js';
 import type { TenantReplica } from '../replica/tenant-replica.js';
 import { leads, type TenantMember } from '../tenant-member.js';
 import type { Lanes } from './lanes.js';
@@ -23,18 +24,20 @@ const LONG_RUN_MS = 1_000;
 const DECLINED_MS = 5_000;
 
 /**
- * Keeps groups on the leaders that can serve them. A member cannot if its disk has no room for a WAL, or if it has lost
- * all its threads.
+ * Keeps groups on the leaders that can serve them. A member cannot if its disk has no room for a WAL, if it has lost
+ * all its threads, or if its release is on trial or was refused.
  */
 export class LeaderFitness {
   readonly #member: TenantMember;
   readonly #lanes: Lanes;
   readonly #room: MemberRoom;
+  readonly #deploys: Deploys;
   readonly #declined = new Map<number, Declined & { readonly until: number }>();
   /** Since when this member declines each group. */
   #unfitSince: ReadonlyMap<number, number> = new Map();
 
-  constructor(member: TenantMember, lanes: Lanes, room: MemberRoom) {
+  constructor(member: TenantMember, lanes: Lanes, room: MemberRoom, deploys: Deploys) {
+    this.#deploys = deploys;
     this.#member = member;
     this.#lanes = lanes;
     this.#room = room;
@@ -52,8 +55,9 @@ export class LeaderFitness {
     const long = this.#lanes.runningSince(now - LONG_RUN_MS);
     const all = replicas.all();
     for (const replica of all) replica.hasLongRun = long.some(({ group }) => group === replica.group);
-    if (this.#declined.size > 0) this.#noteUnfitLeaders();
-    const unfit = this.#room.isExhausted || runner.isDead === true ? all : [];
+    this.#noteUnfitLeaders();
+    const isOnTrial = this.#deploys.state.kind === 'trying' || this.#deploys.state.kind === 'refused';
+    const unfit = this.#room.isExhausted || runner.isDead === true || isOnTrial ? all : [];
     this.#unfitSince = new Map(unfit.map(({ group }) => [group, this.#unfitSince.get(group) ?? now]));
     // Later runs are not waited for, since they may overlap without end. The next leader repeats them.
     const awaited = long.filter(({ group, since }) => since < (this.#unfitSince.get(group) ?? -Infinity));
@@ -63,9 +67,12 @@ export class LeaderFitness {
   #noteUnfitLeaders(): void {
     const { runtime, replicas } = this.#member;
     for (const [member, { until }] of this.#declined) if (until <= runtime.now()) this.#declined.delete(member);
-    const all = [...this.#declined.values()];
     for (const replica of replicas.all())
-      replica.unfitLeaders = all.flatMap(({ member, groups }) => (groups.includes(replica.group) ? member : []));
+      replica.unfitLeaders = [...this.#deploys.olderMembers, ...this.#decliners(replica.group)];
+  }
+
+  #decliners(group: number): number[] {
+    return [...this.#declined.values()].flatMap(({ member, groups }) => (groups.includes(group) ? member : []));
   }
 
   /** What fails is repeated by the next check. */
@@ -76,10 +83,12 @@ export class LeaderFitness {
     const declined = { member: node.nodeId, groups: unfit.map(({ group }) => group) };
     for (const other of peers.connected())
       void Promise.allSettled([peers.call(other, DECLINE, declined, { timeoutMs: DECLINED_MS })]);
-    for (const { group, unfitLeaders } of unfit) {
+    for (const { group } of unfit) {
       if (busy.has(group) || !leads(node, group)) continue;
       const { members } = node.groupStatus(group);
-      const fit = members.filter((id) => id !== node.nodeId && peers.isReachable(id) && !unfitLeaders.includes(id));
+      const fit = members.filter(
+        (id) => id !== node.nodeId && peers.isReachable(id) && !this.#decliners(group).includes(id),
+      );
       const next = fit[Math.floor(runtime.random() * fit.length)];
       if (next !== undefined) void Promise.allSettled([node.transfer(group, next)]);
     }

@@ -2,13 +2,20 @@ import { list, nothing, struct, u32, utf8, varint } from '@flotilla/bytes/intern
 import { type MemberServices, peersOf, RequestId, type RequestKind, servicesOf } from '@flotilla/cluster/internal';
 import { notReady } from '@flotilla/errors/internal';
 import type { TenantMember } from '../tenant-member.js';
-import type { TenantCode } from './runner.js';
 
-const ASK_CODE: RequestKind<undefined, TenantCode> = {
+/** The names of a member's functions, and the number and the checksum of its migrations. Release 0.8 knows no more. */
+export interface CodeNames {
+  readonly commands: readonly string[];
+  readonly queries: readonly string[];
+  readonly migrations: number;
+  readonly schema: number;
+}
+
+const ASK_CODE: RequestKind<undefined, CodeNames> = {
   id: RequestId.TenantCode,
   name: 'ask for the commands and migrations of tenants',
   question: nothing,
-  answer: struct<TenantCode>({ commands: list(utf8()), queries: list(utf8()), migrations: varint, schema: u32 }),
+  answer: struct<CodeNames>({ commands: list(utf8()), queries: list(utf8()), migrations: varint, schema: u32 }),
 };
 
 const ASK_MS = 1_000;
@@ -16,19 +23,24 @@ const ASK_MS = 1_000;
 /** Knows the code of the other members, which differs during a deploy. It asks each once after its start. */
 export class MemberCode {
   readonly #member: TenantMember;
-  readonly #known = new Map<number, { readonly hostEpoch: number | undefined; readonly code: TenantCode }>();
+  readonly #known = new Map<number, { readonly hostEpoch: number | undefined; readonly code: CodeNames }>();
   readonly #handingOver = new Set<number>();
 
-  constructor(member: TenantMember) {
+  /** @param checkAccepted Throws while no group should come to this member for its code */
+  constructor(member: TenantMember, checkAccepted: () => void) {
     this.#member = member;
-    (servicesOf(member.node) as MemberServices).serveRequests(ASK_CODE, async () => member.runner.code);
+    (servicesOf(member.node) as MemberServices).serveRequests(ASK_CODE, async () => {
+      checkAccepted();
+      const { commands, queries, release } = member.runner.code;
+      return { commands, queries, migrations: release.migrations.length, schema: release.schema };
+    });
   }
 
   /** By member. One that does not answer is left out. */
-  async ofOthers(): Promise<ReadonlyMap<number, TenantCode>> {
+  async ofOthers(): Promise<ReadonlyMap<number, CodeNames>> {
     const peers = peersOf(this.#member.node);
     if (peers === undefined) return new Map();
-    const ask = async (other: number): Promise<readonly [number, TenantCode]> => {
+    const ask = async (other: number): Promise<readonly [number, CodeNames]> => {
       const [known, hostEpoch] = [this.#known.get(other), peers.hostEpochOf(other)];
       const isCurrent = known !== undefined && known.hostEpoch === hostEpoch;
       const code = isCurrent ? known.code : await peers.call(other, ASK_CODE, undefined, { timeoutMs: ASK_MS });
@@ -40,21 +52,21 @@ export class MemberCode {
   }
 
   /**
-   * Hands a group to a voter with better code, if this member leads it.
+   * Hands a group to one of these members, if this member leads it.
    *
-   * @throws {FlotillaError} NotReady if any member has such code, so that the caller tries again
+   * @throws {FlotillaError} NotReady if any of them is a voter of the group, so that the caller tries again
    */
-  async leaveToOthers(group: number, isBetter: (code: TenantCode) => boolean): Promise<void> {
+  handOver(group: number, candidates: readonly number[]): void {
     const { node } = this.#member;
-    const better = [...(await this.ofOthers())].flatMap(([other, code]) => (isBetter(code) ? [other] : []));
-    if (better.length === 0) return;
     const { members, role } = node.groupStatus(group);
-    const next = members.find((voter) => better.includes(voter));
-    if (next !== undefined && role === 'leader' && !this.#handingOver.has(group)) {
+    const voters = members.filter((voter) => candidates.includes(voter));
+    const next = voters[group % voters.length];
+    if (next === undefined) return;
+    if (role === 'leader' && !this.#handingOver.has(group)) {
       this.#handingOver.add(group);
       // After a failure, the caller's next attempt starts another transfer.
       void Promise.allSettled([node.transfer(group, next)]).then(() => this.#handingOver.delete(group));
     }
-    throw notReady(`member ${node.nodeId} lacks code that member ${next ?? better[0]} has`);
+    throw notReady(`member ${node.nodeId} lacks code that member ${next} has`);
   }
 }

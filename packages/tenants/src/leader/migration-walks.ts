@@ -2,9 +2,10 @@ import { notReady, toFlotillaError } from '@flotilla/errors/internal';
 import { type MigrationAnswer, throwIfRefused } from '@flotilla/machine-format/internal';
 import { groupOfVshard, VSHARD_COUNT } from '@flotilla/routing';
 import { delay, turn } from '@flotilla/runtime';
+import type { Deploys } from '../deploys/deploys.js';
+import type { MigrationList } from '../deploys/release.js';
 import type { TenantMember } from '../tenant-member.js';
 import type { Lanes } from './lanes.js';
-import type { MemberCode } from './member-code.js';
 import type { TenantRuns } from './tenant-runs.js';
 
 /** How long a leader waits for the end of a walk before it reports the progress (ms). */
@@ -18,7 +19,7 @@ const CHECKS_PER_TURN = 256;
 interface WalkParts {
   readonly lanes: Lanes;
   readonly runs: TenantRuns;
-  readonly code: MemberCode;
+  readonly deploys: Deploys;
 }
 
 interface Progress {
@@ -43,11 +44,11 @@ export class MigrationWalks {
 
   /** Starts the walk of that name, unless it runs. */
   async progress(group: number, name: string): Promise<MigrationAnswer> {
-    const { node, runtime, runner } = this.#member;
+    const { node, runtime } = this.#member;
     const id = `${group} ${name}`;
     if (!this.#walks.has(id)) {
       this.#parts.runs.checkLeads(group);
-      await this.#parts.code.leaveToOthers(group, ({ migrations }) => migrations > runner.code.migrations);
+      this.#parts.deploys.checkAccepted();
     }
     const known = this.#walks.get(id);
     const progress = known?.progress ?? { checked: 0, migrated: 0, failed: 0, firstFailure: undefined, askedAt: 0 };
@@ -80,12 +81,13 @@ export class MigrationWalks {
   async #walk(group: number, progress: Progress): Promise<void> {
     const { runtime, node, replicas, signal } = this.#member;
     const replica = await replicas.exact(node, group, signal);
+    const wanted = this.#parts.deploys.newest;
     for (const [key, record] of replica.directory.all()) {
       if (this.#isAbandoned(progress)) throw notReady('nobody has asked about the migration for a while');
       if (++progress.checked % CHECKS_PER_TURN === 0) await turn(runtime);
-      if (!this.#parts.runs.hasOtherSchema(record)) continue;
-      const refusal = await this.#inSlot(() => this.#migrate(group, key));
-      if (refusal === undefined) progress.migrated += Number(this.#parts.runs.mustMigrate(record));
+      if (!this.#parts.runs.mustMigrate({ record, wanted })) continue;
+      const refusal = await this.#inSlot(() => this.#migrate(group, key, wanted));
+      if (refusal === undefined) progress.migrated++;
       else if (progress.failed++ === 0) progress.firstFailure = messageOf(refusal);
     }
   }
@@ -97,9 +99,12 @@ export class MigrationWalks {
   }
 
   /** Resolves to the refusal, if there is one. */
-  #migrate(group: number, key: string): Promise<Uint8Array | undefined> {
+  #migrate(group: number, key: string, given: MigrationList): Promise<Uint8Array | undefined> {
     return new Promise((answer, fail) =>
-      this.#parts.lanes.read({ group, key }, { caller: undefined, calls: [], isWanted: () => true, answer, fail }),
+      this.#parts.lanes.read(
+        { group, key },
+        { caller: undefined, calls: [], given, isWanted: () => true, answer, fail },
+      ),
     );
   }
 }

@@ -7,7 +7,7 @@ import { turn } from '@flotilla/runtime';
 import { PAGE_BYTES, SMALL_PAGES_MAX } from '../format/page-sums.js';
 import { type PrivateCopy, privateCopyOf } from '../healing/private-copy.js';
 import type { TenantMember } from '../tenant-member.js';
-import { refusalOf } from './batches.js';
+import { givenFor, refusalOf } from './batches.js';
 import type { Place, ReadJob, Running } from './jobs.js';
 import type { Lanes } from './lanes.js';
 import type { TenantRuns, Visit } from './tenant-runs.js';
@@ -100,14 +100,13 @@ export class QueriesOnCopies {
 
   /** Takes each job out of the list once it is answered or passed on. */
   async #answer(place: Place, jobs: ReadJob[]): Promise<void> {
-    const visit = await this.#runs.visit(place, false);
+    const visit = await this.#runs.visit(place, false, givenFor(jobs));
     if (!jobs.some((job) => job.isWanted())) return;
-    const { record } = visit;
-    const bytes = (record?.pages ?? 0) * PAGE_BYTES;
+    const bytes = (visit.record?.pages ?? 0) * PAGE_BYTES;
     const hasRoom = this.#copiedBytes + bytes <= this.#runs.room.copyBytesMax;
     this.#copiedBytes += bytes;
     try {
-      using copy = hasRoom && !this.#runs.mustMigrate(record) ? await this.#copyOf(visit) : undefined;
+      using copy = hasRoom && !this.#runs.mustMigrate(visit) ? await this.#copyOf(visit) : undefined;
       if (copy !== undefined) return await this.#runOn(copy, visit, jobs);
     } finally {
       this.#copiedBytes -= bytes;

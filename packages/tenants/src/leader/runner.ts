@@ -1,5 +1,6 @@
 // What runs the calls of tenants. `@flotilla/sqlite-engine` has the one for SQLite.
 import type { Call } from '@flotilla/protocol/internal';
+import type { MigrationList, Release } from '../deploys/release.js';
 import type { TenantPaths } from '../files/tenant-paths.js';
 import type { Chunk } from '../format/change-encoder.js';
 import type { TenantRecord } from '../format/tenant-record.js';
@@ -8,9 +9,17 @@ import type { TenantRecord } from '../format/tenant-record.js';
 export interface TenantCode {
   readonly commands: readonly string[];
   readonly queries: readonly string[];
-  /** The number of its migrations, and a checksum of their text. */
-  readonly migrations: number;
-  readonly schema: number;
+  readonly release: Release;
+  /** Whether its migrations fail, or give another schema, if they run in this order. */
+  readonly differsInOrder?: (order: readonly number[]) => boolean;
+}
+
+/** Which migrations a run gives a database. */
+export interface MigrationOrder {
+  /** Those of a newer release, in place of the runner's own. */
+  readonly given?: MigrationList | undefined;
+  /** The ids of those that the cluster has taken back. Another may stand in the place of one. */
+  readonly reverted?: readonly string[] | undefined;
 }
 
 /** The calls of one request. */
@@ -33,7 +42,7 @@ export interface SizeLimit {
 export const RECURSION_MS = { command: 60_000, query: 10_000, repeatedQuery: 250 } as const;
 
 /** Calls to run on one tenant. Its file must not change meanwhile, or the run is worthless. */
-export interface RunOrder {
+export interface RunOrder extends MigrationOrder {
   readonly kind: 'commands' | 'queries';
   readonly key: string;
   readonly paths: TenantPaths;
@@ -62,7 +71,7 @@ export interface RunWatch {
 }
 
 /** An ordinary file that is to become a tenant. */
-export interface LoadOrder {
+export interface LoadOrder extends MigrationOrder {
   readonly path: string;
   /** How many of the first migrations it has, if no tool has noted that in it. */
   readonly baseline: number;

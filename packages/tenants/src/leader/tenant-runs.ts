@@ -6,6 +6,8 @@ import { notLeader } from '@flotilla/kv/internal/endpoint';
 import type { Call } from '@flotilla/protocol/internal';
 import { turn } from '@flotilla/runtime';
 import type { SessionCommand } from '@flotilla/wire';
+import type { Deploys } from '../deploys/deploys.js';
+import type { MigrationList } from '../deploys/release.js';
 import { CHUNK_LIMITS, type FileShape } from '../format/change-encoder.js';
 import { PAGE_BYTES, SMALL_PAGES_MAX } from '../format/page-sums.js';
 import type { Change } from '../format/tenant-entry.js';
@@ -25,6 +27,7 @@ import { QueryHistory } from './query-history.js';
 import {
   type CallsOfRequest,
   type LoadOrder,
+  type MigrationOrder,
   RECURSION_MS,
   type Run,
   type RunOrder,
@@ -43,6 +46,8 @@ const DELETE_IN_RESERVE_PAGES = 1_024;
 export interface Visit extends Place {
   readonly replica: TenantReplica;
   readonly record: TenantRecord | undefined;
+  /** The migrations that it needs: this member's, or those of a newer release. */
+  readonly wanted: MigrationList;
 }
 
 /** A run whose change is not logged yet. */
@@ -66,6 +71,7 @@ export class TenantRuns {
   readonly queries: QueryHistory;
   readonly #member: TenantMember;
   readonly #mending: Mending;
+  readonly #deploys: Deploys;
   readonly #pagesMax: number;
   /** The last term in which each replica has applied all entries of the earlier ones. */
   readonly #caughtUp = new WeakMap<TenantReplica, number>();
@@ -74,7 +80,12 @@ export class TenantRuns {
   /** The paths of the files that a thread which was given up may still have locked. */
   readonly #locked = new Set<string>();
 
-  constructor(member: TenantMember, mending: Mending, tenantBytesMax: number) {
+  constructor(
+    member: TenantMember,
+    { mending, deploys }: { readonly mending: Mending; readonly deploys: Deploys },
+    tenantBytesMax: number,
+  ) {
+    this.#deploys = deploys;
     this.#member = member;
     this.#mending = mending;
     this.#pagesMax = Math.floor(tenantBytesMax / PAGE_BYTES);
@@ -85,7 +96,7 @@ export class TenantRuns {
   }
 
   /** Resolves once a tenant's file is as its record says, unless it is damaged. A leader's sessions are complete. */
-  async visit({ group, key }: Place, needsLeader: boolean): Promise<Visit> {
+  async visit({ group, key }: Place, needsLeader: boolean, wanted: MigrationList = this.#deploys.own): Promise<Visit> {
     const { node, replicas, signal } = this.#member;
     const term = needsLeader ? this.checkLeads(group) : undefined;
     const replica = await replicas.exact(node, group, signal);
@@ -100,7 +111,7 @@ export class TenantRuns {
       });
     }
     checkOpen(replica);
-    return { group, key, replica, record: replica.directory.get(key) };
+    return { group, key, replica, record: replica.directory.get(key), wanted };
   }
 
   /** Returns the term. @throws {FlotillaError} NotLeader */
@@ -115,14 +126,8 @@ export class TenantRuns {
     return replica.isOpen && replica.directory.get(key)?.stamp === record?.stamp;
   }
 
-  /** Whether it has other migrations than this member: fewer, more, or edited ones. */
-  hasOtherSchema(record: TenantRecord | undefined): boolean {
-    return record !== undefined && record.schema !== this.#member.runner.code.schema;
-  }
-
-  mustMigrate(record: TenantRecord | undefined): boolean {
-    const { migrations, schema } = this.#member.runner.code;
-    return record === undefined || (record.schema !== schema && record.migrations <= migrations);
+  mustMigrate({ record, wanted }: Pick<Visit, 'record' | 'wanted'>): boolean {
+    return record === undefined || !this.#deploys.has(record, wanted);
   }
 
   /** Rejects with StorageCorrupt if the file cannot be mended, and with InvalidConfig if a migration fails. */
@@ -196,11 +201,22 @@ export class TenantRuns {
   async #run(visit: Visit, calls: Calls, given: RunWatch): Promise<Ran> {
     const { node, runner, runtime } = this.#member;
     const { group, key, replica, record } = visit;
-    const [mustMigrate, stamp, base] = [this.mustMigrate(record), this.#newStamp(), record?.stamp ?? 0];
+    const [mustMigrate, stamp, base] = [this.mustMigrate(visit), this.#newStamp(), record?.stamp ?? 0];
     const isMigration = mustMigrate && record !== undefined;
     if (isMigration) this.checkLeads(group);
-    if (mustMigrate) this.failedMigrations.checkDue(key, base);
-    const order = { ...calls, key, paths: replica.files.pathsOf(key), record, mustMigrate, stamp };
+    const attempt = { stamp: base, schema: visit.wanted.schema };
+    if (mustMigrate) this.failedMigrations.checkDue(key, attempt);
+    // A query of a missing tenant changes nothing.
+    if (isMigration || (mustMigrate && calls.kind === 'commands')) this.#deploys.checkAccepted();
+    const order = {
+      ...calls,
+      ...(mustMigrate && this.#migrationOrder(visit)),
+      key,
+      paths: replica.files.pathsOf(key),
+      record,
+      mustMigrate,
+      stamp,
+    };
     const watch: RunWatch = {
       isWanted: given.isWanted,
       checkBeforeRun: () => {
@@ -219,10 +235,10 @@ export class TenantRuns {
       );
       const hasBlocked = runner.blocks && runtime.now() - begunAt > LONG_RUN_MS;
       if (hasBlocked && (calls.kind === 'commands' || isMigration)) await regainLeadership(node, runtime, group);
-      const { migrations, schema } = mustMigrate || record === undefined ? runner.code : record;
+      const { migrations, schema } = mustMigrate || record === undefined ? notedOf(visit.wanted) : record;
       return this.#ran(visit, run, { stamp, migrations, schema, keptPages: record?.pages ?? 0 });
     } catch (error) {
-      if (isFlotillaError(error, 'InvalidConfig')) this.failedMigrations.note(key, base, error, begunAt);
+      if (isFlotillaError(error, 'InvalidConfig')) this.failedMigrations.note(key, attempt, error, begunAt);
       throw error;
     }
   }
@@ -237,24 +253,29 @@ export class TenantRuns {
       if (!isFlotillaError(cause, 'QuotaExceeded')) throw cause;
       const reason = `the disk of a member has no room to migrate ${tenantName(visit.key)}. Free some space, or add members`;
       const error = invalidConfig('migrations', reason, { cause });
-      this.failedMigrations.note(visit.key, visit.record?.stamp ?? 0, error, begunAt);
+      this.failedMigrations.note(
+        visit.key,
+        { stamp: visit.record?.stamp ?? 0, schema: visit.wanted.schema },
+        error,
+        begunAt,
+      );
       throw error;
     }
   }
 
   /** Whether it exists, and needs `migrate` before its calls. A new tenant is migrated with its first command. */
-  isOutdated(record: TenantRecord | undefined): boolean {
-    return record !== undefined && this.mustMigrate(record);
+  isOutdated(visit: Pick<Visit, 'record' | 'wanted'>): boolean {
+    return visit.record !== undefined && this.mustMigrate(visit);
   }
 
-  /** Reads and migrates a file that is to replace the tenant. Its first use compares its history once more. */
-  async load(visit: Visit, order: Omit<LoadOrder, 'limit'>): Promise<Ran> {
+  /** Reads and migrates a file that is to replace the tenant. */
+  async load(visit: Visit, order: Pick<LoadOrder, 'path' | 'baseline'>): Promise<Ran> {
+    this.#deploys.checkAccepted();
     const usual = this.#limitFor(visit);
     // A migration, or a lowered limit, may have left the tenant above its limit. Its corrected copy must still fit.
     const limit = { ...usual, pages: Math.max(usual.pages, visit.record?.pages ?? 0) };
-    const run = await this.#member.runner.load({ ...order, limit });
-    const { migrations } = this.#member.runner.code;
-    return this.#ran(visit, run, { stamp: this.#newStamp(), migrations, schema: 0, keptPages: 0 });
+    const run = await this.#member.runner.load({ ...order, ...this.#migrationOrder(visit), limit });
+    return this.#ran(visit, run, { stamp: this.#newStamp(), ...notedOf(visit.wanted), keptPages: 0 });
   }
 
   /** Writes an existing tenant anew, without its free pages. */
@@ -265,6 +286,14 @@ export class TenantRuns {
     const run = await this.#onSoundFile(visit, () => this.#member.runner.load(order));
     const { migrations, schema } = record;
     return this.#ran(visit, run, { stamp: this.#newStamp(), migrations, schema, keptPages: 0 });
+  }
+
+  #migrationOrder({ wanted }: Visit): MigrationOrder {
+    const { own, reverted } = this.#deploys;
+    return {
+      given: wanted.schema === own.schema ? undefined : { schema: wanted.schema, migrations: wanted.migrations },
+      reverted,
+    };
   }
 
   /** If the runner finds damage, the file is checked and mended, and it runs once more. */
@@ -375,4 +404,9 @@ function callsOf(requests: readonly CallsOfRequest[]): CallsOfRequest[] {
 
 function callOf({ calls }: ReadJob): Call {
   return calls[0] as Call;
+}
+
+/** What the record of a tenant notes of its migrations. */
+function notedOf({ migrations, schema }: MigrationList): Pick<TenantRecord, 'migrations' | 'schema'> {
+  return { migrations: migrations.length, schema };
 }

@@ -23,6 +23,8 @@ export class Directory implements Totals {
   pages: number;
   readonly byMigrations: Map<number, number>;
   readonly #keys: KvStateMachine;
+  /** The number of tenants, by their schema. Undefined until it is needed, since a checkpoint does not have it. */
+  #bySchema: Map<number, number> | undefined;
 
   constructor(keys: KvStateMachine, { pages, byMigrations }: Totals) {
     this.#keys = keys;
@@ -50,7 +52,8 @@ export class Directory implements Totals {
   }
 
   /** Adds a record to the totals, or takes it out. */
-  count({ pages, migrations }: TenantRecord, sign: 1 | -1): void {
+  count({ pages, migrations, schema }: TenantRecord, sign: 1 | -1): void {
+    this.#bySchema?.set(schema, (this.#bySchema.get(schema) ?? 0) + sign);
     this.pages += sign * pages;
     const count = (this.byMigrations.get(migrations) ?? 0) + sign;
     invariant(count >= 0 && this.pages >= 0, 'the totals of a group count each of its records');
@@ -61,6 +64,15 @@ export class Directory implements Totals {
   /** How many tenants have fewer migrations than this. */
   countBelow(migrations: number): number {
     return [...this.byMigrations].reduce((sum, [has, count]) => sum + (has < migrations ? count : 0), 0);
+  }
+
+  /** How many tenants have such a schema. The first call reads all records. */
+  countWhere(isCounted: (schema: number) => boolean): number {
+    if (this.#bySchema === undefined) {
+      this.#bySchema = new Map();
+      for (const [, { schema }] of this.all()) this.#bySchema.set(schema, (this.#bySchema.get(schema) ?? 0) + 1);
+    }
+    return [...this.#bySchema].reduce((sum, [schema, count]) => sum + (isCounted(schema) ? count : 0), 0);
   }
 
   /** All tenants, in the order of the store. It may be used across turns, and then sees later changes. */

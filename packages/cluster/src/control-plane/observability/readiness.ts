@@ -19,6 +19,7 @@ export interface ReadinessCheck {
     | 'memory'
     | 'folder'
     | 'certificate'
+    | 'release'
     | 'cluster';
   readonly ok: boolean;
   /** The node can serve, but needs an operator's attention. */

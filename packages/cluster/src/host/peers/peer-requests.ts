@@ -78,6 +78,8 @@ export const RequestId = {
   TenantRoom: 112,
   TenantDecline: 113,
   TenantForwardedCopy: 114,
+  TenantRelease: 115,
+  TenantReleaseAccepted: 116,
   EraseHistory: 120,
   EraseFiles: 121,
   EraseRoom: 122,

@@ -3,11 +3,10 @@ import { invalidConfig } from '@flotilla/errors/internal';
 import {
   baselineTooHigh,
   checkDrop,
-  countRunElsewhere,
   kindOf,
   type Migration,
-  MigrationHistory,
   NOTE_MIGRATION,
+  runElsewhere,
   statementsOf,
   tableOf,
   tokensOf,
@@ -18,6 +17,7 @@ import { legacyKindOf } from '../legacy/first-rules.js';
 import type { Replica } from '../replica/replica.js';
 import { type OtherRuntimes, SAME_RUNTIMES } from '../runtimes/other-runtimes.js';
 import type { Database } from '../../sqlite-api.js';
+import { MigrationHistory } from './migration-history.js';
 import { tryMigration } from './run-migration.js';
 
 /** Finds the migrations that a database lacks, and tries them one by one. */
@@ -76,7 +76,8 @@ export class Migrator {
   }
 
   #countRunBefore({ origin, database }: Replica): number {
-    return origin === '' ? 0 : Math.max(this.#baseline, countRunElsewhere(database.connection, this.#migrations));
+    if (origin === '') return 0;
+    return Math.max(this.#baseline, [...runElsewhere(database.connection, this.#migrations), false].indexOf(false));
   }
 
   /** Only notes a migration that has run before, or runs one as release 0.6 did. */

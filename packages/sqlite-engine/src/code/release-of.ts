@@ -1,0 +1,22 @@
+import { createHash } from 'node:crypto';
+import { type MigrationList, type Release, RELEASE_IDS_FROM, wordsOf } from '@flotilla/tenants/internal';
+import type { TenantFunctions } from '../running/tenant-calls.js';
+import { parametersOf, plainTextOf } from './function-text.js';
+
+/** What the other members learn of this member's code. A change that is only in a helper function does not show. */
+export function releaseOf(list: MigrationList, { commands, queries }: TenantFunctions): Release {
+  const all = Object.entries({ ...commands, ...queries }).sort(([one], [other]) => (one < other ? -1 : 1));
+  const texts = all.map(([name, run]) => ({
+    name,
+    text: plainTextOf(String(run)),
+    parameters: parametersOf(String(run)),
+  }));
+  const digest = createHash('sha256')
+    .update(JSON.stringify([list.schema, texts]))
+    .digest();
+  return {
+    ...list,
+    id: RELEASE_IDS_FROM + digest.readUIntBE(0, 6),
+    functions: texts.map(({ name, text, parameters }) => ({ name, parameters, words: wordsOf(text) })),
+  };
+}

@@ -1,0 +1,134 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { until } from '@flotilla/fleet';
+import { expect, test } from 'vitest';
+import type { Database } from '../src/index.js';
+import { NOTES, tenantCluster } from './tenant-cluster.js';
+
+const PATIENT = { timeoutMs: 60_000 };
+const [FIRST] = NOTES.migrations as [string];
+const PHONE = 'ALTER TABLE notes ADD phone';
+const KEYS = Array.from({ length: 12 }, (_, at) => `t${at}`);
+const REFUSED = { code: 'InvalidConfig', outcome: 'definite' };
+
+const addWithPhone = (db: Database, text: unknown, phone: string | null = null) =>
+  Number(db.prepare('INSERT INTO notes (text, phone) VALUES (?, ?)').run(text as string, phone).lastInsertRowid);
+const SECOND = { migrations: [FIRST, PHONE], commands: { ...NOTES.commands, add: addWithPhone } };
+
+type Member = Awaited<ReturnType<typeof tenantCluster>>['members'][number];
+const add = (member: Member, key: string, args: unknown[], options = {}): Promise<number> =>
+  (member.of(key, { ...PATIENT, ...options }).add as (...all: unknown[]) => Promise<number>)(...args);
+
+test('the calls of the first new member run on its release, also with an idempotency key', async () => {
+  const { members, start } = await tenantCluster(3, { numGroups: 4 });
+  await Promise.all(KEYS.map((key) => add(members[1]!, key, ['old'])));
+  const renewed = await start(0, SECOND);
+  await renewed.ready();
+  await Promise.all(KEYS.map((key, at) => add(renewed, key, ['new', '555'], at % 2 ? { idempotencyKey: key } : {})));
+  await Promise.all(KEYS.map((key) => add(members[1]!, key, ['older code'])));
+  for (const key of KEYS)
+    expect(await renewed.of(key, PATIENT).read('SELECT phone FROM notes WHERE id = 2')).toEqual([{ phone: '555' }]);
+});
+
+test('where no replica has the release, its migrations run, and only a call with a new argument is refused', async () => {
+  const { members, start } = await tenantCluster(2, { numGroups: 2, replicationFactor: 1 });
+  const { node } = members[0]!;
+  await until(
+    'each member has a group',
+    () => new Set([...node.routing().groups].flatMap(([id, { voters }]) => (id === 0 ? [] : voters))).size === 2,
+    PATIENT,
+  );
+  await Promise.all(KEYS.slice(0, 8).map((key) => add(members[0]!, key, ['old'])));
+  const renewed = await start(1, SECOND);
+  await renewed.ready();
+  const codes = new Set<string>();
+  for (const key of KEYS) {
+    expect(await renewed.of(key, PATIENT).read('SELECT phone FROM notes WHERE phone NOT NULL')).toEqual([]);
+    await add(renewed, key, ['plain']);
+    const code = await add(renewed, key, ['new', '555']).then(
+      () => 'stored',
+      (error) => `${error.code} ${error.outcome}`,
+    );
+    const rows = await renewed.of(key, PATIENT).read("SELECT phone FROM notes WHERE text = 'new'");
+    expect(rows).toEqual(code === 'stored' ? [{ phone: '555' }] : []);
+    codes.add(code);
+  }
+  expect(codes).toEqual(new Set(['stored', 'InvalidArgument definite']));
+});
+
+test('a release whose migration fails for most tenants stops at its first member, and changes none', async () => {
+  const { members, start, reports } = await tenantCluster(3);
+  await Promise.all(KEYS.map((key) => add(members[0]!, key, ['old'])));
+  const failed = Promise.withResolvers<unknown>();
+  const migrations = [FIRST, 'CREATE TABLE harmless (a)', 'ALTER TABLE notes ADD rank INTEGER NOT NULL'];
+  const bad = await start(1, { migrations, onFailed: failed.resolve });
+  await expect(bad.ready()).rejects.toMatchObject({ ...REFUSED, details: { key: 'migrations[2]' } });
+  expect(await failed.promise).toMatchObject(REFUSED);
+  expect(bad.readiness().checks.filter(({ ok }) => !ok)).toMatchObject([{ name: 'release' }]);
+  await expect(add(bad, 'new', ['x'])).rejects.toMatchObject(REFUSED);
+  for (const key of [...KEYS, 'new']) {
+    await add(members[2]!, key, ['later']);
+    expect(await members[2]!.of(key, PATIENT).read('SELECT count(*) AS n FROM flotilla_migrations')).toEqual([
+      { n: 1 },
+    ]);
+  }
+  expect((await reports()).map(({ release }) => release?.state).sort()).toEqual(['accepted', 'accepted', 'refused']);
+});
+
+test('after a release is taken back, the next one runs its own migration on every tenant', async () => {
+  const { members, start, reports, at } = await tenantCluster(1);
+  const [index, shout] = ['CREATE INDEX by_text ON notes (text)', 'UPDATE notes SET text = text || id'];
+  for (const key of ['busy', 'idle']) await add(members[0]!, key, ['a']);
+  const second = await start(0, { migrations: [FIRST, index, PHONE] });
+  await second.of('busy', PATIENT).count();
+  await second.copyTo(at('busy.sqlite'), { key: 'busy' });
+  // Without a deploy that takes them back, this could be an edit.
+  await expect(
+    (await start(0, { migrations: [FIRST, shout], onFailed: () => undefined })).ready(),
+  ).rejects.toMatchObject(REFUSED);
+  await (await start(0)).ready();
+  expect(await reports()).toMatchObject([{ unmigrated: 0 }]);
+  const third = await start(0, { migrations: [FIRST, shout] });
+  await third.ready();
+  expect(await reports()).toMatchObject([{ unmigrated: 2 }]);
+  await third.copyFrom(at('busy.sqlite'), { key: 'imported' });
+  expect(await third.migrateAll()).toMatchObject({ migrated: 2 });
+  for (const key of ['busy', 'idle', 'imported']) expect(await third.of(key).texts()).toEqual(['a1']);
+});
+
+test('a migration that was merged late runs, unless its place would change the schema', async () => {
+  const { members, start, at } = await tenantCluster(1, { migrations: [FIRST] });
+  const folderWith = (files: Record<string, string>): { migrations: string; onFailed: () => void } => {
+    mkdirSync(at('migrations'), { recursive: true });
+    for (const [name, sql] of Object.entries(files)) writeFileSync(join(at('migrations'), name), sql);
+    return { migrations: at('migrations'), onFailed: () => undefined };
+  };
+  await add(members[0]!, 'a', ['a']);
+  const copy = 'CREATE TABLE copy AS SELECT * FROM notes';
+  await (await start(0, folderWith({ '1_first.sql': FIRST, '5_copy.sql': copy }))).migrateAll();
+  const late = await start(0, folderWith({ '2_late.sql': 'CREATE TABLE late (a)' }));
+  expect(await late.of('a', PATIENT).read('SELECT * FROM late')).toEqual([]);
+  const wrong = await start(0, folderWith({ '3_phone.sql': PHONE }));
+  await expect(wrong.ready()).rejects.toMatchObject({
+    ...REFUSED,
+    details: { key: join(at('migrations'), '3_phone.sql') },
+  });
+});
+
+test('a file whose tool ran a later migration, but not an earlier one, gets only that', async () => {
+  const { start, at } = await tenantCluster(1);
+  const files = { '1_first': FIRST, '2_late': 'CREATE TABLE late (a)', '3_phone': PHONE };
+  for (const [name, sql] of Object.entries(files)) {
+    mkdirSync(at(`prisma/${name}`), { recursive: true });
+    writeFileSync(at(`prisma/${name}/migration.sql`), sql);
+  }
+  {
+    using source = new DatabaseSync(at('source'));
+    source.exec(`${FIRST}; ${PHONE}; CREATE TABLE _prisma_migrations (migration_name, finished_at DEFAULT 1, rolled_back_at);
+      INSERT INTO _prisma_migrations (migration_name) VALUES ('1_first'), ('3_phone')`);
+  }
+  const member = await start(0, { migrations: at('prisma') });
+  await member.copyFrom(at('source'), { key: 'a' });
+  expect(await member.of('a').read('SELECT phone FROM notes, late')).toEqual([]);
+});

@@ -1,0 +1,87 @@
+// What a cluster remembers of its deploys. Tenants are migrated at their next use, so their own histories cannot tell
+// a migration that was taken back from one that was edited.
+import { invalidConfig } from '@flotilla/errors/internal';
+import { compareHistory, conflictText, type MigrationIdentity } from './migration-identity.js';
+import type { MigrationScript, Release } from './release.js';
+
+/** The schemas of so many releases that were taken back are remembered. */
+const COVERING_MAX = 32;
+
+/** It is stored as JSON. A later release may add fields. */
+export interface DeployRecord {
+  /** The number of the last deploy, and its release. */
+  readonly deploy: number;
+  readonly release: number;
+  readonly schema: number;
+  readonly migrations: readonly MigrationIdentity[];
+  /** The migrations of earlier deploys that it lacks. */
+  readonly reverted: readonly MigrationIdentity[];
+  /** The schemas of earlier releases that have all its migrations. */
+  readonly covering: readonly number[];
+  /** By node id: the release with which each member has last passed, and the number of that deploy. */
+  readonly members: Readonly<Record<number, { readonly release: number; readonly deploy: number }>>;
+}
+
+/** Whether a release has a migration that the last deploy did not have, and that must therefore be tried. */
+export function hasNewMigrations(record: DeployRecord | undefined, { schema, migrations }: Release): boolean {
+  if (record === undefined) return true;
+  const known = Map.groupBy(record.migrations, ({ id }) => id);
+  return schema !== record.schema && migrations.some(({ id }) => known.get(id)?.pop() === undefined);
+}
+
+/**
+ * Compares a release with the last deploy. One deploy may add migrations or take some back, but not both: that is also
+ * what an edit, a squash and the wrong branch look like.
+ *
+ * @param differsInOrder Whether the migrations give another schema in this order than in their own
+ * @throws {FlotillaError} InvalidConfig
+ */
+export function checkAgainst(
+  record: DeployRecord,
+  { migrations }: Release,
+  differsInOrder: (order: readonly number[]) => boolean,
+): void {
+  const reverted = record.reverted.map(({ id }) => id);
+  const { pending, done, unknown, conflict } = compareHistory(
+    [...record.migrations, ...record.reverted],
+    migrations,
+    reverted,
+  );
+  const labelOf = (at: number): string => (migrations[at] as MigrationScript).label;
+  if (conflict !== undefined) throw invalidConfig(labelOf(conflict.at), conflictText(conflict.ran));
+  const [first] = pending;
+  if (first === undefined) return;
+  const excused = new Set([...reverted, ...migrations.flatMap(({ reverts }) => reverts)]);
+  const missing = unknown.find(({ id }) => !excused.has(id));
+  if (missing !== undefined) throw invalidConfig(labelOf(first), conflictText(missing));
+  if (done.some((at) => at > first) && differsInOrder([...done.toSorted((a, b) => a - b), ...pending]))
+    throw invalidConfig(
+      labelOf(first),
+      'stands before a migration that has run already, so old tenants would run them in another order than new ones, and get another schema. Move it to the end',
+    );
+}
+
+/** The record after a member has passed with a release. @param members The ids of all members */
+export function withDeploy(
+  record: DeployRecord | undefined,
+  release: Release,
+  { member, members }: { readonly member: number; readonly members: readonly number[] },
+): DeployRecord {
+  const deploy = record?.release === release.id ? record.deploy : (record?.deploy ?? 0) + 1;
+  const earlier = [...(record?.migrations ?? []), ...(record?.reverted ?? [])];
+  const isSame = record?.schema === release.schema;
+  const covering =
+    record === undefined || hasNewMigrations(record, release)
+      ? []
+      : [...record.covering, ...(isSame ? [] : [record.schema])];
+  const others = Object.entries(record?.members ?? {}).filter(([id]) => members.includes(Number(id)));
+  return {
+    deploy,
+    release: release.id,
+    schema: release.schema,
+    migrations: release.migrations.map(({ label: _label, text: _text, ...identity }) => identity),
+    reverted: compareHistory(earlier, release.migrations).unknown,
+    covering: covering.slice(-COVERING_MAX),
+    members: { ...Object.fromEntries(others), [member]: { release: release.id, deploy } },
+  };
+}

@@ -1,0 +1,14 @@
+import { expect, test } from 'vitest';
+import { sampleOf } from './migration-trial.js';
+
+test.for<[string, number[], number[]]>([
+  ['all of a few', [9, 3], [3, 9]],
+  [
+    'five of the larger half, without a large one',
+    [...Array.from({ length: 18 }, (_, at) => at + 1), 9_000],
+    [10, 12, 14, 16, 18],
+  ],
+  ['large ones where there are hardly any others', [2, 20_000, 9_000, 300_000], [2, 9_000, 20_000]],
+])('a trial takes %s', ([, sizes, taken]) => {
+  expect(sampleOf(sizes.map((pages) => ({ key: '', pages }))).map(({ pages }) => pages)).toEqual(taken);
+});

@@ -1,0 +1,119 @@
+// A migration that works on an empty database may fail on any that has a row. So a member tries new ones on copies of
+// a few tenants, before it is ready.
+import type { FlotillaClient } from '@flotilla/client';
+import { callerPartsOf } from '@flotilla/client/internal/machine';
+import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { invalidConfig } from '@flotilla/errors/internal';
+import { DEFAULT_MACHINE, instancesPrefix } from '@flotilla/protocol/internal';
+import { withDeadline } from '@flotilla/runtime';
+import { ReceivedFile } from '../files/received-file.js';
+import { PAGE_BYTES } from '../format/page-sums.js';
+import { decodeRecord, tenantOfHead } from '../format/tenant-record.js';
+import { copyOfTenant } from '../orders/tenant-orders.js';
+import type { TenantMember } from '../tenant-member.js';
+
+/** So many tenants are tried, chosen among so many. */
+const SAMPLE = { size: 5, among: 10_000 };
+/** Tenants above 32 MiB are tried only if there are no others, and those above 1 GiB never. */
+const PAGES_MAX = { usual: 8_192, most: 262_144 };
+/** The trial ends after this time, with the results that it has (ms). */
+const TRIAL_MS = 15_000;
+
+/** The order of a migration alone. The limit on size is only for commands. */
+const NO_CALLS = {
+  kind: 'queries',
+  mustMigrate: true,
+  stamp: 1,
+  limit: { pages: Infinity, quota: 'tenant', pagesAfterDelete: Infinity },
+  recursionMs: Infinity,
+  requests: [],
+} as const;
+
+export interface ListedTenant {
+  readonly key: string;
+  readonly pages: number;
+}
+
+/** The first tenants of the cluster. */
+export async function someTenants(client: FlotillaClient, signal: AbortSignal): Promise<ListedTenant[]> {
+  const tenants: ListedTenant[] = [];
+  for await (const { key, value } of client.scan({ prefix: instancesPrefix(DEFAULT_MACHINE) }, { signal }))
+    if (tenants.push({ key: tenantOfHead(key), pages: decodeRecord(value).pages }) === SAMPLE.among) break;
+  return tenants;
+}
+
+/** Tenants without rows prove nothing, so it takes them from the larger half. The smallest comes first. */
+export function sampleOf(tenants: readonly ListedTenant[]): ListedTenant[] {
+  const upTo = (pagesMax: number): ListedTenant[] =>
+    tenants.filter(({ pages }) => pages <= pagesMax).sort((one, other) => one.pages - other.pages);
+  const usual = upTo(PAGES_MAX.usual);
+  if (usual.length < SAMPLE.size)
+    return upTo(usual.length < 2 ? PAGES_MAX.most : PAGES_MAX.usual).slice(0, SAMPLE.size);
+  const larger = usual.slice(-Math.max(SAMPLE.size, Math.ceil(usual.length / 2)));
+  const step = (larger.length - 1) / (SAMPLE.size - 1);
+  return Array.from({ length: SAMPLE.size }, (_, at) => larger[Math.round(at * step)] as ListedTenant);
+}
+
+/** What a trial needs. */
+export interface Trial {
+  readonly member: TenantMember;
+  readonly client: FlotillaClient;
+  /** It is emptied at each start. */
+  readonly scratch: string;
+  /** See `RunOrder`. */
+  readonly reverted: readonly string[];
+}
+
+/**
+ * Rejects with InvalidConfig if the migrations fail for most of the sample. A tenant that cannot be copied does not
+ * count. But if none could, it rejects with that error, so that the trial is repeated.
+ */
+export async function tryMigrations(trial: Trial, sample: readonly ListedTenant[]): Promise<void> {
+  const { runtime, signal } = trial.member;
+  const failures: FlotillaError<'InvalidConfig'>[] = [];
+  const until = runtime.now() + TRIAL_MS;
+  const tooLong = new Error('the trial takes too long');
+  let [passed, passing]: [number, unknown] = [0, undefined];
+  for (const { key } of sample) {
+    const ms = Math.max(1, until - runtime.now());
+    try {
+      await withDeadline(runtime, { ms, signal, expired: () => tooLong }, (ended) => tryOn(trial, key, ended));
+      passed++;
+    } catch (error) {
+      // One that takes long has not failed at once, as a mistake does.
+      if (error === tooLong) {
+        passed++;
+        break;
+      }
+      if (isFlotillaError(error, 'InvalidConfig')) failures.push(error);
+      else if (!isFlotillaError(error, 'StorageCorrupt') && !isFlotillaError(error, 'StorageFull')) passing = error;
+    }
+  }
+  const [first] = failures;
+  if (passed + failures.length === 0 && passing !== undefined) throw passing;
+  if (first === undefined || failures.length <= passed) return;
+  const tried = `It was tried on copies of ${passed + failures.length} tenants, and failed for ${failures.length}`;
+  throw invalidConfig(first.details.key, `${first.details.reason}. ${tried}`, { cause: first });
+}
+
+async function tryOn({ member, client, scratch, reverted }: Trial, key: string, signal: AbortSignal): Promise<void> {
+  const { disk, runner, runtime } = member;
+  const stem = `${scratch}/trial-${Math.floor(runtime.random() * 2 ** 32)}`;
+  const paths = { folder: scratch, file: `${stem}.sqlite`, checksums: `${stem}.sums` };
+  try {
+    using file = new ReceivedFile(disk, paths);
+    for await (const step of copyOfTenant(callerPartsOf(client), key, { signal })) {
+      if (step.kind !== 'pieces') continue;
+      for (const piece of step.pieces) file.add(piece);
+      if (step.record === undefined) continue;
+      file.end(step.record.pages);
+      const growthPagesMax = Math.floor(((await disk.freeBytes()) ?? Infinity) / 3 / PAGE_BYTES);
+      const order = { ...NO_CALLS, key, paths, record: step.record, growthPagesMax, reverted };
+      (await runner.run(order))[Symbol.dispose]();
+    }
+  } finally {
+    runner.release(paths.file);
+    disk.remove(paths.file);
+    disk.remove(paths.checksums);
+  }
+}

@@ -1,0 +1,102 @@
+import { compare, type FlotillaClient, missing, op } from '@flotilla/client';
+import { peersOf } from '@flotilla/cluster/internal';
+import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { invalidConfig, shutdown, toFlotillaError } from '@flotilla/errors/internal';
+import { DEFAULT_MACHINE, DIRECTORY_KEYSPACE } from '@flotilla/protocol/internal';
+import { delay } from '@flotilla/runtime';
+import { backoffMs } from '@flotilla/runtime/internal';
+import type { TenantMember } from '../tenant-member.js';
+import { checkAgainst, type DeployRecord, hasNewMigrations, withDeploy } from './deploy-record.js';
+import { sampleOf, someTenants, tryMigrations } from './migration-trial.js';
+import type { Release } from './release.js';
+
+/** Release 0.8 stores, copies and restores this key too, without reading it. */
+const RECORD_KEY = `deploys/${DEFAULT_MACHINE}`;
+/** The pauses between the attempts of a check, while the cluster does not answer (ms). */
+const PAUSES = { firstMs: 20, maxMs: 1_000 };
+
+/** Where the release of this member stands. While it is `trying`, it runs new migrations on copies. */
+export type ReleaseState =
+  | { readonly kind: 'checking' | 'trying'; readonly obstacle?: string }
+  | { readonly kind: 'accepted'; readonly deploy: number; readonly record: DeployRecord | undefined }
+  | { readonly kind: 'refused'; readonly error: FlotillaError };
+
+/** Resolves to a client of the member's own cluster, once its node is ready. */
+export type ClientSource = (wait: { readonly signal: AbortSignal }) => Promise<FlotillaClient>;
+
+/** Decides once after each start whether this member may serve with its release. A bad release stops here. */
+export class ReleaseCheck {
+  state: ReleaseState = { kind: 'checking' };
+  readonly #member: TenantMember;
+  readonly #release: Release;
+  readonly #scratch: string;
+  #hasPassedTrial = false;
+
+  constructor(member: TenantMember, release: Release, scratch: string) {
+    this.#member = member;
+    this.#release = release;
+    this.#scratch = scratch;
+  }
+
+  /** Rejects with InvalidConfig if the release is refused, and with Shutdown. */
+  async run(clientOf: ClientSource): Promise<void> {
+    const { runtime, signal } = this.#member;
+    for (let attempt = 1; !signal.aborted; attempt++) {
+      try {
+        if (await this.#attempt(await clientOf({ signal }))) return;
+      } catch (thrown) {
+        if (isFlotillaError(thrown, 'InvalidConfig'))
+          throw (this.state = { kind: 'refused', error: refusal(thrown) }).error;
+        this.state = { kind: 'checking', obstacle: toFlotillaError(thrown).message };
+        await Promise.allSettled([delay(runtime, backoffMs(PAUSES, attempt), signal)]);
+      }
+    }
+    throw shutdown('this member has stopped before it was ready', { outcome: 'definite' });
+  }
+
+  /** Resolves to false if another member has changed the record meanwhile. */
+  async #attempt(client: FlotillaClient): Promise<boolean> {
+    const [{ node, signal }, release] = [this.#member, this.#release];
+    const call = { keyspace: DIRECTORY_KEYSPACE, signal };
+    const stored = await client.get(RECORD_KEY, call);
+    let record = stored?.json<DeployRecord>();
+    // A restart is not a deploy, even if other members have a later release by now.
+    if (record?.members[node.nodeId]?.release !== release.id) {
+      if (hasNewMigrations(record, release)) await this.#examine(client, record);
+      const members =
+        peersOf(node)
+          ?.all()
+          .map(({ id }) => id) ?? [];
+      record = withDeploy(record, release, { member: node.nodeId, members });
+      const isUnchanged =
+        stored === undefined ? missing(RECORD_KEY) : compare(RECORD_KEY, 'version', '=', stored.version);
+      const { succeeded } = await client
+        .txn()
+        .if(isUnchanged)
+        .do(op.put(RECORD_KEY, JSON.stringify(record)))
+        .commit(call);
+      if (!succeeded) return false;
+    }
+    this.state = { kind: 'accepted', deploy: record.members[node.nodeId]?.deploy ?? 0, record };
+    return true;
+  }
+
+  /** Without tenants, no migration has run, and any list will do. */
+  async #examine(client: FlotillaClient, record: DeployRecord | undefined): Promise<void> {
+    const [member, release] = [this.#member, this.#release];
+    const tenants = await someTenants(client, member.signal);
+    if (tenants.length === 0) return;
+    if (record !== undefined)
+      checkAgainst(record, release, (order) => member.runner.code.differsInOrder?.(order) === true);
+    if (this.#hasPassedTrial) return;
+    this.state = { kind: 'trying' };
+    const reverted = record?.reverted.map(({ id }) => id) ?? [];
+    await tryMigrations({ member, client, scratch: this.#scratch, reverted }, sampleOf(tenants));
+    this.#hasPassedTrial = true;
+  }
+}
+
+function refusal(cause: FlotillaError<'InvalidConfig'>): FlotillaError {
+  const { key, reason } = cause.details;
+  return invalidConfig(key, `${reason}. This member stays unready, and has changed no tenant`, { cause });
+}

@@ -99,13 +99,13 @@ test.for(['node', 'deno'] as const)(
     void Promise.allSettled(slow);
     for (const key of KEYS.slice(6)) expect(await tenants.of(key, PATIENT).addByRun('x')).toBe(1);
     expect(await tenants.of('t7').names()).toEqual(['x']);
-    // An attempt that was given up and repeated would outlast the timeout.
-    await tenants.of('t8', { timeoutMs: 8_000 }).slow(4_500);
     await until(
       'they are reported',
       async () => (await output('status --json')).match(/"tenant_slow"/g)?.length === 6,
       { everyMs: 2_000 },
     );
+    // An attempt that was given up and repeated would outlast the timeout.
+    await tenants.of('t8', { timeoutMs: 8_000 }).slow(4_500);
   },
 );
 

@@ -9,7 +9,7 @@ import { buildRelease, hasCommit } from './harness/releases.js';
 
 /** The last release, and the first with today's format of the transport. */
 const RELEASES = [
-  { version: '0.7.0', commit: 'ce054e79' },
+  { version: '0.8.0', commit: '6a189e3f' },
   { version: '0.5.0', commit: '2df2352c' },
 ];
 

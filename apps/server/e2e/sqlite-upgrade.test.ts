@@ -7,6 +7,7 @@ import { buildLibrary, hasCommit } from './harness/releases.js';
 
 /** The latest first. While a member of 0.6 is left, the others write only what it can apply. */
 const RELEASES = [
+  { version: '0.8.0', commit: '6a189e3f', refusesAnalyze: false },
   { version: '0.7.0', commit: 'ce054e79', refusesAnalyze: false },
   { version: '0.6.0', commit: 'bbd7597d', refusesAnalyze: true },
 ];
@@ -72,3 +73,45 @@ test.for(process.env['FLOTILLA_FULL'] === '1' ? RELEASES : RELEASES.slice(0, 1))
     for (const member of running) expect(await run(member, 'ANALYZE')).toEqual(rows);
   },
 );
+
+test('members with tenants of release 0.8.0 are upgraded one by one, and their histories stay valid', async (context) => {
+  const commit = '6a189e3f';
+  context.skip(!hasCommit(commit), 'the history of this clone lacks the release');
+  await using folder = await temporaryFolder();
+  await using stack = new AsyncDisposableStack();
+  const [earlier, present] = [
+    await buildLibrary(commit, join(folder.path, 'release'), 'sqlite'),
+    join(repository, 'dist/sqlite.js'),
+  ];
+  // The first word of a line is the tenant.
+  const program = PROGRAM.replace(
+    /member\.with\((.*?)\)\.commands\.run\(sql\)/,
+    'member.of(sql.split(" ")[0], $1).run(sql.replace(/^\\w+/, ""))',
+  );
+  await writeFile(join(folder.path, 'member.mjs'), program);
+  const seeds = (await freePorts(3)).map((port) => `ws://127.0.0.1:${port}`);
+  const start = (at: number, library: string, migrations: readonly string[]): Subprocess => {
+    const options = JSON.stringify({ listen: seeds[at], seeds, folder: `${at}`, numGroups: 3, migrations });
+    const args = ['member.mjs', pathToFileURL(library).href, options];
+    return stack.use(new Subprocess(process.execPath, args, { cwd: folder.path, interactive: true }));
+  };
+  const first = ['CREATE TABLE t (count); INSERT INTO t VALUES (0)', 'UPDATE t SET count = count + 100'];
+  const edited = first.with(1, `-- flotilla: edited\n${first[1]} WHERE count = 0`);
+  const running = seeds.map((_, at) => start(at, earlier, first));
+  expect(await run(running[0]!, 'idle SELECT 1')).toEqual([{ count: 100 }]);
+  const counts = new Map<string, number>();
+  for (const at of seeds.keys()) {
+    await running[at]!.end('SIGKILL');
+    running[at] = start(at, present, edited);
+    // Each round creates a tenant, and calls those that either release has created.
+    for (const key of [...counts.keys(), `round${at}`]) {
+      for (const member of running) {
+        counts.set(key, (counts.get(key) ?? 100) + 1);
+        expect(await run(member, `${key} UPDATE t SET count = count + 1`)).toEqual([{ count: counts.get(key) }]);
+      }
+    }
+  }
+  await running[0]!.end('SIGKILL');
+  running[0] = start(0, present, [...edited, 'ALTER TABLE t ADD added DEFAULT 1']);
+  expect(await run(running[0], 'idle SELECT 1')).toEqual([{ count: 100, added: 1 }]);
+});

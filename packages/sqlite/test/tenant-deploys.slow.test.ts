@@ -123,11 +123,10 @@ test('a file whose tool ran a later migration, but not an earlier one, gets only
     mkdirSync(at(`prisma/${name}`), { recursive: true });
     writeFileSync(at(`prisma/${name}/migration.sql`), sql);
   }
-  {
-    using source = new DatabaseSync(at('source'));
-    source.exec(`${FIRST}; ${PHONE}; CREATE TABLE _prisma_migrations (migration_name, finished_at DEFAULT 1, rolled_back_at);
+  const source = new DatabaseSync(at('source'));
+  source.exec(`${FIRST}; ${PHONE}; CREATE TABLE _prisma_migrations (migration_name, finished_at DEFAULT 1, rolled_back_at);
       INSERT INTO _prisma_migrations (migration_name) VALUES ('1_first'), ('3_phone')`);
-  }
+  source.close();
   const member = await start(0, { migrations: at('prisma') });
   await member.copyFrom(at('source'), { key: 'a' });
   expect(await member.of('a').read('SELECT phone FROM notes, late')).toEqual([]);

@@ -88,7 +88,7 @@ export class ScratchConnection implements Disposable {
 
 /** See `committedSince`. Node 22.16 has such a version. */
 function omitsChecksums(connection: PlainConnection): boolean {
-  const [{ version = '' } = {}] = connection.own<{ version: string }>('SELECT sqlite_version() AS version');
-  const [, minor = 0, patch = 0] = version.split('.').map(Number);
+  const [row] = connection.own<{ version: string }>('SELECT sqlite_version() AS version');
+  const [, minor = 0, patch = 0] = row?.version.split('.').map(Number) ?? [];
   return minor < 50 || (minor === 50 && patch < 2);
 }

@@ -16,7 +16,9 @@ const FUNCTIONS = {
     ignoreError(db: Database, sql: string) {
       try {
         db.exec(sql);
-      } catch {}
+      } catch {
+        // A program may do that.
+      }
     },
   },
   queries: { read },

@@ -46,7 +46,7 @@ export class MemberReleases {
       const migrations = release?.migrations.map((each) => (known.has(each.id) ? { ...each, text: '' } : each)) ?? [];
       return release && { ...release, migrations };
     });
-    services.serveRequests(ANNOUNCE_RELEASE, async (question) => void (await this.#ask(question.member)));
+    services.serveRequests(ANNOUNCE_RELEASE, (question) => this.#ask(question.member).then(() => undefined));
   }
 
   /** By member. */

@@ -73,7 +73,7 @@ export async function tryMigrations(trial: Trial, sample: readonly ListedTenant[
   const failures: FlotillaError<'InvalidConfig'>[] = [];
   const until = runtime.now() + TRIAL_MS;
   const tooLong = new Error('the trial takes too long');
-  let [passed, passing]: [number, unknown] = [0, undefined];
+  let [passed, passing]: [number, Error | undefined] = [0, undefined];
   for (const { key } of sample) {
     const ms = Math.max(1, until - runtime.now());
     try {
@@ -86,7 +86,8 @@ export async function tryMigrations(trial: Trial, sample: readonly ListedTenant[
         break;
       }
       if (isFlotillaError(error, 'InvalidConfig')) failures.push(error);
-      else if (!isFlotillaError(error, 'StorageCorrupt') && !isFlotillaError(error, 'StorageFull')) passing = error;
+      else if (!isFlotillaError(error, 'StorageCorrupt') && !isFlotillaError(error, 'StorageFull'))
+        passing = error as Error;
     }
   }
   const [first] = failures;

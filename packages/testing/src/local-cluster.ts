@@ -113,6 +113,7 @@ export class LocalCluster<
       await cluster.until('raising the cluster level', () =>
         cluster.#up().every(({ node }) => (node.status().clusterLevel ?? 0) >= level),
       );
+      for (const { serving } of cluster.#nodes.values()) await serving?.tenants?.accepted;
       for (const name of cluster.#nodes.keys()) cluster.#members.add(name);
       if (typeof options.machine !== 'function') cluster.#client = await cluster.connect();
       return cluster;
@@ -272,7 +273,10 @@ export class LocalCluster<
     name: string,
     options: { readonly machine: Next; readonly machines?: Machines },
   ): Promise<Instances<Next>>;
-  /** Restarts a node with another release of its database; a running node is stopped first. */
+  /**
+   * Restarts a node with another release of its database; a running node is stopped first. Rejects with InvalidConfig
+   * if the release fails its check. The node then runs no calls until it is restarted with another release.
+   */
   restart<Next extends TenantTypes>(name: string, options: { readonly machine: Next }): Promise<Tenants<Next>>;
   /** Restarts a node with other named machines; a running node is stopped first. */
   restart(name: string, options: { readonly machines: Machines }): Promise<void>;
@@ -290,6 +294,8 @@ export class LocalCluster<
     await this.#start(node);
     await this.node(name).whenReady();
     this.#members.add(name);
+    // The check needs a group's majority, which a test may bring back only with its next restart.
+    if (options !== undefined) await node.serving?.tenants?.accepted;
     const [code, { nodeId }] = [node.machine, this.node(name)];
     const ownNode = (): number => (node.machine === code && node.serving !== undefined ? nodeId : 0);
     const machine = options?.machine;

@@ -6,6 +6,7 @@ import {
   type DatabaseCode,
   type LoadedDatabase,
   loadEngine,
+  type OwnClient,
   type TemporaryEngine,
   type TemporaryFolder,
   type TemporaryMember,
@@ -49,7 +50,7 @@ export class LocalDatabase {
     return this.#engine.createFolder();
   }
 
-  startMember(folder: TemporaryFolder, runtime: Runtime): Promise<TemporaryMember> {
-    return this.#engine.startMember(this.#database, folder, runtime);
+  startMember(folder: TemporaryFolder, runtime: Runtime, client: OwnClient): Promise<TemporaryMember> {
+    return this.#engine.startMember(this.#database, folder, runtime, client);
   }
 }

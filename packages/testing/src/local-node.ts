@@ -113,10 +113,13 @@ async function serveTenants(
   folder: TemporaryFolder,
   options: KvNodeOptions & { readonly storage: NodeStorage },
 ): Promise<Serving> {
-  const tenants = await database.startMember(folder, options.runtime ?? systemRuntime);
+  const opened = Promise.withResolvers<Gateway>();
+  const client: Gateway['client'] = async (call) => (await opened.promise).client(call);
+  const tenants = await database.startMember(folder, options.runtime ?? systemRuntime, client);
   const storage = { ...options.storage, machineFolders: folder.machineFolders };
   try {
     const serving = await serveKeys({ ...options, storage, groups: tenants.groups, history: tenants.history });
+    opened.resolve(serving.gateway);
     return { ...serving, tenants, stop: () => serving.stop().finally(() => tenants.stop()) };
   } catch (error) {
     tenants.stop();

@@ -70,6 +70,25 @@ test('tenants survive stops, crashes and an upgrade in virtual time, which takes
   expect(readdirSync(temporary)).toEqual(['migrations']);
 });
 
+test('a bad release is refused at its first node, and a release that was taken back makes room for the next', async () => {
+  const world = new VirtualWorld({ seed: 1 });
+  const releaseWith = (sql: string) => ({ ...notes, migrations: [...notes.migrations, sql] });
+  const play = async (): Promise<unknown> => {
+    await using cluster = await LocalCluster.start({ machine: notes, runtime: world.createRuntime() });
+    await cluster.of('a').add('one');
+    const bad = cluster.restart('n1', { machine: releaseWith('ALTER TABLE notes ADD rank NOT NULL') });
+    await expect(bad).rejects.toMatchObject({ code: 'InvalidConfig' });
+    expect(await cluster.of('a').all()).toEqual([{ text: 'one' }]);
+    const [stars, shout] = ['ALTER TABLE notes ADD stars DEFAULT 0', "UPDATE notes SET text = text || '!'"];
+    await cluster.restart('n1', { machine: releaseWith(stars) });
+    expect(await cluster.of('a').all()).toEqual([{ text: 'one', stars: 0 }]);
+    await cluster.restart('n1', { machine: notes });
+    for (const name of cluster.names) await cluster.restart(name, { machine: releaseWith(shout) });
+    return await cluster.of('a').all();
+  };
+  expect(await world.settle(play())).toEqual([{ text: 'one!', stars: 0 }]);
+});
+
 test('a failing migration, and a database beside a machine, are refused', async () => {
   const machine = defineMachine({ initial: () => ({}), commands: {} });
   const broken = LocalCluster.start({ machine: { ...notes, migrations: ['CREATE NOTHING'] } });

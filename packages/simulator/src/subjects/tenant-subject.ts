@@ -27,7 +27,7 @@ export async function tenantSubject({ releaseFor = () => JOURNAL }: TenantSubjec
     },
     workload(context) {
       processes.clear();
-      return new TenantWorkload(context, { processes, integrityOf: engine.integrityOf });
+      return new TenantWorkload(context, { processes, rowsOf: engine.rowsOf });
     },
   };
 }

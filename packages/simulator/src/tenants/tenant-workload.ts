@@ -4,6 +4,7 @@ import { type ErrorCode, isFlotillaError } from '@flotilla/errors';
 import { groupOfVshard, vshardOfKey } from '@flotilla/routing';
 import { delay } from '@flotilla/runtime';
 import type { Prng } from '@flotilla/runtime/virtual';
+import type { TemporaryEngine } from '@flotilla/sqlite-engine/internal/temporary';
 import { headOfTenant } from '@flotilla/tenants/internal';
 import { violated } from '../invariants/invariant.js';
 import type { Observation } from '../observation/observation.js';
@@ -16,7 +17,7 @@ import type { TenantProcess } from './tenant-process.js';
 export interface TenantMembers {
   /** The latest process of each computer. */
   readonly processes: ReadonlyMap<string, TenantProcess>;
-  integrityOf(file: Uint8Array): string;
+  readonly rowsOf: TemporaryEngine['rowsOf'];
 }
 
 type Caller = Tenants<JournalCode>;
@@ -240,7 +241,8 @@ export class TenantWorkload implements Workload {
     const file = first.files[0] as Uint8Array;
     if ((file.length === 0) !== (key === MISSING))
       violated('equal-copies', `${key} has a file of ${file.length} bytes`);
-    const finding = this.#members.integrityOf(file);
+    const finding = this.#members.rowsOf<{ integrity_check: string }>(file, 'PRAGMA integrity_check')[0]
+      ?.integrity_check;
     if (finding !== 'ok') violated('sound-files', `PRAGMA integrity_check finds in ${key}: ${finding}`);
   }
 

@@ -2,10 +2,13 @@
 import type { Runtime } from '@flotilla/runtime';
 import type { MachineFolders } from '@flotilla/storage';
 import type { TenantDisk } from '@flotilla/storage/internal';
-import type { TenantGroups, TenantRunner } from '@flotilla/tenants/internal';
+import type { TenantGroups, tenantGroups, TenantRunner } from '@flotilla/tenants/internal';
 import type { DatabaseCode } from '../database-api.js';
 
 export type { Database, DatabaseCode } from '../database-api.js';
+
+/** Resolves to the client of a member's own gateway, through which the member checks its release. */
+export type OwnClient = NonNullable<Parameters<typeof tenantGroups>[0]['client']>;
 
 /** Runs tenants in temporary folders. */
 export interface TemporaryEngine {
@@ -17,9 +20,10 @@ export interface TemporaryEngine {
     database: LoadedDatabase,
     folder: TemporaryFolder,
     runtime: Runtime,
+    client: OwnClient,
   ) => Promise<TemporaryMember>;
-  /** The first finding of `PRAGMA integrity_check` in a database with these bytes: `ok` if it is sound. */
-  readonly integrityOf: (bytes: Uint8Array) => string;
+  /** Runs a query on a database with these bytes. */
+  readonly rowsOf: <Row>(bytes: Uint8Array, sql: string) => Row[];
 }
 
 /** The code of a database, checked, with its migrations read. */
@@ -31,6 +35,7 @@ export interface LoadedDatabase {
 
 export interface TemporaryMember {
   readonly groups: TenantGroups['groups'];
+  readonly accepted: TenantGroups['accepted'];
   readonly history: { readonly versions: number; readonly bytes: number };
   /** From now on, it changes no tenant's file. */
   crash(): void;

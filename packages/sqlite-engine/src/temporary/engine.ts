@@ -1,7 +1,7 @@
 import type { TemporaryEngine } from './engine-api.js';
-import { integrityOf } from './integrity.js';
+import { rowsOf } from './file-rows.js';
 import { loadDatabase } from './loaded-database.js';
 import { createFolder } from './temporary-folder.js';
 import { startMember } from './temporary-member.js';
 
-export const ENGINE: TemporaryEngine = { loadDatabase, createFolder, startMember, integrityOf };
+export const ENGINE: TemporaryEngine = { loadDatabase, createFolder, startMember, rowsOf };

@@ -1,12 +1,13 @@
 import type { Runtime } from '@flotilla/runtime';
 import { type DiskFile, failed, type TenantDisk } from '@flotilla/storage/internal';
 import { TENANT_HISTORY, tenantGroups } from '@flotilla/tenants/internal';
-import type { LoadedDatabase, TemporaryFolder, TemporaryMember } from './engine-api.js';
+import type { LoadedDatabase, OwnClient, TemporaryFolder, TemporaryMember } from './engine-api.js';
 
 export async function startMember(
   database: LoadedDatabase,
   folder: TemporaryFolder,
   runtime: Runtime,
+  client: OwnClient,
 ): Promise<TemporaryMember> {
   const scratch = `${folder.path}/scratch`;
   const runner = await database.startRunner(scratch, runtime);
@@ -15,8 +16,14 @@ export async function startMember(
     if (hasCrashed) throw failed('write', folder.path, 'the process has crashed');
   };
   const disk = checkedDisk(folder.disk, checkAlive);
-  const { groups } = tenantGroups({ disk, runner, scratch, tenantBytesMax: database.tenantBytesMax });
-  return { groups, history: TENANT_HISTORY, crash: () => void (hasCrashed = true), stop: () => runner.stop() };
+  const { groups, accepted } = tenantGroups({ disk, runner, scratch, tenantBytesMax: database.tenantBytesMax, client });
+  return {
+    groups,
+    accepted,
+    history: TENANT_HISTORY,
+    crash: () => void (hasCrashed = true),
+    stop: () => runner.stop(),
+  };
 }
 
 /** Calls `check` before each change. */

@@ -93,6 +93,11 @@ test.for<[string, Case, readonly number[] | 'conflict']>([
     { ran: [['2', CENTS]], list: [['2', `${CENTS} + 1`]], reverted: [CENTS] },
     'conflict',
   ],
+  [
+    'a marked edit behind a late merge',
+    { ran: [TABLE, INDEX, CENTS], list: [TABLE, CENTS, `${EDITED}DELETE FROM rooms; ${INDEX}`] },
+    [],
+  ],
   ['a marked file', { ran: [['2', CENTS]], list: [['2', `${EDITED + CENTS} + 1`]] }, []],
   [
     'a marked edit of the same index',

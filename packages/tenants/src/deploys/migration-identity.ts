@@ -95,10 +95,11 @@ function verdictOn(
   const isMarked = ran.hasBareMark || migration.hasBareMark;
   if (ran.name !== '' && migration.name !== '')
     return ran.name !== migration.name ? 'other' : isMarked ? 'edit' : 'unclear';
-  if (!isInItsPlace) return 'other';
   const shares = (field: 'schemaChanges' | 'tables'): boolean =>
     ran[field].some((each) => migration[field].includes(each));
-  if (isMarked && shares('schemaChanges')) return 'edit';
+  // A migration that was merged late stands elsewhere in a history than in the list, and shifts the places of others.
+  if (isMarked && shares('schemaChanges') && (isInItsPlace || !wasReverted)) return 'edit';
+  if (!isInItsPlace) return 'other';
   if (isMarked && ran.schemaChanges.length === 0 && shares('tables')) return ran.isLegacy === true ? 'edit' : 'unclear';
   return wasReverted ? 'other' : 'unclear';
 }

@@ -26,7 +26,7 @@ export const TESTS_BY_PATH = [
     [
       'tools/proof/crash-points/**',
       'packages/sqlite/test/tenant*',
-      'packages/simulator/src/subjects/tenant-subject*',
+      'packages/simulator/src/subjects/{tenant,deploy}-subject*',
       'examples/notes/**',
       ...library('tenants', 'console-tenants'),
     ],

@@ -1,18 +1,23 @@
 import { type DatabaseCode, loadEngine } from '@flotilla/sqlite-engine/internal/temporary';
 import { JOURNAL } from '../tenants/journal-database.js';
 import { TenantProcess } from '../tenants/tenant-process.js';
-import { TenantWorkload } from '../tenants/tenant-workload.js';
+import { type TenantMembers, TenantWorkload } from '../tenants/tenant-workload.js';
 import type { ApplicationLife } from '../world/application.js';
-import type { Subject } from './subject.js';
+import type { Subject, Workload, WorkloadContext } from './subject.js';
 
 /** Options for `tenantSubject`. */
 export interface TenantSubjectOptions {
-  /** The release of a process that starts now (default: `JOURNAL`). Its migrations must be a list, not a folder. */
+  /**
+   * The release of a process that starts now. Its migrations must be a list, not a folder. By default, all have
+   * `JOURNAL`, and do not check it.
+   */
   readonly releaseFor?: (life: ApplicationLife) => DatabaseCode;
+  /** The clients of a run (default: those of `JOURNAL`). */
+  readonly workload?: (context: WorkloadContext, members: TenantMembers) => Workload;
 }
 
 /** Members with a real SQLite database for each tenant, and their clients. It needs Node or Deno. */
-export async function tenantSubject({ releaseFor = () => JOURNAL }: TenantSubjectOptions = {}): Promise<Subject> {
+export async function tenantSubject({ releaseFor, workload }: TenantSubjectOptions = {}): Promise<Subject> {
   const engine = await loadEngine();
   const processes = new Map<string, TenantProcess>();
   return {
@@ -20,14 +25,16 @@ export async function tenantSubject({ releaseFor = () => JOURNAL }: TenantSubjec
     application: {
       isOnDisk: true,
       open(life) {
-        const process = new TenantProcess(life, engine.loadDatabase(releaseFor(life)), engine.createFolder());
+        const code = releaseFor?.(life) ?? JOURNAL;
+        const process = new TenantProcess(life, engine, { code, isChecked: releaseFor !== undefined });
         processes.set(life.node, process);
         return process;
       },
     },
     workload(context) {
       processes.clear();
-      return new TenantWorkload(context, { processes, rowsOf: engine.rowsOf });
+      const members = { processes, rowsOf: engine.rowsOf };
+      return workload?.(context, members) ?? new TenantWorkload(context, members);
     },
   };
 }

@@ -1,6 +1,15 @@
+import type { Tenants, TenantTypes } from '@flotilla/client';
+import { ClientCaller, instancesFrom } from '@flotilla/client/internal/machine';
 import type { ClusterNode, ClusterNodeOptions, StateMachine } from '@flotilla/cluster';
-import { invariant } from '@flotilla/errors';
-import type { LoadedDatabase, TemporaryFolder } from '@flotilla/sqlite-engine/internal/temporary';
+import { invariant, isFlotillaError } from '@flotilla/errors';
+import type { Gateway } from '@flotilla/gateway';
+import { DEFAULT_MACHINE } from '@flotilla/protocol/internal';
+import type {
+  DatabaseCode,
+  LoadedDatabase,
+  TemporaryEngine,
+  TemporaryFolder,
+} from '@flotilla/sqlite-engine/internal/temporary';
 import type { NodeStorage } from '@flotilla/storage';
 import { readOrZeros } from '@flotilla/storage/internal';
 import { TENANT_HISTORY, type TenantGroups, tenantGroups } from '@flotilla/tenants/internal';
@@ -12,8 +21,19 @@ import { SimulatedTenantDisk } from './simulated-tenant-disk.js';
 
 const SCRATCH = 'scratch';
 
+/** The release of a process. */
+interface ProcessRelease {
+  readonly code: DatabaseCode;
+  /** Whether the member compares it with the releases of the others. */
+  readonly isChecked: boolean;
+}
+
 /** One process of a member with tenants, with the real engine. */
 export class TenantProcess implements ApplicationInstance {
+  readonly code: DatabaseCode;
+  /** The result of the check of its release, once there is one. */
+  verdict: 'accepted' | Error | undefined;
+  readonly #isChecked: boolean;
   readonly #life: ApplicationLife;
   readonly #release: Promise<LoadedDatabase>;
   readonly #folder: TemporaryFolder;
@@ -21,18 +41,20 @@ export class TenantProcess implements ApplicationInstance {
   readonly #disk: FaultyTenantDisk;
   #runner: DelayedRunner | undefined;
   #started: { readonly tenants: TenantGroups; readonly server: ApplicationInstance } | undefined;
+  #caller: object | undefined;
   #hasEnded = false;
 
-  /** @param folder An empty one, which it removes when it ends */
-  constructor(life: ApplicationLife, release: Promise<LoadedDatabase>, folder: TemporaryFolder) {
+  constructor(life: ApplicationLife, engine: TemporaryEngine, { code, isChecked }: ProcessRelease) {
     const { disk, runtime } = life;
     invariant(disk !== undefined, 'tenants get the disk of their computer');
     this.#life = life;
-    this.#release = release;
-    this.#folder = folder;
+    this.code = code;
+    this.#isChecked = isChecked;
+    this.#release = engine.loadDatabase(code);
+    this.#folder = engine.createFolder();
     const simulated = new SimulatedTenantDisk(disk.tenantFiles, runtime, () => undefined);
     simulated.remove(SCRATCH);
-    this.#files = new MirroredTenantDisk(simulated, folder);
+    this.#files = new MirroredTenantDisk(simulated, this.#folder);
     this.#disk = new FaultyTenantDisk(this.#files, disk);
   }
 
@@ -45,20 +67,47 @@ export class TenantProcess implements ApplicationInstance {
     );
     this.#runner = runner;
     if (this.#hasEnded) this.end();
+    const opened = Promise.withResolvers<Gateway['client']>();
+    const client: Gateway['client'] = async (call) => (await opened.promise)(call);
     const tenants = tenantGroups({
       disk: this.#disk,
       runner,
       scratch: SCRATCH,
       tenantBytesMax: release.tenantBytesMax,
+      client: this.#isChecked ? client : undefined,
     });
+    tenants.accepted.then(
+      () => (this.verdict = 'accepted'),
+      (error: unknown) => void (isFlotillaError(error, 'InvalidConfig') && (this.verdict = error)),
+    );
+    let ofGateway = client;
+    const groupsWith = (given: Gateway['client']): TenantGroups['groups'] => {
+      ofGateway = given;
+      return tenants.groups;
+    };
     // The gateway also applies idempotency keys.
-    const server = kvApplicationWith(() => tenants.groups, { history: TENANT_HISTORY }).open({
+    const server = kvApplicationWith(groupsWith, { history: TENANT_HISTORY }).open({
       ...this.#life,
       relays: true,
     });
     this.#started = { tenants, server };
     const storage = { ...(options.storage as NodeStorage), machineFolders: files.machineFolders };
-    return await (server as Required<ApplicationInstance>).startNode({ ...options, storage });
+    const node = await (server as Required<ApplicationInstance>).startNode({ ...options, storage });
+    opened.resolve(ofGateway);
+    const { commands, queries } = runner.code;
+    const own = { commands, queries, release: runner.code.release.id, node: () => node.nodeId };
+    this.#caller = instancesFrom({
+      machine: DEFAULT_MACHINE,
+      client,
+      callerOf: (parts) => new ClientCaller(parts, own),
+    });
+    return node;
+  }
+
+  /** The tenants as the program of this member calls them: each call carries the id of its release. */
+  tenants<T extends TenantTypes>(): Tenants<T> {
+    invariant(this.#caller !== undefined, 'only a member that listens makes calls');
+    return this.#caller as Tenants<T>;
   }
 
   stateMachine(group: number): StateMachine {

@@ -1,16 +1,15 @@
 import { equals } from '@flotilla/bytes';
 import { type CommandOptions, FlotillaClient, type Tenants } from '@flotilla/client';
 import { type ErrorCode, isFlotillaError } from '@flotilla/errors';
-import { groupOfVshard, vshardOfKey } from '@flotilla/routing';
 import { delay } from '@flotilla/runtime';
 import type { Prng } from '@flotilla/runtime/virtual';
 import type { TemporaryEngine } from '@flotilla/sqlite-engine/internal/temporary';
-import { headOfTenant } from '@flotilla/tenants/internal';
 import { violated } from '../invariants/invariant.js';
 import type { Observation } from '../observation/observation.js';
 import type { Workload, WorkloadContext } from '../subjects/subject.js';
 import { type JournalCode, type JournalEntry, REFUSED } from './journal-database.js';
 import { type JournalCall, JournalHistory } from './journal-history.js';
+import { copiesOf } from './tenant-copies.js';
 import type { TenantProcess } from './tenant-process.js';
 
 /** What the workload needs of its subject. */
@@ -47,7 +46,7 @@ const LOOPS = 3;
 /** In virtual ms. A call with real SQLite costs more than one of the store, so clients pause at least `pauseMin`. */
 const TIMES = { timeouts: [300, 2_000, 10_000], probe: 60_000, retry: 100, pauseMin: 100, auditAfterMax: 30 };
 /** No fault explains these. */
-const UNEXPECTED: readonly ErrorCode[] = ['Internal', 'InvalidArgument', 'InvalidConfig', 'LimitExceeded'];
+export const UNEXPECTED: readonly ErrorCode[] = ['Internal', 'InvalidArgument', 'InvalidConfig', 'LimitExceeded'];
 
 /** Clients with short attempts, so that they often send a command again. */
 export class TenantWorkload implements Workload {
@@ -223,16 +222,11 @@ export class TenantWorkload implements Workload {
     while (!processes.every(([, { isAtRest }]) => isAtRest)) await delay(cluster.director, TIMES.retry);
     if (this.#failure !== undefined) throw this.#failure;
     this.undecided = this.#history.check();
-    for (const key of [...TARGETS.map((target) => target.key), MISSING]) this.#checkFiles(key, processes);
+    for (const key of [...TARGETS.map((target) => target.key), MISSING]) this.#checkFiles(key);
   }
 
-  #checkFiles(key: string, processes: readonly (readonly [string, TenantProcess])[]): void {
-    const routing = this.#context.cluster.readyNode()?.routing();
-    const group = (routing && groupOfVshard(routing, vshardOfKey(headOfTenant(key)))) ?? 0;
-    const [first, ...others] = processes.flatMap(([name, process]) => {
-      const files = process.filesOf(group, key);
-      return files === undefined ? [] : { name, files };
-    });
+  #checkFiles(key: string): void {
+    const [first, ...others] = copiesOf(this.#context.cluster, this.#members.processes, key);
     if (first === undefined) return violated('equal-copies', `no member has the group of ${key}`);
     for (const { name, files } of others) {
       if (!files.every((bytes, at) => equals(bytes, first.files[at] as Uint8Array)))

@@ -2,6 +2,7 @@ import type { SeedRange, Subject } from '@flotilla/simulator';
 import {
   backupSubject,
   bankSubject,
+  deploySubject,
   diskSubject,
   kvSubject,
   searchSubject,
@@ -50,7 +51,7 @@ export function mode(text: string): 'safety' | 'liveness' {
 }
 
 /** What runs on the nodes. */
-export type SubjectName = 'kv' | 'machine' | 'bank' | 'shop' | 'search' | 'backups' | 'disk' | 'tenants';
+export type SubjectName = 'kv' | 'machine' | 'bank' | 'shop' | 'search' | 'backups' | 'disk' | 'tenants' | 'deploys';
 
 const SUBJECTS: Readonly<Record<SubjectName, () => Subject | Promise<Subject>>> = {
   kv: (): Subject => kvSubject,
@@ -61,6 +62,7 @@ const SUBJECTS: Readonly<Record<SubjectName, () => Subject | Promise<Subject>>> 
   backups: backupSubject,
   disk: diskSubject,
   tenants: tenantSubject,
+  deploys: deploySubject,
 };
 
 export function subjectName(text: string): SubjectName {

@@ -1,4 +1,4 @@
-import { tenantSubject } from '@flotilla/simulator/internal';
+import { deploySubject, tenantSubject } from '@flotilla/simulator/internal';
 import type { Scenarios } from './scenario.js';
 
 export const TENANT_SCENARIOS: Scenarios = {
@@ -17,5 +17,13 @@ export const TENANT_SCENARIOS: Scenarios = {
         await run.wait(150);
       }
     },
+  },
+  // The subject's own operator deploys the releases. No fault is needed.
+  'tenants-get-releases': {
+    subject: deploySubject,
+    seed: 3,
+    faultsMs: 25_000,
+    config: { numGroups: 2, compaction: { entries: 200 } },
+    play: () => Promise.resolve(),
   },
 };

@@ -1,0 +1,120 @@
+import { delay } from '@flotilla/runtime';
+import { violated } from '../invariants/invariant.js';
+import type { TenantProcess } from '../tenants/tenant-process.js';
+import type { SimulatedCluster } from '../world/simulated-cluster.js';
+import type { SimulatedNode } from '../world/simulated-node.js';
+import { FIRST_RELEASE, type Release } from './releases.js';
+
+/** How often the operator looks at a member, and its pause between two releases (virtual ms). */
+const TIMES = { poll: 200, between: 1_000 };
+
+/**
+ * An operator who gives each release to one member after another, and waits until that one is ready. If the member
+ * refuses the release, it gets the previous one back, and no other member gets the new one.
+ */
+export class Rollout {
+  /** The good releases that members have been given, in their order. */
+  readonly history: Release[] = [FIRST_RELEASE];
+  /** The last one that has reached all members. A new computer starts with it. */
+  current: Release = FIRST_RELEASE;
+  readonly #cluster: SimulatedCluster;
+  readonly #processes: ReadonlyMap<string, TenantProcess>;
+  /** The computers that have been given the next release. */
+  readonly #given = new Map<string, Release>();
+  #state: 'running' | 'paused' | 'finishing' = 'running';
+
+  constructor(cluster: SimulatedCluster, processes: ReadonlyMap<string, TenantProcess>) {
+    this.#cluster = cluster;
+    this.#processes = processes;
+  }
+
+  /** For a process that starts now. */
+  releaseFor(name: string): Release {
+    return this.#given.get(name) ?? this.current;
+  }
+
+  /** Resolves once all members have the same release, and no other is to come. @throws {InvariantViolation} */
+  async run(releases: readonly Release[]): Promise<void> {
+    for (const release of releases) {
+      await delay(this.#cluster.director, TIMES.between);
+      if (this.#state !== 'running') return;
+      this.#cluster.story.note(`operator: deploys the release "${release.name}"`);
+      await (release.isBad ? this.#tryBad(release) : this.#roll(release));
+      this.#cluster.injected(`release: ${release.name}`);
+    }
+  }
+
+  /** Leaves a good release where it is, and takes a bad one back at once. */
+  pause(): void {
+    this.#state = 'paused';
+    for (const [name, { isBad }] of this.#given) {
+      const node = this.#cluster.nodes.get(name);
+      if (!isBad) continue;
+      this.#given.delete(name);
+      if (node?.isUp !== true) continue;
+      node.kill();
+      this.#start(node);
+    }
+  }
+
+  /** Goes on with the release that is under way, and begins no other. */
+  finish(): void {
+    this.#state = 'finishing';
+  }
+
+  async #roll(release: Release): Promise<void> {
+    this.history.push(release);
+    const next = (): SimulatedNode | undefined =>
+      [...this.#cluster.nodes.values()].find(({ name }) => !this.#given.has(name));
+    for (let node = next(); node !== undefined; node = next()) {
+      this.#given.set(node.name, release);
+      await this.#untilChecked(node);
+    }
+    this.current = release;
+    this.#given.clear();
+  }
+
+  async #tryBad(release: Release): Promise<void> {
+    const node = this.#cluster.prng.pick([...this.#cluster.nodes.values()]);
+    this.#given.set(node.name, release);
+    await this.#untilChecked(node);
+    // The others must serve beside it.
+    await delay(this.#cluster.director, TIMES.between);
+    this.#given.clear();
+    await this.#untilChecked(node);
+  }
+
+  /** Restarts a computer unless it runs its release, and waits for the verdict. One that is down must come back first. */
+  async #untilChecked(node: SimulatedNode): Promise<void> {
+    const [cluster, { name }] = [this.#cluster, node];
+    for (let stopped: TenantProcess | undefined; cluster.nodes.get(name) === node;) {
+      const [process, release] = [this.#processes.get(name), this.releaseFor(name)];
+      if (this.#state !== 'paused' && node.state === 'running' && !node.isPaused && process !== undefined) {
+        if (process.code !== release.code) {
+          if (process !== stopped) this.#restart(node);
+          stopped = process;
+        } else if (process.verdict !== undefined) return checkVerdict(name, release, process.verdict);
+      }
+      await delay(cluster.director, TIMES.poll);
+    }
+    this.#given.delete(name);
+  }
+
+  #restart(node: SimulatedNode): void {
+    const { life } = node;
+    const restarted = node.stop().then(() => void (node.life === life && this.#start(node)));
+    this.#cluster.background(`restart of ${node.name}`, restarted);
+  }
+
+  #start(node: SimulatedNode): void {
+    const [cluster, { name }] = [this.#cluster, node];
+    if (cluster.nodes.get(name) === node && !cluster.withoutDisk.has(name))
+      cluster.background(`start of ${name}`, node.start());
+  }
+}
+
+function checkVerdict(member: string, { name, isBad }: Release, verdict: 'accepted' | Error): void {
+  if (isBad && verdict === 'accepted') violated('bad-release-stops', `${member} has accepted the release "${name}"`);
+  if (!isBad && verdict !== 'accepted')
+    violated('good-release-passes', `${member} has refused the release "${name}": ${verdict.message}`);
+}

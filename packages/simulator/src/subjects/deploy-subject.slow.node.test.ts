@@ -1,0 +1,20 @@
+import { expect, test } from 'vitest';
+import { simulate, type SimulateOptions } from '../simulate.js';
+import { deploySubject } from './deploy-subject.js';
+
+const PLAN: Omit<SimulateOptions, 'seeds'> = {
+  mode: 'safety',
+  faults: ['transfer', 'kill', 'power-cut'],
+  faultsMs: 30_000,
+  config: { numGroups: 4, replicationFactor: 3, compaction: { entries: 200 } },
+  minimiseRuns: 0,
+};
+
+test.for([
+  { nodes: 3, seed: 3 },
+  { nodes: 5, seed: 6 },
+])('tenants on $nodes members get each kind of release, and lose no argument', async ({ nodes, seed }) => {
+  const result = await simulate({ ...PLAN, nodes, subject: await deploySubject(), seeds: { from: seed, to: seed } });
+  expect(result.violations.map(({ violation }) => violation)).toEqual([]);
+  expect([...result.counts.keys()].filter((kind) => kind.startsWith('release: '))).toHaveLength(11);
+});

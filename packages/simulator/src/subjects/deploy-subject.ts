@@ -1,0 +1,13 @@
+import { DeployWorkload } from '../deploys/deploy-workload.js';
+import type { Subject } from './subject.js';
+import { tenantSubject } from './tenant-subject.js';
+
+/** Members with tenants, which get one release after another. It needs Node or Deno. */
+export function deploySubject(): Promise<Subject> {
+  // A run creates its workload before it starts a process.
+  let workload: DeployWorkload;
+  return tenantSubject({
+    releaseFor: ({ node }) => workload.rollout.releaseFor(node).code,
+    workload: (context, members) => (workload = new DeployWorkload(context, members)),
+  });
+}

@@ -120,12 +120,15 @@ export class Deploys {
     return included;
   }
 
-  /** @throws {FlotillaError} NotReady until this member's migrations may change tenants; InvalidConfig if they never may */
+  /** @throws {FlotillaError} NotReady unless this member's migrations may change tenants; InvalidConfig if no member's may */
   checkAccepted(): void {
     const { state } = this;
     if (state.kind === 'accepted') return;
-    if (state.kind === 'refused' && this.#others.all.length === 0) throw state.error;
-    throw notReady(`the release of member ${this.#member.node.nodeId} has not passed its check`);
+    const { node } = this.#member;
+    // Another member may serve the call, also one whose release this member does not know yet.
+    if (state.kind === 'refused' && peersOf(node)?.all().length === 0) throw state.error;
+    const reason = state.kind === 'refused' ? `: ${state.error.message}` : '';
+    throw notReady(`the release of member ${node.nodeId} has not passed its check${reason}`);
   }
 
   /**

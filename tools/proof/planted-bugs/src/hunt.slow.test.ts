@@ -55,6 +55,12 @@ describe('the suite', { timeout: 600_000 }, () => {
     expect(await context.control.run(task)).toMatchObject({ kind: 'clean' });
   });
 
+  // A member that has just refused its release still leads a group, and gets the calls of the others.
+  test('finds nothing in tenants that get good and bad releases', async () => {
+    const task = { ...ONE_SEED, seeds: 0, scenarios: ['tenants-get-releases'] };
+    expect(await context.control.run(task)).toMatchObject({ kind: 'clean' });
+  });
+
   test('reports a stale scenario if only a random run finds the bug', async () => {
     const bug = { ...bugNamed('catalog-renamed-before-sync'), scenario: 'even-halves' };
     const found = await search(bug, { from: 1, seeds: 20 }, context);

@@ -14,8 +14,8 @@ const PLAN: Omit<SimulateOptions, 'seeds'> = {
 
 test('tenants stay linearizable and equal through elections, moves, snapshots, power cuts and full disks', async () => {
   const faults = ['transfer', 'replace', 'held-back-follower', 'power-cut', 'torn-write', 'full-disk', 'failing-sync'];
-  // Their plans have each of these faults several times.
-  const seeds = { from: 190, to: 192 };
+  // In the last one, each of these faults takes effect. A replacement rarely ends among so many others.
+  const seeds = { from: 256, to: 258 };
   const result = await simulate({ ...PLAN, subject: await tenantSubject(), seeds, faults });
   expect(result.violations.map(({ violation }) => violation)).toEqual([]);
   expect(faults.filter((kind) => (result.counts.get(kind) ?? 0) === 0)).toEqual([]);

@@ -204,7 +204,7 @@ export class DeployWorkload implements Workload {
     this.observe();
   }
 
-  /** Waits until all copies are equal. A query would migrate the tenant, and so hide one that `migrateAll` has missed. */
+  /** Waits until all copies are equal. A query would migrate a tenant that `migrateAll` has missed. */
   async #settledFileOf(key: string): Promise<Uint8Array> {
     const { cluster } = this.#context;
     for (; ; await delay(cluster.director, TIMES.retry)) {

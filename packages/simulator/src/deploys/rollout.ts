@@ -84,7 +84,7 @@ export class Rollout {
     await this.#untilChecked(node);
   }
 
-  /** Restarts a computer unless it runs its release, and waits for the verdict. One that is down must come back first. */
+  /** Restarts a computer unless it runs its release, and waits for the verdict, also while it is down. */
   async #untilChecked(node: SimulatedNode): Promise<void> {
     const [cluster, { name }] = [this.#cluster, node];
     for (let stopped: TenantProcess | undefined; cluster.nodes.get(name) === node;) {

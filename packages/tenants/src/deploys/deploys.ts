@@ -120,7 +120,7 @@ export class Deploys {
     return included;
   }
 
-  /** @throws {FlotillaError} NotReady unless this member's migrations may change tenants; InvalidConfig if no member's may */
+  /** @throws {FlotillaError} NotReady unless its release is accepted; InvalidConfig if the only member has refused it */
   checkAccepted(): void {
     const { state } = this;
     if (state.kind === 'accepted') return;

@@ -3,14 +3,16 @@ import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
 import { encodeError } from '@flotilla/errors';
 import { toFlotillaError } from '@flotilla/errors/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
-import type { RunOrder } from '@flotilla/tenants/internal';
+import type { Chunk, RunOrder } from '@flotilla/tenants/internal';
 import { hasMoreChunks } from '../running/held-changes.js';
 import { type EngineRun, TenantEngine } from '../running/tenant-engine.js';
 import { importModule } from './imported-module.js';
 import { type Answer, type Notice, type Question, SHARED, type ThreadSettings } from './thread-messages.js';
 
 const port = parentPort as MessagePort;
-const answer = (given: Answer): void => port.postMessage(given, []);
+/** A chunk moves to the member. A copy would stay here as garbage. */
+const answer = (given: Answer, chunk?: Chunk): void =>
+  port.postMessage(given, chunk === undefined ? [] : [chunk.changes.buffer as ArrayBuffer]);
 const fail = (error: unknown): void => answer({ error: encodeError(toFlotillaError(error)) });
 
 async function serve(settings: ThreadSettings): Promise<void> {
@@ -33,7 +35,7 @@ async function serve(settings: ThreadSettings): Promise<void> {
     const { outcomes, first, writtenPages, runMs } = run;
     if (hasMoreChunks(run)) open = run;
     else run[Symbol.dispose]();
-    answer({ value: { outcomes, first, writtenPages, runMs } });
+    answer({ value: { outcomes, first, writtenPages, runMs } }, first);
   };
   port.on('message', (message: Question | Notice) => {
     if (message.kind === 'release') {
@@ -42,8 +44,10 @@ async function serve(settings: ThreadSettings): Promise<void> {
     }
     if (message.kind === 'end') return open?.[Symbol.dispose]();
     try {
-      if (message.kind === 'nextChunk') answer({ value: (open as EngineRun).nextChunk() });
-      else begin(message.kind === 'run' ? runCalls(message.order) : engine.load(message.order));
+      if (message.kind !== 'nextChunk')
+        return begin(message.kind === 'run' ? runCalls(message.order) : engine.load(message.order));
+      const chunk = (open as EngineRun).nextChunk();
+      answer({ value: chunk }, chunk);
     } catch (error) {
       fail(error);
     }

@@ -28,7 +28,7 @@ export interface ChangedFile {
 
 /** A part of a change, which fits into an entry. */
 export interface Chunk {
-  /** See `changedPagesOf`. */
+  /** See `changedPagesOf`. It has a buffer of its own. */
   readonly changes: Uint8Array;
   /** Only the last chunk has it. */
   readonly after: FileShape | undefined;
@@ -43,6 +43,8 @@ export interface ChunkLimits {
 export const CHUNK_LIMITS: ChunkLimits = { bytes: 1_048_576 - 2 * PAGE_BYTES, pages: 256 };
 
 const [OLD, NEW] = [new Uint8Array(PAGE_BYTES), new Uint8Array(PAGE_BYTES)];
+/** A writer for each chunk would leave three times its size as garbage, which a thread collects only rarely. */
+const WRITER = new ByteWriter(512);
 
 /**
  * Compares the written pages with the old ones, chunk by chunk. It checks each old page, since the difference to a
@@ -74,15 +76,16 @@ export class ChangeEncoder {
 
   /** @throws what `damaged` returns */
   next(): Chunk {
-    const writer = new ByteWriter(512);
+    const writer = WRITER;
+    writer.truncate(0);
     const { pages } = this.#file;
     for (let count = 0, page = this.#nextPage(); page <= pages; count++, page = this.#nextPage()) {
       if (count === this.#limits.pages || writer.length >= this.#limits.bytes)
-        return { changes: writer.take(), after: undefined };
+        return { changes: writer.view().slice(), after: undefined };
       invariant(page > this.#page, 'a change has each page once, so none depends on an earlier one of the same change');
       this.#encode(writer, (this.#page = page));
     }
-    return { changes: writer.take(), after: { pages, sum: this.#sum >>> 0 } };
+    return { changes: writer.view().slice(), after: { pages, sum: this.#sum >>> 0 } };
   }
 
   #nextPage(): number {

@@ -1,4 +1,6 @@
 // The code of the tenants in tenants.test.ts.
+import { unit } from './tenant-unit.mjs';
+
 export const migrations = [
   'CREATE TABLE calls (number INTEGER PRIMARY KEY, name UNIQUE, chance DEFAULT (randomblob(300)))',
   "ALTER TABLE calls ADD at; UPDATE calls SET at = datetime('subsec'); CREATE INDEX by_time ON calls (at)",
@@ -10,6 +12,8 @@ const counting = (count) => `WITH RECURSIVE n(i) AS (VALUES (1) UNION ALL SELECT
 export const commands = {
   add: (db, name) => db.prepare('INSERT INTO calls (name) VALUES (?) RETURNING number').get(name).number,
   addByRun: (db, name) => db.prepare('INSERT INTO calls (name) VALUES (?) RETURNING number').run(name).changes,
+  /** No interruption reaches the recursion in a view. */
+  spin: (db) => db.exec(`CREATE VIEW v AS ${counting(1e18)} SELECT count(*) FROM n; SELECT * FROM v`),
   fill: (db, count) => db.exec(`${counting(count)} INSERT INTO calls (name) SELECT hex(randomblob(16)) FROM n`),
   /** It could fail halfway, so SQLite keeps the former pages in a temporary file. */
   renew: (db) => db.prepare('UPDATE calls SET name = lower(name), chance = randomblob(300)').run().changes,
@@ -26,6 +30,10 @@ export const queries = {
     indexes: db.prepare("SELECT count(*) AS count FROM sqlite_schema WHERE name LIKE 'by%'").get().count,
     integrity: db.prepare('SELECT * FROM pragma_integrity_check').get().integrity_check,
   }),
+  unit: () => unit,
+  endless: (db) => db.prepare(`${counting(1e18)} SELECT count(*) FROM n`).get(),
+  /** Has the number of rows from before and after a pause. */
+  report: (db, ms) => [queries.count(db), queries.slow(db, ms) && queries.count(db)],
   /** Holds its thread, as a long statement does. */
   slow: (_db, ms) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms),
 };

@@ -16,6 +16,7 @@ import { connect } from '../src/index.js';
 import { COMMAND } from './built-package.js';
 
 const PROGRAM = `${import.meta.dirname}/tenants-program.mjs`;
+const UNIT = `${import.meta.dirname}/tenant-unit.mjs`;
 const MODULE = `${import.meta.dirname}/tenant-code.mjs`;
 
 export const PATIENT = { timeoutMs: 120_000 };
@@ -25,6 +26,7 @@ interface Code {
   migrations: string[];
   commands: Record<'add' | 'addByRun', (db: never, name: string) => number> & {
     fill(db: never, count: number): void;
+    spin(db: never): void;
     renew(db: never): number;
   };
   queries: {
@@ -32,6 +34,9 @@ interface Code {
     count(db: never): number;
     slow(db: never, ms: number): string;
     check(db: never): unknown;
+    unit(db: never): string;
+    endless(db: never): unknown;
+    report(db: never, ms: number): number[];
   };
 }
 
@@ -71,7 +76,11 @@ export async function tenantMembers(count: number, founders: number, common: obj
       const { folder = at(`${place}`) } = options;
       mkdirSync(folder, { recursive: true });
       const all = { listen: addresses[place], seeds, folder, numGroups: 4, module: MODULE, ...common, ...options };
-      const access = { net: ['127.0.0.1'], read: [folder, all.module ?? []].flat(), write: [folder] };
+      const access = {
+        net: ['127.0.0.1'],
+        read: [folder, all.module === undefined ? [] : [all.module, UNIT]].flat(),
+        write: [folder],
+      };
       const line = commandLine(runtime, runtime === 'deno' ? serverPermissions(access) : [], PROGRAM);
       const { command, args } = withReadOnlyRoot(line, folder);
       const member = (running[place] = stack.use(new Subprocess(command, [...args, JSON.stringify(all)])));

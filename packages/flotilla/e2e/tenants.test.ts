@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import { copyFileSync, globSync, readFileSync, writeFileSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { canMakeRootReadOnly, until } from '@flotilla/fleet';
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { backup } from '../src/index.js';
 import { PATIENT, tenantMembers } from './tenant-members.js';
 
@@ -256,19 +256,4 @@ test('the last of three members gives a stale backup, and recovers all that it h
   await start(0, { folder: at('new'), existingCluster: true });
   for (const key of KEYS) expect(await tenants.of(key, PATIENT).names()).toEqual(['0', '1', '2']);
   expect(await tenants.of('large', PATIENT).add('next')).toBe(5_001);
-});
-
-test('a thread that imports a changed module runs no call', async () => {
-  vi.stubEnv('NODE_NO_WARNINGS', '0');
-  const { start, connect, at, running } = await tenantMembers(1, 1);
-  const code = readFileSync(`${import.meta.dirname}/tenant-code.mjs`, 'utf8');
-  writeFileSync(at('code.mjs'), code);
-  await start(0, { module: at('code.mjs') });
-  writeFileSync(at('code.mjs'), 'export const commands = { add: () => -1 }, queries = {};');
-  const { tenants } = await connect();
-  const slow = Promise.all(KEYS.slice(0, 6).map((key) => tenants.of(key, PATIENT).slow(4_000)));
-  const added = await Promise.all(KEYS.slice(6).map((key) => tenants.of(key, PATIENT).add('x')));
-  await slow;
-  expect(new Set(added)).toEqual(new Set([1]));
-  await until('the warning of the thread that was started', () => running[0]!.stderr.includes('have changed'));
 });

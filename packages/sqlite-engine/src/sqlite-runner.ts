@@ -17,7 +17,7 @@ import { openTenantsMax, threadCountsFor } from './member-limits.js';
 import { differsInOrder } from './running/empty-database.js';
 import { EventLoopRunner } from './running/event-loop-runner.js';
 import type { TenantFunctions } from './running/tenant-calls.js';
-import { type EngineSettings, TenantEngine } from './running/tenant-engine.js';
+import { connectionNameOf, type EngineSettings, TenantEngine } from './running/tenant-engine.js';
 import { ThreadPool } from './threads/thread-pool.js';
 
 /** Without a module, so many threads load files. */
@@ -115,7 +115,7 @@ export class SqliteRunner implements TenantRunner {
     return this.#pool.run({
       question: { kind: 'run', order: { ...order, requests } },
       name,
-      path: order.paths.file,
+      path: connectionNameOf(order),
       watch,
     });
   }

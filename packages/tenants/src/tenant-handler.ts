@@ -149,7 +149,7 @@ export class TenantHandler implements CallHandler {
     runner.release('');
     while ((earlier().length > 0 || runner.isReleasing === true) && runtime.now() < begun + CLOSING_MS.most)
       await delay(runtime, CLOSING_MS.pause, signal);
-    return [...earlier().map(({ key }) => key), ...parts.runs.queries.stuckKeys].map((key) => ({
+    return [...earlier().map(({ key }) => key), ...parts.runs.stuck.keys].map((key) => ({
       group: groupOf(node, key),
       reason: `a call of ${tenantName(key)} is still running, and has its files open`,
     }));

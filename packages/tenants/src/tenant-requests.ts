@@ -61,7 +61,12 @@ export class TenantRequests {
     const refusedAt = batch.calls.findIndex((call) => !this.#canRun('commands', call, newer));
     if (refusedAt === 0) return void this.#refuseCall(request, place, first, newer).catch(request.fail);
     const calls = refusedAt < 0 ? batch.calls : batch.calls.slice(0, refusedAt);
-    lanes.write(place, { request: endingOnce(request), task: { kind: 'calls', caller, calls }, given: newer?.release });
+    lanes.write(place, {
+      request: endingOnce(request),
+      task: { kind: 'calls', caller, calls },
+      given: newer?.release,
+      isCancelled: request.isCancelled,
+    });
   }
 
   query(request: QueryRequest): void {
@@ -106,7 +111,8 @@ export class TenantRequests {
       deploys.leaveTo(newer, place.group);
     }
     if (!canRun) return void this.#refuse(place.group, 'queries', call, newer).catch(request.fail);
-    runs.queries.checkNotStuck(place.key, call);
+    const refusal = runs.stuck.refusalOf(place.key, call);
+    if (refusal !== undefined) throw refusal;
     const { answer, fail } = endingOnce({ ...request, session: undefined });
     const isWanted = (): boolean => {
       try {

@@ -28,7 +28,7 @@ export const TESTS_BY_PATH = [
       'packages/sqlite/test/tenant*',
       'packages/simulator/src/subjects/{tenant,deploy}-subject*',
       'examples/notes/**',
-      ...library('tenants', 'console-tenants'),
+      ...library('tenants', 'tenant-threads', 'console-tenants'),
     ],
   ],
   [

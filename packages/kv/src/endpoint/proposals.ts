@@ -17,6 +17,7 @@ import {
   sparingReservedKeys,
   vshardOfCommand,
 } from '@flotilla/protocol/internal';
+import { BoundedCache } from '@flotilla/runtime/internal';
 import { decodeSessionEnvelope, encodeSessionEnvelope, type SessionEnvelope } from '@flotilla/wire';
 import { FeatureLevel } from '@flotilla/wire/internal';
 import { needsTime } from '../expiry/key-expiry.js';
@@ -48,6 +49,8 @@ interface Checked {
   readonly command: Command;
 }
 
+/** The ids of so many cancelled requests are remembered for each client. */
+const CANCELLED_MAX = 256;
 /** Bytes that an envelope may have around its command. */
 const ENVELOPE_BYTES_MAX = REQUEST_BYTES_MAX + 64;
 
@@ -64,6 +67,7 @@ export class Proposals implements ProposalSink {
   readonly #leases: LeaseKeeper;
   readonly #admission: WriteAdmission;
   readonly #waiting = new SlotTable<Waiting>();
+  readonly #cancelled = new WeakMap<Requester, BoundedCache<number, true>>();
   /** The operation in the envelope that is being checked, for the metrics of a refusal. */
   #operation: MeteredOperation = 'malformed';
   #refusal: FlotillaError | undefined;
@@ -127,9 +131,13 @@ export class Proposals implements ProposalSink {
     );
   }
 
-  /** Drops a proposal that still waits for room. */
+  /** Drops a proposal that still waits for room. The handler of a call may end it too. */
   cancel(requester: Requester, id: number): void {
     this.#admission.cancel(requester, id);
+    if (this.#calls === undefined) return;
+    const ids = this.#cancelled.get(requester) ?? new BoundedCache(CANCELLED_MAX);
+    this.#cancelled.set(requester, ids);
+    ids.set(id, true);
   }
 
   #whenRoom(command: Command, waiting: Waiting, proceed: (error?: FlotillaError) => void): void {
@@ -167,6 +175,7 @@ export class Proposals implements ProposalSink {
         operation,
         session: envelope.kind === 'command' ? envelope : undefined,
         isLeader: () => this.#leaders.leads(group),
+        isCancelled: () => waiting.requester.closed || this.#cancelled.get(waiting.requester)?.get(waiting.id) === true,
         store: () => storeFor(this.#groups, group, command),
         answer: (result) => this.applied(slot, group, 0, 0, result),
         propose: (logged) => this.#node.submit(group, entryOf(logged), this, slot),

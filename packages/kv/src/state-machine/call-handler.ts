@@ -30,6 +30,8 @@ export interface CallRequest extends HandledRequest<CallOperation> {
   readonly session: SessionCommand | undefined;
   /** Whether this node leads the group now. */
   readonly isLeader: () => boolean;
+  /** Whether its client has left, or has lately cancelled it. The client may send it again. */
+  readonly isCancelled: () => boolean;
   /** Ends the request with the result that its session has, or that it would have. Nothing is logged. */
   readonly answer: (result: Uint8Array) => void;
   /** Logs an operation in place of the caller's, in its session. */

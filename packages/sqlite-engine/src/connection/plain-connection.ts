@@ -51,6 +51,8 @@ export class PlainConnection {
   hasUndoneWrites: boolean = false;
   /** For a tenant: whether the recursive statements of the program can be stopped. See `whileChecking`. */
   checksRecursion: boolean = false;
+  /** Counts the calls of `compile`, of which each run of a statement makes one. */
+  statementCount: number = 0;
   /** Hears that a virtual table has called itself corrupt, where the program may be the cause. */
   onIndexError: (() => void) | undefined;
   readonly #path: string;
@@ -126,6 +128,7 @@ export class PlainConnection {
 
   /** @throws {FlotillaError} InvalidArgument unless it is one statement; the errors of SQLite */
   compile(sql: string): Compiled {
+    this.statementCount++;
     const known = this.#compiled.get(sql);
     if (known !== undefined) return known;
     const first = firstToken(sql);

@@ -18,6 +18,7 @@ test.for([
   `WITH a AS (SELECT 3 AS id UNION SELECT 3), up(id, depth) AS NOT MATERIALIZED (SELECT id, 0 FROM a UNION
    SELECT (SELECT parent FROM folders WHERE folders.id = up.id), depth + 1 FROM up WHERE(id NOT NULL)ORDER BY 2 LIMIT -1) SELECT count(*) FROM up`,
   'SELECT (WITH up(id) AS (VALUES (3) UNION ALL SELECT parent FROM up JOIN folders USING (id)) SELECT count(*) FROM up) AS depth',
+  'SELECT 1, EXISTS (WITH up(id) AS (SELECT 3 UNION ALL SELECT parent FROM up JOIN folders USING (id)) SELECT 1 FROM up WHERE id = 9)',
   'DELETE FROM seen WHERE 9 IN (WITH up(id) AS (SELECT 3 UNION ALL SELECT parent FROM up NATURAL JOIN folders) SELECT id FROM up) RETURNING id',
 ])('has its usual result, and can be stopped: %s', (sql) => {
   const rowsOf = (connection: PlainConnection): unknown[] => {

@@ -1,7 +1,7 @@
 // `node:sqlite` cannot interrupt a statement, and neither can the end of its thread. But a statement ends when a
 // function that it calls throws. Only recursion makes one endless, so each recursive term gets a call of such a function.
 import { withConditionInRecursion } from '../sql/recursive-terms.js';
-import { firstToken } from '../sql/tokens.js';
+import { firstToken, quoted } from '../sql/tokens.js';
 import type { NativeDatabase, NativeStatement } from './native-types.js';
 
 const FUNCTION = 'flotilla_may_go_on';
@@ -33,15 +33,19 @@ export function withRecursionCheck(database: NativeDatabase, plain: NativeStatem
   if (changed === sql) return plain;
   if (!withFunction.has(database)) database.function(FUNCTION, {}, () => (present?.(), 1));
   withFunction.add(database);
-  return prepareLike(plain, () => database.prepare(changed)) ?? plain;
+  const names = plain.columns().map(({ name }) => name);
+  // A column without a name gets its SQL as one, which would then have the condition in it.
+  const named = names
+    .filter((name) => sql.includes(name) && withConditionInRecursion(name, CONDITION) !== name)
+    .reduce((text, name) => text.replace(name, () => `${name} AS ${quoted(name)}`), sql);
+  return prepareLike(database, named === sql ? changed : withConditionInRecursion(named, CONDITION), names) ?? plain;
 }
 
-/** Undefined if the statement does not compile, or its columns differ, as when one is named by its SQL. */
-function prepareLike(plain: NativeStatement, prepare: () => NativeStatement): NativeStatement | undefined {
-  const namesOf = (statement: NativeStatement): string => JSON.stringify(statement.columns().map(({ name }) => name));
+/** Undefined if the statement does not compile, or has other columns. */
+function prepareLike(database: NativeDatabase, sql: string, names: readonly string[]): NativeStatement | undefined {
   try {
-    const statement = prepare();
-    return namesOf(statement) === namesOf(plain) ? statement : undefined;
+    const statement = database.prepare(sql);
+    return statement.columns().every(({ name }, at) => name === names[at]) ? statement : undefined;
   } catch {
     return undefined;
   }

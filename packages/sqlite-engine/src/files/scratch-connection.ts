@@ -1,4 +1,4 @@
-import { linkSync } from 'node:fs';
+import { linkSync, writeFileSync } from 'node:fs';
 import { invariant } from '@flotilla/errors';
 import { onDisk, openToRead, removeFile } from '@flotilla/storage-node/internal';
 import type { DiskFile } from '@flotilla/storage/internal';
@@ -30,22 +30,25 @@ export class ScratchConnection implements Disposable {
   #pagesMax: number;
 
   /**
-   * @param path The tenant's file, which must be in WAL mode. Undefined begins an empty database
+   * @param source The path of the tenant's file, which must be in WAL mode; or its bytes, for a copy. Undefined begins an
+   * empty database
    * @param link A free path on the same disk
    * @throws {FlotillaError} StorageCorrupt, StorageFailed, StorageFull
    */
-  constructor(path: string | undefined, link: string, pagesMax: number) {
+  constructor(source: string | Uint8Array | undefined, link: string, pagesMax: number) {
     this.#pagesMax = pagesMax;
+    const path = typeof source === 'string' ? source : undefined;
     let connection: PlainConnection | undefined;
     try {
       if (path !== undefined) onDisk('link', path, () => linkSync(path, link));
+      else if (source !== undefined) onDisk('write', link, () => writeFileSync(link, source, { mode: 0o600 }));
       connection = this.connection = new PlainConnection(
         path ?? link,
         onDisk('open', link, () => openWithNumberedParameters(link)),
       );
       connection.checksRecursion = true;
       // Setting the limit reads the file, which opens the WAL.
-      connection.ownScript(`${SETUP}; ${path === undefined ? NEW_FILE : ''}; PRAGMA max_page_count = ${pagesMax}`);
+      connection.ownScript(`${SETUP}; ${source === undefined ? NEW_FILE : ''}; PRAGMA max_page_count = ${pagesMax}`);
       // It may read the file, which must be locked first.
       addExactMath(connection.native);
       const wal = openToRead(`${link}-wal`);

@@ -35,7 +35,7 @@ const SMALL_FILE = new Uint8Array(SMALL_PAGES_MAX * PAGE_BYTES);
 const CHECKSUM = new Uint8Array(CHECKSUM_BYTES);
 const CHECKSUM_VIEW = new DataView(CHECKSUM.buffer);
 
-type Tenant = Pick<RunOrder, 'key' | 'paths' | 'record'>;
+type Tenant = Pick<RunOrder, 'key' | 'paths' | 'record' | 'needsCopy'>;
 
 /** A tenant that a leader has open. Its connection shows the content that `stamp` names, whatever the file has. */
 export class OpenTenant implements Disposable {
@@ -50,14 +50,16 @@ export class OpenTenant implements Disposable {
   readonly #hardPagesMax: number;
 
   /** @throws {FlotillaError} StorageCorrupt, StorageFailed, StorageFull */
-  constructor({ key, paths, record }: Tenant, link: string, pagesMax: number, nowMs: number) {
+  constructor({ key, paths, record, needsCopy }: Tenant, link: string, pagesMax: number, nowMs: number) {
     this.#checkedAt = nowMs;
-    this.#tenant = { key, paths, record };
+    this.#tenant = { key, paths, record, needsCopy };
     this.stamp = record?.stamp ?? 0;
     this.#shape = record ?? NO_FILE;
     if (record !== undefined) this.#checkFile();
     this.#hardPagesMax = hardPagesMax(this.#shape.pages, pagesMax);
-    this.#scratch = new ScratchConnection(record && paths.file, link, this.#hardPagesMax);
+    // The check has just read the file.
+    const source = needsCopy === true ? SMALL_FILE.subarray(0, this.#shape.pages * PAGE_BYTES) : record && paths.file;
+    this.#scratch = new ScratchConnection(source, link, this.#hardPagesMax);
   }
 
   limitGrowth(pages: number): void {
@@ -130,6 +132,7 @@ export class OpenTenant implements Disposable {
 
   /** SQLite may read a page long after the opening. @throws {FlotillaError} StorageCorrupt */
   checkBeforeRun(nowMs: number): void {
+    if (this.#tenant.needsCopy === true) return;
     if (this.stamp === 0 || this.#shape.pages > SMALL_PAGES_MAX || nowMs - this.#checkedAt < RECHECK_MS) return;
     this.#checkFile();
     this.#checkedAt = nowMs;

@@ -1,10 +1,10 @@
 // Runs the functions of a program on the database of one tenant.
 import { FlotillaError } from '@flotilla/errors';
-import { aborted, invalidArgument, limitExceeded, shown } from '@flotilla/errors/internal';
+import { invalidArgument, limitExceeded, shown } from '@flotilla/errors/internal';
 import { decodeValue, failureOutcome, returned } from '@flotilla/machine-format/internal';
 import type { Call } from '@flotilla/protocol/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
-import { NO_KEY, PAGE_BYTES, type RunOrder, type SizeLimit } from '@flotilla/tenants/internal';
+import { endedCall, NO_KEY, PAGE_BYTES, type RunOrder, type SizeLimit } from '@flotilla/tenants/internal';
 import type { CommandWrites, RunTarget } from '../commands/function-run.js';
 import { runFunction } from '../commands/run-function.js';
 import type { NativeStatement } from '../connection/node-sqlite.js';
@@ -81,13 +81,15 @@ export function runFunctionOf(
   const run = Object.hasOwn(functions, call.name) ? functions[call.name] : undefined;
   if (run === undefined) throw invalidArgument('name', `this member has no function ${shown(call.name)}`);
   const isInterrupted = begin?.();
-  let firstCheckAt: number | undefined;
+  let [statement, firstCheckAt] = [-1, 0];
   let stop: Error | undefined;
   const check = (): void => {
     // Virtual time would stand still.
-    const ms = systemRuntime.now() - (firstCheckAt ??= systemRuntime.now());
+    if (statement !== connection.statementCount)
+      [statement, firstCheckAt] = [connection.statementCount, systemRuntime.now()];
+    const ms = systemRuntime.now() - firstCheckAt;
     if (ms > recursionMs) stop ??= endlessRecursion(call.name, recursionMs, ms);
-    if (isInterrupted?.() === true) stop ??= aborted(`${shown(call.name)} was interrupted`, { outcome: 'definite' });
+    if (isInterrupted?.() === true) stop ??= endedCall(call.name);
     if (stop !== undefined) throw stop;
   };
   const work = (db: Database): unknown => run.call(functions, Object.assign(db, about), ...(args as never[]));
@@ -102,7 +104,7 @@ export function runFunctionOf(
 }
 
 function endlessRecursion(name: string, limitMs: number, ms: number): Error {
-  const message = `the recursive SQL of ${shown(name)} has not ended within ${limitMs} ms. Its rows may form a circle: use UNION instead of UNION ALL, or limit the depth`;
+  const message = `a recursive statement of ${shown(name)} has not ended within ${limitMs} ms. Its rows may form a circle: use UNION instead of UNION ALL, or limit the depth`;
   return limitExceeded('the time of recursive SQL', limitMs, Math.ceil(ms), message);
 }
 

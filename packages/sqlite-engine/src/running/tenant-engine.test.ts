@@ -13,6 +13,10 @@ const read = (db: Database, sql: string) => db.prepare(sql).all();
 const FUNCTIONS = {
   commands: {
     run: (db: Database, sql: string) => db.exec(sql),
+    /** Each of its statements is short. */
+    repeat(db: Database, sql: string) {
+      for (const until = performance.now() + 700; performance.now() < until;) db.exec(sql);
+    },
     ignoreError(db: Database, sql: string) {
       try {
         db.exec(sql);
@@ -78,6 +82,14 @@ test('endless recursion fails its call, also if the function catches the error',
     expect(() => settle(run.outcomes[0]![0]!)).toThrow(expect.objectContaining({ code: 'LimitExceeded' }));
     expect(run.first).toBeUndefined();
   }
+});
+
+test('the limit on recursion is for each statement, and not for their sum', async () => {
+  const { engine, orderOf } = await newEngine();
+  using run = engine.run(
+    orderOf('commands', [['repeat', ENDLESS.replace('FROM n)', 'FROM n LIMIT 2000)')]], { recursionMs: 500 }),
+  );
+  expect(settle(run.outcomes[0]![0]!)).toBeUndefined();
 });
 
 test('on the event loop, the fourth large change of one command waits, and other commands do not', async () => {

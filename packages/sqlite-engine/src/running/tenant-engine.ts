@@ -109,14 +109,8 @@ export class TenantEngine {
 
   #runOnFile(batch: Batch): EngineRun {
     const { order } = batch;
-    const {
-      kind,
-      key,
-      record,
-      mustMigrate,
-      stamp,
-      paths: { file: path },
-    } = order;
+    const { kind, key, record, mustMigrate, stamp } = order;
+    const path = connectionNameOf(order);
     this.#walBytesMax = WAL_BYTES_PER_PAGE * order.growthPagesMax;
     const tenant = this.#take(order);
     let isSettled = false;
@@ -185,7 +179,7 @@ export class TenantEngine {
 
   /** A connection whose last change was not applied, or that has missed one, has another stamp. */
   #take(order: RunOrder): OpenTenant {
-    const known = this.#remove(order.paths.file);
+    const known = this.#remove(connectionNameOf(order));
     if (known !== undefined && known.stamp === order.record?.stamp) return known;
     known?.[Symbol.dispose]();
     const { scratch, pagesMax } = this.#settings;
@@ -215,6 +209,11 @@ export class TenantEngine {
     this.#walBytes -= tenant?.walBytes ?? 0;
     return tenant;
   }
+}
+
+/** It begins with the path of the tenant's file, so that `release` also closes a copy. */
+export function connectionNameOf({ paths, needsCopy }: RunOrder): string {
+  return needsCopy === true ? `${paths.file} copy` : paths.file;
 }
 
 const NO_CHANGE: EngineRun = {

@@ -92,11 +92,12 @@ export class ThreadPool {
    * module later.
    */
   async start(): Promise<Names> {
-    const names = await this.#startThread();
-    // One after the other, since an import takes far more memory while it runs than afterwards.
-    while (this.#slots.size < this.#counts.usual && !this.#isStopped) await this.#startThread();
+    const { usual, most } = this.#counts;
+    // An import takes far more memory while it runs than afterwards, so a small member does one at a time.
+    const [names] = await Promise.all(Array.from({ length: most >= 2 * usual ? usual : 1 }, () => this.#startThread()));
+    while (this.#started < usual) await this.#startThread();
     this.#hasStarted = true;
-    return names;
+    return names as Names;
   }
 
   async run(job: PoolJob): Promise<Run> {

@@ -8,11 +8,19 @@ import type { SessionCommand } from '@flotilla/wire';
 import type { MigrationList } from '../deploys/release.js';
 import type { Replicas } from '../replica/replicas.js';
 import type { Place, ReadJob, WriteJob } from './jobs.js';
-import type { CallsOfRequest, MigrationOrder, RunWatch } from './runner.js';
+import type { CallsOfRequest, MigrationOrder } from './runner.js';
 import { changedMeanwhile, type Ran, type TenantRuns, type Visit } from './tenant-runs.js';
 
 /** Another attempt, or another member, would meet these too. So they are the outcome of a call. */
-const REFUSALS: readonly ErrorCode[] = ['InvalidConfig', 'InvalidArgument', 'QuotaExceeded', 'StorageCorrupt'];
+const REFUSALS: readonly ErrorCode[] = [
+  'InvalidConfig',
+  'InvalidArgument',
+  'LimitExceeded',
+  'QuotaExceeded',
+  'StorageCorrupt',
+];
+
+type Unended = () => readonly WriteJob[];
 
 /** Answers some of the queries, and resolves to the others. Rejects with the error for all. */
 export async function runQueries(
@@ -44,14 +52,14 @@ export async function runQueries(
  * Answers some of the writes, and resolves to the others. Rejects with the error for all.
  *
  * @param jobs Calls, or one job of another kind
- * @param isWanted See `RunWatch`
+ * @param unended All jobs of the tenant that have not ended
  */
 export async function runWrites(
   runs: TenantRuns,
   replicas: Replicas,
   place: Place,
   jobs: readonly WriteJob[],
-  isWanted: RunWatch['isWanted'],
+  unended: Unended,
 ): Promise<readonly WriteJob[]> {
   const visit = await runs.visit(place, true, givenFor(jobs));
   const { fresh, repeats } = answerKnown(replicas, place.group, jobs);
@@ -71,7 +79,7 @@ export async function runWrites(
       await runs.migrate(visit);
       return [...fresh, ...repeats];
     }
-    return await runAndLog(runs, visit, fresh, { log, isWanted });
+    return await runAndLog(runs, visit, fresh, { log, unended });
   } catch (error) {
     // A refusal is logged too, or a late repeat could succeed. Each of the other calls then gets its own attempt.
     return await log(entryAlone(runs, visit, 'confirm', [[refusalOf(error)]]));
@@ -83,34 +91,29 @@ async function runAndLog<T>(
   runs: TenantRuns,
   visit: Visit,
   jobs: readonly WriteJob[],
-  { log, isWanted }: { readonly log: (ran: Ran) => Promise<T>; readonly isWanted: RunWatch['isWanted'] },
+  { log, unended }: { readonly log: (ran: Ran) => Promise<T>; readonly unended: Unended },
 ): Promise<T> {
   let callsRun = 0;
   try {
-    using ran = await runTasks(runs, visit, jobs, isWanted);
+    using ran = await runTasks(runs, visit, jobs, unended);
     callsRun = ran.outcomes.reduce((sum, { length }) => sum + length, 0);
     return await log(ran);
   } catch (error) {
     if (callsRun < 2 || !isFlotillaError(error, 'QuotaExceeded') || error.outcome === 'unknown') throw error;
   }
-  const { caller, calls } = (jobs[0] as WriteJob).task as CallsOfRequest;
-  using alone = await runs.command(visit, [{ caller, calls: calls.slice(0, 1) }], isWanted);
+  const first = jobs[0] as WriteJob;
+  const { caller, calls } = first.task as CallsOfRequest;
+  using alone = await runs.command(
+    visit,
+    [{ ...first, task: { kind: 'calls', caller, calls: calls.slice(0, 1) } }],
+    unended,
+  );
   return await log(alone);
 }
 
-async function runTasks(
-  runs: TenantRuns,
-  visit: Visit,
-  jobs: readonly WriteJob[],
-  isWanted: RunWatch['isWanted'],
-): Promise<Ran> {
+async function runTasks(runs: TenantRuns, visit: Visit, jobs: readonly WriteJob[], unended: Unended): Promise<Ran> {
   const { task } = jobs[0] as WriteJob;
-  if (task.kind === 'calls')
-    return await runs.command(
-      visit,
-      jobs.map((job) => job.task as CallsOfRequest),
-      isWanted,
-    );
+  if (task.kind === 'calls') return await runs.command(visit, jobs, unended);
   if (task.kind === 'replace') {
     const { path, baseline } = task;
     return { ...(await runs.load(visit, { path, baseline })), outcomes: [[returned(true)]] };

@@ -21,6 +21,8 @@ export interface WriteJob extends Pick<MigrationOrder, 'given'> {
   /** See `endingOnce`. */
   readonly request: Pick<CallRequest, 'session' | 'answer' | 'fail'>;
   readonly task: Task;
+  /** See `CallRequest`. */
+  readonly isCancelled?: () => boolean;
 }
 
 /** Where a tenant lives. */

@@ -14,8 +14,6 @@ const SLOW_MS = 500;
 /** Those that one batch takes. Queries share no entry, and one that is slow holds the others of its batch. */
 const BATCH_REQUESTS_MAX = 256;
 const BATCH_QUERIES_MAX = 32;
-/** The removal or replacement of a tenant waits this long for a command (ms). */
-const OUTLIVED_MS = 5_000;
 /** After this many batches in a row that have done no job, their callers try again. */
 const FUTILE_BATCHES_MAX = 4;
 
@@ -122,14 +120,12 @@ export class Lanes {
     const { task } = jobs[0] as WriteJob;
     const name = task.kind === 'calls' ? (task.calls[0]?.name ?? '') : task.kind;
     lane.running = { name, since: this.#member.runtime.now() };
-    // A command may be a backfill whose caller has timed out, so only the end of its tenant interrupts it.
-    const isWanted = (_call: number, forMs: number): boolean =>
-      forMs < OUTLIVED_MS || !lane.writes.some((job) => job.task.kind === 'remove' || job.task.kind === 'replace');
+    const unended = (): readonly WriteJob[] => [...jobs, ...lane.writes];
     let left: readonly WriteJob[] = jobs;
     try {
       for (let attempt = 0; left.length === jobs.length; attempt++) {
         if (attempt === FUTILE_BATCHES_MAX) throw notReady('the tenant keeps changing during its calls');
-        left = await runWrites(this.#runs, this.#member.replicas, lane, left, isWanted);
+        left = await runWrites(this.#runs, this.#member.replicas, lane, left, unended);
       }
       lane.writes.unshift(...left);
     } catch (error) {

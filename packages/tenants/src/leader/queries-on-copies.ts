@@ -7,7 +7,7 @@ import { turn } from '@flotilla/runtime';
 import { PAGE_BYTES, SMALL_PAGES_MAX } from '../format/page-sums.js';
 import { type PrivateCopy, privateCopyOf } from '../healing/private-copy.js';
 import type { TenantMember } from '../tenant-member.js';
-import { givenFor, refusalOf } from './batches.js';
+import { givenFor } from './batches.js';
 import type { Place, ReadJob, Running } from './jobs.js';
 import type { Lanes } from './lanes.js';
 import type { TenantRuns, Visit } from './tenant-runs.js';
@@ -17,6 +17,7 @@ const UNKNOWN_PAGES_MAX = 65_536;
 /** One query has this many copies at a time, and so many of its calls may wait for one tenant. */
 const COPIES_MAX = 4;
 const WAITING_MAX = 1_024;
+const BATCH_MAX = 32;
 
 /** The calls of one query to one tenant. Those that wait share the next copy. */
 interface Queue extends Place {
@@ -44,8 +45,9 @@ export class QueriesOnCopies {
 
   /** Takes a query, or gives it to the lane of its tenant. @throws {FlotillaError} Overloaded */
   read(place: Place, job: ReadJob, isStale: boolean): void {
-    const { name } = job.calls[0] as Call;
-    if (!this.#needsCopy(place, name, isStale)) return this.#lanes.read(place, job);
+    const call = job.calls[0] as Call;
+    const { name } = call;
+    if (!this.#needsCopy(place, call, isStale)) return this.#lanes.read(place, job);
     const queues = this.#queues.get(name) ?? new Map<string, Queue>();
     const queue = queues.get(place.key) ?? { ...place, name, jobs: [], since: undefined };
     if (queue.jobs.length >= WAITING_MAX) throw overloaded('requests that wait for one tenant', WAITING_MAX);
@@ -64,14 +66,15 @@ export class QueriesOnCopies {
   }
 
   /** On the event loop, nothing else happens during a query anyway. */
-  #needsCopy({ group, key }: Place, name: string, isStale: boolean): boolean {
+  #needsCopy({ group, key }: Place, call: Call, isStale: boolean): boolean {
     const { queries } = this.#runs;
     if (this.#member.runner.blocks) return false;
-    if (queries.wasUnended(key, name)) return true;
+    if (queries.wasUnended(key, call)) return true;
     if (!isStale) return false;
     const pages = this.#member.replicas.find(group)?.directory.get(key)?.pages ?? 0;
-    const speed = queries.speedOf(name, pages);
-    return pages <= SMALL_PAGES_MAX || speed === 'slow' || (speed === 'unknown' && pages <= UNKNOWN_PAGES_MAX);
+    if (pages <= SMALL_PAGES_MAX) return true;
+    const speed = queries.speedOf(key, call, pages);
+    return speed === undefined ? pages <= UNKNOWN_PAGES_MAX : speed !== 'quick';
   }
 
   #startNext(queues: Map<string, Queue>): void {
@@ -102,12 +105,14 @@ export class QueriesOnCopies {
   async #answer(place: Place, jobs: ReadJob[]): Promise<void> {
     const visit = await this.#runs.visit(place, false, givenFor(jobs));
     if (!jobs.some((job) => job.isWanted())) return;
+    if (await this.#runOnSmall(visit, jobs)) return;
     const bytes = (visit.record?.pages ?? 0) * PAGE_BYTES;
     const hasRoom = this.#copiedBytes + bytes <= this.#runs.room.copyBytesMax;
     this.#copiedBytes += bytes;
     try {
       using copy = hasRoom && !this.#runs.mustMigrate(visit) ? await this.#copyOf(visit) : undefined;
-      if (copy !== undefined) return await this.#runOn(copy, visit, jobs);
+      if (copy !== undefined)
+        return await this.#runOn(copy, visit, jobs).finally(() => this.#member.runner.release(copy.paths.file));
     } finally {
       this.#copiedBytes -= bytes;
     }
@@ -124,15 +129,31 @@ export class QueriesOnCopies {
     }
   }
 
-  async #runOn(copy: PrivateCopy, visit: Visit, jobs: ReadJob[]): Promise<void> {
+  /**
+   * The runner reads a small file whole anyway, so it makes the copy, and keeps it while the tenant is unchanged.
+   * Resolves to false if that is not possible, as when an entry came before the runner had read the file.
+   */
+  async #runOnSmall(visit: Visit, jobs: ReadJob[]): Promise<boolean> {
+    const { replica, key, record } = visit;
+    if (record === undefined || record.pages > SMALL_PAGES_MAX || this.#runs.mustMigrate(visit)) return false;
     try {
-      while (jobs[0] !== undefined) {
-        // One at a time, so that none is lost with a call that does not end.
-        if (jobs[0].isWanted()) jobs[0].answer(await this.#runs.queryCopy(visit, copy, jobs[0]).catch(refusalOf));
-        jobs.shift();
+      await this.#runOn({ paths: replica.files.pathsOf(key), record, needsCopy: true }, visit, jobs);
+      return true;
+    } catch (error) {
+      if (isFlotillaError(error, 'StorageCorrupt') || isFlotillaError(error, 'StorageFull')) return false;
+      throw error;
+    }
+  }
+
+  async #runOn(file: Parameters<TenantRuns['queryCopy']>[1], visit: Visit, jobs: ReadJob[]): Promise<void> {
+    while (jobs.length > 0) {
+      const batch = jobs.splice(0, BATCH_MAX).filter((job) => job.isWanted());
+      try {
+        const outcomes = batch.length === 0 ? [] : await this.#runs.queryCopy(visit, file, batch);
+        for (const [outcome] of outcomes) batch.shift()?.answer(outcome);
+      } finally {
+        jobs.unshift(...batch);
       }
-    } finally {
-      this.#member.runner.release(copy.paths.file);
     }
   }
 }

@@ -38,7 +38,7 @@ export interface SizeLimit {
   readonly pagesAfterDelete: number;
 }
 
-/** See `RunOrder.recursionMs`. A query that has met its limit lately gets less, since it blocks its member meanwhile. */
+/** `RunOrder.recursionMs` on the event loop. A query that has met its limit last time gets less, since it blocks its member. */
 export const RECURSION_MS = { command: 60_000, query: 10_000, repeatedQuery: 250 } as const;
 
 /** Calls to run on one tenant. Its file must not change meanwhile, or the run is worthless. */
@@ -48,6 +48,8 @@ export interface RunOrder extends MigrationOrder {
   readonly paths: TenantPaths;
   /** Undefined for a missing tenant. Queries then run on an empty schema, and change nothing. */
   readonly record: TenantRecord | undefined;
+  /** For queries of a small tenant: the runner works on a copy, so the file may change once it has read that. */
+  readonly needsCopy?: boolean | undefined;
   /** Whether it may lack migrations, which then run first. */
   readonly mustMigrate: boolean;
   /** The stamp that the tenant gets with this run's change. */
@@ -55,7 +57,7 @@ export interface RunOrder extends MigrationOrder {
   readonly limit: SizeLimit;
   /** A statement is ended once it has added more pages than this, since the disk has no room for them. */
   readonly growthPagesMax: number;
-  /** A call fails with LimitExceeded if its recursive SQL runs for longer. */
+  /** A call fails with LimitExceeded if one of its recursive statements runs for longer. */
   readonly recursionMs: number;
   readonly requests: readonly CallsOfRequest[];
 }

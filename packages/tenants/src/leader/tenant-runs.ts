@@ -3,7 +3,6 @@ import { regainLeadership } from '@flotilla/cluster/internal';
 import { invariant, isFlotillaError } from '@flotilla/errors';
 import { invalidConfig, notReady } from '@flotilla/errors/internal';
 import { notLeader } from '@flotilla/kv/internal/endpoint';
-import type { Call } from '@flotilla/protocol/internal';
 import { turn } from '@flotilla/runtime';
 import type { SessionCommand } from '@flotilla/wire';
 import type { Deploys } from '../deploys/deploys.js';
@@ -15,15 +14,16 @@ import { noRoom, tenantName } from '../format/tenant-errors.js';
 import type { TenantRecord } from '../format/tenant-record.js';
 import { renewFile } from '../healing/file-replacement.js';
 import type { Mending } from '../healing/mending.js';
-import type { PrivateCopy } from '../healing/private-copy.js';
 import { checkOpen } from '../replica/replicas.js';
 import type { TenantReplica } from '../replica/tenant-replica.js';
 import type { TenantMember } from '../tenant-member.js';
 import { ChangeProposer } from './change-proposer.js';
+import { CommandWatch } from './command-watch.js';
 import { FailedMigrations } from './failed-migrations.js';
-import type { Place, ReadJob } from './jobs.js';
+import type { Place, ReadJob, WriteJob } from './jobs.js';
 import { MemberRoom } from './member-room.js';
 import { QueryHistory } from './query-history.js';
+import { QueryWatch } from './query-watch.js';
 import {
   type CallsOfRequest,
   type LoadOrder,
@@ -34,6 +34,7 @@ import {
   type RunWatch,
   type SizeLimit,
 } from './runner.js';
+import { StuckCalls } from './stuck-calls.js';
 
 /** A run that blocks the event loop for longer may have caused an election (ms). */
 const LONG_RUN_MS = 200;
@@ -68,7 +69,8 @@ export class TenantRuns {
   readonly proposer: ChangeProposer;
   readonly failedMigrations: FailedMigrations;
   readonly room: MemberRoom;
-  readonly queries: QueryHistory;
+  readonly queries: QueryHistory = new QueryHistory();
+  readonly stuck: StuckCalls = new StuckCalls();
   readonly #member: TenantMember;
   readonly #mending: Mending;
   readonly #deploys: Deploys;
@@ -90,7 +92,6 @@ export class TenantRuns {
     this.#mending = mending;
     this.#pagesMax = Math.floor(tenantBytesMax / PAGE_BYTES);
     this.room = new MemberRoom(member);
-    this.queries = new QueryHistory(member.runtime);
     this.proposer = new ChangeProposer(member, this.room);
     this.failedMigrations = new FailedMigrations(member.runtime);
   }
@@ -131,71 +132,55 @@ export class TenantRuns {
   }
 
   /** Rejects with StorageCorrupt if the file cannot be mended, and with InvalidConfig if a migration fails. */
-  command(visit: Visit, requests: readonly CallsOfRequest[], isWanted: RunWatch['isWanted']): Promise<Ran> {
-    const watch = { isWanted, checkBeforeRun: () => undefined, threadGivenUp: () => undefined };
-    return this.#run(
-      visit,
-      { kind: 'commands', requests: callsOf(requests), recursionMs: RECURSION_MS.command },
-      watch,
+  async command(visit: Visit, jobs: readonly WriteJob[], unended: () => readonly WriteJob[]): Promise<Ran> {
+    const watch = new CommandWatch(this.stuck, visit.key, jobs, unended);
+    const recursionMs = this.#member.runner.blocks ? RECURSION_MS.command : Infinity;
+    return await this.#run(visit, { kind: 'commands', requests: watch.requests, recursionMs }, watch).catch(
+      (error: unknown) => {
+        throw watch.refusal ?? error;
+      },
     );
   }
 
   /** Rejects as `command` does. */
   async query(visit: Visit, jobs: readonly ReadJob[]): Promise<Ran> {
-    const ran = await this.#run(visit, this.#queriesOf(visit, jobs), this.#watchOfQueries(visit, jobs));
-    this.#noteSpeed(visit, jobs, ran);
+    const watch = new QueryWatch(
+      this,
+      { key: visit.key, pages: visit.record?.pages ?? 0 },
+      jobs,
+      this.#member.runner.blocks,
+    );
+    const ran = await this.#run(
+      visit,
+      { kind: 'queries', requests: callsOf(jobs), recursionMs: watch.recursionMs },
+      watch,
+    );
+    watch.ended(ran);
     return ran;
   }
 
-  /** Resolves to the outcome. */
-  async queryCopy(visit: Visit, { paths, record }: PrivateCopy, job: ReadJob): Promise<Uint8Array | undefined> {
-    const unchanging = {
+  /** Runs queries on a file that is not the tenant's own, or on the runner's copy of it. Resolves to their outcomes. */
+  async queryCopy(
+    visit: Visit,
+    file: Pick<RunOrder, 'paths' | 'needsCopy'> & { readonly record: TenantRecord },
+    jobs: readonly ReadJob[],
+  ): Promise<Run['outcomes']> {
+    const [{ runner }, { key }, { paths, record, needsCopy }] = [this.#member, visit, file];
+    const watch = new QueryWatch(this, { key, pages: record.pages }, jobs, runner.blocks);
+    const calls: Calls = { kind: 'queries', requests: callsOf(jobs), recursionMs: watch.recursionMs };
+    const order = {
+      ...calls,
+      ...this.#limitsFor(visit),
+      key,
+      paths,
+      record,
+      needsCopy,
       mustMigrate: false,
       stamp: record.stamp,
-      limit: this.#limitFor(visit),
-      growthPagesMax: this.room.growthPagesMax,
     };
-    const order = { ...this.#queriesOf(visit, [job]), ...unchanging, key: visit.key, paths, record };
-    using run = await this.#member.runner.run(order, this.#watchOfQueries(visit, [job]));
-    this.#noteSpeed(visit, [job], run);
-    return run.outcomes[0]?.[0];
-  }
-
-  /** A thread can be told when nobody waits any more, so only the event loop needs a limit. */
-  #queriesOf({ key }: Pick<Visit, 'key'>, jobs: readonly ReadJob[]): Calls {
-    const isRepeat = jobs.some((job) => this.queries.wasUnended(key, callOf(job).name));
-    const limitMs = isRepeat ? RECURSION_MS.repeatedQuery : RECURSION_MS.query;
-    return { kind: 'queries', requests: callsOf(jobs), recursionMs: this.#member.runner.blocks ? limitMs : Infinity };
-  }
-
-  #watchOfQueries({ key }: Visit, jobs: readonly ReadJob[]): RunWatch {
-    return {
-      checkBeforeRun() {
-        if (jobs.length > 0 && !jobs.some((job) => job.isWanted())) throw notReady('nobody waits for the query');
-      },
-      isWanted: (call) => {
-        const job = jobs[call] as ReadJob;
-        if (job.isWanted()) return true;
-        this.queries.noteUnended(key, callOf(job).name);
-        return false;
-      },
-      threadGivenUp: (call, isStillRunning) =>
-        this.queries.noteStuck(key, callOf(jobs[call] as ReadJob), isStillRunning),
-    };
-  }
-
-  /** A batch ends with its first slow call. */
-  #noteSpeed(
-    { key, record }: Visit,
-    jobs: readonly ReadJob[],
-    { outcomes, runMs = 0 }: Pick<Run, 'outcomes' | 'runMs'>,
-  ): void {
-    const last = jobs[outcomes.length - 1];
-    if (last === undefined) return;
-    const { name } = callOf(last);
-    this.queries.noteRun(name, record?.pages ?? 0, runMs);
-    const isCutOff = runMs >= this.#queriesOf({ key }, jobs).recursionMs;
-    if (isCutOff) this.queries.noteUnended(key, name);
+    using run = await runner.run(order, watch);
+    watch.ended(run);
+    return run.outcomes;
   }
 
   async #run(visit: Visit, calls: Calls, given: RunWatch): Promise<Ran> {
@@ -218,7 +203,7 @@ export class TenantRuns {
       stamp,
     };
     const watch: RunWatch = {
-      isWanted: given.isWanted,
+      isWanted: (call, forMs) => given.isWanted(call, forMs),
       checkBeforeRun: () => {
         if (!this.isUnchanged(visit)) throw changedMeanwhile();
         given.checkBeforeRun();
@@ -230,9 +215,7 @@ export class TenantRuns {
     };
     const begunAt = runtime.now();
     try {
-      const run = await this.#onSoundFile(visit, () =>
-        runner.run({ ...order, limit: this.#limitFor(visit), growthPagesMax: this.room.growthPagesMax }, watch),
-      );
+      const run = await this.#onSoundFile(visit, () => runner.run({ ...order, ...this.#limitsFor(visit) }, watch));
       const hasBlocked = runner.blocks && runtime.now() - begunAt > LONG_RUN_MS;
       if (hasBlocked && (calls.kind === 'commands' || isMigration)) await regainLeadership(node, runtime, group);
       const { migrations, schema } = mustMigrate || record === undefined ? notedOf(visit.wanted) : record;
@@ -378,6 +361,10 @@ export class TenantRuns {
     this.room.logged(Math.min(bytes, CHUNK_LIMITS.pages * PAGE_BYTES));
   }
 
+  #limitsFor(visit: Visit): Pick<RunOrder, 'limit' | 'growthPagesMax'> {
+    return { limit: this.#limitFor(visit), growthPagesMax: this.room.growthPagesMax };
+  }
+
   #limitFor({ group, record }: Visit): SizeLimit {
     const pages = record?.pages ?? 0;
     const own: SizeLimit = { pages: this.#pagesMax, quota: 'tenant', pagesAfterDelete: 2 * this.#pagesMax };
@@ -400,10 +387,6 @@ export function changedMeanwhile(): Error {
 /** Nothing else of a job goes to the runner, which may be in another thread. */
 function callsOf(requests: readonly CallsOfRequest[]): CallsOfRequest[] {
   return requests.map(({ caller, calls }) => ({ caller, calls }));
-}
-
-function callOf({ calls }: ReadJob): Call {
-  return calls[0] as Call;
 }
 
 /** What the record of a tenant notes of its migrations. */

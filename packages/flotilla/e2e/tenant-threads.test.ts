@@ -75,11 +75,11 @@ test('a member does not start if its module has other functions than it was give
 });
 
 test('the status shows a deploy, and health --strict fails once the migration of a tenant has', async () => {
-  const { start, stop, connect, output, flotilla, healthy, at } = await tenantMembers(2, 2, {
+  const { start, stop, connect, output, flotilla, healthy, at } = await tenantMembers(3, 3, {
     numGroups: 1,
     module: undefined,
   });
-  await Promise.all([0, 1].map((place) => start(place)));
+  await Promise.all([0, 1, 2].map((place) => start(place)));
   await healthy();
   const { tenants } = await connect();
   for (const key of ['a', 'b', 'odd']) await tenants.of(key, PATIENT).add('x');

@@ -120,7 +120,7 @@ export class Deploys {
     return included;
   }
 
-  /** @throws {FlotillaError} NotReady unless its release is accepted; InvalidConfig if the only member has refused it */
+  /** @throws {FlotillaError} NotReady until its release is accepted; InvalidConfig if a sole member refused it */
   checkAccepted(): void {
     const { state } = this;
     if (state.kind === 'accepted') return;

@@ -26,7 +26,9 @@ test('a command that cannot be interrupted fails once nobody waits for it, and d
   await start(0);
   const { tenants, client } = await connect();
   await tenants.of('a', PATIENT).add('first');
-  await expect(tenants.of('a', { timeoutMs: 2_000 }).spin()).rejects.toMatchObject({ code: 'Timeout' });
+  await expect(tenants.of('a', { timeoutMs: 2_000, idempotencyKey: 'once' }).spin()).rejects.toMatchObject({
+    code: 'Timeout',
+  });
   // The thread still has its lock on the file.
   expect(await tenants.of('a', PATIENT).add('second')).toBe(2);
   await expect(tenants.of('a', PATIENT).spin()).rejects.toMatchObject({ code: 'LimitExceeded', outcome: 'definite' });

@@ -12,7 +12,7 @@ import { KeyedRequest } from './keyed-request.js';
 /** Serves the commands of typed machines that clients send with an `idempotencyKey`. @param own The server's client */
 export function callsOnce(own: () => FlotillaClient | Promise<FlotillaClient>): CallOnce {
   let keys: IdempotencyKeys | undefined;
-  return async ({ idempotencyKey: key, headKey, call }, gate) => {
+  return async ({ idempotencyKey: key, headKey, call, release }, gate) => {
     const client = await own();
     if (keys?.client !== client) keys = new IdempotencyKeys(client, coreOf(client).services.parts.runtime);
     const digest = digestOfCall(headKey, call);
@@ -33,7 +33,7 @@ export function callsOnce(own: () => FlotillaClient | Promise<FlotillaClient>): 
       const outcome = await request.inSession(async (claim) => {
         last = undefined;
         const parts = callerPartsOf(inScope(client, { principal: { gate, claim } }));
-        last = await new ClientCaller(parts).command(headKey, call, {});
+        last = await new ClientCaller(parts, undefined, release).command(headKey, call, {});
         return throwIfRefused(last);
       });
       if (!request.mayBeApplied) request.chargeAnswer(outcome.length);

@@ -2,6 +2,7 @@ import { ByteReader } from '@flotilla/bytes';
 import { fromHex } from '@flotilla/bytes/internal';
 import type { SessionClaim } from '@flotilla/client/internal';
 import { type ErrorCode, type FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { isEndlessCall } from '@flotilla/machine-format/internal';
 import { onlyReads, type TokenGate } from '@flotilla/kv/internal/endpoint';
 import { FeatureLevel } from '@flotilla/protocol/internal';
 import { digestOf } from './digests.js';
@@ -182,6 +183,6 @@ export class KeyedRequest {
 }
 
 /** What a machine's command throws is a result, and no FlotillaError. Its refusals end with room, or with a deploy. */
-function mayPass({ code }: FlotillaError, { isCall }: Attempt): boolean {
-  return code === 'QuotaExceeded' || (isCall && REFUSALS_OF_CALLS.includes(code));
+function mayPass(error: FlotillaError, { isCall }: Attempt): boolean {
+  return error.code === 'QuotaExceeded' || (isCall && REFUSALS_OF_CALLS.includes(error.code) && !isEndlessCall(error));
 }

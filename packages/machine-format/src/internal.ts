@@ -104,4 +104,11 @@ export {
   unnotedFields,
 } from './stored/fields.js';
 export type { IndexAnswer, IndexAsker, MigrationAnswer } from './calls.js';
-export { isRefusedForTenants, keysInTenants, noStateInTenants, TENANT_HEAD_FORMAT } from './stored/tenant-heads.js';
+export {
+  endlessCall,
+  isEndlessCall,
+  isRefusedForTenants,
+  keysInTenants,
+  noStateInTenants,
+  TENANT_HEAD_FORMAT,
+} from './stored/tenant-heads.js';

@@ -33,6 +33,8 @@ export interface KeyedCall {
   readonly idempotencyKey: string;
   readonly headKey: string;
   readonly call: Call;
+  /** For a tenant: the id of the release of the calling member. Servers of 0.8 ignore it. */
+  readonly release?: number | undefined;
 }
 
 /** What the name of a keyspace stands for. No id is used twice, so an entry is never right again after a drop. */
@@ -81,10 +83,10 @@ export function encodeKeyspaceRequest(name: string, create: boolean): Uint8Array
 }
 
 /** Release 0.6 replies with MalformedFrame. */
-export function encodeCallOnceRequest({ call, ...names }: KeyedCall): Uint8Array {
+export function encodeCallOnceRequest({ call, release = ANY_VERSION, ...names }: KeyedCall): Uint8Array {
   return tagged(
     Code.REQUEST_CALL_ONCE,
-    encode(CALL_ONCE, { ...names, batch: encodeBatch({ version: ANY_VERSION, calls: [call] }) }),
+    encode(CALL_ONCE, { ...names, batch: encodeBatch({ version: release, calls: [call] }) }),
   );
 }
 
@@ -134,7 +136,8 @@ export function decodeLaneRequest(bytes: Uint8Array): LaneRequest {
   }
   if (bytes[0] === Code.REQUEST_CALL_ONCE) {
     const { batch, ...names } = decode(CALL_ONCE, bytes.subarray(1), unreadable('call with an idempotency key'));
-    return { kind: 'callOnce', ...names, call: decodeBatch(batch).calls[0] as Call };
+    const { calls, version } = decodeBatch(batch);
+    return { kind: 'callOnce', ...names, call: calls[0] as Call, ...(version !== ANY_VERSION && { release: version }) };
   }
   if (bytes[0] !== Code.REQUEST_ADMIN) throw malformedFrame(`unknown kind of request ${bytes[0]}`);
   if (bytes.length > ADMIN_REQUEST_BYTES_MAX) {

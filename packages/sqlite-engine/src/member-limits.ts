@@ -3,7 +3,9 @@ import { closeSync, openSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { codeOf } from '@flotilla/storage-node/internal';
 
-/** A thread with Drizzle and its caches takes about half of `bytesEach`. The rest of the member needs the other half. */
+/**
+ * A thread with Drizzle and its caches takes about half of `bytesEach`. The rest of the member needs the other half.
+ */
 const THREADS = { least: 3, usualMax: 8, most: 64, beyondCores: 2, bytesEach: 128 * 1_048_576, withoutFacts: 4 };
 /** An open tenant has three descriptors, and the open tenants may take a quarter of all. */
 const OPEN = { most: 256, descriptorsEach: 3 * 4 };

@@ -1,6 +1,6 @@
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { notReady, toFlotillaError, withOutcome } from '@flotilla/errors/internal';
-import { type Call, decodeReply, encodeCallOnceRequest } from '@flotilla/protocol/internal';
+import { decodeReply, encodeCallOnceRequest, type KeyedCall } from '@flotilla/protocol/internal';
 import { delay, withDeadline } from '@flotilla/runtime';
 import { callAborted, callTimedOut } from '../client-errors.js';
 import { failureKind } from '../request/retry-rules.js';
@@ -12,16 +12,10 @@ import { ON_UNKNOWN } from '../data/resend.js';
 const PAUSE_MS = 100;
 
 /** Sends a command with an idempotency key to any server, which applies it once. So each attempt is safe to repeat. */
-export async function callOnce(
-  parts: CallerParts,
-  idempotencyKey: string,
-  headKey: string,
-  call: Call,
-  options: CallOptions,
-): Promise<Uint8Array> {
+export async function callOnce(parts: CallerParts, keyed: KeyedCall, options: CallOptions): Promise<Uint8Array> {
   const { runtime, settings, askAny, closing } = parts;
   const { timeoutMs: ms = settings.requestTimeoutMs, signal } = options;
-  const body = encodeCallOnceRequest({ idempotencyKey, headKey, call });
+  const [{ call }, body] = [keyed, encodeCallOnceRequest(keyed)];
   let lastError: FlotillaError | undefined;
   const attempts = async (ended: AbortSignal): Promise<Uint8Array> => {
     for (let isRepeat = false; ; isRepeat = true) {
@@ -40,7 +34,7 @@ export async function callOnce(
     const error = signal?.aborted === true ? callAborted(call.name, signal.reason, 'unknown') : thrown;
     // A server may still be working on it, in a session of its own. Only the answer to a repeat shows its end.
     if (isFlotillaError(error) && error.outcome === 'unknown')
-      options[ON_UNKNOWN]?.((left) => callOnce(parts, idempotencyKey, headKey, call, left));
+      options[ON_UNKNOWN]?.((left) => callOnce(parts, keyed, left));
     throw error;
   });
 }

@@ -39,6 +39,7 @@ interface OwnNames {
 export class ClientCaller implements MachineCaller {
   readonly order: CallOrder;
   readonly version: number = ANY_VERSION;
+  readonly release: number;
   readonly #sender: Caller;
   readonly #timeoutMs: number;
   readonly #runtime: Runtime;
@@ -46,8 +47,16 @@ export class ClientCaller implements MachineCaller {
   readonly #own: OwnNames | undefined;
   readonly #kinds = new Map<string, 'command' | 'query'>();
 
-  /** @param own For a member that knows the names of its own functions. Its stale queries go to its own replica */
-  constructor({ sender, runtime, settings, takesTrials, tokenFailure }: CallerParts, own?: OwnNames) {
+  /**
+   * @param own For a member that knows the names of its own functions. Its stale queries go to its own replica
+   * @param release For a server that passes on the call of a member
+   */
+  constructor(
+    { sender, runtime, settings, takesTrials, tokenFailure }: CallerParts,
+    own?: OwnNames,
+    release: number = own?.release ?? ANY_VERSION,
+  ) {
+    this.release = release;
     this.#own = own;
     for (const name of own?.commands ?? []) this.#kinds.set(name, 'command');
     for (const name of own?.queries ?? []) this.#kinds.set(name, 'query');
@@ -144,7 +153,7 @@ export class ClientCaller implements MachineCaller {
     options: InstanceOptions,
   ): Promise<readonly Uint8Array[]> {
     const { name } = batch.calls[0] as Call;
-    const version = this.#own?.release ?? ANY_VERSION;
+    const version = this.release;
     const reply = await withTraceFallback(batch.calls, (calls) => {
       const body = encodeBatch({ ...batch, calls, version });
       const standIn = (): Uint8Array => encodeBatch({ ...batch, calls: standInFor(calls), version: ANY_VERSION });

@@ -46,6 +46,8 @@ import { WORK_STATES, workOfMachine, workOrderBy } from './work.js';
 /** What differs between a member, which has the machine's code, and a client, which has not. */
 export interface MachineCaller extends QueryCaller {
   readonly order: CallOrder;
+  /** See `KeyedCall`. */
+  readonly release?: number;
   /** Resolves to the outcome of a command or a query. */
   call(headKey: string, call: Call, options: InstanceOptions): Promise<Uint8Array>;
   isCommand(headKey: string, name: string, options: InstanceOptions): boolean | Promise<boolean>;
@@ -209,7 +211,7 @@ function sendKeyed(
 ): Promise<Uint8Array> {
   const send: Send = async (_, [queued = call], left) => [
     (await caller.isCommand(headKey, call.name, left))
-      ? await callOnce(parts, idempotencyKey, headKey, queued, left)
+      ? await callOnce(parts, { idempotencyKey, headKey, call: queued, release: caller.release }, left)
       : await caller.query(headKey, call, { ...options, ...left }),
   ];
   return caller.order.add(headKey, call, options, send, caller);

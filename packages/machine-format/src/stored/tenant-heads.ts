@@ -1,6 +1,6 @@
 // In a cluster with a database for each tenant, clients call tenants as they would call the instances of a machine.
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { invalidArgument, limitExceeded } from '@flotilla/errors/internal';
 
 /** The first byte of a head that is the record of a tenant. */
 export const TENANT_HEAD_FORMAT = 3;
@@ -16,4 +16,16 @@ export function keysInTenants(): FlotillaError<'InvalidArgument'> {
 
 export function isRefusedForTenants(error: unknown): boolean {
   return isFlotillaError(error, 'InvalidArgument') && error.details.argument === 'tenants';
+}
+
+const TIME_OF_CALL = 'the time of a call';
+
+/** The outcome of a call that its member has ended, since it did not end by itself. @param limitMs 0 if it had none */
+export function endlessCall(message: string, limitMs: number = 0, ms: number = 0): FlotillaError<'LimitExceeded'> {
+  return limitExceeded(TIME_OF_CALL, limitMs, ms, message);
+}
+
+/** A repeat of such a call would only block its tenant again. */
+export function isEndlessCall(error: unknown): boolean {
+  return isFlotillaError(error, 'LimitExceeded') && error.details.limit === TIME_OF_CALL;
 }

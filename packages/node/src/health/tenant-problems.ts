@@ -37,7 +37,10 @@ export function tenantTotals(reports: readonly NodeReport[]): TenantTotals | und
   };
 }
 
-/** For each member: a refusal of its release, its damaged files, the tenants whose migration has failed on it, and its slow calls. */
+/**
+ * For each member: a refusal of its release, its damaged files, the tenants whose migration has failed on it, and its
+ * slow calls.
+ */
 export function tenantProblems(reports: readonly NodeReport[], nameOf: (node: number) => string): readonly Problem[] {
   return reportedIn(reports).flatMap(
     ({ node, damaged: [damaged], damagedCount, failed: [failed], failedCount, slow, release }) => {

@@ -93,9 +93,7 @@ export class DeployWorkload implements Workload {
       return this.#read(caller, key, isStale ? { ...options, consistency: 'stale' } : options);
     }
     const idempotency = prng.chance(0.2) && { idempotencyKey: `command ${this.#sent.length + 1}` };
-    // A command with an idempotency key does not carry its member's release. Like a client's, it may meet older code.
-    const { features: safe } = idempotency === false ? caller.release : this.rollout.current;
-    const features = caller.release.features.filter((each) => safe.includes(each) && prng.chance(0.5));
+    const features = caller.release.features.filter(() => prng.chance(0.5));
     const command = features.find((feature) => (feature === 'tag' || feature === 'draft') && prng.chance(0.6));
     const uses = command === undefined ? features.filter((each) => each === 'phone' || each === 'color') : [command];
     return this.#write(caller, key, uses, { ...options, ...idempotency });

@@ -1,5 +1,6 @@
 // `node:sqlite` cannot interrupt a statement, and neither can the end of its thread. But a statement ends when a
-// function that it calls throws. Only recursion makes one endless, so each recursive term gets a call of such a function.
+// function that it calls throws. Only recursion makes one endless, so each recursive term gets a call of such a
+// function.
 import { withConditionInRecursion } from '../sql/recursive-terms.js';
 import { firstToken, quoted } from '../sql/tokens.js';
 import type { NativeDatabase, NativeStatement } from './native-types.js';

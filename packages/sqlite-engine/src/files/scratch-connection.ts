@@ -30,8 +30,8 @@ export class ScratchConnection implements Disposable {
   #pagesMax: number;
 
   /**
-   * @param source The path of the tenant's file, which must be in WAL mode; or its bytes, for a copy. Undefined begins an
-   * empty database
+   * @param source The path of the tenant's file, which must be in WAL mode; or its bytes, for a copy. Undefined begins
+   * an empty database
    * @param link A free path on the same disk
    * @throws {FlotillaError} StorageCorrupt, StorageFailed, StorageFull
    */

@@ -102,7 +102,9 @@ export class TreeWriter {
       if (isOverfull(open, 0)) this.#addCell(level, open.cells.pop() as Uint8Array);
   }
 
-  /** Writes a full page, and returns the cell for its parent. Except from the leaf of a table, its last key moves up. */
+  /**
+   * Writes a full page, and returns the cell for its parent. Except from the leaf of a table, its last key moves up.
+   */
   #close(open: OpenPage): Uint8Array {
     if (open.kind === KINDS.leafTable) return concat([pointerTo(this.#write(open, 0)), this.#lastRowid]);
     const last = open.cells.pop() as Uint8Array;

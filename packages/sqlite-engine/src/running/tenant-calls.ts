@@ -1,7 +1,7 @@
 // Runs the functions of a program on the database of one tenant.
 import { FlotillaError } from '@flotilla/errors';
-import { invalidArgument, limitExceeded, shown } from '@flotilla/errors/internal';
-import { decodeValue, failureOutcome, returned } from '@flotilla/machine-format/internal';
+import { invalidArgument, shown } from '@flotilla/errors/internal';
+import { decodeValue, endlessCall, failureOutcome, returned } from '@flotilla/machine-format/internal';
 import type { Call } from '@flotilla/protocol/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { endedCall, NO_KEY, PAGE_BYTES, type RunOrder, type SizeLimit } from '@flotilla/tenants/internal';
@@ -105,7 +105,7 @@ export function runFunctionOf(
 
 function endlessRecursion(name: string, limitMs: number, ms: number): Error {
   const message = `a recursive statement of ${shown(name)} has not ended within ${limitMs} ms. Its rows may form a circle: use UNION instead of UNION ALL, or limit the depth`;
-  return limitExceeded('the time of recursive SQL', limitMs, Math.ceil(ms), message);
+  return endlessCall(message, limitMs, Math.ceil(ms));
 }
 
 function targetOf(connection: PlainConnection): RunTarget {

@@ -24,7 +24,9 @@ interface Resolved {
 
 interface Imported {
   readonly functions: TenantFunctions;
-  /** Differs once the module, or any file that it imports, has changed. Undefined if the runtime does not name those. */
+  /**
+   * Differs once the module, or any file that it imports, has changed. Undefined if the runtime does not name those.
+   */
   readonly digest: string | undefined;
 }
 

@@ -88,8 +88,8 @@ export class ThreadPool {
   }
 
   /**
-   * Starts the usual threads, and resolves to the functions that they have found. A deploy may overwrite the files of the
-   * module later.
+   * Starts the usual threads, and resolves to the functions that they have found. A deploy may overwrite the files of
+   * the module later.
    */
   async start(): Promise<Names> {
     const { usual, most } = this.#counts;
@@ -133,7 +133,10 @@ export class ThreadPool {
       if (slot.path?.startsWith(path) === true) slot.thread.tell({ kind: 'release', path });
   }
 
-  /** Closes the tenants that were last used before that time. It ends their threads too, unless those are the usual ones for a module. */
+  /**
+   * Closes the tenants that were last used before that time. It ends their threads too, unless those are the usual ones
+   * for a module.
+   */
   endUnusedSince(time: number): void {
     for (const slot of this.#slots) {
       if (!isIdle(slot) || slot.since >= time) continue;

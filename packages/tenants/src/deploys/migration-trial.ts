@@ -75,14 +75,18 @@ export async function tryMigrations(trial: Trial, sample: readonly ListedTenant[
   const tooLong = new Error('the trial takes too long');
   let [passed, passing]: [number, Error | undefined] = [0, undefined];
   for (const { key } of sample) {
+    let hasBegun = false;
     const ms = Math.max(1, until - runtime.now());
     try {
-      await withDeadline(runtime, { ms, signal, expired: () => tooLong }, (ended) => tryOn(trial, key, ended));
+      await withDeadline(runtime, { ms, signal, expired: () => tooLong }, (ended) =>
+        tryOn(trial, key, ended, () => (hasBegun = true)),
+      );
       passed++;
     } catch (error) {
-      // One that takes long has not failed at once, as a mistake does.
+      // One that takes long has not failed at once, as a mistake does. But its group may also be away.
       if (error === tooLong) {
-        passed++;
+        if (hasBegun) passed++;
+        else passing = tooLong;
         break;
       }
       if (isFlotillaError(error, 'InvalidConfig')) failures.push(error);
@@ -97,7 +101,12 @@ export async function tryMigrations(trial: Trial, sample: readonly ListedTenant[
   throw invalidConfig(first.details.key, `${first.details.reason}. ${tried}`, { cause: first });
 }
 
-async function tryOn({ member, client, scratch, reverted }: Trial, key: string, signal: AbortSignal): Promise<void> {
+async function tryOn(
+  { member, client, scratch, reverted }: Trial,
+  key: string,
+  signal: AbortSignal,
+  begun: () => void,
+): Promise<void> {
   const { disk, runner, runtime } = member;
   const stem = `${scratch}/trial-${Math.floor(runtime.random() * 2 ** 32)}`;
   const paths = { folder: scratch, file: `${stem}.sqlite`, checksums: `${stem}.sums` };
@@ -105,6 +114,7 @@ async function tryOn({ member, client, scratch, reverted }: Trial, key: string, 
     using file = new ReceivedFile(disk, paths);
     for await (const step of copyOfTenant(callerPartsOf(client), key, { signal })) {
       if (step.kind !== 'pieces') continue;
+      begun();
       for (const piece of step.pieces) file.add(piece);
       if (step.record === undefined) continue;
       file.end(step.record.pages);

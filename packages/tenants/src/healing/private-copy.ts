@@ -16,7 +16,8 @@ export interface PrivateCopy extends Disposable {
  *
  * @param name No other copy may have it
  * @param pause Called between the steps
- * @throws {FlotillaError} NotReady if the tenant is missing or being replaced; StorageCorrupt, StorageFull, StorageFailed
+ * @throws {FlotillaError} NotReady if the tenant is missing or being replaced; StorageCorrupt, StorageFull,
+ * StorageFailed
  */
 export async function privateCopyOf(
   replica: TenantReplica,

@@ -10,7 +10,9 @@ export function exactNameOf({ name, args }: Call): string {
   return `${name}\0${args.length} ${crc32c(args)}`;
 }
 
-/** Equal for the calls of one function. But one that runs any SQL, as for `sqlite-proxy`, has a kind for each statement. */
+/**
+ * Equal for the calls of one function. But one that runs any SQL, as for `sqlite-proxy`, has a kind for each statement.
+ */
 export function kindOf({ name, args }: Call): string {
   try {
     return [name, ...statementsIn(decodeValue(args), 0)].join('\0');

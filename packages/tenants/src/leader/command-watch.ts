@@ -1,5 +1,6 @@
 import { equals } from '@flotilla/bytes';
-import { limitExceeded, shown } from '@flotilla/errors/internal';
+import { shown } from '@flotilla/errors/internal';
+import { endlessCall } from '@flotilla/machine-format/internal';
 import type { Call } from '@flotilla/protocol/internal';
 import type { WriteJob } from './jobs.js';
 import type { CallsOfRequest, RunWatch } from './runner.js';
@@ -68,10 +69,12 @@ export class CommandWatch implements RunWatch {
 /** The outcome of a call that was interrupted. */
 export function endedCall(name: string): Error {
   const message = `${shown(name)} was ended and has changed nothing, since nobody waited for it or its tenant was to go. Give a long call a longer timeoutMs`;
-  return limitExceeded('calls that nobody waits for', 0, 1, message);
+  return endlessCall(message);
 }
 
-/** Whether a job is that one, or its caller's next attempt. The call with which a caller cancels one has no arguments. */
+/**
+ * Whether a job is that one, or its caller's next attempt. The call with which a caller cancels one has no arguments.
+ */
 function isSame(one: WriteJob, other: WriteJob): boolean {
   if (one === other) return true;
   const [session, otherSession] = [one.request.session, other.request.session];

@@ -38,7 +38,10 @@ export interface SizeLimit {
   readonly pagesAfterDelete: number;
 }
 
-/** `RunOrder.recursionMs` on the event loop. A query that has met its limit last time gets less, since it blocks its member. */
+/**
+ * `RunOrder.recursionMs` on the event loop. A query that has met its limit last time gets less, since it blocks its
+ * member.
+ */
 export const RECURSION_MS = { command: 60_000, query: 10_000, repeatedQuery: 250 } as const;
 
 /** Calls to run on one tenant. Its file must not change meanwhile, or the run is worthless. */

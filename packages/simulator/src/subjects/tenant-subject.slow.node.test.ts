@@ -12,13 +12,23 @@ const PLAN: Omit<SimulateOptions, 'seeds'> = {
   minimiseRuns: 0,
 };
 
-test('tenants stay linearizable and equal through elections, moves, snapshots, power cuts and full disks', async () => {
-  const faults = ['transfer', 'replace', 'held-back-follower', 'power-cut', 'torn-write', 'full-disk', 'failing-sync'];
-  // In the last one, each of these faults takes effect. A replacement rarely ends among so many others.
-  const seeds = { from: 256, to: 258 };
-  const result = await simulate({ ...PLAN, subject: await tenantSubject(), seeds, faults });
-  expect(result.violations.map(({ violation }) => violation)).toEqual([]);
-  expect(faults.filter((kind) => (result.counts.get(kind) ?? 0) === 0)).toEqual([]);
+/** A replacement is drawn once in 40 s and rarely ends among many other faults, so it has runs of its own. */
+const MIXES = [
+  ['transfer', 'held-back-follower', 'power-cut', 'torn-write', 'full-disk', 'failing-sync'],
+  ['replace', 'power-cut', 'full-disk'],
+];
+const MAX_SEEDS = 12;
+
+test.for(MIXES.map((faults) => ({ faults })))('tenants stay linearizable and equal through $faults', async (mix) => {
+  const subject = await tenantSubject();
+  // Any change of the product changes what a seed does, so seeds run until each kind of fault has taken effect.
+  let unseen = mix.faults;
+  for (let seed = 256; unseen.length > 0 && seed < 256 + MAX_SEEDS; seed++) {
+    const { violations, counts } = await simulate({ ...PLAN, ...mix, subject, seeds: { from: seed, to: seed } });
+    expect(violations.map(({ violation }) => violation)).toEqual([]);
+    unseen = unseen.filter((kind) => (counts.get(kind) ?? 0) === 0);
+  }
+  expect(unseen).toEqual([]);
 });
 
 test('a seed repeats its trace, also when members restart with a release that has another migration', async () => {

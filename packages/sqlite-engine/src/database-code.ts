@@ -1,11 +1,12 @@
-import * as sqlite from 'node:sqlite';
 import { check, checkOptions, FUNCTION, invalidConfig, PATH, record, WHOLE } from '@flotilla/errors/internal';
 import type { DatabaseCode } from './database-api.js';
 import { type Migration, type PathParser, readMigrations } from './migrations/migration-files.js';
 
 /** Checks the code of a database, and reads its migrations. @throws {FlotillaError} InvalidArgument, InvalidConfig */
 export async function migrationsOf(definition: DatabaseCode, parsePath?: PathParser): Promise<readonly Migration[]> {
-  if (!('backup' in sqlite)) throw invalidConfig('runtime', 'flotilla/sqlite needs Node 22.16 or newer, or Deno');
+  const sqlite = process.getBuiltinModule('node:sqlite') as object | undefined;
+  if (sqlite === undefined || !('backup' in sqlite))
+    throw invalidConfig('runtime', 'flotilla/sqlite needs Node 22.16 or newer, or Deno');
   const { commands, queries = {} } = definition;
   checkOptions(definition, { startFrom: PATH, baseline: WHOLE });
   for (const [option, functions] of Object.entries({ commands, queries })) {

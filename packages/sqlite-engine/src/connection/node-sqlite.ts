@@ -1,5 +1,4 @@
 // Opens connections that behave alike on all runtimes, and reads their errors.
-import { DatabaseSync } from 'node:sqlite';
 import { FlotillaError } from '@flotilla/errors';
 import { isError } from '@flotilla/errors/internal';
 import type { NameRules, RowFormat } from '../sql/parameters.js';
@@ -14,6 +13,8 @@ export const IN_MEMORY = ':memory:';
 let iterationErrors: IterationErrors | undefined;
 
 export function openNative(location: string): NativeDatabase {
+  // A bundler would move an import to the top of a program that has no database, and may run on a Node without it.
+  const { DatabaseSync } = process.getBuiltinModule('node:sqlite');
   if (iterationErrors === undefined) {
     const empty = new DatabaseSync(IN_MEMORY) as NativeDatabase;
     iterationErrors = iterationErrorsOf(empty);

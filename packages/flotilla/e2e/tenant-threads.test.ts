@@ -55,6 +55,16 @@ test.for([10, 3_000])('a stale query sees one moment of a tenant with %d rows, w
   expect(rows + added).toBeGreaterThan(after! + 5);
 });
 
+test('slow stale queries of four tenants do not hold up the same query of a fifth', async () => {
+  const { start, connect } = await tenantMembers(1, 1);
+  await start(0);
+  const { tenants } = await connect();
+  const [fifth, ...others] = KEYS.slice(0, 5).map((key) => tenants.of(key, { ...PATIENT, consistency: 'stale' }));
+  for (const key of KEYS.slice(0, 5)) await tenants.of(key, PATIENT).add('first');
+  void Promise.allSettled(others.map((tenant) => tenant.slow(600_000)));
+  expect(await fifth!.slow(0)).toBe('timed-out');
+});
+
 test('a thread that imports a changed file runs no call', async () => {
   vi.stubEnv('NODE_NO_WARNINGS', '0');
   const { start, connect, at, running } = await tenantMembers(1, 1);

@@ -14,7 +14,7 @@ import type { TenantRuns, Visit } from './tenant-runs.js';
 
 /** A query of unknown speed gets a copy of a tenant of up to 256 MiB, which takes about a second. */
 const UNKNOWN_PAGES_MAX = 65_536;
-/** One query has this many copies at a time, and so many of its calls may wait for one tenant. */
+/** One query has this many copies of large tenants at a time, and so many of its calls may wait for one tenant. */
 const COPIES_MAX = 4;
 const WAITING_MAX = 1_024;
 const BATCH_MAX = 32;
@@ -22,6 +22,8 @@ const BATCH_MAX = 32;
 /** The calls of one query to one tenant. Those that wait share the next copy. */
 interface Queue extends Place {
   readonly name: string;
+  /** The queues of one line take turns. A small tenant has its own, since its copy costs next to nothing. */
+  readonly line: string;
   readonly jobs: ReadJob[];
   /** When its present copy was begun. */
   since: number | undefined;
@@ -32,7 +34,7 @@ export class QueriesOnCopies {
   readonly #member: TenantMember;
   readonly #runs: TenantRuns;
   readonly #lanes: Lanes;
-  /** By name, and then by tenant in the order of their turns. */
+  /** By line, and then by tenant in the order of their turns. */
   readonly #queues = new Map<string, Map<string, Queue>>();
   #copiedBytes = 0;
   #copies = 0;
@@ -48,10 +50,11 @@ export class QueriesOnCopies {
     const call = job.calls[0] as Call;
     const { name } = call;
     if (!this.#needsCopy(place, call, isStale)) return this.#lanes.read(place, job);
-    const queues = this.#queues.get(name) ?? new Map<string, Queue>();
-    const queue = queues.get(place.key) ?? { ...place, name, jobs: [], since: undefined };
+    const line = this.#pagesOf(place) <= SMALL_PAGES_MAX ? `${name} ${place.key}` : name;
+    const queues = this.#queues.get(line) ?? new Map<string, Queue>();
+    const queue = queues.get(place.key) ?? { ...place, name, line, jobs: [], since: undefined };
     if (queue.jobs.length >= WAITING_MAX) throw overloaded('requests that wait for one tenant', WAITING_MAX);
-    this.#queues.set(name, queues.set(place.key, queue));
+    this.#queues.set(line, queues.set(place.key, queue));
     queue.jobs.push(job);
     this.#startNext(queues);
   }
@@ -66,15 +69,19 @@ export class QueriesOnCopies {
   }
 
   /** On the event loop, nothing else happens during a query anyway. */
-  #needsCopy({ group, key }: Place, call: Call, isStale: boolean): boolean {
-    const { queries } = this.#runs;
+  #needsCopy(place: Place, call: Call, isStale: boolean): boolean {
+    const [{ queries }, { key }] = [this.#runs, place];
     if (this.#member.runner.blocks) return false;
     if (queries.wasUnended(key, call)) return true;
     if (!isStale) return false;
-    const pages = this.#member.replicas.find(group)?.directory.get(key)?.pages ?? 0;
+    const pages = this.#pagesOf(place);
     if (pages <= SMALL_PAGES_MAX) return true;
     const speed = queries.speedOf(key, call, pages);
     return speed === undefined ? pages <= UNKNOWN_PAGES_MAX : speed !== 'quick';
+  }
+
+  #pagesOf({ group, key }: Place): number {
+    return this.#member.replicas.find(group)?.directory.get(key)?.pages ?? 0;
   }
 
   #startNext(queues: Map<string, Queue>): void {
@@ -98,6 +105,7 @@ export class QueriesOnCopies {
     queue.since = undefined;
     queues.delete(queue.key);
     if (queue.jobs.length > 0) queues.set(queue.key, queue);
+    if (queues.size === 0) this.#queues.delete(queue.line);
     this.#startNext(queues);
   }
 
